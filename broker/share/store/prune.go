@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -60,7 +61,7 @@ func (c *Coordinator) prune(ctx context.Context, p *partition) error {
 }
 
 // outdated lists the partitions of deleted topics, to be forgotten, and those whose snapshot is so old that it keeps more
-// records than all states together need, to be stored again.
+// records than all states together need, to be stored again. The oldest snapshot comes first.
 func (v *view) outdated(deleted func(topicID [16]byte) bool) (changes []Request) {
 	keep := int64(spareRecords)
 	for _, e := range v.entries {
@@ -74,6 +75,7 @@ func (v *view) outdated(deleted func(topicID [16]byte) bool) (changes []Request)
 			changes = append(changes, Request{Kind: rewrite, Key: key})
 		}
 	}
+	slices.SortFunc(changes, func(a, b Request) int { return cmp.Compare(v.entries[a.Key].offset, v.entries[b.Key].offset) })
 	return changes
 }
 
