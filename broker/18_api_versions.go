@@ -3,10 +3,10 @@ package broker
 import (
 	"context"
 	"maps"
-	"regexp"
 	"slices"
 
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/lazy"
 	"github.com/oncelog/oncelog/replication/cluster"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -14,7 +14,7 @@ import (
 
 // clientSoftware is what a client's name and version must look like. Source:
 // ApiVersionsRequest.
-var clientSoftware = regexp.MustCompile(`^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$`)
+var clientSoftware = lazy.Regexp(`^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$`)
 
 // apiVersions: v0-5
 //
@@ -25,7 +25,7 @@ var clientSoftware = regexp.MustCompile(`^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-
 // Versions: v3 client software (KIP-511) and features (KIP-584); v4 features whose lowest level is 0 (KAFKA-17011); v5 cluster and node id (KIP-1242).
 func (b *Broker) apiVersions(ctx context.Context, req *kmsg.ApiVersionsRequest, resp *kmsg.ApiVersionsResponse) error {
 	if req.Version >= 3 {
-		if !clientSoftware.MatchString(req.ClientSoftwareName) || !clientSoftware.MatchString(req.ClientSoftwareVersion) {
+		if !clientSoftware().MatchString(req.ClientSoftwareName) || !clientSoftware().MatchString(req.ClientSoftwareVersion) {
 			return refuse(kerr.InvalidRequest, "client software name %q, version %q", req.ClientSoftwareName, req.ClientSoftwareVersion)
 		}
 		if conn := protocol.RequestFrom(ctx).Conn; conn != nil {

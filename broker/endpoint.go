@@ -104,7 +104,7 @@ func (b *Broker) checkEndpoints(target cluster.Resource, change map[string]*stri
 }
 
 func hasPlaceholder(values map[string]string) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(values)), placeholderForm.MatchString)
+	return slices.ContainsFunc(slices.Collect(maps.Values(values)), placeholderForm().MatchString)
 }
 
 func isSecurityKey(name string) bool {

@@ -13,14 +13,15 @@ import (
 
 	"github.com/oncelog/oncelog/broker/auth"
 	"github.com/oncelog/oncelog/log/vfs"
+	"github.com/oncelog/oncelog/protocol/lazy"
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
 // placeholderForm is ${PROVIDER:KEY} or ${PROVIDER:PATH:KEY}. Source: ConfigTransformer.
 // anyPlaceholder also finds those that Kafka takes as text, such as ${KEY}.
 var (
-	placeholderForm = regexp.MustCompile(`\$\{([^}]*?):(?:([^}]*?):)?([^}]*?)\}`)
-	anyPlaceholder  = regexp.MustCompile(`\$\{[^}]*\}`)
+	placeholderForm = lazy.Regexp(`\$\{([^}]*?):(?:([^}]*?):)?([^}]*?)\}`)
+	anyPlaceholder  = lazy.Regexp(`\$\{[^}]*\}`)
 )
 
 const (
@@ -78,7 +79,7 @@ func (p *ConfigProviders) resolve(properties map[string]string) error {
 	var all []error
 	for _, name := range slices.Sorted(maps.Keys(properties)) {
 		base, _ := auth.SplitName(name)
-		value := anyPlaceholder.ReplaceAllStringFunc(properties[name], func(placeholder string) string {
+		value := anyPlaceholder().ReplaceAllStringFunc(properties[name], func(placeholder string) string {
 			value, err := p.value(placeholder)
 			if err == nil && base == "sasl.jaas.config" && strings.ContainsAny(value, "\r\n") {
 				err = errors.New("its value has a line break, which this setting cannot contain; write the file without one")
@@ -97,7 +98,7 @@ func (p *ConfigProviders) resolve(properties map[string]string) error {
 }
 
 func (p *ConfigProviders) value(placeholder string) (string, error) {
-	parts := placeholderForm.FindStringSubmatch(placeholder)
+	parts := placeholderForm().FindStringSubmatch(placeholder)
 	if parts == nil {
 		return "", errors.New("it names no provider; write it as ${PROVIDER:KEY} or ${PROVIDER:PATH:KEY}")
 	}

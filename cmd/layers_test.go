@@ -22,9 +22,10 @@ const module = "github.com/oncelog/oncelog"
 var layers = map[string][]string{
 	"protocol/freeport":      {},
 	"protocol/textfile":      {},
+	"protocol/lazy":          {},
 	"protocol/acl":           {},
 	"protocol":               {"protocol"},
-	"log":                    {"protocol/record", "protocol/event", "log"},
+	"log":                    {"protocol/record", "protocol/event", "protocol/lazy", "log"},
 	"replication":            {"protocol/record", "protocol/event", "protocol/lease", "protocol/memnet", "log", "replication"},
 	"replication/transport":  {"protocol", "replication/transport"},
 	"replication/shard":      {"protocol/record", "protocol/event", "log", "replication", "replication/shard"},
@@ -35,7 +36,7 @@ var layers = map[string][]string{
 	"broker/share/delivery":  {},
 	"broker":                 {"protocol", "log", "replication", "txn", "broker"},
 	"broker/share/store":     {"protocol", "replication/shard", "broker/share"},
-	"broker/auth":            {"protocol/textfile"},
+	"broker/auth":            {"protocol/lazy", "protocol/textfile"},
 	"broker/registry":        {"protocol/record", "broker/registry"},
 	"broker/registry/store":  {"protocol/record", "replication/shard"},
 	"broker/registry/schema": {"broker/registry/schema"},
@@ -43,7 +44,7 @@ var layers = map[string][]string{
 	"broker/console":         {"protocol", "broker/fault", "broker/console", "broker/brokertest", "conformance/wire", "conformance/sharegroup"}, // it stands beside any broker, as a client; brokertest is for tests
 	"broker/proxy":           {"protocol", "broker/fault", "broker/proxy", "conformance/wire"},
 	"broker/brokertest/sim":  {"protocol", "log", "replication", "broker", "conformance/verify"}, // tests only
-	"conformance":            {"protocol/freeport", "protocol/textfile", "protocol/sleep", "conformance"},
+	"conformance":            {"protocol/freeport", "protocol/lazy", "protocol/textfile", "protocol/sleep", "conformance"},
 	"cmd":                    {"protocol", "log", "replication", "txn", "broker", "conformance", "cmd"},
 	"examples":               {"broker"},
 }

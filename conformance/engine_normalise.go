@@ -5,11 +5,11 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/oncelog/oncelog/conformance/wire"
+	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
 // varies stands for an answer that was not the same in each round.
@@ -52,12 +52,12 @@ func newNormaliser(prefix string, addresses []string) *normaliser {
 }
 
 var (
-	uuidText     = regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}`)
-	idText       = regexp.MustCompile(`\[(\d{1,3} ){15}\d{1,3}\]`)
-	timeText     = regexp.MustCompile(`\b1[5-9]\d{11}\b`) // ms since 1970, of this century's first half
-	durationText = regexp.MustCompile(`\b\d+(\.\d+)?(ns|µs|ms|s|m\d+s)\b`)
-	numberText   = regexp.MustCompile(`\b\d{2,}\b`)
-	valueText    = regexp.MustCompile(`\b(\d+)/(\d+)/(\d+)\b`) // producer id, epoch and sequence, as batch names its records
+	uuidText     = lazy.Regexp(`[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}`)
+	idText       = lazy.Regexp(`\[(\d{1,3} ){15}\d{1,3}\]`)
+	timeText     = lazy.Regexp(`\b1[5-9]\d{11}\b`) // ms since 1970, of this century's first half
+	durationText = lazy.Regexp(`\b\d+(\.\d+)?(ns|µs|ms|s|m\d+s)\b`)
+	numberText   = lazy.Regexp(`\b\d{2,}\b`)
+	valueText    = lazy.Regexp(`\b(\d+)/(\d+)/(\d+)\b`) // producer id, epoch and sequence, as batch names its records
 )
 
 // text is a text without what differs from run to run.
@@ -66,11 +66,11 @@ func (n *normaliser) text(s string) string {
 	for _, addr := range n.addresses {
 		s = strings.ReplaceAll(s, addr, "host:port")
 	}
-	s = uuidText.ReplaceAllString(s, "(uuid)")
-	s = idText.ReplaceAllString(s, "(id)")
-	s = timeText.ReplaceAllString(s, "(time)")
-	s = durationText.ReplaceAllString(s, "(duration)")
-	return valueText.ReplaceAllStringFunc(s, func(value string) string {
+	s = uuidText().ReplaceAllString(s, "(uuid)")
+	s = idText().ReplaceAllString(s, "(id)")
+	s = timeText().ReplaceAllString(s, "(time)")
+	s = durationText().ReplaceAllString(s, "(duration)")
+	return valueText().ReplaceAllStringFunc(s, func(value string) string {
 		id, rest, _ := strings.Cut(value, "/")
 		return n.producer(id) + "/" + rest
 	})
@@ -83,7 +83,7 @@ func (n *normaliser) looked(what, got string) string {
 	if !strings.Contains(what, "producer id") {
 		return got
 	}
-	return numberText.ReplaceAllStringFunc(got, func(number string) string {
+	return numberText().ReplaceAllStringFunc(got, func(number string) string {
 		return cmp.Or(n.producers[number], number)
 	})
 }

@@ -8,17 +8,18 @@ import (
 	"fmt"
 	"math"
 	"net/url"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
+
+	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
 // bearerForm is a client's first token (RFC 7628). Source: OAuthBearerClientInitialResponse.
-var bearerForm = regexp.MustCompile("^n,(?:a=((?:[^=,\x00]|=2C|=3D)+))?,\x01((?:[A-Za-z]+=[\x21-\x7e \t\r\n]+\x01)*)\x01$")
+var bearerForm = lazy.Regexp("^n,(?:a=((?:[^=,\x00]|=2C|=3D)+))?,\x01((?:[A-Za-z]+=[\x21-\x7e \t\r\n]+\x01)*)\x01$")
 
 // oauthExchange is one login with OAUTHBEARER. A client whose token is refused is told so
 // by an answer, and its own answer to that ends the login. Source: OAuthBearerSaslServer.
@@ -67,7 +68,7 @@ func (e *oauthExchange) Step(ctx context.Context, token []byte) ([]byte, *Identi
 	if e.refused != nil {
 		return nil, nil, e.refused
 	}
-	parts := bearerForm.FindSubmatch(token)
+	parts := bearerForm().FindSubmatch(token)
 	if parts == nil {
 		return nil, nil, errors.New("the token is not of the form of RFC 7628")
 	}

@@ -9,9 +9,9 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 
+	"github.com/oncelog/oncelog/protocol/lazy"
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
@@ -77,7 +77,7 @@ func parseKey(block *pem.Block, password string) (key crypto.PrivateKey, err err
 }
 
 // pemMark is the beginning or the end of a PEM block.
-var pemMark = regexp.MustCompile(`(-----(?:BEGIN|END) [^-\n]*-----)[ \t]*\n?`)
+var pemMark = lazy.Regexp(`(-----(?:BEGIN|END) [^-\n]*-----)[ \t]*\n?`)
 
 // blocks are the PEM blocks of a text. In a setting, the text may have spaces for line ends.
 func blocks(content []byte) (all []*pem.Block, err error) {
@@ -89,7 +89,7 @@ func blocks(content []byte) (all []*pem.Block, err error) {
 	for i, line := range lines {
 		lines[i] = bytes.TrimSpace(line) // they may be indented, as in YAML
 	}
-	text = pemMark.ReplaceAll(bytes.Join(lines, []byte("\n")), []byte("\n$1\n"))
+	text = pemMark().ReplaceAll(bytes.Join(lines, []byte("\n")), []byte("\n$1\n"))
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		switch block.Type {
 		case "X509 CERTIFICATE": // as old programs write it

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
 // nameTypes are the parts of a distinguished name that Java writes by name (RFC 2253).
@@ -79,12 +81,12 @@ type principalRule struct {
 	change      func(string) string
 }
 
-var ruleForm = regexp.MustCompile(`^\s*(?:(DEFAULT)|RULE:((?:\\.|[^\\/])*)/((?:\\.|[^\\/])*)/([LU]?))\s*(?:,|$)`)
+var ruleForm = lazy.Regexp(`^\s*(?:(DEFAULT)|RULE:((?:\\.|[^\\/])*)/((?:\\.|[^\\/])*)/([LU]?))\s*(?:,|$)`)
 
 func parsePrincipalRules(text string) (principalRules, error) {
 	var rules principalRules
 	for rest := strings.TrimSpace(text); rest != ""; {
-		found := ruleForm.FindStringSubmatch(rest)
+		found := ruleForm().FindStringSubmatch(rest)
 		if found == nil {
 			return nil, fmt.Errorf("ssl.principal.mapping.rules: %q is not DEFAULT or RULE:pattern/replacement/[LU]", rest)
 		}

@@ -5,10 +5,11 @@ package auth
 import (
 	"context"
 	"errors"
-	"regexp"
 	"strings"
 
 	"github.com/xdg-go/scram"
+
+	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
 // scramExchange is one login with SCRAM (RFC 5802). Source: ScramSaslServer.
@@ -23,8 +24,8 @@ type scramExchange struct {
 // channels are not bound. Extensions after the nonce do not count for Kafka's proof, so a client cannot
 // send any. Source: ScramMessages.
 var (
-	scramFirst = regexp.MustCompile(`^n,(?:a=` + scramName + `)?,n=` + scramName + `,r=[!-+\--~]+((?:,[A-Za-z]+=[\x01-+\--\x7f]+)*)$`)
-	scramLast  = regexp.MustCompile(`^c=[^,]+,r=[^,]+,p=[^,]+$`)
+	scramFirst = lazy.Regexp(`^n,(?:a=` + scramName + `)?,n=` + scramName + `,r=[!-+\--~]+((?:,[A-Za-z]+=[\x01-+\--\x7f]+)*)$`)
+	scramLast  = lazy.Regexp(`^c=[^,]+,r=[^,]+,p=[^,]+$`)
 )
 
 const scramName = `(?:[\x01-+\--<>-\x7f]|=2C|=3D)+`
@@ -88,13 +89,13 @@ func (e *scramExchange) Step(_ context.Context, token []byte) ([]byte, *Identity
 // checkForm refuses what Kafka refuses, and the library does not.
 func (e *scramExchange) checkForm(text string) error {
 	if e.begun {
-		if !scramLast.MatchString(text) {
+		if !scramLast().MatchString(text) {
 			return errScramForm
 		}
 		return nil
 	}
 	e.begun = true
-	parts := scramFirst.FindStringSubmatch(text)
+	parts := scramFirst().FindStringSubmatch(text)
 	switch {
 	case parts == nil && strings.ContainsFunc(text, func(c rune) bool { return c > 0x7f }):
 		return errScramName

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"regexp"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
+
+	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
 // Settings are what the leader of a partition asks about a share group.
@@ -46,9 +46,7 @@ func ParseOffsetReset(value string) (OffsetReset, error) {
 }
 
 // isoDuration matches what java.time.Duration reads, without signs.
-var isoDuration = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`(?i)^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d*)?)S)?)?$`)
-})
+var isoDuration = lazy.Regexp(`(?i)^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d*)?)S)?)?$`)
 
 func parseDuration(text string) (time.Duration, error) {
 	parts := isoDuration().FindStringSubmatch(text)

@@ -25,16 +25,13 @@ func containerHere() *containerNetwork {
 	if os.Getenv("KUBERNETES_SERVICE_HOST") != "" {
 		return nil
 	}
-	addresses, err := net.InterfaceAddrs()
-	if err != nil {
-		return nil // nothing is known of the network
-	}
-	return containerIn(os.DirFS("/"), addresses)
+	return containerIn(os.DirFS("/"), net.InterfaceAddrs)
 }
 
 // containerIn looks for the files that Docker and Podman leave in each container.
 // Hardware or a bridge among the interfaces shows that they are those of the host.
-func containerIn(root fs.FS, addresses []net.Addr) *containerNetwork {
+// Only a container asks for its addresses, because that delays the start.
+func containerIn(root fs.FS, ownAddresses func() ([]net.Addr, error)) *containerNetwork {
 	exists := func(name string) bool {
 		_, err := fs.Stat(root, name)
 		return err == nil
@@ -48,6 +45,10 @@ func containerIn(root fs.FS, addresses []net.Addr) *containerNetwork {
 		if exists(path.Join(interfaces, one.Name(), "device")) || exists(path.Join(interfaces, one.Name(), "bridge")) {
 			return nil
 		}
+	}
+	addresses, err := ownAddresses()
+	if err != nil {
+		return nil // nothing is known of the network
 	}
 	n := &containerNetwork{gateways: gateways(root)}
 	for _, a := range addresses {

@@ -23,7 +23,9 @@ func containerFiles() fstest.MapFS {
 func TestForwardedConnectionsOfAContainer(t *testing.T) {
 	_, subnet4, _ := net.ParseCIDR("172.17.0.0/16")
 	_, subnet6, _ := net.ParseCIDR("fd00::/64")
-	n := containerIn(containerFiles(), []net.Addr{subnet4, subnet6, &net.IPNet{IP: net.IPv4(127, 0, 0, 1), Mask: net.CIDRMask(8, 32)}})
+	n := containerIn(containerFiles(), func() ([]net.Addr, error) {
+		return []net.Addr{subnet4, subnet6, &net.IPNet{IP: net.IPv4(127, 0, 0, 1), Mask: net.CIDRMask(8, 32)}}, nil
+	})
 	if n == nil {
 		t.Fatal("the container was not recognized")
 	}

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"maps"
 	"net"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/oncelog/oncelog/broker"
+	"github.com/oncelog/oncelog/protocol/lazy"
 	"github.com/oncelog/oncelog/protocol/spelling"
 )
 
@@ -19,7 +19,7 @@ var renamed = map[string]string{
 
 // ofLinks are the variables by which Docker's links and Kubernetes tell a container of a
 // neighbour with the name kafka. They are no settings.
-var ofLinks = regexp.MustCompile(`^KAFKA_(PORT|PORT_\d+_(TCP|UDP)(_ADDR|_PORT|_PROTO)?|SERVICE_HOST|SERVICE_PORT(_\w+)?|NAME)$`)
+var ofLinks = lazy.Regexp(`^KAFKA_(PORT|PORT_\d+_(TCP|UDP)(_ADDR|_PORT|_PROTO)?|SERVICE_HOST|SERVICE_PORT(_\w+)?|NAME)$`)
 
 // ofBitnami are variables of Bitnami's image that ask for certificates or users, and what
 // does that here.
@@ -70,7 +70,7 @@ func environmentProperties(environ []string, asImage bool) (map[string]string, e
 		switch {
 		case instead != "" && value != "":
 			return nil, usage("%s is not supported; use %s (docs/security.md)", name, instead)
-		case linked && ofLinks.MatchString(name):
+		case linked && ofLinks().MatchString(name):
 		case isBitnami:
 			others = append(others, "KAFKA_"+bitnami+"="+value)
 		case renamed[name] != "":

@@ -1,17 +1,18 @@
 package main
 
 import (
-	"regexp"
 	"strings"
+
+	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
 // formatWord is a word of a command line. In quotation marks, it can have spaces.
-var formatWord = regexp.MustCompile(`(?:[^\s'"]|'[^']*'|"[^"]*")+`)
+var formatWord = lazy.Regexp(`(?:[^\s'"]|'[^']*'|"[^"]*")+`)
 
 // takeFormatArguments does what kafka-storage format does with the arguments that Kafka's image
 // takes from STORAGE_FORMAT_ARGS.
 func (f *serveFlags) takeFormatArguments(text string, properties map[string]string) error {
-	for words := formatWord.FindAllString(text, -1); len(words) > 0; {
+	for words := formatWord().FindAllString(text, -1); len(words) > 0; {
 		name, value, joined := strings.Cut(words[0], "=")
 		words = words[1:]
 		switch name {

@@ -3,12 +3,13 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"runtime"
 	"runtime/debug"
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
 // version is the version of the module, without the v. A release sets it at link time.
@@ -24,7 +25,7 @@ func init() {
 }
 
 // untagged matches the version that the go command gives a commit without a tag.
-var untagged = regexp.MustCompile(`[0-9]{14}-[0-9a-f]{12}`)
+var untagged = lazy.Regexp(`[0-9]{14}-[0-9a-f]{12}`)
 
 // speaks is the first Kafka release that has all versions of requests that the broker has.
 const speaks = "4.4"
@@ -58,7 +59,7 @@ func versionLine() string {
 
 // title is what the program calls itself: its name, and its version if that is short.
 func title() string {
-	if untagged.MatchString(version) {
+	if untagged().MatchString(version) {
 		return "oncelog devel"
 	}
 	return "oncelog " + version

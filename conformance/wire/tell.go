@@ -5,12 +5,13 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"reflect"
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
 // removed stands where a secret was.
@@ -24,7 +25,7 @@ var secretFields = map[string]bool{
 }
 
 // secretConfig finds the configs whose values are secrets, by name.
-var secretConfig = regexp.MustCompile(`(?i)password|secret|jaas|credential|\bkey\b|token`)
+var secretConfig = lazy.Regexp(`(?i)password|secret|jaas|credential|\bkey\b|token`)
 
 // A teller writes a message as JSON, in the order of its fields.
 type teller struct {
@@ -116,7 +117,7 @@ func (t *teller) fields(v reflect.Value) {
 // secretPair says whether a struct is a config with a secret value.
 func secretPair(v reflect.Value) bool {
 	name := v.FieldByName("Name")
-	return name.IsValid() && name.Kind() == reflect.String && secretConfig.MatchString(name.String())
+	return name.IsValid() && name.Kind() == reflect.String && secretConfig().MatchString(name.String())
 }
 
 // bytes writes record batches as their headers, text as text and all else as

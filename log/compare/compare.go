@@ -13,11 +13,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/log/vfs"
+	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
 // A Replica is one of the logs.
@@ -321,11 +321,11 @@ func Partitions(files vfs.FS, dir string) (all []string, err error) {
 		return nil, err
 	}
 	for _, e := range entries {
-		if e.IsDir() && partitionFolder.MatchString(e.Name()) {
+		if e.IsDir() && partitionFolder().MatchString(e.Name()) {
 			all = append(all, e.Name())
 		}
 	}
 	return all, nil
 }
 
-var partitionFolder = regexp.MustCompile(`^[0-9a-f]{32}-[0-9]+$`)
+var partitionFolder = lazy.Regexp(`^[0-9a-f]{32}-[0-9]+$`)

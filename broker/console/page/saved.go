@@ -9,13 +9,14 @@ import (
 	"io"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
 // imports finds the relative names by which modules import each other.
-var imports = regexp.MustCompile(`(?m)^((?:import|export)\b.* from )'(\.[^']*)'`)
+var imports = lazy.Regexp(`(?m)^((?:import|export)\b.* from )'(\.[^']*)'`)
 
 // place is where a session stands in saved.html, as JSON in which no < ends the element.
 const place = "{session}"
@@ -50,8 +51,8 @@ func saved(files map[string][]byte) []byte {
 		if other, replaced := files["saved/"+name]; replaced {
 			from, content = "saved/"+name, other
 		}
-		content = imports.ReplaceAllFunc(content, func(line []byte) []byte {
-			found := imports.FindSubmatch(line)
+		content = imports().ReplaceAllFunc(content, func(line []byte) []byte {
+			found := imports().FindSubmatch(line)
 			return fmt.Appendf(nil, "%s'oncelog/%s'", found[1], path.Join(path.Dir(from), string(found[2])))
 		})
 		modules["oncelog/"+name] = data("text/javascript", content)

@@ -6,12 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
 // A Clock is what /api/clock answers.
@@ -25,7 +26,7 @@ type ClockMove struct {
 }
 
 // days is the part of a time that Go does not know: the 8d of +8d or 8d12h.
-var days = regexp.MustCompile(`^([0-9]+)d`)
+var days = lazy.Regexp(`^([0-9]+)d`)
 
 // maxDays is how far the clock can be ahead.
 const maxDays = 36_500
@@ -34,7 +35,7 @@ const maxDays = 36_500
 func ParseTime(text string) (time.Duration, error) {
 	wrong, tooLong := fmt.Errorf("%q is not a time: write 90s, 1h or 8d", text), fmt.Errorf("the clock can be at most %d days ahead", maxDays)
 	rest, whole := strings.TrimPrefix(strings.TrimSpace(text), "+"), time.Duration(0)
-	if found := days.FindStringSubmatch(rest); found != nil {
+	if found := days().FindStringSubmatch(rest); found != nil {
 		n, err := strconv.Atoi(found[1])
 		if err != nil || n > maxDays {
 			return 0, tooLong

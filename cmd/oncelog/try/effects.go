@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/oncelog/oncelog/cmd/oncelog/clients"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/lazy"
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
@@ -111,13 +111,13 @@ func (t *trial) readEffect(ctx context.Context, from string) ([]byte, error) {
 }
 
 // colors are what steers a terminal to write in color.
-var colors = regexp.MustCompile(`\x1b\[[0-9;]*m`)
+var colors = lazy.Regexp(`\x1b\[[0-9;]*m`)
 
 // tail is what a program has said in the end. Of a long text it has some lines from the
 // beginning, too: there a stack trace names the error.
 func tail(said []byte) string {
 	const first, last, wide = 3, 5, 300
-	all := strings.Split(strings.TrimSpace(colors.ReplaceAllString(string(said), "")), "\n")
+	all := strings.Split(strings.TrimSpace(colors().ReplaceAllString(string(said), "")), "\n")
 	if len(all) > first+last {
 		all = append(append(all[:first:first], "..."), all[len(all)-last:]...)
 	}

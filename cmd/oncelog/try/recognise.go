@@ -12,6 +12,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
 // A Client is the library or framework through which a program reads and writes records.
@@ -45,14 +47,14 @@ const (
 type words map[remedy]string
 
 // alternatives are the parts of a remedy that differ for programs that write to topics, and for others.
-var alternatives = regexp.MustCompile(`<([^|>]*)\|([^|>]*)>`)
+var alternatives = lazy.Regexp(`<([^|>]*)\|([^|>]*)>`)
 
 // say gives the words for a remedy; "" if the client has none of its own.
 func (w words) say(r remedy, writes bool) string {
 	if writes {
-		return alternatives.ReplaceAllString(w[r], "$1")
+		return alternatives().ReplaceAllString(w[r], "$1")
 	}
-	return alternatives.ReplaceAllString(w[r], "$2")
+	return alternatives().ReplaceAllString(w[r], "$2")
 }
 
 // A knownClient is recognised by its signs.
