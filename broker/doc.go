@@ -9,7 +9,8 @@
 //
 //	server.go             accepts connections
 //	endpoint.go           what the listener demands: TLS (identify.go) and a login (login.go)
-//	conn.go               reads requests and writes answers, in one goroutine for each connection
+//	conn.go               serves requests and writes answers, in one goroutine for each connection
+//	conn_read.go          waits for a request and reads it, within the limits of time and memory
 //	apis.go               the table of all API keys that are served
 //	NN_name.go            answers the requests of API key NN
 //	permissions.go        whether the client may do it; quotas.go, whether it must wait
