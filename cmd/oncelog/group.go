@@ -81,7 +81,8 @@ func (a *app) groupDescribe() *cobra.Command {
 					return describeError(ctx, admin, g.Group, err)
 				}
 				for _, r := range rows {
-					found.add(r, r.Group, r.State, r.Topic, r.Partition, r.Committed, r.End, r.Lag, r.Client, r.Host, r.MovesTo)
+					found.add(r, r.Group, r.State, r.Topic, r.Partition, orDash(r.Committed), orDash(r.End), orDash(r.Lag),
+						r.Client, r.Host, r.MovesTo)
 				}
 			}
 			return a.printListing(found)

@@ -105,7 +105,7 @@ func (a *app) groupMembers() *cobra.Command {
 						id, g.kind, g.state, g.epoch, m.ID, m.ClientID, m.Protocol, m.Epoch,
 						m.Assignment, append([]console.TopicAndPart{}, m.GivesUp...), append([]console.Wait{}, m.WaitsFor...),
 					}
-					found.add(row, id, g.kind, g.state, epochText(g.epoch), cmp.Or(m.ClientID, m.ID), epochText(m.Epoch),
+					found.add(row, id, g.kind, g.state, orDash(g.epoch), cmp.Or(m.ClientID, m.ID), orDash(m.Epoch),
 						partitionList(m.Assignment), partitionList(m.GivesUp), g.waitList(m.WaitsFor))
 				}
 			}
@@ -114,12 +114,12 @@ func (a *app) groupMembers() *cobra.Command {
 	}
 }
 
-// epochText shows an epoch; classic groups have none.
-func epochText(epoch int32) string {
-	if epoch == -1 {
+// orDash shows an epoch, an offset or a lag. Kafka answers -1 if there is no such number.
+func orDash[N int32 | int64](number N) string {
+	if number == -1 {
 		return "-"
 	}
-	return fmt.Sprint(epoch)
+	return fmt.Sprint(number)
 }
 
 func partitionList(partitions []console.TopicAndPart) string {
