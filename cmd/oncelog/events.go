@@ -29,8 +29,8 @@ const consoleAbove = 1000
 // consoleTime bounds how long a console may take to answer: most brokers have none.
 const consoleTime = 2 * time.Second
 
-// maxEvents bounds what is read of one console, in bytes.
-const maxEvents = 64 << 20
+// maxConsoleAnswer bounds what is read of one console, in bytes.
+const maxConsoleAnswer = 64 << 20
 
 // eventFlags say where brokers tell what happened.
 type eventFlags struct {
@@ -39,7 +39,7 @@ type eventFlags struct {
 }
 
 func (f *eventFlags) on(cmd *cobra.Command) {
-	cmd.Flags().StringSliceVar(&f.consoles, "console", nil, "where to read the brokers' events, host:port (default: 1000 above the port of each broker)")
+	cmd.Flags().StringSliceVar(&f.consoles, "console", nil, "addresses of the brokers' consoles, host:port (default: 1000 above the port of each broker)")
 	f.tokenFlag.on(cmd, "that they need beyond their own machine")
 }
 
@@ -100,7 +100,8 @@ func (f *eventFlags) read(ctx context.Context, client *kgo.Client, query url.Val
 	var why error
 	seen := map[event.Event]bool{}
 	for _, address := range addresses {
-		some, err := eventsAt(ctx, address, token, query)
+		var some []event.Event
+		err := askConsole(ctx, address, token, "/api/events?"+query.Encode(), &some)
 		if unreached := new(url.Error); errors.As(err, &unreached) {
 			closed = append(closed, address)
 			why = unreached.Err
@@ -136,21 +137,20 @@ func (f *eventFlags) read(ctx context.Context, client *kgo.Client, query url.Val
 	return all, nil
 }
 
-// eventsAt asks one console.
-func eventsAt(ctx context.Context, address, token string, query url.Values) ([]event.Event, error) {
+// askConsole asks one console, and decodes its answer.
+func askConsole(ctx context.Context, address, token, path string, into any) error {
 	ctx, cancel := context.WithTimeout(ctx, consoleTime)
 	defer cancel()
-	response, err := sendTo(ctx, address, token, http.MethodGet, "/api/events?"+query.Encode(), nil)
+	response, err := sendTo(ctx, address, token, http.MethodGet, path, nil)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer response.Body.Close()
 	if err := refusalIn(response); err != nil {
-		return nil, fmt.Errorf("the console at %s answers %s: %w", address, response.Status, err)
+		return fmt.Errorf("the console at %s answers %s: %w", address, response.Status, err)
 	}
-	var all []event.Event
-	if err := json.NewDecoder(io.LimitReader(response.Body, maxEvents)).Decode(&all); err != nil {
-		return nil, fmt.Errorf("the events of %s: %w", address, err)
+	if err := json.NewDecoder(io.LimitReader(response.Body, maxConsoleAnswer)).Decode(into); err != nil {
+		return fmt.Errorf("the answer of %s: %w", address, err)
 	}
-	return all, nil
+	return nil
 }

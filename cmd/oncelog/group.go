@@ -63,31 +63,56 @@ type lagRow struct {
 	Epoch       int32  `json:"epoch"`        // of the group; -1 for a classic one, whose members have none either
 	MemberEpoch int32  `json:"member_epoch"` // of the member that has the partition
 	MovesTo     string `json:"moves_to"`     // the client id of the member that gets the partition once this one has given it up
+
+	InFlight *inFlight `json:"in_flight,omitempty"` // of a share group, if a console shows it
 }
 
 func (a *app) groupDescribe() *cobra.Command {
-	return &cobra.Command{
+	var consoles eventFlags
+	cmd := &cobra.Command{
 		Use: "describe GROUP...", Aliases: []string{"lag"}, Short: "Show members, committed offsets and lag",
+		Long: `Show the members, committed offsets and lag of groups. A dash means that the broker
+has no such number yet.
+
+For a share group, the command also lists the records in flight: those that are locked,
+and those that are available again. This needs the console of an oncelog broker.`,
 		RunE: a.runWithClient(func(ctx context.Context, client *kgo.Client, groups []string) error {
 			admin := a.adminOf(client)
 			lags, err := admin.Lag(ctx, groups...)
 			if err != nil {
 				return err
 			}
-			found := newListing("GROUP", "STATE", "TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "CLIENT", "HOST", "MOVES-TO")
+			var all []lagRow
 			for _, g := range lags.Sorted() {
 				rows, err := describeRows(ctx, client, &g)
 				if err != nil {
 					return describeError(ctx, admin, g.Group, err)
 				}
-				for _, r := range rows {
-					found.add(r, r.Group, r.State, r.Topic, r.Partition, orDash(r.Committed), orDash(r.End), orDash(r.Lag),
-						r.Client, r.Host, r.MovesTo)
-				}
+				all = append(all, rows...)
 			}
-			return a.printListing(found)
+			if err := a.addInFlight(ctx, client, &consoles, all); err != nil {
+				return err
+			}
+			return a.printLags(all)
 		}),
 	}
+	consoles.on(cmd)
+	return cmd
+}
+
+func (a *app) printLags(rows []lagRow) error {
+	found := newListing("GROUP", "STATE", "TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "CLIENT", "HOST", "MOVES-TO")
+	for _, r := range rows {
+		committed, lag := r.Committed, r.Lag
+		if r.InFlight != nil && (lag < 0 || r.InFlight.Start > committed) { // the leader is ahead of the share coordinator
+			committed, lag = r.InFlight.Start, r.InFlight.Lag
+		}
+		found.add(r, r.Group, r.State, r.Topic, r.Partition, orDash(committed), orDash(r.End), orDash(lag), r.Client, r.Host, r.MovesTo)
+	}
+	if err := a.printListing(found); err != nil || a.format == "json" {
+		return err
+	}
+	return a.printInFlight(rows)
 }
 
 // describeRows describes the partitions of a group of any type.

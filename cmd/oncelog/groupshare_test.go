@@ -1,14 +1,24 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/conformance/sharegroup"
 )
 
 // What a worker of a share group prints is accepted, and the other commands show and change what is left.
 func TestShareGroupOnTheTerminal(t *testing.T) {
-	p := start(t, "dev", "--port", "0", "--headless", "--topic", "orders:1")
+	p := start(t, "dev", "--port", "0", "--console-port", "0", "--topic", "orders:1")
 	run := func(input string, args ...string) string {
 		t.Helper()
 		code, out, errOut := execute(t, input, append(args, "-b", p.Bootstrap)...)
@@ -25,7 +35,7 @@ func TestShareGroupOnTheTerminal(t *testing.T) {
 	describe := func() lagRow {
 		t.Helper()
 		var rows []lagRow
-		out := run("", "group", "describe", "packers", "-o", "json")
+		out := run("", "group", "describe", "packers", "--console", p.Console, "-o", "json")
 		if err := json.Unmarshal([]byte(out), &rows); err != nil || len(rows) != 1 {
 			t.Fatalf("%v in %s", err, out)
 		}
@@ -48,6 +58,131 @@ func TestShareGroupOnTheTerminal(t *testing.T) {
 	if out := run("", "group", "list"); strings.Contains(out, "packers") {
 		t.Errorf("the group is still there:\n%s", out)
 	}
+}
+
+// lockFour writes six records to orders, and returns a worker of the share group packers with the first four.
+func lockFour(t *testing.T, p *process) (*kgo.Client, []*kgo.Record) {
+	t.Helper()
+	if code, _, errOut := execute(t, "0\n1\n2\n3\n4\n5\n", "produce", "orders", "-b", p.Bootstrap); code != exitOK {
+		t.Fatal(errOut)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), hangs)
+	defer cancel()
+	admin, err := kgo.NewClient(kgo.SeedBrokers(p.Bootstrap))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer admin.Close()
+	settings := map[string]string{sharegroup.OffsetReset: "earliest", "share.record.lock.duration.ms": "60000"}
+	if err := sharegroup.Configure(ctx, admin, "packers", settings); err != nil {
+		t.Fatal(err)
+	}
+	f := consumeFlags{share: "packers", count: 4}
+	worker, err := kgo.NewClient(append(f.shareOptions([]string{"orders"}), kgo.SeedBrokers(p.Bootstrap), kgo.ClientID("worker-1"))...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(worker.Close)
+	got := worker.PollRecords(ctx, 4)
+	if got.Err() != nil || got.NumRecords() != 4 {
+		t.Fatalf("the worker got %d records, want 4: %v", got.NumRecords(), got.Err())
+	}
+	return worker, got.Records()
+}
+
+// describePackers runs group describe, and joins the columns with one space.
+func describePackers(t *testing.T, p *process, flags ...string) (out, errOut string) {
+	t.Helper()
+	code, out, errOut := execute(t, "", append([]string{"group", "describe", "packers", "-b", p.Bootstrap}, flags...)...)
+	if code != exitOK {
+		t.Fatalf("%v: exit %d, %s", flags, code, errOut)
+	}
+	t.Log("\n" + out + errOut)
+	return regexp.MustCompile(" +").ReplaceAllString(out, " "), errOut
+}
+
+func mustMatch(t *testing.T, out string, patterns ...string) {
+	t.Helper()
+	for _, pattern := range patterns {
+		if !regexp.MustCompile(pattern).MatchString(out) {
+			t.Errorf("no %q in:\n%s", pattern, out)
+		}
+	}
+}
+
+func TestDescribeShowsTheRecordsInFlight(t *testing.T) {
+	p := start(t, "dev", "--port", "0", "--console-port", "0", "--topic", "orders:1")
+	worker, got := lockFour(t, p)
+	out, _ := describePackers(t, p, "--console", p.Console)
+	mustMatch(t, out, `Stable orders 0 0 6 6 worker-1`, `packers orders 0 0-3 locked 1 [1-6]?\ds worker-1 \S+\n$`)
+	out, _ = describePackers(t, p, "--console", p.Console, "-o", "json")
+	mustMatch(t, out, `"committed_offset":-1,"end_offset":6,"lag":-1,`, `"in_flight":{"start_offset":0,"lag":6,"records":\[`+
+		`{"first":0,"last":3,"state":"acquired","deliveries":1,"member":"[^"]+","until_ms":\d+,"client_id":"worker-1","lock_left_ms":\d+}]`)
+
+	got[0].Ack(kgo.AckAccept)
+	got[1].Ack(kgo.AckRelease)
+	got[2].Ack(kgo.AckReject)
+	if err := worker.FlushAcks(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	var rows []struct {
+		InFlight struct{ Lag int64 } `json:"in_flight"`
+	}
+	current := func() bool { return rows[0].InFlight.Lag == 4 } // the console repeats its answer for a moment
+	untilLed(t, p, &rows, current, "group", "describe", "packers", "--console", p.Console)
+	out, _ = describePackers(t, p, "--console", p.Console)
+	mustMatch(t, out, `Stable orders 0 1 6 4 worker-1`, `MEMBER\npackers orders 0 1 available again 1 - - -\npackers orders 0 3 locked 1 `)
+}
+
+// startBesideMock starts a broker without a console, and serves a handler where commands look for its console.
+func startBesideMock(t *testing.T, handler http.Handler) *process {
+	t.Helper()
+	for range 5 {
+		p := start(t, "dev", "--port", "0", "--headless", "--topic", "orders:1")
+		l, err := net.Listen("tcp", consoleOf(p.Bootstrap))
+		if err != nil {
+			t.Log(err) // another program has the port
+			continue
+		}
+		mock := &httptest.Server{Listener: l, Config: &http.Server{Handler: handler}}
+		mock.Start()
+		t.Cleanup(mock.Close)
+		return p
+	}
+	t.Fatal("found no free port beside a broker")
+	return nil
+}
+
+func TestDescribeNeedsNoConsole(t *testing.T) {
+	answers := http.NewServeMux()
+	p := startBesideMock(t, answers)
+	lockFour(t, p)
+	const plain = `^GROUP .*\npackers Stable orders 0 - 6 - worker-1 .*\n$`
+	out, errOut := describePackers(t, p)
+	mustMatch(t, out, plain)
+	mustMatch(t, errOut, `^$`)
+	if out, _ := describePackers(t, p, "-o", "json"); strings.Contains(out, "in_flight") {
+		t.Errorf("nothing is known of the records: %s", out)
+	}
+	out, errOut = describePackers(t, p, "--console", consoleOf(p.Bootstrap))
+	mustMatch(t, out, plain)
+	mustMatch(t, errOut, `records in flight may be missing: .* 404`)
+
+	for path, cluster := range map[string]string{"/api/state": p.ClusterID, "/other/api/state": "other"} {
+		state := fmt.Appendf(nil, `{"at":"1970-01-01T00:00:01Z","cluster_id":%q,"groups":[{"id":"packers","offsets":[{"topic":"orders",
+			"lag":6,"more":7,"records":[{"last":3,"state":"acquired","deliveries":2,"member":"gone","until_ms":12000}]}]}]}`, cluster)
+		answers.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) {
+			if _, err := w.Write(state); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	out, errOut = describePackers(t, p)
+	mustMatch(t, out, `0-3 locked 2 11s - gone\n$`) // by the clock of the broker
+	mustMatch(t, errOut, `orders-0 in group packers: later ranges of records are not shown \(7\)`)
+	out, errOut = describePackers(t, p, "--console", consoleOf(p.Bootstrap)+"/other")
+	mustMatch(t, out, plain)
+	mustMatch(t, errOut, `shows another cluster`)
 }
 
 // A share group decides by itself where it begins and what it delivers.
