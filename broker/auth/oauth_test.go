@@ -219,7 +219,7 @@ func TestAFileOfKeysIsReadAtOnce(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		"\uFEFF" + string(keys) + "\r\n": "",
-		"\xff\xfe{\x00":                  "file:///keys: the file is UTF-16, save it as UTF-8",
+		"{\x00":                          "file:///keys: the file is UTF-16, save it as UTF-8",
 		"{\r\n\"keys\": [\r\n{,":         "file:///keys: line 3: not JSON",
 		"":                               "file:///keys: the file is empty",
 		`{"kty": "EC"}`:                  "file:///keys has no keys",

@@ -9,7 +9,7 @@ import (
 
 // A file with a password or users that cannot be read is named.
 func TestSmallFilesAreNamedInErrors(t *testing.T) {
-	for name, content := range map[string]string{"utf16": "\xff\xfea\x00", "long": strings.Repeat("a", maxSmallFile+1)} {
+	for name, content := range map[string]string{"utf16": "a\x00", "long": strings.Repeat("a", maxSmallFile+1)} {
 		path := filepath.Join(t.TempDir(), name)
 		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 			t.Fatal(err)

@@ -101,7 +101,7 @@ func TestWrongEventsAreNamedByTheirLines(t *testing.T) {
 			t.Errorf("%s\n got %v\nwant %s", line, err, want)
 		}
 	}
-	if _, err := ReadHistory(strings.NewReader("\xff\xfe{\x00\"\x00")); err == nil || !strings.Contains(err.Error(), "is UTF-16") {
+	if _, err := ReadHistory(strings.NewReader("{\x00\"\x00")); err == nil || !strings.Contains(err.Error(), "is UTF-16") {
 		t.Errorf("UTF-16: %v", err)
 	}
 }

@@ -1,9 +1,10 @@
 // Package textfile reads text files as people's editors save them.
 //
 // A byte-order mark at the beginning is passed over, and a line may end with LF,
-// CRLF or CR. Text that is not UTF-8 is refused, with the number of the line: read
-// as UTF-8, two names in another encoding can become one. Files are streamed, and
-// no more than a line is held in memory.
+// CRLF or CR. UTF-16 with such a mark, as PowerShell 5 writes it, is converted. Other
+// text that is not UTF-8 is refused, with the number of the line: read as UTF-8, two
+// names in another encoding can become one. Files are streamed, and no more than a
+// line is held in memory.
 //
 // The package knows nothing of what the lines say, but for the JSON in them.
 package textfile
@@ -17,7 +18,7 @@ import (
 	"unicode/utf8"
 )
 
-// ErrUTF16 says that a text is in UTF-16, as PowerShell 5 and some editors write it.
+// ErrUTF16 says that a text is in UTF-16 and is not converted: it has no byte-order mark, or is taken as bytes.
 var ErrUTF16 = errors.New("the file is UTF-16, save it as UTF-8")
 
 // ErrNotUTF8 says that a line is in another encoding, such as Latin-1.
@@ -35,6 +36,7 @@ func (e *LineError) Unwrap() error { return e.Err }
 // A Scanner reads a text line by line, like a bufio.Scanner. Lines that are blank
 // are given too: see Blank.
 type Scanner struct {
+	source  *converter
 	lines   *bufio.Scanner
 	maxLine int
 	bytes   bool // lines may be in any encoding
@@ -45,11 +47,12 @@ type Scanner struct {
 
 // NewScanner reads r. A line of more than maxLine bytes is an error.
 func NewScanner(r io.Reader, maxLine int) *Scanner {
-	lines := bufio.NewScanner(r)
+	source := &converter{in: bufio.NewReader(r)}
+	lines := bufio.NewScanner(source)
 	const lineEnd = 2 // bytes of CRLF
 	lines.Buffer(make([]byte, 0, min(maxLine+lineEnd, 64<<10)), maxLine+lineEnd)
 	lines.Split(splitLine)
-	return &Scanner{lines: lines, maxLine: maxLine}
+	return &Scanner{source: source, lines: lines, maxLine: maxLine}
 }
 
 // EndLinesAt makes this text the end of a line, and nothing else. Call it before Scan.
@@ -65,8 +68,11 @@ func (s *Scanner) EndLinesAt(end string) {
 	})
 }
 
-// TakeBytes takes lines that are not UTF-8 as they are, for data that is nobody's text.
-func (s *Scanner) TakeBytes() { s.bytes = true }
+// TakeBytes takes lines that are not UTF-8 as they are, for data that is nobody's text. Call it before Scan.
+func (s *Scanner) TakeBytes() {
+	s.bytes = true
+	s.source.decided = true // any bytes can look like a byte-order mark
+}
 
 // Scan goes to the next line. It is false at the end and at an error: see Err.
 func (s *Scanner) Scan() bool {
@@ -93,6 +99,8 @@ func (s *Scanner) Scan() bool {
 	switch {
 	case len(line) > s.maxLine:
 		s.err = s.tooLong(s.number)
+	case s.source.order != nil && !utf8.Valid(line):
+		s.err = &LineError{s.number, errHalfCharacter}
 	case !s.bytes && !utf8.Valid(line):
 		s.err = &LineError{s.number, ErrNotUTF8}
 	default:

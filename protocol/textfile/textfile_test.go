@@ -30,6 +30,8 @@ func TestLinesAreReadAsEditorsSaveThem(t *testing.T) {
 		"no end of the last line":   {"a\nb", []string{"a", "b"}},
 		"blank lines are counted":   {"a\n\n\r\nb", []string{"a", "", "", "b"}},
 		"byte-order mark":           {"\uFEFFa\r\nb", []string{"a", "b"}},
+		"UTF-16 of Windows":         {"\xff\xfe\xfc\x00\r\x00\n\x00\x3d\xd8\x00\xde", []string{"ü", "\U0001F600"}},
+		"UTF-16, big end first":     {"\xfe\xff\x00a\x00\n\x67\x71", []string{"a", "東"}},
 		"a mark alone":              {"\uFEFF", []string{""}},
 		"a mark inside is text":     {"a\uFEFF\n\uFEFFb", []string{"a\uFEFF", "\uFEFFb"}},
 		"nothing":                   {"", nil},
@@ -45,8 +47,10 @@ func TestLinesAreReadAsEditorsSaveThem(t *testing.T) {
 func TestTextThatCannotBeReadIsNamed(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
 		"Latin-1":                          {"a\nM\xfcller\n", "line 2: not UTF-8, save the file as UTF-8"},
-		"UTF-16 of Windows":                {"\xff\xfea\x00\r\x00\n\x00", "the file is UTF-16, save it as UTF-8"},
-		"UTF-16, big end first":            {"\xfe\xff\x00a\x00\n", "the file is UTF-16, save it as UTF-8"},
+		"UTF-16 that ends in a unit":       {"\xff\xfea\x00\n\x00b", "line 2: half a character of UTF-16; save the file as UTF-8"},
+		"UTF-16 that ends in a pair":       {"\xff\xfe\x3d\xd8", "line 1: half a character of UTF-16; save the file as UTF-8"},
+		"UTF-16 with half a pair":          {"\xff\xfe\n\x00\n\x00\x3d\xd8a\x00", "line 3: half a character of UTF-16; save the file as UTF-8"},
+		"half a mark":                      {"\xff", "line 1: not UTF-8, save the file as UTF-8"},
 		"UTF-16 with no mark":              {"a\x00b\x00\n\x00", "the file is UTF-16, save it as UTF-8"},
 		"UTF-16, big end first, no mark":   {"\x00a\x00b\x00\n", "the file is UTF-16, save it as UTF-8"},
 		"a long line":                      {"a\n123456789\nb\n", "line 2: longer than 8 bytes"},
@@ -167,7 +171,7 @@ func TestDocumentsAreReadAsEditorsSaveThem(t *testing.T) {
 		"":                                           "the file is empty",
 		"\n":                                         "the file is empty",
 		"{\n\"names\": [\"\xe9\"]}":                  "line 2: not UTF-8, save the file as UTF-8",
-		"\xfe\xff\x00{\x00}":                         "the file is UTF-16, save it as UTF-8",
+		"\x00{\x00}":                                 "the file is UTF-16, save it as UTF-8",
 	} {
 		var got string
 		v := sample{}
