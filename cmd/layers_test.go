@@ -39,7 +39,7 @@ var layers = map[string][]string{
 	"broker/auth":            {"protocol/lazy", "protocol/textfile"},
 	"broker/registry":        {"protocol/record", "broker/registry"},
 	"broker/registry/store":  {"protocol/record", "replication/shard"},
-	"broker/registry/schema": {"broker/registry/schema"},
+	"broker/registry/schema": {"protocol/lazy", "broker/registry/schema"},
 	"broker/fault":           {"protocol"},
 	"broker/console":         {"protocol", "broker/fault", "broker/console", "broker/brokertest", "conformance/wire", "conformance/sharegroup"}, // it stands beside any broker, as a client; brokertest is for tests
 	"broker/proxy":           {"protocol", "broker/fault", "broker/proxy", "conformance/wire"},

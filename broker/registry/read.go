@@ -32,6 +32,9 @@ func deployment(*view, *request) (any, []change, error) {
 	return map[string][]string{"attributes": {}}, nil, nil
 }
 
+// listAssociations has none. Java's serializers ask for those of each topic, and log a warning if they get no list.
+func listAssociations(*view, *request) (any, []change, error) { return []struct{}{}, nil, nil }
+
 func listTypes(*view, *request) (any, []change, error) {
 	return []schema.Kind{schema.JSON, schema.Protobuf, schema.Avro}, nil, nil
 }

@@ -32,6 +32,11 @@ func (s *sentSchema) id() int {
 // isEmpty says that the client sends no schema, but perhaps new metadata for the latest one.
 func (s *sentSchema) isEmpty() bool { return strings.TrimSpace(s.Text) == "" }
 
+// isDescriptor says that the client sends a Protobuf file in base64. The text of one has semicolons or braces.
+func (s *sentSchema) isDescriptor() bool {
+	return s.Kind == schema.Protobuf && !s.isEmpty() && !strings.ContainsAny(s.Text, ";{")
+}
+
 func (s *sentSchema) version(of subject) version {
 	return version{Subject: of.String(), Kind: cmp.Or(s.Kind, avro), References: s.References, Metadata: s.Metadata, Text: s.Text}
 }
@@ -59,7 +64,7 @@ func registerSchema(v *view, r *request) (any, []change, error) {
 			return nil, nil, err
 		}
 		if known := v.find(c, false, sent.Version == latestVersion); known != nil && sent.accepts(known) {
-			return r.registered(v, known, nil)
+			return r.registered(v, &sent, known, nil)
 		}
 	}
 	if err := v.checkMode(s, sent.id()); err != nil {
@@ -70,7 +75,7 @@ func registerSchema(v *view, r *request) (any, []change, error) {
 		return nil, nil, err
 	}
 	if known != nil {
-		return r.registered(v, known, nil)
+		return r.registered(v, &sent, known, nil)
 	}
 	if !v.imports(s) {
 		messages, err := v.check(next, with, v.living(s))
@@ -86,7 +91,7 @@ func registerSchema(v *view, r *request) (any, []change, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	return r.registered(v, &next.version, changes)
+	return r.registered(v, &sent, &next.version, changes)
 }
 
 // accepts says whether a version that is there is the one that the client wants. Without an id, a number is that of a new version.
@@ -98,7 +103,7 @@ func (s *sentSchema) accepts(known *version) bool {
 }
 
 // registered is the answer to a client that registers a schema.
-func (r *request) registered(v *view, one *version, changes []change) (any, []change, error) {
+func (r *request) registered(v *view, sent *sentSchema, one *version, changes []change) (any, []change, error) {
 	answer, _, err := r.format(v, one)
 	if err != nil {
 		return nil, nil, err
@@ -107,7 +112,7 @@ func (r *request) registered(v *view, one *version, changes []change) (any, []ch
 	told.Subject = ""
 	told.Time = 0
 	told.Deleted = nil
-	if told.Kind == schema.Protobuf && r.query.Get("format") == "" {
+	if sent.isDescriptor() && r.query.Get("format") == "" {
 		told.Text = "" // the client for Python remembers it, and then takes it for a serialized file
 	}
 	return told, changes, nil

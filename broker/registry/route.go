@@ -37,6 +37,7 @@ var routes = []route{
 	{http.MethodGet, "v1/metadata/id", clusterID},
 	{http.MethodGet, "v1/metadata/version", serverVersion},
 	{http.MethodGet, "v1/metadata/deployment", deployment},
+	{http.MethodGet, "associations/resources/{namespace}/{name}", listAssociations},
 	{http.MethodGet, "contexts", listContexts},
 	{http.MethodDelete, "contexts/{subject}", deleteContext},
 	{http.MethodGet, "subjects", listSubjects},

@@ -9,7 +9,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -22,6 +21,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
 	"google.golang.org/protobuf/types/dynamicpb"
+
+	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
 // maxDepth limits how deep messages are nested in a record, and braces in a file.
@@ -62,7 +63,7 @@ func (l *loader) load(name, text string) (*Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Schema{explicit: parsed.AST() == nil || strings.Contains(text, entryOption)}
+	s := &Schema{explicit: parsed.AST() == nil || entryOption().MatchString(text)}
 	s.canonical = printer{Result: parsed}.file()
 	var files linker.Files
 	for _, path := range parsed.FileDescriptorProto().Dependency {
@@ -104,11 +105,11 @@ func (l *loader) parse(name, text string, handler *reporter.Handler) (parser.Res
 	if err != nil {
 		return nil, err
 	}
-	return parser.ResultFromAST(tree, !strings.Contains(text, entryOption), handler) // people may not write that option
+	return parser.ResultFromAST(tree, !entryOption().MatchString(text), handler) // people may not write that option
 }
 
 // entryOption is in the text that the registry stores for a descriptor with a map.
-const entryOption = "option map_entry = true;"
+var entryOption = lazy.Regexp(`\boption\s+map_entry\s*=\s*true\s*;`)
 
 // markEntries marks the messages with that option as those for the entries of maps.
 func markEntries(messages []*descriptorpb.DescriptorProto) {
@@ -123,11 +124,12 @@ func markEntries(messages []*descriptorpb.DescriptorProto) {
 	}
 }
 
+var commentsAndStrings = lazy.Regexp(`(?s)//[^\n]*|/\*.*?\*/|"(\\.|[^"\\])*"|'(\\.|[^'\\])*'`)
+
 // tooDeep finds values in values, of which the parser takes any number. Braces in comments and strings do not count.
 func tooDeep(text string) bool {
-	ignored := regexp.MustCompile(`(?s)//[^\n]*|/\*.*?\*/|"(\\.|[^"\\])*"|'(\\.|[^'\\])*'`)
 	depth := 0
-	for _, char := range ignored.ReplaceAllLiteralString(text, "") {
+	for _, char := range commentsAndStrings().ReplaceAllLiteralString(text, "") {
 		switch char {
 		case '{', '[', '<':
 			depth++
