@@ -18,6 +18,11 @@ KGO      := v1.22.2
 
 .PHONY: help dev build cross test race check golden fuzz examples demos pages sim chaos crash judge fulldisk baddisk planted verify bench failover group idle idle3 conform matrix interop registry schemas clients kgo streams verifiable refused proxied demos-kafka tools tools-golden reassign released rolling record-release govulncheck image packages containers release try frameworks lint site soak
 
+# With the flags of make build, these use the packages that it has compiled, also those of a clone in another folder.
+SAME_BUILD := test race check golden released sim planted pages site cross
+$(SAME_BUILD): export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
+$(filter-out race,$(SAME_BUILD)): export CGO_ENABLED := 0
+
 ##@ Build
 
 dev: build ## build the program, and start a broker with a web page that can inject faults
@@ -41,11 +46,9 @@ site: ## build the playground, a page with the broker inside, into dist/site
 	rm -rf dist/site
 	$(GO) run ./cmd/oncelog/playground/site dist/site
 
-# What is not run needs no optimizing, and builds in two thirds of the time. make release builds all six.
-cross: ## check that it builds for each system, each processor and browsers
-	@for t in linux/arm64 darwin/arm64 windows/amd64; do \
-		echo "build $$t"; GOOS=$${t%/*} GOARCH=$${t#*/} CGO_ENABLED=0 $(GO) build -trimpath -gcflags='all=-N -l' -o /dev/null ./cmd/oncelog || exit 1; done
-	GOOS=js GOARCH=wasm $(GO) build -trimpath -gcflags=all=-l -o /dev/null ./cmd/oncelog/playground/worker
+# make site builds the program for browsers, and make release all others.
+cross: ## check the program's types for each system and each processor
+	cd tools && $(GO) run ./cross linux/arm64 darwin/arm64 windows/amd64
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^##@ / {print "\n" substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  %-15s %s\n", $$1, $$2}' Makefile
