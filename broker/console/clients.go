@@ -32,7 +32,7 @@ const (
 // the brokers. A producer is kept between requests, so that it keeps its producer id.
 type clients struct {
 	options []kgo.Opt
-	show    reader
+	text    Text
 	ctx     context.Context
 	cancel  context.CancelFunc
 	sent    atomic.Uint64 // records
@@ -62,9 +62,9 @@ type producer struct {
 	open   bool          // a transaction is; it belongs to who has the turn
 }
 
-func newClients(options []kgo.Opt, show reader) *clients {
+func newClients(options []kgo.Opt, text Text) *clients {
 	c := &clients{
-		options: options, show: show, sending: make(chan struct{}, maxSends), reading: make(chan struct{}, maxReads),
+		options: options, text: text, sending: make(chan struct{}, maxSends), reading: make(chan struct{}, maxReads),
 		producers: map[producerKind]*producer{}, workers: map[string]*worker{},
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())

@@ -70,7 +70,7 @@ func (c *clients) serveRead(w http.ResponseWriter, r *http.Request) {
 	}
 	defer client.Close()
 	tell := beginStream(w)
-	if why := read(ctx, client, c.show, tell); why != nil {
+	if why := read(ctx, client, c.text.reader(query.Get("topic"), false), tell); why != nil {
 		_ = tell(map[string]string{"ended": why.Error()}) // the reader has gone if this fails
 	}
 }
@@ -96,7 +96,7 @@ func beginStream(w http.ResponseWriter) (tell func(any) error) {
 var errReadingEnded = errors.New("this reader has ended: start another")
 
 func readRecordOf(r *kgo.Record, show reader) ReadRecord {
-	return ReadRecord{r.Partition, Record{r.Offset, show(r.Key), show(r.Value)}}
+	return ReadRecord{r.Partition, Record{r.Offset, show(true, r.Key), show(false, r.Value)}}
 }
 
 // read tells records until there is a reason to end.

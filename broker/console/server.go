@@ -40,7 +40,7 @@ type Config struct {
 	// /api/records sends and reads. nil: there are none.
 	Records []kgo.Opt
 	// Text makes text of keys and values that have a schema. nil: they are shown as they are.
-	Text func([]byte) []byte
+	Text Text
 	// Why serves /api/why. nil: the page says what it knows itself.
 	Why http.Handler
 	// Wait serves what is below /api/wait. nil: nobody can wait here.
@@ -111,7 +111,7 @@ func New(cfg Config) *Server {
 	}
 	var records http.Handler
 	if cfg.Records != nil {
-		s.clients = newClients(cfg.Records, s.cfg.show)
+		s.clients = newClients(cfg.Records, s.cfg.Text)
 		records = s.clients.handler()
 	}
 	for _, path := range []string{"/api/records", "/api/records/", "/api/topics"} {

@@ -108,7 +108,7 @@ func (n *node) fetch(ctx context.Context, of []*led) error {
 	for _, t := range answer.Topics {
 		for _, p := range t.Partitions {
 			if l := n.find(cmp.Or(t.Topic, n.names[t.TopicID]), p.Partition); l != nil && p.ErrorCode == 0 {
-				l.tail.take(p.RecordBatches, n.cfg.reader(l.internal))
+				l.tail.take(p.RecordBatches, n.cfg.Text.reader(l.topic, l.internal))
 				l.HighWatermark, l.LastStableOffset = max(l.HighWatermark, p.HighWatermark), max(l.LastStableOffset, p.LastStableOffset)
 			}
 		}
@@ -128,22 +128,22 @@ func (t *tail) take(raw []byte, show reader) {
 }
 
 // A reader makes text of a key or value. nil: records are not shown.
-type reader func([]byte) string
+type reader func(key bool, b []byte) string
+
+// A Text makes text of a key or value of a topic with its schema. It returns other bytes as they are.
+type Text func(topic string, key bool, b []byte) []byte
 
 // reader is the one for a topic.
-func (c *Config) reader(internal bool) reader {
+func (text Text) reader(topic string, internal bool) reader {
 	if internal {
 		return nil
 	}
-	return c.show
-}
-
-// show makes text of a key or value, with its schema if there is one.
-func (c *Config) show(b []byte) string {
-	if c.Text != nil {
-		b = c.Text(b)
+	return func(key bool, b []byte) string {
+		if text != nil {
+			b = text(topic, key, b)
+		}
+		return shorten(b)
 	}
-	return shorten(b)
 }
 
 // batchesFrom reads whole batches, without those that lie before an offset.
@@ -184,7 +184,7 @@ func batchOf(b record.Batch, show reader, buffers *record.Buffers) Batch {
 		if err != nil || len(one.Records) == maxRecords {
 			break // too large to be looked into, or of a codec that is not known here
 		}
-		one.Records = append(one.Records, Record{r.Offset, show(r.Key), show(r.Value)})
+		one.Records = append(one.Records, Record{r.Offset, show(true, r.Key), show(false, r.Value)})
 	}
 	return one
 }

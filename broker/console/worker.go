@@ -80,7 +80,8 @@ func (c *clients) serveWorker(w http.ResponseWriter, r *http.Request) {
 	defer c.dismiss(number)
 	tell := beginStream(w)
 	if err := tell(map[string]string{"worker": number}); err == nil {
-		_ = tell(map[string]string{"ended": one.work(ctx, c.show, tell).Error()}) // the reader has gone if this fails
+		show := c.text.reader(query.Get("topic"), false)
+		_ = tell(map[string]string{"ended": one.work(ctx, show, tell).Error()}) // the reader has gone if this fails
 	}
 }
 

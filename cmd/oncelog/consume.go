@@ -260,10 +260,12 @@ func (f *consumeFlags) poll(ctx context.Context, client *kgo.Client, out *bufio.
 
 // write prints one record as the flags ask.
 func (f *consumeFlags) write(out *bufio.Writer, record *kgo.Record) error {
+	key := f.schemas.Text(serde.Place{Topic: record.Topic, Key: true}, record.Key)
+	value := f.schemas.Text(serde.Place{Topic: record.Topic}, record.Value)
 	if f.json {
 		line := fixture.RecordOf(record)
-		line.KeyJSON = f.decoded(record.Key)
-		line.ValueJSON = f.decoded(record.Value)
+		line.KeyJSON = asJSON(key, record.Key)
+		line.ValueJSON = asJSON(value, record.Value)
 		return json.NewEncoder(out).Encode(line)
 	}
 	if record.Attrs.IsControl() {
@@ -277,15 +279,15 @@ func (f *consumeFlags) write(out *bufio.Writer, record *kgo.Record) error {
 	_, err := strings.NewReplacer(
 		"%t", record.Topic, "%p", strconv.Itoa(int(record.Partition)), "%o", strconv.FormatInt(record.Offset, 10),
 		"%T", strconv.FormatInt(record.Timestamp.UnixMilli(), 10),
-		"%k", string(f.schemas.Text(record.Key)), "%v", string(f.schemas.Text(record.Value)),
+		"%k", string(key), "%v", string(value),
 		"%h", strings.Join(headers, ","), `\n`, "\n", `\t`, "\t", "%%", "%",
 	).WriteString(out, f.format)
 	return err
 }
 
-// decoded is a key or value as JSON, nil if it was written without a schema.
-func (f *consumeFlags) decoded(b []byte) json.RawMessage {
-	if text := f.schemas.Text(b); !bytes.Equal(text, b) {
+// asJSON is the text of a key or value b, nil if b was written without a schema.
+func asJSON(text, b []byte) json.RawMessage {
+	if !bytes.Equal(text, b) {
 		return text
 	}
 	return nil

@@ -171,13 +171,13 @@ func (a *app) encoder(ctx context.Context, f *registryFlags, topic, with string)
 		return nil, usage("--schema needs a schema registry: start oncelog dev --schema-registry, or pass --schema-registry http://%s",
 			defaultRegistry)
 	}
-	subject := topic + "-value"
+	values := serde.Place{Topic: topic}
 	id, err := strconv.Atoi(with)
 	kind, isFile := kinds[strings.ToLower(filepath.Ext(with))]
 	switch {
 	case err == nil:
 	case with == "latest":
-		if id, err = c.Latest(ctx, subject); err != nil {
+		if id, err = c.Latest(ctx, values.Subject()); err != nil {
 			return nil, err
 		}
 	case !isFile:
@@ -187,18 +187,18 @@ func (a *app) encoder(ctx context.Context, f *registryFlags, topic, with string)
 		if err != nil {
 			return nil, usage("--schema: %w", err)
 		}
-		if id, err = c.Register(ctx, subject, kind, text); err != nil {
+		if id, err = c.Register(ctx, values.Subject(), kind, text); err != nil {
 			return nil, err
 		}
 	}
-	if _, err := c.Schema(ctx, id); err != nil {
+	if _, err := c.Schema(ctx, values, id); err != nil {
 		return nil, err
 	}
 	return func(value []byte) ([]byte, error) {
 		if !json.Valid(value) {
 			return nil, errors.New("with --schema, a value must be JSON")
 		}
-		return c.Encode(ctx, id, value)
+		return c.Encode(ctx, values, id, value)
 	}, nil
 }
 

@@ -1,6 +1,6 @@
 // Package serde converts records to JSON and back with schemas of any registry that has Confluent's API.
 //
-// Such a key or value begins with a byte 0 and the id of its schema. A Client asks for each schema once.
+// Such a key or value begins with a byte 0 and the id of its schema. A Client asks for each schema of a subject once.
 package serde
 
 import (
@@ -32,7 +32,27 @@ type Client struct {
 	HTTP *http.Client // logs in if the URL has none, and the registry asks for it
 
 	mu    sync.Mutex // guards the field below
-	known map[int]*answer
+	known map[question]*answer
+}
+
+// A Place is where keys or values are. Each context of a registry gives its own ids, so an id alone does not name a schema.
+type Place struct {
+	Topic string
+	Key   bool // false: the values
+}
+
+// Subject is the name under which serializers register the schemas of the place. Source: TopicNameStrategy.
+func (p Place) Subject() string {
+	if p.Key {
+		return p.Topic + "-key"
+	}
+	return p.Topic + "-value"
+}
+
+// A question is for a schema. Only the registry can tell in which context a subject is, so places do not share answers.
+type question struct {
+	at Place
+	id int
 }
 
 // An answer is a schema, or why there is none.
@@ -45,6 +65,7 @@ type answer struct {
 // A stored schema is one as the registry tells it.
 type stored struct {
 	ID         int                `json:"id"`
+	Subject    string             `json:"subject,omitempty"` // with its context; older registries leave it out
 	Kind       schema.Kind        `json:"schemaType,omitempty"`
 	Text       string             `json:"schema"`
 	References []schema.Reference `json:"references,omitempty"`
@@ -84,33 +105,33 @@ func (c *Client) ask(ctx context.Context, method, path string, body, into any) e
 	return fmt.Errorf("the schema registry at %s answers: %s", request.URL.Host, refusal.Message)
 }
 
-// Schema returns the schema with an id.
-func (c *Client) Schema(ctx context.Context, id int) (*schema.Schema, error) {
+// Schema returns the schema that an id means at a place. Source: CachedSchemaRegistryClient.getSchemaBySubjectAndId.
+func (c *Client) Schema(ctx context.Context, at Place, id int) (*schema.Schema, error) {
 	c.mu.Lock()
-	found := c.known[id]
+	found := c.known[question{at, id}]
 	c.mu.Unlock()
 	if found != nil && (found.err == nil || time.Now().Before(found.until)) {
 		return found.schema, found.err
 	}
 	var one stored
-	err := c.ask(ctx, http.MethodGet, fmt.Sprint("/schemas/ids/", id), nil, &one)
+	err := c.ask(ctx, http.MethodGet, fmt.Sprintf("/schemas/ids/%d?subject=%s", id, url.QueryEscape(at.Subject())), nil, &one)
 	found = &answer{err: err, until: time.Now().Add(failureTime)}
 	if err == nil {
 		found.schema, found.err = c.parse(ctx, &one)
 	}
 	if ctx.Err() == nil || errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		c.remember(id, found)
+		c.remember(question{at, id}, found)
 	}
 	return found.schema, found.err
 }
 
-func (c *Client) remember(id int, one *answer) {
+func (c *Client) remember(asked question, one *answer) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.known == nil || len(c.known) >= maxKnown {
-		c.known = map[int]*answer{}
+		c.known = map[question]*answer{}
 	}
-	c.known[id] = one
+	c.known[asked] = one
 }
 
 // parse reads a schema, and asks for those that it refers to.
@@ -119,15 +140,25 @@ func (c *Client) parse(ctx context.Context, one *stored) (*schema.Schema, error)
 		one.Kind = schema.Avro
 	}
 	var needed []schema.Named
-	if err := c.collect(ctx, one.References, map[string]bool{}, &needed); err != nil {
+	if err := c.collect(ctx, one, map[string]bool{}, &needed); err != nil {
 		return nil, err
 	}
 	return schema.ParseStored(one.Kind, one.Text, needed)
 }
 
-// collect adds what some references name, each schema after those that it needs itself.
-func (c *Client) collect(ctx context.Context, references []schema.Reference, known map[string]bool, needed *[]schema.Named) error {
-	for _, r := range references {
+// qualified is the subject of a reference. If it names no context, it is in that of the schema.
+func (s *stored) qualified(r schema.Reference) string {
+	name := strings.TrimPrefix(r.Subject, ":.:") // the default context counts as none
+	if !strings.HasPrefix(s.Subject, ":.") || strings.HasPrefix(name, ":.") {
+		return name
+	}
+	within, _, _ := strings.Cut(s.Subject[1:], ":")
+	return ":" + within + ":" + name
+}
+
+// collect adds what a schema refers to, each schema after those that it needs itself.
+func (c *Client) collect(ctx context.Context, of *stored, known map[string]bool, needed *[]schema.Named) error {
+	for _, r := range of.References {
 		if known[r.Name] {
 			continue
 		}
@@ -135,11 +166,11 @@ func (c *Client) collect(ctx context.Context, references []schema.Reference, kno
 			return fmt.Errorf("the schema refers to more than %d others", maxKnown)
 		}
 		var one stored
-		path := fmt.Sprintf("/subjects/%s/versions/%d?deleted=true", url.PathEscape(r.Subject), r.Version)
+		path := fmt.Sprintf("/subjects/%s/versions/%d?deleted=true", url.PathEscape(of.qualified(r)), r.Version)
 		if err := c.ask(ctx, http.MethodGet, path, nil, &one); err != nil {
 			return err
 		}
-		if err := c.collect(ctx, one.References, known, needed); err != nil {
+		if err := c.collect(ctx, &one, known, needed); err != nil {
 			return err
 		}
 		*needed = append(*needed, schema.Named{Name: r.Name, Text: one.Text})

@@ -23,12 +23,12 @@ func idOf(b []byte) (id int, ok bool) {
 }
 
 // Decode converts a key or value to JSON. ok is false if it was written without a schema.
-func (c *Client) Decode(ctx context.Context, b []byte) (json []byte, ok bool, err error) {
+func (c *Client) Decode(ctx context.Context, at Place, b []byte) (json []byte, ok bool, err error) {
 	id, ok := idOf(b)
 	if !ok {
 		return nil, false, nil
 	}
-	known, err := c.Schema(ctx, id)
+	known, err := c.Schema(ctx, at, id)
 	if err == nil {
 		json, err = known.Decode(b[header:])
 	}
@@ -42,21 +42,21 @@ func (c *Client) Decode(ctx context.Context, b []byte) (json []byte, ok bool, er
 const lookTime = 500 * time.Millisecond
 
 // Text returns a key or value as people read it: as JSON, or as it is if there is no schema for it.
-func (c *Client) Text(b []byte) []byte {
+func (c *Client) Text(at Place, b []byte) []byte {
 	if _, ok := idOf(b); !ok || c == nil {
 		return b
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), lookTime)
 	defer cancel()
-	if json, _, err := c.Decode(ctx, b); err == nil {
+	if json, _, err := c.Decode(ctx, at, b); err == nil {
 		return json
 	}
 	return b
 }
 
 // Encode converts JSON to a value with the schema of an id.
-func (c *Client) Encode(ctx context.Context, id int, json []byte) ([]byte, error) {
-	known, err := c.Schema(ctx, id)
+func (c *Client) Encode(ctx context.Context, at Place, id int, json []byte) ([]byte, error) {
+	known, err := c.Schema(ctx, at, id)
 	if err != nil {
 		return nil, err
 	}

@@ -24,5 +24,8 @@ func (h Here) SchemaRegistry(logger *slog.Logger) http.Handler {
 // OpenRegistry gives the cluster a schema registry. The console page uses it as the brokers themselves would.
 func (c *Cluster) OpenRegistry(own auth.Client, logger *slog.Logger) {
 	c.registry = c.Brokers.SchemaRegistry(logger)
-	c.text = serde.Within(c.registry, own.User, own.Password).Text
+	schemas := serde.Within(c.registry, own.User, own.Password)
+	c.text = func(topic string, key bool, b []byte) []byte {
+		return schemas.Text(serde.Place{Topic: topic, Key: key}, b)
+	}
 }

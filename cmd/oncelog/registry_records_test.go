@@ -1,0 +1,131 @@
+package main
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/oncelog/oncelog/broker/console"
+)
+
+// A withSchemas is a broker with a schema registry and a page.
+type withSchemas struct {
+	*testing.T
+	p *process
+}
+
+func startWithSchemas(t *testing.T) withSchemas {
+	t.Setenv(registryVariable, "")
+	return withSchemas{t, start(t, "dev", "--port", "0", "--console-port", "0", "--schema-registry=localhost:0")}
+}
+
+// ask sends a request that must succeed, and reads the first JSON value of the answer, which can be an event.
+func (w withSchemas) ask(method, url, body string, into any) {
+	w.Helper()
+	ctx, cancel := context.WithTimeout(w.Context(), hangs)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
+	if err != nil {
+		w.Fatal(err)
+	}
+	answer, err := http.DefaultClient.Do(request)
+	if err != nil {
+		w.Fatal(err)
+	}
+	defer answer.Body.Close()
+	if answer.StatusCode >= http.StatusMultipleChoices {
+		text, err := io.ReadAll(answer.Body)
+		w.Fatalf("%s %s: %s %s %v", method, url, answer.Status, text, err)
+	}
+	if answer.Header.Get("Content-Type") == "text/event-stream" {
+		_, err = io.CopyN(io.Discard, answer.Body, int64(len("data: ")))
+	}
+	if err == nil && into != nil {
+		err = json.NewDecoder(answer.Body).Decode(into)
+	}
+	if err != nil {
+		w.Fatal(url, err)
+	}
+}
+
+// oneField is an Avro record.
+func oneField(name, field, kind string) string {
+	return fmt.Sprintf(`{"type":"record","name":%q,"fields":[{"name":%q,"type":%q}]}`, name, field, kind)
+}
+
+// register stores a schema. Each reference is to the first version of a subject, and has its name.
+func (w withSchemas) register(subject, schema string, references ...string) {
+	w.Helper()
+	for i, name := range references {
+		references[i] = fmt.Sprintf(`{"name":%q,"subject":%q,"version":1}`, name, name)
+	}
+	body := fmt.Sprintf(`{"schema":%q,"references":[%s]}`, schema, strings.Join(references, ","))
+	w.ask(http.MethodPost, w.p.SchemaRegistry+"/subjects/"+subject+"/versions", body, nil)
+}
+
+// run runs a command that must succeed.
+func (w withSchemas) run(in, line string) (out, errOut string) {
+	w.Helper()
+	code, out, errOut := execute(w.T, in, append(strings.Fields(line), "-b", w.p.Bootstrap)...)
+	if code != exitOK {
+		w.Fatalf("%s: exit %d, %s", line, code, errOut)
+	}
+	return out, errOut
+}
+
+// recordLine is a record for produce --input json, or for a fixture.
+func recordLine(topic, key, value string) string {
+	return fmt.Sprintf(`{"topic":%q,"key_base64":%q,"value_base64":%q}`+"\n", topic, inBase64(key), inBase64(value))
+}
+
+func inBase64(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
+
+// wantOnPage checks the first record of a topic, as a reader of the page and its picture of the log show it.
+func (w withSchemas) wantOnPage(topic string, want console.Record) {
+	w.Helper()
+	var read console.ReadRecord
+	if w.ask(http.MethodGet, w.p.Console+"/api/records?topic="+topic, "", &read); read.Record != want {
+		w.Fatalf("a reader of the page gets %+v, want %+v", read.Record, want)
+	}
+	var got console.Record
+	for began := time.Now(); got != want; { // the state can be that of a moment ago
+		if time.Since(began) > hangs {
+			w.Fatalf("the page shows %+v, want %+v", got, want)
+		}
+		var state console.State
+		w.ask(http.MethodGet, w.p.Console+"/api/state", "", &state)
+		for _, t := range state.Topics {
+			if t.Name == topic && len(t.Partitions[0].Batches) > 0 {
+				got = t.Partitions[0].Batches[0].Records[0]
+			}
+		}
+	}
+}
+
+// Each context gives its own ids, so the subject of a key or value decides which schema an id means.
+func TestRecordsWithSchemasOfContexts(t *testing.T) {
+	w := startWithSchemas(t)
+	w.register("Part", oneField("Part", "plain", "long"))
+	w.register("users-value", oneField("User", "user", "long"))
+	w.register(":.test:Part", oneField("Part", "tested", "long"))
+	w.register(":.test:orders-value", oneField("Order", "order", "Part"), "Part")
+	w.register(":.keys:orders-key", oneField("Key", "key", "long"))
+
+	w.run(recordLine("orders", "\x00\x00\x00\x00\x01\x02", "\x00\x00\x00\x00\x02\x04"), "produce orders --input json")
+	w.run(`{"order":{"tested":3}}`, "produce orders --schema latest")
+	w.run(`{"order":{"tested":4}}`, "produce orders --schema 2")
+	w.run(`{"user":5}`, "produce users --schema 2")
+	out, errOut := w.run("", `consume orders users --exit-at-end --format %k%v\n`)
+	for _, want := range []string{`{"key":1}{"order":{"tested":2}}`, `{"order":{"tested":3}}`, `{"order":{"tested":4}}`, `{"user":5}`} {
+		if !strings.Contains(out, want+"\n") {
+			t.Errorf("%s is missing in %q, %s", want, out, errOut)
+		}
+	}
+	w.wantOnPage("orders", console.Record{Key: `{"key":1}`, Value: `{"order":{"tested":2}}`})
+}
