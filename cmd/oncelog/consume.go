@@ -2,7 +2,7 @@ package main
 
 import (
 	"bufio"
-	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,7 +17,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/fixture"
-	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 )
 
@@ -33,7 +32,7 @@ type consumeFlags struct {
 	format      string
 	json        bool
 	registry    registryFlags
-	schemas     *serde.Client // nil: there is no schema registry
+	schemas     *deserializer
 }
 
 func (a *app) consumeCommand() *cobra.Command {
@@ -58,7 +57,8 @@ new group begins, by default at the end.
 %v value, %h headers, \n and \t.
 
 Keys and values that were written with a schema are shown as JSON. --json has them in
-key_json and value_json.
+key_json and value_json. If one cannot be decoded, its bytes are shown, and stderr says why,
+once for each cause.
 
 --json prints one object a line, which produce --input json reads. It has key_base64,
 value_base64 and headers_base64 where text would lose information: bytes that are not
@@ -145,7 +145,7 @@ func (a *app) consume(ctx context.Context, topics []string, f *consumeFlags) err
 	if err != nil {
 		return err
 	}
-	if f.schemas, err = a.schemas(&f.registry); err != nil {
+	if f.schemas, err = a.deserializer(&f.registry); err != nil {
 		return err
 	}
 	reading, stop := context.WithCancel(ctx)
@@ -260,12 +260,10 @@ func (f *consumeFlags) poll(ctx context.Context, client *kgo.Client, out *bufio.
 
 // write prints one record as the flags ask.
 func (f *consumeFlags) write(out *bufio.Writer, record *kgo.Record) error {
-	key := f.schemas.Text(serde.Place{Topic: record.Topic, Key: true}, record.Key)
-	value := f.schemas.Text(serde.Place{Topic: record.Topic}, record.Value)
 	if f.json {
 		line := fixture.RecordOf(record)
-		line.KeyJSON = asJSON(key, record.Key)
-		line.ValueJSON = asJSON(value, record.Value)
+		line.KeyJSON = f.schemas.json(record, "key", record.Key)
+		line.ValueJSON = f.schemas.json(record, "value", record.Value)
 		return json.NewEncoder(out).Encode(line)
 	}
 	if record.Attrs.IsControl() {
@@ -276,19 +274,17 @@ func (f *consumeFlags) write(out *bufio.Writer, record *kgo.Record) error {
 	for i, h := range record.Headers {
 		headers[i] = h.Key + "=" + string(h.Value)
 	}
+	text := func(verb, part string, b []byte) string {
+		if !strings.Contains(f.format, verb) { // no reason is given for what is not printed
+			return ""
+		}
+		return cmp.Or(string(f.schemas.json(record, part, b)), string(b))
+	}
 	_, err := strings.NewReplacer(
 		"%t", record.Topic, "%p", strconv.Itoa(int(record.Partition)), "%o", strconv.FormatInt(record.Offset, 10),
 		"%T", strconv.FormatInt(record.Timestamp.UnixMilli(), 10),
-		"%k", string(key), "%v", string(value),
+		"%k", text("%k", "key", record.Key), "%v", text("%v", "value", record.Value),
 		"%h", strings.Join(headers, ","), `\n`, "\n", `\t`, "\t", "%%", "%",
 	).WriteString(out, f.format)
 	return err
-}
-
-// asJSON is the text of a key or value b, nil if b was written without a schema.
-func asJSON(text, b []byte) json.RawMessage {
-	if !bytes.Equal(text, b) {
-		return text
-	}
-	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/url"
@@ -16,10 +17,12 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/auth"
 	"github.com/oncelog/oncelog/broker/registry/schema"
 	"github.com/oncelog/oncelog/broker/registry/serde"
+	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/textfile"
@@ -152,6 +155,57 @@ func (t loggedIn) RoundTrip(r *http.Request) (*http.Response, error) {
 		r.Header.Set("Authorization", "Bearer "+token)
 	}
 	return t.next.RoundTrip(r)
+}
+
+// A deserializer converts keys and values to JSON, and says once for each cause why it cannot.
+type deserializer struct {
+	schemas *serde.Client // nil: there is no schema registry
+	off     bool          // the user wants the bytes
+	notes   io.Writer
+	told    map[cause]bool
+}
+
+// A cause has no id of a schema: in binary data, each record can seem to have another one.
+type cause struct {
+	at     serde.Place // zero if the cause is the same for all topics
+	kind   error
+	status int // of a refusal
+}
+
+func (a *app) deserializer(f *registryFlags) (*deserializer, error) {
+	schemas, err := a.schemas(f)
+	return &deserializer{schemas, cmp.Or(f.url, os.Getenv(registryVariable)) == "none", a.err, map[cause]bool{}}, err
+}
+
+// longSize is how many bytes a number of Kafka's LongSerializer has. Many of them, such as times, begin like the id of a schema.
+const longSize = 8
+
+// json converts b, which is the part "key" or "value" of a record. It returns nil if it cannot.
+func (d *deserializer) json(r *kgo.Record, part string, b []byte) json.RawMessage {
+	why := cause{at: serde.Place{Topic: r.Topic, Key: part == "key"}}
+	text, err := d.schemas.Decode(why.at, b)
+	var refusal serde.Refusal
+	switch {
+	case err == nil || d.off || r.Attrs.IsControl():
+		return text
+	case errors.Is(err, serde.ErrMismatch):
+		why.kind = serde.ErrMismatch
+	case len(b) == longSize:
+		return nil
+	case errors.Is(err, serde.ErrNoRegistry):
+		why = cause{kind: serde.ErrNoRegistry}
+		err = fmt.Errorf("%w; pass --schema-registry URL, or --schema-registry none if the records have no schemas", err)
+	case errors.Is(err, serde.ErrNoAnswer):
+		why = cause{kind: serde.ErrNoAnswer}
+	case errors.As(err, &refusal):
+		why.status = refusal.Status
+	}
+	if !d.told[why] {
+		d.told[why] = true
+		fmt.Fprintf(d.notes, "the %s at %s-%d offset %d is shown as bytes: %s\n", part, r.Topic, r.Partition, r.Offset,
+			explain.Printable(err.Error()))
+	}
+	return nil
 }
 
 // kinds are the schemas that files with these endings have.

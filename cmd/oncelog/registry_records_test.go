@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -128,4 +130,48 @@ func TestRecordsWithSchemasOfContexts(t *testing.T) {
 		}
 	}
 	w.wantOnPage("orders", console.Record{Key: `{"key":1}`, Value: `{"order":{"tested":2}}`})
+}
+
+// consume says once for each cause why it shows bytes, and nothing about data that is unlikely to have a schema.
+func TestConsumeSaysWhyRecordsAreNotDecoded(t *testing.T) {
+	w := startWithSchemas(t)
+	w.register("orders-value", oneField("Order", "id", "long"))
+	const long = "\x00\x00\x01\x9b\x56\x78\x9a\xbc" // a time in ms
+	values := []string{
+		"text", "\x00\x00\x00\x00\x00\x02", long, "\x00\x00\x00\x00\x07\x02", "\x00\x00\x00\x00\x08\x02",
+		"\x00\x00\x00\x00\x01\x02\x02", "\x00\x00\x00\x00\x01", "\x00\x00\x00\x00\x01\x02",
+	}
+	lines := ""
+	for _, value := range values {
+		lines += recordLine("orders", long, value)
+	}
+	w.run(lines, "produce orders --input json")
+	check := func(flags string, want ...string) (out string) {
+		t.Helper()
+		out, errOut := w.run("", "consume orders --exit-at-end "+flags)
+		said := slices.Collect(strings.Lines(errOut))
+		if !slices.EqualFunc(said, want, strings.HasPrefix) {
+			t.Errorf("%s: got %q, want lines that begin with %q", flags, said, want)
+		}
+		return out
+	}
+	const shown = "the value at orders-0 offset %d is shown as bytes: schema %d: "
+	unknown := fmt.Sprintf(shown, 3, 7) + "the schema registry at " + strings.TrimPrefix(w.p.SchemaRegistry, "http://") +
+		" answers: Schema 7 not found"
+	mismatch := fmt.Sprintf(shown, 5, 1) + "the bytes do not fit the schema: 1 bytes are left"
+	if out, want := check("--format %v", unknown, mismatch), strings.Join(values[:7], "")+`{"id":1}`; out != want {
+		t.Errorf("got %q, want %q", out, want)
+	}
+	if out := check("--json", unknown, mismatch); strings.Count(out, "_json") != 1 {
+		t.Errorf("only the last value is JSON, but got %s", out)
+	}
+	check("--format %o")
+	check("--schema-registry none")
+	broken := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	defer broken.Close()
+	check("--schema-registry "+broken.URL, fmt.Sprintf(shown, 3, 7)+"the schema registry does not answer")
+	t.Setenv(registryVariable, "none")
+	check("")
+	t.Setenv(registryVariable, "mock://x")
+	check("", fmt.Sprintf(shown, 3, 7)+"no schema registry was found; pass --schema-registry URL")
 }

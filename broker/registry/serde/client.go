@@ -26,6 +26,19 @@ const (
 	failureTime = 5 * time.Second
 )
 
+// Why a key or value that begins with the id of a schema is not decoded.
+var (
+	ErrNoRegistry = errors.New("no schema registry was found")
+	ErrNoAnswer   = errors.New("the schema registry does not answer")
+	ErrMismatch   = errors.New("the bytes do not fit the schema")
+)
+
+// A Refusal is an error that the registry answers with.
+type Refusal struct {
+	error
+	Status int // of HTTP
+}
+
 // A Client is one of a registry. Any goroutine may use it.
 type Client struct {
 	URL  string       // it can have a user and a password
@@ -88,7 +101,7 @@ func (c *Client) ask(ctx context.Context, method, path string, body, into any) e
 	request.Header.Set("Content-Type", "application/vnd.schemaregistry.v1+json")
 	response, err := c.HTTP.Do(request)
 	if err != nil {
-		return fmt.Errorf("the schema registry does not answer: %w", err)
+		return fmt.Errorf("%w: %w", ErrNoAnswer, err)
 	}
 	defer response.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(response.Body, schema.MaxText))
@@ -102,7 +115,7 @@ func (c *Client) ask(ctx context.Context, method, path string, body, into any) e
 	if json.Unmarshal(text, &refusal) != nil || refusal.Message == "" {
 		refusal.Message = response.Status
 	}
-	return fmt.Errorf("the schema registry at %s answers: %s", request.URL.Host, refusal.Message)
+	return Refusal{fmt.Errorf("the schema registry at %s answers: %s", request.URL.Host, refusal.Message), response.StatusCode}
 }
 
 // Schema returns the schema that an id means at a place. Source: CachedSchemaRegistryClient.getSchemaBySubjectAndId.

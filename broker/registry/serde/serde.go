@@ -22,36 +22,31 @@ func idOf(b []byte) (id int, ok bool) {
 	return int(number), number > 0
 }
 
-// Decode converts a key or value to JSON. ok is false if it was written without a schema.
-func (c *Client) Decode(ctx context.Context, at Place, b []byte) (json []byte, ok bool, err error) {
-	id, ok := idOf(b)
-	if !ok {
-		return nil, false, nil
-	}
-	known, err := c.Schema(ctx, at, id)
-	if err == nil {
-		json, err = known.Decode(b[header:])
-	}
-	if err != nil {
-		return nil, true, fmt.Errorf("schema %d: %w", id, err)
-	}
-	return json, true, nil
-}
-
 // lookTime is how long somebody who looks at records waits for a schema.
 const lookTime = 500 * time.Millisecond
 
-// Text returns a key or value as people read it: as JSON, or as it is if there is no schema for it.
-func (c *Client) Text(at Place, b []byte) []byte {
-	if _, ok := idOf(b); !ok || c == nil {
-		return b
+// Decode converts a key or value to JSON. It returns nil and no error if the bytes do not begin with the id of a schema.
+// c is nil if there is no registry.
+//
+// Errors: ErrNoRegistry, ErrNoAnswer, a Refusal, ErrMismatch, or what is wrong with the schema.
+func (c *Client) Decode(at Place, b []byte) (json []byte, err error) {
+	id, ok := idOf(b)
+	if !ok {
+		return nil, nil
+	}
+	if c == nil {
+		return nil, fmt.Errorf("schema %d: %w", id, ErrNoRegistry)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), lookTime)
 	defer cancel()
-	if json, _, err := c.Decode(ctx, at, b); err == nil {
-		return json
+	known, err := c.Schema(ctx, at, id)
+	if err != nil {
+		return nil, fmt.Errorf("schema %d: %w", id, err)
 	}
-	return b
+	if json, err = known.Decode(b[header:]); err != nil {
+		return nil, fmt.Errorf("schema %d: %w: %w", id, ErrMismatch, err)
+	}
+	return json, nil
 }
 
 // Encode converts JSON to a value with the schema of an id.

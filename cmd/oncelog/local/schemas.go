@@ -26,6 +26,9 @@ func (c *Cluster) OpenRegistry(own auth.Client, logger *slog.Logger) {
 	c.registry = c.Brokers.SchemaRegistry(logger)
 	schemas := serde.Within(c.registry, own.User, own.Password)
 	c.text = func(topic string, key bool, b []byte) []byte {
-		return schemas.Text(serde.Place{Topic: topic, Key: key}, b)
+		if json, err := schemas.Decode(serde.Place{Topic: topic, Key: key}, b); err == nil && json != nil {
+			return json
+		}
+		return b // the page has no room for a reason; oncelog consume gives it
 	}
 }
