@@ -96,7 +96,7 @@ func (v *view) askLeader(t *Topic, p *Partition) {
 	}
 	if next < end {
 		if raw, err := held.Read(next, fetchBytes); err == nil { // otherwise it was closed just now
-			p.Batches = append(p.Batches, batchesFrom(next, raw, v.cfg.Text.reader(t.Name, t.Internal))...)
+			p.Batches = append(p.Batches, batchesFrom(next, raw, v.cfg.Text.reader(t.Name, t.id, t.Internal))...)
 			p.Batches = slices.Delete(p.Batches, 0, max(len(p.Batches)-maxBatches, 0))
 			settle(p.Batches)
 		}

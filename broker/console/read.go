@@ -70,7 +70,7 @@ func (c *clients) serveRead(w http.ResponseWriter, r *http.Request) {
 	}
 	defer client.Close()
 	tell := beginStream(w)
-	if why := read(ctx, client, c.text.reader(query.Get("topic"), false), tell); why != nil {
+	if why := read(ctx, client, c.text.forClient(query.Get("topic")), tell); why != nil {
 		_ = tell(map[string]string{"ended": why.Error()}) // the reader has gone if this fails
 	}
 }

@@ -33,6 +33,8 @@ type Topic struct {
 	Name       string      `json:"name"`
 	Internal   bool        `json:"internal"`
 	Partitions []Partition `json:"partitions"`
+
+	id [16]byte
 }
 
 // A Partition is what its leader says, with the newest batches of its log.

@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"fmt"
 	"slices"
 	"strings"
@@ -108,7 +109,7 @@ func (n *node) fetch(ctx context.Context, of []*led) error {
 	for _, t := range answer.Topics {
 		for _, p := range t.Partitions {
 			if l := n.find(cmp.Or(t.Topic, n.names[t.TopicID]), p.Partition); l != nil && p.ErrorCode == 0 {
-				l.tail.take(p.RecordBatches, n.cfg.Text.reader(l.topic, l.internal))
+				l.tail.take(p.RecordBatches, n.cfg.Text.reader(l.topic, l.id, l.internal))
 				l.HighWatermark, l.LastStableOffset = max(l.HighWatermark, p.HighWatermark), max(l.LastStableOffset, p.LastStableOffset)
 			}
 		}
@@ -131,19 +132,27 @@ func (t *tail) take(raw []byte, show reader) {
 type reader func(key bool, b []byte) string
 
 // A Text makes text of a key or value of a topic with its schema. It returns other bytes as they are.
-type Text func(topic string, key bool, b []byte) []byte
+// It may remember schemas only for the same life: after a reset, a topic of the same name can have others with the same ids.
+type Text func(topic string, life [16]byte, key bool, b []byte) []byte
 
 // reader is the one for a topic.
-func (text Text) reader(topic string, internal bool) reader {
+func (text Text) reader(topic string, life [16]byte, internal bool) reader {
 	if internal {
 		return nil
 	}
 	return func(key bool, b []byte) string {
 		if text != nil {
-			b = text(topic, key, b)
+			b = text(topic, life, key, b)
 		}
 		return shorten(b)
 	}
+}
+
+// forClient is the reader for one client. It has a life of its own: a client stays with the first topic that it finds by a name.
+func (text Text) forClient(topic string) reader {
+	var life [16]byte
+	rand.Read(life[:]) // it never fails
+	return text.reader(topic, life, false)
 }
 
 // batchesFrom reads whole batches, without those that lie before an offset.

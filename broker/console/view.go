@@ -199,7 +199,7 @@ func (v *view) layOut(s *State, m *kmsg.MetadataResponse, asking []*node) (all [
 			t.Partitions = t.Partitions[:room]
 		}
 		total += len(t.Partitions)
-		topic := Topic{Name: nameOf(t), Internal: t.IsInternal, Partitions: make([]Partition, len(t.Partitions))}
+		topic := Topic{Name: nameOf(t), Internal: t.IsInternal, Partitions: make([]Partition, len(t.Partitions)), id: t.TopicID}
 		for i, p := range t.Partitions {
 			one := &topic.Partitions[i]
 			*one = Partition{

@@ -80,7 +80,7 @@ func (c *clients) serveWorker(w http.ResponseWriter, r *http.Request) {
 	defer c.dismiss(number)
 	tell := beginStream(w)
 	if err := tell(map[string]string{"worker": number}); err == nil {
-		show := c.text.reader(query.Get("topic"), false)
+		show := c.text.forClient(query.Get("topic"))
 		_ = tell(map[string]string{"ended": one.work(ctx, show, tell).Error()}) // the reader has gone if this fails
 	}
 }

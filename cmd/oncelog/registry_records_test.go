@@ -175,3 +175,15 @@ func TestConsumeSaysWhyRecordsAreNotDecoded(t *testing.T) {
 	t.Setenv(registryVariable, "mock://x")
 	check("", fmt.Sprintf(shown, 3, 7)+"no schema registry was found; pass --schema-registry URL")
 }
+
+// Two fixtures can have different schemas with the same id. The page must not read the second with the schema of the first.
+func TestPageForgetsSchemasAtAReset(t *testing.T) {
+	w := startWithSchemas(t)
+	for _, field := range []string{"before", "after"} {
+		const key = `{"keytype":"SCHEMA","subject":"orders-value","version":1,"magic":1}`
+		value := fmt.Sprintf(`{"subject":"orders-value","version":1,"id":1,"schema":%q}`, oneField("Order", field, "long"))
+		fixture := recordLine("_schemas", key, value) + recordLine("orders", "k", "\x00\x00\x00\x00\x01\x02")
+		w.ask(http.MethodPost, w.p.Console+"/api/reset", fixture, nil)
+		w.wantOnPage("orders", console.Record{Key: "k", Value: fmt.Sprintf(`{%q:1}`, field)})
+	}
+}

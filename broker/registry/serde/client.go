@@ -52,6 +52,9 @@ type Client struct {
 type Place struct {
 	Topic string
 	Key   bool // false: the values
+	// Life is another one for each topic that has had this name, such as its id. After a reset, an id can mean another schema.
+	// A caller that never sees two such topics can leave it out.
+	Life [16]byte
 }
 
 // Subject is the name under which serializers register the schemas of the place. Source: TopicNameStrategy.

@@ -25,8 +25,8 @@ func (h Here) SchemaRegistry(logger *slog.Logger) http.Handler {
 func (c *Cluster) OpenRegistry(own auth.Client, logger *slog.Logger) {
 	c.registry = c.Brokers.SchemaRegistry(logger)
 	schemas := serde.Within(c.registry, own.User, own.Password)
-	c.text = func(topic string, key bool, b []byte) []byte {
-		if json, err := schemas.Decode(serde.Place{Topic: topic, Key: key}, b); err == nil && json != nil {
+	c.text = func(topic string, life [16]byte, key bool, b []byte) []byte {
+		if json, err := schemas.Decode(serde.Place{Topic: topic, Key: key, Life: life}, b); err == nil && json != nil {
 			return json
 		}
 		return b // the page has no room for a reason; oncelog consume gives it
