@@ -102,7 +102,7 @@ func TestRegistriesOfACluster(t *testing.T) {
 	})
 }
 
-// A reset deletes the schemas. Registries that knew them begin with id 1, too.
+// A reset deletes the schemas. A registry that knew them does not give their ids again: programs that run may remember them.
 func TestResetDeletesSchemas(t *testing.T) {
 	onOneAndThree(t, func(t *testing.T, c *brokertest.Cluster) {
 		first := schemasAt(c, 1)
@@ -113,8 +113,8 @@ func TestResetDeletesSchemas(t *testing.T) {
 		if got := subjects(first); got != "[]" {
 			t.Errorf("after the reset, there are %s", got)
 		}
-		if id := register(t, last, "c"); id != 1 {
-			t.Errorf("the first id after the reset is %d", id)
+		if id := register(t, last, "c"); id != 3 {
+			t.Errorf("the first id after the reset is %d, want 3", id)
 		}
 		if got := subjects(first); got != `["c"]` {
 			t.Errorf("the other registry has %s", got)

@@ -182,7 +182,9 @@ func (g *Registry) exchange(ctx context.Context, broker Broker, records []store.
 	appended := answer.Appended
 	for err == nil {
 		if answer.End.Topic != g.view.at.Topic {
-			g.view = newView(answer.End.Topic) // the topic was deleted, and nothing of it may come back
+			given := g.view.maxIDs             // programs that run on remember these ids, so no other schema may get them
+			g.view = newView(answer.End.Topic) // the topic was deleted, and nothing else of it may come back
+			g.view.maxIDs = given
 		}
 		if err = g.view.read(answer, g.logger); err != nil {
 			break

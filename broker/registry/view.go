@@ -20,7 +20,7 @@ type view struct {
 	subjects map[string][]*version // all versions of each subject, also deleted ones, the oldest first
 	ids      map[idIn]map[string]int
 	hashes   map[hashIn]int
-	maxIDs   map[string]int // by context; also of schemas that are gone
+	maxIDs   map[string]int // by context; also of schemas that are gone, even with an earlier topic
 	configs  map[string]*config
 	modes    map[string]string
 	contexts map[string]bool // without the default one
