@@ -2,6 +2,7 @@ package registry
 
 import (
 	"cmp"
+	"encoding/base64"
 	"slices"
 	"strings"
 
@@ -32,9 +33,10 @@ func (s *sentSchema) id() int {
 // isEmpty says that the client sends no schema, but perhaps new metadata for the latest one.
 func (s *sentSchema) isEmpty() bool { return strings.TrimSpace(s.Text) == "" }
 
-// isDescriptor says that the client sends a Protobuf file in base64. The text of one has semicolons or braces.
+// isDescriptor says that the client sends a Protobuf file in base64, not its text.
 func (s *sentSchema) isDescriptor() bool {
-	return s.Kind == schema.Protobuf && !s.isEmpty() && !strings.ContainsAny(s.Text, ";{")
+	_, err := base64.StdEncoding.DecodeString(strings.TrimSpace(s.Text))
+	return s.Kind == schema.Protobuf && !s.isEmpty() && err == nil
 }
 
 func (s *sentSchema) version(of subject) version {
