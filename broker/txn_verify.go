@@ -30,7 +30,7 @@ type txnBatch struct {
 // transaction that is open in a partition's log already needs no question. The
 // guard is made before the coordinator is asked.
 //
-// Errors: those of txn.Coordinator.Ensure, fit for the version;
+// Errors: those of txn.Coordinator.AddOrVerify, fit for the version;
 // INVALID_PRODUCER_ID_MAPPING for all when they are of more than one producer.
 func (b *Broker) verifyTxns(ctx context.Context, batches []txnBatch) []error {
 	errs := make([]error, len(batches))

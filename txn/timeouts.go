@@ -20,6 +20,25 @@ const (
 	abortsAtOnce = 64
 )
 
+// updateTimeout follows each stored change of a transaction: its begin, a further partition, its end. Further records for the
+// same partition store nothing here. As in Kafka, the timeout counts from the begin.
+func (v *view) updateTimeout(e *entry, wasOpen bool, now time.Time) {
+	switch {
+	case e.txn.State != Ongoing:
+		v.cancelTimeout(e)
+	case !wasOpen:
+		v.scheduleTimeout(e, e.timesOutAt(now, 0))
+	}
+}
+
+// resumeTimeout lets a new leader go on with a timeout. It has only the stored times: StartTime of the begin, and LastUpdate of
+// the last change.
+func (v *view) resumeTimeout(e *entry, now time.Time) {
+	if e.txn.State == Ongoing {
+		v.scheduleTimeout(e, e.timesOutAt(now, now.Sub(time.UnixMilli(e.txn.StartTime))))
+	}
+}
+
 // timesOutAt is when the coordinator aborts a transaction that was open for so long before now. As the clocks
 // of two leaders may differ, open can be negative.
 func (e *entry) timesOutAt(now time.Time, open time.Duration) time.Time {

@@ -71,12 +71,7 @@ func (v *view) install(id string, t *Transaction) {
 		return
 	}
 	e.lastMove = v.term.partition.c.now()
-	switch {
-	case t.State != Ongoing:
-		v.cancelTimeout(e)
-	case !wasOpen:
-		v.scheduleTimeout(e, e.timesOutAt(e.lastMove, 0))
-	}
+	v.updateTimeout(e, wasOpen, e.lastMove)
 	v.resumeMarkers(e)
 }
 
@@ -86,9 +81,7 @@ func (v *view) load(t *term) {
 	now := t.partition.c.now()
 	for _, e := range v.entries {
 		e.lastMove = now.Add(-max(0, now.Sub(time.UnixMilli(e.txn.LastUpdate))))
-		if e.txn.State == Ongoing {
-			v.scheduleTimeout(e, e.timesOutAt(now, now.Sub(time.UnixMilli(e.txn.StartTime))))
-		}
+		v.resumeTimeout(e, now)
 		v.resumeMarkers(e)
 	}
 }
