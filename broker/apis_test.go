@@ -93,31 +93,7 @@ func TestEveryVersionIsAnswered(t *testing.T) {
 	}
 }
 
-// Phase 1 exactly, no key more, no version less; AlterConfigs, which kafkajs
-// asks for; what Kafka's tools and consoles ask every broker for: ACLs, log
-// folders, config resources and pages of partitions; and what moves replicas and
-// leaders; the new group protocol, and share groups.
-func TestTableIsPhaseOne(t *testing.T) {
-	b, _ := open(t, nil)
-	want := map[int16][2]int16{
-		0: {0, 13}, 1: {4, 18}, 2: {1, 11}, 3: {0, 13}, 8: {2, 10}, 9: {1, 10}, 10: {0, 6}, 11: {0, 9}, 12: {0, 4}, 13: {0, 5}, 14: {0, 5},
-		15: {0, 6}, 16: {0, 5}, 17: {0, 1}, 18: {0, 5}, 19: {2, 7}, 20: {1, 6}, 21: {0, 2}, 22: {0, 5}, 23: {2, 4}, 24: {0, 3}, 25: {0, 4},
-		26: {0, 5}, 27: {1, 2}, 28: {0, 6}, 29: {1, 3}, 30: {1, 3}, 31: {1, 3}, 32: {1, 4}, 33: {0, 2}, 34: {1, 2}, 35: {1, 5}, 36: {0, 2}, 37: {0, 3}, 42: {0, 3}, 43: {0, 2}, 44: {0, 1}, 45: {0, 1}, 46: {0, 0}, 47: {0, 0}, 48: {0, 1}, 49: {0, 1}, 55: {0, 2}, 57: {0, 2}, 60: {0, 2}, 61: {0, 0}, 64: {0, 0}, 65: {0, 0}, 66: {0, 2}, 68: {0, 1}, 69: {0, 1}, 74: {0, 1}, 75: {0, 0},
-		76: {1, 1}, 77: {1, 1}, 78: {1, 2}, 79: {1, 2}, 90: {0, 1}, 91: {0, 0}, 92: {0, 0},
-	}
-	for _, a := range b.table.APIs() {
-		lowest, highest := a.Versions()
-		if got := [2]int16{lowest, highest}; got != want[a.Key()] {
-			t.Errorf("%s: versions %v, want %v", a.Name(), got, want[a.Key()])
-		}
-		delete(want, a.Key())
-	}
-	for key := range want {
-		t.Errorf("%s is not in the table", kmsg.NameForKey(key))
-	}
-}
-
-// The table in docs/apis.md is what the broker serves; -golden writes it.
+// The table in docs/apis.md is what the broker serves, no key more and no version less; -golden writes it.
 func TestAPIPage(t *testing.T) {
 	b, _ := open(t, nil)
 	const name = "../docs/apis.md"
