@@ -20,19 +20,18 @@ const (
 	abortsAtOnce = 64
 )
 
-// updateTimeout follows each stored change of a transaction: its begin, a further partition, its end. Further records for the
-// same partition store nothing here. As in Kafka, the timeout counts from the begin.
-func (v *view) updateTimeout(e *entry, wasOpen bool, now time.Time) {
+// updateTimeout is called for each stored change of a transaction: its begin, a further partition, its end. Each of them sets
+// LastUpdate. Adding the same partition again, or records to it, stores nothing. As in Kafka, the timeout counts from the begin.
+func (v *view) updateTimeout(e *entry, now time.Time) {
 	switch {
 	case e.txn.State != Ongoing:
 		v.cancelTimeout(e)
-	case !wasOpen:
+	case e.heapIndex < 0: // it has just begun: each open transaction is in the heap
 		v.scheduleTimeout(e, e.timesOutAt(now, 0))
 	}
 }
 
-// resumeTimeout lets a new leader go on with a timeout. It has only the stored times: StartTime of the begin, and LastUpdate of
-// the last change.
+// resumeTimeout lets a new leader go on with a timeout. It has only the stored times, StartTime and LastUpdate.
 func (v *view) resumeTimeout(e *entry, now time.Time) {
 	if e.txn.State == Ongoing {
 		v.scheduleTimeout(e, e.timesOutAt(now, now.Sub(time.UnixMilli(e.txn.StartTime))))

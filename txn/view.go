@@ -65,13 +65,12 @@ func (v *view) install(id string, t *Transaction) {
 		e = &entry{id: id, heapIndex: -1}
 		v.entries[id] = e
 	}
-	wasOpen := e.txn != nil && e.txn.State == Ongoing
 	e.txn = t
 	if v.term == nil {
 		return
 	}
 	e.lastMove = v.term.partition.c.now()
-	v.updateTimeout(e, wasOpen, e.lastMove)
+	v.updateTimeout(e, e.lastMove)
 	v.resumeMarkers(e)
 }
 
