@@ -333,3 +333,25 @@ func TestDeletedRecordsAreNotWaitedFor(t *testing.T) {
 		})
 	}
 }
+
+func TestDeletedRecordsOfABatchAreNotCounted(t *testing.T) {
+	onStage(t, func(s stage) {
+		client := s.client(kgo.ProducerLinger(time.Second), kgo.DefaultProduceTopic("orders"))
+		var batch []*kgo.Record
+		for range 10 {
+			batch = append(batch, kgo.StringRecord("v"))
+		}
+		if err := client.ProduceSync(s.Context(), batch...).FirstErr(); err != nil {
+			s.Fatal(err)
+		}
+		before := kadm.Offsets{}
+		before.AddOffset("orders", 0, 7, -1)
+		if _, err := kadm.NewClient(client).DeleteRecords(s.Context(), before); err != nil {
+			s.Fatal(err)
+		}
+		s.commit("billing", 8)
+		if got := s.hasRead("billing"); !strings.Contains(got, "1 of 3 records") {
+			s.Errorf("got %q, want 1 of 3 records", got)
+		}
+	})
+}

@@ -186,8 +186,9 @@ func (r *reading) count(ctx context.Context, topic string) (read, all int64, exa
 			read += min(max(r.at[p]-start, 0), end-start)
 			continue
 		}
-		all += t.before(end)
-		read += t.before(r.at[p])
+		deleted := t.before(start) // a log can begin within a batch
+		all += max(t.before(end)-deleted, 0)
+		read += max(t.before(r.at[p])-deleted, 0)
 	}
 	return read, all, exact
 }
