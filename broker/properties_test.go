@@ -26,6 +26,7 @@ func TestReadPropertiesAsPeopleSaveThem(t *testing.T) {
 		"UTF-8":                          {"log.dirs=/data/Müller", map[string]string{"log.dirs": "/data/Müller"}},
 		"a comment in Latin-1":           {"# M\xfcller\nnode.id=7", map[string]string{"node.id": "7"}},
 		"an escaped separator":           {`a\=b\:c = d=e`, map[string]string{"a=b:c": "d=e"}},
+		"UTF-16":                         {"\xff\xfea\x00=\x00\xfc\x00", map[string]string{"a": "ü"}},
 		"nothing":                        {"", map[string]string{}},
 	} {
 		got, err := ReadProperties(strings.NewReader(c.file))
@@ -38,7 +39,6 @@ func TestReadPropertiesAsPeopleSaveThem(t *testing.T) {
 	for file, want := range map[string]string{
 		"node.id=1\r\nlog.dirs=/data/M\xfcller\r\n": "line 2: not UTF-8, save the file as UTF-8",
 		"a=1,\\\n2,\\\n\xfc":                        "line 3: not UTF-8, save the file as UTF-8",
-		"\xff\xfen\x00o\x00":                        "the file is UTF-16, save it as UTF-8",
 		"n\x00o\x00d\x00e\x00":                      "the file is UTF-16, save it as UTF-8",
 		"a=1\nlog.dirs=C:\\users":                   `line 2: log.dirs: \u must be followed by four hexadecimal digits; write a backslash as \\`,
 	} {

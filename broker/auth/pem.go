@@ -15,10 +15,10 @@ import (
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
-// isPEM says that a file is meant to be PEM, also in an encoding that cannot be read.
+// isPEM says that a file is meant to be PEM.
 func isPEM(content []byte) bool {
 	text, err := textfile.Clean(content)
-	return errors.Is(err, textfile.ErrUTF16) || bytes.Contains(text, []byte("-----BEGIN "))
+	return err == nil && bytes.Contains(text, []byte("-----BEGIN "))
 }
 
 // pemPair makes a pair of certificates, the own one first, and a key that may be encrypted.

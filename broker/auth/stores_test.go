@@ -12,9 +12,6 @@ import (
 // readTestFile reads a file of testdata. An edited one is as an editor of
 // Windows saves it, an indented one as it stands in YAML.
 func readTestFile(name string) ([]byte, error) {
-	if name == "utf16.pem" {
-		return []byte("\xff\xfe-\x00-\x00\n\x00"), nil
-	}
 	name, edited := strings.CutPrefix(name, "edited ")
 	name, indented := strings.CutPrefix(name, "indented ")
 	content, err := os.ReadFile(filepath.Join("testdata", name))
@@ -116,7 +113,6 @@ func TestKeyStoreSettings(t *testing.T) {
 		"trusts a setting":                        {map[string]string{"ssl.truststore.certificates": testFile(t, "ca.pem")}, ""},
 		"trusts JKS without a password":           {map[string]string{"ssl.truststore.location": "trust.jks"}, ""},
 		"PKCS12 without a password":               {map[string]string{"ssl.truststore.location": "trust.p12"}, "ssl.truststore.location trust.p12: set ssl.truststore.password"},
-		"UTF-16":                                  {map[string]string{"ssl.truststore.location": "utf16.pem"}, "the file is UTF-16, save it as UTF-8"},
 		"wrong password, JKS":                     {map[string]string{"ssl.keystore.location": "cafirst.jks", "ssl.keystore.password": "c0rrect-horse"}, "ssl.keystore.location cafirst.jks: the password is wrong"},
 		"wrong password, PKCS12":                  {map[string]string{"ssl.keystore.location": "server.p12", "ssl.keystore.password": "c0rrect-horse"}, "ssl.keystore.location server.p12: the password is wrong"},
 		"wrong password of the key":               {map[string]string{"ssl.keystore.location": "keypass.jks", "ssl.keystore.password": "changeit", "ssl.key.password": "c0rrect-horse"}, "private key: the password is wrong (ssl.key.password"},

@@ -18,7 +18,7 @@ import (
 	"unicode/utf8"
 )
 
-// ErrUTF16 says that a text is in UTF-16 and is not converted: it has no byte-order mark, or is taken as bytes.
+// ErrUTF16 says that a text seems to be in UTF-16, but has no byte-order mark.
 var ErrUTF16 = errors.New("the file is UTF-16, save it as UTF-8")
 
 // ErrNotUTF8 says that a line is in another encoding, such as Latin-1.
@@ -68,11 +68,8 @@ func (s *Scanner) EndLinesAt(end string) {
 	})
 }
 
-// TakeBytes takes lines that are not UTF-8 as they are, for data that is nobody's text. Call it before Scan.
-func (s *Scanner) TakeBytes() {
-	s.bytes = true
-	s.source.decided = true // any bytes can look like a byte-order mark
-}
+// TakeBytes takes lines that are not UTF-8 as they are, for data that is nobody's text.
+func (s *Scanner) TakeBytes() { s.bytes = true }
 
 // Scan goes to the next line. It is false at the end and at an error: see Err.
 func (s *Scanner) Scan() bool {
@@ -90,7 +87,7 @@ func (s *Scanner) Scan() bool {
 	s.number++
 	line := s.lines.Bytes()
 	if s.number == 1 {
-		if hasUTF16Mark(line) || !s.bytes && looksUTF16(line) {
+		if !s.bytes && looksUTF16(line) {
 			s.err = ErrUTF16
 			return false
 		}
@@ -145,11 +142,6 @@ func size(n int) string {
 	return fmt.Sprintf("%d bytes", n)
 }
 
-// hasUTF16Mark finds a byte-order mark of UTF-16.
-func hasUTF16Mark(line []byte) bool {
-	return bytes.HasPrefix(line, []byte{0xff, 0xfe}) || bytes.HasPrefix(line, []byte{0xfe, 0xff})
-}
-
 // looksUTF16 finds the zero byte beside a first character that is ASCII.
 func looksUTF16(line []byte) bool { return len(line) > 1 && (line[0] == 0) != (line[1] == 0) }
 
@@ -177,9 +169,9 @@ func splitLine(data []byte, atEOF bool) (advance int, line []byte, err error) {
 }
 
 // Clean gives a text without a byte-order mark, and with an LF at the end of each line. Its
-// characters may be in any encoding but UTF-16, for formats that need ASCII alone, such as PEM.
+// characters may be in any encoding, for formats that need ASCII alone, such as PEM.
 func Clean(text []byte) (clean []byte, err error) {
-	lines := NewScanner(bytes.NewReader(text), len(text))
+	lines := NewScanner(bytes.NewReader(text), 2*len(text)) // UTF-16 can grow as UTF-8
 	lines.TakeBytes()
 	for lines.Scan() {
 		clean = append(append(clean, lines.Bytes()...), '\n')

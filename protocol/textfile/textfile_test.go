@@ -69,7 +69,7 @@ func TestCleanText(t *testing.T) {
 	if got, err := Clean([]byte("\uFEFFM\xfcller\r\n\r\nb")); err != nil || string(got) != "M\xfcller\n\nb\n" {
 		t.Errorf("got %q and %v", got, err)
 	}
-	if got, err := Clean([]byte("\xff\xfea\x00")); !errors.Is(err, ErrUTF16) {
+	if got, err := Clean([]byte("\xff\xfeq\x67q\x67q\x67")); err != nil || string(got) != "東東東\n" {
 		t.Errorf("UTF-16: got %q and %v", got, err)
 	}
 	if got, err := Clean(nil); len(got) > 0 || err != nil {

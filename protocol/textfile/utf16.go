@@ -15,7 +15,7 @@ var errHalfCharacter = errors.New("half a character of UTF-16; save the file as 
 // A converter gives a text in UTF-8 if it begins with a byte-order mark of UTF-16. It passes any other text on as it is.
 type converter struct {
 	in      *bufio.Reader
-	decided bool             // the beginning has been looked at, or must not be
+	decided bool             // the beginning has been looked at
 	order   binary.ByteOrder // nil: the text is not UTF-16
 	pair    [2]byte          // the last unit that was read
 	ready   []byte           // the rest of a character, for the next Read
