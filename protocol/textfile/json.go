@@ -18,7 +18,10 @@ import (
 // struct. The line must hold one object and nothing else, and every field must be
 // known. Errors are in plain words, such as "offset is text, want a number".
 func DecodeObject(line []byte, v any) error {
-	line = bytes.TrimSpace(line)
+	line = bytes.TrimSpace(bytes.TrimPrefix(line, []byte("\uFEFF"))) // files that were joined have a mark each
+	if bytes.IndexByte(line, 0) >= 0 {
+		return errors.New("the line has zero bytes, as in UTF-16 or UTF-32; save the file as UTF-8")
+	}
 	if !bytes.HasPrefix(line, []byte("{")) {
 		return errors.New(`a line must be a JSON object, {"name": value, ...}`)
 	}
@@ -29,6 +32,9 @@ func DecodeObject(line []byte, v any) error {
 	switch {
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return errors.New("the JSON object does not end on its line; write each object on one line")
+	case errors.As(err, &syntax) && line[syntax.Offset-1] >= utf8.RuneSelf: // encoding/json names only its first byte
+		char, _ := utf8.DecodeRune(line[syntax.Offset-1:])
+		return fmt.Errorf(`not JSON at column %d: invalid character %q; use plain quotes (") and spaces`, column(line, syntax.Offset), char)
 	case errors.As(err, &syntax):
 		return fmt.Errorf("not JSON at column %d: %w", column(line, syntax.Offset), err)
 	case err != nil:

@@ -198,3 +198,19 @@ func FuzzScanner(f *testing.F) {
 		}
 	})
 }
+
+func TestLinesOfOtherEditorsAreReadOrExplained(t *testing.T) {
+	for line, want := range map[string]string{
+		"\uFEFF{\"offset\": 7}": "",
+		"{“offset”: 7}":         `not JSON at column 2: invalid character '“'; use plain quotes (") and spaces`,
+		"{\x00\"\x00":           "the line has zero bytes, as in UTF-16 or UTF-32; save the file as UTF-8",
+	} {
+		var got string
+		if err := DecodeObject([]byte(line), new(sample)); err != nil {
+			got = err.Error()
+		}
+		if got != want {
+			t.Errorf("%q: got %q, want %q", line, got, want)
+		}
+	}
+}
