@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 	"github.com/oncelog/oncelog/cmd/oncelog/processes"
 )
@@ -63,7 +64,7 @@ func (a *app) report(ctx context.Context, err error) int {
 	switch {
 	case hint != "":
 		fmt.Fprintf(a.err, "  %s\n", hint)
-	case code != exitUnreachable, errors.As(err, &said) && !errors.Is(err, errNoBroker):
+	case code != exitUnreachable, errors.As(err, &said) && !errors.Is(err, errNoBroker), errors.Is(err, serde.ErrNoAnswer):
 	case len(a.client.brokers) > 0 && servesPage(context.WithoutCancel(ctx), a.client.brokers[0]):
 		fmt.Fprintf(a.err, "  %s is the page of oncelog dev, not its broker; try -b %s\n", a.client.brokers[0], portsAway(a.client.brokers[0], -consoleAbove))
 	default:

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/oncelog/oncelog/broker/registry/serde"
 )
 
 func TestExitCodesTellFilesFromBrokers(t *testing.T) {
@@ -52,6 +54,15 @@ func TestThePageIsNoBroker(t *testing.T) {
 }
 
 // A folder that cannot be used is the caller's mistake, and no broker is looked for.
+func TestASilentRegistryIsNoMissingBroker(t *testing.T) {
+	var told strings.Builder
+	a := &app{err: &told}
+	code := a.report(t.Context(), fmt.Errorf("%w: %w", serde.ErrNoAnswer, context.DeadlineExceeded))
+	if code != exitUnreachable || strings.Contains(told.String(), "broker") {
+		t.Errorf("exit code %d and %q, want %d and no word of a broker", code, told.String(), exitUnreachable)
+	}
+}
+
 func TestFolderThatCannotBeUsedIsNamed(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
