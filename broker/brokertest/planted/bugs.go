@@ -260,8 +260,8 @@ var Bugs = []Bug{
 	{
 		Name: "timeout-unread", Does: "transactions have no timeout",
 		Edits: []Edit{
-			{File: "txn/view.go", Is: `	case !wasOpen:`,
-				Becomes: `	case !wasOpen && !BUG:`},
+			{File: "txn/timeouts.go", Is: `	case e.heapIndex < 0:`,
+				Becomes: `	case e.heapIndex < 0 && !BUG:`},
 		},
 	},
 	{
