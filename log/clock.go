@@ -60,10 +60,10 @@ func (l *Log) isStampedByBroker(s *segment) (stamped bool) {
 	return err == nil && stamped // who reads the segment hears of the error
 }
 
-// expiredWithin finds records that have expired in a segment whose newest has not, because the clock was moved between them. It
-// returns the offset behind them, 0 if there are none.
+// expiredWithin finds the records at the start of a segment that had all expired by the end of a move of the clock. Kafka would have
+// deleted their segment before the next record came. It returns the offset behind them, 0 if there are none.
 func (l *Log) expiredWithin(s *segment, cfg *Config, now time.Time) int64 {
-	for i, m := range slices.Backward(cfg.Clock.Moves) {
+	for _, m := range slices.Backward(cfg.Clock.Moves) {
 		if m.From <= s.base || m.From >= s.next || cfg.Retention == Unlimited || s.maxTimestamp < 0 {
 			continue
 		}
@@ -71,10 +71,9 @@ func (l *Log) expiredWithin(s *segment, cfg *Config, now time.Time) int64 {
 		if l.isStampedByBroker(s) {
 			newest = min(newest, m.At)
 		}
-		if i > 0 {
-			newest += cfg.Clock.Moves[i-1].Ahead.Milliseconds()
-		}
-		if now.Sub(time.UnixMilli(newest)) > cfg.Retention {
+		before := cfg.Clock.aheadOf(m.From-1, newest)
+		ageAfterMove := time.Duration(max(m.At-newest, 0))*time.Millisecond + m.Ahead - before
+		if ageAfterMove > cfg.Retention && now.Sub(time.UnixMilli(newest))-before > cfg.Retention {
 			return m.From
 		}
 	}

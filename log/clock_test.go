@@ -59,6 +59,45 @@ func TestRetentionAfterAMoveOfTheClock(t *testing.T) {
 	}
 }
 
+// moveClock moves the clock of a log by d. now is the time of a clock that nobody moves.
+func moveClock(l *Log, now time.Time, d time.Duration) {
+	cfg := l.Config()
+	cfg.Clock.Ahead += d
+	cfg.Clock.Moves = append(cfg.Clock.Moves, ClockMove{Ahead: cfg.Clock.Ahead, From: l.EndOffset(), At: now.UnixMilli()})
+	l.SetConfig(cfg)
+}
+
+// Kafka deletes whole segments. A record goes before the next one of its segment only if it had expired when that was written.
+func TestRetentionKeepsASegmentWhole(t *testing.T) {
+	const day = 24 * time.Hour
+	now := time.UnixMilli(1_700_000_000_000)
+	for _, test := range []struct {
+		name    string
+		between []time.Duration // the moves between two records
+		after   time.Duration
+		want    int64 // the log start
+	}{
+		{"the second record keeps the first", []time.Duration{4 * day}, 4 * day, 0},
+		{"both go together", []time.Duration{4 * day}, 8 * day, 2},
+		{"the first had expired", []time.Duration{8 * day}, day, 1},
+		{"the first had expired in two moves", []time.Duration{4 * day, 4 * day}, day, 1},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			l := mustOpen(t, newDisk(), Config{Retention: 7 * day, SegmentAge: 30 * day})
+			putKind(t, l, 1, KindNoop, nil)
+			put(t, l, keyed(record.NoProducer(), now.UnixMilli(), "a=1"))
+			for _, d := range test.between {
+				moveClock(l, now, d)
+			}
+			put(t, l, keyed(record.NoProducer(), now.UnixMilli(), "b=1"))
+			moveClock(l, now, test.after)
+			if got, _ := l.RetentionStart(now, l.EndOffset()); got != test.want {
+				t.Errorf("the log starts at %d, want %d", got, test.want)
+			}
+		})
+	}
+}
+
 // A segment is as old as the clock says when the next batch comes, and only then begins another one.
 func TestTheClockRollsSegments(t *testing.T) {
 	l := mustOpen(t, newDisk(), Config{SegmentAge: time.Hour})

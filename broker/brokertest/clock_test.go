@@ -48,9 +48,9 @@ func TestRecordsAgeByTheClock(t *testing.T) {
 		wantStart(0)
 		write(time.Second)
 		passTime(t, c, 2*day)
-		wantStart(1)
+		wantStart(0) // the second record keeps the segment
 		passTime(t, c, 4*day)
-		wantStart(1)
+		wantStart(0)
 		passTime(t, c, 2*day)
 		wantStart(2)
 		for _, s := range c.Servers {
