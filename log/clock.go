@@ -79,3 +79,39 @@ func (l *Log) expiredWithin(s *segment, cfg *Config, now time.Time) int64 {
 	}
 	return 0
 }
+
+// skippedBackoff is the time between two compactions during a move of the clock: Kafka's default of log.cleaner.backoff.ms. So segments
+// that become due at about the same time are compacted together.
+const skippedBackoff = 15 * time.Second
+
+// takeSkippedRounds lists, oldest first, when a compaction may have become due while the clock was moved. The retention of a
+// tombstone begins with its first compaction, so that must have its own time.
+func (l *Log) takeSkippedRounds(limits CompactLimits) (rounds []CompactLimits) {
+	l.mu.Lock()
+	cfg, skipped := l.cfg, l.skipped
+	l.skipped = 0
+	l.mu.Unlock()
+	if skipped == 0 || len(cfg.Clock.Moves) == 0 {
+		return nil
+	}
+	now := limits.Now.Add(cfg.Clock.Ahead)
+	dueFor := []time.Duration{skipped}
+	for _, s := range l.view.Load().sealed {
+		dueFor = append(dueFor, l.age(s, &cfg.Clock, now)-cfg.MinCompactionLag)
+		if cfg.MaxCompactionLag > 0 {
+			dueFor = append(dueFor, l.firstBatchAge(s, &cfg.Clock, now)-cfg.MaxCompactionLag)
+		}
+	}
+	slices.Sort(dueFor)
+	// A segment that ends where the clock was moved was still the active one.
+	limits.HighWatermark = min(limits.HighWatermark, cfg.Clock.Moves[len(cfg.Clock.Moves)-1].From-1)
+	for _, ago := range slices.Backward(dueFor) {
+		if ago <= skipped && ago > skippedBackoff {
+			skipped = ago - skippedBackoff
+			round := limits
+			round.Now = limits.Now.Add(-skipped)
+			rounds = append(rounds, round)
+		}
+	}
+	return rounds
+}

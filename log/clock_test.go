@@ -1,6 +1,7 @@
 package log
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -155,5 +156,55 @@ func TestTheClockLetsCompactionRun(t *testing.T) {
 		if got := baseOffsets(t, l)[0]; got != step.first && !(step.first == 2 && got > 2) {
 			t.Errorf("%v ahead: the log begins with offset %d, want %d", step.ahead, got, step.first)
 		}
+	}
+}
+
+// The retention of a tombstone begins when Kafka would have compacted it first, also if the clock jumps over that time.
+func TestTombstonesAgeWhileTheClockJumps(t *testing.T) {
+	const h = time.Hour
+	for _, test := range []struct {
+		name           string
+		minLag, maxLag time.Duration
+		ratio          float64
+		sealed         bool // a record begins the next segment before the moves
+		moves          []time.Duration
+		stays          bool
+	}{
+		{name: "one move", minLag: h, ratio: 0.01, sealed: true, moves: []time.Duration{192 * h}},
+		{name: "two moves", minLag: h, ratio: 0.01, sealed: true, moves: []time.Duration{2 * h, 190 * h}},
+		{name: "not before the minimum lag", minLag: h, ratio: 0.01, sealed: true, moves: []time.Duration{24*h + h/2}, stays: true},
+		{name: "from the maximum lag", maxLag: 2 * h, ratio: 1, sealed: true, moves: []time.Duration{27 * h}},
+		{name: "not before the maximum lag", maxLag: 2 * h, ratio: 1, sealed: true, moves: []time.Duration{25 * h}, stays: true},
+		{name: "not in the active segment", minLag: h, ratio: 0.01, moves: []time.Duration{192 * h}, stays: true},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			l := mustOpen(t, newDisk(), Config{
+				CleanupCompact: true, SegmentAge: time.Minute, DeleteRetention: 24 * h,
+				MinCompactionLag: test.minLag, MaxCompactionLag: test.maxLag, MinCleanableRatio: test.ratio,
+			})
+			putKind(t, l, 1, KindNoop, nil)
+			write := func(text string) { put(t, l, keyed(record.NoProducer(), compactionTime.UnixMilli(), text)) }
+			pass := func(d time.Duration) {
+				moveClock(l, compactionTime, d)
+				mustCompact(t, l, compactionTime)
+			}
+			write("a=1")
+			write("a")
+			pass(2 * time.Minute)
+			if test.sealed {
+				write("z=1")
+			}
+			for _, d := range test.moves {
+				pass(d)
+			}
+			write("y=1")
+			pass(2 * time.Minute)
+			write("x=1")
+			pass(time.Second)
+			stays := slices.ContainsFunc(batchesOf(t, l), func(b record.Batch) bool { return b.BaseOffset() == 1 && b.Count() > 0 })
+			if stays != test.stays {
+				t.Errorf("the tombstone stays: %v, want %v", stays, test.stays)
+			}
+		})
 	}
 }

@@ -44,7 +44,8 @@ func (p plan) dir(l *Log) string { return filepath.Join(l.dir, cleanName(p.gener
 // Compact rewrites the clean prefix and the sealed segments below the limits into a new
 // clean prefix, if enough of them is dirty. It keeps the newest record of each key, and
 // the boundary moves to the end of the new prefix. Each replica compacts on its own.
-// Appends and reads go on meanwhile; one compaction runs at a time.
+// Appends and reads go on meanwhile; one compaction runs at a time. After a move of the
+// clock, it first runs the compactions that became due during the move, and returns the last result.
 //
 // Errors: the context's, ErrFailed, ErrClosed, those of the file system. Only an error
 // while the result is committed stops the log.
@@ -54,6 +55,21 @@ func (l *Log) Compact(ctx context.Context, limits CompactLimits) (CompactResult,
 	if err := l.checkUsable(); err != nil {
 		return CompactResult{}, err
 	}
+	var last CompactResult
+	for _, round := range append(l.takeSkippedRounds(limits), limits) {
+		result, err := l.compactOnce(ctx, round)
+		if err != nil {
+			return CompactResult{}, err
+		}
+		if result.Ran {
+			last = result
+		}
+	}
+	return last, nil
+}
+
+// compactOnce is one round of Compact. Its caller has the turn of the cleaner.
+func (l *Log) compactOnce(ctx context.Context, limits CompactLimits) (CompactResult, error) {
 	p, ok := l.planCompaction(limits)
 	if !ok {
 		return CompactResult{}, nil

@@ -83,6 +83,7 @@ type Log struct {
 
 	mu       sync.Mutex // guards the fields below; held only for work in memory
 	cfg      Config
+	skipped  time.Duration // how far the clock was moved since Compact last looked
 	state    state
 	unsynced unsynced
 }
@@ -246,7 +247,11 @@ func (l *Log) ExpireProducers(now time.Time) (dropped int) {
 func (l *Log) SetConfig(cfg Config) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.state.producers.passTime(cfg.Clock.Ahead - l.cfg.Clock.Ahead)
+	moved := cfg.Clock.Ahead - l.cfg.Clock.Ahead
+	l.state.producers.passTime(moved)
+	if cfg.CleanupCompact && moved > 0 {
+		l.skipped += moved
+	}
 	l.cfg = cfg.withDefaults()
 }
 
