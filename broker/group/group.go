@@ -40,6 +40,7 @@ type group struct {
 	rebalance    rebalanceTimer
 	syncDeadline time.Time // when members in pendingSync are removed; zero is never
 	newMember    bool      // a member joined during the initial delay, which is therefore prolonged
+	sessionsEnd  time.Time // no member was in the group after this, but for the time that a move of the clock adds to sessions
 	alarm
 
 	stored bool // the log holds the group or offsets of it: only a tombstone ends it

@@ -196,6 +196,7 @@ func (t transition) leave(members []kmsg.LeaveGroupRequestMember) ([]kmsg.LeaveG
 			logLeave(t.config.Logger, t.id, id, asked.Reason)
 			t.emitMemberRemoved(id, "it left")
 			t.remove(id)
+			t.noteSessionEnd(t.now)
 			left = true
 		}
 		answers = append(answers, answer)

@@ -112,3 +112,35 @@ func TestOffsetsExpireWithTheClock(t *testing.T) {
 		w.wantFetch("other", 0, false, 6, nil)
 	})
 }
+
+// The offsets of a group whose members hang expire as if their sessions had ended in time, unless another member was there since.
+func TestOffsetsOfMembersThatHangExpireWithTheClock(t *testing.T) {
+	for _, test := range []struct {
+		name string
+		then func(w movedWorld, second *client, kill func())
+		want int64
+	}{
+		{"both hang", func(movedWorld, *client, func()) {}, -1},
+		{"the clock moves again", func(w movedWorld, _ *client, _ func()) { w.pass(time.Second) }, -1},
+		{"one dies", func(_ movedWorld, _ *client, kill func()) { kill() }, -1},
+		{"one leaves", func(w movedWorld, second *client, _ func()) { want(w.t, "leave", second.leave(), nil) }, 5},
+		{"one is heard", func(w movedWorld, second *client, _ func()) { want(w.t, "heartbeat", second.heartbeat(), nil) }, 5},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			moved(t, Config{}, func(w movedWorld) {
+				first, _ := w.connected()
+				second, kill := w.connected()
+				lives, _ := w.connected()
+				lives.group = "other"
+				w.stable(first, second, lives)
+				want(w.t, "commit", first.commit(0, 5), nil)
+				w.pass(8 * day)
+				test.then(w, second, kill)
+				beat(2*first.session, lives)
+				w.wantState(Empty, 0)
+				w.pass(time.Second)
+				w.wantFetch("g", 0, false, test.want, nil)
+			})
+		})
+	}
+}

@@ -30,6 +30,14 @@ func (t transition) renewSession(m *member) { t.setSessionDeadline(m, m.sessionT
 func (t transition) setSessionDeadline(m *member, timeout time.Duration) {
 	m.deadline = t.now.Add(timeout)
 	t.wakeBy(m.deadline)
+	t.noteSessionEnd(m.deadline)
+}
+
+// noteSessionEnd notes that a member is in the group until end.
+func (g *group) noteSessionEnd(end time.Time) {
+	if end.After(g.sessionsEnd) {
+		g.sessionsEnd = end
+	}
 }
 
 // rebalanceOrComplete reacts to a change of members: a new rebalance begins, or
@@ -204,6 +212,9 @@ func (t transition) handleDeadlines() (last *pendingRecord) {
 			at := t
 			if len(t.members) == 1 {
 				at.now = m.deadline // since then, nobody is in the group
+				if t.sessionsEnd.Before(at.now) {
+					at.now = t.sessionsEnd // a move of the clock prolonged the session, and the client was not heard again
+				}
 			}
 			keep(at.expireSession(m))
 		}
