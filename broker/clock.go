@@ -39,6 +39,37 @@ func (b *Broker) PassTime(ctx context.Context, d time.Duration) error {
 	if d <= 0 {
 		return fmt.Errorf("move the clock by %v: it can only go forward; a reset sets it back", d)
 	}
+	if err := b.image().CheckClockMove(d); err != nil {
+		return fmt.Errorf("move the clock: %w", err)
+	}
+	// The clock stops where open transactions have timed out, so that their markers and producers age for the rest of the time.
+	if last := b.lastTimeout(ctx, d); last > 0 {
+		first := min(last.Truncate(time.Millisecond)+time.Millisecond, d) // the clock counts whole ms
+		if err := b.moveClock(ctx, first); err != nil || first == d {
+			return err
+		}
+		d -= first
+	}
+	return b.moveClock(ctx, d)
+}
+
+// lastTimeout is txn.Coordinator.LastTimeout for the whole cluster. A broker that does not answer, such as one of an earlier
+// release, aborts its transactions at the end of the move.
+func (b *Broker) lastTimeout(ctx context.Context, limit time.Duration) time.Duration {
+	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
+	defer cancel()
+	last := b.txns.LastTimeout(ctx, limit)
+	for _, one := range gather(slices.Values(b.peers()), func(node int32) (time.Duration, bool) {
+		answer, err := askPeer[time.Duration, time.Duration](ctx, b, node, peerTimeout, limit)
+		return answer, err == nil
+	}) {
+		last = max(last, one)
+	}
+	return last
+}
+
+// moveClock moves the clock in one step, and waits until the brokers have done what is due.
+func (b *Broker) moveClock(ctx context.Context, d time.Duration) error {
 	ends, err := b.allLogEnds(ctx)
 	if err == nil {
 		err = b.metadata.MoveClock(ctx, d, ends)

@@ -39,6 +39,7 @@ const (
 	peerUsedTopics             // of which topics it has files, of anyone
 	peerSchemas                // for what schema registries have stored, of the partition's leader
 	peerTurn                   // to let clients wait while one goes first, of anyone
+	peerTimeout                // when the last of its open transactions times out, of anyone
 )
 
 // A peerError is an error as it travels between brokers.
@@ -125,6 +126,8 @@ func (b *Broker) servePeer(ctx context.Context, from int32, body []byte) ([]byte
 			b.awaitOffset(ctx, q.AtLeast)
 			return peerErrorOf(b.followClock(ctx))
 		})
+	case peerTimeout:
+		return answerPeer(body, func(limit time.Duration) time.Duration { return b.txns.LastTimeout(ctx, limit) })
 	case peerSchemas:
 		return answerPeer(body, func(r registrystore.Request) schemasAnswer { return b.answerSchemas(ctx, r) })
 	case peerTurn:

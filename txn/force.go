@@ -37,6 +37,21 @@ func (c *Coordinator) Expire(ctx context.Context, id string) error {
 	return err
 }
 
+// LastTimeout is the time until the last open transaction times out, of those that do so before limit. It is 0 if there is none.
+func (c *Coordinator) LastTimeout(ctx context.Context, limit time.Duration) (last time.Duration) {
+	for _, p := range c.openPartitions() {
+		_ = p.shard.View(ctx, func(v *view) { // it fails if this node is not the coordinator
+			now := c.now()
+			for _, e := range v.due {
+				if left := e.due.Sub(now); left < limit {
+					last = max(last, left)
+				}
+			}
+		})
+	}
+	return last
+}
+
 // FollowClock does at once what is due since the clock of the cluster was moved: it aborts transactions whose timeout is over, and
 // removes transactional ids that nobody has used for so long. It returns when the markers are written, but does not wait
 // long for them.
@@ -44,8 +59,7 @@ func (c *Coordinator) FollowClock(ctx context.Context) {
 	var work sync.WaitGroup
 	for _, p := range c.openPartitions() {
 		work.Go(func() {
-			over, _ := p.findTimedOut()
-			for _, one := range over {
+			for _, one := range p.findLate() {
 				work.Go(func() { p.abortLate(ctx, one) })
 			}
 			p.wakeTimeouts() // the next timeout is nearer
@@ -53,6 +67,26 @@ func (c *Coordinator) FollowClock(ctx context.Context) {
 		})
 	}
 	work.Wait()
+}
+
+// findLate lists the transactions that have timed out and whose abort is not complete, also those that watchTimeouts has found first.
+func (p *partition) findLate() (late []timedOut) {
+	_ = p.shard.View(p.ctx, func(v *view) { // watchTimeouts looks again if this fails
+		now := p.c.now()
+		for _, e := range v.entries {
+			one := newTimedOut(e)
+			one.late = now.Sub(time.UnixMilli(e.txn.StartTime)) - e.txn.Timeout
+			switch {
+			case one.late < 0:
+			case e.txn.State == Ongoing:
+				late = append(late, one)
+			case e.txn.State == PrepareAbort:
+				one.late = 0 // it may have been aborted for another reason
+				late = append(late, one)
+			}
+		}
+	})
+	return late
 }
 
 // lateMarkers bounds how long a late abort waits for its markers, which a fault may hold.

@@ -117,9 +117,7 @@ func (p *partition) findTimedOut() (over []timedOut, next time.Time) {
 func (v *view) takeTimedOut(now time.Time) (timedOut []timedOut, next time.Time) {
 	for len(v.due) > 0 && !v.due[0].due.After(now) {
 		e := v.due[0]
-		over := newTimedOut(e)
-		over.late = now.Sub(e.due)
-		timedOut = append(timedOut, over)
+		timedOut = append(timedOut, newTimedOut(e))
 		e.due = now.Add(abortRetry)
 		heap.Fix(&v.due, 0)
 	}

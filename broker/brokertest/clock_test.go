@@ -67,3 +67,44 @@ func TestRecordsAgeByTheClock(t *testing.T) {
 		}
 	})
 }
+
+// A transaction is aborted at its timeout, so its marker and its producer age from then on.
+func TestAnAbortAgesByTheClock(t *testing.T) {
+	for _, test := range []struct {
+		by        time.Duration
+		start     int64
+		producers int
+	}{
+		{by: day - time.Second, producers: 1},
+		{by: day + 2*time.Minute},
+		{by: 7*day + 30*time.Second},
+		{by: 8 * day, start: 2},
+	} {
+		t.Run(test.by.String(), func(t *testing.T) {
+			onOneAndThree(t, func(t *testing.T, c *brokertest.Cluster) {
+				newTopic(t, c)
+				producer := clusterClient(t, c, kgo.TransactionalID("h"), kgo.TransactionTimeout(time.Minute))
+				if err := producer.BeginTransaction(); err != nil {
+					t.Fatal(err)
+				}
+				produceOne(t, producer, "open")
+				if err := c.Servers[0].PassTime(t.Context(), 40000*day); err == nil || c.Servers[0].ClockAhead() != 0 {
+					t.Errorf("a move that is too long: %v, and the clock is %v ahead", err, c.Servers[0].ClockAhead())
+				}
+				passTime(t, c, test.by)
+				if ahead := c.Servers[len(c.Servers)-1].ClockAhead(); ahead != test.by {
+					t.Errorf("the clock is %v ahead", ahead)
+				}
+				admin := kadm.NewClient(clusterClient(t, c))
+				starts, err := admin.ListStartOffsets(t.Context(), "t")
+				if got, _ := starts.Lookup("t", 0); err != nil || got.Offset != test.start {
+					t.Errorf("the log starts at %d, %v; want %d", got.Offset, err, test.start)
+				}
+				states, err := admin.DescribeProducers(t.Context(), kadm.TopicsSet{"t": {0: {}}})
+				if got := states.SortedProducers(); err != nil || len(got) != test.producers {
+					t.Errorf("producers %v, %v; want %d", got, err, test.producers)
+				}
+			})
+		})
+	}
+}

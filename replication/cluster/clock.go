@@ -66,11 +66,25 @@ func (m *Metadata) MoveClock(ctx context.Context, by time.Duration, ends map[UUI
 //
 // Errors: INVALID_REQUEST.
 func decideClock(img *Image, w clockWant, time int64) ([]command, error) {
-	limit := maxAhead.Milliseconds()
-	if w.By <= 0 || w.By > limit-img.ahead {
-		return nil, refusal(kerr.InvalidRequest, "the clock can be at most %d days ahead", limit/(24*3_600_000))
+	if err := img.checkClockMove(w.By); err != nil {
+		return nil, err
 	}
 	return []command{{MoveClock: &moveClock{Ahead: img.ahead + w.By, Time: time, Ends: w.Ends}}}, nil
+}
+
+// CheckClockMove says whether MoveClock can move the clock so far.
+//
+// Errors: INVALID_REQUEST.
+func (i *Image) CheckClockMove(by time.Duration) error {
+	return i.checkClockMove((by + time.Millisecond - 1).Milliseconds())
+}
+
+func (i *Image) checkClockMove(ms int64) error {
+	limit := maxAhead.Milliseconds()
+	if ms <= 0 || ms > limit-i.ahead {
+		return refusal(kerr.InvalidRequest, "the clock can be at most %d days ahead", limit/(24*3_600_000))
+	}
+	return nil
 }
 
 func (i *Image) moveClock(c moveClock, dirty map[part]struct{}) {
