@@ -97,15 +97,12 @@ type sweep struct {
 }
 
 // tombstonesLocked are what sw removes of a group now, at most about maxTombstoneBytes of them;
-// more says that there is more to remove. While a transaction is open, the group keeps
-// everything but the offsets of deleted topics.
+// more says that there is more to remove. The offset of a partition does not expire while a transaction
+// has one pending for it, and so the group stays. Source: OffsetMetadataManager.cleanupExpiredOffsets.
 func (sw sweep) tombstonesLocked(v *view, g offsetGroup, now time.Time) (records []record.Record, more bool) {
-	if sw.groups && v.offsets.hasPending(g.groupID()) {
-		return nil, false
-	}
 	size, left := 0, false
 	for p, c := range v.offsets.all(g.groupID()) {
-		if !sw.removes(g, p, c) {
+		if sw.groups && v.offsets.isPending(g.groupID(), p) || !sw.removes(g, p, c) {
 			left = true
 			continue
 		}

@@ -81,17 +81,21 @@ func TestOffsetsExpireAfterTheGroupIsEmpty(t *testing.T) {
 	})
 }
 
+// An open transaction keeps the group and the offsets of its own partitions. The other offsets expire.
 func TestPendingOffsetsKeepAGroup(t *testing.T) {
-	bubble(t, Config{OffsetsRetentionCheckInterval: time.Hour}, func(w *world) {
+	moved(t, Config{}, func(w movedWorld) {
 		c := w.client()
 		want(t, "commit", c.commit(0, 5), nil)
+		want(t, "commit", c.commit(1, 4), nil)
 		want(t, "commit in a transaction", c.commitInTxn(7, 0, 1, 6), nil)
-		time.Sleep(8 * day)
-		w.wantFetch("g", 0, true, 5, nil)
-		w.wantFetch("g", 1, true, -1, kerr.UnstableOffsetCommit)
-		w.mark(7, 0, true)
-		time.Sleep(2 * time.Hour)
+		w.pass(8 * day)
 		w.wantFetch("g", 0, true, -1, nil)
+		w.wantFetch("g", 1, false, 4, nil)
+		w.wantFetch("g", 1, true, -1, kerr.UnstableOffsetCommit)
+		w.wantState(Empty, 0)
+		w.mark(7, 0, true)
+		w.wantFetch("g", 1, true, 6, nil)
+		w.pass(time.Second)
 		w.wantFetch("g", 1, true, -1, nil)
 	})
 }
