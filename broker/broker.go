@@ -214,7 +214,7 @@ func (b *Broker) listen(ctx context.Context, s *settings) error {
 	b.server.quotas = b.quotas
 	b.server.turns = &b.turns
 	if b.cfg.ClientsWait {
-		b.turns.follow(turnRequest{Client: rand.Text()})
+		b.turns.follow(turnRequest{Client: rand.Text()}, nil)
 	}
 	b.server.ended = b.shares.EndConnection
 	var opened []net.Listener

@@ -40,6 +40,7 @@ const (
 	peerSchemas                // for what schema registries have stored, of the partition's leader
 	peerTurn                   // to let clients wait while one goes first, of anyone
 	peerTimeout                // when the last of its open transactions times out, of anyone
+	peerGoesFirst              // whether a client still goes first, of the broker that began its turn
 )
 
 // A peerError is an error as it travels between brokers.
@@ -132,9 +133,11 @@ func (b *Broker) servePeer(ctx context.Context, from int32, body []byte) ([]byte
 		return answerPeer(body, func(r registrystore.Request) schemasAnswer { return b.answerSchemas(ctx, r) })
 	case peerTurn:
 		return answerPeer(body, func(r turnRequest) struct{} {
-			b.turns.follow(r)
+			b.turns.follow(r, func(ctx context.Context) bool { return b.turnAbandoned(ctx, from, r.Client) })
 			return struct{}{}
 		})
+	case peerGoesFirst:
+		return answerPeer(body, b.turns.goesFirst)
 	default:
 		return nil, fmt.Errorf("node %d sent request type %d, which this version does not support: upgrade this broker", from, what)
 	}

@@ -16,14 +16,21 @@ import (
 // This file lets one client go first, so that it can store what a cluster starts from: others would otherwise see topics without
 // their records, or join a group before its offsets are there.
 
-// firstTurnTime is how long others wait at most, in case that the broker which lets one go first has ended.
+// firstTurnTime is how long others wait at most.
 const firstTurnTime = 30 * time.Second
+
+// turnCheckInterval is the time between two checks whether another broker's turn is abandoned. The first check is not earlier,
+// because brokers that have just started may not hear each other yet.
+const turnCheckInterval = getToKnow
 
 // A firstTurn is that of a client whose requests are served while those of others wait.
 type firstTurn struct {
 	client string
 	over   <-chan struct{}
 	end    context.CancelFunc
+
+	check     <-chan time.Time           // each tick reaches one of the clients that wait; nil: the turn is this broker's own
+	abandoned func(context.Context) bool // whether the broker that began the turn will never end it
 }
 
 // The turns of a broker's clients. Any goroutine may use them.
@@ -37,7 +44,8 @@ type turnRequest struct {
 	Over   bool   `json:"over,omitempty"`
 }
 
-func (t *turns) follow(r turnRequest) {
+// follow begins or ends a turn. abandoned is nil if the request is this broker's own.
+func (t *turns) follow(r turnRequest, abandoned func(context.Context) bool) {
 	if now := t.first.Load(); r.Over {
 		if now != nil && now.client == r.Client {
 			now.end()
@@ -45,9 +53,31 @@ func (t *turns) follow(r turnRequest) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), firstTurnTime)
-	if before := t.first.Swap(&firstTurn{r.Client, ctx.Done(), cancel}); before != nil {
+	next := &firstTurn{client: r.Client, over: ctx.Done(), end: cancel, abandoned: abandoned}
+	if abandoned != nil {
+		next.check = time.Tick(turnCheckInterval)
+	}
+	if before := t.first.Swap(next); before != nil {
 		before.end()
 	}
+}
+
+// goesFirst says whether the newest turn is that of a client.
+func (t *turns) goesFirst(client string) bool {
+	now := t.first.Load()
+	return now != nil && now.client == client
+}
+
+// turnAbandoned says whether the broker that let a client go first is gone. Contact alone does not tell: the broker may have
+// started again, and has forgotten the turn then.
+func (b *Broker) turnAbandoned(ctx context.Context, node int32, client string) bool {
+	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
+	defer cancel()
+	first, err := askPeer[string, bool](ctx, b, node, peerGoesFirst, client)
+	if err != nil {
+		return !b.node.Hears(node)
+	}
+	return !first
 }
 
 // await waits while another client goes first.
@@ -63,6 +93,10 @@ func (t *turns) await(ctx context.Context, r *protocol.Request) error {
 		select {
 		case <-now.over:
 			t.first.CompareAndSwap(now, nil)
+		case <-now.check:
+			if now.abandoned(ctx) {
+				now.end()
+			}
 		case <-ctx.Done():
 			return fmt.Errorf("the connection ended while another client went first: %w", protocol.ErrClose)
 		}
@@ -73,7 +107,7 @@ func (t *turns) await(ctx context.Context, r *protocol.Request) error {
 }
 
 // WhileClientsWait calls do with a client id. Until do returns, all brokers that run serve only the requests of clients with this id,
-// and those of others wait.
+// and those of others wait. A broker that loses contact with this one serves all clients again.
 //
 // Errors: that of do; that of a broker which cannot let its clients wait, such as one of an earlier release. do is not called then.
 func (b *Broker) WhileClientsWait(ctx context.Context, do func(ctx context.Context, clientID string) error) error {
@@ -93,7 +127,7 @@ func (b *Broker) WhileClientsWait(ctx context.Context, do func(ctx context.Conte
 
 // announceTurn tells all brokers that run.
 func (b *Broker) announceTurn(ctx context.Context, r turnRequest) error {
-	b.turns.follow(r)
+	b.turns.follow(r, nil)
 	failed := gather(slices.Values(b.peers()), func(node int32) (error, bool) {
 		asking, cancel := context.WithTimeout(ctx, peerWaitTime)
 		defer cancel()

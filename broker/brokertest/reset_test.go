@@ -255,3 +255,37 @@ func TestClientsWaitWhileOneGoesFirst(t *testing.T) {
 		}
 	})
 }
+
+// Clients wait for as long as the broker that lets one go first needs, and no longer when it is gone.
+func TestClientsDoNotWaitForAKilledBroker(t *testing.T) {
+	for _, restart := range []bool{false, true} {
+		t.Run(fmt.Sprint("restart ", restart), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := brokertest.StartCluster(t, 3, brokertest.Options{})
+				ask := func(address string) error {
+					ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+					defer cancel()
+					_, err := clusterClient(t, c, kgo.SeedBrokers(address)).SeedBrokers()[0].Request(ctx, kmsg.NewPtrMetadataRequest())
+					return err
+				}
+				err := c.Servers[0].WhileClientsWait(t.Context(), func(ctx context.Context, _ string) error {
+					if ask(c.Addresses()[1]) == nil {
+						t.Error("broker 2 has answered while broker 1 runs")
+					}
+					if err := c.Kill(1); err != nil {
+						return err
+					}
+					if restart {
+						if err := c.Start(ctx, 1); err != nil {
+							return err
+						}
+					}
+					return errors.Join(ask(c.Addresses()[1]), ask(c.Addresses()[2]))
+				})
+				if err != nil {
+					t.Error(err)
+				}
+			})
+		})
+	}
+}
