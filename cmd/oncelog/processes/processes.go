@@ -15,6 +15,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"sync"
@@ -264,6 +265,10 @@ func (p *Brokers) reset(ctx context.Context, query string, fixture []byte) error
 			continue
 		}
 		response, err := ask(ctx, http.MethodPost, one.URL()+"/api/reset"+query, p.Token, fixture)
+		var unanswered *url.Error
+		if errors.As(err, &unanswered) {
+			return fmt.Errorf("broker %d did not answer, so the reset may be incomplete; run it again: %w", one.ID, err)
+		}
 		if err != nil {
 			return fmt.Errorf("broker %d cannot reset the cluster: %w", one.ID, err)
 		}
