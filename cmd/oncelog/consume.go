@@ -69,7 +69,7 @@ UTF-8, the order of headers, or a header without a value.`,
 				return err
 			}
 			f.form()
-			return a.consume(cmd.Context(), topics, &f)
+			return explainDeleted(a.consume(cmd.Context(), topics, &f))
 		},
 	})
 	flags := cmd.Flags()

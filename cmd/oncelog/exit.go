@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/registry/serde"
@@ -77,6 +78,17 @@ func (a *app) report(ctx context.Context, err error) int {
 func (a *app) orPage(ctx context.Context, err error) error {
 	if len(a.client.brokers) > 0 && servesPage(ctx, a.client.brokers[0]) {
 		return &exitError{exitUnreachable, fmt.Errorf("%w: %w", errNoBroker, err)}
+	}
+	return err
+}
+
+// explainDeleted adds what to do if a topic or group was deleted while a command used it. The client keeps the old topic's id.
+func explainDeleted(err error) error {
+	switch {
+	case errors.Is(err, kerr.UnknownTopicID):
+		return fmt.Errorf("%w\n  the topic was deleted, perhaps by a reset; start the command again", err)
+	case errors.Is(err, kerr.UnknownMemberID), errors.Is(err, kerr.GroupIDNotFound):
+		return fmt.Errorf("%w\n  the group was deleted, perhaps by a reset, or it removed this member; start the command again", err)
 	}
 	return err
 }

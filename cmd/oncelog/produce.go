@@ -57,7 +57,7 @@ aborted with --abort, or left open with --hang, as by an application that crashe
 			}
 			f.exactly = cmd.Flags().Changed("delimiter")
 			signal.Ignore(syscall.SIGPIPE) // a closed output ends the printing, not the writing
-			return a.produce(cmd.Context(), args[0], &f)
+			return explainDeleted(a.produce(cmd.Context(), args[0], &f))
 		},
 	})
 	flags := cmd.Flags()

@@ -3,9 +3,13 @@
 package main
 
 import (
+	"bufio"
+	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -167,6 +171,47 @@ func TestResetSaysWhyNot(t *testing.T) {
 	} {
 		if code, _, errOut := execute(t, "", "reset", "-b", test.address); code != test.code || !strings.Contains(errOut, test.want) {
 			t.Errorf("%s: exit %d, %q; want %d and %q", test.what, code, errOut, test.code, test.want)
+		}
+	}
+}
+
+// A command says why it ends when a reset deletes its topic or group.
+func TestCommandsSayThatAResetEndedThem(t *testing.T) {
+	p := start(t, "dev", "--port", "0", "--console-port", "0")
+	file := filepath.Join(t.TempDir(), "z.jsonl")
+	if err := os.WriteFile(file, []byte(`{"topic":"z","value":"a"}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	reset := func() {
+		if code, _, errOut := execute(t, "", "reset", "--console", p.Console, "--fixture", file); code != exitOK {
+			t.Fatalf("reset: exit %d, %s", code, errOut)
+		}
+	}
+	reset()
+	for _, args := range []string{"produce z", "consume z", "consume z -g readers", "consume z --share workers --offset start"} {
+		ctx, cancel := context.WithTimeout(t.Context(), hangs)
+		defer cancel()
+		in, typed := io.Pipe()
+		input := io.MultiReader(strings.NewReader("before\n"), in)
+		printed, out := io.Pipe()
+		var errOut lines
+		ended := make(chan int, 1)
+		go func() {
+			defer out.Close()
+			ended <- run(ctx, append(strings.Fields(args), "-b", p.Bootstrap), input, out, &errOut)
+		}()
+		if _, err := bufio.NewReader(printed).ReadString('\n'); err != nil {
+			t.Fatalf("%s has printed nothing: %s", args, &errOut)
+		}
+		reset()
+		go func() {
+			fmt.Fprintln(typed, "c")
+			typed.Close()
+		}()
+		_, err := io.Copy(io.Discard, printed)
+		in.Close()
+		if code := <-ended; err != nil || code != exitFailed || !strings.Contains(errOut.String(), "was deleted, perhaps by a reset") {
+			t.Errorf("%s: exit %d, %v, %s", args, code, err, &errOut)
 		}
 	}
 }
