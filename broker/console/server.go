@@ -30,6 +30,8 @@ type Config struct {
 	Begin func()
 	// Notes are told in the State's warnings.
 	Notes []string
+	// Consoles are the URLs of the consoles that brokers in other processes have, by node id.
+	Consoles map[int32]string
 	// Inside looks into the brokers of this process. nil: only what clients are told is known.
 	Inside Inside
 	// Faults serves /api/faults, /api/hits and /api/monitor. nil: there are no faults here.

@@ -25,6 +25,8 @@ type Node struct {
 	Address    string `json:"address"`
 	Controller bool   `json:"controller"`
 	State      string `json:"state"` // "up", "down", "paused", "isolated"
+	// Console is the URL of the broker's own console, if the broker is a process of oncelog dev --processes.
+	Console string `json:"console,omitempty"`
 }
 
 // A Topic has partitions in their order. Of an internal one only those are listed

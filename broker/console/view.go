@@ -156,7 +156,8 @@ func (v *view) askNodes(ctx context.Context, s *State, m *kmsg.MetadataResponse)
 		} // otherwise it has none: it is older than its quorum, or lets nobody ask
 	}
 	add := func(id int32, host string, port int32, state string) {
-		s.Nodes = append(s.Nodes, Node{ID: id, Address: net.JoinHostPort(host, strconv.Itoa(int(port))), Controller: id == controller, State: state})
+		address := net.JoinHostPort(host, strconv.Itoa(int(port)))
+		s.Nodes = append(s.Nodes, Node{ID: id, Address: address, Controller: id == controller, State: state, Console: v.cfg.Consoles[id]})
 	}
 	for _, b := range m.Brokers {
 		add(b.NodeID, b.Host, b.Port, "up")

@@ -116,7 +116,9 @@ func (s *localBrokers) openProcesses(f *devFlags, brokers *processes.Brokers) er
 			return err
 		}
 		var own []string
+		config.Consoles = map[int32]string{}
 		for _, n := range s.cluster.Nodes {
+			config.Consoles[n.ID] = n.URL()
 			own = append(own, pageAt(n.URL(), brokers.Token))
 		}
 		config.Notes = []string{"Each broker is a process of its own: what it alone knows of its replicas is on its own page, " + strings.Join(own, ", ")}

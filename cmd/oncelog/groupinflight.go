@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -49,6 +51,24 @@ func (a *app) addInFlight(ctx context.Context, client *kgo.Client, f *eventFlags
 	if err != nil {
 		return err
 	}
+	states, failure := askStates(ctx, addresses, token, cluster.Cluster)
+	more, moreFailure := askStates(ctx, otherConsoles(states, addresses), token, cluster.Cluster)
+	states = append(states, more...)
+	failure = errors.Join(failure, moreFailure)
+	for i := range states {
+		failure = errors.Join(failure, copyInFlight(&states[i], rows))
+	}
+	if failure != nil && len(f.consoles) > 0 {
+		fmt.Fprintln(a.err, "records in flight may be missing: "+explain.PrintableLines(failure.Error()))
+	}
+	if len(states) > 0 {
+		a.reportUnknown(states, rows)
+	}
+	return nil
+}
+
+// askStates returns the states of those consoles that show the cluster, and what is wrong with the others.
+func askStates(ctx context.Context, addresses []string, token, clusterID string) (found []console.State, err error) {
 	states := make([]console.State, len(addresses))
 	failures := make([]error, len(addresses))
 	var asking sync.WaitGroup // all at once: behind a firewall, each takes consoleTime
@@ -59,16 +79,55 @@ func (a *app) addInFlight(ctx context.Context, client *kgo.Client, f *eventFlags
 	for i, address := range addresses {
 		switch {
 		case failures[i] != nil:
-		case states[i].ClusterID != cluster.Cluster:
+		case states[i].ClusterID != clusterID:
 			failures[i] = fmt.Errorf("the console at %s shows another cluster", address)
 		default:
-			failures[i] = copyInFlight(&states[i], rows)
+			found = append(found, states[i])
 		}
 	}
-	if err := errors.Join(failures...); err != nil && len(f.consoles) > 0 {
-		fmt.Fprintln(a.err, "records in flight may be missing: "+explain.PrintableLines(err.Error()))
+	return found, errors.Join(failures...)
+}
+
+// otherConsoles are those of running brokers to which the console of dev --processes refers: it cannot look into them itself.
+func otherConsoles(states []console.State, asked []string) (others []string) {
+	for _, state := range states {
+		for _, n := range state.Nodes {
+			if n.Console != "" && n.State == "up" && !slices.Contains(asked, n.Console) {
+				others = append(others, n.Console)
+			}
+		}
 	}
-	return nil
+	return others
+}
+
+// reportUnknown names the partitions that no console shows, because an empty table would mean that no records are in flight.
+func (a *app) reportUnknown(states []console.State, rows []lagRow) {
+	partitions := map[string][]string{} // by the rest of the message
+	for _, row := range rows {
+		if row.Type != shareGroup || row.State == "Empty" || row.InFlight != nil {
+			continue
+		}
+		why := "no console shows the leader's state; try again, or add the leader's console to --console"
+		if slices.ContainsFunc(states, func(s console.State) bool { return showsLeader(&s, &row) }) {
+			why = "no member has fetched from the current leader yet; the locks of an earlier leader have ended"
+		}
+		rest := fmt.Sprintf("in group %s: records in flight are unknown: %s", cell(row.Group), why)
+		partitions[rest] = append(partitions[rest], fmt.Sprintf("%s-%d", row.Topic, row.Partition))
+	}
+	for _, rest := range slices.Sorted(maps.Keys(partitions)) {
+		fmt.Fprintln(a.err, strings.Join(partitions[rest], ", "), rest)
+	}
+}
+
+// showsLeader says that a console lists the group of a row, and is in the process of the partition's leader.
+func showsLeader(state *console.State, row *lagRow) bool {
+	topic := slices.IndexFunc(state.Topics, func(t console.Topic) bool { return t.Name == row.Topic })
+	if topic < 0 || !slices.ContainsFunc(state.Groups, func(g console.Group) bool { return g.ID == row.Group }) {
+		return false
+	}
+	return slices.ContainsFunc(state.Topics[topic].Partitions, func(p console.Partition) bool {
+		return p.Partition == row.Partition && slices.ContainsFunc(p.Raft, func(r console.Replica) bool { return r.Role == "leader" })
+	})
 }
 
 // copyInFlight fills in the rows whose leaders are in the process of a console.

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -68,7 +69,8 @@ func lockFour(t *testing.T, p *process) (*kgo.Client, []*kgo.Record) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), hangs)
 	defer cancel()
-	admin, err := kgo.NewClient(kgo.SeedBrokers(p.Bootstrap))
+	seeds := kgo.SeedBrokers(strings.Split(p.Bootstrap, ",")...)
+	admin, err := kgo.NewClient(seeds)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +80,7 @@ func lockFour(t *testing.T, p *process) (*kgo.Client, []*kgo.Record) {
 		t.Fatal(err)
 	}
 	f := consumeFlags{share: "packers", count: 4}
-	worker, err := kgo.NewClient(append(f.shareOptions([]string{"orders"}), kgo.SeedBrokers(p.Bootstrap), kgo.ClientID("worker-1"))...)
+	worker, err := kgo.NewClient(append(f.shareOptions([]string{"orders"}), seeds, kgo.ClientID("worker-1"))...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -132,6 +134,42 @@ func TestDescribeShowsTheRecordsInFlight(t *testing.T) {
 	untilLed(t, p, &rows, current, "group", "describe", "packers", "--console", p.Console)
 	out, _ = describePackers(t, p, "--console", p.Console)
 	mustMatch(t, out, `Stable orders 0 1 6 4 worker-1`, `MEMBER\npackers orders 0 1 available again 1 - - -\npackers orders 0 3 locked 1 `)
+}
+
+// The console that dev prints is in the process of no broker.
+func TestDescribeAsksTheConsolesOfProcesses(t *testing.T) {
+	p := start(t, "dev", "--brokers", "3", "--processes", "--port", "0", "--console-port", "0", "--topic", "orders:1")
+	worker, _ := lockFour(t, p)
+	var polling sync.WaitGroup
+	t.Cleanup(polling.Wait)
+	polling.Go(func() { // on a busy machine, the leader can change
+		for t.Context().Err() == nil {
+			worker.PollFetches(t.Context())
+		}
+	})
+	var rows []lagRow
+	shown := func() bool { return len(rows) == 1 && rows[0].InFlight != nil } // a busy console can answer too late
+	untilLed(t, p, &rows, shown, "group", "describe", "packers", "--console", p.Console)
+}
+
+func TestDescribeSaysWhenRecordsInFlightAreUnknown(t *testing.T) {
+	p := start(t, "dev", "--port", "0", "--headless", "--topic", "orders:1")
+	lockFour(t, p)
+	for replicas, why := range map[string]string{
+		`{"node":1,"role":"leader"}`:   "no member has fetched from the current leader",
+		`{"node":2,"role":"follower"}`: "add the leader's console to --console",
+	} {
+		mock := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			fmt.Fprintf(w, `{"at":"1970-01-01T00:00:01Z","cluster_id":%q,"groups":[{"id":"packers","offsets":[{"topic":"orders"}]}],
+				"topics":[{"name":"orders","partitions":[{"leader":1,"raft":[%s]}]}]}`, p.ClusterID, replicas)
+		}))
+		t.Cleanup(mock.Close)
+		_, errOut := describePackers(t, p, "--console", mock.URL)
+		for strings.Contains(errOut, "deadline exceeded") { // the machine is busy
+			_, errOut = describePackers(t, p, "--console", mock.URL)
+		}
+		mustMatch(t, errOut, `^orders-0 in group packers: records in flight are unknown: .*`+why)
+	}
 }
 
 // startBesideMock starts a broker without a console, and serves a handler where commands look for its console.
