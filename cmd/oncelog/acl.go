@@ -60,7 +60,7 @@ func (a *app) printACLs(rules []acl.Rule) error {
 func (a *app) aclList() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List permissions",
-		RunE: a.runWithClient(func(ctx context.Context, client *kgo.Client, _ []string) error {
+		RunE: a.readWithClient(func(ctx context.Context, client *kgo.Client, _ []string) error {
 			req := kmsg.NewPtrDescribeACLsRequest()
 			req.ResourceType, req.ResourcePatternType, req.Operation, req.PermissionType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny, kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
 			answer, err := req.RequestWith(ctx, client)

@@ -142,7 +142,7 @@ const statusPatience = time.Second
 func (a *app) clusterStatus() *cobra.Command {
 	return &cobra.Command{
 		Use: "status", Short: "Show brokers, and partitions without leader or replicas",
-		RunE: a.runWithClient(func(ctx context.Context, client *kgo.Client, _ []string) error {
+		RunE: a.readWithClient(func(ctx context.Context, client *kgo.Client, _ []string) error {
 			status, err := askStatus(ctx, client)
 			if err != nil {
 				return err

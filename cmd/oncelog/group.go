@@ -30,7 +30,7 @@ type groupRow struct {
 func (a *app) groupList() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List groups",
-		RunE: a.runWithAdmin(func(ctx context.Context, admin *kadm.Client, _ []string) error {
+		RunE: a.readWithAdmin(func(ctx context.Context, admin *kadm.Client, _ []string) error {
 			groups, err := admin.ListGroups(ctx)
 			if err != nil {
 				return err
@@ -76,7 +76,7 @@ has no such number yet.
 
 For a share group, the command also lists the records in flight: those that are locked,
 and those that are available again. This needs the console of an oncelog broker.`,
-		RunE: a.runWithClient(func(ctx context.Context, client *kgo.Client, groups []string) error {
+		RunE: a.readWithClient(func(ctx context.Context, client *kgo.Client, groups []string) error {
 			admin := a.adminOf(client)
 			lags, err := admin.Lag(ctx, groups...)
 			if err != nil {
@@ -142,6 +142,9 @@ func lagRows(g *kadm.DescribedGroupLag) (rows []lagRow) {
 // describeError tells a group that does not exist from one that cannot be described. The
 // client asks for the first once more, by a request that not every broker knows.
 func describeError(ctx context.Context, admin *kadm.Client, group string, err error) error {
+	if isTransient(err) { // no broker lists a group that has no coordinator
+		return failed(exitFailed, "describe %s: %w", group, err)
+	}
 	if listed, failure := admin.ListGroups(ctx); failure == nil {
 		if _, exists := listed[group]; !exists {
 			return failed(exitFailed, "%s", noSuch("group", group, listed.Groups()))

@@ -93,7 +93,7 @@ type memberRow struct {
 func (a *app) groupMembers() *cobra.Command {
 	return &cobra.Command{
 		Use: "members GROUP...", Short: "Show members, their partitions, and who waits for whom",
-		RunE: a.runWithClient(func(ctx context.Context, client *kgo.Client, groups []string) error {
+		RunE: a.readWithClient(func(ctx context.Context, client *kgo.Client, groups []string) error {
 			found := newListing("GROUP", "TYPE", "STATE", "EPOCH", "CLIENT", "MEMBER-EPOCH", "PARTITIONS", "GIVES-UP", "WAITS-FOR")
 			for _, id := range groups {
 				g, err := membersOf(ctx, client, id)

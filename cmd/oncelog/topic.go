@@ -33,7 +33,7 @@ func (a *app) topicList() *cobra.Command {
 	var internal bool
 	cmd := &cobra.Command{
 		Use: "list", Short: "List topics",
-		RunE: a.runWithAdmin(func(ctx context.Context, admin *kadm.Client, _ []string) error {
+		RunE: a.readWithAdmin(func(ctx context.Context, admin *kadm.Client, _ []string) error {
 			list := admin.ListTopics
 			if internal {
 				list = admin.ListTopicsWithInternal
@@ -136,7 +136,7 @@ type partitionRow struct {
 func (a *app) topicDescribe() *cobra.Command {
 	return &cobra.Command{
 		Use: "describe TOPIC...", Short: "Show partitions, leaders and offsets",
-		RunE: a.runWithAdmin(func(ctx context.Context, admin *kadm.Client, names []string) error {
+		RunE: a.readWithAdmin(func(ctx context.Context, admin *kadm.Client, names []string) error {
 			described, err := describePartitions(ctx, admin, names)
 			if err != nil {
 				return err
@@ -249,7 +249,7 @@ func (a *app) topicConfig() *cobra.Command {
 			if err := alterTopic(ctx, admin, args[0], set, unset); err != nil {
 				return err
 			}
-			return a.showTopicConfig(ctx, admin, args[0])
+			return a.retry(ctx, func() error { return a.showTopicConfig(ctx, admin, args[0]) })
 		}),
 	}
 	cmd.Flags().StringArrayVar(&set, "set", nil, "set name=value (repeat)")

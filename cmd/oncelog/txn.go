@@ -27,7 +27,7 @@ type txnRow struct {
 func (a *app) txnList() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List transactional ids",
-		RunE: a.runWithAdmin(func(ctx context.Context, admin *kadm.Client, _ []string) error {
+		RunE: a.readWithAdmin(func(ctx context.Context, admin *kadm.Client, _ []string) error {
 			listed, err := admin.ListTransactions(ctx, nil, nil)
 			if err != nil {
 				return err
@@ -56,7 +56,7 @@ type txnDetail struct {
 func (a *app) txnDescribe() *cobra.Command {
 	return &cobra.Command{
 		Use: "describe ID...", Short: "Show state, producer, start, timeout and partitions",
-		RunE: a.runWithAdmin(func(ctx context.Context, admin *kadm.Client, ids []string) error {
+		RunE: a.readWithAdmin(func(ctx context.Context, admin *kadm.Client, ids []string) error {
 			described, err := admin.DescribeTransactions(ctx, ids...)
 			if err != nil {
 				return err
@@ -122,7 +122,7 @@ func (a *app) txnProducers() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.admin(cmd.Context(), func(ctx context.Context, admin *kadm.Client) error {
+			return a.readWithAdmin(func(ctx context.Context, admin *kadm.Client, _ []string) error {
 				var set kadm.TopicsSet
 				set.Add(topic, partition)
 				described, err := admin.DescribeProducers(ctx, set)
@@ -145,7 +145,7 @@ func (a *app) txnProducers() *cobra.Command {
 					found.add(row, row.ProducerID, row.Epoch, row.LastSequence, row.LastWrite, row.Coordinator, row.OpenSince)
 				}
 				return a.printListing(found)
-			})
+			})(cmd, args)
 		},
 	}
 }

@@ -26,7 +26,7 @@ them; oncelog serve keeps them with the setting oncelog.events. Older history, a
 history of other brokers, comes from __transaction_state, which has no client names. The
 output lists what it could not find out.`,
 		Example: "  oncelog txn explain pay-1\n  oncelog txn explain pay-1 -b kafka:9092 -o json",
-		RunE: a.runWithClient(func(ctx context.Context, client *kgo.Client, args []string) error {
+		RunE: a.readWithClient(func(ctx context.Context, client *kgo.Client, args []string) error {
 			s, err := tell(ctx, client, &events, args[0])
 			if err != nil {
 				return err

@@ -27,7 +27,7 @@ func (a *app) txnFindHanging() *cobra.Command {
 has them, or they are open for longer than the cluster allows. Without arguments, the
 command searches all partitions. It works with any broker.`,
 		Example: "  oncelog txn find-hanging\n  oncelog txn find-hanging orders payments:3 -b kafka:9092",
-		RunE: a.runWithAdmin(func(ctx context.Context, admin *kadm.Client, args []string) error {
+		RunE: a.readWithAdmin(func(ctx context.Context, admin *kadm.Client, args []string) error {
 			return a.findHanging(ctx, admin, args, longest)
 		}),
 	}

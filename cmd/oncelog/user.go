@@ -126,7 +126,7 @@ type userRow struct {
 func (a *app) userList() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List users and their mechanisms",
-		RunE: a.runWithAdmin(func(ctx context.Context, admin *kadm.Client, _ []string) error {
+		RunE: a.readWithAdmin(func(ctx context.Context, admin *kadm.Client, _ []string) error {
 			users, err := admin.DescribeUserSCRAMs(ctx)
 			if err != nil {
 				return err
