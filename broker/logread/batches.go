@@ -5,6 +5,7 @@ package logread
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -120,6 +121,10 @@ func fetchOnce(
 	request.Topics = append(request.Topics, topic)
 	answer, err := client.Broker(int(p.Leader)).RetriableRequest(ctx, request)
 	if err != nil {
+		// The client's own error for a broker that is gone has no type by which callers could retry.
+		if brokers, failure := kadm.NewClient(client).ListBrokers(ctx); failure == nil && !slices.Contains(brokers.NodeIDs(), p.Leader) {
+			return nil, fmt.Errorf("fetch %s-%d: %w", p.Topic, p.Partition, kerr.LeaderNotAvailable)
+		}
 		return nil, err
 	}
 	response := answer.(*kmsg.FetchResponse)

@@ -1,7 +1,10 @@
 package main
 
 import (
+	"bufio"
+	"context"
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
@@ -30,8 +33,8 @@ for --group alone also the topics that the group has read.`,
 				return err
 			}
 			defer client.Close()
-			return fixture.Save(cmd.Context(), client, what, a.out, func(note string) {
-				fmt.Fprintln(a.err, explain.PrintableLines(note))
+			return a.saveWithRetries(cmd.Context(), func(out io.Writer, note func(string)) error {
+				return fixture.Save(cmd.Context(), client, what, out, note)
 			})
 		},
 	})
@@ -41,4 +44,41 @@ for --group alone also the topics that the group has read.`,
 	flags.DurationVar(&what.Since, "since", 0, "save only records of this last time, such as 10m; 0: all")
 	flags.IntVarP(&what.Count, "count", "n", 0, "save only this number of records of each partition, the newest; 0: all")
 	return cmd
+}
+
+// saveBuffer is how many bytes save keeps in memory before it writes any.
+const saveBuffer = 64 << 20
+
+// saveWithRetries begins again after a transient error, unless a part of the fixture is written already.
+func (a *app) saveWithRetries(ctx context.Context, save func(out io.Writer, note func(string)) error) error {
+	out := &watchedWriter{Writer: a.out}
+	buffer := bufio.NewWriterSize(out, saveBuffer)
+	var notes []string
+	err := a.retry(ctx, func() error {
+		buffer.Reset(out)
+		notes = nil
+		err := save(buffer, func(note string) { notes = append(notes, note) })
+		if err == nil {
+			err = buffer.Flush()
+		}
+		if out.used && isTransient(err) { // %v hides the cause from retry
+			return failed(exitCode(ctx, err), "%v; the output is incomplete, so save again", err)
+		}
+		return err
+	})
+	for _, note := range notes {
+		fmt.Fprintln(a.err, explain.PrintableLines(note))
+	}
+	return err
+}
+
+// A watchedWriter remembers that it was written to.
+type watchedWriter struct {
+	io.Writer
+	used bool
+}
+
+func (w *watchedWriter) Write(p []byte) (int, error) {
+	w.used = true
+	return w.Writer.Write(p)
 }
