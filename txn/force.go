@@ -69,26 +69,6 @@ func (c *Coordinator) FollowClock(ctx context.Context) {
 	work.Wait()
 }
 
-// findLate lists the transactions that have timed out and whose abort is not complete, also those that watchTimeouts has found first.
-func (p *partition) findLate() (late []timedOut) {
-	_ = p.shard.View(p.ctx, func(v *view) { // watchTimeouts looks again if this fails
-		now := p.c.now()
-		for _, e := range v.entries {
-			one := newTimedOut(e)
-			one.late = now.Sub(time.UnixMilli(e.txn.StartTime)) - e.txn.Timeout
-			switch {
-			case one.late < 0:
-			case e.txn.State == Ongoing:
-				late = append(late, one)
-			case e.txn.State == PrepareAbort:
-				one.late = 0 // it may have been aborted for another reason
-				late = append(late, one)
-			}
-		}
-	})
-	return late
-}
-
 // lateMarkers bounds how long a late abort waits for its markers, which a fault may hold.
 const lateMarkers = time.Second
 

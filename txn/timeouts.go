@@ -128,6 +128,27 @@ func (v *view) takeTimedOut(now time.Time) (timedOut []timedOut, next time.Time)
 	return timedOut, next
 }
 
+// findLate lists, after a move of the clock, the transactions that have timed out and whose abort is not complete. Among them are
+// those that watchTimeouts has found first, so it counts from StartTime itself.
+func (p *partition) findLate() (late []timedOut) {
+	_ = p.shard.View(p.ctx, func(v *view) { // watchTimeouts looks again if this fails
+		now := p.c.now()
+		for _, e := range v.entries {
+			one := newTimedOut(e)
+			one.late = now.Sub(time.UnixMilli(e.txn.StartTime)) - e.txn.Timeout
+			switch {
+			case one.late < 0:
+			case e.txn.State == Ongoing:
+				late = append(late, one)
+			case e.txn.State == PrepareAbort:
+				one.late = 0 // it may have been aborted for another reason
+				late = append(late, one)
+			}
+		}
+	})
+	return late
+}
+
 // A timedOut is one transaction whose time is over.
 type timedOut struct {
 	id            string
