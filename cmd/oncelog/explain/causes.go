@@ -156,7 +156,7 @@ var verdicts = map[*kerr.Error]verdict{
 	kerr.NotLeaderForPartition:   {"another broker leads", findsLeader},
 	kerr.FencedLeaderEpoch:       {"the client knows an older leader", findsLeader},
 	kerr.UnknownTopicOrPartition: {"no such topic or partition", "check the name, or create the topic: oncelog topic create NAME"},
-	kerr.UnknownTopicID:          {"the topic was deleted, or made again", "nothing: the client asks for the topic's new id, if it still exists"},
+	kerr.UnknownTopicID:          {"the topic was deleted, or made again", "restart the client, unless it finds the new topic by itself"},
 	kerr.InvalidRequiredAcks:     {"acks that mean nothing", "set acks to all, 1 or 0"},
 	kerr.KafkaStorageError:       {"the disk failed", "check the broker's log and its disk; clients retry"},
 	kerr.OffsetOutOfRange:        {"nothing is stored at that offset", "check auto.offset.reset: the consumer continues at the oldest or the newest record. It never sees unread records that retention has deleted"},
