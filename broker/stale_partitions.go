@@ -38,7 +38,7 @@ func (b *Broker) removeStalePartitions(ctx context.Context, dir string) error {
 			if int(id.Partition) >= len(t.Partitions) || slices.Contains(t.Partitions[id.Partition].Replicas, b.nodeID()) || !b.caughtUp {
 				continue
 			}
-			if err := b.removePartition(ctx, id); err != nil {
+			if err := b.removePartition(ctx, id, b.node.RemoveReplica); err != nil {
 				b.logger.Warn("could not delete the files of a replica that has moved", "folder", entry.Name(), "error", err)
 			}
 			continue
@@ -47,21 +47,31 @@ func (b *Broker) removeStalePartitions(ctx context.Context, dir string) error {
 			b.logger.Warn("a partition folder belongs to no topic; it is not deleted", "folder", entry.Name())
 			continue
 		}
-		if err := b.removePartition(ctx, id); err != nil {
+		if err := b.removePartition(ctx, id, b.node.DeletePartition); err != nil {
 			b.logger.Warn("could not delete the files of a deleted partition", "folder", entry.Name(), "error", err)
 		}
 	}
+	b.forgetTerms(func(id [16]byte) bool {
+		_, dead := image.Dead(id)
+		return dead
+	})
 	return nil
 }
 
-// removePartition opens a partition and then deletes it, with all that the node keeps of
-// it.
-func (b *Broker) removePartition(ctx context.Context, id replication.PartitionID) error {
+// forgetTerms frees what is left of replicas that moved away before their topic was deleted.
+func (b *Broker) forgetTerms(deleted func(topicID [16]byte) bool) {
+	if err := b.node.ForgetTerms(deleted); err != nil {
+		b.logger.Warn("could not free the Raft terms of deleted topics", "error", err)
+	}
+}
+
+// removePartition opens a partition and then removes it.
+func (b *Broker) removePartition(ctx context.Context, id replication.PartitionID, remove removal) error {
 	spec := replication.Spec{ID: id, Topic: "(deleted)", Joins: true, Log: log.Config{}}
 	if _, err := b.node.OpenPartition(ctx, spec); err != nil {
 		return err
 	}
-	return b.node.DeletePartition(ctx, id)
+	return remove(ctx, id)
 }
 
 // parsePartitionDir reads the name of a partition's directory: topic id as hex, a dash,

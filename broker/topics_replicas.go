@@ -110,7 +110,7 @@ func (t *topics) removeMovedReplicas(ctx context.Context, was, now *topic) {
 			continue
 		}
 		t.resignCoordinator(was, i)
-		t.removeReplica(ctx, was, i)
+		t.removeReplica(ctx, was, i, t.b.node.RemoveReplica)
 		t.b.logger.Info("replica removed", "topic", was.Name, "partition", i, "replicas", now.Partitions[i].Replicas)
 	}
 }
@@ -161,13 +161,16 @@ func (t *topics) closeReplica(ctx context.Context, was *topic, partition int) {
 	}
 }
 
+// A removal is Node.RemoveReplica for a partition that has moved, and Node.DeletePartition for one of a deleted topic.
+type removal func(context.Context, replication.PartitionID) error
+
 // removeReplica closes a replica of this node, if it has one, and removes its files.
-func (t *topics) removeReplica(ctx context.Context, was *topic, partition int) {
+func (t *topics) removeReplica(ctx context.Context, was *topic, partition int, remove removal) {
 	p := was.partitions[partition]
 	if p == nil {
 		return
 	}
-	if err := t.b.node.DeletePartition(ctx, p.ID()); err != nil {
+	if err := remove(ctx, p.ID()); err != nil {
 		t.b.logger.Warn("could not delete the files of a removed replica", "topic", was.Name, "topic_id", was.ID, "partition", partition, "error", err)
 	}
 }
@@ -192,6 +195,9 @@ func (t *topics) removeDeletedTopics(ctx context.Context, deleted []*topic) {
 	if len(internal) > 0 && sleep.For(ctx, internalRemovalPause) {
 		t.removeReplicas(ctx, internal)
 	}
+	t.b.forgetTerms(func(id [16]byte) bool {
+		return slices.ContainsFunc(deleted, func(was *topic) bool { return was.ID == id })
+	})
 }
 
 // removeReplicas removes the replicas of topics. It may take seconds, which the metadata
@@ -202,7 +208,7 @@ func (t *topics) removeReplicas(ctx context.Context, deleted []*topic) {
 	for _, was := range deleted {
 		for i := range was.partitions {
 			tasks.Go(func() error {
-				t.removeReplica(ctx, was, i)
+				t.removeReplica(ctx, was, i, t.b.node.DeletePartition)
 				return nil
 			})
 		}

@@ -32,6 +32,7 @@
 //	founding.go           a partition without other replicas has no group before its first use
 //	slots.go              Raft's term and vote on disk; stable.go is Raft's StableStore
 //	reassign.go           decides how voters are replaced; members.go does a step of it
+//	removed.go            what stays of a replica that has moved away
 //	follower_progress.go  what the leader knows of its followers; insync.go is the ISR
 //	install.go            brings a follower the files of a compacted log
 //	recovery.go           unclean recovery, when a majority is lost for good
@@ -261,7 +262,7 @@ func (n *Node) openAndStart(spec Spec, busy chan struct{}) (*Partition, error) {
 	return p, nil
 }
 
-// DeletePartition closes a partition and removes its files. A topic that is created again
+// DeletePartition closes a partition of a deleted topic and removes its files. A topic that is created again
 // under the same name has a new topic id, so this id must never be opened again.
 func (n *Node) DeletePartition(ctx context.Context, id PartitionID) error {
 	p := n.removePartition(id)

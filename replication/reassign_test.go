@@ -152,7 +152,7 @@ func (c *cluster) move(t *testing.T, want []int32) {
 	}
 	for _, id := range c.members {
 		if p := c.partition(id); p != nil && !slices.Contains(want, id) {
-			if err := c.nodes[id].DeletePartition(context.Background(), c.spec.ID); err != nil {
+			if err := c.nodes[id].RemoveReplica(context.Background(), c.spec.ID); err != nil {
 				t.Fatal(err)
 			}
 			if entries, err := c.mem[id].ReadDir("data"); err != nil || len(entries) != 1 {
@@ -170,7 +170,7 @@ func TestNonVoterGivesNoVoteToAStaleVoter(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		c.isolate(3)
 		mustAppend(t, lead, Append{Batch: plainBatch(1), Acks: -1}) // on 1 and 2
-		if err := c.nodes[2].DeletePartition(t.Context(), c.spec.ID); err != nil {
+		if err := c.nodes[2].RemoveReplica(t.Context(), c.spec.ID); err != nil {
 			t.Fatal(err)
 		}
 		c.heal()

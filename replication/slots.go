@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -245,6 +246,13 @@ func (s *slots) has(id PartitionID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.byID[id] != nil
+}
+
+// groups lists all that have a slot.
+func (s *slots) groups() []PartitionID {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Keys(s.byID))
 }
 
 // unopened lists the groups whose logs this process has not opened.
