@@ -88,6 +88,9 @@ func (d *detector) checkLeaders(ctx context.Context, leaderless map[PartitionID]
 		if g := p.group.Load(); g.transport.uncleanShutdown.Load() && p.Leadership().Ready {
 			p.startTask(g.transport.restoreVote) // it was allowed to vote, and its log is the group's now
 		}
+		if g := p.group.Load(); g.isDeposedOnlyVoter() {
+			g.campaign()
+		}
 		if d.suspectsLeader(p) {
 			suspected = append(suspected, p)
 		}

@@ -110,9 +110,15 @@ func startGroup(p *Partition, l *log.Log, v *slot) (*group, error) {
 	stable := newStable(n.slots, v, g.store.markFailed, g.store.isOnlyVoter.Load)
 	uncleanShutdown := p.hadUncleanShutdown(v)
 	stable.setUncleanShutdown(uncleanShutdown)
-	g.transport.clearUncleanShutdown = func() {
+	if p.joins && l.LastIndex() == 0 {
+		if err := stable.beginCatchingUp(); err != nil {
+			return nil, fmt.Errorf("store that %v has no log yet: %w", p.id, err)
+		}
+	}
+	g.store.catchingUp.Store(stable.value.catchingUp) // nobody else has stable yet
+	g.transport.markComplete = func() {
 		p.lostEntries = false // read again only after this group has stopped
-		stable.clearUncleanShutdown()
+		stable.markComplete()
 	}
 	r, err := raft.NewRaft(n.raftConfig(p), g.state, g.store, stable, g.snapshots, g.transport)
 	if err != nil {
@@ -125,7 +131,7 @@ func startGroup(p *Partition, l *log.Log, v *slot) (*group, error) {
 	}
 	members := r.GetConfiguration().Configuration()
 	g.store.setMembers(members)
-	g.transport.nonVoter.Store(isNonVoter(members, n.cfg.NodeID))
+	g.transport.nonVoter.Store(isNonVoter(members, n.cfg.NodeID) || g.store.catchingUp.Load())
 	if g.store.isOnlyVoter.Load() {
 		p.lostEntries = false // no other replica has a more complete log
 		stable.setUncleanShutdown(false)

@@ -15,6 +15,10 @@ var errNonVoter = errors.New("this replica votes once a leader has brought it up
 // before, with a log that was removed since. A candidate with an old list of members
 // would still ask it, and its vote could elect a leader that lacks committed records.
 //
+// Neither does a replica that began with an empty log and is still catching up, also after
+// a restart. Its log passes through the members of long ago, which may name it as a voter,
+// or as the only one.
+//
 // It may vote as soon as a leader has brought it up to date (receiveToRestoreVote), not
 // only when its log has the entry that makes it a voter. If that leader dies before the
 // entry arrives, the vote may be needed for a majority.

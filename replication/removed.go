@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+
+	"github.com/hashicorp/raft"
 )
 
 // A replica that has moved to another node leaves its slot behind, with its term. A leader that was cut off before the move still
@@ -32,6 +34,12 @@ func (n *Node) RemoveReplica(ctx context.Context, id PartitionID) error {
 	kept := v.value
 	kept.uncleanShutdown = true // its next log lacks what this one has acknowledged
 	return n.slots.save(v, kept)
+}
+
+// isDeposedOnlyVoter says that the only voter has stepped down because an observer answered with a newer term, which is left of a
+// campaign before its removal. Nobody else can lead.
+func (g *group) isDeposedOnlyVoter() bool {
+	return g.store.isOnlyVoter.Load() && g.raft.State() == raft.Follower && g.transport.newestTerm.Load() > g.raft.CurrentTerm()
 }
 
 // ForgetTerms frees the slots that RemoveReplica has left behind for topics that are deleted now.

@@ -1,9 +1,13 @@
 package replication
 
 import (
+	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
 // A leader that was cut off still counts a replica that has moved away since, and has come back empty.
@@ -55,6 +59,98 @@ func TestTheTermOfARemovedReplicaEndsWithItsTopic(t *testing.T) {
 			if err := n.ForgetTerms(func([16]byte) bool { return step.deleted }); err != nil || n.slots.has(c.spec.ID) != step.kept {
 				t.Errorf("%+v: the slot is kept: %t, %v", step, n.slots.has(c.spec.ID), err)
 			}
+		}
+	})
+}
+
+// afterAMove runs a test with a partition that had its only replica on node 1, and has it on node 2 now. Its log has 200 records.
+func afterAMove(t *testing.T, test func(t *testing.T, c *cluster, joined Spec)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1, Config{}, 1)
+		if err := c.start(1); err != nil {
+			t.Fatal(err)
+		}
+		defer func() {
+			for _, id := range c.members {
+				c.stop(id)
+			}
+		}()
+		if err := c.partition(1).WaitReady(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		for range 200 {
+			mustAppend(t, c.partition(1), Append{Batch: plainBatch(1), Acks: -1})
+		}
+		c.grow(t, 2)
+		if err := c.partition(1).SetVoters(within(time.Minute), []int32{2}); !errors.Is(err, errNotLeader) {
+			t.Fatalf("node 1 did not hand over: %v", err)
+		}
+		if err := errors.Join(c.partition(2).WaitReady(within(time.Minute)), c.partition(2).SetVoters(t.Context(), []int32{2})); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.nodes[1].RemoveReplica(t.Context(), c.spec.ID); err != nil {
+			t.Fatal(err)
+		}
+		joined := c.spec
+		joined.Joins = true
+		test(t, c, joined)
+	})
+}
+
+// letDetectorLook does for a minute what the detector of a node does by itself in a real cluster.
+func (c *cluster) letDetectorLook(id int32) {
+	for range time.Minute / checkInterval {
+		time.Sleep(checkInterval)
+		c.nodes[id].detector.checkLeaders(context.Background(), map[PartitionID]*leaderlessGroup{})
+	}
+}
+
+// The beginning of the log says that node 1 is the only voter.
+func TestAReplicaThatRestartsWhileItCatchesUpDoesNotLead(t *testing.T) {
+	afterAMove(t, func(t *testing.T, c *cluster, joined Spec) {
+		c.letPass(func(_, _ int32, req any) bool {
+			a, ok := req.(*raft.AppendEntriesRequest)
+			return !ok || len(a.Entries) == 0 || a.PrevLogEntry == 0 || a.PrevLogEntry > 200
+		})
+		if _, err := c.nodes[1].OpenPartition(t.Context(), joined); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.partition(2).AddObserver(t.Context(), 1); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(10 * time.Second)
+		c.isolate(1)
+		c.stop(1)
+		if err := c.startWith(1, joined); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(5 * peerTimeout)
+		if p := c.partition(1); p.Leadership().Ready || p.EndOffset() == 0 || p.EndOffset() >= 200 {
+			t.Fatalf("node 1 has %d of 200 records and %+v; want a part of them, and that it does not lead", p.EndOffset(), p.Leadership())
+		}
+		c.heal()
+		c.letDetectorLook(2)
+		if p := c.partition(1); p.HighWatermark() != 200 || p.group.Load().transport.checkMayVote() != nil {
+			t.Errorf("node 1 has caught up to %d, and may vote: %v", p.HighWatermark(), p.group.Load().transport.checkMayVote())
+		}
+	})
+}
+
+func TestTheOnlyVoterLeadsAgainAfterTheNewerTermOfAnObserver(t *testing.T) {
+	afterAMove(t, func(t *testing.T, c *cluster, joined Spec) {
+		if err := c.nodes[1].slots.save(c.nodes[1].slots.allocate(c.spec.ID), hardState{term: 50}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.nodes[1].OpenPartition(t.Context(), joined); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.partition(2).AddObserver(t.Context(), 1); err != nil && !errors.Is(err, errNotLeader) {
+			t.Fatal(err)
+		}
+		c.letDetectorLook(2)
+		if l := c.partition(2).Leadership(); !l.Ready || l.Epoch <= 50 {
+			t.Errorf("node 2 has %+v, want that it leads in a term above 50", l)
 		}
 	})
 }

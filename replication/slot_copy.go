@@ -22,7 +22,7 @@ func newestCopy(pair []byte) (*slot, bool) {
 			term:      binary.BigEndian.Uint64(c[8:]),
 			voteTerm:  binary.BigEndian.Uint64(c[16:]),
 			candidate: string(c[slotCandidate : slotCandidate+n]), generation: binary.BigEndian.Uint32(c[44:]),
-			uncleanShutdown: c[slotUncleanShutdown] != 0,
+			uncleanShutdown: c[slotUncleanShutdown] != 0, catchingUp: c[slotCatchingUp] != 0,
 		}}
 		copy(v.id.TopicID[:], c[24:40])
 		v.id.Partition = int32(binary.BigEndian.Uint32(c[40:]))
@@ -41,6 +41,9 @@ func (v *slot) encode() []byte {
 	binary.BigEndian.PutUint32(c[44:], v.value.generation)
 	if v.value.uncleanShutdown {
 		c[slotUncleanShutdown] = 1
+	}
+	if v.value.catchingUp {
+		c[slotCatchingUp] = 1
 	}
 	c[52] = byte(len(v.value.candidate))
 	copy(c[slotCandidate:], v.value.candidate)

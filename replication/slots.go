@@ -29,6 +29,7 @@ const (
 	slotChecksum        = slotCopy - 4
 	slotCandidate       = 56
 	slotUncleanShutdown = 48
+	slotCatchingUp      = 49
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -43,6 +44,7 @@ type hardState struct {
 	candidate       string
 	generation      uint32 // of the replica's log, see Recovery
 	uncleanShutdown bool   // the log may lack what was acknowledged, see unclean_shutdown.go
+	catchingUp      bool   // the log began empty, and no leader has brought it up to date yet, see non_voter.go
 }
 
 // slots keeps the hard states of all groups of a node in one preallocated file.

@@ -42,6 +42,18 @@ func newStable(s *slots, v *slot, fail func(error), isOnlyVoter func() bool) *st
 	return &stable{slots: s, slot: v, value: value, fail: fail, isOnlyVoter: isOnlyVoter}
 }
 
+// beginCatchingUp marks a replica that joins with an empty log. Without a term, the mark is saved with the first one, which is before
+// the first entry.
+func (s *stable) beginCatchingUp() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.value.catchingUp = true
+	if s.slot.value.term == 0 || s.slot.value.catchingUp {
+		return nil
+	}
+	return s.slots.save(s.slot, s.value)
+}
+
 // setUncleanShutdown sets the mark that is saved with the next state.
 func (s *stable) setUncleanShutdown(forgot bool) {
 	s.mu.Lock()
@@ -49,11 +61,12 @@ func (s *stable) setUncleanShutdown(forgot bool) {
 	s.value.uncleanShutdown = forgot
 }
 
-// clearUncleanShutdown saves that the replica's log is complete again.
-func (s *stable) clearUncleanShutdown() {
+// markComplete saves that the replica's log is complete again.
+func (s *stable) markComplete() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.value.uncleanShutdown = false
+	s.value.catchingUp = false
 	if err := s.slots.save(s.slot, s.value); err != nil {
 		s.fail(fmt.Errorf("store that the log is complete: %w", err))
 	}
@@ -91,6 +104,9 @@ func (s *stable) Set(key, val []byte) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.value.catchingUp { // Raft's own timer has it vote for itself
+		return errNonVoter
+	}
 	next := s.value
 	next.voteTerm, next.candidate = s.staged, string(val)
 	if err := s.slots.save(s.slot, next); err != nil {

@@ -79,6 +79,7 @@ type store struct {
 
 	isOnlyVoter  atomic.Bool   // this node is the only voter
 	isOnlyMember atomic.Bool   // there are no observers either: see only_member.go
+	catchingUp   atomic.Bool   // the members in the log may be those of long ago: see non_voter.go
 	applied      atomic.Uint64 // last index applied; only entries above it may be truncated
 
 	raftBehind atomic.Bool // entries were stored that Raft does not know of
@@ -303,7 +304,7 @@ func (s *store) noteStored(logs []*raft.Log) {
 
 // setMembers notes whether this node is alone.
 func (s *store) setMembers(c raft.Configuration) {
-	only := onlyVoter(c, s.self)
+	only := onlyVoter(c, s.self) && !s.catchingUp.Load()
 	s.isOnlyVoter.Store(only)
 	s.isOnlyMember.Store(only && len(c.Servers) == 1)
 }

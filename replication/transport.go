@@ -38,19 +38,19 @@ type contact struct {
 // keeps followers from committing what was not compared, and records how far each follower
 // has come. Once the group's disk has failed, nothing leaves it.
 type groupTransport struct {
-	id                   PartitionID
-	recovery             Recovery
-	self                 int32
-	links                links
-	store                *store
-	onProgress           func()
-	onNewTerm            func(term uint64) // called with another replica's term, if it is newer than all before
-	term                 func() uint64     // Raft's current term; set before anything is sent or received
-	consumer             chan raft.RPC
-	stop                 chan struct{}
-	staging              chan struct{} // a token: one snapshot at a time
-	throttle             *throttle
-	clearUncleanShutdown func() // saves in the slot that the log is complete again
+	id           PartitionID
+	recovery     Recovery
+	self         int32
+	links        links
+	store        *store
+	onProgress   func()
+	onNewTerm    func(term uint64) // called with another replica's term, if it is newer than all before
+	term         func() uint64     // Raft's current term; set before anything is sent or received
+	consumer     chan raft.RPC
+	stop         chan struct{}
+	staging      chan struct{} // a token: one snapshot at a time
+	throttle     *throttle
+	markComplete func() // saves in the slot that the log is complete again
 
 	nonVoter, uncleanShutdown atomic.Bool   // no vote is given
 	uncleanVoteAllowed        atomic.Bool   // it may vote nevertheless

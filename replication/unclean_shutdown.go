@@ -79,10 +79,10 @@ func (t *groupTransport) receiveToRestoreVote(r *raft.AppendEntriesRequest, wait
 // restoreVote lets the replica vote again.
 func (t *groupTransport) restoreVote() {
 	t.nonVoter.Store(false)
-	if t.uncleanShutdown.Load() && t.background.begin() {
+	if (t.uncleanShutdown.Load() || t.store.catchingUp.Load()) && t.background.begin() {
 		defer t.background.done()
-		if t.uncleanShutdown.CompareAndSwap(true, false) {
-			t.clearUncleanShutdown()
+		if unclean, behind := t.uncleanShutdown.Swap(false), t.store.catchingUp.Swap(false); unclean || behind {
+			t.markComplete()
 		}
 	}
 }
