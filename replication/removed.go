@@ -21,7 +21,10 @@ func (n *Node) RemoveReplica(ctx context.Context, id PartitionID) error {
 	if p == nil {
 		return nil
 	}
-	if err := p.close(ctx, true); err != nil {
+	// Appends under way are refused at once. They are those of a deposed leader, and would wait for a majority that is gone.
+	over, cancel := context.WithCancel(ctx)
+	cancel()
+	if err := p.close(over, true); err != nil {
 		return fmt.Errorf("remove the replica of %v: %w", id, err)
 	}
 	if !n.slots.has(id) {

@@ -10,22 +10,29 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// isolateWithAnAppend cuts the leader, node 1, off while an append waits for its commit. The channel gets the answer.
+func (c *cluster) isolateWithAnAppend(t *testing.T, lead *Partition) <-chan error {
+	t.Helper()
+	mustAppend(t, lead, Append{Batch: plainBatch(1), Acks: -1})
+	c.letPass(func(from, _ int32, _ any) bool { return from != 1 })
+	answered := make(chan error, 1)
+	go func() {
+		_, err := lead.Append(within(time.Minute), Append{Batch: plainBatch(1), Acks: -1})
+		answered <- err
+	}()
+	synctest.Wait()
+	if lead.EndOffset() != 2 {
+		t.Fatalf("node 1 has not stored the record: its log ends at %d", lead.EndOffset())
+	}
+	c.isolate(1)
+	c.letPass(nil)
+	return answered
+}
+
 // A leader that was cut off still counts a replica that has moved away since, and has come back empty.
 func TestAReplicaThatReturnsRefusesADeposedLeader(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, deposed *Partition) {
-		mustAppend(t, deposed, Append{Batch: plainBatch(1), Acks: -1})
-		c.letPass(func(from, _ int32, _ any) bool { return from != 1 })
-		answered := make(chan error, 1)
-		go func() {
-			_, err := deposed.Append(within(time.Minute), Append{Batch: plainBatch(1), Acks: -1})
-			answered <- err
-		}()
-		synctest.Wait()
-		if deposed.EndOffset() != 2 {
-			t.Fatalf("node 1 has not stored the second record: its log ends at %d", deposed.EndOffset())
-		}
-		c.isolate(1)
-		c.letPass(nil)
+		answered := c.isolateWithAnAppend(t, deposed)
 		c.elect(2)
 		mustAppend(t, c.partition(2), Append{Batch: plainBatch(1), Acks: -1}) // at the same offset
 		if err := c.nodes[3].RemoveReplica(t.Context(), c.spec.ID); err != nil {
@@ -151,6 +158,20 @@ func TestTheOnlyVoterLeadsAgainAfterTheNewerTermOfAnObserver(t *testing.T) {
 		c.letDetectorLook(2)
 		if l := c.partition(2).Leadership(); !l.Ready || l.Epoch <= 50 {
 			t.Errorf("node 2 has %+v, want that it leads in a term above 50", l)
+		}
+	})
+}
+
+// The broker applies no further metadata while it removes a replica.
+func TestADeposedLeaderIsRemovedAtOnce(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster, deposed *Partition) {
+		answered := c.isolateWithAnAppend(t, deposed)
+		began := time.Now()
+		if err := c.nodes[1].RemoveReplica(t.Context(), c.spec.ID); err != nil || time.Since(began) > time.Second {
+			t.Errorf("the removal took %v and ended with %v", time.Since(began), err)
+		}
+		if err := <-answered; err == nil {
+			t.Error("the append was acknowledged")
 		}
 	})
 }
