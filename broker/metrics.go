@@ -27,8 +27,7 @@ type topicCounters struct{ messagesIn, bytesIn, bytesOut prometheus.Counter }
 // Counting takes no lock. What can be read from the broker's state is read when
 // somebody asks (Collect).
 type metrics struct {
-	b        *Broker
-	registry *prometheus.Registry
+	b *Broker
 
 	messagesIn, bytesIn, bytesOut *prometheus.CounterVec
 	unclean                       prometheus.Counter
@@ -39,8 +38,8 @@ func newMetrics(b *Broker) *metrics {
 	perTopic := func(name, help string) *prometheus.CounterVec {
 		return prometheus.NewCounterVec(prometheus.CounterOpts{Name: "kafka_server_brokertopicmetrics_" + name + "_total", Help: help}, []string{"topic"})
 	}
-	m := &metrics{
-		b: b, registry: prometheus.NewRegistry(),
+	return &metrics{
+		b:          b,
 		messagesIn: perTopic("messagesin", "Records appended by clients."),
 		bytesIn:    perTopic("bytesin", "Bytes of record batches appended by clients."),
 		bytesOut:   perTopic("bytesout", "Bytes of record batches answered to fetches."),
@@ -48,8 +47,6 @@ func newMetrics(b *Broker) *metrics {
 			Name: "kafka_controller_controllerstats_uncleanleaderelections_total", Help: "Partitions whose majority this broker gave up.",
 		}),
 	}
-	m.registry.MustRegister(m.messagesIn, m.bytesIn, m.bytesOut, m.unclean, m)
-	return m
 }
 
 // topic are the counters of a topic; a topic made again under an old name goes
@@ -172,7 +169,9 @@ var processMetrics = sync.OnceValue(func() prometheus.Gatherer {
 // handler serves the metrics of the broker and its process.
 func (m *metrics) handler() http.Handler {
 	all := sync.OnceValue(func() http.Handler {
-		return promhttp.HandlerFor(prometheus.Gatherers{m.registry, processMetrics()}, promhttp.HandlerOpts{})
+		registry := prometheus.NewRegistry()
+		registry.MustRegister(m.messagesIn, m.bytesIn, m.bytesOut, m.unclean, m)
+		return promhttp.HandlerFor(prometheus.Gatherers{registry, processMetrics()}, promhttp.HandlerOpts{})
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { all().ServeHTTP(w, r) })
 }

@@ -16,8 +16,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"maps"
+	"os"
 	"path/filepath"
 	"sync/atomic"
 	"time"
@@ -76,15 +78,16 @@ type Config struct {
 // The shard owns all state; image is what it last published. The state file is
 // used under the shard's turn, and by Close when the shard is closed.
 type Metadata struct {
-	cfg     Config
-	logger  *slog.Logger
-	shard   *shard.Shard[*view]
-	group   *replication.Partition // nil: the shard stands on something else
-	view    *view
-	state   *stateFile // nil: none
-	saved   time.Time  // when the state file was last written
-	image   atomic.Pointer[Image]
-	changed atomic.Pointer[chan struct{}]
+	cfg      Config
+	logger   *slog.Logger
+	shard    *shard.Shard[*view]
+	group    *replication.Partition // nil: the shard stands on something else
+	view     *view
+	state    *stateFile // nil: none
+	stateDue bool       // the log was empty: the state file is made when it is first written, so that the start does not wait for it
+	saved    time.Time  // when the state file was last written
+	image    atomic.Pointer[Image]
+	changed  atomic.Pointer[chan struct{}]
 }
 
 // OpenOn opens the metadata over the partition __cluster_metadata-0. It returns
@@ -95,8 +98,10 @@ func OpenOn(ctx context.Context, p shard.Partition, cfg Config) (*Metadata, erro
 	}
 	m := &Metadata{cfg: cfg, logger: cfg.Logger}
 	first := newImage()
-	if cfg.Dir != "" {
-		var err error
+	if _, err := os.Stat(filepath.Join(cfg.Dir, stateName)); cfg.Dir != "" && p.EndOffset() == 0 && errors.Is(err, fs.ErrNotExist) {
+		m.stateDue = true
+		m.saved = time.Now()
+	} else if cfg.Dir != "" {
 		if first, err = m.restore(p.EndOffset()); err != nil {
 			return nil, err
 		}
@@ -159,7 +164,7 @@ func (m *Metadata) restore(logEnd int64) (*Image, error) {
 func (m *Metadata) publishApplied(v *view, _ int64) error {
 	v.shared = true
 	m.publish(v.image)
-	if m.state == nil || time.Since(m.saved) < saveInterval {
+	if time.Since(m.saved) < saveInterval || !m.hasState() {
 		return nil
 	}
 	m.saved = time.Now()
@@ -167,6 +172,17 @@ func (m *Metadata) publishApplied(v *view, _ int64) error {
 		m.logger.Warn("metadata state file could not be written; the next start replays more of the log", "err", err)
 	}
 	return nil
+}
+
+// hasState says whether there is a state file, and makes one that is due.
+func (m *Metadata) hasState() bool {
+	if m.stateDue {
+		m.stateDue = false
+		if _, err := m.restore(0); err != nil {
+			m.logger.Warn("metadata state file could not be made; the next start replays the whole metadata log", "err", err)
+		}
+	}
+	return m.state != nil
 }
 
 // save writes what changed; it stays dirty if that fails.
@@ -189,7 +205,7 @@ func (m *Metadata) publish(img *Image) {
 // Close stops following the log.
 func (m *Metadata) Close() error {
 	m.shard.Close()
-	if m.state == nil || m.state.db == nil {
+	if !m.hasState() || m.state.db == nil {
 		return nil
 	}
 	err := m.save()

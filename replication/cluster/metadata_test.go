@@ -12,6 +12,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -322,9 +323,28 @@ func TestStateFileOfNewerVersion(t *testing.T) {
 	wantErr(t, err, errNewerState)
 }
 
+func TestANewFolderGetsItsStateFileLater(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		m := start(t, shardtest.New(), Config{Dir: dir})
+		create(t, m, "early", 1)
+		_, err := os.Stat(filepath.Join(dir, stateName))
+		wantErr(t, err, os.ErrNotExist)
+		time.Sleep(saveInterval)
+		create(t, m, "late", 1)
+		stop(t, m)
+		state, img, why, err := openState(filepath.Join(dir, stateName), 0)
+		wantErr(t, errors.Join(why, err, state.close()), nil)
+		if diff := cmp.Diff(m.Image(), img, images); diff != "" {
+			t.Error(diff)
+		}
+	})
+}
+
 func TestEveryCommitIsDurableState(t *testing.T) {
 	// The state file at any moment plus the log gives the newest image.
 	p, dir := shardtest.New(), t.TempDir()
+	stop(t, start(t, p, Config{Dir: dir})) // makes the file
 	m := start(t, p, Config{Dir: dir})
 	for i := range 5 {
 		create(t, m, fmt.Sprintf("t%d", i), 1)
