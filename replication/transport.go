@@ -50,7 +50,8 @@ type groupTransport struct {
 	stop         chan struct{}
 	staging      chan struct{} // a token: one snapshot at a time
 	throttle     *throttle
-	markComplete func() // saves in the slot that the log is complete again
+	markComplete func()    // saves in the slot that the log is complete again
+	completed    sync.Once // of markComplete
 
 	nonVoter, uncleanShutdown atomic.Bool   // no vote is given
 	uncleanVoteAllowed        atomic.Bool   // it may vote nevertheless

@@ -81,9 +81,11 @@ func (t *groupTransport) restoreVote() {
 	t.nonVoter.Store(false)
 	if (t.uncleanShutdown.Load() || t.store.catchingUp.Load()) && t.background.begin() {
 		defer t.background.done()
-		if unclean, behind := t.uncleanShutdown.Swap(false), t.store.catchingUp.Swap(false); unclean || behind {
+		t.completed.Do(func() {
+			t.uncleanShutdown.Store(false)
+			t.store.catchingUp.Store(false)
 			t.markComplete()
-		}
+		})
 	}
 }
 
