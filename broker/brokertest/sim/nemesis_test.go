@@ -9,6 +9,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
 	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/conformance/verify"
 	"github.com/oncelog/oncelog/log/vfs"
@@ -63,9 +67,14 @@ func (n *nemesis) commit(ctx context.Context, f fault) error {
 			network.Cut(w[0], w[1])
 		}
 		time.Sleep(f.length)
+		var err error
+		if f.asked {
+			err = n.askForOffsets(ctx, f.node)
+		}
 		for _, w := range ways {
 			network.Heal(w[0], w[1])
 		}
+		return err
 	case slow:
 		for _, to := range n.others(f.node) {
 			network.Slow(host, to, f.delay)
@@ -175,4 +184,33 @@ func (n *nemesis) start(ctx context.Context, which ...int32) error {
 	}
 	all.Wait()
 	return errors.Join(errs...)
+}
+
+// askForOffsets is a client that still takes a node for the coordinator of its group. What the node answers goes into the history.
+func (n *nemesis) askForOffsets(ctx context.Context, node int32) error {
+	older := kversion.Stable()
+	older.SetMaxKeyVersion(int16(kmsg.OffsetFetch), 7) // it names topics, and has one group
+	dial := n.cluster.Network.Host(outside).Dial
+	client, err := kgo.NewClient(kgo.SeedBrokers(n.cluster.Addresses()[node-1]), kgo.Dialer(dial), kgo.MaxVersions(older))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	for _, group := range []string{"sim-readers", "sim-etl"} {
+		asked := n.recorder.Now()
+		answer, err := (&kmsg.OffsetFetchRequest{Group: group, RequireStable: true}).RequestWith(ctx, client.SeedBrokers()[0])
+		if err != nil {
+			return fmt.Errorf("ask node %d for the offsets of %s: %w", node, group, err)
+		}
+		for _, topic := range answer.Topics {
+			for _, p := range topic.Partitions {
+				if answer.ErrorCode == 0 && p.ErrorCode == 0 {
+					n.recorder.Add(verify.Event{
+						Kind: verify.Position, Process: "latecomer", Since: asked, Group: group, Topic: topic.Topic, Partition: p.Partition, Offset: p.Offset,
+					})
+				}
+			}
+		}
+	}
+	return nil
 }

@@ -47,6 +47,7 @@ type fault struct {
 	rule   vfs.Rule      // of faulty and full
 	mode   vfs.CrashMode // of a power cut
 	seed   uint64        // of a power cut
+	asked  bool          // of cutOff: at its end, a client asks the node for the offsets of groups
 	beside *fault        // begins with it, on another node
 }
 

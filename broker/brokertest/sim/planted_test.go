@@ -58,6 +58,9 @@ func planFor(name string, seed uint64) plan {
 	switch name {
 	case "none":
 		p.shares = seed%2 == 0
+		if seed == 5 {
+			p.deposeEach()
+		}
 	case "lock-unending":
 		p.shares, p.faults = true, nil
 	case "deliveries-forgotten":
@@ -71,9 +74,18 @@ func planFor(name string, seed uint64) plan {
 		p.synced = true
 		p.faults = append(p.faults, fault{after: time.Second, kind: cutAll, length: time.Second})
 	case "fence-ignored":
-		for i := range p.faults {
-			p.faults[i] = fault{after: time.Second, kind: cutOff, node: p.faults[i].node, length: 3 * time.Second}
-		}
+		p.deposeEach()
 	}
 	return p
+}
+
+// deposeEach cuts off each node in turn, for so long that groups commit at another coordinator, and then asks it for their offsets.
+func (p *plan) deposeEach() {
+	p.clients = []string{"idempotent-0", "tv2-0", "etl-0", "member-0"}
+	p.shares = false
+	p.mishaps = busy
+	p.faults = nil
+	for _, node := range nodes {
+		p.faults = append(p.faults, fault{after: 2 * time.Second, kind: cutOff, node: node, length: 10 * time.Second, asked: true})
+	}
 }
