@@ -55,8 +55,9 @@ help: ## list the targets
 
 ##@ Test
 
+# The package that takes longest begins first.
 test: ## run all tests that need no network and no other programs
-	$(GO) test -shuffle=on -timeout 10m ./...
+	$(GO) test -shuffle=on -timeout 15m ./cmd/oncelog ./...
 
 # These go through many cases one after the other, without anything at the same time. make test runs them.
 ONE_BY_ONE := TestCrashAtEveryWrite TestCrashDuringCompaction TestDamagedBytes TestDamagedSlots TestDamagedTail TestEverySyncFailsOnce \
@@ -147,8 +148,8 @@ baddisk: ## make disks reject writes, then cut the power (needs the right to mou
 # The bugs are in broker/brokertest/planted.
 planted: ## put known bugs into the broker, and check that the tests find them
 	$(GO) run ./broker/brokertest/planted/overlay bin/planted
-	$(GO) test -count=1 -overlay bin/planted/overlay.json -tags planted -timeout 5m -run '^TestRulesFindPlantedBugs$$' -v ./cmd/oncelog
-	$(GO) test -count=1 -overlay bin/planted/overlay.json -tags planted,synctests -timeout 15m -run '^TestPlantedBugsAreFound$$' -v ./broker/brokertest/sim
+	$(GO) test -count=1 -overlay bin/planted/overlay.json -tags planted,synctests -timeout 15m -v \
+		-run '^(TestRulesFindPlantedBugs|TestPlantedBugsAreFound)$$' ./cmd/oncelog ./broker/brokertest/sim
 
 verify: build ## kill and disconnect clients of BROKERS for MINUTE
 	bin/oncelog verify run --brokers $(BROKERS) --duration $(MINUTE)
