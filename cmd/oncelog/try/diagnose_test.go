@@ -145,8 +145,10 @@ func TestAnInterruptedTryTellsWhatIsKnown(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
+	calm := false // nothing is judged before the run without a failure has ended, and another one can be faster
 	interrupt := func(p Progress) {
-		if p.Done == 1 {
+		calm = calm || p.Run != nil && p.Run.Failure.Act == Nothing
+		if calm && p.Done > 0 {
 			cancel()
 		}
 	}
