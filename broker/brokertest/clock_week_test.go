@@ -68,6 +68,10 @@ func (b *busyCluster) prepare() {
 			b.Fatal(err, made.Error())
 		}
 	}
+	// Otherwise franz-go waits for the id while it holds a mutex that it needs for each broker, and virtual time stands still.
+	if _, _, err := b.client.ProducerID(b.Context()); err != nil {
+		b.Fatal(err)
+	}
 	b.write("old")
 	for i := range busyGroups {
 		b.addGroup(fmt.Sprintf("%s-%d", []string{"left", "alive", "dead", "next"}[i%4], i))
