@@ -123,14 +123,14 @@ func judge(want []Yield, runs []Run) (effects []Effect, judged int) {
 }
 
 // simpler picks the run that shows a fault best: not one that needs a certain moment, a request that arrives twice, which is
-// rare, or a second instance; one that only lost or only doubled records; one with few of them; of two alike the first.
+// rare, a second instance or expired locks; one that only lost or only doubled records; one with few of them; of two alike the first.
 func simpler(runs []Run, a, b int, size func(Wrong) int) int {
 	if a == 0 {
 		return b
 	}
 	special := func(n int) int {
 		act := runs[n-1].Failure.Act
-		if k, err := kindOf(act); err == nil && k.second {
+		if k, err := kindOf(act); err == nil && k.second || act == "expire-locks" {
 			return 1
 		}
 		return 2 * (slices.Index([]Act{Repeat, KillAnswered}, act) + 1)

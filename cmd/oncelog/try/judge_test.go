@@ -307,3 +307,14 @@ func TestKeysStayInTheirLine(t *testing.T) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
+
+// How many records a run duplicates is chance, and must not decide which cause is named.
+func TestAKillExplainsBetterThanExpiredLocks(t *testing.T) {
+	runs := []Run{
+		{N: 1, Failure: Failure{Act: "expire-locks"}, Effects: []Wrong{{Doubled: []string{"a"}}}},
+		{N: 2, Failure: Failure{Act: KillApplied}, Effects: []Wrong{{Doubled: []string{"a", "b"}}}},
+	}
+	if got := simpler(runs, 1, 2, func(w Wrong) int { return len(w.Doubled) }); got != 2 {
+		t.Errorf("run %d is chosen, want run 2", got)
+	}
+}
