@@ -77,6 +77,7 @@ func TestAnIDExpiresWithItsTransaction(t *testing.T) {
 		if err := w.add("a", w.init("a"), orders(0)); err != nil {
 			t.Fatal(err)
 		}
+		synctest.Wait() // the begin has woken watchTimeouts, which must not find the clock moved
 		ahead.Store(int64(8 * 24 * time.Hour))
 		w.c.FollowClock(t.Context())
 		if _, err := w.c.Describe(t.Context(), "a"); !errors.Is(err, kerr.TransactionalIDNotFound) {
