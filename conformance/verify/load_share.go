@@ -183,7 +183,7 @@ func (w *worker) work(ctx context.Context, client *kgo.Client) {
 			Kind: Acknowledge, Process: w.life.name, Group: w.names.shared, Topic: r.Topic, Partition: r.Partition, Offset: r.Offset,
 			Deliveries: r.DeliveryCount(), Type: how.String(),
 		}
-		w.recorder.Add(e)
+		w.life.tell(e)
 		asked = append(asked, e)
 		r.Ack(how)
 	}

@@ -134,8 +134,8 @@ func (one *life) kill() {
 	one.dead = true
 	conns := one.conns
 	one.conns = nil
-	one.mu.Unlock()
 	one.load.recorder.Add(Event{Kind: Mishap, Process: one.name, Value: ClientKill})
+	one.mu.Unlock()
 	for c := range conns {
 		_ = c.(*wire).Conn.Close() // that is the kill
 	}
@@ -144,7 +144,14 @@ func (one *life) kill() {
 	one.close() // nothing is sent any more; whoever waits for an answer is told
 }
 
-// tell records what the client was given, unless it was killed: by then others may have been given the same.
+// killedAlready is true from the moment of the kill. Its connections are closed only a moment later.
+func (one *life) killedAlready() bool {
+	one.mu.Lock()
+	defer one.mu.Unlock()
+	return one.dead
+}
+
+// tell records what the client got or is about to send, unless it was killed: by then others may have got the same records.
 func (one *life) tell(e Event) {
 	one.mu.Lock()
 	defer one.mu.Unlock()
@@ -246,6 +253,9 @@ const shareFetch = 78
 // Write is given one whole request by franz-go.
 func (w *wire) Write(b []byte) (int, error) {
 	w.life.awake()
+	if w.life.killedAlready() { // or it could acknowledge a record that tell has left out of the history
+		return 0, errDead
+	}
 	if len(b) >= 8 && binary.BigEndian.Uint16(b[4:]) == shareFetch {
 		w.life.asked.Store(int64(w.life.load.recorder.Now()))
 	}

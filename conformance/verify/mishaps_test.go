@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // A server answers every request with an empty frame, and hands over what came.
@@ -179,6 +181,15 @@ func TestAKilledClientSaysNothingMore(t *testing.T) {
 	one.kill() // once is enough
 	if len(one.load.recorder.History()) != 1 {
 		t.Error("killed twice")
+	}
+}
+
+// A worker once acknowledged a record in this moment. The history did not say that it had got the record, so that counted as lost.
+func TestAKilledClientSendsNothingWhileItsConnectionsAreStillOpen(t *testing.T) {
+	one, c := lived(t, newServer(t), Mishaps{})
+	one.dead = true // the first step of kill
+	if _, err := c.Write(frame(uint16(kmsg.ShareAcknowledge))); !errors.Is(err, errDead) {
+		t.Errorf("%v, want that a killed client cannot write", err)
 	}
 }
 
