@@ -4,17 +4,21 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/lazy"
 	"github.com/oncelog/oncelog/replication/cluster"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// clientSoftware is what a client's name and version must look like. Source:
-// ApiVersionsRequest.
-var clientSoftware = lazy.Regexp(`^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$`)
+// isSoftwareName checks a client's name or version: letters and digits of ASCII, with dots and hyphens between them.
+// Source: ApiVersionsRequest.
+func isSoftwareName(s string) bool {
+	const between = ".-"
+	const allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789" + between
+	return s != "" && strings.Trim(s, allowed) == "" && strings.Trim(s, between) == s
+}
 
 // apiVersions: v0-5
 //
@@ -25,7 +29,7 @@ var clientSoftware = lazy.Regexp(`^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$`)
 // Versions: v3 client software (KIP-511) and features (KIP-584); v4 features whose lowest level is 0 (KAFKA-17011); v5 cluster and node id (KIP-1242).
 func (b *Broker) apiVersions(ctx context.Context, req *kmsg.ApiVersionsRequest, resp *kmsg.ApiVersionsResponse) error {
 	if req.Version >= 3 {
-		if !clientSoftware().MatchString(req.ClientSoftwareName) || !clientSoftware().MatchString(req.ClientSoftwareVersion) {
+		if !isSoftwareName(req.ClientSoftwareName) || !isSoftwareName(req.ClientSoftwareVersion) {
 			return refuse(kerr.InvalidRequest, "client software name %q, version %q", req.ClientSoftwareName, req.ClientSoftwareVersion)
 		}
 		if conn := protocol.RequestFrom(ctx).Conn; conn != nil {

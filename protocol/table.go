@@ -88,11 +88,11 @@ func (t *Table) APIs() []API {
 // ApiVersions is the list of keys for the answer to ApiVersions. The caller
 // owns it.
 func (t *Table) ApiVersions() []kmsg.ApiVersionsResponseApiKey {
-	var list []kmsg.ApiVersionsResponseApiKey
-	for _, a := range t.APIs() {
-		k := kmsg.NewApiVersionsResponseApiKey()
-		k.ApiKey, k.MinVersion, k.MaxVersion = a.key, a.min, a.max
-		list = append(list, k)
+	list := make([]kmsg.ApiVersionsResponseApiKey, 0, len(t.rows)) // every new connection asks for it
+	for _, a := range t.rows {
+		if a != nil {
+			list = append(list, kmsg.ApiVersionsResponseApiKey{ApiKey: a.key, MinVersion: a.min, MaxVersion: a.max})
+		}
 	}
 	return list
 }
