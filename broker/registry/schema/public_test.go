@@ -23,6 +23,8 @@ type publicPair struct {
 	NewFiles          []publicFile    `json:"update_dependencies"`
 	Compatible        bool
 	Backward, Forward string // "yes", "no" or "invalid"
+
+	unvalidated bool // the registry that answered did not check defaults, as with validateNewSchemas=false today
 }
 
 type publicFile struct {
@@ -73,6 +75,9 @@ func readPairs(t *testing.T, path string) (Kind, []publicPair) {
 		Cases []publicPair
 	}
 	if json.Unmarshal(data, &recorded) == nil {
+		for i := range recorded.Cases {
+			recorded.Cases[i].unvalidated = true
+		}
 		return recorded.Type, recorded.Cases
 	}
 	data = regexp.MustCompile(`,(\s*[}\]])`).ReplaceAll(data, []byte("$1")) // Confluent's files have commas at the end of lists
@@ -107,7 +112,7 @@ func verdicts(kind Kind, one publicPair) (backward, forward string) {
 		for _, file := range files {
 			references = append(references, Named{file.Name, file.Dependency})
 		}
-		s, err := Parse(kind, text, references)
+		s, err := parse(kind, text, references, !one.unvalidated)
 		if err != nil {
 			return nil
 		}

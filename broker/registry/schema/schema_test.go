@@ -144,3 +144,19 @@ func TestUnknownFieldsAreRefused(t *testing.T) {
 		}
 	}
 }
+
+// With validateNewSchemas=false, a default need not fit. These mistakes are refused then, too.
+func TestAvroNamesThatRepeatAreAlwaysRefused(t *testing.T) {
+	for text, want := range map[string]string{
+		record(`{"name":"id","type":"int"},{"name":"id","type":"long"}`): `the field "id" is there twice`,
+		`{"type":"enum","name":"size","symbols":["S","M","S"]}`:          `the symbol "S" is there twice`,
+		`["null","int",{"type":"int","logicalType":"date"}]`:             `the type in a union "int" is there twice`,
+	} {
+		if _, err := ParseStored(Avro, text, nil); err == nil || err.Error() != want {
+			t.Errorf("%s: %v, want %s", text, err, want)
+		}
+	}
+	if _, err := ParseStored(Avro, record(`{"name":"id","type":"int","default":null}`), nil); err != nil {
+		t.Errorf("a default that does not fit: %v", err)
+	}
+}

@@ -1,6 +1,8 @@
 package avro
 
 import (
+	"cmp"
+	"fmt"
 	"reflect"
 	"slices"
 	"strconv"
@@ -43,7 +45,6 @@ type node struct {
 	item     *node  // of an array or a map
 	branches []*node
 	source   *ordered.Value // the type as it is written
-	twice    bool           // the schema defines the type again, in another way
 }
 
 func (n *node) named() bool {
@@ -57,18 +58,35 @@ type field struct {
 	source  *ordered.Value
 }
 
-// A builder makes nodes from schemas that refer to each other. It checks only that each type has one definition.
-type builder map[string]*node
+// A builder makes nodes from schemas that refer to each other. It finds the mistakes that no registry has ever accepted.
+type builder struct {
+	types map[string]*node // by their full names
+	err   error
+}
 
-func (b builder) build(value *ordered.Value, space string) *node {
+// unique notes a mistake if a name is there twice.
+func (b *builder) unique(what string, names []string) {
+	sorted := slices.Sorted(slices.Values(names))
+	for i := 1; i < len(sorted); i++ {
+		if sorted[i] == sorted[i-1] {
+			b.err = fmt.Errorf("the %s %q is there twice", what, sorted[i])
+		}
+	}
+}
+
+func (b *builder) build(value *ordered.Value, space string) *node {
 	switch value.Kind {
 	case ordered.String:
 		return b.find(value.Content, space)
 	case ordered.Array:
 		union := &node{kind: "union", source: value}
+		var names []string
 		for _, item := range value.Items {
-			union.branches = append(union.branches, b.build(item, space))
+			branch := b.build(item, space)
+			union.branches = append(union.branches, branch)
+			names = append(names, cmp.Or(branch.name.full(), branch.kind))
 		}
+		b.unique("type in a union", names)
 		return union
 	}
 	kind := value.At("type").Content
@@ -86,29 +104,31 @@ func (b builder) build(value *ordered.Value, space string) *node {
 }
 
 // find returns the type with a name. It can be defined later.
-func (b builder) find(text, space string) *node {
+func (b *builder) find(text, space string) *node {
 	if primitive(text) {
 		return &node{kind: text, source: &ordered.Value{}}
 	}
 	full := newName(text, space).full()
 	for _, candidate := range []string{full, text} {
-		if b[candidate] != nil {
-			return b[candidate]
+		if b.types[candidate] != nil {
+			return b.types[candidate]
 		}
 	}
-	b[full] = &node{name: newName(full, "")}
-	return b[full]
+	b.types[full] = &node{name: newName(full, "")}
+	return b.types[full]
 }
 
 // define reads a record, enum or fixed.
-func (b builder) define(kind string, value *ordered.Value, space string) *node {
+func (b *builder) define(kind string, value *ordered.Value, space string) *node {
 	if own := value.Get("namespace"); own != nil {
 		space = own.Content
 	}
 	of := newName(value.At("name").Content, space)
 	one := b.find(of.full(), "")
 	if one.kind != "" {
-		one.twice = one.twice || !reflect.DeepEqual(one.source.Sorted(), value.Sorted())
+		if !reflect.DeepEqual(one.source.Sorted(), value.Sorted()) {
+			b.err = fmt.Errorf("the type %q must have one definition", of.full())
+		}
 		return one
 	}
 	one.kind, one.name = strings.Replace(kind, "error", "record", 1), of
@@ -121,7 +141,9 @@ func (b builder) define(kind string, value *ordered.Value, space string) *node {
 	if kind == "enum" {
 		one.fallback = value.At("default").Content
 	}
+	var names []string
 	for _, item := range value.At("fields").Items {
+		names = append(names, item.At("name").Content)
 		one.fields = append(one.fields, &field{
 			name:    item.At("name").Content,
 			of:      b.build(item.At("type"), of.space),
@@ -129,6 +151,8 @@ func (b builder) define(kind string, value *ordered.Value, space string) *node {
 			source:  item,
 		})
 	}
+	b.unique("field", names)
+	b.unique("symbol", one.symbols)
 	return one
 }
 

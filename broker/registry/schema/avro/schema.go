@@ -24,7 +24,7 @@ type Schema struct {
 // If not strict, it can have names and defaults that are not valid, but its records cannot be converted then.
 func Parse(text string, references []string, strict bool) (*Schema, error) {
 	s := &Schema{}
-	types := builder{}
+	b := &builder{types: map[string]*node{}}
 	for _, one := range append(slices.Clone(references), text) {
 		value, err := ordered.Parse(one)
 		if err != nil {
@@ -33,10 +33,13 @@ func Parse(text string, references []string, strict bool) (*Schema, error) {
 		if s.root != nil && s.root.named() {
 			s.outside = append(s.outside, s.root.name.full())
 		}
-		s.root = types.build(value, "")
+		s.root = b.build(value, "")
 	}
-	for full, one := range types {
-		if one.kind == "" || one.twice {
+	if b.err != nil {
+		return nil, b.err
+	}
+	for full, one := range b.types {
+		if one.kind == "" {
 			return nil, fmt.Errorf("the type %q must have one definition", full)
 		}
 	}
