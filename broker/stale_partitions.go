@@ -58,7 +58,7 @@ func (b *Broker) removeStalePartitions(ctx context.Context, dir string) error {
 	return nil
 }
 
-// forgetTerms frees what is left of replicas that moved away before their topic was deleted.
+// forgetTerms frees the Raft terms that this broker kept for replicas that moved away, if their topic was deleted.
 func (b *Broker) forgetTerms(deleted func(topicID [16]byte) bool) {
 	if err := b.node.ForgetTerms(deleted); err != nil {
 		b.logger.Warn("could not free the Raft terms of deleted topics", "error", err)

@@ -37,7 +37,7 @@ func (c *Coordinator) Expire(ctx context.Context, id string) error {
 	return err
 }
 
-// LastTimeout is the time until the last open transaction times out, of those that do so before limit. It is 0 if there is none.
+// LastTimeout looks at the open transactions that time out before limit, and returns the longest time until one does, or 0.
 func (c *Coordinator) LastTimeout(ctx context.Context, limit time.Duration) (last time.Duration) {
 	for _, p := range c.openPartitions() {
 		_ = p.shard.View(ctx, func(v *view) { // it fails if this node is not the coordinator
