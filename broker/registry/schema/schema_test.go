@@ -156,7 +156,15 @@ func TestAvroNamesThatRepeatAreAlwaysRefused(t *testing.T) {
 			t.Errorf("%s: %v, want %s", text, err, want)
 		}
 	}
-	if _, err := ParseStored(Avro, record(`{"name":"id","type":"int","default":null}`), nil); err != nil {
-		t.Errorf("a default that does not fit: %v", err)
+	for what, text := range map[string]string{
+		"a default that does not fit": record(`{"name":"id","type":"int","default":null}`),
+		"symbols that are no enum's":  `{"type":"record","name":"order","fields":[],"symbols":["A","A"]}`,
+		"one name in two namespaces": record(`{"name":"f","type":"X"},{"name":"g","type":{"type":"record","name":"a.S","fields":[
+			{"name":"u","type":["X",{"type":"fixed","name":"X","namespace":"","size":1}]},
+			{"name":"v","type":{"type":"fixed","name":"X","size":2}}]}}`),
+	} {
+		if _, err := ParseStored(Avro, text, nil); err != nil {
+			t.Errorf("%s: %v", what, err)
+		}
 	}
 }

@@ -109,10 +109,11 @@ func (b *builder) find(text, space string) *node {
 		return &node{kind: text, source: &ordered.Value{}}
 	}
 	full := newName(text, space).full()
-	for _, candidate := range []string{full, text} {
-		if b.types[candidate] != nil {
-			return b.types[candidate]
-		}
+	if known := b.types[full]; known != nil {
+		return known
+	}
+	if defined := b.types[text]; defined != nil && defined.kind != "" { // one without a namespace
+		return defined
 	}
 	b.types[full] = &node{name: newName(full, "")}
 	return b.types[full]
@@ -151,8 +152,12 @@ func (b *builder) define(kind string, value *ordered.Value, space string) *node 
 			source:  item,
 		})
 	}
-	b.unique("field", names)
-	b.unique("symbol", one.symbols)
+	switch one.kind {
+	case "record":
+		b.unique("field", names)
+	case "enum":
+		b.unique("symbol", one.symbols)
+	}
 	return one
 }
 
