@@ -49,6 +49,9 @@ type kind struct {
 // kinds are all failures. To add one, add a row: the comment says what it proves. A rule that delays something must delay
 // the request (at=request), not its answer, and by less than retryTime: while an answer is late, the program looks as if
 // it had nothing more to do, and the run would end.
+//
+// A row without perform needs no other code. The verdict, the causes, the timeline and the page follow from the requests
+// of a run, and know all rules that drop, repeat or hold a request, lose its answer, or answer with an error.
 var kinds = []kind{
 	{ // Work is done twice, or lost, if it is not committed together with its offset.
 		act:     KillBefore,

@@ -269,7 +269,7 @@ func (l *Line) outcome() string {
 	case isHeartbeat(l.API) || l.API == "":
 		return ""
 	case len(l.Codes) > 0:
-		return "; the broker refuses (" + strings.Join(l.Codes, ", ") + ")"
+		return "; the broker answers " + strings.Join(l.Codes, ", ") // after some errors, it has applied the request
 	case l.AnsweredMs == 0 && l.wantsAnswer() && l.API != "ShareFetch": // which waits for more records
 		return "; no answer comes"
 	}
