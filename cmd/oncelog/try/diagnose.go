@@ -151,7 +151,8 @@ func (t *trial) whyNoEffects() (why, advice string) {
 			places, protocol.Shorten(string(t.input[0].Value), maxName)), strings.Join(todo, ". ")
 	case len(wrote) > 0:
 		return "no record of the output names the key of an input record",
-			"Say where the key is: --match with a JSON field, or with a regular expression whose first group is the key"
+			"Let the program copy the key to the record that it writes. If the output has the key in another form, say where: " +
+				"--match with a JSON field, or with a regular expression whose first group is the key"
 	}
 	return fmt.Sprintf("nothing in %s names the key of an input record", places), "Say where the key is with --match, or use another --effects"
 }
