@@ -41,7 +41,10 @@ type kind struct {
 	// slow failures wait for timers of clients, so each is tried once for each kind of request.
 	slow bool
 	// second failures start a second instance of the program beside the first.
-	second  bool
+	second bool
+	// rank says how badly a run explains and repeats its harm, as the failure is rare, or races with the program's own
+	// work. Of the runs with the same harm, the verdict names one with the lowest rank.
+	rank    int
 	applies func(*Step, *Learned, *Settings) bool                     // nil: always
 	perform func(*trial, context.Context, *program, *injection) error // nil: the rule does it all
 }
@@ -72,6 +75,7 @@ var kinds = []kind{
 	{ // What the program does with its records between two requests is not repeated, or is.
 		act:   KillAnswered,
 		what:  "killed after the answer to %s",
+		rank:  3,
 		turns: map[string]int{"OffsetCommit": 6, "ShareAcknowledge": 6, "EndTxn": 6, "Produce": 10, "Fetch": 0, "ShareFetch": 0},
 		applies: func(_ *Step, l *Learned, s *Settings) bool { // what brokers hold differs only from one request to the next
 			return len(s.Inputs) > 0 && len(s.Effects) > 0
@@ -90,6 +94,7 @@ var kinds = []kind{
 	{ // A record goes to another instance, or comes again, when its lock has ended.
 		act:     "expire-locks",
 		what:    "the locks of the records had expired when %s reached the broker",
+		rank:    1,
 		rule:    "hold",
 		turns:   map[string]int{"ShareAcknowledge": 2},
 		perform: (*trial).expireLocks,
@@ -108,6 +113,7 @@ var kinds = []kind{
 	{ // A new release of the program does not interrupt its work.
 		act:     "stop",
 		what:    "asked to end (SIGTERM) while %s was under way",
+		rank:    1,
 		rule:    "hold",
 		turns:   map[string]int{"OffsetCommit": 2, "ShareAcknowledge": 3, "Produce": 4},
 		applies: staysInGroup,
@@ -134,6 +140,7 @@ var kinds = []kind{
 	{ // The broker sees that a batch is a duplicate.
 		act:   "repeat",
 		what:  "%s reached the broker twice",
+		rank:  2,
 		rule:  "duplicate",
 		turns: map[string]int{"Produce": 11},
 	},
@@ -158,6 +165,7 @@ var kinds = []kind{
 	{ // The program gives up its partitions only when the work on their records is done.
 		act:     "rebalance",
 		what:    "a second instance joined while %s was under way",
+		rank:    1,
 		rule:    "hold",
 		turns:   map[string]int{"OffsetCommit": 4, "EndTxn": 8, "Produce": 7},
 		slow:    true,
@@ -168,6 +176,7 @@ var kinds = []kind{
 	{ // An instance that its group has replaced can write nothing more.
 		act:     "zombie",
 		what:    "paused at %s until a second instance had taken over",
+		rank:    1,
 		rule:    "hold",
 		turns:   map[string]int{"OffsetCommit": 0, "ShareAcknowledge": 2, "EndTxn": 3, "Produce": 6, "TxnOffsetCommit": 0},
 		slow:    true,

@@ -122,18 +122,17 @@ func judge(want []Yield, runs []Run) (effects []Effect, judged int) {
 	return effects, judged
 }
 
-// simpler picks the run that shows a fault best: not one that needs a certain moment, a request that arrives twice, which is
-// rare, a second instance or expired locks; one that only lost or only doubled records; one with few of them; of two alike the first.
+// simpler picks the run that shows a fault best: one whose failure has a low rank; one that only lost or only doubled
+// records; one with few of them; of two alike the first.
 func simpler(runs []Run, a, b int, size func(Wrong) int) int {
 	if a == 0 {
 		return b
 	}
-	special := func(n int) int {
-		act := runs[n-1].Failure.Act
-		if k, err := kindOf(act); err == nil && k.second || act == "expire-locks" {
-			return 1
+	rank := func(n int) int {
+		if k, err := kindOf(runs[n-1].Failure.Act); err == nil {
+			return k.rank
 		}
-		return 2 * (slices.Index([]Act{Repeat, KillAnswered}, act) + 1)
+		return 0 // of another release of oncelog
 	}
 	mixed := func(n int) int {
 		fates := fates(runs[n-1].Effects...)
@@ -148,7 +147,7 @@ func simpler(runs []Run, a, b int, size func(Wrong) int) int {
 		}
 		return sum
 	}
-	if cmp.Or(cmp.Compare(special(a), special(b)), cmp.Compare(mixed(a), mixed(b)), cmp.Compare(total(a), total(b)), cmp.Compare(a, b)) < 0 {
+	if cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(mixed(a), mixed(b)), cmp.Compare(total(a), total(b)), cmp.Compare(a, b)) < 0 {
 		return a
 	}
 	return b

@@ -309,12 +309,14 @@ func TestKeysStayInTheirLine(t *testing.T) {
 }
 
 // How many records a run duplicates is chance, and must not decide which cause is named.
-func TestAKillExplainsBetterThanExpiredLocks(t *testing.T) {
-	runs := []Run{
-		{N: 1, Failure: Failure{Act: "expire-locks"}, Effects: []Wrong{{Doubled: []string{"a"}}}},
-		{N: 2, Failure: Failure{Act: KillApplied}, Effects: []Wrong{{Doubled: []string{"a", "b"}}}},
-	}
-	if got := simpler(runs, 1, 2, func(w Wrong) int { return len(w.Doubled) }); got != 2 {
-		t.Errorf("run %d is chosen, want run 2", got)
+func TestAKillExplainsBest(t *testing.T) {
+	for _, act := range []Act{"expire-locks", "stop", "rebalance", "zombie", Repeat, KillAnswered} {
+		runs := []Run{
+			{N: 1, Failure: Failure{Act: act}, Effects: []Wrong{{Doubled: []string{"a"}}}},
+			{N: 2, Failure: Failure{Act: KillApplied}, Effects: []Wrong{{Doubled: []string{"a", "b"}}}},
+		}
+		if got := simpler(runs, 1, 2, func(w Wrong) int { return len(w.Doubled) }); got != 2 {
+			t.Errorf("the run with %s is chosen, want the one with a kill", act)
+		}
 	}
 }
