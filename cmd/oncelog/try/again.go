@@ -69,10 +69,10 @@ func reopen(o Options, earlier *Result) (s *session, dir string, end func() erro
 
 // repeat runs the program until it breaks the same guarantee as in the run that is repeated,
 // or has shown that it does not. If it does not come to the same point, the failure at the
-// commit takes the place of f.
+// commit takes the place of f, unless the program does not come to that commit either.
 func (s *session) repeat(ctx context.Context, dir string, was *Run, f, atCommit Failure) (r Run) {
 	var attempts, diverged, moved int
-	total := maxAttempts
+	total, first := maxAttempts, f
 	if was.Outcome != Broken {
 		total = 1
 	}
@@ -99,9 +99,12 @@ func (s *session) repeat(ctx context.Context, dir string, was *Run, f, atCommit 
 		}
 		at, missed := f.Step, r.Outcome == Missed
 		s.earlier.retarget(&f.Step, lines, missed)
-		if missed && f.Step != at && moved < maxMoved {
+		switch {
+		case missed && f.Step != at && moved < maxMoved:
 			moved++
-		} else {
+		case missed && f.Step.API != first.Step.API:
+			f = first
+		default:
 			attempts++
 		}
 	}
