@@ -40,16 +40,9 @@ func Again(ctx context.Context, o Options, earlier *Result, n int) (Run, error) 
 		return Run{}, errors.Join(err, end())
 	}
 	was := earlier.Tried[n-1]
-	past := traceOf(story, usual)
+	s.earlier = traceOf(story, usual)
 	failure := was.Failure.atSameRequest(story, usual)
-	atCommit := failure.atCommit(was.Effects, &past, usual)
-	if failure.Act == KillAnswered {
-		failure = atCommit
-	}
-	if failure.Act == was.Failure.Act { // the others need nothing but their step
-		s.earlier = past
-	}
-	r := s.repeat(ctx, dir, &was, failure, atCommit)
+	r := s.repeat(ctx, dir, &was, failure, failure.atCommit(was.Effects, &s.earlier, usual))
 	return r, errors.Join(context.Cause(ctx), end())
 }
 
@@ -68,13 +61,24 @@ func reopen(o Options, earlier *Result) (s *session, dir string, end func() erro
 }
 
 // repeat runs the program until it breaks the same guarantee as in the run that is repeated,
-// or has shown that it does not. If it does not come to the same point, the failure at the
-// commit takes the place of f, unless the program does not come to that commit either.
+// or has shown that it does not. If f is timed, or the program does not come to the same point, the failure
+// at the commit takes its place. If the program does not come to that commit, f is tried after all.
 func (s *session) repeat(ctx context.Context, dir string, was *Run, f, atCommit Failure) (r Run) {
 	var attempts, diverged, moved int
-	total, first := maxAttempts, f
+	total := maxAttempts
 	if was.Outcome != Broken {
 		total = 1
+	}
+	first, past := f, s.earlier
+	replaced := false
+	replace := func() {
+		if replaced = atCommit != f; replaced {
+			f = atCommit
+			s.earlier = trace{} // it needs nothing but its step
+		}
+	}
+	if f.Act == KillAnswered {
+		replace()
 	}
 	for attempts < maxAttempts {
 		s.tell(Progress{Total: total, Done: attempts})
@@ -85,9 +89,8 @@ func (s *session) repeat(ctx context.Context, dir string, was *Run, f, atCommit 
 			return r
 		case r.diverged:
 			diverged++
-			if diverged == maxDiverged && atCommit != f {
-				f = atCommit
-				s.earlier = trace{}
+			if diverged == maxDiverged {
+				replace()
 			}
 			continue
 		}
@@ -102,8 +105,9 @@ func (s *session) repeat(ctx context.Context, dir string, was *Run, f, atCommit 
 		switch {
 		case missed && f.Step != at && moved < maxMoved:
 			moved++
-		case missed && f.Step.API != first.Step.API:
-			f = first
+		case missed && replaced:
+			f, s.earlier = first, past
+			replaced = false
 		default:
 			attempts++
 		}

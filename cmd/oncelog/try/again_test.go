@@ -76,18 +76,24 @@ func TestARepeatedRunComesAsFar(t *testing.T) {
 // A program that commits only now and then may never come to the commit that stands in for a failure.
 func TestAMissedCommitGivesWayToTheFirstFailure(t *testing.T) {
 	t.Parallel()
-	s := open(Options{Store: Store{t.TempDir()}, Settings: settingsOf(t, "after")}, "try")
-	defer s.guard.close()
-	if err := s.learn(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	never := Step{API: "OffsetCommit", Topic: "other", Nth: 1}
-	s.earlier = trace{untilFailure: []tally{{Step: never}}, inAll: []tally{{Step: never}}}
-	was := Run{N: 1, Outcome: Broken, Effects: []Wrong{{Effect: "receipts", Doubled: []string{"order-1"}}}}
-	f := Failure{Act: KillApplied, Step: Step{API: "Produce", Topic: "receipts", Nth: 1}}
-	r := s.repeat(t.Context(), s.Store.RunFolder("try", 1), &was, f, Failure{Act: KillBefore, Step: never})
-	if r.Outcome != Broken || r.Failure != f {
-		t.Errorf("%s: %s; want records doubled by the first failure", r.What, r.Result())
+	write, never := Step{API: "Produce", Topic: "receipts", Nth: 1}, Step{API: "OffsetCommit", Topic: "other", Nth: 1}
+	for act, past := range map[Act][]tally{KillApplied: {{Step: never}}, KillAnswered: {{Step: write}}} {
+		t.Run(string(act), func(t *testing.T) {
+			t.Parallel()
+			s := open(Options{Store: Store{t.TempDir()}, Settings: settingsOf(t, "after")}, "try")
+			defer s.guard.close()
+			if err := s.learn(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			s.earlier = trace{untilFailure: past, inAll: append(past, tally{Step: Step{API: "OffsetCommit", Topic: "orders"}})}
+			was := Run{N: 1, Outcome: Broken, Effects: []Wrong{{Effect: "receipts", Doubled: []string{"order-1"}}}}
+			f := Failure{Act: act, Step: write}
+			r := s.repeat(t.Context(), s.Store.RunFolder("try", 1), &was, f, Failure{Act: KillBefore, Step: never})
+			if r.Outcome != Broken || r.Failure != f || !slices.Equal(s.earlier.untilFailure, past) {
+				t.Errorf("%s: %s, held to %v; want records doubled by the first failure, held to %v",
+					r.What, r.Result(), s.earlier.untilFailure, past)
+			}
+		})
 	}
 }
 
