@@ -35,7 +35,7 @@ func (a *app) tryCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "try [flags] -- PROGRAM [ARGUMENT...]",
 		Short: "Find out which delivery guarantee your own program has",
-		Long: `Run your unchanged program against a broker that fails on purpose at each step of the
+		Long: `Run your own program against a broker that fails on purpose at each step of the
 protocol that the program uses. The answer is one of: no guarantee, at most once, at
 least once, effectively once. It comes with the run that proves it, and the cause.
 

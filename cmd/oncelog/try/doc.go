@@ -1,4 +1,4 @@
-// Package try finds out which delivery guarantee a program has. It runs the unchanged
+// Package try finds out which delivery guarantee a program has. It runs the
 // program against brokers in memory, first without failures and then with one failure a
 // run, and counts what the program did with each input record.
 //
