@@ -5,7 +5,9 @@ import (
 	"cmp"
 	"image"
 	"image/color"
+	"image/draw"
 	"image/png"
+	"iter"
 	"maps"
 	"slices"
 )
@@ -17,40 +19,55 @@ const apart = 6
 // smaller is the same PNG in 256 of its colors, which is a third of its bytes: a page
 // has few.
 func smaller(picture []byte) ([]byte, error) {
-	full, err := png.Decode(bytes.NewReader(picture))
+	decoded, err := png.Decode(bytes.NewReader(picture))
 	if err != nil {
 		return nil, err
 	}
-	size, count := full.Bounds(), map[color.Color]int{}
-	for y := size.Min.Y; y < size.Max.Y; y++ {
-		for x := size.Min.X; x < size.Max.X; x++ {
-			count[full.At(x, y)]++
+	full := image.NewRGBA(decoded.Bounds())
+	draw.Draw(full, full.Rect, decoded, full.Rect.Min, draw.Src)
+	count := map[color.RGBA]int{}
+	for c, length := range stretches(full) {
+		count[c] += length
+	}
+	var chosen []color.RGBA
+	few := image.NewPaletted(full.Rect, nil)
+	for _, c := range slices.SortedFunc(maps.Keys(count), func(a, b color.RGBA) int { return cmp.Compare(count[b], count[a]) }) {
+		if len(chosen) < 256 && !slices.ContainsFunc(chosen, func(known color.RGBA) bool { return distance(c, known) < apart }) {
+			chosen = append(chosen, c)
+			few.Palette = append(few.Palette, c)
 		}
 	}
-	var palette color.Palette
-	for _, c := range slices.SortedFunc(maps.Keys(count), func(a, b color.Color) int { return cmp.Compare(count[b], count[a]) }) {
-		if len(palette) < 256 && !slices.ContainsFunc(palette, func(known color.Color) bool { return distance(c, known) < apart }) {
-			palette = append(palette, c)
-		}
-	}
-	index := map[color.Color]uint8{}
+	index := map[color.RGBA]uint8{}
 	for c := range count {
-		index[c] = uint8(palette.Index(c))
+		index[c] = uint8(few.Palette.Index(c))
 	}
-	few := image.NewPaletted(size, palette)
-	for y := size.Min.Y; y < size.Max.Y; y++ {
-		for x := size.Min.X; x < size.Max.X; x++ {
-			few.SetColorIndex(x, y, index[full.At(x, y)])
-		}
+	few.Pix = few.Pix[:0]
+	for c, length := range stretches(full) {
+		few.Pix = append(few.Pix, bytes.Repeat([]byte{index[c]}, length)...)
 	}
 	var out bytes.Buffer
 	err = (&png.Encoder{CompressionLevel: png.BestCompression}).Encode(&out, few)
 	return out.Bytes(), err
 }
 
+// stretches goes through the pixels: each color, and how many in a row have it. Most of a page is background.
+func stretches(of *image.RGBA) iter.Seq2[color.RGBA, int] {
+	return func(yield func(color.RGBA, int) bool) {
+		for rest := of.Pix; len(rest) > 0; {
+			pixel, size := [4]byte(rest), 4
+			for size < len(rest) && [4]byte(rest[size:]) == pixel {
+				size += 4
+			}
+			if !yield(color.RGBA{R: pixel[0], G: pixel[1], B: pixel[2], A: pixel[3]}, size/4) {
+				return
+			}
+			rest = rest[size:]
+		}
+	}
+}
+
 // distance is by how much two colors differ in the channel in which they differ most.
-func distance(a, b color.Color) int {
-	x, y := color.NRGBAModel.Convert(a).(color.NRGBA), color.NRGBAModel.Convert(b).(color.NRGBA)
+func distance(a, b color.RGBA) int {
 	apart := func(v, w uint8) int { return max(int(v)-int(w), int(w)-int(v)) }
-	return max(apart(x.R, y.R), apart(x.G, y.G), apart(x.B, y.B))
+	return max(apart(a.R, b.R), apart(a.G, b.G), apart(a.B, b.B))
 }
