@@ -60,25 +60,33 @@ func reopen(o Options, earlier *Result) (s *session, dir string, end func() erro
 	return s, dir, end, errors.Join(err, os.RemoveAll(dir)) // it may have what this run will not write
 }
 
-// repeat runs the program until it breaks the same guarantee as in the run that is repeated,
-// or has shown that it does not. If f is timed, or the program does not come to the same point, the failure
-// at the commit takes its place. If the program does not come to that commit, f is tried after all.
-func (s *session) repeat(ctx context.Context, dir string, was *Run, f, atCommit Failure) (r Run) {
+// repeat makes the attempts. The failure at the commit takes the place of a timed kill at once. A program that commits
+// by a timer may never send that commit: then f has its attempts after all.
+func (s *session) repeat(ctx context.Context, dir string, was *Run, f, atCommit Failure) Run {
+	past := s.earlier
+	past.untilFailure = slices.Clone(past.untilFailure) // retarget changes it
+	first := f
+	if f.Act == KillAnswered && atCommit != f {
+		first = atCommit
+		s.earlier = trace{} // it needs nothing but its step
+	}
+	r := s.attempt(ctx, dir, was, first, atCommit)
+	replaced := r.Failure.Act != f.Act || r.Failure.Step.API != f.Step.API
+	if r.Outcome != Missed || !replaced {
+		return r
+	}
+	s.earlier = past
+	return s.attempt(ctx, dir, was, f, f)
+}
+
+// attempt runs the program until it breaks the same guarantee as in the run that is repeated,
+// or has shown that it does not. If it does not come to the same point, the failure at the
+// commit takes the place of f.
+func (s *session) attempt(ctx context.Context, dir string, was *Run, f, atCommit Failure) (r Run) {
 	var attempts, diverged, moved int
 	total := maxAttempts
 	if was.Outcome != Broken {
 		total = 1
-	}
-	first, past := f, s.earlier
-	replaced := false
-	replace := func() {
-		if replaced = atCommit != f; replaced {
-			f = atCommit
-			s.earlier = trace{} // it needs nothing but its step
-		}
-	}
-	if f.Act == KillAnswered {
-		replace()
 	}
 	for attempts < maxAttempts {
 		s.tell(Progress{Total: total, Done: attempts})
@@ -89,8 +97,9 @@ func (s *session) repeat(ctx context.Context, dir string, was *Run, f, atCommit 
 			return r
 		case r.diverged:
 			diverged++
-			if diverged == maxDiverged {
-				replace()
+			if diverged == maxDiverged && atCommit != f {
+				f = atCommit
+				s.earlier = trace{}
 			}
 			continue
 		}
@@ -102,13 +111,9 @@ func (s *session) repeat(ctx context.Context, dir string, was *Run, f, atCommit 
 		}
 		at, missed := f.Step, r.Outcome == Missed
 		s.earlier.retarget(&f.Step, lines, missed)
-		switch {
-		case missed && f.Step != at && moved < maxMoved:
+		if missed && f.Step != at && moved < maxMoved {
 			moved++
-		case missed && replaced:
-			f, s.earlier = first, past
-			replaced = false
-		default:
+		} else {
 			attempts++
 		}
 	}
