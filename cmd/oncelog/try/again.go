@@ -13,9 +13,10 @@ import (
 // What a program does beside its requests takes a different time in each run. So a run that had
 // broken a guarantee, and does not do so again, begins anew.
 const (
-	maxAttempts = 3 // runs in which the failure happened
-	maxDiverged = 3 // runs in which the program did not come to the same point
-	maxMoved    = 3 // runs that missed the step, after which another one is chosen
+	maxAttempts = 3  // runs in which the failure happened
+	maxRaces    = 25 // the same, if the harm needs a race in the client. Sarama 1.43 has it in about one run of six
+	maxDiverged = 3  // runs in which the program did not come to the same point
+	maxMoved    = 3  // runs that missed the step, after which another one is chosen
 )
 
 // errDiverged ends a run that does not come to the point at which the first one failed.
@@ -84,16 +85,13 @@ func (s *session) repeat(ctx context.Context, dir string, was *Run, f, atCommit 
 // commit takes the place of f.
 func (s *session) attempt(ctx context.Context, dir string, was *Run, f, atCommit Failure) (r Run) {
 	var attempts, diverged, moved int
-	total := maxAttempts
-	if was.Outcome != Broken {
-		total = 1
-	}
-	for attempts < maxAttempts {
+	total := was.attempts()
+	for attempts < total {
 		s.tell(Progress{Total: total, Done: attempts})
 		s.earlier.strict = was.Outcome == Broken && diverged < maxDiverged
 		r = s.one(ctx, dir, was.N, f)
 		switch {
-		case was.Outcome != Broken || alike(r.Effects, was.Effects) || ctx.Err() != nil:
+		case was.Outcome != Broken || r.repeats(was, total-attempts) || ctx.Err() != nil:
 			return r
 		case r.diverged:
 			diverged++
@@ -118,6 +116,27 @@ func (s *session) attempt(ctx context.Context, dir string, was *Run, f, atCommit
 		}
 	}
 	return r
+}
+
+// attempts is how often a run is repeated at most.
+func (r *Run) attempts() int {
+	switch {
+	case r.Outcome != Broken:
+		return 1
+	case r.raced():
+		return maxRaces
+	}
+	return maxAttempts
+}
+
+// raced says that a race in the client has done harm.
+func (r *Run) raced() bool {
+	return slices.ContainsFunc(r.Causes, func(c Cause) bool { return c.Name == reusedSequence })
+}
+
+// repeats says that a run shows the harm of another. If that had a race, other harm counts only in the last attempts.
+func (r *Run) repeats(was *Run, attemptsLeft int) bool {
+	return alike(r.Effects, was.Effects) && (r.raced() || !was.raced() || attemptsLeft <= maxAttempts)
 }
 
 // again is the command that repeats a run. It names the users, whose passwords are not stored.

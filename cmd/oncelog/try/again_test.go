@@ -116,6 +116,22 @@ func TestEachAttemptIsTold(t *testing.T) {
 	}
 }
 
+func TestARaceInTheClientHasMoreAttempts(t *testing.T) {
+	for cause, want := range map[string]int{reusedSequence: maxRaces, "acks": maxAttempts} {
+		if got := (&Run{Outcome: Broken, Causes: []Cause{{Name: cause}}}).attempts(); got != want {
+			t.Errorf("%s: %d attempts, want %d", cause, got, want)
+		}
+	}
+}
+
+func TestOtherHarmDoesNotRepeatARace(t *testing.T) {
+	was := Run{Effects: []Wrong{{Lost: []string{"a"}, Doubled: []string{"b"}}}, Causes: []Cause{{Name: reusedSequence}}}
+	doubled := Run{Effects: []Wrong{{Doubled: []string{"b"}}}}
+	if doubled.repeats(&was, maxRaces) || !doubled.repeats(&was, maxAttempts) || !was.repeats(&was, maxRaces) {
+		t.Error("a loss by a race must be repeated by a loss, and by a duplicate only in the last attempts")
+	}
+}
+
 func TestTrace(t *testing.T) {
 	line := func(program int, api, topic, txid string) Line {
 		return Line{Program: program, API: api, Txid: txid, Parts: []Part{{Topic: topic, Records: 3}}}

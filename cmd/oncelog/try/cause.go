@@ -9,6 +9,9 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 )
 
+// reusedSequence is a mistake that comes from a race in the client, so the same failure shows it only now and then.
+const reusedSequence = "reused-sequence"
+
 // mistakes are what is recognised, and what to do about it. The advice is for clients that have
 // no words of their own for the remedy.
 var mistakes = map[string]struct {
@@ -43,6 +46,10 @@ var mistakes = map[string]struct {
 	"skipped-in-rebalance": {
 		"The program gave up records when its group rebalanced, but committed their offsets.",
 		"When the work on a batch fails, let the error reach the client, and commit only what is done.", checkSends,
+	},
+	reusedSequence: {
+		"The client sent a new record with the sequence number of an earlier one. The broker took it for a retry, and did not store it.",
+		"This is a fault of the client. Use a newer version of it, or turn its idempotence off.", 0,
 	},
 	"no-idempotence": {
 		"The producer sent a record again because an answer was lost, and the broker could not see that it was the same one.",
@@ -163,6 +170,9 @@ func (e *evidence) lost(key string, inTopic bool) string {
 	if inTopic && e.unstored(writes, commit) {
 		return "acks"
 	}
+	if slices.ContainsFunc(writes, e.reusesSequence) {
+		return reusedSequence
+	}
 	if e.producer {
 		return "gives-up"
 	}
@@ -201,6 +211,19 @@ func (e *evidence) unstored(writes []*Line, commit *Line) bool {
 	return slices.ContainsFunc(writes, func(l *Line) bool {
 		killed := l.Act != "" && l.Hangs
 		return l.Acks == 1 && l.OK() || !l.wantsAnswer() && !(killed && commit != nil && commit.precedes(l))
+	})
+}
+
+// reusesSequence says that a write was acknowledged whose batch has the numbers of an earlier one with other records.
+func (e *evidence) reusesSequence(write *Line) bool {
+	reused := func(old Part) bool {
+		return slices.ContainsFunc(write.Parts, func(p Part) bool {
+			same := p.numbers == old.numbers && p.Topic == old.Topic && p.Partition == old.Partition
+			return same && p.numbers.idempotent && !slices.Equal(p.Keys, old.Keys)
+		})
+	}
+	return write.OK() && slices.ContainsFunc(e.story, func(l Line) bool {
+		return l.API == "Produce" && l.Ms < write.Ms && len(l.Codes) == 0 && !l.unsent() && slices.ContainsFunc(l.Parts, reused)
 	})
 }
 

@@ -167,6 +167,9 @@ func (t *traffic) recordsLocked(part *Part, batches []byte) {
 		if part.Records == 0 && part.Offset < 0 {
 			part.Offset = b.BaseOffset()
 		}
+		if part.Records == 0 && b.ProducerID() >= 0 {
+			part.numbers = numbers{true, b.ProducerID(), b.ProducerEpoch(), b.BaseSequence()}
+		}
 		part.Records += int(b.Count())
 		for r, err := range b.Records(&t.decoding) {
 			if err != nil || len(part.Keys) == maxKeys {

@@ -88,6 +88,16 @@ type Part struct {
 	Ack       Ack      `json:"ack,omitempty"`  // what the program says of them; "": it is no acknowledgement
 	Keys      []string `json:"keys,omitempty"` // of the records that were written or read; the first 100
 	Records   int      `json:"records,omitempty"`
+
+	numbers numbers // of the first batch; zero without idempotence
+}
+
+// The numbers of a batch are those by which a broker recognizes a retry.
+type numbers struct {
+	idempotent bool
+	producer   int64
+	epoch      int16
+	sequence   int32
 }
 
 // topics are those that the line names, once each; "" where it names none.
