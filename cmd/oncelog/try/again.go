@@ -86,8 +86,9 @@ func (s *session) repeat(ctx context.Context, dir string, was *Run, f, atCommit 
 func (s *session) attempt(ctx context.Context, dir string, was *Run, f, atCommit Failure) (r Run) {
 	var attempts, diverged, moved int
 	total := was.attempts()
-	for attempts < total {
-		s.tell(Progress{Total: total, Done: attempts})
+	harmed := false // an attempt did harm, but not that of the race: then more attempts look for it again
+	for attempts < total || harmed && attempts < 2*total {
+		s.tell(Progress{Total: max(total, attempts+1), Done: attempts})
 		s.earlier.strict = was.Outcome == Broken && diverged < maxDiverged
 		r = s.one(ctx, dir, was.N, f)
 		switch {
@@ -101,6 +102,7 @@ func (s *session) attempt(ctx context.Context, dir string, was *Run, f, atCommit
 			}
 			continue
 		}
+		harmed = harmed || alike(r.Effects, was.Effects)
 		lines, err := readStory(dir)
 		if err != nil {
 			r.Outcome = Crashed

@@ -170,7 +170,7 @@ func (e *evidence) lost(key string, inTopic bool) string {
 	if inTopic && e.unstored(writes, commit) {
 		return "acks"
 	}
-	if slices.ContainsFunc(writes, e.reusesSequence) {
+	if slices.ContainsFunc(writes, func(l *Line) bool { return e.reusesSequence(l, key) }) {
 		return reusedSequence
 	}
 	if e.producer {
@@ -214,12 +214,13 @@ func (e *evidence) unstored(writes []*Line, commit *Line) bool {
 	})
 }
 
-// reusesSequence says that a write was acknowledged whose batch has the numbers of an earlier one with other records.
-func (e *evidence) reusesSequence(write *Line) bool {
+// reusesSequence says that a record was acknowledged whose batch has the numbers of an earlier one with other records.
+func (e *evidence) reusesSequence(write *Line, key string) bool {
+	isLost := func(written string) bool { return mentions(written, key) }
 	reused := func(old Part) bool {
 		return slices.ContainsFunc(write.Parts, func(p Part) bool {
 			same := p.numbers == old.numbers && p.Topic == old.Topic && p.Partition == old.Partition
-			return same && p.numbers.idempotent && !slices.Equal(p.Keys, old.Keys)
+			return same && p.numbers.idempotent && slices.ContainsFunc(p.Keys, isLost) && !slices.Equal(p.Keys, old.Keys)
 		})
 	}
 	return write.OK() && slices.ContainsFunc(e.story, func(l Line) bool {
