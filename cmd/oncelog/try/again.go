@@ -14,7 +14,7 @@ import (
 // broken a guarantee, and does not do so again, begins anew.
 const (
 	maxAttempts = 3  // runs in which the failure happened
-	maxRaces    = 25 // the same, if the harm needs a race in the client. Sarama 1.43 has it in about one run of six
+	maxRaces    = 25 // the same, if the harm needs a race in the client, which most runs do not have
 	maxDiverged = 3  // runs in which the program did not come to the same point
 	maxMoved    = 3  // runs that missed the step, after which another one is chosen
 )
@@ -61,8 +61,8 @@ func reopen(o Options, earlier *Result) (s *session, dir string, end func() erro
 	return s, dir, end, errors.Join(err, os.RemoveAll(dir)) // it may have what this run will not write
 }
 
-// repeat makes the attempts. The failure at the commit takes the place of a timed kill at once. A program that commits
-// by a timer may never send that commit: then f has its attempts after all.
+// repeat causes the failure f again. If f is a timed kill, it causes atCommit instead. A program that commits
+// by a timer may never send that commit: then repeat causes f itself.
 func (s *session) repeat(ctx context.Context, dir string, was *Run, f, atCommit Failure) Run {
 	past := s.earlier
 	past.untilFailure = slices.Clone(past.untilFailure) // retarget changes it

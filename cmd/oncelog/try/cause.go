@@ -49,7 +49,7 @@ var mistakes = map[string]struct {
 	},
 	reusedSequence: {
 		"The client sent a new record with the sequence number of an earlier one. The broker took it for a retry, and did not store it.",
-		"This is a fault of the client. Use a newer version of it, or turn its idempotence off.", 0,
+		"This is a fault of the client. Try a newer version of it, or turn its idempotence off.", 0,
 	},
 	"no-idempotence": {
 		"The producer sent a record again because an answer was lost, and the broker could not see that it was the same one.",
@@ -214,13 +214,13 @@ func (e *evidence) unstored(writes []*Line, commit *Line) bool {
 	})
 }
 
-// reusesSequence says that a record was acknowledged whose batch has the numbers of an earlier one with other records.
+// reusesSequence says that the broker acknowledged a record in a batch with the sequence of an earlier, different batch.
 func (e *evidence) reusesSequence(write *Line, key string) bool {
 	isLost := func(written string) bool { return mentions(written, key) }
 	reused := func(old Part) bool {
 		return slices.ContainsFunc(write.Parts, func(p Part) bool {
-			same := p.numbers == old.numbers && p.Topic == old.Topic && p.Partition == old.Partition
-			return same && p.numbers.idempotent && slices.ContainsFunc(p.Keys, isLost) && !slices.Equal(p.Keys, old.Keys)
+			same := p.batch == old.batch && p.Topic == old.Topic && p.Partition == old.Partition
+			return same && p.batch.idempotent && slices.ContainsFunc(p.Keys, isLost) && !slices.Equal(p.Keys, old.Keys)
 		})
 	}
 	return write.OK() && slices.ContainsFunc(e.story, func(l Line) bool {

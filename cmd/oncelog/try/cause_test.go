@@ -52,7 +52,7 @@ func unanswered(key string, l Line) Line {
 func numbered(key string, sequence int32, l Line) Line {
 	l = write(l)
 	l.Parts[0].Keys = []string{key}
-	l.Parts[0].numbers = numbers{idempotent: true, sequence: sequence}
+	l.Parts[0].batch = batchID{idempotent: true, sequence: sequence}
 	return l
 }
 

@@ -168,7 +168,7 @@ func (t *traffic) recordsLocked(part *Part, batches []byte) {
 			part.Offset = b.BaseOffset()
 		}
 		if part.Records == 0 && b.ProducerID() >= 0 {
-			part.numbers = numbers{true, b.ProducerID(), b.ProducerEpoch(), b.BaseSequence()}
+			part.batch = batchID{true, b.ProducerID(), b.ProducerEpoch(), b.BaseSequence()}
 		}
 		part.Records += int(b.Count())
 		for r, err := range b.Records(&t.decoding) {

@@ -42,8 +42,8 @@ type kind struct {
 	slow bool
 	// second failures start a second instance of the program beside the first.
 	second bool
-	// rank says how badly a run explains and repeats its harm, as the failure is rare, or races with the program's own
-	// work. Of the runs with the same harm, the verdict names one with the lowest rank.
+	// rank is above 0 if the failure is rare, or races with the program's own work. Of the runs with the same harm, the
+	// verdict names one with the lowest rank.
 	rank    int
 	applies func(*Step, *Learned, *Settings) bool                     // nil: always
 	perform func(*trial, context.Context, *program, *injection) error // nil: the rule does it all

@@ -89,11 +89,11 @@ type Part struct {
 	Keys      []string `json:"keys,omitempty"` // of the records that were written or read; the first 100
 	Records   int      `json:"records,omitempty"`
 
-	numbers numbers // of the first batch; zero without idempotence
+	batch batchID // of the first batch; zero without idempotence
 }
 
-// The numbers of a batch are those by which a broker recognizes a retry.
-type numbers struct {
+// A batchID is the producer id, epoch and base sequence of a batch. A broker compares these to find duplicates.
+type batchID struct {
 	idempotent bool
 	producer   int64
 	epoch      int16
