@@ -129,7 +129,7 @@ func (a *app) attempts(run int) func(try.Progress) {
 			line += fmt.Sprintf(": attempt %d of %d", p.Done+1, p.Total)
 		}
 		if p.Done == last {
-			line += " again (it was not the same request)"
+			line += " again (it could not be judged)"
 		}
 		if passed := time.Since(began).Round(time.Second); passed > 0 {
 			line += fmt.Sprintf("  %v", passed)

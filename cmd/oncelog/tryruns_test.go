@@ -62,7 +62,7 @@ func TestAttemptsInALog(t *testing.T) {
 		tell(try.Progress{Total: 3, Done: done})
 	}
 	want := "Repeating run 2: attempt 1 of 3\n" +
-		"Repeating run 2: attempt 1 of 3 again (it was not the same request)\n" +
+		"Repeating run 2: attempt 1 of 3 again (it could not be judged)\n" +
 		"Repeating run 2: attempt 2 of 3\n"
 	if log.String() != want {
 		t.Errorf("the log has %q, want %q", log.String(), want)

@@ -1,7 +1,6 @@
 package try
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,20 +9,12 @@ import (
 	"slices"
 )
 
-// What a program does beside its requests takes a different time in each run. So a run that had
-// broken a guarantee, and does not do so again, begins anew.
-const (
-	maxAttempts = 3  // runs in which the failure happened
-	maxRaces    = 25 // the same, if the harm needs a race in the client, which most runs do not have
-	maxDiverged = 3  // runs in which the program did not come to the same point
-	maxMoved    = 3  // runs that missed the step, after which another one is chosen
-)
-
 // errDiverged ends a run that does not come to the point at which the first one failed.
 var errDiverged = errors.New("the program did not come to this step as it did before")
 
 // Again repeats a run of an earlier try. Options.Progress is told of each attempt when it begins: Done is how many came
-// before it, and Total how many there are at most. One that does not hit the same request is made again.
+// before it, and Total how many there are at most. One that cannot be judged is made again.
+// The count begins anew if Again turns to another failure.
 func Again(ctx context.Context, o Options, earlier *Result, n int) (Run, error) {
 	if n < 1 || n > len(earlier.Tried) {
 		return Run{}, fmt.Errorf("%s has no run %d (it has 1-%d)", earlier.Try, n, len(earlier.Tried))
@@ -43,8 +34,8 @@ func Again(ctx context.Context, o Options, earlier *Result, n int) (Run, error) 
 	was := earlier.Tried[n-1]
 	s.earlier = traceOf(story, usual)
 	failure := was.Failure.atSameRequest(story, usual)
-	r := s.repeat(ctx, dir, &was, failure, failure.atCommit(was.Effects, &s.earlier, usual))
-	return r, errors.Join(context.Cause(ctx), end())
+	r, err := s.repetition(ctx, dir, &was).repeat(ctx, failure, failure.atCommit(was.Effects, &s.earlier, usual))
+	return r, errors.Join(err, context.Cause(ctx), end())
 }
 
 // reopen opens an earlier try to repeat one of its runs, whose files will be in dir.
@@ -59,86 +50,6 @@ func reopen(o Options, earlier *Result) (s *session, dir string, end func() erro
 		return removeLogin()
 	}
 	return s, dir, end, errors.Join(err, os.RemoveAll(dir)) // it may have what this run will not write
-}
-
-// repeat causes the failure f again. If f is a timed kill, it causes atCommit instead. A program that commits
-// by a timer may never send that commit: then repeat causes f itself.
-func (s *session) repeat(ctx context.Context, dir string, was *Run, f, atCommit Failure) Run {
-	past := s.earlier
-	past.untilFailure = slices.Clone(past.untilFailure) // retarget changes it
-	first := f
-	if f.Act == KillAnswered && atCommit != f {
-		first = atCommit
-		s.earlier = trace{} // it needs nothing but its step
-	}
-	r := s.attempt(ctx, dir, was, first, atCommit)
-	replaced := r.Failure.Act != f.Act || r.Failure.Step.API != f.Step.API
-	if r.Outcome != Missed || !replaced {
-		return r
-	}
-	s.earlier = past
-	return s.attempt(ctx, dir, was, f, f)
-}
-
-// attempt runs the program until it breaks the same guarantee as in the run that is repeated,
-// or has shown that it does not. If it does not come to the same point, the failure at the
-// commit takes the place of f.
-func (s *session) attempt(ctx context.Context, dir string, was *Run, f, atCommit Failure) (r Run) {
-	var attempts, diverged, moved int
-	total := was.attempts()
-	harmed := false // an attempt did harm, but not that of the race: then more attempts look for it again
-	for attempts < total || harmed && attempts < 2*total {
-		s.tell(Progress{Total: max(total, attempts+1), Done: attempts})
-		s.earlier.strict = was.Outcome == Broken && diverged < maxDiverged
-		r = s.one(ctx, dir, was.N, f)
-		switch {
-		case was.Outcome != Broken || r.repeats(was, total-attempts) || ctx.Err() != nil:
-			return r
-		case r.diverged:
-			diverged++
-			if diverged == maxDiverged && atCommit != f {
-				f = atCommit
-				s.earlier = trace{}
-			}
-			continue
-		}
-		harmed = harmed || alike(r.Effects, was.Effects)
-		lines, err := readStory(dir)
-		if err != nil {
-			r.Outcome = Crashed
-			r.Problem = cmp.Or(r.Problem, err.Error())
-			return r
-		}
-		at, missed := f.Step, r.Outcome == Missed
-		s.earlier.retarget(&f.Step, lines, missed)
-		if missed && f.Step != at && moved < maxMoved {
-			moved++
-		} else {
-			attempts++
-		}
-	}
-	return r
-}
-
-// attempts is how often a run is repeated at most.
-func (r *Run) attempts() int {
-	switch {
-	case r.Outcome != Broken:
-		return 1
-	case r.raced():
-		return maxRaces
-	}
-	return maxAttempts
-}
-
-// raced says that a race in the client has done harm.
-func (r *Run) raced() bool {
-	return slices.ContainsFunc(r.Causes, func(c Cause) bool { return c.Name == reusedSequence })
-}
-
-// repeats says that a run shows the harm of another. If that had a race, other harm counts only in the last attempts.
-func (r *Run) repeats(was *Run, attemptsLeft int) bool {
-	return alike(r.Effects, was.Effects) && (r.raced() || !was.raced() || attemptsLeft <= maxAttempts)
 }
 
 // again is the command that repeats a run. It names the users, whose passwords are not stored.

@@ -88,7 +88,7 @@ func TestAMissedCommitGivesWayToTheFirstFailure(t *testing.T) {
 			s.earlier = trace{untilFailure: past, inAll: append(past, tally{Step: Step{API: "OffsetCommit", Topic: "orders"}})}
 			was := Run{N: 1, Outcome: Broken, Effects: []Wrong{{Effect: "receipts", Doubled: []string{"order-1"}}}}
 			f := Failure{Act: act, Step: write}
-			r := s.repeat(t.Context(), s.Store.RunFolder("try", 1), &was, f, Failure{Act: KillBefore, Step: never})
+			r := s.repetition(t.Context(), s.Store.RunFolder("try", 1), &was).cause(t.Context(), f, Failure{Act: KillBefore, Step: never})
 			if r.Outcome != Broken || r.Failure != f || !slices.Equal(s.earlier.untilFailure, past) {
 				t.Errorf("%s: %s, held to %v; want records doubled by the first failure, held to %v",
 					r.What, r.Result(), s.earlier.untilFailure, past)
@@ -109,26 +109,10 @@ func TestEachAttemptIsTold(t *testing.T) {
 	}
 	was := Run{N: 1, Outcome: Broken, Effects: []Wrong{{Effect: "receipts", Lost: []string{"order-1"}}}}
 	f := Failure{Act: KillBefore, Step: Step{API: "Produce", Topic: "receipts", Nth: 1}}
-	r := s.repeat(t.Context(), s.Store.RunFolder("try", 1), &was, f, f)
+	r := s.repetition(t.Context(), s.Store.RunFolder("try", 1), &was).cause(t.Context(), f, f)
 	want := []Progress{{Total: maxAttempts, Done: 0}, {Total: maxAttempts, Done: 1}, {Total: maxAttempts, Done: 2}}
 	if !slices.Equal(told, want) || r.Outcome != Kept {
 		t.Errorf("told %v, want %v; %s", told, want, r.Result())
-	}
-}
-
-func TestARaceInTheClientHasMoreAttempts(t *testing.T) {
-	for cause, want := range map[string]int{reusedSequence: maxRaces, "acks": maxAttempts} {
-		if got := (&Run{Outcome: Broken, Causes: []Cause{{Name: cause}}}).attempts(); got != want {
-			t.Errorf("%s: %d attempts, want %d", cause, got, want)
-		}
-	}
-}
-
-func TestOtherHarmDoesNotRepeatARace(t *testing.T) {
-	was := Run{Effects: []Wrong{{Lost: []string{"a"}, Doubled: []string{"b"}}}, Causes: []Cause{{Name: reusedSequence}}}
-	doubled := Run{Effects: []Wrong{{Doubled: []string{"b"}}}}
-	if doubled.repeats(&was, maxRaces) || !doubled.repeats(&was, maxAttempts) || !was.repeats(&was, maxRaces) {
-		t.Error("a loss by a race must be repeated by a loss, and by a duplicate only in the last attempts")
 	}
 }
 

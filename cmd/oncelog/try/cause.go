@@ -9,7 +9,7 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 )
 
-// reusedSequence is a mistake that comes from a race in the client, so the same failure shows it only now and then.
+// reusedSequence is a mistake that the same failure may show only now and then, so a run with it has more attempts.
 const reusedSequence = "reused-sequence"
 
 // mistakes are what is recognised, and what to do about it. The advice is for clients that have
@@ -49,7 +49,8 @@ var mistakes = map[string]struct {
 	},
 	reusedSequence: {
 		"The client sent a new record with the sequence number of an earlier one. The broker took it for a retry, and did not store it.",
-		"This is a fault of the client. Try a newer version of it, or turn its idempotence off.", 0,
+		"This is a fault of the client. Try a newer version of it, or turn its idempotence off: then records can be doubled.",
+		updateClient,
 	},
 	"no-idempotence": {
 		"The producer sent a record again because an answer was lost, and the broker could not see that it was the same one.",
@@ -149,7 +150,11 @@ func (e *evidence) causes(run int, wrong []Wrong) (found []Cause) {
 		found[at].effects = append(found[at].effects, effect)
 	}
 	for _, w := range wrong {
-		if len(w.Lost) > 0 {
+		switch {
+		case len(w.Lost) == 0:
+		case reusesSequence(e.story, w.Effect):
+			add(reusedSequence, w.Effect, Lost)
+		default:
 			add(e.lost(w.Lost[0], slices.Contains(e.outputs, w.Effect)), w.Effect, Lost)
 		}
 	}
@@ -169,9 +174,6 @@ func (e *evidence) lost(key string, inTopic bool) string {
 	writes, commit := e.writes(key), e.committed(key)
 	if inTopic && e.unstored(writes, commit) {
 		return "acks"
-	}
-	if slices.ContainsFunc(writes, func(l *Line) bool { return e.reusesSequence(l, key) }) {
-		return reusedSequence
 	}
 	if e.producer {
 		return "gives-up"
@@ -211,20 +213,6 @@ func (e *evidence) unstored(writes []*Line, commit *Line) bool {
 	return slices.ContainsFunc(writes, func(l *Line) bool {
 		killed := l.Act != "" && l.Hangs
 		return l.Acks == 1 && l.OK() || !l.wantsAnswer() && !(killed && commit != nil && commit.precedes(l))
-	})
-}
-
-// reusesSequence says that the broker acknowledged a record in a batch with the sequence of an earlier, different batch.
-func (e *evidence) reusesSequence(write *Line, key string) bool {
-	isLost := func(written string) bool { return mentions(written, key) }
-	reused := func(old Part) bool {
-		return slices.ContainsFunc(write.Parts, func(p Part) bool {
-			same := p.batch == old.batch && p.Topic == old.Topic && p.Partition == old.Partition
-			return same && p.batch.idempotent && slices.ContainsFunc(p.Keys, isLost) && !slices.Equal(p.Keys, old.Keys)
-		})
-	}
-	return write.OK() && slices.ContainsFunc(e.story, func(l Line) bool {
-		return l.API == "Produce" && l.Ms < write.Ms && len(l.Codes) == 0 && !l.unsent() && slices.ContainsFunc(l.Parts, reused)
 	})
 }
 

@@ -48,14 +48,6 @@ func unanswered(key string, l Line) Line {
 	return l
 }
 
-// numbered is a write of an idempotent producer.
-func numbered(key string, sequence int32, l Line) Line {
-	l = write(l)
-	l.Parts[0].Keys = []string{key}
-	l.Parts[0].batch = batchID{idempotent: true, sequence: sequence}
-	return l
-}
-
 func TestCauses(t *testing.T) {
 	lost, doubled := Wrong{Effect: "receipts", Lost: []string{"a"}}, Wrong{Effect: "receipts", Doubled: []string{"a"}}
 	for name, c := range map[string]struct {
@@ -81,14 +73,6 @@ func TestCauses(t *testing.T) {
 		"offset outside the transaction":        {evidence{story: script(write(Line{Txid: "x"}), write(Line{Txid: "x", Program: 2}))}, doubled, "offset-outside-transaction"},
 		"by a member that was replaced":         {evidence{story: script(write(Line{}), write(Line{Program: 2}), commit(Line{Codes: []string{"UNKNOWN_MEMBER_ID"}}))}, doubled, "revoked-partition"},
 		"read before it was committed":          {evidence{story: script(write(Line{Txid: "x"}), Line{API: "Fetch", Uncommitted: true, Parts: []Part{{Topic: "receipts"}}}, write(Line{Txid: "x", Program: 2}))}, doubled, "reads-uncommitted"},
-		"a new record with an old sequence": {
-			evidence{story: script(numbered("b", 0, Line{}), numbered("a", 0, Line{}), commit(Line{}))},
-			lost, reusedSequence,
-		},
-		"the sequence of a record that never arrived": {
-			evidence{story: script(numbered("b", 0, Line{Act: fault.Drop}), numbered("a", 0, Line{}), commit(Line{}))},
-			lost, "commit-during-work",
-		},
 		"committed and killed, but the write was first": {
 			evidence{story: script(commit(Line{}), unanswered("a", Line{Act: fault.Drop, Hangs: true}))},
 			lost, "acks",

@@ -3,6 +3,9 @@ package try
 // ifItFailed ends the advice for clients whose programs say which offsets to commit.
 const ifItFailed = "If it failed, stop or try again: the offset of a later record covers this one, too."
 
+// newerSarama is the first version that numbers the records which arrive during a retry (IBM/sarama#3362).
+const newerSarama = "Use Sarama 1.46.3 or later: with idempotence, older versions can lose records."
+
 // knownClients are the libraries and frameworks that are recognised, with what each calls a remedy.
 // To add one, add a row. The first row whose signs a program shows is taken, so frameworks come
 // before the clients that they use. A remedy that a row does not name is said in general words.
@@ -266,7 +269,8 @@ var knownClients = []knownClient{
 		joinGroup:        "Set ConsumerGroup for the subscriber.",
 		startAtBeginning: "Set Consumer.Offsets.Initial = sarama.OffsetOldest in OverwriteSaramaConfig of the subscriber.",
 		useIdempotence: "Set Producer.Idempotent = true, Producer.RequiredAcks = sarama.WaitForAll and Net.MaxOpenRequests = 1 " +
-			"in a copy of kafka.DefaultSaramaSyncPublisherConfig(), and make that the OverwriteSaramaConfig of the publisher.",
+			"in a copy of kafka.DefaultSaramaSyncPublisherConfig(), and make that the OverwriteSaramaConfig of the publisher. " + newerSarama,
+		updateClient:      newerSarama,
 		useTransaction:    "Make the write idempotent: Watermill commits no offsets in a transaction.",
 		readOnlyCommitted: "Set Consumer.IsolationLevel = sarama.ReadCommitted in OverwriteSaramaConfig of the subscriber.",
 	}},
@@ -283,7 +287,8 @@ var knownClients = []knownClient{
 		waitForAcks:       "Set Producer.RequiredAcks = sarama.WaitForAll.",
 		joinGroup:         "Use sarama.NewConsumerGroup, and set Consumer.Offsets.Initial = sarama.OffsetOldest.",
 		startAtBeginning:  "Set Consumer.Offsets.Initial = sarama.OffsetOldest.",
-		useIdempotence:    "Set Producer.Idempotent = true, Producer.RequiredAcks = sarama.WaitForAll and Net.MaxOpenRequests = 1.",
+		useIdempotence:    "Set Producer.Idempotent = true, Producer.RequiredAcks = sarama.WaitForAll and Net.MaxOpenRequests = 1. " + newerSarama,
+		updateClient:      newerSarama,
 		useTransaction:    "Use a transaction (Producer.Transaction.ID, AddMessageToTxnWithGroupMetadata), or make the write idempotent.",
 		addOffsets:        "Add the offsets to the transaction (AddMessageToTxnWithGroupMetadata).",
 		keepTxid:          "Use the same Producer.Transaction.ID after a restart.",

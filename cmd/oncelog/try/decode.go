@@ -65,10 +65,11 @@ func (t *traffic) describeLocked(l *Line, message kmsg.Request, node int32) {
 		l.ProducerID = -1
 		for _, topic := range r.Topics {
 			for _, p := range topic.Partitions {
+				part := add(topic.Topic, topic.TopicID, p.Partition, 0)
 				if b, err := record.Peek(p.Records); err == nil {
 					l.ProducerID = b.ProducerID()
+					part.batch = t.numberedLocked(b)
 				}
-				part := add(topic.Topic, topic.TopicID, p.Partition, 0)
 				t.recordsLocked(part, p.Records)
 				part.Offset = -1 // the broker gives them theirs
 				t.written += part.Records
@@ -167,9 +168,6 @@ func (t *traffic) recordsLocked(part *Part, batches []byte) {
 		if part.Records == 0 && part.Offset < 0 {
 			part.Offset = b.BaseOffset()
 		}
-		if part.Records == 0 && b.ProducerID() >= 0 {
-			part.batch = batchID{true, b.ProducerID(), b.ProducerEpoch(), b.BaseSequence()}
-		}
 		part.Records += int(b.Count())
 		for r, err := range b.Records(&t.decoding) {
 			if err != nil || len(part.Keys) == maxKeys {
@@ -220,6 +218,8 @@ func (t *traffic) answerLocked(l *Line, m proxy.Message) {
 			l.emptyPoll = false
 			t.countLocked(l)
 		}
+	case *kmsg.ProduceResponse:
+		t.producedLocked(l, r)
 	case *kmsg.MetadataResponse:
 		for _, topic := range r.Topics {
 			if topic.Topic == nil {

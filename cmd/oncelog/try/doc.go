@@ -10,7 +10,7 @@
 //	trial.go      is one run; perform.go makes its failure happen
 //	effects.go    counts the results of a run; match.go finds the input record of each
 //	judge.go      compares them with the run without a failure, and names the guarantee
-//	cause.go      finds the mistakes that lost or duplicated records
+//	cause.go      finds the mistakes that lost or duplicated records; sequence.go finds reused sequences
 //	commits.go    says when the program commits offsets, and whether it does
 //	sharing.go    is about programs that read with a share group, and acknowledge records
 //	recognise.go  finds the client of the program; clients.go has a row for each, with its words for the advice
@@ -37,7 +37,7 @@
 //	timeline.go   follows one record through a run, for the report and the page
 //	show.go       writes the page of a run; finding.go says what went wrong, and snapshot.go what the brokers held
 //	store.go      keeps results and stories; released.go reads those of earlier releases
-//	again.go      repeats a run; trace.go has the program come as far as it did then
+//	again.go      repeats a run, in the attempts of attempts.go; trace.go has the program come as far as it did then
 //
 // Choosing, comparing, judging and finding causes are pure functions.
 package try

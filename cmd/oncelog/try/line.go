@@ -89,15 +89,7 @@ type Part struct {
 	Keys      []string `json:"keys,omitempty"` // of the records that were written or read; the first 100
 	Records   int      `json:"records,omitempty"`
 
-	batch batchID // of the first batch; zero without idempotence
-}
-
-// A batchID is the producer id, epoch and base sequence of a batch. A broker compares these to find duplicates.
-type batchID struct {
-	idempotent bool
-	producer   int64
-	epoch      int16
-	sequence   int32
+	batch *numberedBatch // of Produce; nil without idempotence
 }
 
 // topics are those that the line names, once each; "" where it names none.

@@ -33,6 +33,7 @@ const (
 	joinGroup
 	startAtBeginning
 	useIdempotence
+	updateClient // whose idempotent producer reuses sequences
 	useTransaction
 	addOffsets
 	keepTxid

@@ -1,0 +1,75 @@
+package try
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// outcomes are the runs that the letters of a script stand for.
+var outcomes = map[byte]Run{
+	'k': {Outcome: Kept},
+	'l': {Outcome: Broken, Effects: []Wrong{{Lost: []string{"a"}}}},
+	'd': {Outcome: Broken, Effects: []Wrong{{Doubled: []string{"a"}}}},
+	'm': {Outcome: Missed},
+	'c': {Outcome: Crashed},
+	't': {Outcome: Late},
+}
+
+// scripted is a repetition whose attempts end as a script says. The last letter stands for all further attempts.
+// Each attempt has its number in N, and in the Ms of its story.
+func scripted(t *testing.T, was Run, script string) (p *repetition, made *int) {
+	t.Helper()
+	made = new(int)
+	p = &repetition{session: &session{}, was: &was, dir: filepath.Join(t.TempDir(), AgainFolder)}
+	p.run = func(f Failure) Run {
+		r := outcomes[script[min(*made, len(script)-1)]]
+		*made++
+		r.N, r.Failure = *made, f
+		if err := os.MkdirAll(p.dir, 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := writeLines(filepath.Join(p.dir, StoryFile), []Line{{Ms: float64(r.N), API: "Metadata"}}); err != nil {
+			t.Fatal(err)
+		}
+		return r
+	}
+	return p, made
+}
+
+func TestAttempts(t *testing.T) {
+	lost := outcomes['l']
+	race := Run{Outcome: Broken, Effects: []Wrong{{Lost: []string{"a"}, Doubled: []string{"b"}}}, Causes: []Cause{{Name: reusedSequence}}}
+	for name, c := range map[string]struct {
+		was            Run
+		script         string
+		made, returned int
+	}{
+		"a run without harm":              {outcomes['k'], "k", 1, 1},
+		"the same harm":                   {lost, "kl", 2, 2},
+		"repaired":                        {lost, "k", maxAttempts, maxAttempts},
+		"other harm is not hidden":        {lost, "dk", maxAttempts, 1},
+		"other harm in the last attempt":  {lost, "kkd", maxAttempts, 3},
+		"the same harm after other harm":  {lost, "dl", 2, 2},
+		"a crash proves nothing":          {lost, "cck", 2 + maxAttempts, 2 + maxAttempts},
+		"a race":                          {race, "kkkkkl", 6, 6},
+		"a race that was repaired":        {race, "k", maxRaces, maxRaces},
+		"a duplicate is not the race":     {race, "ddl", 3, 3},
+		"a race, and duplicates":          {race, strings.Repeat("d", maxRaces-1) + "k", maxRaces, 1},
+		"a race, and a program that hung": {race, "t", maxUnjudged, maxUnjudged},
+		"a race, and some misses":         {race, "mmkmmkmml", 9, 9},
+	} {
+		p, made := scripted(t, c.was, c.script)
+		r, err := p.repeat(t.Context(), Failure{}, Failure{})
+		if err != nil || *made != c.made || r.N != c.returned {
+			t.Errorf("%s: attempt %d of %d, %v; want %d of %d", name, r.N, *made, err, c.returned, c.made)
+		}
+		if story, err := readStory(p.dir); err != nil || story[0].Ms != float64(r.N) {
+			t.Errorf("%s: the story is %v, %v; want that of attempt %d", name, story, err, r.N)
+		}
+		if _, err := os.Stat(p.aside()); !os.IsNotExist(err) {
+			t.Errorf("%s: %s is left (%v)", name, p.aside(), err)
+		}
+	}
+}

@@ -1,0 +1,78 @@
+package try
+
+import (
+	"fmt"
+	"hash/fnv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/protocol/record"
+)
+
+// A numberedBatch is a batch of an idempotent producer.
+type numberedBatch struct {
+	id      batchID
+	content uint64 // a hash of the keys and values, which a retry has again
+	refused bool   // the broker answered with an error that it gives before it appends
+}
+
+// A batchID has what a broker compares to find the duplicates in a partition.
+type batchID struct {
+	producer    int64
+	epoch       int16
+	first, last int32 // sequences
+}
+
+// numberedLocked describes a batch of a Produce request; nil if its producer is not idempotent.
+func (t *traffic) numberedLocked(b record.Batch) *numberedBatch {
+	if b.ProducerID() < 0 {
+		return nil
+	}
+	content := fnv.New64a()
+	for r, err := range b.Records(&t.decoding) {
+		if err != nil {
+			return nil // the broker refuses it
+		}
+		fmt.Fprintf(content, "%d %s%d %s", len(r.Key), r.Key, len(r.Value), r.Value)
+	}
+	return &numberedBatch{id: batchID{b.ProducerID(), b.ProducerEpoch(), b.BaseSequence(), b.LastSequence()}, content: content.Sum64()}
+}
+
+// producedLocked notes which batches of a request the broker has refused. Each partition has its own error code.
+func (t *traffic) producedLocked(l *Line, r *kmsg.ProduceResponse) {
+	codes := map[topicPartition]int16{}
+	for _, topic := range r.Topics {
+		for _, p := range topic.Partitions {
+			codes[topicPartition{t.nameLocked(topic.Topic, topic.TopicID), p.Partition}] = p.ErrorCode
+		}
+	}
+	for _, p := range l.Parts {
+		if code := codes[topicPartition{p.Topic, p.Partition}]; p.batch != nil {
+			p.batch.refused = code != 0 && code != kerr.RequestTimedOut.Code && code != kerr.NotEnoughReplicasAfterAppend.Code
+		}
+	}
+}
+
+// reusesSequence says that the broker accepted two batches for a partition of the topic, with the same id and
+// different records. It stored only the one that came first.
+func reusesSequence(story []Line, topic string) bool {
+	type place struct {
+		partition int32
+		batchID
+	}
+	contents := map[place]uint64{}
+	for i := range story {
+		for _, p := range story[i].Parts {
+			if p.Topic != topic || p.batch == nil || p.batch.refused || story[i].unsent() {
+				continue
+			}
+			at := place{p.Partition, p.batch.id}
+			if content, seen := contents[at]; seen && content != p.batch.content {
+				return true
+			}
+			contents[at] = p.batch.content
+		}
+	}
+	return false
+}
