@@ -21,10 +21,11 @@ const (
 // A repetition makes the attempts to repeat one run.
 type repetition struct {
 	*session
-	was   *Run
-	dir   string            // has the files of the latest attempt
-	run   func(Failure) Run // makes one attempt
-	other *Run              // the first attempt that did other harm than was; its files are in aside()
+	was    *Run
+	dir    string            // has the files of the latest attempt
+	run    func(Failure) Run // makes one attempt
+	judged int               // attempts with all failures
+	other  *Run              // the first attempt that did other harm than was; its files are in aside()
 }
 
 func (s *session) repetition(ctx context.Context, dir string, was *Run) *repetition {
@@ -38,8 +39,10 @@ func (p *repetition) aside() string { return p.dir + "-aside" }
 func (p *repetition) repeat(ctx context.Context, f, atCommit Failure) (Run, error) {
 	r := p.cause(ctx, f, atCommit)
 	if r.repeats(p.was) || p.other == nil {
+		r.Attempts = p.judged
 		return r, os.RemoveAll(p.aside())
 	}
+	p.other.Attempts = p.judged
 	return *p.other, replaceFolder(p.dir, p.aside())
 }
 
@@ -71,6 +74,9 @@ func (p *repetition) attempt(ctx context.Context, f, atCommit Failure) (r Run) {
 		p.tell(Progress{Total: total, Done: judged})
 		p.earlier.strict = p.was.Outcome == Broken && diverged < maxDiverged
 		r = p.run(f)
+		if r.judged() {
+			p.judged++
+		}
 		switch {
 		case p.was.Outcome != Broken || r.repeats(p.was) || ctx.Err() != nil:
 			return r
@@ -91,7 +97,7 @@ func (p *repetition) attempt(ctx context.Context, f, atCommit Failure) (r Run) {
 		at := f.Step
 		p.earlier.retarget(&f.Step, lines, r.Outcome == Missed)
 		switch {
-		case r.Outcome == Kept || r.Outcome == Broken:
+		case r.judged():
 			judged++
 			unjudged = 0
 		case r.Outcome == Missed && f.Step != at && moved < maxMoved:
@@ -139,6 +145,9 @@ func (r *Run) reusedSequence() bool {
 
 // repeats says that a run shows the harm of another. Only a loss repeats a reused sequence: duplicates come without it, too.
 func (r *Run) repeats(was *Run) bool {
-	lost := slices.ContainsFunc(r.Effects, func(w Wrong) bool { return len(w.Lost) > 0 })
-	return alike(r.Effects, was.Effects) && (lost || !was.reusedSequence())
+	return alike(r.Effects, was.Effects) && (r.lost() || !was.reusedSequence())
+}
+
+func (r *Run) lost() bool {
+	return slices.ContainsFunc(r.Effects, func(w Wrong) bool { return len(w.Lost) > 0 })
 }

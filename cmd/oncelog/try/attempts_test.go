@@ -65,6 +65,9 @@ func TestAttempts(t *testing.T) {
 		if err != nil || *made != c.made || r.N != c.returned {
 			t.Errorf("%s: attempt %d of %d, %v; want %d of %d", name, r.N, *made, err, c.returned, c.made)
 		}
+		if judged := *made - strings.Count(c.script, "m") - strings.Count(c.script, "c"); r.judged() && r.Attempts != judged {
+			t.Errorf("%s: %d attempts were judged, want %d", name, r.Attempts, judged)
+		}
 		if story, err := readStory(p.dir); err != nil || story[0].Ms != float64(r.N) {
 			t.Errorf("%s: the story is %v, %v; want that of attempt %d", name, story, err, r.N)
 		}

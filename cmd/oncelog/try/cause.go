@@ -3,6 +3,7 @@ package try
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -55,6 +56,11 @@ var mistakes = map[string]struct {
 	"no-idempotence": {
 		"The producer sent a record again because an answer was lost, and the broker could not see that it was the same one.",
 		"Set enable.idempotence=true.", useIdempotence,
+	},
+	"sent-as-new": {
+		"After an error or a lost answer, the program or its client sent a record again with a new sequence number or producer id. " +
+			"So the broker could not see that it was the same one.",
+		"Leave retries to the client. If it was the client, try a newer version of it. Or make the write idempotent.", 0,
 	},
 	"offset-outside-transaction": {
 		"The output is written in a transaction, but the offset is not part of it.",
@@ -134,7 +140,7 @@ type evidence struct {
 
 // causes names the mistakes that a run shows. What is not recognised has no cause.
 func (e *evidence) causes(run int, wrong []Wrong) (found []Cause) {
-	add := func(name, effect string, harm Harm) {
+	add := func(name, effect string, harm Harm, seen ...string) {
 		if e.inShareGroup() {
 			name = e.ofShareGroup(name)
 		}
@@ -146,15 +152,17 @@ func (e *evidence) causes(run int, wrong []Wrong) (found []Cause) {
 			at = len(found)
 			found = append(found, e.explain(name, run))
 			found[at].Harm = harm
+			found[at].What = strings.Join(append([]string{found[at].What}, seen...), " ")
 		}
 		found[at].effects = append(found[at].effects, effect)
 	}
 	for _, w := range wrong {
-		switch {
-		case len(w.Lost) == 0:
-		case reusesSequence(e.story, w.Effect):
-			add(reusedSequence, w.Effect, Lost)
-		default:
+		if len(w.Lost) == 0 {
+			continue
+		}
+		if seen := findReusedSequence(e.story, w.Effect); seen != "" {
+			add(reusedSequence, w.Effect, Lost, seen)
+		} else {
 			add(e.lost(w.Lost[0], slices.Contains(e.outputs, w.Effect)), w.Effect, Lost)
 		}
 	}
@@ -256,9 +264,12 @@ func (e *evidence) doubled(key string, inTopic bool) string {
 		return "reads-uncommitted"
 	}
 	first, last := writes[0], writes[len(writes)-1]
+	retried := first != last && first.Program == last.Program && first.failed() && !e.readBetween(key, first, last)
 	switch {
 	case first.Program == last.Program && first.ProducerID < 0:
 		return "no-idempotence"
+	case retried && first.Txid == "":
+		return "sent-as-new"
 	case e.producer:
 		return ""
 	case e.refused():
@@ -271,6 +282,14 @@ func (e *evidence) doubled(key string, inTopic bool) string {
 		return "new-transactional-id"
 	}
 	return ""
+}
+
+// readBetween says that a program got a record between two of its requests.
+func (e *evidence) readBetween(key string, first, last *Line) bool {
+	return slices.ContainsFunc(e.story, func(l Line) bool {
+		between := first.Ms < l.AnsweredMs && l.AnsweredMs <= last.Ms
+		return between && l.hasRecords() && slices.ContainsFunc(l.Parts, func(p Part) bool { return slices.Contains(p.Keys, key) })
+	})
 }
 
 // promised leaves out the records that a producer has reported as failed: it ended with an

@@ -73,6 +73,14 @@ func TestCauses(t *testing.T) {
 		"offset outside the transaction":        {evidence{story: script(write(Line{Txid: "x"}), write(Line{Txid: "x", Program: 2}))}, doubled, "offset-outside-transaction"},
 		"by a member that was replaced":         {evidence{story: script(write(Line{}), write(Line{Program: 2}), commit(Line{Codes: []string{"UNKNOWN_MEMBER_ID"}}))}, doubled, "revoked-partition"},
 		"read before it was committed":          {evidence{story: script(write(Line{Txid: "x"}), Line{API: "Fetch", Uncommitted: true, Parts: []Part{{Topic: "receipts"}}}, write(Line{Txid: "x", Program: 2}))}, doubled, "reads-uncommitted"},
+		"sent as new after a lost answer": {
+			evidence{story: script(write(Line{Act: fault.LoseAnswer}), write(Line{}))},
+			doubled, "sent-as-new",
+		},
+		"read again after a lost answer": {
+			evidence{story: script(write(Line{Act: fault.LoseAnswer}), script()[1], write(Line{}))},
+			doubled, "output-and-offset-apart",
+		},
 		"committed and killed, but the write was first": {
 			evidence{story: script(commit(Line{}), unanswered("a", Line{Act: fault.Drop, Hangs: true}))},
 			lost, "acks",

@@ -284,10 +284,11 @@ var knownClients = []knownClient{
 			"and session.Commit() if Consumer.Offsets.AutoCommit.Enable is false.",
 		checkSends: "Return the error of SendMessage, or the one from Errors() of an AsyncProducer, from ConsumeClaim: " +
 			"the next call of Consume then reads the record again.",
-		waitForAcks:       "Set Producer.RequiredAcks = sarama.WaitForAll.",
-		joinGroup:         "Use sarama.NewConsumerGroup, and set Consumer.Offsets.Initial = sarama.OffsetOldest.",
-		startAtBeginning:  "Set Consumer.Offsets.Initial = sarama.OffsetOldest.",
-		useIdempotence:    "Set Producer.Idempotent = true, Producer.RequiredAcks = sarama.WaitForAll and Net.MaxOpenRequests = 1. " + newerSarama,
+		waitForAcks:      "Set Producer.RequiredAcks = sarama.WaitForAll.",
+		joinGroup:        "Use sarama.NewConsumerGroup, and set Consumer.Offsets.Initial = sarama.OffsetOldest.",
+		startAtBeginning: "Set Consumer.Offsets.Initial = sarama.OffsetOldest.",
+		useIdempotence: "Set Producer.Idempotent = true, Producer.RequiredAcks = sarama.WaitForAll and Net.MaxOpenRequests = 1. " +
+			newerSarama,
 		updateClient:      newerSarama,
 		useTransaction:    "Use a transaction (Producer.Transaction.ID, AddMessageToTxnWithGroupMetadata), or make the write idempotent.",
 		addOffsets:        "Add the offsets to the transaction (AddMessageToTxnWithGroupMetadata).",

@@ -1,6 +1,7 @@
 package try
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -110,18 +111,36 @@ func (c *cluster) directly() []kgo.Opt {
 }
 
 func (c *cluster) createTopics(ctx context.Context, s *Settings) error {
-	topics := append(append([]string{}, s.Inputs...), s.Outputs...)
-	if len(topics) == 0 {
-		return nil
+	bySize := map[int32][]string{}
+	for _, topic := range slices.Concat(s.Inputs, s.Outputs) {
+		partitions := cmp.Or(s.OwnPartitions[topic], s.Partitions)
+		bySize[partitions] = append(bySize[partitions], topic)
 	}
-	created, err := kadm.NewClient(c.plain).CreateTopics(ctx, s.Partitions, -1, nil, topics...)
-	if err == nil {
-		err = created.Error()
-	}
-	if err != nil {
-		return fmt.Errorf("create the topics: %w", err)
+	for partitions, topics := range bySize {
+		created, err := kadm.NewClient(c.plain).CreateTopics(ctx, partitions, -1, nil, topics...)
+		if err == nil {
+			err = created.Error()
+		}
+		if err != nil {
+			return fmt.Errorf("create the topics: %w", err)
+		}
 	}
 	return nil
+}
+
+// ownPartitions finds the outputs that do not have the usual number of partitions.
+func (c *cluster) ownPartitions(ctx context.Context, s *Settings) (map[string]int32, error) {
+	topics, err := kadm.NewClient(c.plain).ListTopics(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("list the topics: %w", err)
+	}
+	own := map[string]int32{}
+	for _, topic := range s.Outputs {
+		if n := int32(len(topics[topic].Partitions)); n > 0 && n != s.Partitions {
+			own[topic] = n
+		}
+	}
+	return own, nil
 }
 
 // createMissing makes the topics that programs expect to be there.

@@ -60,6 +60,9 @@ func (s *session) observe(ctx context.Context, t *trial) (l *Learned, err error)
 	if len(t.settings.Outputs)+len(t.settings.Effects) == 0 {
 		t.settings.Outputs = written(t.cluster.traffic.story(), t.settings.Inputs)
 	}
+	if t.settings.OwnPartitions, err = t.cluster.ownPartitions(ctx, t.settings); err != nil {
+		return nil, err
+	}
 	yields, err := t.yields(ctx)
 	if err != nil {
 		return nil, err

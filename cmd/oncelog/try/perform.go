@@ -142,9 +142,11 @@ func (t *trial) refuseUntilAsked(ctx context.Context, p *program, in *injection)
 // killAfterCommit gives the program time to commit offsets while the request waits.
 func (t *trial) killAfterCommit(ctx context.Context, p *program, _ *injection) error {
 	committed := t.cluster.traffic.watch(func(l *Line) bool { return l.commits() && l.OK() && !l.emptyPoll })
-	if _, err := waitFor(ctx, autoCommit, committed); err != nil {
+	came, err := waitFor(ctx, autoCommit, committed)
+	if err != nil {
 		return err
 	}
+	t.noCommit = !came
 	return t.kill(ctx, p, false)
 }
 

@@ -53,3 +53,18 @@ func (f Failure) rule(t *testing.T) string {
 	}
 	return k.ruleFor(&f.Step)
 }
+
+// Later runs have the output as the program had created it. And a run does not claim a commit that never came.
+func TestAProgramWithItsOwnTopicThatWaitsForItsWrites(t *testing.T) {
+	t.Parallel()
+	s := open(Options{Store: Store{t.TempDir()}, Settings: settingsOf(t, "own topic")}, "try")
+	defer s.guard.close()
+	if err := s.learn(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	f := Failure{Act: "kill-overtaken", Step: Step{API: "Produce", Topic: "receipts", Nth: 1}}
+	r := s.one(t.Context(), s.Store.RunFolder("try", 1), 1, f)
+	if want := "killed while the 1st Produce to receipts was under way, after 7 s without a commit"; r.Outcome != Kept || r.What != want {
+		t.Errorf("%s: %s; want every record once when %s", r.What, r.Result(), want)
+	}
+}

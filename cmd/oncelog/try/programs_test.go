@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -44,6 +46,7 @@ var programs = map[string]func(context.Context) error{
 	"server": server, "once": once, "hasty": hasty,
 	"sharer": sharer, "hasty sharer": hastySharer, "sharing printer": sharingPrinter,
 	"chatty": chatty, "chatty printer": chattyPrinter, "strict": strict, "refused": refused, "forgetful": forgetful, "blind": blind,
+	"own topic": ownTopic,
 }
 
 func client(opts ...kgo.Opt) (*kgo.Client, error) { return kgo.NewClient(withBrokers(opts)...) }
@@ -64,6 +67,22 @@ func after(ctx context.Context) error { return commitAfterWork(ctx) }
 // latest begins where other clients do unless they are told otherwise.
 func latest(ctx context.Context) error {
 	return commitAfterWork(ctx, kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
+}
+
+// ownTopic creates its output with more partitions than oncelog would, and writes to the last one.
+func ownTopic(ctx context.Context) error {
+	c, err := kgo.NewClient(withBrokers(nil)[0])
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	if _, err := kadm.NewClient(c).CreateTopic(ctx, 3, -1, nil, "receipts"); err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
+		return err
+	}
+	third := kgo.BasicConsistentPartitioner(func(string) func(*kgo.Record, int) int {
+		return func(*kgo.Record, int) int { return 2 }
+	})
+	return commitAfterWork(ctx, kgo.RecordPartitioner(third))
 }
 
 // slower takes a while for its first record when it is started again, as on a busy machine.

@@ -41,6 +41,9 @@ type Settings struct {
 	OwnFolder   bool     `json:"own_folder,omitempty"`
 	login.Setup          // how the program connects; the zero value is without TLS and without a login
 
+	// OwnPartitions are the partitions of the outputs that the program has created with another number of them.
+	OwnPartitions map[string]int32 `json:"own_partitions,omitempty"`
+
 	Quiet   time.Duration `json:"quiet_ns"`   // a run is over when the program only polls for this long
 	Timeout time.Duration `json:"timeout_ns"` // of one run
 	Budget  time.Duration `json:"budget_ns"`  // of all runs together
@@ -143,14 +146,15 @@ type Yield struct {
 
 // A Run is one run with one failure.
 type Run struct {
-	N       int     `json:"run"`
-	Failure Failure `json:"failure"`
-	What    string  `json:"what"` // the failure in words
-	Seconds float64 `json:"seconds"`
-	Outcome Outcome `json:"outcome"`
-	Problem string  `json:"problem,omitempty"` // why it could not be judged
-	Effects []Wrong `json:"effects,omitempty"` // what went wrong
-	Causes  []Cause `json:"causes,omitempty"`
+	N        int     `json:"run"`
+	Failure  Failure `json:"failure"`
+	What     string  `json:"what"` // the failure in words
+	Seconds  float64 `json:"seconds"`
+	Outcome  Outcome `json:"outcome"`
+	Problem  string  `json:"problem,omitempty"` // why it could not be judged
+	Effects  []Wrong `json:"effects,omitempty"` // what went wrong
+	Causes   []Cause `json:"causes,omitempty"`
+	Attempts int     `json:"attempts,omitempty"` // of a run that was repeated: how many of them were judged
 
 	crowded  bool // it came to nothing before its failure, while others went on
 	diverged bool // Missed: it did not come as far as the run that it repeats

@@ -54,25 +54,26 @@ func (t *traffic) producedLocked(l *Line, r *kmsg.ProduceResponse) {
 	}
 }
 
-// reusesSequence says that the broker accepted two batches for a partition of the topic, with the same id and
-// different records. It stored only the one that came first.
-func reusesSequence(story []Line, topic string) bool {
+// findReusedSequence names two batches for a partition of the topic, with the same id and different records, that the
+// broker has accepted; "" if there are none. The broker stored only one of them.
+func findReusedSequence(story []Line, topic string) string {
 	type place struct {
 		partition int32
 		batchID
 	}
-	contents := map[place]uint64{}
+	before := map[place]Part{}
 	for i := range story {
 		for _, p := range story[i].Parts {
 			if p.Topic != topic || p.batch == nil || p.batch.refused || story[i].unsent() {
 				continue
 			}
 			at := place{p.Partition, p.batch.id}
-			if content, seen := contents[at]; seen && content != p.batch.content {
-				return true
+			if old, seen := before[at]; seen && old.batch.content != p.batch.content {
+				return fmt.Sprintf("In %s-%d, two different batches had sequence %d: one with %s, and one with %s.",
+					topic, p.Partition, at.first, listOf(old.Keys, old.Records), listOf(p.Keys, p.Records))
 			}
-			contents[at] = p.batch.content
+			before[at] = p
 		}
 	}
-	return false
+	return ""
 }

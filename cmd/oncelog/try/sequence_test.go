@@ -1,6 +1,7 @@
 package try
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -79,10 +80,14 @@ func TestReusedSequences(t *testing.T) {
 		produce(traffic, 2, c.second)
 		e := evidence{story: traffic.story(), outputs: []string{"receipts"}, producer: true, client: "Watermill"}
 		causes := e.causes(1, []Wrong{{Effect: "receipts", Lost: []string{"order-1"}}})
-		if got := causes[0].Name == reusedSequence; got != c.want || got && causes[0].Advice != newerSarama {
+		if got := causes[0].Name == reusedSequence; got != c.want {
 			t.Errorf("%s: %+v; want a reused sequence: %t", name, causes, c.want)
 		}
-		if reusesSequence(e.story, "mails") {
+		told := strings.Contains(causes[0].What, "receipts-0, two different batches had sequence 0") && causes[0].Advice == newerSarama
+		if told != c.want {
+			t.Errorf("%s: %+v; want the batches and Sarama's version named: %t", name, causes, c.want)
+		}
+		if findReusedSequence(e.story, "mails") != "" {
 			t.Errorf("%s: a sequence is reused in a topic that nobody wrote to", name)
 		}
 	}

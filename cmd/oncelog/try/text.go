@@ -104,7 +104,11 @@ func (e *Effect) unless(open Harm, text string) string {
 
 // Write tells what came of one run.
 func (r *Run) Write(w io.Writer) {
-	fmt.Fprintf(w, "run %d: %s\n  %s\n", r.N, r.What, r.Result())
+	result := r.Result()
+	if r.Outcome == Kept && r.Attempts > 1 {
+		result += fmt.Sprintf(", in each of %d attempts", r.Attempts)
+	}
+	fmt.Fprintf(w, "run %d: %s\n  %s\n", r.N, r.What, result)
 	writeCauses(w, r.Causes)
 }
 

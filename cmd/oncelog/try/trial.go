@@ -31,6 +31,7 @@ type trial struct {
 	earlier  trace  // of the run that this one repeats
 	beside   bool   // other runs go on at the same time
 	failed   bool   // its failure has happened
+	noCommit bool   // its failure has waited for a commit in vain
 
 	began    time.Time
 	phase    phase
