@@ -64,3 +64,12 @@ func TestThePageIsOfTheseVerdicts(t *testing.T) {
 		}
 	}
 }
+
+func TestAChangeThatLosesRecordsDoesNotHelp(t *testing.T) {
+	for safe, want := range map[string]bool{"none": false, "at least once": false, "effectively once": true} {
+		r := row{Default: judged{Guarantee: "at least once"}, Safe: judged{Guarantee: safe}}
+		if r.Helps() != want {
+			t.Errorf("from at least once to %s: helps %t, want %t", safe, r.Helps(), want)
+		}
+	}
+}

@@ -23,7 +23,10 @@ type row struct {
 }
 
 // Helps says that the program with the change has a better guarantee.
-func (r row) Helps() bool { return r.Safe.Guarantee != r.Default.Guarantee }
+func (r row) Helps() bool {
+	worstFirst := []string{"none", "at most once", "at least once", "effectively once"}
+	return slices.Index(worstFirst, r.Safe.Guarantee) > slices.Index(worstFirst, r.Default.Guarantee)
+}
 
 // short is the row as the README has it.
 func (r row) short() string {
