@@ -24,7 +24,7 @@ type repetition struct {
 	was    *Run
 	dir    string            // has the files of the latest attempt
 	run    func(Failure) Run // makes one attempt
-	judged int               // attempts with all failures
+	judged int               // attempts that were judged, also those before cause turned to another failure
 	other  *Run              // the first attempt that did other harm than was; its files are in aside()
 }
 
@@ -74,7 +74,8 @@ func (p *repetition) attempt(ctx context.Context, f, atCommit Failure) (r Run) {
 		p.tell(Progress{Total: total, Done: judged})
 		p.earlier.strict = p.was.Outcome == Broken && diverged < maxDiverged
 		r = p.run(f)
-		if r.judged() {
+		counts := r.Outcome == Kept || r.Outcome == Broken // also without a failure
+		if counts {
 			p.judged++
 		}
 		switch {
@@ -97,7 +98,7 @@ func (p *repetition) attempt(ctx context.Context, f, atCommit Failure) (r Run) {
 		at := f.Step
 		p.earlier.retarget(&f.Step, lines, r.Outcome == Missed)
 		switch {
-		case r.judged():
+		case counts:
 			judged++
 			unjudged = 0
 		case r.Outcome == Missed && f.Step != at && moved < maxMoved:

@@ -61,11 +61,11 @@ func TestAttempts(t *testing.T) {
 		"a race, and some misses":         {race, "mmkmmkmml", 9, 9},
 	} {
 		p, made := scripted(t, c.was, c.script)
-		r, err := p.repeat(t.Context(), Failure{}, Failure{})
+		r, err := p.repeat(t.Context(), Failure{Act: Nothing}, Failure{Act: Nothing})
 		if err != nil || *made != c.made || r.N != c.returned {
 			t.Errorf("%s: attempt %d of %d, %v; want %d of %d", name, r.N, *made, err, c.returned, c.made)
 		}
-		if judged := *made - strings.Count(c.script, "m") - strings.Count(c.script, "c"); r.judged() && r.Attempts != judged {
+		if judged := *made - strings.Count(c.script, "m") - strings.Count(c.script, "c"); r.Outcome != Late && r.Attempts != judged {
 			t.Errorf("%s: %d attempts were judged, want %d", name, r.Attempts, judged)
 		}
 		if story, err := readStory(p.dir); err != nil || story[0].Ms != float64(r.N) {

@@ -284,11 +284,12 @@ func (e *evidence) doubled(key string, inTopic bool) string {
 	return ""
 }
 
-// readBetween says that a program got a record between two of its requests.
+// readBetween says that a program may have got a record between two of its requests. Not all records of a Fetch are named.
 func (e *evidence) readBetween(key string, first, last *Line) bool {
+	mayHaveIt := func(p Part) bool { return slices.Contains(p.Keys, key) || p.Records > len(p.Keys) }
 	return slices.ContainsFunc(e.story, func(l Line) bool {
 		between := first.Ms < l.AnsweredMs && l.AnsweredMs <= last.Ms
-		return between && l.hasRecords() && slices.ContainsFunc(l.Parts, func(p Part) bool { return slices.Contains(p.Keys, key) })
+		return between && l.hasRecords() && slices.ContainsFunc(l.Parts, mayHaveIt)
 	})
 }
 

@@ -81,6 +81,12 @@ func TestCauses(t *testing.T) {
 			evidence{story: script(write(Line{Act: fault.LoseAnswer}), script()[1], write(Line{}))},
 			doubled, "output-and-offset-apart",
 		},
+		"read again among many": {
+			evidence{story: script(
+				write(Line{Act: fault.LoseAnswer}), Line{API: "Fetch", Parts: []Part{{Topic: "orders", Records: 200}}}, write(Line{}),
+			)},
+			doubled, "output-and-offset-apart",
+		},
 		"committed and killed, but the write was first": {
 			evidence{story: script(commit(Line{}), unanswered("a", Line{Act: fault.Drop, Hangs: true}))},
 			lost, "acks",

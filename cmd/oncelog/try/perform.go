@@ -141,12 +141,13 @@ func (t *trial) refuseUntilAsked(ctx context.Context, p *program, in *injection)
 
 // killAfterCommit gives the program time to commit offsets while the request waits.
 func (t *trial) killAfterCommit(ctx context.Context, p *program, _ *injection) error {
-	committed := t.cluster.traffic.watch(func(l *Line) bool { return l.commits() && l.OK() && !l.emptyPoll })
-	came, err := waitFor(ctx, autoCommit, committed)
-	if err != nil {
+	committed := func(l Line) bool { return l.commits() && l.OK() && !l.emptyPoll }
+	if _, err := waitFor(ctx, autoCommit, t.cluster.traffic.watch(func(l *Line) bool { return committed(*l) })); err != nil {
 		return err
 	}
-	t.noCommit = !came
+	story := t.cluster.traffic.story() // the commit may have come before the watch
+	waits := slices.IndexFunc(story, func(l Line) bool { return l.Act == fault.Drop })
+	t.noCommit = !slices.ContainsFunc(story[waits+1:], committed)
 	return t.kill(ctx, p, false)
 }
 

@@ -54,8 +54,8 @@ func (t *traffic) producedLocked(l *Line, r *kmsg.ProduceResponse) {
 	}
 }
 
-// findReusedSequence names two batches for a partition of the topic, with the same id and different records, that the
-// broker has accepted; "" if there are none. The broker stored only one of them.
+// findReusedSequence names two batches for a partition of the topic, with the same id and different records; "" if
+// there are none. The broker has answered the second one and refused neither, so it has stored only one of them.
 func findReusedSequence(story []Line, topic string) string {
 	type place struct {
 		partition int32
@@ -68,11 +68,13 @@ func findReusedSequence(story []Line, topic string) string {
 				continue
 			}
 			at := place{p.Partition, p.batch.id}
-			if old, seen := before[at]; seen && old.batch.content != p.batch.content {
+			old, seen := before[at]
+			if !seen {
+				before[at] = p
+			} else if old.batch.content != p.batch.content && story[i].AnsweredMs > 0 {
 				return fmt.Sprintf("In %s-%d, two different batches had sequence %d: one with %s, and one with %s.",
 					topic, p.Partition, at.first, listOf(old.Keys, old.Records), listOf(p.Keys, p.Records))
 			}
-			before[at] = p
 		}
 	}
 	return ""

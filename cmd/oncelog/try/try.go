@@ -178,10 +178,10 @@ func (s *session) one(ctx context.Context, dir string, n int, f Failure) (r Run)
 			r.Outcome = Broken
 			r.Causes = t.evidence().causes(n, r.Effects)
 		}
-		if t.noCommit && !r.lost() { // a loss shows that the commit had come before the wait
-			r.What = fmt.Sprintf("killed while %s was under way, after %.0f s without a commit", f.Step, autoCommit.Seconds())
-		}
 		r.neverCommits = f.Act == Nothing && t.evidence().neverCommits(learned)
+	}
+	if t.noCommit {
+		r.What = fmt.Sprintf("killed while %s was under way, after %.0f s without a commit", f.Step, autoCommit.Seconds())
 	}
 	r.crowded = t.beside && !t.failed && (r.Outcome == Crashed || r.Outcome == Late)
 	return r
