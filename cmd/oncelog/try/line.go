@@ -152,10 +152,13 @@ func (l *Line) String() string {
 	}
 	var b strings.Builder
 	b.WriteString(l.API)
-	for _, p := range l.Parts[:min(len(l.Parts), 4)] {
+	for i, p := range l.Parts[:min(len(l.Parts), 4)] {
+		if i > 0 {
+			b.WriteString(";")
+		}
 		fmt.Fprintf(&b, " %s-%d", p.Topic, p.Partition)
 		if p.Records > 0 {
-			b.WriteString(" " + listOf(p.Keys, p.Records))
+			b.WriteString(": " + listOf(p.Keys, p.Records))
 		} else if p.Ack != "" {
 			fmt.Fprintf(&b, " %s offsets %d-%d", p.Ack, p.Offset, p.Last)
 		} else if p.Offset >= 0 {
