@@ -11,11 +11,11 @@ import (
 // What a program does beside its requests takes a different time in each run. So a run that had
 // broken a guarantee, and does not do so again, begins anew.
 const (
-	maxAttempts = 3  // runs that were judged
-	maxRaces    = 25 // the same, for a reused sequence: in Sarama it needs a race, which most runs do not have
-	maxUnjudged = 3  // runs in a row that missed the step, crashed or did not end
-	maxDiverged = 3  // runs in which the program did not come to the same point
-	maxMoved    = 3  // runs that missed the step, after which another one is chosen
+	maxAttempts = 3   // runs that were judged
+	maxRaces    = 100 // the same, for a reused sequence: in Sarama it needs a race, which may come in one run of twenty
+	maxUnjudged = 3   // runs in a row that missed the step, crashed or did not end
+	maxDiverged = 3   // runs in which the program did not come to the same point
+	maxMoved    = 3   // runs that missed the step, after which another one is chosen
 )
 
 // A repetition makes the attempts to repeat one run.
