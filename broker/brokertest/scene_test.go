@@ -1,0 +1,188 @@
+package brokertest_test
+
+import (
+	"context"
+	"encoding/hex"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/protocol/record"
+)
+
+// A scene is a cluster with the topic "t" of one partition, and the records that were acknowledged with acks=all.
+type scene struct {
+	*testing.T
+	*brokertest.Cluster
+	id    kadm.TopicID
+	as    record.BuilderOptions // the producer of the next record
+	acked []string              // "offset=value"
+}
+
+// inScene starts a cluster, creates the topic on the given replicas, and runs test in virtual time.
+func inScene(t *testing.T, brokers int, replicas []int32, test func(s *scene)) {
+	synctest.Test(t, func(t *testing.T) {
+		options := brokertest.Options{Properties: map[string]string{"auto.leader.rebalance.enable": "false"}}
+		if !testing.Verbose() {
+			options.Logger = slog.New(slog.DiscardHandler)
+		}
+		s := &scene{T: t, Cluster: brokertest.StartCluster(t, brokers, options)}
+		s.as = record.BuilderOptions{ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1}
+		s.id = s.create(1, "t", replicas...)
+		test(s)
+	})
+}
+
+// ask sends one request to one broker.
+func (s *scene) ask(node int32, req kmsg.Request) (kmsg.Response, error) {
+	client, err := kgo.NewClient(kgo.SeedBrokers(s.Addresses()[node-1]), kgo.Dialer(s.Network.Dial), kgo.RequestRetries(0))
+	s.must(err)
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(s.Context(), 10*time.Second)
+	defer cancel()
+	return client.SeedBrokers()[0].Request(ctx, req)
+}
+
+func (s *scene) must(err error) {
+	s.Helper()
+	if err != nil {
+		s.Fatal(err)
+	}
+}
+
+func (s *scene) create(node int32, name string, replicas ...int32) kadm.TopicID {
+	s.Helper()
+	req, topic := kmsg.NewPtrCreateTopicsRequest(), kmsg.NewCreateTopicsRequestTopic()
+	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, -1, -1
+	topic.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}}
+	req.Topics, req.TimeoutMillis = append(req.Topics, topic), 8000
+	resp, err := s.ask(node, req)
+	s.must(err)
+	made := resp.(*kmsg.CreateTopicsResponse).Topics[0]
+	s.must(kerr.ErrorForCode(made.ErrorCode))
+	return made.TopicID
+}
+
+// produce sends a record with acks=all to one broker, once.
+func (s *scene) produce(node int32, value string) error {
+	b := record.NewBuilder(s.as)
+	b.Append(record.Record{Timestamp: time.Now().UnixMilli(), Value: []byte(value)})
+	req, topic := kmsg.NewPtrProduceRequest(), kmsg.NewProduceRequestTopic()
+	topic.Topic, topic.TopicID, topic.Partitions = "t", s.id, []kmsg.ProduceRequestTopicPartition{{Records: b.Build()}}
+	req.Acks, req.TimeoutMillis, req.Topics = -1, 1000, append(req.Topics, topic)
+	resp, err := s.ask(node, req)
+	if err != nil {
+		return err
+	}
+	p := resp.(*kmsg.ProduceResponse).Topics[0].Partitions[0]
+	if p.ErrorCode == 0 {
+		s.acked = append(s.acked, fmt.Sprintf("%d=%s", p.BaseOffset, value))
+	}
+	return kerr.ErrorForCode(p.ErrorCode)
+}
+
+// offer sends a record to the brokers in turn for half a minute. It returns the one that acknowledged it, or 0.
+func (s *scene) offer(value string, nodes ...int32) int32 {
+	for began := time.Now(); time.Since(began) < 30*time.Second; time.Sleep(100 * time.Millisecond) {
+		for _, node := range nodes {
+			if s.produce(node, value) == nil {
+				return node
+			}
+		}
+	}
+	return 0
+}
+
+// write is offer for a record that must be acknowledged.
+func (s *scene) write(value string, nodes ...int32) int32 {
+	s.Helper()
+	node := s.offer(value, nodes...)
+	if node == 0 {
+		s.Fatalf("none of the brokers %v takes %q", nodes, value)
+	}
+	return node
+}
+
+// read returns the records that a broker serves from an offset on.
+func (s *scene) read(node int32, from int64) (held []string, err error) {
+	req, topic, p := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopic(), kmsg.NewFetchRequestTopicPartition()
+	p.PartitionMaxBytes, p.FetchOffset = 1<<20, from
+	topic.Topic, topic.TopicID, topic.Partitions = "t", s.id, append(topic.Partitions, p)
+	req.MaxBytes, req.Topics = 1<<20, append(req.Topics, topic)
+	resp, err := s.ask(node, req)
+	if err != nil {
+		return nil, err
+	}
+	answer := &resp.(*kmsg.FetchResponse).Topics[0].Partitions[0]
+	fetched, _ := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: from}, answer, kgo.DefaultDecompressor(), nil)
+	for _, r := range fetched.Records {
+		held = append(held, fmt.Sprintf("%d=%s", r.Offset, r.Value))
+	}
+	return held, fetched.Err
+}
+
+// judge heals the network, starts all brokers, and checks that the leader serves every acknowledged record.
+// Records with the value "x" are filler.
+func (s *scene) judge() {
+	s.Helper()
+	for node := range int32(len(s.Servers)) {
+		s.link(s.Network.Heal, node+1)
+	}
+	s.must(s.StartAll(s.Context()))
+	time.Sleep(2 * time.Minute)
+	led := false
+	for node := range int32(len(s.Servers)) {
+		held, err := s.read(node+1, 0)
+		held = slices.DeleteFunc(held, func(r string) bool { return strings.HasSuffix(r, "=x") })
+		led = led || err == nil
+		if err == nil && slices.ContainsFunc(s.acked, func(r string) bool { return !slices.Contains(held, r) }) {
+			s.Errorf("acknowledged were %v; broker %d serves %v", s.acked, node+1, held)
+		}
+	}
+	if !led {
+		s.Errorf("acknowledged were %v; no broker leads", s.acked)
+	}
+}
+
+// link cuts or heals the links between a broker and all other brokers.
+func (s *scene) link(do func(from, to string), node int32) {
+	for other := range int32(len(s.Servers)) {
+		do(brokertest.HostName(node), brokertest.HostName(other+1))
+		do(brokertest.HostName(other+1), brokertest.HostName(node))
+	}
+}
+
+// move reassigns the partition, and optionally waits until the move has ended.
+func (s *scene) move(wait bool, replicas ...int32) {
+	s.Helper()
+	client := clusterClient(s.T, s.Cluster)
+	defer client.Close()
+	var req kadm.AlterPartitionAssignmentsReq
+	req.Assign("t", 0, replicas)
+	answers, err := kadm.NewClient(client).AlterPartitionAssignments(s.Context(), req)
+	s.must(err)
+	s.must(answers.Error())
+	if wait {
+		awaitStill(s.T, client)
+	}
+}
+
+// restart stops a broker cleanly and starts it again.
+func (s *scene) restart(node int32) {
+	s.must(s.Stop(node))
+	s.must(s.Start(s.Context(), node))
+	time.Sleep(5 * time.Second)
+}
+
+// folder returns the partition's directory on each broker.
+func (s *scene) folder() string { return "data/" + hex.EncodeToString(s.id[:]) + "-0" }
