@@ -13,6 +13,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/log/vfs"
+	"github.com/oncelog/oncelog/protocol/testseed"
 )
 
 // TestCrashSweep runs a workload of clients against a whole broker, and starts a
@@ -20,19 +21,13 @@ import (
 // else a sample by a seed. With oncelog.fsync=always the machine dies, in every
 // way; by default the process. What clients had been told by then must hold.
 func TestCrashSweep(t *testing.T) {
-	seed, passes, stride := uint64(time.Now().UnixNano()), 1, 15
+	seed, passes, stride := testseed.Get(t), 1, 15
 	if testing.Short() {
 		stride = 150
 	}
 	if os.Getenv("ONCELOG_SWEEP") == "full" {
 		passes, stride = 8, 8 // each has its share: all at once are too many disks
 	}
-	if text := os.Getenv("ONCELOG_SWEEP_SEED"); text != "" {
-		if _, err := fmt.Sscan(text, &seed); err != nil {
-			t.Fatal(err)
-		}
-	}
-	t.Logf("ONCELOG_SWEEP_SEED=%d", seed)
 	for fsync, modes := range map[string][]vfs.CrashMode{"always": vfs.Modes, "never": {vfs.Killed}} {
 		t.Run("fsync="+fsync, func(t *testing.T) {
 			var points atomic.Int64

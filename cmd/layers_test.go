@@ -165,6 +165,9 @@ func TestImportsPointDown(t *testing.T) {
 			t.Errorf("%s: folder %s is in no layer; add it to layers", i.file, dir)
 			continue
 		}
+		if i.test && target == "protocol/testseed" {
+			continue
+		}
 		if !allowed(layers[from], dir, target) && !(i.test && allowed(forTests[from], dir, target)) {
 			t.Errorf("%s imports %s; %s may import only %s", i.file, target, from, strings.Join(layers[from], ", "))
 		}

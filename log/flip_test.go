@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/log/vfs"
+	"github.com/oncelog/oncelog/protocol/testseed"
 )
 
 // flipWindow is how many of a file's last bytes are damaged in turn.
@@ -26,9 +27,7 @@ const flipWindow = 64 << 10
 func TestDamagedBytes(t *testing.T) {
 	disk, want := finishedLog(t)
 	tally := map[string]*[3]int{} // kind of file -> positions, recovered, reported
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
-	rng := rand.New(rand.NewPCG(seed, 1))
+	rng := rand.New(rand.NewPCG(testseed.Get(t), 1))
 	for _, name := range filesUnder(t, disk, filepath.FromSlash(testDir)) {
 		content, _, err := readFile(disk, name)
 		if err != nil {

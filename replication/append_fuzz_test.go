@@ -14,6 +14,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/oncelog/oncelog/protocol/testseed"
 )
 
 var (
@@ -44,7 +46,7 @@ func TestAppendFuzz(t *testing.T) {
 		t.Log(runFuzz(t, *fuzzSeed, nil))
 		return
 	}
-	start, seed := time.Now(), uint64(time.Now().UnixNano())
+	start, seed := time.Now(), testseed.Get(t)
 	var total fuzzCount
 	for bubbles := 0; ; bubbles++ {
 		if *fuzzLeaderships > 0 && total.leaderships >= *fuzzLeaderships ||
