@@ -33,7 +33,8 @@ const (
 // consensus has ordered is stored (TentativeProducers checks before). Void,
 // configuration and log-start rows are synced when it returns, because recovery could not
 // rebuild them. Batches are not, nor is a no-op that begins a term, nor the very first
-// row: for those there is Sync.
+// row: for those there is Sync. An entry that changes the members or the log start is written
+// only after all entries before it are synced, so it survives a power failure.
 //
 // Errors: ErrMismatch, ErrCorrupt, ErrFailed, ErrClosed, those of the file system.
 func (l *Log) Append(entries []Entry) error {
@@ -157,6 +158,11 @@ func (l *Log) appendRun(entries []Entry, rows []Row) (n int, err error) {
 			return 0, err
 		}
 	}
+	if rows[0].needsSyncedPrefix() {
+		if err := l.flush(true); err != nil {
+			return 0, err
+		}
+	}
 	r := l.nextRun(entries, rows, cfg)
 	if err := l.writeAppended(&r); err != nil {
 		return 0, err
@@ -165,10 +171,10 @@ func (l *Log) appendRun(entries []Entry, rows []Row) (n int, err error) {
 	return len(r.rows), nil
 }
 
-// nextRun takes entries up to a roll, or up to a batch behind a row that must be synced
-// before it. A row must be synced if recovery could not know its place were it lost. That
-// is any kind but a batch, with two exceptions: a no-op that begins a term, which the term
-// of the following batches shows (see recovery.reindex), and the very first row.
+// nextRun takes entries up to a roll, up to a row that needs a synced prefix, or up to a batch
+// behind a row that must be synced before it. A row must be synced if recovery could not know its
+// place were it lost. That is any kind but a batch, with two exceptions: a no-op that begins a term,
+// which the term of the following batches shows (see recovery.reindex), and the very first row.
 func (l *Log) nextRun(entries []Entry, rows []Row, cfg Config) appendRun {
 	v := l.view.Load()
 	r := appendRun{active: v.active, from: v.active.size, end: v.active.size, payloadFrom: l.w.payloadSize, payload: l.w.payloadSize}
@@ -183,6 +189,9 @@ func (l *Log) nextRun(entries []Entry, rows []Row, cfg Config) appendRun {
 			}
 			r.end += int64(row.Size)
 		} else {
+			if n > 0 && row.needsSyncedPrefix() {
+				break
+			}
 			r.others = true
 			r.synced = r.synced || row.Index > 1 && (row.Kind != KindNoop || row.Term == term)
 			r.payload += row.payloadBytes()

@@ -136,14 +136,20 @@ func (l *Log) forgetApplied() error {
 // readApplied uses the note if it belongs to this log: an index and a term name one entry for
 // ever. A power cut may have removed that entry, and an older program may have stored others
 // in its place. A row that cannot be read is reported when it is asked for.
+//
+// A note beyond the log end is removed. An only voter that lost entries may use their term again,
+// and the note would then pass for that of another entry, with other members before it.
 func (l *Log) readApplied() error {
 	b, _, err := readFile(l.fs, filepath.Join(l.dir, appliedFile))
 	if err != nil {
 		return err
 	}
 	a, ok := decodeApplied(b)
-	if !ok || a.Index <= l.Boundary().Index || a.Index > l.LastIndex() {
+	if !ok || a.Index <= l.Boundary().Index {
 		return nil
+	}
+	if a.Index > l.LastIndex() {
+		return l.forgetApplied()
 	}
 	if row, err := l.Row(a.Index); err == nil && row.Term == a.Term && row.NextOffset() == a.NextOffset {
 		l.applied.Store(&a)

@@ -84,6 +84,13 @@ func (r Row) WithoutPosition() Row {
 	return r
 }
 
+// needsSyncedPrefix reports whether all earlier entries must be synced before the row is written.
+// Recovery ends the log at the first missing batch, so syncing the row alone would not keep it.
+// The first configuration is exempt: it changes nothing, and all voters write the same one.
+func (r Row) needsSyncedPrefix() bool {
+	return r.Index > 1 && (r.Kind == KindConfiguration || r.Kind == KindLogStart)
+}
+
 // payloadBytes is what the entry takes of the payload file.
 func (r Row) payloadBytes() int64 {
 	if r.Kind == KindBatch || r.Inline() {

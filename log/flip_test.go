@@ -282,6 +282,10 @@ func TestDamagedTail(t *testing.T) {
 	if err := r.log.Close(); err != nil {
 		t.Fatal(err)
 	}
+	// The workload ends with a change of members, which syncs the tail. Without the note of that sync, it counts as unsynced.
+	if err := writeFile(disk, r.log.flushName(), flushed{base: active.base}.encode(), false); err != nil {
+		t.Fatal(err)
+	}
 	rng := rand.New(rand.NewPCG(1, 2))
 	opened, refused := 0, 0
 	for name := range whole {

@@ -30,6 +30,11 @@ const (
 	syncRowsEvery = 1 << 20
 )
 
+// coversRow reports whether row n, counted from 0, of the segment at base is on the disk.
+func (f flushed) coversRow(base int64, n int) bool {
+	return base < f.base || base == f.base && int64(n) < f.rows
+}
+
 func (f flushed) encode() []byte {
 	b := binary.BigEndian.AppendUint64([]byte(flushMagic), uint64(f.base))
 	b = binary.BigEndian.AppendUint64(b, uint64(f.position))

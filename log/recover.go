@@ -230,6 +230,7 @@ type recovery struct {
 	fresh       bool // the directory was made just now
 	stateLoaded bool // state is in use: the current segment is not trusted
 	cut         bool // the log ended here: what follows is removed
+	mustSync    bool // a change of the members or the log start may not be synced: the process was killed
 }
 
 func (r *recovery) run(bases []int64) error {
@@ -385,6 +386,9 @@ func (r *recovery) finish() error {
 	l.state, v.epochs = r.state, r.state.epochs
 	l.unsynced.directory, l.unsynced.rows = true, v.active.rows > 0 // by whom and whether synced is not known
 	l.view.Store(v)
+	if r.mustSync {
+		return l.flush(true)
+	}
 	if len(l.unsynced.segments) > 0 {
 		l.tasks.Go(l.flushSealedSegments)
 	}

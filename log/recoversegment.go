@@ -179,8 +179,7 @@ func (r *recovery) hasBytes(s *segment, scan *scanner, row Row, checked int64) (
 // wasSynced says whether a row with a payload was certainly on the disk: it is recorded as
 // flushed, or a batch was written behind it. The very first row is not synced on its own.
 func (r *recovery) wasSynced(s *segment, scan *scanner, row Row) bool {
-	f := r.log.f
-	if s.base < f.base || s.base == f.base && int64(s.rows) < f.rows {
+	if r.log.f.coversRow(s.base, s.rows) {
 		return true
 	}
 	b, err := scan.batch(s.size)
@@ -197,6 +196,9 @@ func ignoreEOF(err error) error {
 // addRow makes a row part of the log.
 func (r *recovery) addRow(s *segment, row Row) {
 	r.log.replayRow(s, &r.state, row, &r.log.cfg, time.Now())
+	if row.needsSyncedPrefix() && !r.log.f.coversRow(s.base, s.rows) {
+		r.mustSync = true
+	}
 	s.rows++
 	if row.Kind == KindBatch {
 		s.size = row.Position + int64(row.Size)

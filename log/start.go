@@ -44,6 +44,9 @@ func (l *Log) ApplyStart(offset, highWatermark int64, applied uint64) error {
 		}
 		v = l.view.Load()
 	}
+	if err := l.flush(true); err != nil { // a power failure must not leave the log end below the log start
+		return err
+	}
 	next := *v
 	next.start = start
 	next.clean = slices.DeleteFunc(slices.Clone(v.clean), func(s *segment) bool { return s.next <= start })
