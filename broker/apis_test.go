@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"flag"
-	"fmt"
 	"net"
 	"os"
 	"strings"
@@ -103,7 +102,7 @@ func TestAPIPage(t *testing.T) {
 	}
 	const tableHead = "| key | API | versions | flexible from |\n"
 	text, _, _ := strings.Cut(string(have), tableHead)
-	page := text + tableHead + apiRows(b.table)
+	page := text + protocol.Markdown(b.table)
 	if *golden {
 		if err := os.WriteFile(name, []byte(page), 0o644); err != nil {
 			t.Fatal(err)
@@ -111,24 +110,4 @@ func TestAPIPage(t *testing.T) {
 	} else if string(have) != page {
 		t.Errorf("%s is not what the table says; run make golden", name)
 	}
-}
-
-func apiRows(t *protocol.Table) string {
-	var b strings.Builder
-	b.WriteString("|---:|---|---|---|\n")
-	for _, a := range t.APIs() {
-		lowest, highest := a.Versions()
-		flexible, request := "-", a.NewRequest()
-		for v := highest; v >= lowest; v-- {
-			if request.SetVersion(v); request.IsFlexible() {
-				flexible = fmt.Sprint(v)
-			}
-		}
-		versions := fmt.Sprint(lowest)
-		if highest > lowest {
-			versions = fmt.Sprintf("%d-%d", lowest, highest)
-		}
-		fmt.Fprintf(&b, "| %d | %s | %s | %s |\n", a.Key(), a.Name(), versions, flexible)
-	}
-	return b.String()
 }

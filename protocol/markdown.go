@@ -1,0 +1,25 @@
+package protocol
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Markdown returns the keys and versions that t serves as a Markdown table, as in docs/apis.md.
+func Markdown(t *Table) string {
+	var b strings.Builder
+	b.WriteString("| key | API | versions | flexible from |\n|---:|---|---|---|\n")
+	for _, a := range t.APIs() {
+		flexible := "-"
+		if i := slices.Index(a.flexible[a.min:a.max+1], true); i >= 0 {
+			flexible = fmt.Sprint(int(a.min) + i)
+		}
+		versions := fmt.Sprint(a.min)
+		if a.max > a.min {
+			versions = fmt.Sprintf("%d-%d", a.min, a.max)
+		}
+		fmt.Fprintf(&b, "| %d | %s | %s | %s |\n", a.key, a.Name(), versions, flexible)
+	}
+	return b.String()
+}
