@@ -5,24 +5,20 @@ import (
 	"errors"
 	"fmt"
 	"go/ast"
+	"go/constant"
 	"go/format"
-	"go/parser"
-	"go/token"
 	"go/types"
-	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"golang.org/x/exp/apidiff"
-	"golang.org/x/tools/go/packages"
 )
 
-// public are the packages that other programs use.
-var public = []string{
-	"broker", "broker/brokertest", "broker/fault", "broker/proxy", "conformance", "conformance/verify", "log/vfs", "protocol/memnet",
+// guarded reports whether other programs may use p. Packages below cmd are the program, not an API.
+func guarded(p *types.Package) bool {
+	directories := strings.Split(strings.TrimPrefix(p.Path(), modulePath+"/"), "/")
+	return p.Name() != "main" && directories[0] != "cmd" && !slices.Contains(directories, "internal")
 }
 
 // stubFile holds the exported declarations of one package.
@@ -39,19 +35,22 @@ type stub struct {
 	others  func(types.Object) // told of what is named of other packages of the module
 }
 
-// writeStubs writes the public packages, and of others what those name.
+// writeStubs writes the guarded packages, and of other packages the types that those name.
 func (m *module) writeStubs(dir string) error {
 	stubs := make(map[string]*stub)
 	var want func(types.Object)
 	want = func(o types.Object) {
 		name := o.Pkg().Path()
 		if stubs[name] == nil {
-			stubs[name] = &stub{Package: m.packages[name].Types, imports: make(map[string]string), seen: make(map[types.Object]bool), others: want}
+			stubs[name] = &stub{Package: m.packages[name].Types, imports: map[string]string{}, seen: map[types.Object]bool{}, others: want}
 		}
 		stubs[name].want(m.packages[name].Types.Scope().Lookup(o.Name()))
 	}
-	for _, name := range public {
-		scope := m.packages[modulePath+"/"+name].Types.Scope()
+	for _, name := range slices.Sorted(maps.Keys(m.packages)) {
+		if !guarded(m.packages[name].Types) {
+			continue
+		}
+		scope := m.packages[name].Types.Scope()
 		for _, exported := range scope.Names() {
 			if ast.IsExported(exported) {
 				want(scope.Lookup(exported))
@@ -91,7 +90,7 @@ func (s *stub) writeWanted() bool {
 	for _, o := range wanted {
 		switch o := o.(type) {
 		case *types.Const:
-			fmt.Fprintf(&s.source, "const %s %s = %s\n", o.Name(), s.typed(o.Type()), o.Val().ExactString())
+			fmt.Fprintf(&s.source, "const %s %s = %s\n", o.Name(), s.typed(o.Type()), literal(o))
 		case *types.Var:
 			fmt.Fprintf(&s.source, "var %s %s\n", o.Name(), s.typ(o.Type()))
 		case *types.Func:
@@ -111,26 +110,62 @@ func (s *stub) typed(t types.Type) string {
 	return s.typ(t)
 }
 
+// literal returns the value of a constant in a form that keeps its kind, so that 1.0 and 'a' do not become integers.
+func literal(c *types.Const) string {
+	value := c.Val()
+	switch basic := c.Type().Underlying().(*types.Basic); {
+	case basic.Info()&types.IsFloat != 0:
+		return fmt.Sprintf("%s.0 / %s", constant.Num(value).ExactString(), constant.Denom(value).ExactString())
+	case basic.Kind() == types.UntypedRune:
+		return `'\x00' + ` + value.ExactString()
+	}
+	return value.ExactString()
+}
+
+// typeParams returns the type parameters of a declaration in brackets, or "" if it has none.
+func (s *stub) typeParams(params *types.TypeParamList) string {
+	if params.Len() == 0 {
+		return ""
+	}
+	var list string
+	for param := range params.TypeParams() {
+		list += fmt.Sprintf("%s %s,", param.Obj().Name(), s.typ(param.Constraint()))
+	}
+	return "[" + list + "]"
+}
+
 func (s *stub) typeName(o *types.TypeName) {
-	if o.IsAlias() {
-		fmt.Fprintf(&s.source, "type %s = %s\n", o.Name(), s.typ(types.Unalias(o.Type())))
+	if alias, ok := o.Type().(*types.Alias); ok {
+		fmt.Fprintf(&s.source, "type %s%s = %s\n", o.Name(), s.typeParams(alias.TypeParams()), s.typ(alias.Rhs()))
 		return
 	}
 	named := o.Type().(*types.Named)
-	fmt.Fprintf(&s.source, "type %s %s\n", o.Name(), s.underlying(named.Underlying()))
+	fmt.Fprintf(&s.source, "type %s%s %s\n", o.Name(), s.typeParams(named.TypeParams()), s.underlying(named.Underlying()))
 	if types.IsInterface(named) {
 		return
 	}
 	for method := range named.Methods() {
-		if method.Exported() {
+		if method.Exported() || s.seals(method) {
 			receiver := s.typ(method.Signature().Recv().Type())
 			fmt.Fprintf(&s.source, "func (%s) %s%s { panic(0) }\n", receiver, method.Name(), s.signature(method))
 		}
 	}
 }
 
+// seals reports whether an exported interface of the package requires an unexported method of this name.
+func (s *stub) seals(method *types.Func) bool {
+	return slices.ContainsFunc(s.Scope().Names(), func(name string) bool {
+		t := s.Scope().Lookup(name).Type()
+		if !ast.IsExported(name) || !types.IsInterface(t) {
+			return false
+		}
+		required, _, _ := types.LookupFieldOrMethod(t, false, s.Package, method.Name())
+		return required != nil
+	})
+}
+
 // underlying writes a struct field by field. All that is not exported becomes one field,
-// which can be compared if they can.
+// which can be compared if they can. Embedded fields stay, because they promote fields and methods.
 func (s *stub) underlying(t types.Type) string {
 	fields, ok := t.(*types.Struct)
 	if !ok {
@@ -141,12 +176,12 @@ func (s *stub) underlying(t types.Type) string {
 	hidden := ""
 	for i := range fields.NumFields() {
 		switch field := fields.Field(i); {
+		case field.Embedded():
+			fmt.Fprintln(&b, s.typ(field.Type()))
 		case !field.Exported() && !types.Comparable(field.Type()):
 			hidden = "_ [0]func()\n"
 		case !field.Exported() && hidden == "":
 			hidden = "_ struct{}\n"
-		case field.Exported() && field.Embedded():
-			fmt.Fprintln(&b, s.typ(field.Type()))
 		case field.Exported():
 			fmt.Fprintln(&b, field.Name(), s.typ(field.Type()))
 		}
@@ -170,8 +205,12 @@ func (s *stub) qualify(p *types.Package) string {
 	if p == s.Package {
 		return ""
 	}
-	s.imports[p.Name()] = p.Path()
-	return p.Name()
+	name := p.Name()
+	for s.Scope().Lookup(name) != nil || s.imports[name] != "" && s.imports[name] != p.Path() {
+		name += "_" // a declaration or another import has this name
+	}
+	s.imports[name] = p.Path()
+	return name
 }
 
 // names has the types of the module written that t names.
@@ -183,6 +222,9 @@ func (s *stub) names(t types.Type) {
 		}
 		s.object(t.Obj())
 	case *types.Alias:
+		for argument := range t.TypeArgs().Types() {
+			s.names(argument)
+		}
 		s.object(t.Obj())
 	case interface{ Elem() types.Type }:
 		s.names(t.Elem())
@@ -190,10 +232,13 @@ func (s *stub) names(t types.Type) {
 			s.names(m.Key())
 		}
 	case *types.Signature:
-		for v := range t.Params().Variables() {
-			s.names(v.Type())
+		for param := range t.TypeParams().TypeParams() {
+			s.names(param.Constraint())
 		}
-		for v := range t.Results().Variables() {
+		s.names(t.Params())
+		s.names(t.Results())
+	case *types.Tuple:
+		for v := range t.Variables() {
 			s.names(v.Type())
 		}
 	case *types.Struct:
@@ -201,8 +246,15 @@ func (s *stub) names(t types.Type) {
 			s.names(field.Type())
 		}
 	case *types.Interface:
-		for method := range t.Methods() {
+		for method := range t.ExplicitMethods() {
 			s.names(method.Type())
+		}
+		for embedded := range t.EmbeddedTypes() {
+			s.names(embedded)
+		}
+	case *types.Union:
+		for term := range t.Terms() {
+			s.names(term.Type())
 		}
 	}
 }
@@ -224,78 +276,9 @@ func (s *stub) format() ([]byte, error) {
 	}
 	b.WriteString("\n")
 	b.Write(s.source.Bytes())
-	return format.Source(b.Bytes())
-}
-
-// compareStubs lists what today's Go packages lack of a release's.
-func (m *module) compareStubs(dir string) (gone []string, err error) {
-	then := &release{module: m, dir: dir, files: token.NewFileSet(), read: make(map[string]*types.Package)}
-	var names []string
-	err = filepath.WalkDir(dir, func(file string, _ fs.DirEntry, err error) error {
-		if filepath.Base(file) == stubFile {
-			name, _ := filepath.Rel(dir, filepath.Dir(file)) // it is below dir
-			names = append(names, modulePath+"/"+filepath.ToSlash(name))
-		}
-		return err
-	})
+	source, err := format.Source(b.Bytes())
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range names {
-		old, err := then.Import(name)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", dir, err)
-		}
-		today := m.packages[name]
-		if today == nil {
-			gone = append(gone, "package "+name)
-			continue
-		}
-		for _, change := range apidiff.Changes(old, today.Types).Changes {
-			if !change.Compatible {
-				gone = append(gone, "package "+name+": "+change.Message)
-			}
-		}
-	}
-	slices.Sort(gone)
-	return gone, nil
-}
-
-// A release is the Go packages that it had, type-checked. They import each other, and
-// today's packages of other modules.
-type release struct {
-	*module
-	dir   string
-	files *token.FileSet
-	read  map[string]*types.Package
-}
-
-// Import has the shape of types.Importer.
-func (r *release) Import(name string) (*types.Package, error) {
-	if p := r.read[name]; p != nil {
-		return p, nil
-	}
-	if !strings.HasPrefix(name, modulePath+"/") {
-		return r.foreign(name)
-	}
-	file, err := parser.ParseFile(r.files, filepath.Join(r.dir, strings.TrimPrefix(name, modulePath+"/"), stubFile), nil, parser.SkipObjectResolution)
-	if err != nil {
-		return nil, err
-	}
-	p, err := (&types.Config{Importer: r}).Check(name, r.files, []*ast.File{file}, nil)
-	r.read[name] = p
-	return p, err
-}
-
-// foreign is a package of another module, or of the standard library.
-func (r *release) foreign(name string) (*types.Package, error) {
-	loaded, err := packages.Load(&packages.Config{Mode: packages.NeedTypes | packages.NeedName, Dir: r.module.dir}, name)
-	if err != nil {
-		return nil, err
-	}
-	if len(loaded[0].Errors) > 0 {
-		return nil, loaded[0].Errors[0]
-	}
-	r.read[name] = loaded[0].Types
-	return loaded[0].Types, nil
+	return format.Source(source) // if the first pass splits a constraint into lines, gofmt then splits the function's body
 }

@@ -4,6 +4,8 @@
 // It reads the sources of the module around tools, and asks the program that is built
 // of them. What a release had is in testdata, in the folder of its name:
 // lists.txt, a line for each thing, and its Go packages as declarations without bodies.
+// All packages are guarded, except main packages and those below cmd or internal.
+// testdata/known.txt lists the differences that were reviewed and accepted.
 // To add a release:
 //
 //	go run -C tools ./released -source /path/to/its/sources -program /path/to/its/oncelog -write v1.2.0
@@ -22,14 +24,15 @@ import (
 const (
 	listsFile = "lists.txt"
 	kept      = "released/testdata" // a folder for each release, below tools
+	knownFile = kept + "/known.txt"
 )
 
 // advice ends the message of a failed comparison.
 const advice = `
 What a release had stays: programs, scripts and configurations use it. Put it back, if
 need be beside its successor. Only where all that worked then still works, such as with
-another Go name for a type that is written as JSON, change the line in tools/%s
-and say in the commit why it may change.`
+another Go name for a type that is written as JSON, add the line with its reason to
+tools/` + knownFile
 
 func main() {
 	source := flag.String("source", "..", "folder of the module")
@@ -89,11 +92,12 @@ func compareAll(module *module, lists []string, program string) error {
 			if takes(program, what) {
 				continue
 			}
-			gone = append(gone, fmt.Sprintf("  %s: %s", filepath.Base(dir), what))
+			gone = append(gone, fmt.Sprintf("%s: %s", filepath.Base(dir), what))
 		}
 	}
-	if len(gone) > 0 {
-		return fmt.Errorf("%d parts of the interface have disappeared or changed:\n%s\n%s", len(gone), strings.Join(gone, "\n"), fmt.Sprintf(advice, kept))
+	known, err := os.ReadFile(knownFile)
+	if err != nil {
+		return err
 	}
-	return nil
+	return judge(gone, string(known))
 }

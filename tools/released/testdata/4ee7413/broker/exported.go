@@ -8,7 +8,7 @@ import io "io"
 import net "net"
 import record "github.com/oncelog/oncelog/protocol/record"
 import slog "log/slog"
-import store "github.com/oncelog/oncelog/broker/registry/store"
+import store_ "github.com/oncelog/oncelog/broker/registry/store"
 import time "time"
 import tls "crypto/tls"
 import vfs "github.com/oncelog/oncelog/log/vfs"
@@ -28,29 +28,31 @@ func (*Broker) AddUser(ctx context.Context, mechanism string, user string, passw
 func (*Broker) AddHashedUser(ctx context.Context, mechanism string, user string, salt []byte, salted []byte, iterations int32) error {
 	panic(0)
 }
-func (*Broker) Unregister(ctx context.Context, node int32) error                           { panic(0) }
-func (*Broker) Close(ctx context.Context) error                                            { panic(0) }
-func (*Broker) Addr() net.Addr                                                             { panic(0) }
-func (*Broker) Events() *event.Ring                                                        { panic(0) }
-func (*Broker) NodeID() int32                                                              { panic(0) }
-func (*Broker) ClusterID() string                                                          { panic(0) }
-func (*Broker) ClockAhead() time.Duration                                                  { panic(0) }
-func (*Broker) PassTime(ctx context.Context, d time.Duration) error                        { panic(0) }
-func (*Broker) AsksLogin() bool                                                            { panic(0) }
-func (*Broker) Access() Access                                                             { panic(0) }
-func (*Broker) EnsureTopic(ctx context.Context, name string, partitions int32) error       { panic(0) }
-func (*Broker) EnsureNewTopic(ctx context.Context, t NewTopic) error                       { panic(0) }
-func (*Broker) ExpireTransaction(ctx context.Context, transactionalID string) error        { panic(0) }
-func (*Broker) Leader(ctx context.Context, topic string, partition int32) int32            { panic(0) }
-func (*Broker) Replica(topic string, partition int32) (Replica, bool)                      { panic(0) }
-func (*Broker) Ready() bool                                                                { panic(0) }
-func (*Broker) MetadataOffset() int64                                                      { panic(0) }
-func (*Broker) WaitReady(ctx context.Context, upTo int64) error                            { panic(0) }
-func (*Broker) Handler() http.Handler                                                      { panic(0) }
-func (*Broker) ResetAllowed() bool                                                         { panic(0) }
-func (*Broker) Reset(ctx context.Context) error                                            { panic(0) }
-func (*Broker) ExchangeSchemas(ctx context.Context, r store.Request) (store.Answer, error) { panic(0) }
-func (*Broker) AdmitToSchemas(r *http.Request, change bool) error                          { panic(0) }
+func (*Broker) Unregister(ctx context.Context, node int32) error                     { panic(0) }
+func (*Broker) Close(ctx context.Context) error                                      { panic(0) }
+func (*Broker) Addr() net.Addr                                                       { panic(0) }
+func (*Broker) Events() *event.Ring                                                  { panic(0) }
+func (*Broker) NodeID() int32                                                        { panic(0) }
+func (*Broker) ClusterID() string                                                    { panic(0) }
+func (*Broker) ClockAhead() time.Duration                                            { panic(0) }
+func (*Broker) PassTime(ctx context.Context, d time.Duration) error                  { panic(0) }
+func (*Broker) AsksLogin() bool                                                      { panic(0) }
+func (*Broker) Access() Access                                                       { panic(0) }
+func (*Broker) EnsureTopic(ctx context.Context, name string, partitions int32) error { panic(0) }
+func (*Broker) EnsureNewTopic(ctx context.Context, t NewTopic) error                 { panic(0) }
+func (*Broker) ExpireTransaction(ctx context.Context, transactionalID string) error  { panic(0) }
+func (*Broker) Leader(ctx context.Context, topic string, partition int32) int32      { panic(0) }
+func (*Broker) Replica(topic string, partition int32) (Replica, bool)                { panic(0) }
+func (*Broker) Ready() bool                                                          { panic(0) }
+func (*Broker) MetadataOffset() int64                                                { panic(0) }
+func (*Broker) WaitReady(ctx context.Context, upTo int64) error                      { panic(0) }
+func (*Broker) Handler() http.Handler                                                { panic(0) }
+func (*Broker) ResetAllowed() bool                                                   { panic(0) }
+func (*Broker) Reset(ctx context.Context) error                                      { panic(0) }
+func (*Broker) ExchangeSchemas(ctx context.Context, r store_.Request) (store_.Answer, error) {
+	panic(0)
+}
+func (*Broker) AdmitToSchemas(r *http.Request, change bool) error { panic(0) }
 func (*Broker) WhileClientsWait(ctx context.Context, do func(ctx context.Context, clientID string) error) error {
 	panic(0)
 }

@@ -187,6 +187,7 @@ const Should Level = "SHOULD"
 const Skip Verdict = "SKIP"
 
 type T struct {
+	*identity
 	_ [0]func()
 }
 type Target struct {
@@ -206,3 +207,6 @@ const Version = "0.1"
 const WireFile = "wire.jsonl"
 
 type accessNeed string
+type identity struct {
+	_ [0]func()
+}

@@ -3,23 +3,18 @@ package event
 import context "context"
 import time "time"
 
-type Ring struct {
-	_ [0]func()
-}
+const Accept = "accept"
+const Advance Kind = 3
+const Append Kind = 2
 
-func (*Ring) Sink(node int32) Sink                                    { panic(0) }
-func (*Ring) Relay(e *Event)                                          { panic(0) }
-func (*Ring) Read(after uint64, into []Event) (n int, dropped uint64) { panic(0) }
-func (*Ring) Last() uint64                                            { panic(0) }
-func (*Ring) Wait(ctx context.Context, after uint64) error            { panic(0) }
-func (*Ring) Kept() (all []Event)                                     { panic(0) }
+func Article(name string) string { panic(0) }
 
-type Sink struct {
-	_ struct{}
-}
-
-func (Sink) On() bool     { panic(0) }
-func (Sink) Add(e *Event) { panic(0) }
+const Broker Kind = 13
+const Commit Kind = 11
+const DefaultSize = 16384
+const Delivery Kind = 15
+const Disconnect = "disconnect"
+const Duplicate Kind = 4
 
 type Event struct {
 	N                uint64
@@ -80,12 +75,60 @@ func (*Event) Place() string                      { panic(0) }
 func (*Event) Who() string                        { panic(0) }
 func (*Event) Subject() string                    { panic(0) }
 
+const Expire = "expire"
+const Fault Kind = 14
+const Fence Kind = 7
+const Fetch = "fetch"
+const Gap = "gap"
+const Group Kind = 10
+
 type Kind uint8
 
-func (Kind) String() string { panic(0) }
+func (Kind) String() string            { panic(0) }
+func KindOf(name string) (Kind, error) { panic(0) }
+
+const Leader Kind = 12
+const Leave = "leave"
+const Marker Kind = 8
+
+func NewRing(size int) *Ring                 { panic(0) }
+func Of(kind Kind) Event                     { panic(0) }
+func Offsets(first int64, last int64) string { panic(0) }
+func Pronoun(first int64, last int64) string { panic(0) }
+func Records(first int64, last int64) string { panic(0) }
+
+const Refused Kind = 5
+const Reject = "reject"
+const Release = "release"
+const Renew = "renew"
+const Request Kind = 1
 
 type RequestID struct {
 	Node        int32
 	Port        int32
 	Correlation int32
 }
+type Ring struct {
+	_ [0]func()
+}
+
+func (*Ring) Sink(node int32) Sink                                    { panic(0) }
+func (*Ring) Relay(e *Event)                                          { panic(0) }
+func (*Ring) Read(after uint64, into []Event) (n int, dropped uint64) { panic(0) }
+func (*Ring) Last() uint64                                            { panic(0) }
+func (*Ring) Wait(ctx context.Context, after uint64) error            { panic(0) }
+func (*Ring) Kept() (all []Event)                                     { panic(0) }
+
+const SchemaVersion = 1
+
+type Sink struct {
+	_ struct{}
+}
+
+func (Sink) On() bool     { panic(0) }
+func (Sink) Add(e *Event) { panic(0) }
+
+const Transaction Kind = 6
+const Truncate Kind = 9
+
+func Upgrade(all []Event) { panic(0) }

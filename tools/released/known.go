@@ -1,0 +1,42 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// judge returns an error unless the differences are exactly those that the text of knownFile lists.
+func judge(differences []string, text string) error {
+	known, err := parseKnown(text)
+	if err != nil {
+		return err
+	}
+	var errs []error
+	if gone := without(differences, known); len(gone) > 0 {
+		list := strings.Join(gone, "\n  ")
+		errs = append(errs, fmt.Errorf("%d parts of the interface have disappeared or changed:\n  %s\n%s", len(gone), list, advice))
+	}
+	for _, entry := range without(known, differences) {
+		errs = append(errs, fmt.Errorf("tools/%s lists a difference that does not exist; remove the line:\n  %s", knownFile, entry))
+	}
+	return errors.Join(errs...)
+}
+
+// parseKnown returns the differences that text lists. Each paragraph must begin with its reason, in lines that begin with #.
+func parseKnown(text string) (known []string, err error) {
+	hasReason := false
+	for line := range strings.Lines(text) {
+		switch line = strings.TrimSpace(line); {
+		case line == "":
+			hasReason = false
+		case strings.HasPrefix(line, "#"):
+			hasReason = true
+		case !hasReason:
+			return nil, fmt.Errorf("tools/%s has no reason for this line; add a comment above it:\n  %s", knownFile, line)
+		default:
+			known = append(known, line)
+		}
+	}
+	return known, nil
+}

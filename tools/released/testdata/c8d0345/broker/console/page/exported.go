@@ -1,0 +1,5 @@
+package page
+
+import http "net/http"
+
+func Handler() http.Handler { panic(0) }
