@@ -59,4 +59,5 @@ for part; do
   echo "== $part"
   "$part"
 done
+mkdir -p dist
 tools/release/notes.sh >dist/notes.md
