@@ -16,10 +16,10 @@ SOAK     ?= 10m
 RACE     ?= ./log/... ./replication/... ./txn/... ./broker/... ./cmd/oncelog/bench
 KGO      := v1.22.2
 
-.PHONY: help dev build cross test race check golden fuzz examples demos pages sim chaos crash judge fulldisk baddisk planted verify bench failover group idle idle3 conform matrix interop registry schemas clients kgo streams verifiable refused proxied demos-kafka tools tools-golden reassign released rolling record-release govulncheck image packages containers release try frameworks lint site soak
+.PHONY: help dev build cross test test-all race check golden fuzz examples demos pages sim chaos crash judge fulldisk baddisk planted verify bench failover group idle idle3 conform matrix interop registry schemas clients kgo streams verifiable refused proxied demos-kafka tools tools-golden reassign released rolling record-release govulncheck image packages containers release try frameworks lint site soak
 
 # With the flags of make build, these use the packages that it has compiled, also those of a clone in another folder.
-SAME_BUILD := test race check golden released sim planted pages site cross
+SAME_BUILD := test test-all race check golden released sim planted pages site cross
 $(SAME_BUILD): export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 $(filter-out race,$(SAME_BUILD)): export CGO_ENABLED := 0
 
@@ -55,11 +55,26 @@ help: ## list the targets
 
 ##@ Test
 
-# The package that takes longest begins first.
-test: ## run all tests that need no network and no other programs
-	$(GO) test -shuffle=on -timeout 15m ./cmd/oncelog ./...
+# Tests take their seed from ONCELOG_SEED (protocol/testseed), and property tests from RAPID_SEED. SEED=n repeats a run.
+NEW_SEED := $(or $(filter-out 0,$(SEED)),$(shell date +%s))
+test-all race crash judge: export ONCELOG_SEED = $(NEW_SEED)
+test-all race: export RAPID_SEED = $(NEW_SEED)
 
-# These go through many cases one after the other, without anything at the same time. make test runs them.
+# Go's test cache skips the packages that a change does not affect. The package that takes longest begins first.
+test: export RAPID_SEED = 1
+test: ## run the short tests, with fixed seeds; use it after each edit
+	$(GO) test -short -timeout 15m ./cmd/oncelog ./...
+	@echo "The long tests were skipped, among them those that need the right to mount. make test-all runs them."
+
+test-all: export ONCELOG_FUZZ_SECONDS ?= 60
+test-all: export ONCELOG_SKIPPED = $(CURDIR)/bin/skipped.txt
+test-all: ## run the short and the long tests, with new seeds and in random order; SEED=n repeats a run
+	@mkdir -p bin && : >"$$ONCELOG_SKIPPED"
+	$(GO) test -shuffle=$(NEW_SEED) -timeout 15m ./cmd/oncelog ./... || \
+		{ cat "$$ONCELOG_SKIPPED"; echo "To repeat this run: make test-all SEED=$(NEW_SEED)"; exit 1; }
+	@cat "$$ONCELOG_SKIPPED"
+
+# These go through many cases one after the other, without anything at the same time. make test and make test-all run them.
 ONE_BY_ONE := TestCrashAtEveryWrite TestCrashDuringCompaction TestDamagedBytes TestDamagedSlots TestDamagedTail TestEverySyncFailsOnce \
 	TestFuzzFindsFaults TestHostileCodecs TestHostileProduce TestKeyStoresAreReadAsJavaDoes TestMembersAtStart TestOpenAfterAKillNeedsNoRoom \
 	TestOpenOnAFullDisk TestPowerCutWhileARowIsSynced
@@ -86,6 +101,7 @@ check: build ## run the linters, and check that earlier releases stay compatible
 lint: ## run the linters and type checkers of Python, JavaScript and Java on examples/frameworks
 	tools/lint.sh
 
+# It leaves out broker/registry, whose files have the responses of Confluent's registry.
 golden: ## rewrite the files of expected output; read the diff before you commit it
 	$(GO) test ./protocol/event ./log ./txn ./broker ./broker/group ./broker/group/consumer ./broker/share/delivery ./broker/share/store ./broker/proxy ./cmd/oncelog/bench ./cmd/oncelog/demo ./cmd/oncelog/explain ./cmd/oncelog/local -golden
 

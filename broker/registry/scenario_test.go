@@ -21,7 +21,7 @@ import (
 	"github.com/oncelog/oncelog/replication/shard/shardtest"
 )
 
-var golden = flag.Bool("golden", false, "rewrite the golden files")
+var golden = flag.Bool("golden", false, "overwrite the responses, which were recorded from Confluent's registry; make golden does not")
 
 // TestScenarios plays testdata/*.txt: requests, the answers to them, and the records that were stored. The answers are those of
 // Confluent's registry 8.3.1, unless a comment says otherwise.

@@ -97,6 +97,7 @@ func TestActionStartsABroker(t *testing.T) {
 
 // The flags are those that docs/install.md shows.
 func TestActionTriesAProgram(t *testing.T) {
+	long(t)
 	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "install.md"))
 	if err != nil {
 		t.Fatal(err)

@@ -27,9 +27,7 @@ var badDiskRuns = flag.Int("baddisk", 1, "how many times TestBadDisk fails the d
 // run the brokers are killed and started again meanwhile. Then the power is cut: the
 // brokers go on with what their disks hold, and nothing that was acknowledged is gone.
 func TestBadDisk(t *testing.T) {
-	if testing.Short() {
-		t.Skip("makes file systems, and partitions come back from a bad disk after a while")
-	}
+	long(t)
 	for _, brokers := range []int{1, 3} {
 		for n := range *badDiskRuns {
 			t.Run(fmt.Sprintf("brokers=%d run=%d", brokers, n), func(t *testing.T) { newBadDisk(t, brokers, uint64(n)).run(n%3 == 2) })
@@ -94,7 +92,7 @@ func (d *badDisk) path(i int) string { return filepath.Join(d.dir, strconv.Itoa(
 func (d *badDisk) mount(args ...string) {
 	d.Helper()
 	if out, err := exec.Command("mount", args...).CombinedOutput(); err != nil {
-		d.Skipf("needs the right to mount file systems: %v, %s", err, out)
+		skipForRights(d.T, "needs the right to mount file systems: %v, %s", err, out)
 	}
 	target := args[len(args)-1]
 	d.Cleanup(func() { d.command("umount", target) })

@@ -88,6 +88,7 @@ func TestUnreachableBrokerIsNamed(t *testing.T) {
 // TestDataCommands follows records, transactions and groups through the
 // commands, against a broker in a process of its own.
 func TestDataCommands(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--topic", "orders:2")
 	ok := func(stdin string, args ...string) string {
 		t.Helper()
@@ -333,6 +334,7 @@ func TestPortInUseIsTheCallers(t *testing.T) {
 
 // A group's position is behind what was printed, not behind what was fetched.
 func TestConsumeCommitsWhatItPrinted(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--headless")
 	for _, step := range []struct{ in, args, want string }{
 		{"a\nb\nc\nd\n", "produce orders -p 0", "orders 0 0\norders 0 1\norders 0 2\norders 0 3\n"},
@@ -349,6 +351,7 @@ func TestConsumeCommitsWhatItPrinted(t *testing.T) {
 // With a group, --exit-at-end reads on from the group's offsets, commits and leaves; also
 // where nothing is left to read.
 func TestConsumeReadsToTheEndAsAMember(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--headless", "--topic", "orders:2")
 	for _, step := range []struct{ in, args, want string }{
 		{"", "consume orders -e -g readers", ""},
@@ -389,6 +392,7 @@ func TestConsumeCommitsNothingThatItCouldNotPrint(t *testing.T) {
 
 // A reader of committed records is told why it gets nothing.
 func TestConsumeTellsWhichTransactionHoldsRecords(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--headless")
 	for _, step := range []struct{ in, args, out, errs string }{
 		{"1\n2\n3\n", "produce orders --txn t-1 --hang", "", "transaction t-1 left open with 3 records; read_committed consumers stop at its first record until it times out\n"},
@@ -405,6 +409,7 @@ func TestConsumeTellsWhichTransactionHoldsRecords(t *testing.T) {
 }
 
 func TestRefusalsNameWhatWasAskedFor(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--headless", "--topic", "orders")
 	const (
 		unknown = "UNKNOWN_TOPIC_OR_PARTITION: This server does not host this topic-partition.\n"

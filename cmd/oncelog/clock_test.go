@@ -9,6 +9,7 @@ import (
 
 // The clock of all kinds of oncelog dev can be moved, and a reset sets it back.
 func TestClock(t *testing.T) {
+	t.Parallel()
 	for _, args := range []string{"--brokers 1", "--brokers 3", "--brokers 3 --processes", "--faults"} {
 		t.Run(args, func(t *testing.T) {
 			t.Parallel()

@@ -9,6 +9,7 @@ import (
 
 // The rules of the suite hold for the registry itself.
 func TestRegistryConforms(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--schema-registry=localhost:0")
 	code, out, errOut := execute(t, "", "conformance", "run", "--registry-url", p.SchemaRegistry, "--strict")
 	if code != exitOK || !strings.Contains(out, "target  the schema registry at "+p.SchemaRegistry) {

@@ -71,6 +71,7 @@ func plays(t *testing.T, page, name string) {
 // The page and its demos work with brokers that accept only TLS and logins. Demos that break
 // brokers play there, too.
 func TestThePageLogsIn(t *testing.T) {
+	t.Parallel()
 	for name, test := range map[string]struct {
 		flags []string
 		demos []string

@@ -11,12 +11,13 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/conformance/verify"
+	"github.com/oncelog/oncelog/protocol/testseed"
 )
 
 var (
 	crashRounds = flag.Int("rounds", 5, "how often TestKilledUnderLoad kills the broker")
 	crashKeep   = flag.Bool("keep", false, "keep the folder and the history of TestKilledUnderLoad also when it passes")
-	crashSeed   = flag.Uint64("seed", 0, "of what TestKilledUnderLoad does; 0 takes one of its own")
+	crashSeed   = flag.Uint64("seed", 0, "of what TestKilledUnderLoad does; 0 takes ONCELOG_SEED")
 )
 
 // What a round has to achieve before its kill, so that each kill meets load.
@@ -40,9 +41,10 @@ type crash struct {
 // transactional load, and judges all that clients were told and all that is
 // left (semantics: promises 1, 2, 3, 5, 6, 8, 9, 10, 14, 15, 16, 17, 19).
 func TestKilledUnderLoad(t *testing.T) {
+	long(t)
 	seed := *crashSeed
 	if seed == 0 {
-		seed = rand.Uint64()
+		seed = testseed.Get(t)
 	}
 	t.Logf("%d rounds, seed %d", *crashRounds, seed)
 	c := newCrash(t, seed, "")

@@ -48,6 +48,7 @@ type crowd struct {
 // the broker's memory at its highest is less than twice what it was, and the
 // idle ones are served when they ask again.
 func TestCrowdCostsLittle(t *testing.T) {
+	long(t)
 	p := startForCrowd(t)
 	client := activeClient(t, p)
 	work(t, client, 2000)
@@ -252,7 +253,7 @@ func memoryOf(t *testing.T, p *process) int64 {
 	t.Helper()
 	n := status(t, p, "VmRSS:")
 	if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", p.PID), []byte("5"), 0); err != nil {
-		t.Skipf("the highest memory of a process cannot be counted anew here: %v", err)
+		skipForRights(t, "needs the right to reset the peak memory of a process: %v", err)
 	}
 	return n
 }

@@ -43,6 +43,8 @@ func TestExitCodesTellFilesFromBrokers(t *testing.T) {
 
 // The page has a port of its own, which is easily taken for the broker's.
 func TestThePageIsNoBroker(t *testing.T) {
+	long(t)
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--console-port", "0")
 	page := strings.TrimPrefix(p.HTTP, "http://")
 	for _, command := range []string{"conformance run fetch/limit", "verify run --duration 1s", "topic list --timeout 1s"} {

@@ -181,6 +181,7 @@ func (c *trio) produce(ctx context.Context, client *kgo.Client, topic string, ac
 // producer with acks=all: the next acknowledgement comes in time, and all that
 // was acknowledged is there once and in order.
 func TestFailover(t *testing.T) {
+	long(t)
 	c := newTrio(t, t.TempDir())
 	const topic, beside = "orders", "beside"
 	client := c.client()

@@ -25,9 +25,7 @@ var (
 // room, they go on without another restart: a producer's records are acknowledged, and all
 // that were acknowledged before can be read (promise 26).
 func TestKilledOnAFullDisk(t *testing.T) {
-	if testing.Short() {
-		t.Skip("mounts file systems, and partitions come back from a full disk after seconds")
-	}
+	long(t)
 	for _, brokers := range []int{1, 3} {
 		for n := range uint64(*fullDiskRuns) {
 			seed := *fullDiskSeed + n

@@ -24,9 +24,7 @@ const ballastTopic = "ballast"
 // KAFKA_STORAGE_ERROR, fetch goes on, the broker lives, and with room again the
 // load goes on and nothing of what it was told is untrue (promise 26).
 func TestFullDisk(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a partition comes back from a full disk after seconds")
-	}
+	long(t)
 	c := newCrash(t, 1, smallDisk(t, t.TempDir()))
 	if code, _, errOut := execute(t, "", "topic", "create", ballastTopic, "-b", c.p.Bootstrap); code != exitOK {
 		t.Fatalf("exit %d, %s", code, errOut)
@@ -57,7 +55,7 @@ func TestFullDisk(t *testing.T) {
 func smallDisk(t *testing.T, dir string) string {
 	t.Helper()
 	if out, err := exec.Command("mount", "-t", "tmpfs", "-o", "size=24m", "oncelog-test", dir).CombinedOutput(); err != nil {
-		t.Skipf("a file system that can be filled wants the right to mount one: %v, %s", err, out)
+		skipForRights(t, "needs the right to mount file systems: %v, %s", err, out)
 	}
 	t.Cleanup(func() {
 		if out, err := exec.Command("umount", dir).CombinedOutput(); err != nil {

@@ -22,9 +22,7 @@ import (
 // comes back by itself. In the end all that clients were told is judged, and the
 // three folders hold the same (promises 23 and 26).
 func TestFullDiskOnOneOfThreeProcesses(t *testing.T) {
-	if testing.Short() {
-		t.Skip("three processes, and a partition comes back from a full disk after seconds")
-	}
+	long(t)
 	dir := t.TempDir()
 	small := filepath.Join(dir, "3")
 	if err := os.Mkdir(small, 0o755); err != nil {

@@ -138,6 +138,7 @@ func TestDescribeShowsTheRecordsInFlight(t *testing.T) {
 
 // The console that dev prints is in the process of no broker.
 func TestDescribeAsksTheConsolesOfProcesses(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--brokers", "3", "--processes", "--port", "0", "--console-port", "0", "--topic", "orders:1")
 	worker, _ := lockFour(t, p)
 	var polling sync.WaitGroup

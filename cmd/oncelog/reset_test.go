@@ -24,6 +24,8 @@ import (
 // A page resets its brokers again and again. That this takes no time is tested in broker/brokertest, where
 // a busy machine does not count.
 func TestResetBetweenTests(t *testing.T) {
+	long(t)
+	t.Parallel()
 	for _, brokers := range []string{"1", "3"} {
 		t.Run(brokers, func(t *testing.T) {
 			p := start(t, "dev", "--brokers", brokers, "--port", "0", "--console-port", "0")
@@ -177,6 +179,8 @@ func TestResetSaysWhyNot(t *testing.T) {
 
 // A command says why it ends when a reset deletes its topic or group.
 func TestCommandsSayThatAResetEndedThem(t *testing.T) {
+	long(t)
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--console-port", "0")
 	file := filepath.Join(t.TempDir(), "z.jsonl")
 	if err := os.WriteFile(file, []byte(`{"topic":"z","value":"a"}`), 0o600); err != nil {

@@ -26,6 +26,7 @@ func runWithFault(t *testing.T, p *process, rule string, args ...string) string 
 }
 
 func TestDescribeRetriesTransientErrors(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--faults", "--port", "0", "--console-port", "0", "--topic", "orders:1")
 	lockFour(t, p)
 	out := runWithFault(t, p, "error api=DescribeShareGroupOffsets at=answer code=NETWORK_EXCEPTION",

@@ -15,6 +15,7 @@ import (
 )
 
 func TestSaveRetriesAndWritesEachLineOnce(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--faults", "--port", "0", "--console-port", "0", "--topic", "orders:1", "--topic", "payments:1")
 	if code, _, errOut := execute(t, strings.Repeat("order\n", 500), "produce", "orders", "-b", p.Bootstrap); code != exitOK {
 		t.Fatal(errOut)
@@ -29,6 +30,7 @@ func TestSaveRetriesAndWritesEachLineOnce(t *testing.T) {
 }
 
 func TestSaveDoesNotRetryAfterItHasWritten(t *testing.T) {
+	t.Parallel()
 	a := &app{out: io.Discard, err: io.Discard, client: clientFlags{timeout: time.Minute}}
 	calls := 0
 	err := a.saveWithRetries(t.Context(), func(out io.Writer, _ func(string)) error {

@@ -18,6 +18,7 @@ import (
 
 // TestProduceReadsWhatPeopleSave follows the same two records through all forms.
 func TestProduceReadsWhatPeopleSave(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--headless")
 	const objects = "{\"value\":\"Müller\"}\n{\"value\":\"2\"}\n"
 	for name, c := range map[string]struct{ in, args string }{
@@ -49,6 +50,7 @@ func TestProduceReadsWhatPeopleSave(t *testing.T) {
 // TestProduceSaysWhatItStored wants, of every run that ends early, the line and what
 // became of the records before it.
 func TestProduceSaysWhatItStored(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--headless")
 	many := strings.Repeat("{\"value\":\"x\"}\n", 20_000)
 	large := strings.Repeat("x", 2<<20)
@@ -137,6 +139,7 @@ func (f *failing) Write(b []byte) (int, error) {
 }
 
 func TestRecordsAreStoredThoughNobodyReadsTheOutput(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--headless")
 	const n = 20_000
 	for topic, c := range map[string]struct {
@@ -225,6 +228,7 @@ func TestTimestampsWithoutADateAreNumbers(t *testing.T) {
 // A broker that is killed ends the command after its timeout, also where the client
 // would wait for ever to learn whether a record was stored.
 func TestProduceEndsWhenTheBrokerIsGone(t *testing.T) {
+	long(t)
 	for _, mode := range [][]string{nil, {"--txn", "pay"}} {
 		p := start(t, "dev", "--headless", "--port", "0", "--topic", "t:1")
 		output := &lines{}

@@ -10,6 +10,7 @@ import (
 
 // TestTryPage runs the tutorial of docs/try.md.
 func TestTryPage(t *testing.T) {
+	long(t)
 	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "try.md"))
 	if err != nil {
 		t.Fatal(err)

@@ -14,6 +14,7 @@ import (
 
 // A short run of faults breaks no promise, and its history can be judged again.
 func TestChaos(t *testing.T) {
+	long(t)
 	t.Setenv(asProgram, "1") // for the brokers, which are this program
 	var dir, out, errOut string
 	code, report := exitIncomplete, verdictReport{}
@@ -82,6 +83,7 @@ func TestBentReplicaIsFound(t *testing.T) {
 
 // acks=1 loses what the old leader had alone, acks=all nothing (promise 4).
 func TestCompareAcks(t *testing.T) {
+	long(t)
 	t.Setenv(asProgram, "1")
 	var results []nemesis.AcksResult
 	code, out, errOut := exitIncomplete, "", ""
@@ -145,6 +147,7 @@ func TestCheckOfAHistory(t *testing.T) {
 // A short run on one broker breaks no promise, leaves nothing behind, and its history
 // can be judged again and drawn.
 func TestVerifyRun(t *testing.T) {
+	long(t)
 	p := start(t, "dev", "--headless", "--port", "0")
 	history, page := filepath.Join(t.TempDir(), "h.jsonl"), filepath.Join(t.TempDir(), "offsets.html")
 	code, out, errOut, report := exitIncomplete, "", "", verdictReport{}

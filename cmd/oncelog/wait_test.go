@@ -26,6 +26,7 @@ func writeFixture(t *testing.T, content string) (file string) {
 
 // Brokers of each kind start from a fixture, and are waited for. What is missing is said.
 func TestWaitAndSave(t *testing.T) {
+	long(t)
 	file, empty := writeFixture(t, shop), writeFixture(t, "")
 	for _, args := range []string{"--brokers 1", "--brokers 3", "--brokers 3 --processes"} {
 		t.Run(args, func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 )
 
 func TestWhyARecordWasRefused(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--topic", "orders:1", "--set", "message.max.bytes=1000")
 	if code, _, _ := execute(t, strings.Repeat("a", 2000), "produce", "orders", "-b", p.Bootstrap); code != exitFailed {
 		t.Fatalf("produce: exit %d", code)
@@ -46,6 +47,7 @@ func TestWhyARecordWasRefused(t *testing.T) {
 
 // Where nothing was refused, why names what duplicated a batch, and what lost one.
 func TestWhyARecordIsDuplicatedOrLost(t *testing.T) {
+	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--faults", "--brokers", "3", "--topic", "orders:1") // more connections than the proxy's
 	at := strings.TrimPrefix(p.HTTP, "http://")
 	for _, step := range []struct{ in, args string }{

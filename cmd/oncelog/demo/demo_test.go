@@ -14,6 +14,9 @@ import (
 
 // Every demo plays on brokers of its own and comes to what its scenes must come to.
 func TestDemos(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes long; make test-all runs it")
+	}
 	for _, d := range All() {
 		t.Run(d.Name, func(t *testing.T) {
 			asked := ""

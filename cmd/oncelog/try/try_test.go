@@ -13,6 +13,9 @@ const hangs = 4 * time.Minute
 // settingsOf run one of the programs of this test.
 func settingsOf(t *testing.T, program string) Settings {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("runs programs, which takes long; make test-all runs it")
+	}
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

@@ -1,0 +1,20 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/demo"
+)
+
+// TestDemos in package demo plays all demos. This is the command around them.
+func TestDemoRun(t *testing.T) {
+	t.Parallel()
+	code, out, errOut := execute(t, "", "demo", "run", "payments", "--assert-only")
+	if code != exitOK || !strings.Contains(out, "payments") {
+		t.Errorf("exit %d, %s%s", code, out, errOut)
+	}
+	if all, err := new(demoFlags).selected([]string{"all"}); err != nil || len(all) != len(demo.All()) {
+		t.Errorf("all selects %d demos, %v; want %d", len(all), err, len(demo.All()))
+	}
+}
