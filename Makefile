@@ -5,6 +5,7 @@ FUZZTIME ?= 30s
 LEADERSHIPS ?= 2000
 ROUNDS   ?= 40
 SEEDS    ?= $(if $(LONG),1000,300)
+FROM     ?= 1
 KILLS    ?= 20
 RUNS     ?= 20
 BESIDE   ?= 100
@@ -132,9 +133,10 @@ soak: site ## run demos and faults in the playground for ten minutes, and measur
 
 ##@ Judge: cause failures, then check every answer that clients got
 
-# It runs SEEDS simulations, 300 or with LONG=1 a thousand. SEED=n runs only that one and prints its steps.
-sim: ## break networks and disks of three brokers in virtual time; SEED=n repeats one run
-	$(GO) test -count=1 -tags synctests -timeout 30m ./broker/brokertest/sim -seeds $(SEEDS) $(if $(filter-out 0,$(SEED)),-v) -seed $(SEED)
+# It runs SEEDS seeds, 300 or with LONG=1 a thousand, beginning with FROM. SEED=n runs only that one and prints its plan and log.
+# A seed fixes the plan, not the run, so a run that fails is kept in out/sim.
+sim: ## break clusters of 1 to 5 brokers in virtual time, with faults drawn from seeds
+	$(GO) test -C broker/brokertest/sim -count=1 -tags synctests -timeout 60m -from $(FROM) -seeds $(SEEDS) $(if $(filter-out 0,$(SEED)),-v) -seed $(SEED)
 
 # LONG=1 takes ten minutes. MOVES=1 takes three: partitions move, and a fourth broker joins and leaves.
 # GROUPS=1 takes three, too: every 10 s, a coordinator of groups is killed, while a group is upgraded and downgraded.
@@ -161,11 +163,16 @@ baddisk: ## make disks reject writes, then cut the power (needs the right to mou
 	$(GO) test -count=1 -run '^TestBadDisk$$' -v -timeout 15m ./cmd/oncelog -baddisk 20
 
 # The conformance suite or the simulation must find each bug, and must find nothing in the broker without bugs.
-# The bugs are in broker/brokertest/planted.
+# The bugs are in broker/brokertest/planted. BUG=name counts how many of SEEDS seeds, beginning with FROM, find that one.
 planted: ## put known bugs into the broker, and check that the tests find them
 	$(GO) run ./broker/brokertest/planted/overlay bin/planted
+ifdef BUG
+	$(GO) test -C broker/brokertest/sim -count=1 -overlay $(CURDIR)/bin/planted/overlay.json -tags planted,synctests -timeout 60m \
+		-run '^TestHowOftenABugIsFound$$' -bug $(BUG) -from $(FROM) -seeds $(SEEDS)
+else
 	$(GO) test -count=1 -overlay bin/planted/overlay.json -tags planted,synctests -timeout 15m -v \
 		-run '^(TestRulesFindPlantedBugs|TestPlantedBugsAreFound)$$' ./cmd/oncelog ./broker/brokertest/sim
+endif
 
 verify: build ## kill and disconnect clients of BROKERS for MINUTE
 	bin/oncelog verify run --brokers $(BROKERS) --duration $(MINUTE)

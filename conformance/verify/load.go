@@ -237,7 +237,9 @@ func (l *Load) sessions(ctx context.Context, process string, session func(name s
 	l.paced(ctx, 20*time.Millisecond, func() bool {
 		name := fmt.Sprintf("%s/%d", process, n)
 		one := l.born(ctx, process, name)
+		watching := one.closeIfStuck()
 		err = session(name, one)
+		watching()
 		if !one.kept {
 			one.end()
 		}

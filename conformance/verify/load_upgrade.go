@@ -10,7 +10,7 @@ import (
 // upgraders is how many members the group has that changes its protocol.
 const upgraders = 5
 
-// upgradeStep is the time from one member's change of protocol to the next one's.
+// upgradeStep is the time from one member's change of protocol to the next one's, at any pace.
 const upgradeStep = 3 * time.Second
 
 // usesNewProtocol says which protocol a member uses after so many steps. One after the other they
@@ -22,7 +22,7 @@ func usesNewProtocol(member, steps int) bool { return (steps+upgraders-1-member)
 func (l *Load) upgrade(member int) func(ctx context.Context, process string) error {
 	began := time.Now()
 	return func(ctx context.Context, process string) error {
-		now := func() bool { return usesNewProtocol(member, int(time.Since(began)/l.pause(upgradeStep))) }
+		now := func() bool { return usesNewProtocol(member, int(time.Since(began)/upgradeStep)) }
 		modern := false
 		return l.sessions(ctx, process, func(name string, one *life) error {
 			if next := now(); next != modern && !l.calm.Load() {

@@ -112,6 +112,26 @@ func (one *life) close() {
 	}
 }
 
+// leaveTime is how long a client may take to leave.
+const leaveTime = time.Minute
+
+// closeIfStuck closes the client if it is still at work leaveTime after it was asked to leave: an idempotent producer waits
+// forever for a partition without a leader. The caller calls stop when the work has ended.
+func (one *life) closeIfStuck() (stop func()) {
+	working, ended := context.WithCancel(context.Background())
+	unwatch := context.AfterFunc(one.ctx, func() {
+		select {
+		case <-working.Done():
+		case <-time.After(leaveTime):
+			one.close()
+		}
+	})
+	return func() {
+		unwatch()
+		ended()
+	}
+}
+
 // end lets the client leave in its own way.
 func (one *life) end() {
 	if one.timer != nil && one.timer.Stop() {

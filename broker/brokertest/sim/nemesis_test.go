@@ -3,214 +3,205 @@
 package sim_test
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"fmt"
-	"sync"
+	"log/slog"
+	"slices"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/conformance/verify"
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// outside is the host of all clients in the cluster's network.
-const outside = ""
-
-// startTries bounds how often a node is started that does not come up, 300 ms apart.
-const startTries = 100
-
-// A nemesis does to a cluster what a plan says.
+// A nemesis carries out a plan. One goroutine begins and ends all faults, so it needs no mutex.
 type nemesis struct {
+	plan
 	cluster  *brokertest.Cluster
 	recorder *verify.Recorder
+	logger   *slog.Logger
+	counts   counts
+	network  *network
+	machines map[int32]*machine
+	operator *operator
+	ledger   *ledger
+
+	now      time.Duration // in the plan; it stands still while an action runs
+	actions  []action      // that are to come, the next one first
+	lasting  int           // faults, or parts of them, that have not ended
+	lastEnd  time.Time     // of a fault
+	problems []verify.Anomaly
 }
 
-// run carries out a plan and leaves everything whole behind.
-func (n *nemesis) run(ctx context.Context, p plan) error {
-	var errs []error
-	for _, f := range p.faults {
-		time.Sleep(f.after)
+// An action is the beginning or the end of a fault.
+type action struct {
+	at time.Duration
+	do func()
+}
+
+// after schedules an action.
+func (n *nemesis) after(d time.Duration, do func()) {
+	n.actions = append(n.actions, action{n.now + d, do})
+	slices.SortStableFunc(n.actions, func(a, b action) int { return cmp.Compare(a.at, b.at) })
+}
+
+// run carries out the faults up to the end of the plan. Some may still last then.
+func (n *nemesis) run(ctx context.Context) {
+	for _, f := range n.faults {
+		n.after(f.at, func() { n.begin(ctx, f) })
+	}
+	for len(n.actions) > 0 && n.actions[0].at <= n.end {
+		n.sleepUntil(n.actions[0].at)
+		n.runNext()
+	}
+	n.sleepUntil(n.end)
+}
+
+func (n *nemesis) runNext() {
+	next := n.actions[0]
+	n.actions = n.actions[1:]
+	next.do()
+}
+
+// endAll ends the faults that still last.
+func (n *nemesis) endAll() {
+	for len(n.actions) > 0 {
+		n.runNext()
+	}
+}
+
+// sleepUntil waits for a time of the plan. In the middle of a long pause clients get a slow network, which saves CPU time.
+func (n *nemesis) sleepUntil(at time.Duration) {
+	const edge = 2 * time.Second
+	pause := at - n.now
+	n.now = at
+	if pause < 4*edge {
+		time.Sleep(pause)
+		return
+	}
+	time.Sleep(edge)
+	n.network.setClientLatency(idleLatency)
+	time.Sleep(pause - 2*edge)
+	n.network.setClientLatency(latency)
+	time.Sleep(edge)
+}
+
+// hold counts a fault as lasting until the returned function is called.
+func (n *nemesis) hold() (release func()) {
+	if n.lasting++; n.lasting == 1 {
 		n.recorder.Add(verify.Event{Kind: verify.Kill})
-		errs = append(errs, n.commitAll(ctx, f))
-		if p.shares { // from now on, locks last unless there is a new leader
+	}
+	return func() {
+		n.lastEnd = time.Now()
+		if n.lasting--; n.lasting == 0 && n.shares { // from now on, locks last unless there is a new leader
 			n.recorder.Add(verify.Event{Kind: verify.Healed, Within: time.Hour, Each: time.Hour})
 		}
 	}
-	return errors.Join(errs...)
 }
 
-// commitAll carries out a fault and the one beside it.
-func (n *nemesis) commitAll(ctx context.Context, f fault) error {
-	if f.beside == nil {
-		return n.commit(ctx, f)
+// begin begins a fault, and schedules its end.
+func (n *nemesis) begin(ctx context.Context, f fault) {
+	if f.kind.isRequest() {
+		n.logger.Info("begin", "fault", f)
+		n.request(ctx, f)
+		return
 	}
-	var both sync.WaitGroup
-	var other error
-	both.Go(func() { other = n.commit(ctx, *f.beside) })
-	err := n.commit(ctx, f)
-	both.Wait()
-	return errors.Join(err, other)
+	f, directories := n.permitted(ctx, f)
+	n.logger.Info("begin", "fault", f)
+	n.counts[string(f.kind)]++
+	for _, timer := range timers {
+		if min(f.length, n.end-f.at) > timer {
+			n.counts[longerThan(timer)]++
+		}
+	}
+	release := n.hold()
+	ends := n.inject(ctx, f, directories)
+	random, last := f.random(), f.length
+	for _, end := range ends {
+		length := f.length
+		if f.oneByOne && len(ends) > 1 {
+			length += between(random, 0, 1500)
+		}
+		n.after(length, end)
+		last = max(last, length)
+	}
+	n.after(last, func() {
+		n.logger.Info("end", "fault", f)
+		release()
+	})
 }
 
-// commit carries out one fault and ends it.
-func (n *nemesis) commit(ctx context.Context, f fault) error {
-	network, host := n.cluster.Network, brokertest.HostName(f.node)
+// inject causes a fault. Each of the returned functions ends a part of it.
+func (n *nemesis) inject(ctx context.Context, f fault, directories []string) (ends []func()) {
+	m := n.machines[f.node]
 	switch f.kind {
-	case cutOff, deaf, mute, parted, stalled:
-		ways := n.ways(f)
-		for _, w := range ways {
-			network.Cut(w[0], w[1])
-		}
-		time.Sleep(f.length)
-		var err error
+	case cutOff, deaf, mute, parted, split, stalled:
 		if f.asked {
-			err = n.askForOffsets(ctx, f.node)
+			n.after(f.length, func() { n.askForOffsets(ctx, f.node) })
 		}
-		for _, w := range ways {
-			network.Heal(w[0], w[1])
+		for _, l := range linksOf(f, n.nodes()) {
+			ends = append(ends, n.network.cut(l))
 		}
-		return err
 	case slow:
-		for _, to := range n.others(f.node) {
-			network.Slow(host, to, f.delay)
-		}
-		time.Sleep(f.length)
-		n.quick()
-	case faulty, full:
-		if f.kind == full {
-			f.rule = vfs.Rule{Op: vfs.OpWrite, Error: vfs.ENOSPC, Short: f.rule.Short}
-		}
-		n.cluster.Faults(f.node).SetRules(f.rule)
-		time.Sleep(f.length)
-		n.cluster.Faults(f.node).SetRules()
-	case restarted:
-		if err := n.cluster.Stop(f.node); err != nil {
-			return fmt.Errorf("stop node %d: %w", f.node, err)
-		}
-		time.Sleep(f.length)
-		return n.start(ctx, f.node)
-	case killed, unplugged, wiped:
-		n.cluster.Crash(f.node, crashOf(f), f.seed)
-		if f.kind == wiped {
-			n.cluster.Wipe(f.node)
-		}
-		time.Sleep(f.length)
-		return n.start(ctx, f.node)
+		ends = append(ends, n.network.slow(f.node, f.delay))
+	case faulty:
+		ends = append(ends, m.addRule(f.rule))
+	case full:
+		ends = append(ends, m.addRule(vfs.Rule{Op: vfs.OpWrite, Error: vfs.ENOSPC, Short: f.rule.Short}))
+	case slowReads:
+		ends = append(ends, m.addRule(vfs.Rule{Op: vfs.OpRead, Delay: f.delay}))
+	case slowSyncs:
+		ends = append(ends, m.addRule(vfs.Rule{Op: vfs.OpSync, Delay: f.delay}))
 	case killedAll, cutAll:
-		for _, node := range nodes {
-			n.cluster.Crash(node, crashOf(f), f.seed)
+		for _, node := range n.nodes() {
+			ends = append(ends, n.takeDown(ctx, n.machines[node], f, nil))
 		}
-		time.Sleep(f.length)
-		return n.start(ctx, nodes...)
-	}
-	return nil
-}
-
-// latency is how long it takes from clients to nodes and back. Were there none,
-// a client that asks again at once would keep time from passing.
-const latency = 4 * time.Millisecond
-
-// quick ends all slowness of the network.
-func (n *nemesis) quick() {
-	for _, node := range nodes {
-		host := brokertest.HostName(node)
-		for _, other := range n.others(node)[1:] {
-			n.cluster.Network.Slow(host, other, 0)
-		}
-		n.cluster.Network.Slow(host, outside, latency)
-		n.cluster.Network.Slow(outside, host, latency)
-	}
-}
-
-func crashOf(f fault) vfs.CrashMode {
-	if f.kind == unplugged || f.kind == cutAll {
-		return f.mode
-	}
-	return vfs.Killed
-}
-
-// others are the hosts that a node speaks with.
-func (n *nemesis) others(node int32) []string {
-	all := []string{outside}
-	for _, other := range nodes {
-		if other != node {
-			all = append(all, brokertest.HostName(other))
-		}
-	}
-	return all
-}
-
-// ways lists the directions that a fault cuts.
-func (n *nemesis) ways(f fault) (ways [][2]string) {
-	host := brokertest.HostName(f.node)
-	others := n.others(f.node)
-	switch f.kind {
-	case parted:
-		others = []string{brokertest.HostName(f.other)}
-	case stalled:
 	default:
-		others = others[1:]
+		ends = append(ends, n.takeDown(ctx, m, f, directories))
 	}
-	for _, other := range others {
-		if f.kind != deaf {
-			ways = append(ways, [2]string{host, other})
-		}
-		if f.kind != mute {
-			ways = append(ways, [2]string{other, host})
-		}
-	}
-	return ways
+	return ends
 }
 
-// start starts nodes together, and again those whose disk or whose majority is
-// not there yet.
-func (n *nemesis) start(ctx context.Context, which ...int32) error {
-	errs := make([]error, len(which))
-	var all sync.WaitGroup
-	for i, node := range which {
-		all.Go(func() {
-			for range startTries {
-				if errs[i] = n.cluster.Start(ctx, node); errs[i] == nil {
-					return
-				}
-				time.Sleep(300 * time.Millisecond)
-			}
-		})
+// takeDown ends a broker as a fault says. The returned function starts it again, unless another fault keeps it down.
+func (n *nemesis) takeDown(ctx context.Context, m *machine, f fault, directories []string) (end func()) {
+	switch f.kind {
+	case restarted:
+		n.check("shut down", m.shutDown())
+	case unplugged, cutAll:
+		m.crash(f.mode, f.seed)
+	default:
+		m.crash(vfs.Killed, f.seed)
 	}
-	all.Wait()
-	return errors.Join(errs...)
+	if f.kind == wiped {
+		m.wipe()
+	}
+	for _, name := range directories {
+		n.check("remove a directory", m.remove(name))
+	}
+	m.holds++
+	return func() {
+		if m.holds--; m.holds == 0 {
+			m.start(ctx)
+		}
+	}
 }
 
-// askForOffsets is a client that still takes a node for the coordinator of its group. What the node answers goes into the history.
-func (n *nemesis) askForOffsets(ctx context.Context, node int32) error {
-	older := kversion.Stable()
-	older.SetMaxKeyVersion(int16(kmsg.OffsetFetch), 7) // it names topics, and has one group
-	dial := n.cluster.Network.Host(outside).Dial
-	client, err := kgo.NewClient(kgo.SeedBrokers(n.cluster.Addresses()[node-1]), kgo.Dialer(dial), kgo.MaxVersions(older))
+// check records an error as the anomaly broken.
+func (n *nemesis) check(what string, err error) {
 	if err != nil {
-		return err
+		n.problems = append(n.problems, anomaly("broken", "%s: %v", what, err))
 	}
-	defer client.Close()
-	for _, group := range []string{"sim-readers", "sim-etl"} {
-		asked := n.recorder.Now()
-		answer, err := (&kmsg.OffsetFetchRequest{Group: group, RequireStable: true}).RequestWith(ctx, client.SeedBrokers()[0])
-		if err != nil {
-			return fmt.Errorf("ask node %d for the offsets of %s: %w", node, group, err)
-		}
-		for _, topic := range answer.Topics {
-			for _, p := range topic.Partitions {
-				if answer.ErrorCode == 0 && p.ErrorCode == 0 {
-					n.recorder.Add(verify.Event{
-						Kind: verify.Position, Process: "latecomer", Since: asked, Group: group, Topic: topic.Topic, Partition: p.Partition, Offset: p.Offset,
-					})
-				}
-			}
+}
+
+// calmTime is how long all brokers must have run without a fault before an operator believes what they report.
+const calmTime = 3 * time.Second
+
+// isCalm reports whether all brokers have run without a fault for calmTime.
+func (n *nemesis) isCalm() bool {
+	for _, m := range n.machines {
+		if m.server() == nil || time.Since(m.started) < calmTime {
+			return false
 		}
 	}
-	return nil
+	return n.lasting == 0 && time.Since(n.lastEnd) >= calmTime
 }

@@ -6,158 +6,191 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/oncelog/oncelog/conformance/verify"
-	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// nodes are all there are.
-var nodes = []int32{1, 2, 3}
-
-// A kind is one way in which a node, or its net or disk, goes wrong.
-type kind string
-
-const (
-	cutOff    kind = "cut off"       // nothing passes between the node and the others
-	deaf      kind = "deaf"          // nothing reaches the node from the others
-	mute      kind = "mute"          // nothing reaches the others from the node
-	parted    kind = "parted"        // nothing passes between the node and one other
-	stalled   kind = "stalled"       // the node and everybody else, clients too, hear nothing of each other
-	slow      kind = "slow"          // all that the node sends arrives late
-	restarted kind = "restarted"     // the node is asked to stop, and started again
-	killed    kind = "killed"        // the node's process is killed, and started again
-	unplugged kind = "power cut"     // and what was not synced is gone
-	wiped     kind = "disk emptied"  // the process is killed, and nothing is left of what it wrote
-	faulty    kind = "disk errors"   // some of the node's writes, syncs or truncations fail
-	full      kind = "disk full"     // nothing more can be written to the node's disk
-	killedAll kind = "all killed"    // every process
-	cutAll    kind = "all power cut" // every node
-)
-
-// A fault is what happens to one node for a while.
-type fault struct {
-	after  time.Duration // the end of the fault before it
-	kind   kind
-	node   int32
-	other  int32 // of parted
-	length time.Duration
-	delay  time.Duration // of slow
-	rule   vfs.Rule      // of faulty and full
-	mode   vfs.CrashMode // of a power cut
-	seed   uint64        // of a power cut
-	asked  bool          // of cutOff: at its end, a client asks the node for the offsets of groups
-	beside *fault        // begins with it, on another node
+// A world is the cluster of a run.
+type world struct {
+	brokers       int
+	grown         bool // it began as one broker
+	replicas      int  // of new topics
+	coordinators  int  // replicas of the coordinators' topics
+	fewest        int  // replicas that a move leaves
+	minInSync     int
+	synced        bool // oncelog.fsync=always
+	smallSegments bool // of the coordinators' topics, so that replicas of these need snapshots
+	rebalances    bool // the controller elects the preferred leaders every 3 s
+	maxDelay      int  // in milliseconds, between two brokers; each direction has its own
 }
 
-func (f fault) String() string {
-	text := fmt.Sprintf("+%v %s", f.after, f.kind)
-	switch f.kind {
-	case killedAll, cutAll:
-	case parted:
-		text += fmt.Sprintf(" nodes %d and %d", f.node, f.other)
-	default:
-		text += fmt.Sprintf(" node %d", f.node)
-	}
-	switch f.kind {
-	case slow:
-		text += fmt.Sprintf(" by %v", f.delay)
-	case faulty:
-		text += fmt.Sprintf(" %v after %d, %d times, %v, %d bytes written", f.rule.Op, f.rule.After, f.rule.Times, f.rule.Error, f.rule.Short)
-	case unplugged, cutAll:
-		text += fmt.Sprintf(" in mode %d of seed %d", f.mode, f.seed)
-	}
-	text += fmt.Sprintf(" for %v", f.length)
-	if f.beside != nil {
-		text += ", beside it" + strings.TrimPrefix(f.beside.String(), fmt.Sprintf("+%v", f.beside.after))
-	}
-	return text
+// A workload is the clients of a run.
+type workload struct {
+	clients  []string // processes of package verify
+	tidies   bool     // there is a tidier
+	aborts   bool     // there is an aborter
+	shares   bool     // there is a share group
+	upgrades bool     // there is a group that changes to the protocol of KIP-848 and back
+	mishaps  verify.Mishaps
 }
 
-// A plan is all that a seed decides: what happens to the nodes, and which
-// clients there are. The same seed gives the same plan; who runs when within
-// the same moment is up to Go.
+// A plan is all that a seed decides. The same seed gives the same plan, but not the same run: Go's scheduler orders what happens at
+// the same moment, and brokers and clients have random numbers of their own.
 type plan struct {
-	seed    uint64
-	synced  bool // fsync=always: power cuts take nothing that was promised
-	clients []string
-	tidies  bool // there is a tidier
-	shares  bool // there are workers of a share group
-	mishaps verify.Mishaps
-	faults  []fault
+	seed uint64
+	world
+	workload
+	faults []fault
+	end    time.Duration // when the faults end that still last, and a healthy majority is left alone
 }
 
 func (p plan) String() string {
 	var s strings.Builder
-	fmt.Fprintf(&s, "fsync always: %v; clients %v, a tidier: %v, a share group: %v, mishaps: %+v",
-		p.synced, p.clients, p.tidies, p.shares, p.mishaps)
+	fmt.Fprintf(&s, "seed %d: %+v\n%+v", p.seed, p.world, p.workload)
 	for _, f := range p.faults {
 		fmt.Fprintf(&s, "\n  %v", f)
 	}
+	fmt.Fprintf(&s, "\n  at %v: a healthy majority is left alone", p.end)
 	return s.String()
+}
+
+// planOf returns the plan of a seed.
+func planOf(seed uint64) plan { return planIn(worldOf(seed), seed) }
+
+// planIn returns the plan of a seed for a given world.
+func planIn(w world, seed uint64) plan {
+	r := rand.New(rand.NewPCG(seed, 5))
+	p := plan{seed: seed, world: w, workload: workloadOf(r)}
+	p.drawFaults(r)
+	if seed%4 == 0 { // in turn, so that any range of seeds has its share of the longest, which are few because they are costly
+		turns := []int{0, 1, 2, 0, 1, 3, 0, 1, 2}
+		p.prolong(r, timers[turns[seed/4%uint64(len(turns))]])
+	}
+	return p
+}
+
+func worldOf(seed uint64) world {
+	r := rand.New(rand.NewPCG(seed, 4))
+	w := world{brokers: oneOf(r, 1, 2, 3, 3, 3, 3, 3, 4, 4, 5, 5, 5)}
+	w.grown = w.brokers > 1 && r.IntN(6) == 0
+	w.fewest = min(w.brokers, oneOf(r, 1, 1, 2, 2, 3, 3, 3, 4, 5))
+	w.replicas = w.fewest + r.IntN(w.brokers-w.fewest+1)
+	w.coordinators = w.fewest + r.IntN(w.brokers-w.fewest+1)
+	w.minInSync = 1 + r.IntN(2)
+	w.synced = r.IntN(3) == 0
+	w.smallSegments = r.IntN(2) == 0
+	w.rebalances = r.IntN(4) == 0
+	w.maxDelay = oneOf(r, 0, 2, 10, 10, 30)
+	return w
+}
+
+// nodes returns the ids of all brokers.
+func (w world) nodes() (all []int32) {
+	for i := range w.brokers {
+		all = append(all, int32(i+1))
+	}
+	return all
+}
+
+// properties returns the settings of the brokers.
+func (w world) properties() map[string]string {
+	all := map[string]string{
+		"log.cleaner.backoff.ms": "500", "log.retention.check.interval.ms": "1000",
+		"group.share.min.record.lock.duration.ms": "1000", "group.share.assignment.interval.ms": "0",
+		"default.replication.factor": strconv.Itoa(w.replicas), "min.insync.replicas": strconv.Itoa(w.minInSync),
+		"offsets.topic.replication.factor": strconv.Itoa(w.coordinators),
+	}
+	for _, topic := range []string{"transaction.state.log", "share.coordinator.state.topic"} {
+		all[topic+".replication.factor"] = strconv.Itoa(w.coordinators)
+		all[topic+".min.isr"] = strconv.Itoa(w.minInSync)
+	}
+	for _, group := range []string{"group.share", "group.consumer"} {
+		all[group+".min.heartbeat.interval.ms"], all[group+".heartbeat.interval.ms"] = "1000", "1000"
+		all[group+".min.session.timeout.ms"], all[group+".session.timeout.ms"] = "6000", "6000"
+	}
+	if w.synced {
+		all["oncelog.fsync"] = "always"
+	}
+	if w.rebalances {
+		all["leader.imbalance.check.interval.seconds"] = "3"
+	}
+	return all
 }
 
 // busy is much to happen to clients.
 var busy = verify.Mishaps{Lifetime: 4 * time.Second, Zombies: 1.0 / 10, Late: 1.0 / 20, Lost: 1.0 / 30}
 
-// planOf makes the plan of a seed.
-func planOf(seed uint64) plan {
-	r := rand.New(rand.NewPCG(seed, 5))
-	p := plan{seed: seed, synced: r.IntN(2) == 0, tidies: r.IntN(3) == 0}
-	p.clients = []string{"idempotent-0", "etl-0", []string{"tv2-0", "tv2-1", "tv1-0"}[r.IntN(3)]}
+func workloadOf(r *rand.Rand) workload {
+	w := workload{tidies: r.IntN(3) == 0, aborts: r.IntN(3) == 0, shares: r.IntN(4) == 0, upgrades: r.IntN(4) == 0}
+	w.clients = []string{"idempotent-0", "etl-0", oneOf(r, "tv2-0", "tv2-1", "tv1-0")}
 	for _, also := range []string{"idempotent-1", "etl-1", "tv2-0", "tv1-0", "member-0", "member-1"} {
-		if r.IntN(4) == 0 && !slices.Contains(p.clients, also) {
-			p.clients = append(p.clients, also)
+		if r.IntN(4) == 0 && !slices.Contains(w.clients, also) {
+			w.clients = append(w.clients, also)
 		}
 	}
 	if r.IntN(3) == 0 {
-		p.mishaps = busy
+		w.mishaps = busy
 	}
-	for range 3 + r.IntN(4) {
-		f := faultOf(r, p.synced, nodes)
-		if !f.kind.ofAll() && r.IntN(5) == 0 {
-			beside := faultOf(r, p.synced, slices.DeleteFunc(slices.Clone(nodes), func(n int32) bool { return n == f.node }))
-			if !beside.kind.ofAll() {
-				f.beside = &beside
+	return w
+}
+
+// enabledKinds draws the kinds of a run. Each is listed as often as its rate says. Many kinds are missing, so that the others meet
+// more often than they would in a mix of all.
+func (w world) enabledKinds(r *rand.Rand) (enabled []kind) {
+	oneIn := 1 + r.IntN(4)
+	for len(enabled) == 0 {
+		for _, k := range kinds {
+			possible := (w.brokers > 1 || !k.kind.needsPeers()) && (w.synced || k.kind != cutAll)
+			if possible && (r.IntN(oneIn) == 0 || k.weight > 3 && r.IntN(3) == 0) {
+				enabled = append(enabled, slices.Repeat([]kind{k.kind}, k.weight*(1+r.IntN(4)))...)
 			}
 		}
+	}
+	return enabled
+}
+
+// drawFaults sets the faults and the end. A fault begins during the ones before it, or after their end.
+func (p *plan) drawFaults(r *rand.Rand) {
+	enabled, overlap := p.enabledKinds(r), oneOf(r, 0.2, 0.5, 0.7, 0.9)
+	var at, allEnded time.Duration
+	for horizon := between(r, 5000, 14000); at < horizon && len(p.faults) < 24; {
+		switch {
+		case r.Float64() < overlap:
+			at += between(r, 0, oneOf(r, 50, 400, 1500))
+		case r.IntN(5) == 0: // enough for replicas to count as recovered
+			at = max(at, allEnded) + calmTime + between(r, 500, 2000)
+		default:
+			at = max(at, allEnded) + between(r, 0, 1200)
+		}
+		f := faultOf(r, oneOf(r, enabled...), p.brokers)
+		f.at = at
+		allEnded = max(allEnded, at+f.length)
 		p.faults = append(p.faults, f)
 	}
-	if r.IntN(2) == 0 {
-		p.forget(r)
-	}
-	p.shares = r.IntN(4) == 0
-	return p
+	p.end = at + between(r, 0, 3000)
 }
 
-// forget has one node forget what it answered for, once: two that did are a majority
-// that did.
-func (p *plan) forget(r *rand.Rand) {
-	f := &p.faults[r.IntN(len(p.faults))]
-	f.beside, f.kind = nil, wiped
-	if !p.synced && r.IntN(2) == 0 {
-		f.kind = unplugged
-	}
-}
+// timers are the brokers' times that long faults outlast: the wait for missing voters, the session of a broker,
+// replica.lag.time.max.ms, and the lease of a leader.
+var timers = []time.Duration{5 * time.Second, 9 * time.Second, 30 * time.Second, 72 * time.Second}
 
-func (k kind) ofAll() bool { return k == killedAll || k == cutAll }
-
-// faultOf chooses a fault of one of some nodes.
-func faultOf(r *rand.Rand, synced bool, among []int32) fault {
-	kinds := []kind{cutOff, cutOff, deaf, mute, parted, stalled, slow, restarted, killed, killed, faulty, faulty, full, killedAll}
-	if synced {
-		kinds = append(kinds, unplugged, unplugged, cutAll)
+// prolong pauses the plan after one of its faults for longer than a timer. All faults that last at that moment become so much longer.
+func (p *plan) prolong(r *rand.Rand, timer time.Duration) {
+	lasting := slices.DeleteFunc(slices.Clone(p.faults), func(f fault) bool { return f.kind.isRequest() })
+	if len(lasting) == 0 {
+		return
 	}
-	f := fault{
-		after: time.Duration(r.IntN(1200)) * time.Millisecond, kind: kinds[r.IntN(len(kinds))], node: among[r.IntN(len(among))],
-		length: time.Duration(100+r.IntN(2400)) * time.Millisecond, delay: time.Duration(1+r.IntN(400)) * time.Millisecond,
-		mode: []vfs.CrashMode{vfs.Lost, vfs.Partly, vfs.Torn, vfs.Prefix}[r.IntN(4)], seed: r.Uint64(),
+	from, pause := oneOf(r, lasting...).at, timer+between(r, 1000, 4000)
+	for i := range p.faults {
+		switch f := &p.faults[i]; {
+		case f.at > from:
+			f.at += pause
+		case f.at+f.length > from:
+			f.length += pause
+		}
 	}
-	f.other = f.node%3 + 1
-	f.rule = vfs.Rule{
-		Op: []vfs.Op{vfs.OpWrite, vfs.OpWrite, vfs.OpSync, vfs.OpTruncate}[r.IntN(4)], After: r.IntN(20), Times: 1 + r.IntN(3),
-		Error: []error{vfs.ENOSPC, vfs.EIO}[r.IntN(2)], Short: r.IntN(100),
-	}
-	return f
+	p.end += pause
 }

@@ -3,13 +3,17 @@
 package sim_test
 
 import (
+	"flag"
+	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/oncelog/oncelog/broker/brokertest/planted"
+	"github.com/oncelog/oncelog/log/vfs"
 )
+
+var countedBug = flag.String("bug", "", "the planted bug for TestHowOftenABugIsFound")
 
 // plantedSeeds bounds how many seeds a bug may need to show.
 const plantedSeeds = 150
@@ -18,43 +22,57 @@ const plantedSeeds = 150
 // simulation to find it, and none where none is planted.
 func TestPlantedBugsAreFound(t *testing.T) {
 	defer planted.Choose("")
-	for _, chosen := range append([]planted.Bug{{Name: "none", Simulated: true}}, planted.Bugs...) {
-		if !chosen.Simulated {
+	planted.Choose("none")
+	t.Run("none", func(t *testing.T) {
+		for seed := range uint64(5) {
+			simulate(t, planFor("none", seed+1)).report(t)
+		}
+	})
+	for _, bug := range planted.Bugs {
+		if !bug.Simulated {
 			continue
 		}
-		name, most, none := chosen.Name, uint64(plantedSeeds), chosen.Edits == nil
-		planted.Choose(name)
-		if none {
-			most = 5
-		}
-		t.Run(name, func(t *testing.T) {
+		planted.Choose(bug.Name)
+		t.Run(bug.Name, func(t *testing.T) {
 			began := time.Now()
-			for seed := uint64(1); seed <= most; seed++ {
-				v := simulate(t, planFor(name, seed))
-				if len(v.Anomalies) == 0 {
-					continue
+			for seed := uint64(1); seed <= plantedSeeds; seed++ {
+				if o := simulate(t, planFor(bug.Name, seed)); len(o.anomalies) > 0 {
+					t.Logf("found by seed %d in %v: %s", seed, time.Since(began).Round(time.Millisecond), namesOf(o.anomalies))
+					return
 				}
-				var names []string
-				for _, a := range v.Anomalies {
-					names = append(names, a.Name)
-				}
-				slices.Sort(names)
-				t.Logf("found by seed %d in %v: %s", seed, time.Since(began).Round(time.Millisecond), strings.Join(slices.Compact(names), ", "))
-				if none {
-					report(t, seed, v)
-				}
-				return
 			}
-			if !none {
-				t.Errorf("not found in %d seeds", most)
-			}
+			t.Errorf("not found in %d seeds", plantedSeeds)
 		})
 	}
 }
 
-// planFor is a plan in which a bug can show: there is what it breaks.
+// TestHowOftenABugIsFound counts the seeds that find the bug named by -bug with their plain plans.
+func TestHowOftenABugIsFound(t *testing.T) {
+	if *countedBug == "" {
+		t.Skip("it needs -bug")
+	}
+	if !slices.ContainsFunc(planted.Bugs, func(b planted.Bug) bool { return b.Name == *countedBug }) {
+		t.Fatalf("there is no planted bug %q", *countedBug)
+	}
+	defer planted.Choose("")
+	planted.Choose(*countedBug)
+	found := 0
+	n := eachSeed(t, func(_ *testing.T, o *outcome) {
+		if len(o.anomalies) > 0 {
+			found++
+			fmt.Printf("seed %d: %s\n", o.plan.seed, namesOf(o.anomalies))
+		}
+	})
+	fmt.Printf("%s: found by %d of %d seeds\n", *countedBug, found, n)
+	if found == 0 {
+		t.Error("the bug was not found")
+	}
+}
+
+// planFor is a plan in which a bug shows soon: three brokers, and the workload that the bug breaks.
 func planFor(name string, seed uint64) plan {
-	p := planOf(seed)
+	w := worldOf(seed)
+	p := planIn(world{brokers: 3, replicas: 3, coordinators: 3, fewest: 3, minInSync: 2, synced: w.synced, maxDelay: w.maxDelay}, seed)
 	switch name {
 	case "none":
 		p.shares = seed%2 == 0
@@ -65,14 +83,16 @@ func planFor(name string, seed uint64) plan {
 		p.shares, p.faults = true, nil
 	case "deliveries-forgotten":
 		p.shares = true
-		p.faults = []fault{{after: 5 * time.Second, kind: killed, node: nodes[seed%3], length: time.Second}}
+		p.faults = []fault{{at: 5 * time.Second, kind: killed, node: int32(1 + seed%3), length: time.Second}}
+		p.end = 7 * time.Second
 	case "log-start-forgotten":
 		p.tidies = true
 	case "duplicate-accepted", "zombie-accepted", "marker-twice":
 		p.mishaps = busy
 	case "fsync-skipped":
 		p.synced = true
-		p.faults = append(p.faults, fault{after: time.Second, kind: cutAll, length: time.Second})
+		p.faults = []fault{{at: 2 * time.Second, kind: cutAll, mode: vfs.Lost, length: time.Second}}
+		p.end = 4 * time.Second
 	case "fence-ignored":
 		p.deposeEach()
 	}
@@ -81,11 +101,10 @@ func planFor(name string, seed uint64) plan {
 
 // deposeEach cuts off each node in turn, for so long that groups commit at another coordinator, and then asks it for their offsets.
 func (p *plan) deposeEach() {
-	p.clients = []string{"idempotent-0", "tv2-0", "etl-0", "member-0"}
-	p.shares = false
-	p.mishaps = busy
-	p.faults = nil
-	for _, node := range nodes {
-		p.faults = append(p.faults, fault{after: 2 * time.Second, kind: cutOff, node: node, length: 10 * time.Second, asked: true})
+	p.workload = workload{clients: []string{"idempotent-0", "tv2-0", "etl-0", "member-0"}, mishaps: busy}
+	p.faults, p.end = nil, 0
+	for _, node := range p.nodes() {
+		p.faults = append(p.faults, fault{at: p.end + 2*time.Second, kind: cutOff, node: node, length: 7 * time.Second, asked: true})
+		p.end += 9 * time.Second
 	}
 }

@@ -3,9 +3,13 @@
 package sim_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
+	"testing/synctest"
+	"time"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/conformance/verify"
@@ -14,51 +18,55 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// dataFolder is where a broker of brokertest keeps its partitions.
-const dataFolder = "data"
-
-// compareReplicas ends all brokers at one moment and holds the replicas of every
-// partition against each other: replica-differs, and
-// replica-behind for one that has not come to the end of the log.
-func compareReplicas(c *brokertest.Cluster) (found []verify.Anomaly, err error) {
-	for _, node := range nodes {
-		c.Crash(node, vfs.Killed, 0)
+// compareReplicas ends all brokers at one moment and compares the replicas of every partition: replica-differs, replica-behind for
+// one that does not reach the end of the log, and replica-misplaced if other nodes hold it than the metadata says.
+func (n *nemesis) compareReplicas(ctx context.Context) (found []verify.Anomaly, err error) {
+	states, err := n.look(ctx, n.nodes())
+	if err != nil {
+		return nil, err
 	}
-	holders := make(map[string]int) // of a partition's folder
-	for _, node := range nodes {
-		names, err := compare.Partitions(c.Faults(node), dataFolder)
+	n.cluster.Network.HealAll() // without delays, no entry is on its way at the end
+	time.Sleep(2 * time.Second) // followers learn of the last commit within one
+	synctest.Wait()
+	for _, node := range n.nodes() {
+		n.machines[node].crash(vfs.Killed, 0)
+	}
+	holders := map[string][]int32{} // by directory
+	for _, node := range n.nodes() {
+		names, err := compare.Partitions(n.cluster.Faults(node), dataDirectory)
 		if err != nil {
 			return nil, err
 		}
 		for _, name := range names {
-			holders[name]++
+			holders[name] = append(holders[name], node)
 		}
 	}
-	for name, count := range holders {
-		if count != len(nodes) {
-			found = append(found, anomaly("replica-behind", "partition %s is on %d nodes, want %d", name, count, len(nodes)))
+	for _, p := range sorted(states) {
+		s := states[p]
+		if !slices.Equal(holders[s.directory], slices.Sorted(slices.Values(s.replicas))) {
+			found = append(found, anomaly("replica-misplaced", "%v is on the nodes %v, want %v", p, holders[s.directory], s.replicas))
 			continue
 		}
-		report, err := compareFolders(c, name)
+		report, err := compareDirectories(n.cluster, s.directory, s.replicas)
 		if err != nil {
-			return found, fmt.Errorf("%s: %w", name, err)
+			return found, fmt.Errorf("%v: %w", p, err)
 		}
 		for _, d := range report.Differences {
-			found = append(found, anomaly("replica-differs", "%s: %v", name, d))
+			found = append(found, anomaly("replica-differs", "%v: %v", p, d))
 		}
 		if !report.Settled {
-			found = append(found, anomaly("replica-behind", "%s: %+v", name, report.Positions))
+			found = append(found, anomaly("replica-behind", "%v: %+v", p, report.Positions))
 		}
 	}
 	return found, nil
 }
 
-func compareFolders(c *brokertest.Cluster, name string) (report compare.Report, err error) {
+func compareDirectories(c *brokertest.Cluster, name string, nodes []int32) (report compare.Report, err error) {
 	var replicas []compare.Replica
 	for _, node := range nodes {
-		l, err := log.Open(filepath.Join(dataFolder, name), log.Config{}, log.Options{FS: c.Faults(node)})
-		if err != nil {
-			return report, err
+		l, openErr := log.Open(filepath.Join(dataDirectory, name), log.Config{}, log.Options{FS: c.Faults(node)})
+		if openErr != nil {
+			return report, openErr
 		}
 		defer func() { err = errors.Join(err, l.Close()) }()
 		replicas = append(replicas, compare.Replica{Name: brokertest.HostName(node), Log: l})

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -23,8 +24,10 @@ const (
 
 // tidyTopics have small segments, so that there is much to clean.
 var tidyTopics = map[string]map[string]string{
-	compacted: {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0.01", "delete.retention.ms": "1000", "internal.segment.bytes": "600"},
-	trimmed:   {"internal.segment.bytes": "600"},
+	compacted: {
+		"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0.01", "delete.retention.ms": "1000", "internal.segment.bytes": "600",
+	},
+	trimmed: {"internal.segment.bytes": "600"},
 }
 
 // A written is a record that was handed to the client.
@@ -37,33 +40,43 @@ type written struct {
 // meanwhile, and has records deleted. It goes on through whatever happens.
 type tidier struct {
 	client  *kgo.Client
+	options []kgo.Opt
 	random  *rand.Rand
 	written []*written
 	asked   int64 // the highest log start of trimmed that was asked for
 	told    int64 // and that was told
 }
 
-func newTidier(ctx context.Context, seed uint64, options ...kgo.Opt) (*tidier, error) {
+func newTidier(ctx context.Context, seed uint64, options []kgo.Opt) (*tidier, error) {
+	for topic, configs := range tidyTopics {
+		if err := createTopic(ctx, topic, configs, options); err != nil {
+			return nil, err
+		}
+	}
+	client, err := kgo.NewClient(options...)
+	return &tidier{client: client, options: options, random: rand.New(rand.NewPCG(seed, 6))}, err
+}
+
+// createTopic creates a topic with one partition.
+func createTopic(ctx context.Context, topic string, configs map[string]string, options []kgo.Opt) error {
 	client, err := kgo.NewClient(options...)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	w := &tidier{client: client, random: rand.New(rand.NewPCG(seed, 6))}
-	for topic, configs := range tidyTopics {
-		all := make(map[string]*string)
-		for name, value := range configs {
-			all[name] = &value
-		}
-		if _, err := kadm.NewClient(client).CreateTopic(ctx, 1, -1, all, topic); err != nil {
-			client.Close()
-			return nil, fmt.Errorf("create %s: %w", topic, err)
-		}
+	defer client.Close()
+	all := make(map[string]*string)
+	for name, value := range configs {
+		all[name] = &value
 	}
-	return w, nil
+	if _, err := kadm.NewClient(client).CreateTopic(ctx, 1, -1, all, topic); err != nil {
+		return fmt.Errorf("create %s: %w", topic, err)
+	}
+	return nil
 }
 
 // run works until ctx ends.
-func (w *tidier) run(ctx context.Context) {
+func (w *tidier) run(ctx context.Context) error {
+	context.AfterFunc(ctx, w.client.Close) // which fails the records that are in flight
 	for n := 0; ctx.Err() == nil; n++ {
 		w.write(ctx, compacted, fmt.Sprint("key ", w.random.IntN(6)), fmt.Sprintf("compacted %d", n), w.random.IntN(6) == 0)
 		w.write(ctx, trimmed, "", fmt.Sprintf("trimmed %d", n), false)
@@ -72,6 +85,7 @@ func (w *tidier) run(ctx context.Context) {
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
+	return nil
 }
 
 func (w *tidier) write(ctx context.Context, topic, key, value string, tombstone bool) {
@@ -94,21 +108,16 @@ func (w *tidier) trim(ctx context.Context) {
 			upTo = max(upTo, one.offset)
 		}
 	}
-	var offsets kadm.Offsets
-	offsets.AddOffset(trimmed, 0, upTo, -1)
 	w.asked = max(w.asked, upTo)
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	answers, err := kadm.NewClient(w.client).DeleteRecords(ctx, offsets)
-	if answer, ok := answers.Lookup(trimmed, 0); ok && err == nil && answer.Err == nil {
+	if deleteRecords(ctx, w.client, trimmed, upTo) == nil {
 		w.told = max(w.told, upTo)
 	}
 }
 
 // judge compares what is left with what was written.
-func (w *tidier) judge(ctx context.Context, options ...kgo.Opt) (found []verify.Anomaly, err error) {
+func (w *tidier) judge(ctx context.Context) (found []verify.Anomaly, err error) {
 	for topic := range tidyTopics {
-		start, seen, err := readAgain(ctx, topic, options...)
+		start, seen, err := readAgain(ctx, topic, kgo.ReadUncommitted(), w.options)
 		if err != nil {
 			return nil, err
 		}
@@ -147,7 +156,8 @@ func (w *tidier) judgeCompacted(seen map[int64]*kgo.Record) (found []verify.Anom
 	}
 	for key, one := range acked {
 		if newest[key]-1 < one.offset && one.value != "" {
-			found = append(found, anomaly("lost-write", "%s: %s=%s, acknowledged at %d, and the newest of the key is at %d", compacted, key, one.value, one.offset, newest[key]-1))
+			found = append(found, anomaly("lost-write", "%s: %s=%s, acknowledged at %d, and the newest of the key is at %d",
+				compacted, key, one.value, one.offset, newest[key]-1))
 		}
 		if newest[key]-1 < one.offset && newest[key] > 0 {
 			found = append(found, anomaly("vanished", "%s: %s was deleted at %d, and is at %d", compacted, key, one.offset, newest[key]-1))
@@ -176,7 +186,8 @@ func (w *tidier) judgeTrimmed(start int64, seen map[int64]*kgo.Record) (found []
 		at, ok := where[one.value]
 		delete(where, one.value)
 		if one.offset >= start && (!ok || at != one.offset) {
-			found = append(found, anomaly("lost-write", "%s: %s, acknowledged at %d, is at %d (%v); the log begins at %d", trimmed, one.value, one.offset, at, ok, start))
+			found = append(found, anomaly("lost-write", "%s: %s, acknowledged at %d, is at %d (%v); the log begins at %d",
+				trimmed, one.value, one.offset, at, ok, start))
 		}
 	}
 	for value, offset := range where {
@@ -185,25 +196,29 @@ func (w *tidier) judgeTrimmed(start int64, seen map[int64]*kgo.Record) (found []
 	return found
 }
 
-// readAgain reads a topic whose leader may not be elected yet.
-func readAgain(ctx context.Context, topic string, options ...kgo.Opt) (start int64, seen map[int64]*kgo.Record, err error) {
-	for range 50 {
-		if start, seen, err = readWhole(ctx, topic, options...); err == nil {
+// readAgain reads a topic whose leader may change, or whose log start may rise.
+func readAgain(ctx context.Context, topic string, level kgo.IsolationLevel, options []kgo.Opt) (int64, map[int64]*kgo.Record, error) {
+	for attempt := 1; ; attempt++ {
+		start, seen, err := readWhole(ctx, topic, level, options)
+		if err == nil {
 			return start, seen, nil
 		}
-		time.Sleep(200 * time.Millisecond)
+		if attempt == 10 {
+			return 0, nil, fmt.Errorf("read %s: %w", topic, err)
+		}
+		time.Sleep(time.Second)
 	}
-	return 0, nil, fmt.Errorf("read %s: %w", topic, err)
 }
 
-// readWhole reads the only partition of a topic.
-func readWhole(ctx context.Context, topic string, options ...kgo.Opt) (start int64, seen map[int64]*kgo.Record, err error) {
-	client, err := kgo.NewClient(append(options, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().AtStart()}}))...)
+// readWhole returns the log start of a topic's only partition, and its records by offset, without markers and probes.
+func readWhole(ctx context.Context, topic string, level kgo.IsolationLevel, options []kgo.Opt) (int64, map[int64]*kgo.Record, error) {
+	client, err := kgo.NewClient(append(slices.Clip(options),
+		kgo.FetchIsolationLevel(level), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NoResetOffset()))...)
 	if err != nil {
 		return 0, nil, err
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	admin := kadm.NewClient(client)
 	starts, err := admin.ListStartOffsets(ctx, topic)
@@ -219,15 +234,17 @@ func readWhole(ctx context.Context, topic string, options ...kgo.Opt) (start int
 	if err := errors.Join(first.Err, end.Err); err != nil {
 		return 0, nil, err
 	}
-	seen = make(map[int64]*kgo.Record)
+	client.AddConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().At(first.Offset)}})
+	seen := make(map[int64]*kgo.Record)
 	for next := first.Offset; next < end.Offset; {
 		fetches := client.PollFetches(ctx)
 		if err := fetches.Err(); err != nil {
 			return 0, nil, fmt.Errorf("at %d of %d: %w", next, end.Offset, err)
 		}
 		fetches.EachRecord(func(r *kgo.Record) {
-			seen[r.Offset] = r
-			next = r.Offset + 1
+			if next = r.Offset + 1; !r.Attrs.IsControl() && !isProbe(string(r.Value)) {
+				seen[r.Offset] = r
+			}
 		})
 	}
 	return first.Offset, seen, nil

@@ -1,0 +1,126 @@
+//go:build synctests
+
+package sim_test
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/oncelog/oncelog/conformance/verify"
+)
+
+// counts are how often things happened, by name. Each kind of fault is counted under its own name.
+type counts map[string]int
+
+const (
+	lostEntries        = "faults that lost entries"
+	movedPartitions    = "partitions moved"
+	canceledPartitions = "partitions whose move was canceled"
+	servedByMajority   = "partitions served by a majority alone"
+	probes             = "probes"
+)
+
+// logged are the things that are counted by a message in the brokers' log.
+var logged = map[string]string{
+	"snapshots installed":            "installed the leader's boundary",
+	"log starts raised by retention": "retention raised the log start",
+	"compactions":                    "msg=compacted",
+}
+
+func longerThan(timer time.Duration) string {
+	return fmt.Sprintf("faults longer than %2.0f s", timer.Seconds())
+}
+
+func worldsWith(what string, n int) string { return fmt.Sprintf("worlds with %d %s", n, what) }
+
+func (c counts) add(other counts) {
+	for name, n := range other {
+		c[name] += n
+	}
+}
+
+func (c counts) addFigures(f verify.Figures) {
+	c.add(counts{
+		"acknowledged records": f.Acked, "committed transactions": f.Committed, "aborted transactions": f.Aborted,
+		"records through a pipeline": f.Transformed, "offsets committed by classic groups": f.Positions,
+		"changes of a group's protocol": f.ProtocolChanges, "records delivered to share groups": f.Delivered,
+		"killed clients": f.ClientKills, "late copies of requests": f.LateCopies, "lost responses": f.LostAnswers, "zombies": f.Zombies,
+	})
+}
+
+// countEvents counts the world, and what the brokers have logged.
+func (o *outcome) countEvents() {
+	o.counts[worldsWith("brokers", o.plan.brokers)]++
+	o.counts[worldsWith("replicas", o.plan.replicas)]++
+	if o.plan.grown {
+		o.counts["worlds that grew from one broker"]++
+	}
+	for name, message := range logged {
+		o.counts[name] += bytes.Count(o.log.bytes(), []byte(message))
+	}
+}
+
+func (c counts) String() string {
+	var s strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(c)) {
+		fmt.Fprintf(&s, "\n%8d %s", c[name], name)
+	}
+	return s.String()
+}
+
+// conclusiveSeeds is how many seeds it takes until even the rarest thing can be expected to happen.
+const conclusiveSeeds = 150
+
+// missing returns what happened too rarely in so many seeds for them to prove anything.
+func (c counts) missing(seeds int) (names []string) {
+	least := counts{"acknowledged records": seeds, "committed transactions": seeds, "records through a pipeline": seeds}
+	if seeds >= conclusiveSeeds {
+		least.add(everything())
+	}
+	for _, name := range slices.Sorted(maps.Keys(least)) {
+		if c[name] < least[name] {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// everything returns a count of 1 for each thing that must happen.
+func everything() counts {
+	all := counts{}
+	all.addFigures(verify.Figures{})
+	names := slices.Concat(slices.Collect(maps.Keys(all)), slices.Collect(maps.Keys(logged)),
+		[]string{lostEntries, movedPartitions, canceledPartitions, servedByMajority, "worlds that grew from one broker"})
+	for _, k := range kinds {
+		names = append(names, string(k.kind))
+	}
+	for _, timer := range timers {
+		names = append(names, longerThan(timer))
+	}
+	for n := range 5 {
+		names = append(names, worldsWith("brokers", n+1), worldsWith("replicas", n+1))
+	}
+	for _, name := range names {
+		all[name] = 1
+	}
+	return all
+}
+
+func TestAKindThatNeverHappenedIsMissing(t *testing.T) {
+	c := everything()
+	for name := range c {
+		c[name] = 1000
+	}
+	if got := c.missing(conclusiveSeeds); got != nil {
+		t.Errorf("missing: %v, want nothing", got)
+	}
+	delete(c, string(wiped))
+	if got := c.missing(conclusiveSeeds); !slices.Equal(got, []string{string(wiped)}) {
+		t.Errorf("missing: %v, want %s", got, wiped)
+	}
+}

@@ -1,0 +1,122 @@
+//go:build synctests
+
+package sim_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/oncelog/oncelog/log/vfs"
+)
+
+// A kind is one way in which a cluster is disturbed.
+type kind string
+
+const (
+	cutOff    kind = "cut off"           // nothing passes between the node and the others
+	deaf      kind = "deaf"              // nothing reaches the node from the others
+	mute      kind = "mute"              // nothing reaches the others from the node
+	parted    kind = "parted"            // nothing passes between the node and one other
+	split     kind = "split"             // nothing passes between two random groups of nodes
+	stalled   kind = "stalled"           // the node is cut off from clients too
+	slow      kind = "slow link"         // all that the node sends arrives late
+	restarted kind = "restarted"         // the node is shut down, and started again
+	killed    kind = "killed"            // the node's process is killed, and started again
+	unplugged kind = "power failure"     // likewise, and what was not synced is gone
+	wiped     kind = "new disk"          // likewise, and everything is gone
+	removed   kind = "directory removed" // likewise, and the directories of some partitions are gone
+	killedAll kind = "all killed"        // every process
+	cutAll    kind = "all lose power"    // every node
+	faulty    kind = "disk errors"       // some of the node's disk operations fail
+	full      kind = "disk full"         // all writes fail
+	slowReads kind = "slow reads"        // of the node's disk
+	slowSyncs kind = "slow syncs"        // likewise
+	moved     kind = "move"              // some partitions get other replicas
+	movedBack kind = "move back"         // some partitions get the replicas that they had before their last move
+	canceled  kind = "canceled move"     // a move begins, and all moves are canceled a moment later
+	elected   kind = "election"          // of the preferred leaders
+)
+
+// kinds are all of them, with their weights in an average world.
+var kinds = []struct {
+	kind   kind
+	weight int
+}{
+	{cutOff, 4}, {deaf, 1}, {mute, 1}, {parted, 1}, {split, 2}, {stalled, 1}, {slow, 1},
+	{restarted, 2}, {killed, 3}, {unplugged, 4}, {wiped, 3}, {removed, 2}, {killedAll, 1}, {cutAll, 3},
+	{faulty, 2}, {full, 1}, {slowReads, 2}, {slowSyncs, 1},
+	{moved, 6}, {movedBack, 3}, {canceled, 2}, {elected, 1},
+}
+
+// isRequest reports whether the kind is a request of an operator, which has no length.
+func (k kind) isRequest() bool { return k == moved || k == movedBack || k == canceled || k == elected }
+
+// needsPeers reports whether the kind requires more than one broker.
+func (k kind) needsPeers() bool {
+	return k.isRequest() || k == cutOff || k == deaf || k == mute || k == parted || k == split || k == wiped || k == removed
+}
+
+// A fault is one step of a plan. Faults may overlap, also on one node.
+type fault struct {
+	at       time.Duration // since the first one could begin
+	kind     kind
+	node     int32
+	length   time.Duration
+	delay    time.Duration // of what is slow; of canceled: until the cancellation
+	rule     vfs.Rule      // of faulty and full
+	mode     vfs.CrashMode // of a power failure
+	seed     uint64        // of the remaining choices, such as partitions, replicas and links
+	oneByOne bool          // links heal, and nodes start, at different times
+	asked    bool          // of cutOff: at its end, a client asks the node for the offsets of groups
+}
+
+func (f fault) String() string {
+	text := fmt.Sprintf("at %v: %s", f.at, f.kind)
+	switch {
+	case f.kind.isRequest():
+		return text
+	case f.kind != killedAll && f.kind != cutAll && f.kind != split:
+		text += fmt.Sprintf(", node %d", f.node)
+	}
+	switch f.kind {
+	case slow, slowReads, slowSyncs:
+		text += fmt.Sprintf(", by %v", f.delay)
+	case faulty:
+		text += fmt.Sprintf(", %v after %d, %d times, %v, %d bytes written", f.rule.Op, f.rule.After, f.rule.Times, f.rule.Error, f.rule.Short)
+	case unplugged, cutAll:
+		text += fmt.Sprintf(", mode %d", f.mode)
+	}
+	text += fmt.Sprintf(", for %v", f.length)
+	if f.oneByOne {
+		text += ", ends one by one"
+	}
+	return text
+}
+
+// random returns the source of the fault's remaining choices.
+func (f fault) random() *rand.Rand { return rand.New(rand.NewPCG(f.seed, 8)) }
+
+// faultOf draws a fault of a kind.
+func faultOf(r *rand.Rand, k kind, brokers int) fault {
+	f := fault{
+		kind: k, node: int32(1 + r.IntN(brokers)), length: between(r, 100, 2500), delay: between(r, 1, 400),
+		mode: oneOf(r, vfs.Lost, vfs.Lost, vfs.Partly, vfs.Torn, vfs.Prefix), seed: r.Uint64(),
+		oneByOne: r.IntN(2) == 0, asked: k == cutOff && r.IntN(2) == 0,
+		rule: vfs.Rule{
+			Op:    oneOf(r, vfs.OpWrite, vfs.OpWrite, vfs.OpSync, vfs.OpTruncate),
+			After: r.IntN(20), Times: 1 + r.IntN(3), Error: oneOf(r, vfs.ENOSPC, vfs.EIO), Short: r.IntN(100),
+		},
+	}
+	if k.isRequest() {
+		f.length = 0
+	}
+	return f
+}
+
+// between draws a time from least to most milliseconds.
+func between(r *rand.Rand, least, most int) time.Duration {
+	return time.Duration(least+r.IntN(most-least+1)) * time.Millisecond
+}
+
+func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }

@@ -1,0 +1,95 @@
+//go:build synctests
+
+package sim_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+)
+
+// newest returns the running node among some that has applied the most metadata, and that offset. The node is 0 if none runs.
+func (n *nemesis) newest(among []int32) (node int32, offset int64) {
+	for _, candidate := range among {
+		if s := n.machines[candidate].server(); s != nil && (node == 0 || s.MetadataOffset() > offset) {
+			node, offset = candidate, s.MetadataOffset()
+		}
+	}
+	return node, offset
+}
+
+// look asks one of some nodes for the state of all partitions, and enters into the ledger which moves have ended.
+func (n *nemesis) look(ctx context.Context, among []int32) (map[partition]state, error) {
+	node, offset := n.newest(among)
+	if node == 0 {
+		return nil, errors.New("no broker is running")
+	}
+	states, err := n.operator.describe(ctx, node)
+	if err != nil {
+		return nil, err
+	}
+	l := n.ledger
+	if l.unsure = l.unsure && !n.isCalm(); l.unsure || offset < l.offset {
+		return states, nil
+	}
+	for p, s := range states {
+		if !s.moving {
+			l.partitions[p] = l.partitions[p].atRest(s.replicas)
+			l.directories[p] = s.directory
+		}
+	}
+	return states, nil
+}
+
+// updateLedger enters which moves have ended, and which replicas have recovered: all brokers report them in sync when it is calm.
+// What cannot be found out stays as it is, which errs on the safe side.
+func (n *nemesis) updateLedger(ctx context.Context) {
+	if _, err := n.look(ctx, n.nodes()); err != nil || !n.isCalm() {
+		return
+	}
+	var views []map[partition]state
+	for _, node := range n.nodes() {
+		states, err := n.operator.describe(ctx, node)
+		if err != nil {
+			return
+		}
+		views = append(views, states)
+	}
+	n.ledger.metadata.forgot = nil // a broker finishes its start only when it has copied the metadata
+	for p, g := range n.ledger.partitions {
+		g.forgot = slices.DeleteFunc(g.forgot, func(node int32) bool {
+			return !slices.ContainsFunc(views, func(v map[partition]state) bool { return !slices.Contains(v[p].inSync, node) })
+		})
+		n.ledger.partitions[p] = g
+	}
+}
+
+// permitted returns a fault as the conditions of the guarantees permit it now, and the directories that it removes.
+// If too many replicas would have lost entries, the fault becomes a kill.
+func (n *nemesis) permitted(ctx context.Context, f fault) (_ fault, directories []string) {
+	if forgets := f.kind == wiped || f.kind == removed || f.kind == unplugged && !n.synced; !forgets {
+		return f, nil
+	}
+	n.updateLedger(ctx)
+	all, ok := sorted(n.ledger.partitions), false
+	switch {
+	case f.kind == removed:
+		random := f.random()
+		for _, p := range all {
+			if random.IntN(2) == 0 && slices.Contains(n.ledger.partitions[p].holders(), f.node) && n.ledger.lose(f.node, []partition{p}, false) {
+				n.logger.Info("remove", "node", f.node, "partition", p)
+				directories = append(directories, n.ledger.directories[p])
+			}
+		}
+		ok = len(directories) > 0
+	case f.kind == wiped && n.grown && f.node == 1: // its settings name no other broker, so it cannot know that there is a cluster
+	default:
+		ok = n.ledger.lose(f.node, all, f.kind == wiped)
+	}
+	if !ok {
+		f.kind = killed
+		return f, nil
+	}
+	n.counts[lostEntries]++
+	return f, directories
+}

@@ -1,0 +1,154 @@
+//go:build synctests
+
+package sim_test
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+)
+
+// A partition is named as clients name it.
+type partition struct {
+	topic string
+	index int32
+}
+
+func (p partition) String() string { return fmt.Sprintf("%s-%d", p.topic, p.index) }
+
+func sorted[V any](all map[partition]V) []partition {
+	return slices.SortedFunc(maps.Keys(all), func(a, b partition) int {
+		return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.index, b.index))
+	})
+}
+
+// A group is what is known of the voters of a partition, or of the metadata.
+type group struct {
+	// sets are the replicas when the group was last seen at rest, and the target of each move since. The voters are a mix of them.
+	sets     [][]int32
+	previous []int32 // the target before the last one
+	forgot   []int32 // nodes that may have lost entries, and were not seen in sync since
+}
+
+// holders returns the nodes that may be voters.
+func (g group) holders() []int32 {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(g.sets...))))
+}
+
+func (g group) target() []int32 { return g.sets[len(g.sets)-1] }
+
+// isSafe reports whether the guarantees hold: fewer than a majority of the voters have forgotten, by the smallest of the sets.
+func (g group) isSafe() bool {
+	return !slices.ContainsFunc(g.sets, func(set []int32) bool { return len(g.forgot) > len(set)/2 })
+}
+
+// afterLoss returns the group after a node has lost entries.
+func (g group) afterLoss(node int32) group {
+	if slices.Contains(g.holders(), node) && !slices.Contains(g.forgot, node) {
+		g.forgot = append(slices.Clone(g.forgot), node)
+	}
+	return g
+}
+
+// afterMove returns the group after a move was requested.
+func (g group) afterMove(to []int32) group {
+	g.previous = g.target()
+	g.sets = append(slices.Clone(g.sets), to)
+	return g
+}
+
+// atRest returns the group after it was seen with these replicas and without a move.
+func (g group) atRest(replicas []int32) group {
+	g.sets = [][]int32{replicas}
+	g.forgot = slices.DeleteFunc(slices.Clone(g.forgot), func(node int32) bool { return !slices.Contains(replicas, node) })
+	return g
+}
+
+// isHealthy reports whether a node is an intact voter, however far the moves have come.
+func (g group) isHealthy(node int32) bool {
+	return !slices.Contains(g.forgot, node) && !slices.ContainsFunc(g.sets, func(set []int32) bool { return !slices.Contains(set, node) })
+}
+
+// hasMajority reports whether the healthy ones among some nodes are a majority of the voters, however far the moves have come.
+func (g group) hasMajority(nodes []int32) bool {
+	healthy := 0
+	for _, node := range nodes {
+		if g.isHealthy(node) {
+			healthy++
+		}
+	}
+	return healthy > len(g.holders())/2
+}
+
+// A ledger keeps a run within the conditions of the guarantees, and determines which partitions must make progress.
+type ledger struct {
+	metadata    group
+	partitions  map[partition]group
+	directories map[partition]string
+	offset      int64 // of the metadata; a broker that has applied less may not know of the last move
+	unsure      bool  // a request for a move got no clear response, and may still take effect
+}
+
+// lose records that a node loses entries of some partitions, and perhaps of the metadata. If the guarantees would not hold then,
+// it records nothing and returns false.
+func (l *ledger) lose(node int32, partitions []partition, metadata bool) bool {
+	unsafe := func(p partition) bool { return !l.partitions[p].afterLoss(node).isSafe() }
+	if slices.ContainsFunc(partitions, unsafe) || metadata && !l.metadata.afterLoss(node).isSafe() {
+		return false
+	}
+	for _, p := range partitions {
+		l.partitions[p] = l.partitions[p].afterLoss(node)
+	}
+	if metadata {
+		l.metadata = l.metadata.afterLoss(node)
+	}
+	return true
+}
+
+func TestOnlyAMinorityMayForget(t *testing.T) {
+	for _, c := range []struct {
+		sets [][]int32
+		want int // of the nodes 1 to 5, in this order
+	}{
+		{[][]int32{{1}}, 0},
+		{[][]int32{{1, 2}}, 1},
+		{[][]int32{{1, 2, 3}}, 1},
+		{[][]int32{{1, 2, 3, 4}}, 2},
+		{[][]int32{{1, 2, 3, 4, 5}}, 2},
+		{[][]int32{{3, 4, 5}}, 3},
+		{[][]int32{{5}, {1, 2, 3}}, 0},
+		{[][]int32{{1, 2, 3, 4, 5}, {3, 4, 5}}, 1},
+	} {
+		l := &ledger{partitions: map[partition]group{{}: {sets: c.sets}}}
+		got := 0
+		for got < 5 && l.lose(int32(got+1), []partition{{}}, false) {
+			got++
+		}
+		if got != c.want {
+			t.Errorf("replicas %v: %d nodes may forget, want %d", c.sets, got, c.want)
+		}
+	}
+}
+
+func TestOnlyIntactVotersAreAMajority(t *testing.T) {
+	three := group{sets: [][]int32{{1, 2, 3}}}
+	moving := three.afterMove([]int32{2, 3, 4})
+	for name, c := range map[string]struct {
+		group   group
+		running []int32
+		want    bool
+	}{
+		"two of three":          {three, []int32{1, 3}, true},
+		"one of three":          {three, []int32{1, 4, 5}, false},
+		"one of two has lost":   {three.afterLoss(3), []int32{1, 3}, false},
+		"the third has lost":    {three.afterLoss(2), []int32{1, 3}, true},
+		"one may still copy":    {moving, []int32{2, 3, 4}, false},
+		"the move has finished": {moving.atRest([]int32{2, 3, 4}), []int32{3, 4}, true},
+	} {
+		if got := c.group.hasMajority(c.running); got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+}

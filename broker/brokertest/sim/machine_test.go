@@ -1,0 +1,145 @@
+//go:build synctests
+
+package sim_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/log/vfs"
+	"github.com/oncelog/oncelog/protocol/sleep"
+)
+
+// dataDirectory is where a broker of brokertest keeps its partitions.
+const dataDirectory = "data"
+
+// A machine is the process and the disk of one broker. A start can take long, so it runs in the background, and is repeated until it
+// succeeds, as a service manager would do it.
+type machine struct {
+	node    int32
+	cluster *brokertest.Cluster
+	logger  *slog.Logger
+	holds   int         // faults that keep the broker down
+	rules   []*vfs.Rule // of the disk's faults
+	badDisk bool        // the disk has had a fault since the broker was started
+
+	cancelStart context.CancelFunc
+	startEnded  chan struct{} // the start's goroutine owns the broker and the fields below until it closes this
+	started     time.Time
+	startError  error // of the last attempt that failed
+}
+
+// newMachine returns the machine of a running broker.
+func newMachine(c *brokertest.Cluster, node int32, logger *slog.Logger) *machine {
+	m := &machine{node: node, cluster: c, logger: logger.With("node", node), cancelStart: func() {}, startEnded: make(chan struct{})}
+	close(m.startEnded)
+	return m
+}
+
+// server returns the broker, or nil while it is down or starting.
+func (m *machine) server() *brokertest.Server {
+	select {
+	case <-m.startEnded:
+		return m.cluster.Servers[m.node-1]
+	default:
+		return nil
+	}
+}
+
+func (m *machine) start(ctx context.Context) {
+	ctx, m.cancelStart = context.WithCancel(ctx)
+	m.startEnded = make(chan struct{})
+	m.badDisk = len(m.rules) > 0
+	m.logger.Info("start")
+	go func() {
+		defer close(m.startEnded)
+		for ctx.Err() == nil {
+			err := m.cluster.Start(ctx, m.node)
+			if err == nil {
+				m.started = time.Now()
+				return
+			}
+			m.startError = err
+			m.logger.Info("the start failed", "error", err)
+			sleep.For(ctx, 300*time.Millisecond)
+		}
+	}()
+}
+
+// abortStart ends a start that is under way.
+func (m *machine) abortStart() {
+	m.cancelStart()
+	<-m.startEnded
+}
+
+// shutDown stops the broker in order. It may fail to do so on a bad disk, which is no error.
+func (m *machine) shutDown() error {
+	if m.abortStart(); m.server() == nil {
+		return nil
+	}
+	err := m.cluster.Stop(m.node)
+	if err != nil && m.badDisk {
+		m.logger.Info("the shutdown failed", "error", err)
+		m.crash(vfs.Killed, 0)
+		return nil
+	}
+	return err
+}
+
+// crash ends the broker at once, also in the middle of its start.
+func (m *machine) crash(mode vfs.CrashMode, seed uint64) {
+	if m.server() == nil { // a start that is aborted must not tidy up
+		var frozen []vfs.Rule
+		for _, op := range []vfs.Op{vfs.OpOpen, vfs.OpWrite, vfs.OpTruncate, vfs.OpRename, vfs.OpRemove, vfs.OpMkdir} {
+			frozen = append(frozen, vfs.Rule{Op: op, Error: vfs.ErrCrashed})
+		}
+		m.cluster.Faults(m.node).SetRules(frozen...)
+	} else {
+		m.cluster.Faults(m.node).SetRules() // a slow disk does not delay a kill
+	}
+	m.abortStart()
+	m.cluster.Crash(m.node, mode, seed)
+	m.applyRules()
+}
+
+// wipe replaces the disk of a broker that is down.
+func (m *machine) wipe() {
+	m.cluster.Wipe(m.node)
+	m.applyRules()
+}
+
+// remove removes the directory of a partition from a broker that is down.
+func (m *machine) remove(name string) error {
+	disk := m.cluster.Faults(m.node)
+	err := errors.Join(disk.RemoveAll(filepath.Join(dataDirectory, name)), disk.SyncDir(dataDirectory))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // a new disk is empty
+		return fmt.Errorf("node %d: %w", m.node, err)
+	}
+	return nil
+}
+
+// addRule gives the disk a fault until the returned function is called.
+func (m *machine) addRule(rule vfs.Rule) (end func()) {
+	m.rules = append(m.rules, &rule)
+	m.badDisk = true
+	m.applyRules()
+	return func() {
+		m.rules = slices.DeleteFunc(m.rules, func(r *vfs.Rule) bool { return r == &rule })
+		m.applyRules()
+	}
+}
+
+func (m *machine) applyRules() {
+	var rules []vfs.Rule
+	for _, r := range m.rules {
+		rules = append(rules, *r)
+	}
+	m.cluster.Faults(m.node).SetRules(rules...)
+}

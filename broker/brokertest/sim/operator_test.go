@@ -1,0 +1,131 @@
+//go:build synctests
+
+package sim_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/oncelog/oncelog/broker/brokertest"
+)
+
+// The timeout that an operator puts into a request, and how long it waits for the response.
+const (
+	requestTimeout  = time.Second
+	responseTimeout = 2 * time.Second
+)
+
+// An operator sends single requests to brokers of its choice.
+type operator struct {
+	client     *kgo.Client
+	background sync.WaitGroup
+}
+
+func newOperator(c *brokertest.Cluster) (*operator, error) {
+	versions := kversion.Stable() // those that name topics, and have one group
+	versions.SetMaxKeyVersion(kmsg.Produce.Int16(), 11)
+	versions.SetMaxKeyVersion(kmsg.OffsetCommit.Int16(), 8)
+	versions.SetMaxKeyVersion(kmsg.OffsetFetch.Int16(), 7)
+	client, err := kgo.NewClient(kgo.SeedBrokers(c.Addresses()...), kgo.Dialer(c.Network.Host(operatorHost).Dial),
+		kgo.MaxVersions(versions), kgo.ProduceRequestTimeout(requestTimeout))
+	return &operator{client: client}, err
+}
+
+func (o *operator) close() {
+	o.background.Wait()
+	o.client.Close()
+}
+
+// ask sends a request to a node. It repeats the request if that fails at once, as on a connection to a broker's last process.
+func ask[R kmsg.Response](ctx context.Context, o *operator, node int32, req kmsg.Request) (resp R, err error) {
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
+	defer cancel()
+	broker := o.client.SeedBrokers()[node-1]
+	got, err := broker.Request(ctx, req)
+	if err != nil && ctx.Err() == nil && req.Key() != kmsg.Produce.Int16() {
+		got, err = broker.Request(ctx, req)
+	}
+	if err != nil {
+		return resp, fmt.Errorf("%s to node %d: %w", kmsg.NameForKey(req.Key()), node, err)
+	}
+	return got.(R), nil
+}
+
+// A state is what a broker reports of a partition.
+type state struct {
+	directory        string
+	leader           int32
+	replicas, inSync []int32
+	moving           bool
+}
+
+// describe asks a node for the state of all partitions.
+func (o *operator) describe(ctx context.Context, node int32) (map[partition]state, error) {
+	moves, err := ask[*kmsg.ListPartitionReassignmentsResponse](ctx, o, node, kmsg.NewPtrListPartitionReassignmentsRequest())
+	if err != nil {
+		return nil, err
+	}
+	metadata, err := ask[*kmsg.MetadataResponse](ctx, o, node, kmsg.NewPtrMetadataRequest())
+	if err := errors.Join(err, kerr.ErrorForCode(moves.ErrorCode)); err != nil {
+		return nil, err
+	}
+	moving := map[partition]bool{}
+	for _, t := range moves.Topics {
+		for _, p := range t.Partitions {
+			moving[partition{t.Topic, p.Partition}] = true
+		}
+	}
+	all := map[partition]state{}
+	for _, t := range metadata.Topics {
+		for _, p := range t.Partitions {
+			name := partition{*t.Topic, p.Partition}
+			all[name] = state{fmt.Sprintf("%x-%d", t.TopicID, p.Partition), p.Leader, p.Replicas, p.ISR, moving[name]}
+		}
+	}
+	return all, nil
+}
+
+// metadataVoters asks a node for the voters of the metadata.
+func (o *operator) metadataVoters(ctx context.Context, node int32) (voters []int32, err error) {
+	req := kmsg.NewPtrDescribeQuorumRequest()
+	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
+	resp, err := ask[*kmsg.DescribeQuorumResponse](ctx, o, node, req)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range resp.Topics {
+		for _, v := range t.Partitions[0].CurrentVoters {
+			voters = append(voters, v.ReplicaID)
+		}
+	}
+	return voters, kerr.ErrorForCode(resp.ErrorCode)
+}
+
+// reassign requests moves, or cancels those whose target is nil. It returns how many were accepted.
+func (o *operator) reassign(ctx context.Context, node int32, targets map[partition][]int32) (accepted int, err error) {
+	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	req.TimeoutMillis = int32(requestTimeout.Milliseconds())
+	for _, p := range sorted(targets) {
+		req.Topics = append(req.Topics, kmsg.AlterPartitionAssignmentsRequestTopic{
+			Topic: p.topic, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: p.index, Replicas: targets[p]}},
+		})
+	}
+	resp, err := ask[*kmsg.AlterPartitionAssignmentsResponse](ctx, o, node, req)
+	if err != nil {
+		return 0, err
+	}
+	for _, t := range resp.Topics {
+		if t.Partitions[0].ErrorCode == 0 {
+			accepted++
+		}
+	}
+	return accepted, kerr.ErrorForCode(resp.ErrorCode)
+}

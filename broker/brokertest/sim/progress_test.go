@@ -1,0 +1,219 @@
+//go:build synctests
+
+package sim_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/conformance/verify"
+	"github.com/oncelog/oncelog/protocol/record"
+)
+
+// The topics of the coordinators.
+const (
+	offsetsTopic      = "__consumer_offsets"
+	transactionsTopic = "__transaction_state"
+	sharesTopic       = "__share_group_state"
+)
+
+// progressTime is how long a partition may be stuck although a healthy majority runs. Raft retries a follower that was away for
+// long only after ten seconds.
+const progressTime = 30 * time.Second
+
+// drawCore returns nodes that include a healthy majority of the metadata's voters, or all nodes if there is none.
+func (n *nemesis) drawCore(random *rand.Rand) []int32 {
+	nodes := shuffled(random, n.nodes())
+	majority := n.brokers/2 + 1
+	core := slices.Clone(nodes[:max(majority, n.brokers-1-random.IntN(3))])
+	for _, node := range nodes[len(core):] {
+		if !n.ledger.metadata.hasMajority(core) && n.ledger.metadata.isHealthy(node) {
+			core = append(core, node)
+		}
+	}
+	if !n.ledger.metadata.hasMajority(core) {
+		return nodes
+	}
+	return core
+}
+
+// leaveMajorityAlone ends all faults of a core of nodes, kills or cuts off the others, and requires progress of each partition that
+// has a healthy majority in the core. Then it ends those faults too.
+func (n *nemesis) leaveMajorityAlone(ctx context.Context) []verify.Anomaly {
+	n.updateLedger(ctx)
+	random := rand.New(rand.NewPCG(n.seed, 9))
+	core := n.drawCore(random)
+	n.logger.Info("a majority is left alone", "nodes", core)
+	ends := []func(){n.hold()}
+	for _, node := range n.nodes() {
+		if !slices.Contains(core, node) {
+			f := fault{kind: oneOf(random, killed, killed, stalled), node: node}
+			n.logger.Info("begin", "fault", f)
+			ends = append(ends, n.inject(ctx, f, nil)...)
+		}
+	}
+	n.endAll()
+	var stuck []verify.Anomaly
+	if len(core) < n.brokers {
+		var served int
+		served, stuck = n.awaitProgress(ctx, core, func(g group) bool { return g.hasMajority(core) })
+		n.counts[servedByMajority] += served
+	}
+	n.logger.Info("all faults end")
+	for _, end := range ends {
+		end()
+	}
+	return stuck
+}
+
+// awaitProgress waits until each of the required partitions has accepted a write on one of some nodes, and returns their number.
+// The others are the anomaly stuck.
+func (n *nemesis) awaitProgress(ctx context.Context, nodes []int32, required func(group) bool) (int, []verify.Anomaly) {
+	served, since := map[partition]bool{}, map[partition]time.Time{}
+	for {
+		var stuck []verify.Anomaly
+		waiting := false
+		states, lookErr := n.look(ctx, nodes)
+		for _, p := range sorted(n.ledger.partitions) {
+			g := n.ledger.partitions[p]
+			if served[p] || !required(g) {
+				continue
+			}
+			if since[p].IsZero() {
+				since[p] = time.Now()
+			}
+			err := lookErr
+			if err == nil {
+				err = n.probe(ctx, p, states[p].leader, nodes)
+			}
+			switch {
+			case err == nil:
+				served[p] = true
+			case time.Since(since[p]) < progressTime:
+				waiting = true
+			default:
+				stuck = append(stuck, anomaly("stuck", "%v accepts no write for %v while %v run without a fault: %v; it is %+v, and was %+v",
+					p, progressTime, nodes, err, states[p], g))
+			}
+		}
+		if !waiting {
+			return len(served), stuck
+		}
+		time.Sleep(500 * time.Millisecond)
+	}
+}
+
+// probe writes to a partition once. Only its coordinator can write to an internal topic.
+func (n *nemesis) probe(ctx context.Context, p partition, leader int32, nodes []int32) error {
+	if !slices.Contains(nodes, leader) {
+		return fmt.Errorf("its leader is %d", leader)
+	}
+	switch p.topic {
+	case offsetsTopic:
+		req := kmsg.NewPtrOffsetCommitRequest()
+		req.Group = "probe"
+		req.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: "sim-plain", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{}}}}
+		resp, err := ask[*kmsg.OffsetCommitResponse](ctx, n.operator, leader, req)
+		if err != nil {
+			return err
+		}
+		return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
+	case transactionsTopic:
+		req := kmsg.NewPtrInitProducerIDRequest()
+		req.TransactionalID, req.TransactionTimeoutMillis = kmsg.StringPtr("probe"), 1000
+		resp, err := ask[*kmsg.InitProducerIDResponse](ctx, n.operator, leader, req)
+		if err != nil {
+			return err
+		}
+		return kerr.ErrorForCode(resp.ErrorCode)
+	case sharesTopic:
+		return nil // it has a leader, which has committed an entry; a write would change a share group
+	}
+	return n.produce(ctx, p, leader)
+}
+
+// probePrefix begins the values of the records that probe writes.
+const probePrefix = "probe/"
+
+func isProbe(value string) bool { return strings.HasPrefix(value, probePrefix) }
+
+// produce sends one record with acks=all. If the topic is one of package verify, the record goes into the history.
+func (n *nemesis) produce(ctx context.Context, p partition, leader int32) error {
+	n.counts[probes]++
+	value := fmt.Sprint(probePrefix, n.counts[probes])
+	e := verify.Event{Kind: verify.Send, Process: value, Topic: p.topic, Partition: p.index, Value: value}
+	recorded := p.topic != compacted && p.topic != trimmed && p.topic != abortedTopic
+	if recorded {
+		n.recorder.Add(e)
+	}
+	batch, key := record.NewBuilder(record.NoProducer()), []byte(nil)
+	if p.topic == compacted {
+		key = []byte(value)
+	}
+	batch.Append(record.Record{Timestamp: time.Now().UnixMilli(), Key: key, Value: []byte(value)})
+	req := kmsg.NewPtrProduceRequest()
+	req.Acks = -1
+	req.Topics = []kmsg.ProduceRequestTopic{
+		{Topic: p.topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: p.index, Records: batch.Build()}}},
+	}
+	resp, err := ask[*kmsg.ProduceResponse](ctx, n.operator, leader, req)
+	if err != nil {
+		return err
+	}
+	result := resp.Topics[0].Partitions[0]
+	if result.ErrorCode == 0 && recorded {
+		e.Kind, e.Offset = verify.Ack, result.BaseOffset
+		n.recorder.Add(e)
+	}
+	return kerr.ErrorForCode(result.ErrorCode)
+}
+
+// settleTime bounds the wait until all brokers run, all moves have ended and all replicas are in sync.
+const settleTime = time.Minute
+
+// settle waits for that, and returns what is missing then.
+func (n *nemesis) settle(ctx context.Context) (missing []verify.Anomaly) {
+	for began := time.Now(); ; time.Sleep(500 * time.Millisecond) {
+		if missing = n.unsettled(ctx); len(missing) == 0 || time.Since(began) > settleTime {
+			return missing
+		}
+	}
+}
+
+func (n *nemesis) unsettled(ctx context.Context) (missing []verify.Anomaly) {
+	for _, node := range n.nodes() {
+		if n.machines[node].server() == nil {
+			missing = append(missing, anomaly("stuck", "node %d does not finish its start", node))
+		}
+	}
+	if len(missing) > 0 {
+		return missing
+	}
+	for _, node := range n.nodes() { // only a leader knows which replicas are in sync
+		states, err := n.operator.describe(ctx, node)
+		if err != nil {
+			return []verify.Anomaly{anomaly("stuck", "%v", err)}
+		}
+		for _, p := range sorted(n.ledger.partitions) {
+			switch s := states[p]; {
+			case s.leader <= 0:
+				missing = append(missing, anomaly("stuck", "%v has no leader, says node %d: %+v", p, node, s))
+			case s.moving:
+				missing = append(missing, anomaly("stuck", "the move of %v does not end, says node %d: %+v", p, node, s))
+			case len(s.inSync) < len(s.replicas):
+				missing = append(missing, anomaly("replica-behind", "%v is not in sync, says node %d: %+v", p, node, s))
+			}
+		}
+		if len(missing) > 0 {
+			break
+		}
+	}
+	return missing
+}

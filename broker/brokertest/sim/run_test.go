@@ -1,0 +1,246 @@
+//go:build synctests
+
+package sim_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/conformance/verify"
+	"github.com/oncelog/oncelog/log/vfs"
+)
+
+const (
+	transactionTimeout = 2 * time.Second
+	recordLock         = 2 * time.Second // of the share group
+)
+
+// groupMembers run if the workload has their group. share-0 holds its records for longer than their locks last.
+var groupMembers = []string{"share-0", "share-1", "share-2", "upgrade-0", "upgrade-1"}
+
+// An outcome is the result of a run.
+type outcome struct {
+	plan      plan
+	anomalies []verify.Anomaly
+	counts    counts
+	history   verify.History
+	log       logBuffer // of the brokers and the nemesis
+}
+
+// simulate runs a plan in a bubble and judges it.
+func simulate(t *testing.T, p plan) *outcome {
+	t.Helper()
+	o := &outcome{plan: p, counts: counts{}}
+	synctest.Test(t, func(t *testing.T) {
+		logger := slog.New(slog.NewTextHandler(&o.log, &slog.HandlerOptions{Level: logLevel}))
+		n := newNemesis(t, p, logger, o.counts)
+		defer n.operator.close()
+		o.anomalies = n.play(t.Context())
+		o.anomalies = append(o.anomalies, n.problems...)
+		o.history = n.recorder.History()
+		for _, m := range n.machines {
+			m.crash(vfs.Killed, 0)
+		}
+	})
+	o.countEvents()
+	return o
+}
+
+// newNemesis starts the cluster of a plan.
+func newNemesis(t *testing.T, p plan, logger *slog.Logger, counted counts) *nemesis {
+	founders := p.brokers
+	if p.grown {
+		founders = 1
+	}
+	c := brokertest.StartCluster(t, founders, brokertest.Options{Properties: p.properties(), Logger: logger})
+	for range p.brokers - founders {
+		c.Add(t)
+	}
+	operator, err := newOperator(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	n := &nemesis{
+		plan: p, cluster: c, recorder: verify.NewRecorder(), logger: logger.With("by", "nemesis"), counts: counted,
+		network: newNetwork(c.Network, p), machines: map[int32]*machine{}, operator: operator,
+		ledger: &ledger{partitions: map[partition]group{}, directories: map[partition]string{}},
+	}
+	for _, node := range p.nodes() {
+		n.machines[node] = newMachine(c, node, n.logger)
+	}
+	n.logger.Info("the history begins")
+	n.recorder.Add(verify.Event{Kind: verify.Round})
+	return n
+}
+
+// play runs all phases. If the cluster does not recover, the final logs cannot be read, so the history is not judged.
+func (n *nemesis) play(ctx context.Context) (found []verify.Anomaly) {
+	working, abandon := context.WithCancel(ctx)
+	defer abandon()
+	c, err := n.startClients(working)
+	if err != nil {
+		return []verify.Anomaly{anomaly("broken", "start the clients: %v", err)}
+	}
+	if n.check("prepare", n.prepare(ctx, c.options)); len(n.problems) == 0 {
+		n.run(ctx)
+		found = n.leaveMajorityAlone(ctx)
+	}
+	c.load.Calm()
+	missing := n.settle(ctx)
+	if len(missing) == 0 {
+		_, missing = n.awaitProgress(ctx, n.nodes(), func(group) bool { return true })
+	}
+	if len(missing) > 0 {
+		abandon()
+		n.logger.Info("the clients are abandoned", "error", errors.Join(c.stopSides(), c.load.Finish(working)))
+		return append(found, missing...)
+	}
+	defer time.AfterFunc(finishTime, abandon).Stop()
+	found = append(found, n.judge(working, c)...)
+	found = append(found, n.settle(ctx)...)
+	different, err := n.compareReplicas(ctx)
+	n.check("compare the replicas", err)
+	return append(found, different...)
+}
+
+// finishTime bounds how long the clients may take to finish in a cluster without faults.
+const finishTime = 10 * time.Minute
+
+// judge ends the clients, and checks what they saw.
+func (n *nemesis) judge(ctx context.Context, c *clients) (found []verify.Anomaly) {
+	n.check("stop the clients", c.stopSides())
+	n.check("finish the load", c.load.Finish(ctx))
+	for _, side := range c.sides {
+		more, err := side.judge(ctx)
+		n.check("judge the topics that lose records", err)
+		found = append(found, more...)
+	}
+	history := n.recorder.History()
+	v := verify.Judge(history, verify.Floors{})
+	n.counts.addFigures(v.Figures)
+	v.Anomalies = slices.DeleteFunc(v.Anomalies, func(a verify.Anomaly) bool { // the pipeline is not the only writer of its output
+		return a.Name == "etl-phantom" && isProbe(history[a.Event].Value)
+	})
+	return slices.Concat(v.Anomalies, v.NotJudged, found)
+}
+
+// A side is a workload that is judged without the history, because its topics lose records.
+type side interface {
+	run(context.Context) error
+	judge(context.Context) ([]verify.Anomaly, error)
+}
+
+// clients are all workloads of a run.
+type clients struct {
+	options   []kgo.Opt
+	load      *verify.Load
+	sides     []side
+	stopSides func() error
+}
+
+func (n *nemesis) startClients(ctx context.Context) (c *clients, err error) {
+	dial := n.cluster.Network.Host(outside).Dial
+	c = &clients{options: []kgo.Opt{
+		kgo.SeedBrokers(n.cluster.Addresses()...), kgo.Dialer(dial), kgo.MetadataMinAge(100 * time.Millisecond),
+		kgo.RetryBackoffFn(func(int) time.Duration { return 200 * time.Millisecond }), kgo.RequestRetries(1000), kgo.ProducerLinger(0),
+	}}
+	if n.aborts {
+		a, err := newAborter(ctx, n.seed, c.options)
+		if err != nil {
+			return nil, err
+		}
+		c.sides = append(c.sides, a)
+	}
+	if n.tidies {
+		w, err := newTidier(ctx, n.seed, c.options)
+		if err != nil {
+			return nil, err
+		}
+		c.sides = append(c.sides, w)
+	}
+	var sides errgroup.Group
+	running, cancel := context.WithCancel(ctx)
+	for _, s := range c.sides {
+		sides.Go(func() error { return s.run(running) })
+	}
+	c.stopSides = func() error {
+		cancel()
+		return sides.Wait()
+	}
+	c.load, err = verify.Start(ctx, n.recorder, verify.Options{
+		Brokers: n.cluster.Addresses(), TransactionTimeout: transactionTimeout, Settle: 15 * time.Second, Seed: n.seed, Name: "sim",
+		Dial: dial, Pace: 80, Mishaps: n.mishaps, Shares: n.shares, Lock: recordLock, Upgrades: n.upgrades,
+		Only: func(process string) bool {
+			return slices.Contains(n.clients, process) || slices.Contains(groupMembers, process)
+		},
+	})
+	if err != nil {
+		return nil, errors.Join(err, c.stopSides())
+	}
+	return c, nil
+}
+
+// prepare waits until the clients have caused all topics to be created, and fills the ledger.
+func (n *nemesis) prepare(ctx context.Context, options []kgo.Opt) error {
+	internal := []string{offsetsTopic, transactionsTopic}
+	if n.shares {
+		internal = append(internal, sharesTopic)
+	}
+	for began := time.Now(); ; {
+		time.Sleep(500 * time.Millisecond)
+		err := n.fillLedger(ctx, internal)
+		if err == nil {
+			break
+		}
+		if time.Since(began) > progressTime {
+			return err
+		}
+	}
+	if !n.smallSegments {
+		return nil
+	}
+	client, err := kgo.NewClient(options...)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	results, err := kadm.NewClient(client).AlterTopicConfigs(ctx, []kadm.AlterConfig{
+		{Name: "internal.segment.bytes", Value: kadm.StringPtr("2000")}, {Name: "min.cleanable.dirty.ratio", Value: kadm.StringPtr("0.01")},
+	}, offsetsTopic, transactionsTopic)
+	for _, r := range results {
+		err = errors.Join(err, r.Err)
+	}
+	return err
+}
+
+func (n *nemesis) fillLedger(ctx context.Context, internal []string) error {
+	states, err := n.look(ctx, n.nodes())
+	if err != nil {
+		return err
+	}
+	for _, topic := range internal {
+		if states[partition{topic, 0}].leader <= 0 {
+			return fmt.Errorf("%s has no leader", topic)
+		}
+	}
+	voters, err := n.operator.metadataVoters(ctx, 1)
+	if len(voters) == 0 || n.brokers >= 3 && len(voters) < 3 {
+		return errors.Join(err, fmt.Errorf("the voters of the metadata are %v", voters))
+	}
+	n.ledger.metadata = group{sets: [][]int32{voters}}
+	for _, p := range sorted(states) {
+		n.logger.Info("partition", "name", p, "directory", states[p].directory, "replicas", states[p].replicas)
+	}
+	return nil
+}
