@@ -2,6 +2,7 @@ package released_test
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -10,14 +11,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A cluster that an earlier release created has no share groups until somebody upgrades share.version. Then it keeps them.
+// A cluster that c8d0345 or 2a4c054 created has no share groups until somebody upgrades share.version. Then it keeps them.
 func TestShareGroupsComeWithAnUpgrade(t *testing.T) {
 	forEach(t, func(t *testing.T, dir string, then time.Time, _ []string) {
+		var want error // later releases have share groups from their first start
+		if strings.Contains(t.Name(), "/c8d0345/") || strings.Contains(t.Name(), "/2a4c054/") {
+			want = kerr.UnsupportedVersion
+		}
 		synctest.Test(t, func(t *testing.T) {
 			time.Sleep(time.Until(then))
 			c := serve(t, dir)
-			if err := c.joinShareGroup(t); !errors.Is(err, kerr.UnsupportedVersion) {
-				t.Errorf("before the upgrade, a member that joins gets %v, want UNSUPPORTED_VERSION", err)
+			if err := c.joinShareGroup(t); !errors.Is(err, want) {
+				t.Errorf("before the upgrade, a member that joins gets %v, want %v", err, want)
 			}
 			upgrade := kmsg.NewPtrUpdateFeaturesRequest()
 			feature := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
