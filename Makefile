@@ -62,9 +62,10 @@ test-all race crash judge: export ONCELOG_SEED = $(NEW_SEED)
 test-all race: export RAPID_SEED = $(NEW_SEED)
 
 # Go's test cache skips the packages that a change does not affect. The package that takes longest begins first.
+# make check runs go vet.
 test: export RAPID_SEED = 1
 test: ## run the short tests, with fixed seeds; use it after each edit
-	$(GO) test -short -timeout 15m ./cmd/oncelog ./...
+	$(GO) test -short -vet=off -timeout 15m ./cmd/oncelog ./...
 	@echo "The long tests were skipped, among them those that need the right to mount. make test-all runs them."
 
 test-all: export ONCELOG_FUZZ_SECONDS ?= 60
