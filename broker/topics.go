@@ -79,7 +79,8 @@ type topics struct {
 	b       *Broker
 	set     atomic.Pointer[topicSet]
 	changed atomic.Pointer[chan struct{}]
-	soon    atomic.Bool // a partition that could not be opened may be after reopenAfter
+	atStart *cluster.Image // the first image; it does not change afterwards
+	soon    atomic.Bool    // a partition that could not be opened may be after reopenAfter
 }
 
 func newTopics(b *Broker, s *settings) *topics {
@@ -131,6 +132,9 @@ func (t *topics) reconcile(ctx context.Context, image *cluster.Image) {
 	old := t.load()
 	if old.image == image && old.isFullyOpen() {
 		return
+	}
+	if t.atStart == nil {
+		t.atStart = image
 	}
 	t.resignDeletedCoordinators(old, image)
 	t.soon.Store(false)

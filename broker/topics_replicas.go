@@ -79,15 +79,18 @@ func mustReopen(p *replication.Partition, record *cluster.Partition) bool {
 
 func (t *topics) openPartition(ctx context.Context, one *topic, i int32, config log.Config, s *settings) (*replication.Partition, error) {
 	id := replication.PartitionID{TopicID: one.ID, Partition: i}
-	founders := one.Partitions[i].FoundedBy()
+	record := &one.Partitions[i]
+	founders := record.FoundedBy()
+	if r := record.Recovery; r != nil && r.Survivor == s.nodeID {
+		founders = []int32{s.nodeID} // no replica has copied its log yet, so it may also begin with an empty one
+	}
 	p, err := t.b.node.OpenPartition(ctx, replication.Spec{
-		ID: id, Topic: one.Name, Voters: founders, Joins: !slices.Contains(founders, s.nodeID), Existed: !t.b.following.Load() || !t.b.caughtUp, Log: config,
-		Recovery: recoveryOf(&one.Partitions[i]), OnDemand: !one.Partitions[i].Moving(),
+		ID: id, Topic: one.Name, Voters: founders, Replicas: record.Replicas, Joins: !slices.Contains(founders, s.nodeID),
+		Existed: t.existedAtStart(id), Log: config, Recovery: recoveryOf(record), OnDemand: !record.Moving(),
 	})
 	if err != nil {
 		return nil, err
 	}
-	p.SetPreferred(one.Partitions[i].Replicas)
 	switch one.Name {
 	case offsetsTopic:
 		err = t.b.groups.Lead(i, shard.OnReplica(p, s.nodeID, one.minInSync(i)))
@@ -101,6 +104,13 @@ func (t *topics) openPartition(ctx context.Context, one *topic, i int32, config 
 		}
 	}
 	return p, err
+}
+
+// existedAtStart reports whether a partition may be older than this run of the broker. If the
+// disk has nothing of such a partition, the disk may have been replaced.
+func (t *topics) existedAtStart(id replication.PartitionID) bool {
+	one, ok := t.atStart.TopicByID(id.TopicID)
+	return !t.b.caughtUp || ok && int(id.Partition) < len(one.Partitions)
 }
 
 // removeMovedReplicas removes the replicas that moved to other brokers.

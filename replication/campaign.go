@@ -35,6 +35,7 @@ type campaign struct {
 	mu         sync.Mutex // guards the fields below
 	unanswered int
 	ended      time.Time // when the last answer came; zero while some are missing
+	ballot     *ballot   // of the newest term; nil if there has been none
 }
 
 // reset forgets the last campaign.

@@ -27,6 +27,7 @@ type cluster struct {
 	cfg  Config
 
 	members []int32      // the nodes, all of them voters
+	elects  bool         // the nodes start elections by themselves
 	delay   atomic.Int64 // of the network, at most this many us each way
 
 	mu      sync.Mutex
@@ -37,6 +38,7 @@ type cluster struct {
 	resumed map[[2]int32]time.Time             // when a node heard another again
 	silent  map[int32]bool                     // a node hears no answers to its pings; all else goes on
 	passes  func(from, to int32, req any) bool // says which requests arrive; nil: all
+	changed wakeup                             // a node started, or a link changed
 	tasks   sync.WaitGroup
 	mem     map[int32]*vfs.Mem
 	disk    map[int32]*vfs.Err
@@ -78,6 +80,7 @@ func (c *cluster) startWith(id int32, spec Spec) error {
 	cfg.Dir = "data"
 	cfg.FS = c.disk[id]
 	cfg.links = memoryLinks{c, id}
+	cfg.manualElections = !c.elects
 	cfg.noteAppliedEvery = 5 // so that starts begin in the middle of the log
 	n, err := Open(cfg)
 	if err != nil {
@@ -86,6 +89,7 @@ func (c *cluster) startWith(id int32, spec Spec) error {
 	// The node is reachable before its partition is open.
 	c.mu.Lock()
 	c.nodes[id] = n
+	c.changed.signal()
 	c.mu.Unlock()
 	if _, err := n.OpenPartition(context.Background(), spec); err != nil {
 		c.stop(id)
@@ -119,9 +123,7 @@ func isDiskError(err error) bool {
 
 // partition is the replica on a node, nil while it is down.
 func (c *cluster) partition(id int32) *Partition {
-	c.mu.Lock()
-	n := c.nodes[id]
-	c.mu.Unlock()
+	n := c.node(id)
 	if n == nil {
 		return nil
 	}
@@ -169,6 +171,7 @@ func (c *cluster) setCut(from, to int32, cut bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.cut[[2]int32{from, to}] = cut
+	c.changed.signal()
 }
 
 func (c *cluster) isCut(from, to int32) bool {
@@ -181,6 +184,7 @@ func (c *cluster) heal() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	clear(c.cut)
+	c.changed.signal()
 	c.passes = nil
 }
 
@@ -207,21 +211,54 @@ type memoryLinks struct {
 
 var errUnreachable = errors.New("unreachable")
 
-func (m memoryLinks) up(int32) <-chan struct{} { return reachable }
+// up waits for the next change of the network only if the nodes elect by themselves. Other tests need Raft to keep trying.
+func (m memoryLinks) up(to int32) <-chan struct{} {
+	m.c.mu.Lock()
+	changed := m.c.changed.next()
+	m.c.mu.Unlock()
+	if !m.c.elects || m.c.reaches(m.from, to) {
+		return reachable
+	}
+	return changed
+}
 
-// pull asks as a call does.
-func (m memoryLinks) pull(_ context.Context, to int32, request []byte) ([]byte, error) {
-	if err := m.travel(m.from, to); err != nil {
+func (m memoryLinks) peer(node int32) peer { return memoryPeer{m, node} }
+
+// A memoryPeer is another node of a cluster. It is alive while it runs and is not cut off.
+type memoryPeer struct {
+	memoryLinks
+	to int32
+}
+
+func (p memoryPeer) Call(ctx context.Context, request []byte) ([]byte, error) {
+	if err := p.travel(p.from, p.to); err != nil {
 		return nil, err
 	}
-	m.c.mu.Lock()
-	n := m.c.nodes[to]
-	m.c.mu.Unlock()
+	n := p.c.node(p.to)
 	if n == nil {
 		return nil, errUnreachable
 	}
-	b, err := n.answerLogPiece(request)
-	return b, errors.Join(err, m.travel(to, m.from))
+	b, err := n.answerCalls(nil)(ctx, p.from, request)
+	return b, errors.Join(err, p.travel(p.to, p.from))
+}
+
+func (p memoryPeer) Alive() bool { return p.c.reaches(p.from, p.to) }
+
+func (p memoryPeer) LastContact() (time.Duration, bool) { return 0, true }
+
+func (p memoryPeer) Reaches(node int32) (alive, known bool) {
+	return p.c.reaches(p.to, node), p.Alive()
+}
+
+func (c *cluster) reaches(from, to int32) bool {
+	return c.node(to) != nil && !c.isCut(from, to) && !c.isCut(to, from)
+}
+
+// node returns a node, or nil while it is down.
+func (c *cluster) node(id int32) *Node {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.nodes[id]
 }
 
 // contact fences no leader by itself: that is tested on a real mesh.

@@ -74,3 +74,25 @@ func raftMembers(b []byte) ([]byte, error) {
 	}
 	return raft.EncodeConfiguration(c), nil
 }
+
+// membersIn reads the newest members from a log, before Raft runs on it.
+func membersIn(l *log.Log) (raft.Configuration, error) {
+	for index := l.LastIndex(); index >= l.FirstIndex() && index > 0; index-- {
+		row, err := l.Row(index)
+		if err != nil {
+			return raft.Configuration{}, err
+		}
+		if row.Kind != log.KindConfiguration {
+			continue
+		}
+		data, err := l.Payload(row, nil)
+		if err != nil {
+			return raft.Configuration{}, err
+		}
+		return decodeMembers(data)
+	}
+	if c := l.Boundary().Configuration; len(c) > 0 {
+		return decodeMembers(c)
+	}
+	return raft.Configuration{}, nil
+}

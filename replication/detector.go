@@ -2,6 +2,7 @@ package replication
 
 import (
 	"context"
+	"maps"
 	"math/rand/v2"
 	"time"
 )
@@ -54,7 +55,7 @@ func (d *detector) wake() {
 // run checks whenever something changed, every second, and more often while a group has no
 // leader. A node that is alone has nothing to detect.
 func (d *detector) run(ctx context.Context) {
-	if d.node.mesh == nil {
+	if d.node.cfg.links == nil {
 		return
 	}
 	leaderless := map[PartitionID]*leaderlessGroup{}
@@ -80,60 +81,52 @@ func (d *detector) run(ctx context.Context) {
 	}
 }
 
-// checkLeaders asks about the groups whose leaders it suspects, and acts on the answers.
-// It returns true while there are groups of which no replica says that it leads.
+// checkLeaders asks about the groups whose leaders it suspects or whose replicas are forgetful,
+// and acts on the responses. It reports whether it must check again soon.
 func (d *detector) checkLeaders(ctx context.Context, leaderless map[PartitionID]*leaderlessGroup) bool {
+	elects := !d.node.cfg.manualElections
 	var suspected []*Partition
 	for _, p := range d.node.foundedPartitions() {
-		if g := p.group.Load(); g.transport.uncleanShutdown.Load() && p.Leadership().Ready {
-			p.startTask(g.transport.restoreVote) // it was allowed to vote, and its log is the group's now
-		}
-		if g := p.group.Load(); g.isDeposedOnlyVoter() {
+		g := p.group.Load()
+		if elects && g.isDeposedOnlyVoter() {
 			g.campaign()
 		}
-		if d.suspectsLeader(p) {
+		if g.transport.awaitsLeader() || g.wait.announce || elects && d.suspectsLeader(p) {
 			suspected = append(suspected, p)
 		}
 	}
-	if len(suspected) == 0 {
-		clear(leaderless)
-		return false
-	}
 	found, again := make(map[PartitionID]bool, len(suspected)), false
 	for _, q := range d.node.queryVoters(ctx, suspected) {
-		p, v := q.partition, q.decideElection(d.node.cfg.NodeID, d.expected)
-		again = again || v.leader < 0 || q.isOutdated()
-		switch {
-		case q.isOutdated():
-			found[p.id] = true // keep its delays
-			continue
-		case v.leader >= 0:
-			p.proposer.acceptLeader(v.leader, v.epoch)
-			p.leaderConfirmedAt.Store(time.Now().UnixNano())
-		case v.leaderDenies:
-			p.proposer.dropLeader(q.leader)
-		}
-		if !v.campaign && !v.uncleanVote {
-			continue
-		}
-		t := leaderless[p.id]
-		if t == nil {
-			t = &leaderlessGroup{since: time.Now(), pause: minElectionPause}
-			leaderless[p.id] = t
-		}
-		if v.campaign {
-			d.campaignWhenDue(p, v.rank, t)
-		} else if d.allowUncleanVoteWhenDue(p, v.newGroup, t.since) {
-			continue // its delays start again with its vote
-		}
-		found[p.id] = true
-	}
-	for id := range leaderless {
-		if !found[id] {
-			delete(leaderless, id)
+		d.readmit(q)
+		again = again || q.group.transport.awaitsLeader()
+		if elects {
+			v := q.decideElection(d.node.cfg.NodeID, d.expected)
+			again = again || v.leader < 0 || q.isOutdated()
+			found[q.partition.id] = q.isOutdated() || d.applyDecision(q, v, leaderless) // an outdated one keeps its delays
 		}
 	}
+	maps.DeleteFunc(leaderless, func(id PartitionID, _ *leaderlessGroup) bool { return !found[id] })
 	return again
+}
+
+// applyDecision acts on a decision, and reports whether the group needs an election.
+func (d *detector) applyDecision(q *groupStatus, v electionDecision, leaderless map[PartitionID]*leaderlessGroup) bool {
+	p := q.partition
+	switch {
+	case v.leader >= 0:
+		p.proposer.acceptLeader(v.leader, v.epoch)
+		p.leaderConfirmedAt.Store(time.Now().UnixNano())
+	case v.leaderDenies:
+		p.proposer.dropLeader(q.leader)
+	}
+	if !v.campaign {
+		return false
+	}
+	if leaderless[p.id] == nil {
+		leaderless[p.id] = &leaderlessGroup{since: time.Now(), pause: minElectionPause}
+	}
+	d.campaignWhenDue(p, v.rank, leaderless[p.id])
+	return true
 }
 
 // suspectsLeader says whether the leader of a group may be gone: none is known, a majority
@@ -167,21 +160,10 @@ func (d *detector) campaignWhenDue(p *Partition, rank int, t *leaderlessGroup) {
 		return
 	}
 	if !g.campaign() {
-		return // raft is busy; the next look tries again
+		return // Raft is busy, or a more complete log must win; the next check tries again
 	}
 	t.nextCampaign = now.Add(electionTimeout)
 	p.logger.Info("standing for election", "leader_before", p.Leadership().Leader, "rank", rank)
-}
-
-// allowUncleanVoteWhenDue lets a replica vote after an unclean shutdown, once it has
-// waited long enough for others.
-func (d *detector) allowUncleanVoteWhenDue(p *Partition, newGroup bool, since time.Time) (allowed bool) {
-	if !newGroup && time.Since(since) < uncleanVoteDelay {
-		return false
-	}
-	p.allowUncleanVote(newGroup)
-	d.wake()
-	return true
 }
 
 // handoverPause is how long a replica that handed over the leadership does not campaign.
@@ -209,7 +191,7 @@ func (d *detector) isLostByMajority(p *Partition, leader int32) bool {
 	for _, v := range voters {
 		if v == d.node.cfg.NodeID {
 			dead++
-		} else if peer := d.node.mesh.Peer(v); peer != nil && v != leader {
+		} else if peer := d.peer(v); peer != nil && v != leader {
 			if hears, known := peer.Reaches(leader); known && !hears {
 				dead++
 			}
@@ -218,15 +200,23 @@ func (d *detector) isLostByMajority(p *Partition, leader int32) bool {
 	return dead > len(voters)/2
 }
 
+// peer returns another node, or nil if it is not known.
+func (d *detector) peer(node int32) peer {
+	if d.node.cfg.links == nil {
+		return nil
+	}
+	return d.node.cfg.links.peer(node)
+}
+
 func (d *detector) alive(node int32) bool {
-	p := d.node.mesh.Peer(node)
+	p := d.peer(node)
 	return p != nil && p.Alive()
 }
 
 // expected says whether a node is alive or may be starting: a node that starts has no
 // contact yet.
 func (d *detector) expected(node int32) bool {
-	p := d.node.mesh.Peer(node)
+	p := d.peer(node)
 	if p == nil {
 		return false
 	}
@@ -236,8 +226,14 @@ func (d *detector) expected(node int32) bool {
 
 // isElected says whether this replica won its last election and has not stepped down,
 // ready or not.
-func (p *Partition) isElected() bool {
+func (p *Partition) isElected() bool { return p.electedTerm() > 0 }
+
+// electedTerm returns the term in which this replica leads, or 0.
+func (p *Partition) electedTerm() uint64 {
 	p.proposer.mu.Lock()
 	defer p.proposer.mu.Unlock()
-	return p.proposer.lead != nil
+	if p.proposer.lead == nil {
+		return 0
+	}
+	return p.proposer.lead.term
 }

@@ -9,8 +9,6 @@ type electionDecision struct {
 	campaign      bool  // a majority has no leader and can elect one
 	rank          int   // how many voters should campaign before this replica
 	leaderDenies  bool  // the leader that this replica knew answered that it does not lead
-	uncleanVote   bool  // this replica had an unclean shutdown, and so had too many others: they must vote
-	newGroup      bool  // likewise, but no voter has ever acknowledged anything
 }
 
 // decideElection decides what to do about a group whose leader this replica suspects to be
@@ -27,23 +25,17 @@ func (q *groupStatus) decideElection(self int32, expected func(int32) bool) elec
 			continue
 		}
 		claimed = true
-		if w.ready && w.epoch > v.epoch {
+		if w.ready && w.epoch > v.epoch && !w.stranger { // it sends nothing to a replica that was removed
 			v.leader, v.epoch = node, w.epoch
 		}
 	}
 	v.leaderDenies = q.deniesLeading(q.leader)
-	if claimed {
-		return v
-	}
-	if !q.own.canVote {
-		if q.own.uncleanShutdown {
-			v.uncleanVote, v.newGroup = q.needsUncleanVotes()
-		}
+	if claimed || !q.own.canVote || !slices.Contains(q.voters, self) {
 		return v
 	}
 	agree := 1
-	for _, w := range q.replies {
-		if w.canVote && (w.leader < 0 || w.leader == self || q.deniesLeading(w.leader)) {
+	for _, node := range q.voters {
+		if w := q.replies[node]; w.canVote && (w.leader < 0 || w.leader == self || q.deniesLeading(w.leader)) {
 			agree++
 		}
 	}

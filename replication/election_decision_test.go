@@ -70,15 +70,3 @@ func TestDecideElection(t *testing.T) {
 		}
 	}
 }
-
-// A status is the same after encoding and decoding.
-func TestReplicaStatusEncoding(t *testing.T) {
-	for _, w := range []replicaStatus{
-		{leader: -1, epoch: -1},
-		{open: true, leader: 3, epoch: 7, canVote: true, ready: true, lastTerm: 1 << 40, lastIndex: 1 << 50},
-	} {
-		if b := w.encode(nil); len(b) != replicaStatusSize || decodeReplicaStatus(b) != w {
-			t.Errorf("%+v came as %+v in %d bytes", w, decodeReplicaStatus(b), len(b))
-		}
-	}
-}

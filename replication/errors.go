@@ -29,6 +29,7 @@ var (
 	errTermOver  = errors.New("the leader's term that the request is of is over")
 	errBusy      = errors.New("replica has too many requests in line")
 
+	errDiverged       = errors.New("the leader would replace committed entries")
 	errPipelineBroken = errors.New("the pipeline to a follower broke")
 	errNoSnapshot     = errors.New("raft takes no snapshots, the boundary is the only one")
 	errHeld           = errors.New("the log holds the snapshot's last entry and all before it")

@@ -14,6 +14,7 @@ type followerProgress struct {
 	match      uint64    // last index known to be equal
 	commitSent uint64    // commit index that it was told
 	failed     bool      // the last append to it was not answered
+	waiting    bool      // it is forgetful and refuses appends
 	contact    time.Time // of its last answer
 	confirmed  time.Time // when the newest append was sent that it answered in this leader's term
 	leaderEnd  uint64    // the leader's last index at the time of contact
@@ -71,6 +72,7 @@ func (t *groupTransport) recordAppendAnswer(
 	p.contact = now
 	p.leaderEnd = end
 	p.failed = false
+	p.waiting = false
 	if resp.Term == args.Term && sent.After(p.confirmed) {
 		p.confirmed = sent
 		t.confirmation.signal()
@@ -161,10 +163,28 @@ func (t *groupTransport) addFollower(node int32) {
 	t.mu.Unlock()
 }
 
+// resetForgetfulFollower drops the progress of a follower that is forgetful and refuses
+// appends. It returns the last index that the follower had confirmed.
+func (t *groupTransport) resetForgetfulFollower(node int32) (confirmed uint64) {
+	t.forgetfulFollowers.Store(true)
+	t.mu.Lock()
+	confirmed = t.followers[node].match
+	t.followers[node] = followerProgress{joined: time.Now(), waiting: true}
+	t.mu.Unlock()
+	t.unquiesce()
+	return confirmed
+}
+
+// isWaiting reports whether a follower is forgetful and refuses appends.
+func (t *groupTransport) isWaiting(node int32) bool {
+	return t.forgetfulFollowers.Load() && t.lastAnswerOf(node).waiting
+}
+
 // resetFollowers starts a new term as leader, with nothing known of the followers.
 func (t *groupTransport) resetFollowers() {
 	t.mu.Lock()
 	clear(t.followers)
+	t.forgetfulFollowers.Store(false)
 	t.leaderSince = time.Now()
 	t.mu.Unlock()
 }

@@ -21,6 +21,7 @@ import (
 type group struct {
 	partition          *Partition
 	log                *log.Log
+	joined             bool // Partition.joins when the group started
 	store              *store
 	state              *stateMachine
 	snapshots          *snapshots
@@ -28,6 +29,7 @@ type group struct {
 	raft               *raft.Raft
 	stopped            atomic.Bool
 	sendingCommitIndex atomic.Bool // sendCommitIndex is running
+	wait               readmissionWait
 	tasks              sync.WaitGroup
 	stop               func() error // stops raft and waits for its goroutines; the log stays open
 	closeLog           func() error
@@ -79,7 +81,7 @@ func (n *Node) raftConfig(p *Partition) *raft.Config {
 // startGroup starts raft on an open log.
 func startGroup(p *Partition, l *log.Log, v *slot) (*group, error) {
 	n := p.node
-	g := &group{partition: p, log: l}
+	g := &group{partition: p, log: l, joined: p.joins}
 	g.state = &stateMachine{g: g}
 	g.closeLog = sync.OnceValue(func() error {
 		g.state.noteApplied(min(noteAppliedAtStop, n.cfg.noteAppliedEvery)) // raft has stopped
@@ -105,38 +107,33 @@ func startGroup(p *Partition, l *log.Log, v *slot) (*group, error) {
 		p.proposer.recheckUncommitted, p.proposer.observeTerm)
 	g.transport.prompt = p.prompt
 	g.store.onBehind = func() { p.restartRaft(g, errRaftBehind) }
-	g.store.onStored, g.store.onTruncated = g.transport.unquiesce, p.emitTruncateEvent
-	g.snapshots = &snapshots{store: g.store}
-	stable := newStable(n.slots, v, g.store.markFailed, g.store.isOnlyVoter.Load)
-	uncleanShutdown := p.hadUncleanShutdown(v)
-	stable.setUncleanShutdown(uncleanShutdown)
-	if p.joins && l.LastIndex() == 0 {
-		if err := stable.beginCatchingUp(); err != nil {
-			return nil, fmt.Errorf("store that %v has no log yet: %w", p.id, err)
-		}
+	g.transport.onInformant = n.detector.wake
+	g.store.onTruncated = p.emitTruncateEvent
+	g.store.onStored = func() {
+		g.transport.unquiesce()
+		g.transport.readmitIfCaughtUp()
 	}
-	g.store.catchingUp.Store(stable.value.catchingUp) // nobody else has stable yet
-	g.transport.markComplete = func() {
-		p.lostEntries = false // read again only after this group has stopped
-		stable.markComplete()
+	g.snapshots = &snapshots{store: g.store}
+	stable := newStable(n.slots, v, g.transport)
+	g.store.catchingUp.Store(v.value.catchingUp)
+	g.transport.markComplete = stable.markComplete
+	if p.isForgetful(v.value) {
+		g.transport.forgetful.Store(new(readmission))
 	}
 	r, err := raft.NewRaft(n.raftConfig(p), g.state, g.store, stable, g.snapshots, g.transport)
 	if err != nil {
 		return nil, fmt.Errorf("start raft of %v: %w", p.id, err)
 	}
-	g.raft, g.transport.term = r, r.CurrentTerm
+	g.raft, g.transport.term, g.store.commitIndex = r, r.CurrentTerm, r.CommitIndex
+	g.transport.countVoters = func() int { return len(votersOf(r.GetConfiguration().Configuration())) }
 	g.snapshots.started.Store(true)
 	if g.store.failed.Load() {
 		return nil, errors.Join(errOffline, g.stop())
 	}
-	members := r.GetConfiguration().Configuration()
-	g.store.setMembers(members)
-	g.transport.nonVoter.Store(isNonVoter(members, n.cfg.NodeID) || g.store.catchingUp.Load())
-	if g.store.isOnlyVoter.Load() {
-		p.lostEntries = false // no other replica has a more complete log
-		stable.setUncleanShutdown(false)
-	} else {
-		g.transport.uncleanShutdown.Store(uncleanShutdown)
+	g.store.setMembers(r.GetConfiguration().Configuration())
+	if g.store.isOnlyVoter.Load() { // no other voter has a more complete log
+		stable.clearUncleanShutdown()
+		g.transport.forgetful.Store(nil)
 	}
 	r.RegisterObserver(raft.NewObserver(nil, false, g.observe))
 	return g, nil
@@ -236,7 +233,7 @@ func (g *group) propose(c command) {
 //     own term. Elected again in the next one, it would be refused again, as often as the
 //     terms differ.
 func (g *group) campaign() bool {
-	if g.transport.checkMayVote() != nil {
+	if g.transport.checkCampaign(g.transport.nextTerm()) != nil {
 		return false
 	}
 	current := g.raft.CurrentTerm()

@@ -83,10 +83,16 @@ func (t *groupTransport) install(r *transport.Install) transport.Wait {
 		if t.store.coversEntry(r.LastLogIndex, r.LastLogTerm) && r.Term == t.term() {
 			return &raft.InstallSnapshotResponse{Term: r.Term, Success: true}, nil
 		}
+		if row, err := t.store.log.Row(r.LastLogIndex); err == nil && row.Term != r.LastLogTerm && r.Term >= t.term() {
+			if err := t.store.checkUncommitted(r.LastLogIndex); err != nil {
+				return nil, err
+			}
+		}
 		if err := t.stageSnapshotFiles(ctx, r); err != nil {
 			return nil, err
 		}
 		answer := make(chan raft.RPCResponse, 1)
+		defer t.readmitIfCaughtUp()
 		return t.enqueue(raft.RPC{Command: &r.InstallSnapshotRequest, Reader: bytes.NewReader(r.State), RespChan: answer}, answer)(ctx)
 	}
 }
@@ -125,7 +131,11 @@ func (t *groupTransport) stageSnapshotFiles(ctx context.Context, r *transport.In
 	return t.store.log.Stage(ctx, snapshot, func(ctx context.Context, p log.Piece) ([]byte, error) {
 		ctx, cancel := context.WithTimeout(ctx, pieceTimeout)
 		defer cancel()
-		return t.links.pull(ctx, from, encodePiece(t.id, p))
+		leader := t.links.peer(from)
+		if leader == nil {
+			return nil, fmt.Errorf("node %d is not a peer: %w", from, errNoLink)
+		}
+		return leader.Call(ctx, append([]byte{callLogPiece}, encodePiece(t.id, p)...))
 	})
 }
 

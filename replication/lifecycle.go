@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/oncelog/oncelog/log"
@@ -53,6 +54,10 @@ func (p *Partition) openGroup() (*group, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := p.markForgetful(v, l.LastIndex() == 0); err != nil {
+		return nil, errors.Join(err, l.Close())
+	}
+	p.lostEntries, p.lastIndexBefore = false, 0
 	if l.LastIndex() == 0 && !p.joins {
 		if v.value.term > 0 {
 			p.logger.Warn("the partition's files are missing: this replica starts with an empty log", "dir", p.dir, "leader_epoch", v.value.term)
@@ -105,13 +110,21 @@ func (p *Partition) checkTerm(v *slot, l *log.Log) error {
 }
 
 // takeOffline ends a group whose disk failed, and starts another once the disk works
-// again. Raft's goroutines call it, so it leaves the work to a task.
+// again. A replica that has diverged from its leader stays offline. Raft's goroutines call
+// it, so it leaves the work to a task.
 func (p *Partition) takeOffline(g *group, cause error) {
 	if !p.proposer.detachGroup(g, storageError(cause), g.store.isOnlyVoter.Load()) {
 		return // not the partition's group yet, or no longer
 	}
-	p.logger.Error("partition offline", "error", cause)
 	p.node.detector.wake() // asks the others about the leader, so they learn that this replica does not lead
+	if errors.Is(cause, errDiverged) {
+		p.logger.Error("partition offline: the leader lacks records that this replica knows to be committed. "+
+			"The replica keeps its log; to follow the leader, stop the broker and move the directory away",
+			"dir", p.dir, "high_watermark", p.HighWatermark(), "error", cause)
+		p.startTask(func() { p.stopRaft(g) })
+		return
+	}
+	p.logger.Error("partition offline", "error", cause)
 	p.startTask(func() { p.reopenLog(g, p.nextBackoff()) })
 }
 
@@ -135,10 +148,9 @@ func (p *Partition) startTask(f func()) {
 // Until then the old log serves reads. Readers that meet the moment of the change get
 // log.ErrClosed.
 func (p *Partition) reopenLog(g *group, wait time.Duration) {
-	if err := g.stop(); err != nil {
-		p.logger.Error("raft did not stop", "error", err)
-	}
+	p.stopRaft(g)
 	p.lastIndexBefore = g.store.lastAcknowledged()
+	p.joins = p.joins || !slices.Equal(p.Voters(), p.voters) // if the log is gone, the first voters must not found the group again
 	for {
 		select {
 		case <-time.After(wait):
@@ -160,6 +172,13 @@ func (p *Partition) reopenLog(g *group, wait time.Duration) {
 		p.rewriteUnsynced = p.rewriteUnsynced || !vfs.IsFull(err) // one of its syncs may have failed
 		p.logger.Warn("partition stays offline", "error", err)
 		wait = p.nextBackoff()
+	}
+}
+
+// stopRaft stops a group that the partition no longer uses. Its log stays open.
+func (p *Partition) stopRaft(g *group) {
+	if err := g.stop(); err != nil {
+		p.logger.Error("raft did not stop", "error", err)
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/oncelog/oncelog/replication/transport"
@@ -29,12 +28,11 @@ func (m meshLinks) up(to int32) <-chan struct{} {
 	return nil // never
 }
 
-func (m meshLinks) pull(ctx context.Context, to int32, request []byte) ([]byte, error) {
-	p := m.mesh.Peer(to)
-	if p == nil {
-		return nil, fmt.Errorf("node %d is not a peer: %w", to, errNoLink)
+func (m meshLinks) peer(node int32) peer {
+	if p := m.mesh.Peer(node); p != nil {
+		return p
 	}
-	return p.Call(ctx, slices.Concat([]byte{callLogPiece}, request))
+	return nil
 }
 
 func (m meshLinks) contact(to int32) (c contact) {
@@ -81,7 +79,7 @@ func (n *Node) Mesh() *transport.Mesh { return n.mesh }
 
 // Hears says whether this node is in contact with another one, or is that node.
 func (n *Node) Hears(node int32) bool {
-	return node == n.cfg.NodeID || n.mesh != nil && n.detector.alive(node)
+	return node == n.cfg.NodeID || n.detector.alive(node)
 }
 
 // Fenced says whether another replica may lead instead of this leader: fewer than a
@@ -106,7 +104,7 @@ func (p *Partition) Fenced() bool {
 		c := p.node.cfg.links.contact(v)
 		switch {
 		case !c.recent:
-		case c.resumed.IsZero() || g.transport.hasConfirmedSince(v, c.resumed):
+		case !g.transport.isWaiting(v) && (c.resumed.IsZero() || g.transport.hasConfirmedSince(v, c.resumed)):
 			near++
 		default:
 			unconfirmed = true

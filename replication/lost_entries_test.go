@@ -71,8 +71,8 @@ func TestVotesAfterAHalfFinishedChange(t *testing.T) {
 				change.prepare(t, c, lead)
 				before := c.partition(3).Log().LastIndex()
 				p := c.failDisk(3, nil, change.rule)
-				if err := p.group.Load().transport.checkMayVote(); err != nil {
-					t.Errorf("the log ends at index %d, before the failure at %d: %v", p.Log().LastIndex(), before, err)
+				if p.isStillForgetful() {
+					t.Errorf("the log ends at index %d, before the failure at %d, and the replica does not vote", p.Log().LastIndex(), before)
 				}
 			})
 		})
@@ -110,7 +110,7 @@ func TestNoVoteAfterLostEntries(t *testing.T) {
 				}
 			}
 		}, fullDisk...)
-		if p.group.Load().transport.checkMayVote() == nil {
+		if !p.isStillForgetful() {
 			t.Errorf("the log ends at index %d, and the replica votes", p.Log().LastIndex())
 		}
 		c.heal()
@@ -118,8 +118,8 @@ func TestNoVoteAfterLostEntries(t *testing.T) {
 		c.isolate(3)
 		fill(t, lead, 41, 1, -1)
 		p = c.failDisk(3, nil, fullDisk...)
-		if err := p.group.Load().transport.checkMayVote(); err != nil {
-			t.Errorf("the log has all entries up to index %d, but the replica does not vote: %v", p.Log().LastIndex(), err)
+		if p.isStillForgetful() {
+			t.Errorf("the log has all entries up to index %d, but the replica does not vote", p.Log().LastIndex())
 		}
 	})
 }

@@ -21,7 +21,8 @@
 //	detector.go           notices that a leader is gone, and starts an election
 //	replica_status.go     asks the other voters what they know of the group
 //	election_decision.go  decides whether this replica campaigns
-//	unclean_shutdown.go   which replicas must not vote yet; non_voter.go likewise
+//	ballot.go             collects the votes of a campaign
+//	forgetful*.go         the rule for replicas that may have lost entries
 //	leadership.go         what a change of the leader means for appends and readers
 //	links.go              Fenced: whether a leader may still answer its clients
 //	transfer.go           hands the leadership to another replica
@@ -96,8 +97,9 @@ type Config struct {
 	// node is alone.
 	Mesh *transport.Config
 
-	links         links                           // made from Mesh; nil: no other nodes
-	faultyTracker func(*proposer) proposalTracker // for tests: wraps the proposer to inject a bug; nil otherwise
+	links           links                           // made from Mesh; nil: no other nodes
+	faultyTracker   func(*proposer) proposalTracker // for tests: wraps the proposer to inject a bug; nil otherwise
+	manualElections bool                            // for tests: the detector only serves forgetful replicas
 
 	noteAppliedEvery uint64 // 0: 65,536; how many applied entries may pass until the log notes the applied index
 }
@@ -240,6 +242,9 @@ func (n *Node) openAndStart(spec Spec, busy chan struct{}) (*Partition, error) {
 	p.proposer.p, p.proposer.checkRound = p, p.proposer.checkProposals
 	p.proposer.view.Store(&view{leadership: Leadership{Leader: -1, Epoch: -1}})
 	p.config.Store(&spec.Log)
+	if spec.Replicas != nil {
+		p.SetPreferred(spec.Replicas)
+	}
 	p.rewriteUnsynced = n.slots.previousKilled && p.syncsAlways()
 	var err error
 	if p.needsNothingYet(spec) {

@@ -44,8 +44,12 @@ type Spec struct {
 	Joins bool
 	// Existed says that the partition may be older than this start of the node. If the
 	// node then has nothing of it, the replica has lost its data (see
-	// unclean_shutdown.go).
+	// forgetful.go).
 	Existed bool
+	// Replicas lists the nodes that hold the partition according to the cluster's metadata, the
+	// preferred leader first; SetPreferred updates it. A replica that may have lost entries asks
+	// them. Nil: the group founds a cluster, so empty founders wait only 5 s for a missing one.
+	Replicas []int32
 	// Recovery says which unclean recovery the group last went through.
 	Recovery Recovery
 	// OnDemand lets the partition do without a log and a group until it is used, if this
@@ -89,14 +93,14 @@ type Partition struct {
 	logger   *slog.Logger
 	proposer proposer
 	voters   []int32             // first members; later Raft's configuration counts
-	joins    bool                // Spec.Joins
 	existed  bool                // Spec.Existed
 	recovery Recovery            // Spec.Recovery
 	sync     bool                // Spec.Sync
 	prompt   bool                // Spec.Prompt
 	queue    *semaphore.Weighted // bytes of appends under way
 
-	// Only the goroutine that opens the group uses these four.
+	// Only the goroutine that opens the group uses these.
+	joins           bool   // Spec.Joins, or the voters have changed since
 	rewriteUnsynced bool   // log.Options.RewriteUnsynced of the next time the log is opened
 	logClosed       bool   // the group's log is closed, because the partition is offline
 	lastIndexBefore uint64 // last index before the disk failed

@@ -33,46 +33,45 @@ const caughtUpLately = 2 * time.Second
 //   - Votes go one at a time, as raft's safety asks. While votes are still to be
 //     given, one is taken only where there is an even number: a group of four
 //     bears no more silent voters than one of three.
+//   - A voter is removed only if a majority of the others is caught up. Otherwise the
+//     group could commit nothing afterwards.
 //   - The leader is removed last, after it has handed over.
 func nextMemberStep(members []Member, want []int32, self int32, now time.Time) (memberStep, int32) {
 	byNode := map[int32]Member{}
-	var surplus []int32
-	voters, yieldTo := 0, int32(-1)
+	isNear := func(node int32) bool {
+		return !byNode[node].CaughtUp.IsZero() && now.Sub(byNode[node].CaughtUp) < caughtUpLately
+	}
+	var voters []int32
 	for _, m := range members {
 		byNode[m.Node] = m
-		switch wanted := slices.Contains(want, m.Node); {
-		case !m.Voter && !wanted:
-			return membersRemove, m.Node
-		case m.Voter && !wanted && m.Node != self:
-			surplus = append(surplus, m.Node)
-		}
 		if m.Voter {
-			voters++
+			voters = append(voters, m.Node)
+		} else if !slices.Contains(want, m.Node) {
+			return membersRemove, m.Node
 		}
 	}
-	ready, missing := int32(-1), false
+	ready, yieldTo, missing := int32(-1), int32(-1), false
 	for _, node := range want {
-		m, member := byNode[node]
-		near := member && !m.CaughtUp.IsZero() && now.Sub(m.CaughtUp) < caughtUpLately
-		switch {
+		switch m, member := byNode[node]; {
 		case !member:
 			return membersObserve, node
 		case !m.Voter:
 			missing = true
-			if near && ready < 0 {
+			if isNear(node) && ready < 0 {
 				ready = node
 			}
-		case near && node != self && yieldTo < 0:
+		case isNear(node) && node != self && yieldTo < 0:
 			yieldTo = node
 		}
 	}
+	surplus, removable := nextSurplusVoter(voters, want, self, isNear)
 	leaves := !slices.Contains(want, self)
-	switch shrinks := voters > len(want) && voters%2 == 0 || !missing; {
-	case shrinks && len(surplus) > 0:
-		return membersRemove, surplus[0]
+	switch shrinks := len(voters) > len(want) && len(voters)%2 == 0 || !missing; {
+	case shrinks && removable:
+		return membersRemove, surplus
 	case ready >= 0:
 		return membersPromote, ready
-	case missing:
+	case missing || surplus >= 0:
 		return membersWait, -1
 	case leaves && yieldTo >= 0:
 		return membersYield, yieldTo
@@ -83,6 +82,34 @@ func nextMemberStep(members []Member, want []int32, self int32, now time.Time) (
 	}
 }
 
+// nextSurplusVoter returns the follower whose vote is removed next, or -1. One that lags goes
+// first. removable reports whether a majority of the remaining voters is caught up.
+func nextSurplusVoter(voters, want []int32, self int32, isNear func(int32) bool) (surplus int32, removable bool) {
+	surplus = -1
+	for _, node := range voters {
+		if node != self && !slices.Contains(want, node) && (surplus < 0 || isNear(surplus) && !isNear(node)) {
+			surplus = node
+		}
+	}
+	return surplus, surplus >= 0 && isMajority(without(voters, surplus), isNear)
+}
+
+// isMajority reports whether holds is true for a majority of the voters.
+func isMajority(voters []int32, holds func(int32) bool) bool {
+	n := 0
+	for _, node := range voters {
+		if holds(node) {
+			n++
+		}
+	}
+	return n > len(voters)/2
+}
+
+// without returns a copy of nodes that lacks one node.
+func without(nodes []int32, node int32) []int32 {
+	return slices.DeleteFunc(slices.Clone(nodes), func(other int32) bool { return other == node })
+}
+
 // errChangingVoters says that another call is changing the voters of the group.
 var errChangingVoters = fmt.Errorf("another change of the voters is under way: %w", ErrMembers)
 
@@ -90,6 +117,9 @@ var errChangingVoters = fmt.Errorf("another change of the voters is under way: %
 // again to finish the rest, on whichever replica leads then. If this leader is to be
 // removed, it hands over and returns NOT_LEADER_OR_FOLLOWER. New nodes must open the
 // partition with Spec.Joins.
+//
+// It returns nil only if a majority of the wanted voters has confirmed, during this call, that
+// it follows this leader and holds its log. The other replicas may then be deleted.
 //
 // Errors: NOT_LEADER_OR_FOLLOWER, ErrMembers, those of the context.
 func (p *Partition) SetVoters(ctx context.Context, want []int32) error {
@@ -103,8 +133,9 @@ func (p *Partition) SetVoters(ctx context.Context, want []int32) error {
 	if err := p.found(ctx); err != nil {
 		return err
 	}
+	began := time.Now()
 	for {
-		progress := p.proposer.nextProgress()
+		progress, term := p.proposer.nextProgress(), p.electedTerm()
 		members := p.Members()
 		if len(members) == 0 {
 			return errNotLeader
@@ -112,7 +143,13 @@ func (p *Partition) SetVoters(ctx context.Context, want []int32) error {
 		step, node := nextMemberStep(members, want, p.node.cfg.NodeID, time.Now())
 		switch step {
 		case membersDone:
-			return nil
+			return p.awaitConfirmation(ctx, want, term, began)
+		case membersRemove:
+			if voters := p.Voters(); slices.Contains(voters, node) {
+				if err := p.awaitConfirmation(ctx, without(voters, node), term, began); err != nil {
+					return err
+				}
+			}
 		case membersWait:
 			if err := p.awaitProgress(ctx, progress); err != nil {
 				return err
@@ -126,13 +163,39 @@ func (p *Partition) SetVoters(ctx context.Context, want []int32) error {
 	}
 }
 
+// awaitConfirmation waits until a majority of the given voters holds all that the log has now,
+// and has responded to an append that this replica sent after since, as the leader of term.
+// A leader that has been replaced never gets that far.
+func (p *Partition) awaitConfirmation(ctx context.Context, voters []int32, term uint64, since time.Time) error {
+	g := p.group.Load()
+	last := g.log.LastIndex()
+	hasConfirmed := func(node int32) bool {
+		seen := g.transport.lastAnswerOf(node)
+		return node == p.node.cfg.NodeID || seen.match >= last && !seen.confirmed.Before(since)
+	}
+	for {
+		response := g.transport.nextConfirmation()
+		confirmed := isMajority(voters, hasConfirmed)
+		if term == 0 || p.electedTerm() != term {
+			return errNotLeader
+		}
+		if confirmed {
+			return nil
+		}
+		g.verifyLeadership()
+		if err := p.awaitProgress(ctx, response); err != nil {
+			return err
+		}
+	}
+}
+
 // awaitProgress waits until a follower has caught up further.
 func (p *Partition) awaitProgress(ctx context.Context, progress <-chan struct{}) error {
 	select {
 	case <-progress:
 	case <-time.After(leaderlessInterval):
 	case <-ctx.Done():
-		return fmt.Errorf("members of %v: a new replica is not caught up: %w: %w", p.id, ctx.Err(), ErrMembers)
+		return fmt.Errorf("members of %v: too few replicas are caught up: %w: %w", p.id, ctx.Err(), ErrMembers)
 	}
 	return nil
 }
@@ -160,18 +223,23 @@ func (p *Partition) SetPreferred(replicas []int32) {
 	p.preferred.Store(&order)
 }
 
+// replicas returns the list of SetPreferred, or nil.
+func (p *Partition) replicas() []int32 {
+	if order := p.preferred.Load(); order != nil {
+		return *order
+	}
+	return nil
+}
+
 // inPreference lists the voters, the preferred leader first.
 func (p *Partition) inPreference() []int32 {
 	voters := p.Voters()
-	order := p.preferred.Load()
-	if order == nil {
-		return voters
-	}
+	order := p.replicas()
 	rank := func(node int32) int {
-		if i := slices.Index(*order, node); i >= 0 {
+		if i := slices.Index(order, node); i >= 0 {
 			return i
 		}
-		return len(*order)
+		return len(order)
 	}
 	slices.SortStableFunc(voters, func(a, b int32) int { return rank(a) - rank(b) })
 	return voters

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
@@ -45,6 +44,12 @@ func TestNextMemberStep(t *testing.T) {
 		{"the leader goes last", []Member{voter(1), voter(2), voter(3)}, []int32{2}, membersRemove, 3},
 		{"the leader hands over before it goes", []Member{voter(1), voter(2)}, []int32{2}, membersYield, 2},
 		{"the leader hands over to who is caught up", []Member{voter(1), {Node: 2, Voter: true}, voter(3)}, []int32{2, 3}, membersYield, 3},
+		{"no voter goes while too few that stay are caught up", []Member{voter(1), {Node: 2, Voter: true}, voter(3)}, []int32{1, 2}, membersWait, -1},
+		{"a voter that lags goes first", []Member{voter(1), voter(2), {Node: 3, Voter: true}}, []int32{1}, membersRemove, 3},
+		{
+			"a vote is given where none can be taken", []Member{voter(1), {Node: 2, Voter: true}, {Node: 3, Voter: true}, voter(4), near(5)},
+			[]int32{1, 2, 3, 5}, membersPromote, 5,
+		},
 		{"the leader stays while nobody can take over", []Member{voter(1), {Node: 2, Voter: true}}, []int32{2}, membersWait, -1},
 	} {
 		if step, node := nextMemberStep(c.members, c.want, 1, now); step != c.step || node != c.node {
@@ -191,27 +196,8 @@ func TestNonVoterGivesNoVoteToAStaleVoter(t *testing.T) {
 		c.heal()
 		c.elect(1)
 		time.Sleep(30 * time.Second)
-		if second := c.partition(2); second.group.Load().transport.nonVoter.Load() || second.HighWatermark() != 2 {
+		if second := c.partition(2); second.isStillForgetful() || second.HighWatermark() != 2 {
 			t.Errorf("node 2 was brought up to %d and still gives no vote", second.HighWatermark())
 		}
 	})
-}
-
-// A non-voter that restarts before it was brought up to date is still one.
-func TestIsNonVoter(t *testing.T) {
-	server := func(id raft.ServerID, s raft.ServerSuffrage) raft.Server { return raft.Server{ID: id, Suffrage: s} }
-	for _, c := range []struct {
-		name    string
-		servers []raft.Server
-		want    bool
-	}{
-		{"nothing known", nil, true},
-		{"an observer", []raft.Server{server("1", raft.Voter), server("2", raft.Nonvoter)}, true},
-		{"a voter", []raft.Server{server("1", raft.Voter), server("2", raft.Voter)}, false},
-		{"taken off", []raft.Server{server("1", raft.Voter)}, true},
-	} {
-		if got := isNonVoter(raft.Configuration{Servers: c.servers}, 2); got != c.want {
-			t.Errorf("%s: non-voter %v, want %v", c.name, got, c.want)
-		}
-	}
 }

@@ -18,24 +18,45 @@ func (t *groupTransport) receive(req any) transport.Wait {
 		if err := errors.Join(checkTerms(r), checkMembers(r.Entries)); err != nil {
 			return failedWait(err)
 		}
-		t.observeTerm(r.Term)
-		commit := r.LeaderCommitIndex
+		t.observeLeader(r.Term)
+		stale := func(term uint64) any { return &raft.AppendEntriesResponse{Term: term} }
+		if refusal := t.refuseLeader(r.RPCHeader, r.Term, stale); refusal != nil {
+			return refusal
+		}
 		t.limitToCompared(r)
-		if t.nonVoter.Load() || t.uncleanShutdown.Load() {
-			return t.receiveToRestoreVote(r, t.enqueueRequest(req), commit)
+	case *transport.Install:
+		t.observeLeader(r.Term)
+		stale := func(term uint64) any { return &raft.InstallSnapshotResponse{Term: term} }
+		if refusal := t.refuseLeader(r.RPCHeader, r.Term, stale); refusal != nil {
+			return refusal
 		}
-	case *raft.RequestVoteRequest, *raft.RequestPreVoteRequest, *raft.TimeoutNowRequest:
-		if vote, ok := r.(*raft.RequestVoteRequest); ok { // a pre-vote's term may never be
-			t.observeTerm(vote.Term)
-		}
-		if err := t.checkMayVote(); err != nil {
+		return t.install(r)
+	case *raft.RequestVoteRequest:
+		t.observeTerm(r.Term)
+		if err := t.checkVote(r.Term, logPosition{r.LastLogTerm, r.LastLogIndex}); err != nil {
 			return failedWait(err)
 		}
-	case *transport.Install:
-		t.observeTerm(r.Term)
-		return t.install(r)
+		// Raft refuses a candidate that its log does not list, unless the request has no ID. But this
+		// replica may have missed the change that made the candidate a voter.
+		anonymous := *r
+		anonymous.ID = nil
+		req = &anonymous
+	case *raft.RequestPreVoteRequest: // its term may never begin
+		if err := t.checkVote(r.Term, logPosition{r.LastLogTerm, r.LastLogIndex}); err != nil {
+			return failedWait(err)
+		}
+	case *raft.TimeoutNowRequest:
+		if t.forgetful.Load() != nil {
+			return failedWait(errForgetful)
+		}
 	}
 	return t.enqueueRequest(req)
+}
+
+// observeLeader records the term of a request that only a leader sends.
+func (t *groupTransport) observeLeader(term uint64) {
+	raise(&t.newestLeaderTerm, term)
+	t.observeTerm(term)
 }
 
 // enqueueRequest queues a request that has no separate content.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // A Recovery is an unclean one: the majority of a group was lost for good, and the log of
@@ -47,14 +48,15 @@ func (p *Partition) enterGeneration(v *slot) error {
 	return p.node.slots.save(v, next)
 }
 
-// becomeOnlyVoter makes this node the group's only voter, in the new term.
+// becomeOnlyVoter makes this node the group's only voter, in the new term. Without a log it
+// does so only if Spec.Voters names this node alone.
 func (p *Partition) becomeOnlyVoter() (err error) {
 	l, err := p.openLog()
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, l.Close()) }()
-	if l.LastIndex() == 0 {
+	if l.LastIndex() == 0 && !slices.Equal(p.voters, []int32{p.node.cfg.NodeID}) {
 		return ErrSurvivor
 	}
 	p.logger.Warn("unclean recovery: this replica's log goes on alone; what it lacks of what others had committed is lost",
@@ -117,7 +119,7 @@ func (p *Partition) LogInfo() ReplicaLogInfo {
 	if l.Leader == p.node.cfg.NodeID {
 		s.Led = l.Ready && !p.Fenced()
 	} else {
-		s.Led = l.Leader >= 0 && p.node.Hears(l.Leader)
+		s.Led = l.Leader >= 0 && p.node.Hears(l.Leader) && !g.transport.awaitsLeader()
 	}
 	return s
 }

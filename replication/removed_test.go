@@ -1,7 +1,6 @@
 package replication
 
 import (
-	"context"
 	"errors"
 	"testing"
 	"testing/synctest"
@@ -109,7 +108,9 @@ func afterAMove(t *testing.T, test func(t *testing.T, c *cluster, joined Spec)) 
 func (c *cluster) letDetectorLook(id int32) {
 	for range time.Minute / checkInterval {
 		time.Sleep(checkInterval)
-		c.nodes[id].detector.checkLeaders(context.Background(), map[PartitionID]*leaderlessGroup{})
+		if g := c.partition(id).group.Load(); g.isDeposedOnlyVoter() {
+			g.campaign()
+		}
 	}
 }
 
@@ -138,8 +139,8 @@ func TestAReplicaThatRestartsWhileItCatchesUpDoesNotLead(t *testing.T) {
 		}
 		c.heal()
 		c.letDetectorLook(2)
-		if p := c.partition(1); p.HighWatermark() != 200 || p.group.Load().transport.checkMayVote() != nil {
-			t.Errorf("node 1 has caught up to %d, and may vote: %v", p.HighWatermark(), p.group.Load().transport.checkMayVote())
+		if p := c.partition(1); p.HighWatermark() != 200 || p.isStillForgetful() {
+			t.Errorf("node 1 has caught up to %d, and is forgetful: %t", p.HighWatermark(), p.isStillForgetful())
 		}
 	})
 }

@@ -43,8 +43,8 @@ type hardState struct {
 	voteTerm        uint64
 	candidate       string
 	generation      uint32 // of the replica's log, see Recovery
-	uncleanShutdown bool   // the log may lack what was acknowledged, see unclean_shutdown.go
-	catchingUp      bool   // the log began empty, and no leader has brought it up to date yet, see non_voter.go
+	uncleanShutdown bool   // the log may lack its end, see forgetful.go
+	catchingUp      bool   // the log began empty although the group may be older, and has not caught up yet
 }
 
 // slots keeps the hard states of all groups of a node in one preallocated file.

@@ -18,7 +18,7 @@ const (
 var errNotFound = errors.New("not found")
 
 // stable is Raft's StableStore of one group; it keeps the term and the vote in the group's
-// slot. Raft's main goroutine uses it, and restoreVote.
+// slot. Raft's main goroutine uses it, and readmitIfCaughtUp.
 //
 // Raft panics when it cannot store a term, so that error is not returned. Instead fail
 // takes the group offline, and from then on nothing the group says leaves the node (see
@@ -28,37 +28,32 @@ type stable struct {
 	slot        *slot
 	fail        func(error)
 	isOnlyVoter func() bool
+	checkVote   func(term uint64, candidate []byte) error // refuses a vote that must not be stored
 
 	mu     sync.Mutex // guards the fields below; held while the slot is written
 	value  hardState  // what Raft believes to be stored
 	staged uint64     // vote term, waiting for its candidate
 }
 
-func newStable(s *slots, v *slot, fail func(error), isOnlyVoter func() bool) *stable {
+func newStable(s *slots, v *slot, t *groupTransport) *stable {
 	value := v.value
 	if value.term == 0 {
 		value.term = 1 // the term of the first configuration; no vote is cast in it
 	}
-	return &stable{slots: s, slot: v, value: value, fail: fail, isOnlyVoter: isOnlyVoter}
-}
-
-// beginCatchingUp marks a replica that joins with an empty log. Without a term, the mark is saved with the first one, which is before
-// the first entry.
-func (s *stable) beginCatchingUp() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.value.catchingUp = true
-	if s.slot.value.term == 0 || s.slot.value.catchingUp {
-		return nil
+	checkVote := func(term uint64, candidate []byte) error {
+		if node, _ := candidateNode(candidate); node != t.self {
+			return nil // the request was checked when it arrived
+		}
+		return t.checkCampaign(term) // Raft's own timer may have started the campaign
 	}
-	return s.slots.save(s.slot, s.value)
+	return &stable{slots: s, slot: v, value: value, fail: t.store.markFailed, isOnlyVoter: t.store.isOnlyVoter.Load, checkVote: checkVote}
 }
 
-// setUncleanShutdown sets the mark that is saved with the next state.
-func (s *stable) setUncleanShutdown(forgot bool) {
+// clearUncleanShutdown removes the mark from the state that is saved next.
+func (s *stable) clearUncleanShutdown() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.value.uncleanShutdown = forgot
+	s.value.uncleanShutdown = false
 }
 
 // markComplete saves that the replica's log is complete again.
@@ -104,8 +99,8 @@ func (s *stable) Set(key, val []byte) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.value.catchingUp { // Raft's own timer has it vote for itself
-		return errNonVoter
+	if err := s.checkVote(s.staged, val); err != nil {
+		return err
 	}
 	next := s.value
 	next.voteTerm, next.candidate = s.staged, string(val)

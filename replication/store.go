@@ -73,13 +73,14 @@ type store struct {
 	config      *atomic.Pointer[log.Config]
 	self        int32
 	onFailure   func(error)
+	commitIndex func() uint64 // Raft's; set before any request arrives
 	failed      atomic.Bool
 	onStored    func()                  // called after entries were stored; may be nil
 	onTruncated func(end, before int64) // called after the log was truncated; may be nil
 
 	isOnlyVoter  atomic.Bool   // this node is the only voter
 	isOnlyMember atomic.Bool   // there are no observers either: see only_member.go
-	catchingUp   atomic.Bool   // the members in the log may be those of long ago: see non_voter.go
+	catchingUp   atomic.Bool   // the members in the log may be those of long ago: see forgetful.go
 	applied      atomic.Uint64 // last index applied; only entries above it may be truncated
 
 	raftBehind atomic.Bool // entries were stored that Raft does not know of
@@ -330,7 +331,7 @@ func (s *store) coversEntry(index, term uint64) bool {
 	return err == nil && row.Term == term
 }
 
-// DeleteRange truncates the end of the log, never below what is applied. After a snapshot
+// DeleteRange truncates the end of the log, never below what is committed. After a snapshot
 // Raft also asks to remove the start of the log; that is ignored, because the boundary has
 // moved behind it already.
 func (s *store) DeleteRange(first, last uint64) error {
@@ -340,9 +341,7 @@ func (s *store) DeleteRange(first, last uint64) error {
 	if s.failed.Load() {
 		return log.ErrFailed
 	}
-	if applied := s.applied.Load(); first <= applied {
-		err := fmt.Errorf("truncate from index %d: index %d is applied", first, applied)
-		s.markFailed(errors.Join(err, s.log.ForgetApplied())) // started again, the replica may be cut
+	if err := s.checkUncommitted(first); err != nil {
 		return err
 	}
 	before := s.log.EndOffset()
@@ -357,6 +356,20 @@ func (s *store) DeleteRange(first, last uint64) error {
 	}
 	s.setMembers(raft.Configuration{})
 	return nil
+}
+
+// checkUncommitted takes the replica offline if the entry that its leader wants to replace is
+// committed. This log may be the last one with the records, so it is kept. The applied index
+// is noted, so that the replica also refuses after a restart.
+func (s *store) checkUncommitted(index uint64) error {
+	applied := s.applied.Load()
+	committed := max(applied, s.commitIndex())
+	if index > committed {
+		return nil
+	}
+	err := fmt.Errorf("%w: from index %d, but index %d is committed", errDiverged, index, committed)
+	s.markFailed(errors.Join(err, s.log.NoteApplied(applied)))
+	return err
 }
 
 // close waits for an append under way, and lets no other begin.

@@ -1,7 +1,6 @@
 package replication
 
 import (
-	"context"
 	"errors"
 	"sync"
 	"testing"
@@ -44,9 +43,7 @@ func (l *slowLinks) sent() int {
 
 func (l *slowLinks) up(int32) <-chan struct{} { return reachable }
 func (l *slowLinks) contact(int32) contact    { return contact{recent: true} }
-func (l *slowLinks) pull(context.Context, int32, []byte) ([]byte, error) {
-	return nil, errUnreachable
-}
+func (l *slowLinks) peer(int32) peer          { return nil }
 
 // newSlowTransport is the transport of another group over a partition's log, in term 0.
 func newSlowTransport(p *Partition, links *slowLinks) *groupTransport {

@@ -22,10 +22,18 @@ type links interface {
 	send(to int32, id PartitionID, generation uint32, request any, done func(answer any, err error))
 	// up returns a channel that is closed while the node can be reached.
 	up(to int32) <-chan struct{}
-	// pull reads a piece of a compacted log from another node.
-	pull(ctx context.Context, to int32, request []byte) ([]byte, error)
+	// peer returns another node, or nil if it is not known.
+	peer(node int32) peer
 	// contact is what is known of the last exchange with a node.
 	contact(to int32) contact
+}
+
+// A peer is another node, as transport.Peer describes it.
+type peer interface {
+	Call(ctx context.Context, request []byte) ([]byte, error)
+	Alive() bool
+	LastContact() (age time.Duration, ever bool)
+	Reaches(node int32) (alive, known bool)
 }
 
 // A contact is what a node knows of its last exchange with another.
@@ -46,6 +54,8 @@ type groupTransport struct {
 	onProgress   func()
 	onNewTerm    func(term uint64) // called with another replica's term, if it is newer than all before
 	term         func() uint64     // Raft's current term; set before anything is sent or received
+	countVoters  func() int        // by Raft's newest configuration; set with term
+	onInformant  func()            // called when a forgetful replica has learned of another node to ask
 	consumer     chan raft.RPC
 	stop         chan struct{}
 	staging      chan struct{} // a token: one snapshot at a time
@@ -53,11 +63,12 @@ type groupTransport struct {
 	markComplete func()    // saves in the slot that the log is complete again
 	completed    sync.Once // of markComplete
 
-	nonVoter, uncleanShutdown atomic.Bool   // no vote is given
-	uncleanVoteAllowed        atomic.Bool   // it may vote nevertheless
-	prompt                    bool          // followers are told of a commit at once
-	newestTerm                atomic.Uint64 // newest term of another replica
-	verifying                 atomic.Bool   // the followers are asked now whether they still have this leader
+	forgetful          atomic.Pointer[readmission] // nil while this replica is intact; see forgetful.go
+	forgetfulFollowers atomic.Bool                 // a follower has reported that it is forgetful
+	newestLeaderTerm   atomic.Uint64               // newest term in which a leader has sent a request
+	prompt             bool                        // followers are told of a commit at once
+	newestTerm         atomic.Uint64               // newest term of another replica
+	verifying          atomic.Bool                 // the followers are asked now whether they still have this leader
 
 	background tasks
 	campaign   campaign
@@ -67,9 +78,10 @@ type groupTransport struct {
 	mu             sync.Mutex // guards the fields below
 	leaderSince    time.Time  // start of this replica's term as leader
 	followers      map[int32]followerProgress
-	followerOpened wakeup // a follower opened the group
-	confirmation   wakeup // a follower answered in this leader's term
-	unquiesced     wakeup // the appends that are held back must be sent
+	informants     []int32 // see addInformants
+	followerOpened wakeup  // a follower opened the group
+	confirmation   wakeup  // a follower answered in this leader's term
+	unquiesced     wakeup  // the appends that are held back must be sent
 }
 
 // maxInLine bounds the requests that wait for Raft's main goroutine. A leader sends two
@@ -267,27 +279,11 @@ func (t *groupTransport) sendAppend(id raft.ServerID, args *raft.AppendEntriesRe
 	})
 }
 
-// RequestVote asks for a vote.
-func (t *groupTransport) RequestVote(
-	id raft.ServerID, _ raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
-) error {
-	if err := t.checkMayVote(); err != nil {
-		return err
-	}
-	t.campaign.requestSent()
-	defer t.campaign.requestAnswered()
-	answer, err := request[raft.RequestVoteResponse](t, id, args)
-	if err == nil {
-		t.observeTerm(answer.Term)
-	}
-	return copyTo(resp)(answer, err)
-}
-
 // RequestPreVote asks whether a vote would be given.
 func (t *groupTransport) RequestPreVote(
 	id raft.ServerID, _ raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
 ) error {
-	if err := t.checkMayVote(); err != nil {
+	if err := t.checkCampaign(args.Term); err != nil {
 		return err
 	}
 	return copyTo(resp)(request[raft.RequestPreVoteResponse](t, id, args))

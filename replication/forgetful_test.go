@@ -38,8 +38,10 @@ func (f *fleet) leads(i int) int32 {
 }
 
 func (f *fleet) hadUncleanShutdown(id int32) bool {
-	return f.nodes[id].Partition(f.specs[0].ID).group.Load().transport.uncleanShutdown.Load()
+	return f.nodes[id].Partition(f.specs[0].ID).isStillForgetful()
 }
+
+func (p *Partition) isStillForgetful() bool { return p.group.Load().transport.forgetful.Load() != nil }
 
 func (f *fleet) uncleanVotes() (n int64) {
 	for _, node := range f.nodes {
@@ -138,8 +140,8 @@ func TestReplicaWithACompleteLogVotes(t *testing.T) {
 	}
 }
 
-// If too few voters have complete logs, the others vote after a delay, and the replica
-// with the longest log leads.
+// If too few voters have complete logs, the others vote once all have responded, and the
+// replica with the longest log leads.
 func TestMajorityVotesAfterUncleanShutdowns(t *testing.T) {
 	for _, c := range []struct {
 		name      string
@@ -172,7 +174,7 @@ func TestMajorityVotesAfterUncleanShutdowns(t *testing.T) {
 				began := time.Now()
 				p := f.write(0)
 				took := time.Since(began)
-				if c.forgiving && (took < uncleanVoteDelay || took > uncleanVoteDelay+5*time.Second) || !c.forgiving && took > time.Second {
+				if took > time.Second {
 					t.Errorf("the next append was acked after %v", took)
 				}
 				if c.kept && p.HighWatermark() != 11 {

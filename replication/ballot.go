@@ -1,0 +1,107 @@
+package replication
+
+import (
+	"github.com/hashicorp/raft"
+)
+
+// A vote counts only when its voter cannot forget it any more. A voter may lose its disk just
+// after it voted, and learn the term from others before the candidate's request has reached
+// them. It could then follow an older leader while its vote elects a new one (Michael et al.,
+// "Recovering Shared Objects Without Stable Storage").
+//
+// So a candidate asks each voter again once a majority has granted its vote, and gives Raft
+// the second response. By then a majority has stored the term, and a voter that forgets later
+// learns it. With up to three voters, the first vote already completes the majority.
+
+// A ballot counts the first responses to the vote requests of one term. campaign.mu guards it.
+type ballot struct {
+	term        uint64
+	needed      int           // votes of others that are missing for a majority
+	outstanding int           // requests without a response
+	decided     chan struct{} // closed when the majority is there or cannot be reached
+	closed      bool
+}
+
+// ballotOf returns the ballot of a term, or nil if a later term has begun.
+func (c *campaign) ballotOf(term uint64, voters int) *ballot {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.ballot != nil && c.ballot.term > term {
+		return nil
+	}
+	if c.ballot == nil || c.ballot.term < term {
+		c.ballot.decideLocked()
+		c.ballot = &ballot{term: term, needed: voters / 2, outstanding: voters - 1, decided: make(chan struct{})}
+	}
+	return c.ballot
+}
+
+func (b *ballot) decideLocked() {
+	if b != nil && !b.closed {
+		b.closed = true
+		close(b.decided)
+	}
+}
+
+// count records a first response.
+func (c *campaign) count(b *ballot, granted bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	b.outstanding--
+	if granted {
+		b.needed--
+	}
+	if b.needed <= 0 || b.needed > b.outstanding {
+		b.decideLocked()
+	}
+}
+
+// hasMajority reports whether a majority has granted its vote.
+func (c *campaign) hasMajority(b *ballot) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return b.needed <= 0
+}
+
+// RequestVote asks for a vote.
+func (t *groupTransport) RequestVote(
+	id raft.ServerID, _ raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
+) error {
+	t.campaign.requestSent()
+	defer t.campaign.requestAnswered()
+	voters := t.countVoters()
+	if voters <= 3 {
+		return t.askForVote(id, args, resp)
+	}
+	b := t.campaign.ballotOf(args.Term, voters)
+	if b == nil {
+		return errTermOver
+	}
+	err := t.askForVote(id, args, resp)
+	t.campaign.count(b, resp.Granted)
+	if !resp.Granted {
+		return err
+	}
+	resp.Granted = false
+	select {
+	case <-b.decided:
+	case <-t.stop:
+		return errOffline
+	}
+	if !t.campaign.hasMajority(b) {
+		return nil
+	}
+	return t.askForVote(id, args, resp)
+}
+
+// askForVote sends one vote request. It changes resp only if there is a response.
+func (t *groupTransport) askForVote(id raft.ServerID, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+	if err := t.checkCampaign(args.Term); err != nil {
+		return err
+	}
+	answer, err := request[raft.RequestVoteResponse](t, id, args)
+	if err == nil {
+		t.observeTerm(answer.Term)
+	}
+	return copyTo(resp)(answer, err)
+}

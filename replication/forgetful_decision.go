@@ -1,0 +1,139 @@
+package replication
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/oncelog/oncelog/log"
+)
+
+// A logPosition identifies the last entry of a log.
+type logPosition struct{ term, index uint64 }
+
+// compare orders logs by completeness, as Raft's votes do.
+func (a logPosition) compare(b logPosition) int {
+	return cmp.Or(cmp.Compare(a.term, b.term), cmp.Compare(a.index, b.index))
+}
+
+// lastPosition returns the position of a log's last entry. The term is read first, so a
+// concurrent write cannot make the log seem more complete than it is.
+func lastPosition(l *log.Log) logPosition {
+	term := l.LastTerm()
+	return logPosition{term, l.LastIndex()}
+}
+
+// A quorumKind is the reason why a forgetful replica may trust the responses of the others.
+type quorumKind uint8
+
+const (
+	// noQuorum: a replica that has not responded may know a later term or hold a longer log.
+	noQuorum quorumKind = iota
+	// intactMajority: the intact voters that responded are a majority without this replica.
+	// One of them was part of every majority that this replica was part of.
+	intactMajority
+	// allVoters: too few voters are intact, but all have responded.
+	allVoters
+	// emptyMajority: a majority has responded and has no entries. This may be the first start
+	// of a cluster of which a founder is late.
+	emptyMajority
+)
+
+// A readmissionDecision is what the responses of the other replicas mean for a forgetful one.
+type readmissionDecision struct {
+	quorum    quorumKind
+	term      uint64      // the highest term of this replica and the voters that responded
+	end       uint64      // last index of the leader of that term; 0: it has not responded
+	best      logPosition // the most complete log of a voter that responded
+	mayBeLost bool        // a majority of the voters is forgetful, so no log is certain to be complete
+	missing   []int32     // replicas that have not responded
+}
+
+// decideReadmission decides whether the responses suffice for a forgetful replica. replicas
+// are those that the cluster's metadata lists, nil for the group of the metadata itself. It
+// changes nothing.
+func (q *groupStatus) decideReadmission(self int32, replicas []int32) readmissionDecision {
+	all := map[int32]replicaStatus{self: q.own}
+	for node, w := range q.replies {
+		if w.open && !w.offline {
+			all[node] = w
+		}
+	}
+	voters := newestVoters(all, replicas)
+	d := readmissionDecision{term: q.own.term}
+	var best replicaStatus
+	responded, intact := 0, 0
+	for _, node := range voters {
+		w, ok := all[node]
+		if !ok {
+			continue
+		}
+		responded++
+		if !w.forgetful {
+			intact++
+		}
+		d.term = max(d.term, w.term)
+		if order := w.position().compare(best.position()); order > 0 || order == 0 && !w.copying {
+			best = w
+		}
+	}
+	d.best, d.mayBeLost = best.position(), responded-intact > len(voters)/2
+	d.missing = slices.DeleteFunc(union(voters, replicas), func(node int32) bool { return all[node].open })
+	leader, led := leaderAmong(all, d.term)
+	if led {
+		d.term, d.end = leader.term, leader.lastIndex
+	}
+	switch {
+	case intact > len(voters)/2 || led && leader.short: // a leader of an earlier release does not name the voters
+		d.quorum = intactMajority
+	case best.lastIndex == 0 || best.copying: // a half-copied log names the voters of long ago
+	case len(d.missing) == 0:
+		d.quorum = allVoters
+	case replicas == nil && best.lastTerm <= 1 && responded > len(voters)/2:
+		d.quorum = emptyMajority
+	}
+	return d
+}
+
+// newestVoters returns the voters according to the most complete log. A forgetful replica
+// cannot rely on its own list. Earlier releases do not report theirs; if nobody does, it
+// returns the replicas.
+func newestVoters(all map[int32]replicaStatus, replicas []int32) []int32 {
+	newest := replicaStatus{voters: replicas}
+	for _, node := range slices.Sorted(maps.Keys(all)) {
+		if w := all[node]; len(w.voters) > 0 && w.position().compare(newest.position()) > 0 {
+			newest = w
+		}
+	}
+	return newest.voters
+}
+
+// leaderAmong returns the status of the replica that leads in the highest term, if that term
+// is at least the given one.
+func leaderAmong(all map[int32]replicaStatus, term uint64) (leader replicaStatus, ok bool) {
+	for node, w := range all {
+		if w.leader == node && w.term >= max(term, leader.term) {
+			leader, ok = w, true
+		}
+	}
+	return leader, ok
+}
+
+// union returns the nodes of all lists, sorted and without repetitions.
+func union(lists ...[]int32) []int32 {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...))))
+}
+
+// apply returns the state of a forgetful replica after a decision with a quorum.
+func (r readmission) apply(d readmissionDecision) readmission {
+	if r.term == 0 {
+		r.term = d.term
+	}
+	if r.end == 0 && d.term == r.term {
+		r.end = d.end
+	}
+	if d.quorum != intactMajority && d.end == 0 {
+		r.voteAbove, r.voteFloor = max(r.voteAbove, r.term), d.best
+	}
+	return r
+}

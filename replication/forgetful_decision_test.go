@@ -1,0 +1,107 @@
+package replication
+
+import (
+	"reflect"
+	"slices"
+	"testing"
+	"time"
+)
+
+// What the forgetful replica on node 1 decides from the responses of the others.
+func TestDecideReadmission(t *testing.T) {
+	type replies = map[int32]replicaStatus
+	three, five := []int32{1, 2, 3}, []int32{1, 2, 3, 4, 5}
+	intact := func(term, index uint64, voters ...int32) replicaStatus {
+		return replicaStatus{open: true, leader: -1, term: term, lastTerm: min(term, 4), lastIndex: index, voters: voters}
+	}
+	with := func(w replicaStatus, change func(*replicaStatus)) replicaStatus {
+		change(&w)
+		return w
+	}
+	forgetful := func(w replicaStatus) replicaStatus { return with(w, func(w *replicaStatus) { w.forgetful = true }) }
+	leads := func(node int32, w replicaStatus) replicaStatus {
+		return with(w, func(w *replicaStatus) { w.leader = node })
+	}
+	offline := with(intact(4, 9, three...), func(w *replicaStatus) { w.offline = true })
+	halfCopied := with(forgetful(intact(4, 9, 2)), func(w *replicaStatus) { w.copying = true })
+	earlier := with(leads(2, intact(4, 9)), func(w *replicaStatus) { w.short = true })
+	empty := forgetful(intact(1, 1, three...))
+	for _, c := range []struct {
+		name      string
+		replicas  []int32
+		replies   replies
+		quorum    quorumKind
+		term, end uint64
+	}{
+		{"no response", three, nil, noQuorum, 1, 0},
+		{"a leader alone may be deposed", three, replies{2: leads(2, intact(4, 9, three...))}, noQuorum, 4, 9},
+		{"both others", three, replies{2: leads(2, intact(4, 9, three...)), 3: intact(4, 7, three...)}, intactMajority, 4, 9},
+		{"a later term than the leader's", three, replies{2: leads(2, intact(4, 9, three...)), 3: intact(6, 7, three...)}, intactMajority, 6, 0},
+		{"a failed disk is no response", three, replies{2: intact(4, 9, three...), 3: offline}, noQuorum, 4, 0},
+		{"one is intact and all respond", three, replies{2: intact(4, 9, three...), 3: empty}, allVoters, 4, 0},
+		{"three of five", five, replies{2: intact(4, 9, five...), 3: intact(4, 9, five...), 4: intact(5, 9, five...)}, intactMajority, 5, 0},
+		{"two intact of five", five, replies{2: intact(4, 9, five...), 3: intact(4, 9, five...), 4: empty}, noQuorum, 4, 0},
+		{"the most complete log names the voters", three, replies{2: intact(4, 9, 2, 4, 5), 3: intact(4, 7, three...)}, noQuorum, 4, 0},
+		{"two voters", []int32{1, 2}, replies{2: intact(4, 9, 1, 2)}, allVoters, 4, 0},
+		{"two voters that may have become three", three, replies{2: intact(4, 9, 1, 2)}, noQuorum, 4, 0},
+		{"a new replica of a single voter", []int32{2, 1}, replies{2: leads(2, intact(4, 9, 2))}, intactMajority, 4, 9},
+		{"a half-copied log never wins", []int32{1, 2}, replies{2: halfCopied}, noQuorum, 4, 0},
+		{"empty replicas wait for the third", three, replies{2: empty}, noQuorum, 1, 0},
+		{"empty founders of a cluster", nil, replies{2: empty}, emptyMajority, 1, 0},
+		{"one empty founder", nil, nil, noQuorum, 1, 0},
+		{"a founder with entries", nil, replies{2: intact(4, 9, three...)}, noQuorum, 4, 0},
+		{"a leader of an earlier release", three, replies{2: earlier}, intactMajority, 4, 9},
+	} {
+		q := &groupStatus{own: empty, replies: c.replies}
+		if d := q.decideReadmission(1, c.replicas); d.quorum != c.quorum || d.term != c.term || d.end != c.end {
+			t.Errorf("%s: %+v; want quorum %d, term %d, end %d", c.name, d, c.quorum, c.term, c.end)
+		}
+	}
+}
+
+// Only the first start of a cluster ends by a timer.
+func TestOnlyEmptyFoundersStopWaiting(t *testing.T) {
+	for quorum, want := range map[quorumKind][]bool{
+		noQuorum: {false, false, false}, intactMajority: {true, true, true}, allVoters: {true, true, true}, emptyMajority: {false, false, true},
+	} {
+		var w readmissionWait
+		began := time.Now()
+		for i, after := range []time.Duration{0, lateFounderDelay - 1, time.Hour} {
+			if got := w.isOver(readmissionDecision{quorum: quorum}, began.Add(after)); got != want[i] {
+				t.Errorf("quorum %d after %v: %t, want %t", quorum, after, got, want[i])
+			}
+		}
+	}
+}
+
+// A status query and its response survive encoding, also between this release and an earlier one.
+func TestReplicaStatusEncoding(t *testing.T) {
+	query := statusQuery{long: true, waiting: 1, groups: []PartitionID{{TopicID: [16]byte{1}}, {Partition: 7}}}
+	for _, q := range []statusQuery{query, {groups: query.groups}} {
+		if got, err := decodeStatusQuery(q.encode(nil)); err != nil || !reflect.DeepEqual(got, q) {
+			t.Errorf("%+v came as %+v, %v", q, got, err)
+		}
+	}
+	full := replicaStatus{
+		open: true, canVote: true, ready: true, forgetful: true, offline: true, copying: true, stranger: true,
+		leader: 3, epoch: 7, lastTerm: 6, lastIndex: 1 << 50, term: 8, generation: 2, voters: []int32{3, 1},
+	}
+	long := encodeStatuses([]replicaStatus{notOpen, full}, true)
+	if got, err := decodeStatuses(long, 2); err != nil || !reflect.DeepEqual(got, []replicaStatus{notOpen, full}) {
+		t.Errorf("the long form came as %+v, %v", got, err)
+	}
+	short := encodeStatuses([]replicaStatus{notOpen, full}, false) // an earlier release also responds for longFormID
+	want := replicaStatus{open: true, canVote: true, ready: true, forgetful: true, short: true, leader: 3, epoch: 7, term: 7}
+	want.lastTerm, want.lastIndex = full.lastTerm, full.lastIndex
+	if got, err := decodeStatuses(short, 1); err != nil || len(short) != 2*shortStatusSize || !reflect.DeepEqual(got[0], want) {
+		t.Errorf("the short form came as %+v in %d bytes, %v", got, len(short), err)
+	}
+	for n := range len(long) {
+		if _, err := decodeStatuses(long[:n], 2); err == nil {
+			t.Errorf("%d of %d bytes are accepted", n, len(long))
+		}
+	}
+	if _, err := decodeStatuses(append(slices.Clone(long), 0), 2); err == nil {
+		t.Error("a byte too many is accepted")
+	}
+}

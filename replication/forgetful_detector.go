@@ -1,0 +1,110 @@
+package replication
+
+import (
+	"slices"
+	"time"
+)
+
+// This file has the detector's part of the rule in forgetful.go: it asks the other replicas
+// on behalf of a forgetful one, and applies their responses.
+
+const (
+	// lateFounderDelay is how long the empty founders of a cluster wait for one that has not
+	// responded. It may have the data of an earlier start.
+	lateFounderDelay = 5 * time.Second
+	// waitWarningDelay is how long a forgetful replica waits before it logs for whom.
+	waitWarningDelay = 10 * time.Second
+)
+
+// A readmissionWait tracks how long a forgetful replica has been waiting. Only the detector uses it.
+type readmissionWait struct {
+	since      time.Time // of the first responses that did not suffice
+	emptySince time.Time // since when a majority has responded without entries
+	warned     bool
+	// announce requests another query after the replica has begun to accept appends. The leader
+	// waits for a query before it repeats a refused append.
+	announce bool
+}
+
+// awaitsLeader reports whether this replica is forgetful and refuses the appends of the
+// newest leader that it has heard of.
+func (t *groupTransport) awaitsLeader() bool {
+	r := t.forgetful.Load()
+	return r != nil && !r.accepts(max(r.term, t.newestLeaderTerm.Load()))
+}
+
+// informantsOf returns the nodes that a forgetful replica asks: all that may be voters.
+func (p *Partition) informantsOf(g *group) []int32 {
+	g.transport.mu.Lock()
+	informants := slices.Clone(g.transport.informants)
+	g.transport.mu.Unlock()
+	return union(informants, p.Voters(), p.replicas())
+}
+
+// readmit applies the responses of the other replicas to a forgetful one.
+func (d *detector) readmit(q *groupStatus) {
+	p, g := q.partition, q.group
+	t := g.transport
+	before := t.forgetful.Load()
+	if before == nil || !q.own.forgetful {
+		return
+	}
+	for _, w := range q.replies {
+		if t.addInformants(append([]int32{w.leader}, w.voters...)...) {
+			d.wake()
+		}
+	}
+	decision := q.decideReadmission(d.node.cfg.NodeID, p.replicas())
+	after := *before
+	if g.wait.isOver(decision, time.Now()) {
+		after = after.apply(decision)
+	} else if decision.best.compare(after.voteFloor) > 0 {
+		after.voteFloor = decision.best // a founder that was late has entries
+	}
+	if after.term == 0 && !g.wait.warned && time.Since(g.wait.since) >= waitWarningDelay && len(decision.missing) > 0 {
+		g.wait.warned = true
+		p.logger.Warn("this replica may lack acknowledged records and waits for other replicas; "+
+			"if they are gone for good, request an unclean election", "waiting_for", decision.missing)
+	}
+	if after == *before || !t.forgetful.CompareAndSwap(before, &after) {
+		return
+	}
+	raise(&t.newestTerm, after.term)
+	if before.voteAbove == 0 && after.voteAbove > 0 {
+		p.reportUncleanVote(decision)
+	}
+	g.wait.announce = true
+	p.startTask(func() {
+		t.readmitIfCaughtUp()
+		d.wake()
+	})
+}
+
+// isOver reports whether a decision may be applied now.
+func (w *readmissionWait) isOver(d readmissionDecision, now time.Time) bool {
+	if w.since.IsZero() {
+		w.since = now
+	}
+	if d.quorum != emptyMajority {
+		w.emptySince = time.Time{}
+		return d.quorum != noQuorum
+	}
+	if w.emptySince.IsZero() {
+		w.emptySince = now
+	}
+	return now.Sub(w.emptySince) >= lateFounderDelay
+}
+
+// reportUncleanVote logs and counts that a forgetful replica votes, unless the group is new.
+func (p *Partition) reportUncleanVote(d readmissionDecision) {
+	if d.term <= 1 {
+		return
+	}
+	p.node.uncleanVotes.Add(1)
+	if !d.mayBeLost {
+		p.logger.Info("too few replicas are intact to elect a leader; all have responded, and the most complete log wins")
+		return
+	}
+	p.logger.Warn("a majority of the replicas may have lost entries; all have responded, and the most complete log wins: "+
+		"acknowledged records may be lost", "log_end", p.EndOffset(), "leader_epoch", p.Log().LastTerm())
+}

@@ -1,0 +1,283 @@
+package replication
+
+import (
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/oncelog/oncelog/log/vfs"
+)
+
+// These tests of forgetful replicas need control over single Raft messages.
+
+// ledBy1 runs a test on the given voters, of which node 1 leads.
+func ledBy1(t *testing.T, synced bool, voters []int32, test func(t *testing.T, c *cluster)) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1, Config{}, voters...)
+		c.spec.Sync = synced
+		if !synced { // only the metadata is synced, and it has no list of replicas
+			c.spec.Replicas = voters
+		}
+		for _, id := range voters {
+			if err := c.start(id); err != nil {
+				t.Fatal(err)
+			}
+		}
+		defer func() {
+			c.heal()
+			for _, id := range voters {
+				c.stop(id)
+			}
+		}()
+		c.spec.Existed = true // from the next start on
+		c.elect(1)
+		test(t, c)
+	})
+}
+
+// crash ends a node, and takes from its disk what mode says.
+func (c *cluster) crash(id int32, mode vfs.CrashMode, seed uint64) {
+	c.mem[id].CrashAfter(0, seed)
+	c.stop(id)
+	c.mem[id].Crash(mode, seed)
+}
+
+func (c *cluster) replaceDisk(id int32) {
+	c.mem[id] = vfs.NewMem()
+	c.disk[id] = vfs.NewErr(c.mem[id])
+}
+
+// reboot starts a node again after a crash, optionally with a new disk.
+func (c *cluster) reboot(id int32, mode vfs.CrashMode, newDisk bool) {
+	c.crash(id, mode, 1)
+	if newDisk {
+		c.replaceDisk(id)
+	}
+	if err := c.start(id); err != nil {
+		c.t.Error(err)
+	}
+}
+
+// wins reports whether a node wins one election.
+func (c *cluster) wins(id int32) bool {
+	c.campaign(id)
+	time.Sleep(15 * time.Second)
+	return c.partition(id).Leadership().Ready
+}
+
+// sendOnlyTo lets only one node get entries, and only appends that begin before an index.
+func (c *cluster) sendOnlyTo(node int32, before uint64) {
+	c.letPass(func(_, to int32, req any) bool {
+		a, ok := req.(*raft.AppendEntriesRequest)
+		return ok && (len(a.Entries) == 0 || to == node && a.PrevLogEntry < before)
+	})
+}
+
+// Node 2 confirms a record and loses it in a power failure. Node 3 confirms it later. That makes two copies of five.
+func TestLostConfirmationDoesNotCount(t *testing.T) {
+	ledBy1(t, false, []int32{1, 2, 3, 4, 5}, func(t *testing.T, c *cluster) {
+		lead := c.partition(1)
+		c.sendOnlyTo(2, 1000)
+		fill(t, lead, 0, 100, 1) // more than one append takes
+		answered := make(chan error, 1)
+		go func() {
+			_, err := lead.Append(within(5*time.Minute), Append{Batch: plainBatch(1), Acks: -1})
+			answered <- err
+		}()
+		time.Sleep(time.Minute)
+		if end := c.partition(2).EndOffset(); end != 101 {
+			t.Fatalf("node 2 ends at %d, want 101", end)
+		}
+		c.sendOnlyTo(2, 10)
+		c.reboot(2, vfs.Lost, false)
+		time.Sleep(2 * time.Minute)
+		c.sendOnlyTo(3, 1000)
+		if err := <-answered; err == nil {
+			t.Errorf("offset 100 is acknowledged; node 2 ends at %d, and nodes 4 and 5 have nothing", c.partition(2).EndOffset())
+		}
+	})
+}
+
+// The leader commits with a confirmation of node 2 before it learns that node 2 has lost the record.
+// Node 2 then gets a part of the log, and must not vote.
+func TestForgetfulReplicaVotesOnlyWithTheLeadersWholeLog(t *testing.T) {
+	ledBy1(t, false, []int32{1, 2, 3, 4, 5}, func(t *testing.T, c *cluster) {
+		c.isolate(4)
+		c.isolate(5)
+		fill(t, c.partition(1), 0, 100, -1)
+		c.sendOnlyTo(2, 10)
+		c.reboot(2, vfs.Lost, false)
+		for _, id := range []int32{4, 5} {
+			c.setCut(2, id, false)
+			c.setCut(id, 2, false)
+		}
+		time.Sleep(time.Minute)
+		if end := c.partition(2).EndOffset(); end == 0 || end >= 100 {
+			t.Fatalf("node 2 ends at %d, want a part of the 100 records", end)
+		}
+		c.heal()
+		c.isolate(1)
+		c.isolate(3)
+		if c.wins(2) || c.wins(4) {
+			t.Errorf("100 records were acknowledged; the next leader ends at %d", c.leader().EndOffset())
+		}
+	})
+}
+
+// Node 3 elects node 2, gets a new disk, and then reaches only the deposed node 1.
+func TestLostTermDoesNotElectASecondLeader(t *testing.T) {
+	ledBy1(t, false, []int32{1, 2, 3}, func(t *testing.T, c *cluster) {
+		c.isolate(1)
+		if !c.wins(2) {
+			t.Fatal("node 2 does not lead")
+		}
+		mustAppend(t, c.partition(2), Append{Batch: batchOf(22, 0, 0, 1), Acks: -1})
+		c.heal()
+		c.isolate(2)
+		c.reboot(3, vfs.Killed, true)
+		c.partition(1).node.peerConnected(3)
+		if _, err := c.partition(1).Append(within(25*time.Second), Append{Batch: batchOf(11, 0, 0, 1), Acks: -1}); err == nil {
+			t.Error("the deposed node 1 acknowledges offset 0, as node 2 has done")
+		}
+		c.reboot(1, vfs.Killed, false)
+		if c.wins(1) {
+			t.Fatalf("node 1 leads in term %d without the record of node 2", c.partition(1).Leadership().Epoch)
+		}
+		c.heal()
+		c.elect(2)
+		wantSame(t, c, 1, c.partition(2))
+		wantSame(t, c, 3, c.partition(2))
+	})
+}
+
+// A replica on a new disk is still forgetful after a restart, also in the group of the metadata.
+func TestNewDiskIsRememberedAcrossARestart(t *testing.T) {
+	for _, synced := range []bool{false, true} {
+		t.Run(fmt.Sprint("synced ", synced), func(t *testing.T) {
+			ledBy1(t, synced, []int32{1, 2, 3}, func(t *testing.T, c *cluster) {
+				c.sendOnlyTo(2, 1000)
+				mustAppend(t, c.partition(1), Append{Batch: plainBatch(1), Acks: -1})
+				c.sendOnlyTo(0, 0) // node 2 will store the term, and get no entries
+				c.reboot(2, vfs.Killed, true)
+				time.Sleep(30 * time.Second)
+				if term := c.partition(2).LogInfo().Term; term < 2 {
+					t.Fatalf("node 2 has stored term %d, want that of node 1", term)
+				}
+				c.isolate(1)
+				c.letPass(nil)
+				c.reboot(2, vfs.Killed, false)
+				if c.wins(3) {
+					t.Errorf("offset 0 was acknowledged; node 3 leads by the vote of the empty node 2, and ends at %d", c.partition(3).EndOffset())
+				}
+			})
+		})
+	}
+}
+
+// Node 3 votes for node 2 and loses its disk. It learns the old term from 1, 4 and 5, and helps node 1 to commit. Only then
+// does node 4 get the vote request. The forgotten vote must not elect node 2.
+func TestForgottenVoteElectsNoLeader(t *testing.T) {
+	ledBy1(t, false, []int32{1, 2, 3, 4, 5}, func(t *testing.T, c *cluster) {
+		late := make(chan struct{})
+		var held, replaced atomic.Bool
+		c.letPass(func(from, to int32, req any) bool {
+			if _, vote := req.(*raft.RequestVoteRequest); vote && to == 4 && !held.Swap(true) {
+				<-late
+			}
+			return from == 2 && (to == 3 || to == 4) || from == 1 && (to == 5 || to == 3 && replaced.Load())
+		})
+		c.campaign(2)
+		time.Sleep(100 * time.Millisecond)
+		c.setCut(3, 2, true)
+		c.reboot(3, vfs.Killed, true)
+		replaced.Store(true)
+		mustAppend(t, c.partition(1), Append{Batch: plainBatch(1), Acks: -1}) // on 1, 3 and 5
+		close(late)
+		time.Sleep(time.Second)
+		if c.partition(2).isElected() {
+			t.Error("node 2 is elected without the record that node 1 has just acknowledged")
+		}
+	})
+}
+
+// Two replicas lose their logs and vote. The third has the records, but is slow to campaign.
+func TestForgetfulReplicasVoteOnlyForTheMostCompleteLog(t *testing.T) {
+	ledBy1(t, false, []int32{1, 2, 3}, func(t *testing.T, c *cluster) {
+		fill(t, c.partition(1), 0, 3, -1)
+		c.reboot(1, vfs.Killed, false)
+		c.reboot(2, vfs.Lost, false)
+		c.reboot(3, vfs.Killed, true)
+		time.Sleep(5 * time.Second)
+		if c.wins(2) || c.wins(3) {
+			t.Fatal("a replica without the records is elected")
+		}
+		if !c.wins(1) || c.partition(1).HighWatermark() != 3 {
+			t.Errorf("node 1 has %+v and the high watermark %d, want that it leads with 3", c.partition(1).Leadership(), c.partition(1).HighWatermark())
+		}
+	})
+}
+
+// The controller has the old replicas deleted when SetVoters returns nil.
+func TestSetVotersNeedsAConfirmedResult(t *testing.T) {
+	t.Run("a deposed leader", func(t *testing.T) {
+		ledBy1(t, false, []int32{1, 2, 3}, func(t *testing.T, c *cluster) {
+			c.isolate(1)
+			if !c.wins(2) || c.partition(2).SetVoters(within(time.Second), []int32{2}) != nil {
+				t.Fatal("node 2 is not the only voter")
+			}
+			if c.partition(1).SetVoters(within(time.Second), []int32{1, 2, 3}) == nil {
+				t.Errorf("node 1 says that the voters are [1 2 3]; they are %v", c.partition(2).Voters())
+			}
+		})
+	})
+	t.Run("a replica that stays is cut off", func(t *testing.T) {
+		ledBy1(t, false, []int32{1, 2, 3}, func(t *testing.T, c *cluster) {
+			c.isolate(2)
+			for call := range 3 {
+				if c.partition(1).SetVoters(within(time.Second), []int32{1, 2}) == nil {
+					t.Fatalf("call %d succeeds, and node 2 has heard nothing", call+1)
+				}
+			}
+			mustAppend(t, c.partition(1), Append{Batch: plainBatch(1), Acks: -1}) // node 3 still votes
+		})
+	})
+}
+
+// A leader that lacks committed records can only come from a fault beyond the guarantees. Here two nodes are told that their new
+// disks belong to a new partition. The third keeps its log, also after a restart.
+func TestFollowerKeepsCommittedRecordsThatItsLeaderLacks(t *testing.T) {
+	for _, snapshot := range []bool{false, true} {
+		t.Run(fmt.Sprint("snapshot ", snapshot), func(t *testing.T) {
+			ledBy1(t, false, []int32{1, 2, 3}, func(t *testing.T, c *cluster) {
+				fill(t, c.partition(1), 0, 300, -1)
+				time.Sleep(5 * time.Second)
+				c.isolate(3)
+				c.spec.Existed = false
+				c.reboot(1, vfs.Killed, true)
+				c.reboot(2, vfs.Killed, true)
+				c.elect(1)
+				c.elect(2) // in a later term than node 3 knows
+				for range 200 {
+					mustAppend(t, c.partition(2), Append{Batch: plainBatch(1), Acks: -1})
+				}
+				if snapshot {
+					if _, err := c.partition(2).DeleteRecords(t.Context(), -1); err != nil {
+						t.Fatal(err)
+					}
+				}
+				c.heal()
+				for run := range 2 {
+					time.Sleep(2 * time.Minute)
+					if p := c.partition(3); p.EndOffset() != 300 || p.StartOffset() != 0 || !p.LogInfo().Offline {
+						t.Fatalf("run %d: node 3 has offsets %d to %d and %+v; want 0 to 300, offline", run, p.StartOffset(), p.EndOffset(), p.LogInfo())
+					}
+					c.reboot(3, vfs.Killed, false)
+				}
+			})
+		})
+	}
+}
