@@ -114,6 +114,7 @@ func (c *controller) continueReassignments(ctx context.Context, moving []placedP
 		state, led := states[p.id()]
 		switch {
 		case !led:
+		case p.record().Recovery != nil && p.record().Recovery.Survivor >= 0: // recoverLostMajorities records first that it leads
 		case !p.record().Founded && served[state.Leader] <= p.record().Since: // it may not have founded the group yet
 		case !p.record().Founded:
 			found = append(found, cluster.GroupFound{Topic: p.topic.ID, Partition: p.partition})
@@ -174,8 +175,12 @@ func (b *Broker) changeLocalVoters(ctx context.Context, all []partitionMove) []p
 		if p == nil {
 			return kerr.NotLeaderForPartition
 		}
-		if !b.isCurrentMove(m) {
+		record := b.currentMove(m)
+		if record == nil {
 			return fmt.Errorf("%v: node %d has no request for the voters %v, or a newer one: %w", m.ID, b.nodeID(), m.Voters, kerr.InvalidUpdateVersion)
+		}
+		if node, waits := awaitedByShrink(record, p.Voters(), p.InSync()); waits {
+			return fmt.Errorf("%v: the replica on node %d stays but is not in sync: %w", m.ID, node, replication.ErrMembers)
 		}
 		ctx, cancel := context.WithTimeout(ctx, moveTime/4)
 		defer cancel()
@@ -183,15 +188,35 @@ func (b *Broker) changeLocalVoters(ctx context.Context, all []partitionMove) []p
 	})
 }
 
-// isCurrentMove says whether a reassignment is still wanted, as far as this node knows. A
-// node that is no longer the controller may ask for an outdated one.
-func (b *Broker) isCurrentMove(m partitionMove) bool {
+// currentMove returns the partition's record if a reassignment is still wanted, as far as this
+// node knows, and otherwise nil. A node that is no longer the controller may ask for an outdated one.
+func (b *Broker) currentMove(m partitionMove) *cluster.Partition {
 	t, ok := b.image().TopicByID(m.ID.TopicID)
 	if !ok || int(m.ID.Partition) >= len(t.Partitions) {
-		return false
+		return nil
 	}
 	p := &t.Partitions[m.ID.Partition]
-	return p.Founded && p.Moving() && slices.Equal(p.Target(), m.Voters)
+	if !p.Founded || !p.Moving() || !slices.Equal(p.Target(), m.Voters) {
+		return nil
+	}
+	return p
+}
+
+// awaitedByShrink returns a voter that a move must wait for: a move that lowers the number of
+// replicas goes on only while all that stay are in sync.
+// Source: PartitionReassignmentReplicas.maybeCompleteReassignment.
+func awaitedByShrink(p *cluster.Partition, voters, inSync []int32) (node int32, waits bool) {
+	target := p.Target()
+	before := slices.DeleteFunc(slices.Clone(voters), func(node int32) bool { return slices.Contains(p.Adding, node) })
+	if len(before) <= len(target) {
+		return -1, false
+	}
+	for _, node := range before {
+		if slices.Contains(target, node) && !slices.Contains(inSync, node) {
+			return node, true
+		}
+	}
+	return -1, false
 }
 
 // nextBalance is the time until leaders are balanced next; hours when that is switched

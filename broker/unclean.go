@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -18,11 +19,14 @@ import (
 // lost. The controller does it unasked for topics that allow it, and ElectLeaders
 // asks for it. The metadata takes note before anything is done.
 
-// How long a majority must be silent before it is given up unasked, which is
-// Kafka's broker.session.timeout.ms, and how often the controller looks.
 const (
+	// uncleanPatience is how long a partition must lack a leader before the controller starts
+	// a recovery by itself. It is Kafka's broker.session.timeout.ms.
 	uncleanPatience = 9 * time.Second
-	uncleanLook     = time.Second
+	// uncleanLook is how often the controller checks for such partitions.
+	uncleanLook = time.Second
+	// cleanElectionTime is how long a requested recovery waits while a majority of the voters is running.
+	cleanElectionTime = 3 * time.Second
 )
 
 // termsApart is how far a recovery's leader epoch lies above all that survivors
@@ -36,35 +40,48 @@ func (b *Broker) silentMajority(p *cluster.Partition) bool {
 	return len(b.heard(voted)) <= len(voted)/2
 }
 
-// recoverLostMajorities starts an unclean recovery where a majority has been silent for
+// seemsLed reports whether a partition has a leader with a majority in sync, judging by what
+// leadersOf returned. If not, only its replicas' logs can tell (logInfosOf).
+func (b *Broker) seemsLed(p placedPartition, leaders map[replication.PartitionID]peerState) bool {
+	s, led := leaders[p.id()]
+	return led && b.node.Hears(s.Leader) && len(b.heard(s.InSync)) > len(p.record().Voted())/2
+}
+
+// recoverLostMajorities starts an unclean recovery where a partition has had no leader for
 // long and the topic allows it, and records which recoveries are finished.
 func (c *controller) recoverLostMajorities(ctx context.Context) {
 	if !c.isController() {
 		c.silent = nil
 		return
 	}
-	silent := map[replication.PartitionID]time.Time{}
+	var allowed []placedPartition
 	for _, t := range c.b.topics.load().names {
 		for i := range t.Partitions {
 			p := placedPartition{t.Topic, int32(i)}
 			if r := p.record().Recovery; r != nil && r.Survivor >= 0 {
 				c.noteRecovered(ctx, p, *r)
 			}
-			if !t.settings.uncleanElection || !c.b.silentMajority(p.record()) {
-				continue
+			if t.settings.uncleanElection {
+				allowed = append(allowed, p)
 			}
-			since, known := c.silent[p.id()]
-			if !known {
-				since = time.Now()
-			}
-			silent[p.id()] = since
-			if time.Since(since) < uncleanPatience {
-				continue
-			}
-			silent[p.id()] = time.Now() // if it does not help, the next survivor has its time
-			if err := c.b.recoverUnclean(ctx, p); err != nil {
-				c.b.logger.Warn("no unclean election", "topic", t.Name, "partition", i, "error", err)
-			}
+		}
+	}
+	leaders, silent := c.b.leadersOf(ctx, allowed), map[replication.PartitionID]time.Time{}
+	for _, p := range allowed {
+		if c.b.seemsLed(p, leaders) {
+			continue
+		}
+		since, known := c.silent[p.id()]
+		if !known {
+			since = time.Now()
+		}
+		silent[p.id()] = since
+		if time.Since(since) < uncleanPatience {
+			continue
+		}
+		silent[p.id()] = time.Now() // if it does not help, the next survivor has its time
+		if err := c.b.recoverUnclean(ctx, p); err != nil && !errors.Is(err, kerr.ElectionNotNeeded) {
+			c.b.logger.Warn("no unclean election", "topic", p.topic.Name, "partition", p.partition, "error", err)
 		}
 	}
 	c.silent = silent
@@ -84,11 +101,8 @@ func (c *controller) noteRecovered(ctx context.Context, p placedPartition, r clu
 // recoverUnclean has a partition go on from one survivor's log.
 //
 // Errors: ELECTION_NOT_NEEDED when it has a leader, ELIGIBLE_LEADERS_NOT_AVAILABLE
-// when a majority of its voters is there or nobody has a log, NOT_CONTROLLER.
+// when no replica with a log is running, NOT_CONTROLLER.
 func (b *Broker) recoverUnclean(ctx context.Context, p placedPartition) error {
-	if !b.silentMajority(p.record()) {
-		return refuse(kerr.EligibleLeadersNotAvailable, "an unclean election is not needed, because a majority of the voters %v is running", p.record().Voted())
-	}
 	r, err := chooseSurvivor(p.record(), b.logInfosOf(ctx, p))
 	if err != nil {
 		return err
@@ -104,7 +118,7 @@ func (b *Broker) recoverUnclean(ctx context.Context, p placedPartition) error {
 
 // chooseSurvivor takes the newest log of those that are there: of the newest
 // generation, the highest term, the most entries; the preferred replica before
-// others.
+// others. If every replica is running and none has a log, the partition begins empty.
 //
 // Errors: ELECTION_NOT_NEEDED, ELIGIBLE_LEADERS_NOT_AVAILABLE.
 func chooseSurvivor(p *cluster.Partition, standings map[int32]replication.ReplicaLogInfo) (cluster.Recovery, error) {
@@ -125,6 +139,13 @@ func chooseSurvivor(p *cluster.Partition, standings map[int32]replication.Replic
 		if s.LastIndex > 0 && !s.Offline && (r.Survivor < 0 || s.Compare(best) > 0) {
 			r.Survivor, best = node, s
 		}
+	}
+	mayHaveLog := func(node int32) bool {
+		s, ok := standings[node]
+		return !ok || s.Offline || s.LastIndex > 0
+	}
+	if !slices.ContainsFunc(p.Replicas, mayHaveLog) {
+		r.Survivor = p.Replicas[0]
 	}
 	if r.Survivor < 0 {
 		return r, refuse(kerr.EligibleLeadersNotAvailable, "none of the replicas %v is running and has its data", p.Replicas)
@@ -152,7 +173,7 @@ func (b *Broker) localLogInfo(id replication.PartitionID) replication.ReplicaLog
 	return replication.ReplicaLogInfo{Offline: true}
 }
 
-// electUnclean has each partition without a majority go on without it, and
+// electUnclean has each partition without a leader go on from one survivor, and
 // returns what came of each, in their order.
 //
 // Errors: those of recoverUnclean, ELIGIBLE_LEADERS_NOT_AVAILABLE when the
@@ -162,13 +183,15 @@ func (b *Broker) electUnclean(ctx context.Context, partitions []placedPartition)
 	states := b.leadersOf(ctx, partitions)
 	var tasks parallelTasks
 	for i, p := range partitions {
-		if s, led := states[p.id()]; led && !b.silentMajority(p.record()) && b.node.Hears(s.Leader) {
+		if b.seemsLed(p, states) {
 			each[i] = kerr.ElectionNotNeeded
 			continue
 		}
 		tasks.start(func() {
-			if each[i] = b.recoverUnclean(ctx, p); each[i] == nil {
-				each[i] = b.awaitSurvivor(ctx, p)
+			if !b.silentMajority(p.record()) && b.awaitCleanElection(ctx, p) {
+				each[i] = kerr.ElectionNotNeeded
+			} else if each[i] = b.recoverUnclean(ctx, p); each[i] == nil {
+				each[i] = b.awaitLeader(ctx, p, p.record().Generation()+1)
 			}
 		})
 	}
@@ -176,9 +199,16 @@ func (b *Broker) electUnclean(ctx context.Context, partitions []placedPartition)
 	return each
 }
 
-// awaitSurvivor waits until a partition is led in its newest generation.
-func (b *Broker) awaitSurvivor(ctx context.Context, p placedPartition) error {
-	want := p.record().Generation() + 1
+// awaitCleanElection gives the running voters of a partition time to elect a leader, and
+// reports whether they did. They cannot if too few of them have their data.
+func (b *Broker) awaitCleanElection(ctx context.Context, p placedPartition) bool {
+	ctx, cancel := context.WithTimeout(ctx, cleanElectionTime)
+	defer cancel()
+	return b.awaitLeader(ctx, p, p.record().Generation()) == nil
+}
+
+// awaitLeader waits until a partition is led in the given generation or a later one.
+func (b *Broker) awaitLeader(ctx context.Context, p placedPartition, want uint32) error {
 	for {
 		for _, s := range b.logInfosOf(ctx, p) {
 			if s.Led && s.Generation >= want {

@@ -1,0 +1,113 @@
+package brokertest_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/oncelog/oncelog/log/vfs"
+)
+
+// A replica is to be dropped while the follower that stays is down.
+func TestMoveWaitsForTheReplicasThatStay(t *testing.T) {
+	inScene(t, 5, []int32{1, 2, 3}, func(s *scene) {
+		s.write("on all", 1)
+		s.must(s.Stop(2))
+		s.write("on 1 and 3", 1)
+		s.move(false, 1, 2)
+		time.Sleep(10 * time.Second)
+		if _, err := s.Faults(3).Stat(s.folder()); err != nil {
+			s.Errorf("the replica of broker 3 is deleted; %v is on broker 1 alone", s.acked[1])
+		}
+		if s.offer("after the move", 1) == 0 {
+			s.Error("the partition takes no record any more")
+		}
+		s.must(s.Start(s.Context(), 2))
+		s.move(true, 1, 2)
+		s.judge()
+	})
+}
+
+// A partition moves away and back while its old leader is cut off. That leader must not report the move back as complete.
+// It races with Raft's next attempt to reach a follower, so it is tried twenty times.
+func TestDeposedLeaderCannotEndAMove(t *testing.T) {
+	for attempt := range 20 {
+		t.Run(fmt.Sprint(attempt), func(t *testing.T) {
+			inScene(t, 5, []int32{1, 2, 3}, func(s *scene) {
+				s.write("on all", 1)
+				s.link(s.Network.Cut, 1)
+				s.write("on 2 and 3", 2, 3)
+				s.move(true, 4)
+				s.write("on 4", 4)
+				s.move(false, 1, 2, 3) // it waits for broker 1
+				s.must(s.Stop(4))
+				time.Sleep(time.Duration(attempt) * time.Second)
+				s.link(s.Network.Heal, 1)
+				time.Sleep(10 * time.Second)
+				s.judge()
+				if _, err := s.Faults(4).Stat(s.folder()); err != nil && s.Failed() {
+					s.Errorf("broker 4 has deleted the only complete log")
+				}
+			})
+		})
+	}
+}
+
+// As in Kafka, a move to fewer replicas waits until all that stay are in sync, although a majority of them is.
+func TestShrinkWaitsForEveryReplicaThatStays(t *testing.T) {
+	inScene(t, 5, []int32{1, 2, 3, 4}, func(s *scene) {
+		s.write("on all", 1)
+		s.must(s.Stop(2))
+		s.write("without 2", 1)
+		time.Sleep(time.Minute)
+		s.move(false, 1, 2, 3)
+		time.Sleep(10 * time.Second)
+		if _, err := s.Faults(4).Stat(s.folder()); err != nil {
+			s.Errorf("the replica of broker 4 is deleted while broker 2 is down: %v", err)
+		}
+		s.must(s.Start(s.Context(), 2))
+		s.move(true, 1, 2, 3)
+		s.judge()
+	})
+}
+
+// wantLeader checks that one of the brokers takes a record, and that nothing is lost.
+func (s *scene) wantLeader(nodes ...int32) {
+	s.Helper()
+	if s.offer("later", nodes...) == 0 {
+		s.Errorf("brokers %v run, and none leads after 30 s", nodes)
+	}
+	s.judge()
+}
+
+// Broker 3 misses a move, so its log does not list the new replica on broker 4, which needs its vote.
+func TestReplicaThatMissedAMoveVotes(t *testing.T) {
+	inScene(t, 5, []int32{2, 1, 3}, func(s *scene) {
+		s.write("on all", 2)
+		s.must(s.Stop(3))
+		s.move(true, 2, 4, 3)
+		s.Crash(2, vfs.Killed, 1)
+		s.must(s.Start(s.Context(), 3))
+		s.wantLeader(3, 4)
+	})
+}
+
+// A partition has two replicas, perhaps after moves. One gets a new disk, which takes two minutes.
+func TestLeaderAfterOneOfTwoDisksIsReplaced(t *testing.T) {
+	for _, moved := range []bool{false, true} {
+		t.Run(fmt.Sprint(moved), func(t *testing.T) {
+			inScene(t, 3, []int32{1, 2}, func(s *scene) {
+				if moved {
+					s.move(true, 1, 3)
+					s.move(true, 1, 2)
+				}
+				s.write("on both", 1)
+				s.must(s.Stop(2))
+				s.Wipe(2)
+				time.Sleep(2 * time.Minute)
+				s.must(s.Start(s.Context(), 2))
+				s.wantLeader(1, 2)
+			})
+		})
+	}
+}

@@ -1,0 +1,101 @@
+package brokertest_test
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/log/vfs"
+)
+
+// electUnclean requests an unclean election of the scene's partition.
+func (s *scene) electUnclean() error {
+	s.Helper()
+	client := clusterClient(s.T, s.Cluster)
+	defer client.Close()
+	results, err := kadm.NewClient(client).ElectLeaders(s.Context(), kadm.ElectLiveReplica, kadm.TopicsSet{"t": {0: {}}})
+	s.must(err)
+	return results["t"][0].Err
+}
+
+// wantHeld checks that a broker leads and serves exactly the acknowledged records, apart from filler.
+func (s *scene) wantHeld(node int32) {
+	s.Helper()
+	held, err := s.read(node, 0)
+	held = slices.DeleteFunc(held, func(r string) bool { return strings.HasSuffix(r, "=x") })
+	if err != nil || !slices.Equal(held, s.acked) {
+		s.Errorf("broker %d serves %v, %v; want %v", node, held, err, s.acked)
+	}
+}
+
+// Two of three voters run, but one has lost its data and the third never returns. The remaining one may still be leading.
+func TestUncleanElectionWhenTooFewReplicasAreIntact(t *testing.T) {
+	for _, intact := range []int32{1, 3} {
+		for _, automatic := range []bool{false, true} {
+			t.Run(fmt.Sprintf("intact %d, automatic %t", intact, automatic), func(t *testing.T) {
+				inScene(t, 5, []int32{1, 2, 3}, func(s *scene) { recoverWithOneIntact(s, intact, automatic) })
+			})
+		}
+	}
+}
+
+func recoverWithOneIntact(s *scene, intact int32, automatic bool) {
+	enable := []kadm.AlterConfig{{Name: "unclean.leader.election.enable", Value: kmsg.StringPtr(fmt.Sprint(automatic))}}
+	_, err := kadm.NewClient(clusterClient(s.T, s.Cluster)).AlterTopicConfigs(s.Context(), enable, "t")
+	s.must(err)
+	s.write("on all", 1)
+	time.Sleep(3 * time.Second)
+	s.Crash(2, vfs.Lost, 1)
+	s.Crash(4-intact, vfs.Killed, 1)
+	s.must(s.Start(s.Context(), 2))
+	if !automatic {
+		if node := s.offer("x", 2, intact); node != 0 {
+			s.Fatalf("broker %d acknowledges a record with one intact replica of three", node)
+		}
+		s.must(s.electUnclean())
+	}
+	time.Sleep(15 * time.Second)
+	s.write("after the election", intact)
+	s.wantHeld(intact)
+	if err := s.electUnclean(); !errors.Is(err, kerr.ElectionNotNeeded) {
+		s.Errorf("a second unclean election: %v, want ELECTION_NOT_NEEDED", err)
+	}
+}
+
+// The only replica of a moved partition gets a new disk. It cannot tell that no other broker has the log.
+func TestUncleanElectionWhenNoReplicaHasALog(t *testing.T) {
+	inScene(t, 3, []int32{1}, func(s *scene) {
+		s.write("lost with the disk", 1)
+		s.move(true, 2)
+		s.must(s.Stop(2))
+		s.Wipe(2)
+		if err := s.electUnclean(); !errors.Is(err, kerr.EligibleLeadersNotAvailable) {
+			s.Errorf("an unclean election while the replica is down: %v, want ELIGIBLE_LEADERS_NOT_AVAILABLE", err)
+		}
+		s.must(s.Start(s.Context(), 2))
+		s.must(s.electUnclean())
+		s.acked = nil
+		s.write("after the election", 2)
+		s.wantHeld(2)
+	})
+}
+
+// An unclean election that is requested during an ordinary failover discards nothing.
+func TestUncleanElectionYieldsToACleanOne(t *testing.T) {
+	inScene(t, 5, []int32{1, 2, 3}, func(s *scene) {
+		s.write("on all", 1)
+		s.link(s.Network.Cut, 1)
+		time.Sleep(900 * time.Millisecond)
+		if err := s.electUnclean(); !errors.Is(err, kerr.ElectionNotNeeded) {
+			s.Errorf("an unclean election during a failover: %v, want ELECTION_NOT_NEEDED", err)
+		}
+		s.wantLeader(2, 3)
+	})
+}
