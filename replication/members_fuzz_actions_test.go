@@ -1,0 +1,189 @@
+package replication
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/oncelog/oncelog/log/vfs"
+)
+
+// memberActions is what can happen, mostly to the given node. An action returns false if it is not possible now.
+var memberActions = map[string]func(w *membersWorld, id int32) (detail string, done bool){
+	"move": func(w *membersWorld, _ int32) (string, bool) {
+		w.requestMove(w.drawVoters())
+		return fmt.Sprint(w.meta.target), true
+	},
+	"move back": func(w *membersWorld, _ int32) (string, bool) {
+		w.requestMove(w.meta.before)
+		return fmt.Sprint(w.meta.target), true
+	},
+	"cut off": func(w *membersWorld, id int32) (string, bool) {
+		w.isolate(id)
+		w.away[id] = w.random.IntN(2) == 0
+		return fmt.Sprintf("%d, from the controller too: %t", id, w.away[id]), true
+	},
+	"cut a link": func(w *membersWorld, id int32) (string, bool) {
+		other := w.pick()
+		w.setCut(id, other, true)
+		return fmt.Sprint(id, " to ", other), true
+	},
+	"heal a link": func(w *membersWorld, id int32) (string, bool) {
+		other := w.pick()
+		w.setCut(id, other, false)
+		w.setCut(other, id, false)
+		w.away[id] = false
+		return fmt.Sprint(id, " and ", other), true
+	},
+	"heal all": func(w *membersWorld, _ int32) (string, bool) {
+		w.healAll()
+		return "", true
+	},
+	"limit appends": func(w *membersWorld, id int32) (string, bool) {
+		w.judgeMu.Lock()
+		defer w.judgeMu.Unlock()
+		w.budget[id] = w.random.IntN(3)
+		return fmt.Sprintf("%d more reach %d", w.budget[id], id), true
+	},
+	"start":            (*membersWorld).startNode,
+	"kill":             (*membersWorld).killNode,
+	"power failure":    (*membersWorld).cutPower,
+	"new disk":         (*membersWorld).giveNewDisk,
+	"remove directory": (*membersWorld).removeDirectory,
+	"burst":            (*membersWorld).burst,
+	"delete records":   (*membersWorld).deleteRecords,
+	"wait": func(w *membersWorld, _ int32) (string, bool) {
+		length := []time.Duration{2, 2, 2, 2, 2, 2, 6, 6, 6, 11, 11, 11, 31, 80}[w.random.IntN(14)] * time.Second
+		time.Sleep(length)
+		return length.String(), true
+	},
+}
+
+// hasBudget reports whether a request may reach a node.
+func (w *membersWorld) hasBudget(_, to int32, req any) bool {
+	w.judgeMu.Lock()
+	defer w.judgeMu.Unlock()
+	left, limited := w.budget[to]
+	if a, ok := req.(*raft.AppendEntriesRequest); !ok || len(a.Entries) == 0 || !limited {
+		return true
+	}
+	w.budget[to] = max(left-1, 0)
+	return left > 0
+}
+
+func (w *membersWorld) healAll() {
+	w.judgeMu.Lock()
+	clear(w.budget)
+	w.judgeMu.Unlock()
+	clear(w.away)
+	w.heal()
+	w.letPass(w.hasBudget)
+}
+
+// startNode starts the given node if it is down, and otherwise another one that is.
+func (w *membersWorld) startNode(id int32) (string, bool) {
+	for _, id := range slices.Concat([]int32{id}, w.members) {
+		if w.node(id) == nil {
+			w.boot(id)
+			return fmt.Sprint(id), true
+		}
+	}
+	return "", false
+}
+
+// takeDown ends a node if it is running, and takes from its disk what mode says.
+func (w *membersWorld) takeDown(id int32, mode vfs.CrashMode) {
+	w.checkReplicas()
+	if p := w.partition(id); p != nil {
+		w.endAtEnd[id] = p.EndOffset()
+		w.forgot[id] = p.isStillForgetful()
+	} else if w.node(id) != nil {
+		w.endAtEnd[id] = 0
+	}
+	w.crash(id, mode, w.seed)
+}
+
+// mayRestart starts a node again at once, or leaves it down.
+func (w *membersWorld) mayRestart(id int32) (string, bool) {
+	if w.random.IntN(3) == 0 {
+		return fmt.Sprint(id, ", stays down"), true
+	}
+	w.boot(id)
+	return fmt.Sprint(id, ", starts again"), true
+}
+
+func (w *membersWorld) killNode(id int32) (string, bool) {
+	w.takeDown(id, vfs.Killed)
+	return w.mayRestart(id)
+}
+
+// mayForget reports whether the guarantees allow a node to lose its data now: afterwards, fewer than a majority of the voters
+// are forgetful.
+func (w *membersWorld) mayForget(id int32) bool {
+	forgetful := 0
+	for _, other := range w.meta.replicas {
+		if other == id || w.forgot[other] {
+			forgetful++
+		}
+	}
+	return forgetful <= w.meta.fewest/2 || !slices.Contains(w.meta.replicas, id)
+}
+
+// forget takes a node down and lets it lose data, if the guarantees allow that.
+func (w *membersWorld) forget(id int32, mode vfs.CrashMode, lose func()) (string, bool) {
+	if !w.mayForget(id) {
+		return "", false
+	}
+	w.takeDown(id, mode)
+	w.forgot[id] = true
+	lose()
+	return w.mayRestart(id)
+}
+
+func (w *membersWorld) cutPower(id int32) (string, bool) {
+	mode := []vfs.CrashMode{vfs.Lost, vfs.Lost, vfs.Partly, vfs.Torn, vfs.Prefix}[w.random.IntN(5)]
+	if w.cfg.Fsync != FsyncAlways {
+		return w.forget(id, mode, func() {})
+	}
+	w.takeDown(id, mode)
+	return w.mayRestart(id)
+}
+
+func (w *membersWorld) giveNewDisk(id int32) (string, bool) {
+	return w.forget(id, vfs.Killed, func() { w.replaceDisk(id) })
+}
+
+func (w *membersWorld) removeDirectory(id int32) (string, bool) {
+	return w.forget(id, vfs.Killed, func() {
+		if err := w.mem[id].RemoveAll("data/" + w.spec.ID.String()); err != nil {
+			w.t.Error(err)
+		}
+	})
+}
+
+// burst gives the leader more records than one append to a follower takes. The last one waits long for its commit.
+func (w *membersWorld) burst(int32) (string, bool) {
+	p := w.leader()
+	if p == nil {
+		return "", false
+	}
+	for range 70 {
+		if _, err := p.Append(within(time.Second), Append{Batch: plainBatch(1), Acks: 1}); err != nil {
+			return "", false
+		}
+	}
+	w.appends.Go(func() { w.appendTo(p, time.Minute) })
+	return fmt.Sprint("to ", p.node.cfg.NodeID), true
+}
+
+// deleteRecords raises the log start, so that replicas which are behind need a snapshot.
+func (w *membersWorld) deleteRecords(int32) (string, bool) {
+	p := w.leader()
+	if p == nil {
+		return "", false
+	}
+	start, err := p.DeleteRecords(within(200*time.Millisecond), p.HighWatermark()*3/4)
+	return fmt.Sprint("before ", start), err == nil
+}

@@ -1,0 +1,205 @@
+package replication
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/oncelog/oncelog/log"
+	"github.com/oncelog/oncelog/log/vfs"
+)
+
+// fail records the first violation of a run.
+func (w *membersWorld) fail(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	w.note("violation", text)
+	w.judgeMu.Lock()
+	defer w.judgeMu.Unlock()
+	if w.violation == "" {
+		w.violation = text
+	}
+}
+
+func (w *membersWorld) hasFailed() bool {
+	w.judgeMu.Lock()
+	defer w.judgeMu.Unlock()
+	return w.violation != ""
+}
+
+func (w *membersWorld) lastAcked() int64 {
+	w.judgeMu.Lock()
+	defer w.judgeMu.Unlock()
+	return w.last
+}
+
+// appendToLeaders gives a record to each replica that believes it leads, and reports whether one was acknowledged.
+func (w *membersWorld) appendToLeaders() (acknowledged bool) {
+	for _, id := range w.members {
+		if p := w.partition(id); p != nil && p.Leadership().Ready {
+			acknowledged = w.appendTo(p, 100*time.Millisecond) || acknowledged
+		}
+	}
+	return acknowledged
+}
+
+// appendTo appends a record with acks=all. If it is acknowledged, its offset must be above all that were acknowledged before it
+// was sent, and the voters that lack it must be unable to elect a leader.
+func (w *membersWorld) appendTo(p *Partition, timeout time.Duration) (acknowledged bool) {
+	w.judgeMu.Lock()
+	w.records++
+	name, before := w.records, w.last
+	w.judgeMu.Unlock()
+	got, err := p.Append(within(timeout), Append{Batch: batchOf(name, 0, 0, 1), Acks: -1})
+	if err != nil {
+		return false
+	}
+	w.judgeMu.Lock()
+	_, twice := w.acked[got.BaseOffset]
+	w.acked[got.BaseOffset] = name
+	w.last = max(w.last, got.BaseOffset)
+	w.counts["acknowledged"]++
+	w.judgeMu.Unlock()
+	if twice || got.BaseOffset <= before {
+		w.fail("node %d acknowledges offset %d after offset %d", p.node.cfg.NodeID, got.BaseOffset, before)
+	}
+	votesWithout := func(id int32) bool {
+		other := w.partition(id)
+		return other != nil && !other.isStillForgetful() && other.EndOffset() <= got.BaseOffset
+	}
+	if voters := p.Voters(); isMajority(voters, votesWithout) {
+		w.fail("node %d acknowledges offset %d; a majority of %v lacks it and may vote", p.node.cfg.NodeID, got.BaseOffset, voters)
+	}
+	return true
+}
+
+// checkHolders checks at the end of a move that a majority of the remaining replicas has all that was acknowledged before.
+func (w *membersWorld) checkHolders(target []int32, acked int64) {
+	holds := func(id int32) bool {
+		if p := w.partition(id); p != nil {
+			return p.EndOffset() > acked
+		}
+		return w.endAtEnd[id] > acked
+	}
+	if !isMajority(target, holds) {
+		w.fail("the move to %v ends, and a majority of these lacks offset %d", target, acked)
+	}
+}
+
+// checkReplicas checks that an epoch has one leader and that no replica is offline. It notes which replicas are intact again.
+func (w *membersWorld) checkReplicas() {
+	for _, id := range w.members {
+		p := w.partition(id)
+		if p == nil {
+			continue
+		}
+		w.forgot[id] = w.forgot[id] && p.isStillForgetful()
+		if hasFailed(p) {
+			w.fail("the replica of node %d is offline", id)
+		}
+		if epoch := int32(p.electedTerm()); epoch > 0 {
+			if other, led := w.leaders[epoch]; led && other != id {
+				w.fail("nodes %d and %d lead in epoch %d", other, id, epoch)
+			}
+			w.leaders[epoch] = id
+		}
+	}
+}
+
+// awaitAcknowledgement offers records until one is acknowledged, and reports whether that happened in time.
+func (w *membersWorld) awaitAcknowledgement(limit time.Duration) bool {
+	for began := time.Now(); time.Since(began) < limit; time.Sleep(200 * time.Millisecond) {
+		if w.appendToLeaders() {
+			return true
+		}
+	}
+	return false
+}
+
+// checkMajorityLeads leaves a bare majority of intact voters running, which must acknowledge a record. It does nothing if the
+// voters are not certain, because their last change may not be committed.
+func (w *membersWorld) checkMajorityLeads() {
+	lead := w.leader()
+	if lead == nil || !w.appendTo(lead, time.Second) {
+		return
+	}
+	voters := lead.Voters()
+	healthy := slices.DeleteFunc(slices.Clone(voters), func(id int32) bool {
+		p := w.partition(id)
+		return w.forgot[id] || p != nil && p.isStillForgetful()
+	})
+	if len(healthy) <= len(voters)/2 {
+		return
+	}
+	w.random.Shuffle(len(healthy), func(i, j int) { healthy[i], healthy[j] = healthy[j], healthy[i] })
+	healthy = healthy[:len(voters)/2+1]
+	for _, id := range w.members {
+		if !slices.Contains(healthy, id) {
+			w.takeDown(id, vfs.Killed)
+		} else if w.node(id) == nil {
+			w.boot(id)
+		}
+	}
+	w.healAll()
+	w.note("majority led", fmt.Sprintf("%v of %v", healthy, voters))
+	if !w.awaitAcknowledgement(40 * time.Second) {
+		w.fail("stuck: %v are a majority of %v, and acknowledge nothing", healthy, voters)
+	}
+}
+
+// checkAllHeals ends all faults. The last move must end, and every replica must become intact and hold every record.
+func (w *membersWorld) checkAllHeals() {
+	w.healAll()
+	for _, id := range w.members {
+		if w.node(id) == nil {
+			w.boot(id)
+		}
+	}
+	w.note("all heals", fmt.Sprint(w.meta.target))
+	for began := time.Now(); !w.hasFailed(); time.Sleep(500 * time.Millisecond) {
+		w.work()
+		if !w.meta.moving && w.appendToLeaders() && w.awaitReplicas() {
+			break
+		}
+		if time.Since(began) > 2*time.Minute {
+			w.fail("stuck: all nodes run, and the partition does not settle at %+v", w.meta)
+		}
+	}
+	for _, id := range w.meta.replicas {
+		if !w.hasFailed() {
+			w.checkLog(id, w.partition(id).Log())
+		}
+	}
+}
+
+// awaitReplicas reports whether all replicas are intact and have all acknowledged records after a second.
+func (w *membersWorld) awaitReplicas() bool {
+	time.Sleep(time.Second)
+	return !slices.ContainsFunc(w.meta.replicas, func(id int32) bool {
+		return w.partition(id).isStillForgetful() || w.partition(id).EndOffset() <= w.lastAcked()
+	})
+}
+
+// checkLog checks that a log has each acknowledged record above its start at its offset.
+func (w *membersWorld) checkLog(id int32, l *log.Log) {
+	held := map[int64]int64{}
+	for index := l.Boundary().Index + 1; index <= l.LastIndex(); index++ {
+		row, err := l.Row(index)
+		if err != nil {
+			w.fail("node %d: %v", id, err)
+			return
+		}
+		if row.Kind == log.KindBatch {
+			held[row.BaseOffset] = row.ProducerID
+		}
+	}
+	w.judgeMu.Lock()
+	acked := maps.Clone(w.acked)
+	w.judgeMu.Unlock()
+	for offset, name := range acked {
+		if offset >= l.StartOffset() && held[offset] != name {
+			w.fail("node %d has record %d at offset %d, where record %d was acknowledged", id, held[offset], offset, name)
+			return
+		}
+	}
+}
