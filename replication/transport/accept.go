@@ -71,17 +71,14 @@ func (m *Mesh) serve(raw net.Conn) {
 	}
 	c := newConn(raw, r, h.class)
 	if h.class == singleCall {
-		c.close(m.readRequests(h.from, c))
+		c.close(m.readRequests(h, c))
 		return
 	}
 	if !m.registerInbound(h, c) {
 		c.close(ErrClosed)
 		return
 	}
-	if p := m.Peer(h.from); p != nil {
-		p.redial()
-	}
-	err = m.readRequests(h.from, c)
+	err = m.readRequests(h, c)
 	c.close(err)
 	m.unregisterInbound(h, c)
 }
@@ -115,14 +112,26 @@ func (m *Mesh) unregisterInbound(h hello, c *conn) {
 const maxUnanswered = maxData
 
 // readRequests hands requests on, in the order in which they came.
-func (m *Mesh) readRequests(from int32, c *conn) error {
+func (m *Mesh) readRequests(dialer hello, c *conn) error {
 	ctx, cancel := context.WithCancel(m.ctx)
 	defer cancel()
 	room := semaphore.NewWeighted(maxUnanswered)
-	for {
+	for first := true; ; first = false {
 		h, b, err := c.read()
 		if err != nil {
 			return err
+		}
+		introduction := introductionIn(h, *b.bytes)
+		if first || introduction != nil {
+			err := m.checkDialer(ctx, dialer, c, h.id, introduction)
+			m.updateLinks(dialer, first, err)
+			if err != nil {
+				return err
+			}
+		}
+		if introduction != nil {
+			b.release()
+			continue
 		}
 		if err := room.Acquire(ctx, int64(h.size)); err != nil {
 			return err
@@ -133,7 +142,7 @@ func (m *Mesh) readRequests(from int32, c *conn) error {
 				b.release()
 			}
 		}
-		if err := m.dispatch(ctx, from, c, h, *b.bytes, done); err != nil {
+		if err := m.dispatch(ctx, dialer.from, c, h, *b.bytes, done); err != nil {
 			return err
 		}
 	}

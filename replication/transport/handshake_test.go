@@ -180,7 +180,7 @@ func (n earlierNode) serveEarlier(raw net.Conn) {
 		return
 	}
 	if _, err := raw.Write([]byte{0}); err == nil {
-		_ = n.readRequests(h.from, newConn(raw, r, h.class))
+		_ = n.readRequests(h, newConn(raw, r, h.class))
 	}
 }
 

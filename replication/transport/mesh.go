@@ -51,6 +51,9 @@ type Config struct {
 	Connected func(node int32) // a new connection for appends to the node is ready; may be nil
 	Logger    *slog.Logger     // nil: silent
 
+	// Introducer decides about each connection after the greeting. If it is nil, all are accepted.
+	Introducer Introducer
+
 	PingInterval time.Duration // 0: 250 ms
 	DeadAfter    time.Duration // 0: 1 s without an answer
 	BeatInterval time.Duration // 0: 200 ms; how long heartbeats to one node are collected

@@ -212,6 +212,10 @@ func (l *link) runConnection() error {
 	stop := context.AfterFunc(p.ctx, func() { _ = raw.Close() }) // ends a read that hangs
 	defer stop()
 	c := newConn(raw, r, l.class)
+	if err := p.mesh.introduce(ctx, c, p.node, p.address); err != nil {
+		c.close(err)
+		return err
+	}
 	l.useConn(c, earlier)
 	p.logEarlier(earlier)
 	if l.class == control {

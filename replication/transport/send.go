@@ -69,7 +69,7 @@ func (p *Peer) Call(ctx context.Context, request []byte) ([]byte, error) {
 // CallAddress sends a request to the broker of whichever node listens at an address, on a
 // connection of its own. With it a new node that is not known yet makes itself known.
 //
-// Errors: ErrRefused, ctx's own, and the text of the other's error.
+// Errors: ErrRefused, those of Config.Introducer, ctx's own, and the text of the other's error.
 func (m *Mesh) CallAddress(ctx context.Context, address string, request []byte) (answer []byte, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -81,6 +81,9 @@ func (m *Mesh) CallAddress(ctx context.Context, address string, request []byte) 
 	defer context.AfterFunc(ctx, func() { _ = raw.Close() })() // ends what hangs
 	c := newConn(raw, r, singleCall)
 	defer c.close(ErrClosed)
+	if err := m.introduce(ctx, c, anyNode, address); err != nil {
+		return nil, fmt.Errorf("visit %s: %w", address, err)
+	}
 	var head [4]byte
 	binary.BigEndian.PutUint32(head[:], callBudget(ctx))
 	if err := c.write(header{kind: kindCall, id: 1}, head[:], request); err != nil {

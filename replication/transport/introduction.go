@@ -1,0 +1,132 @@
+package transport
+
+import (
+	"context"
+	"errors"
+	"fmt"
+)
+
+// After the greeting, the dialer's first frame is a call in which both nodes introduce
+// themselves. Either may then refuse the other, before any Raft request has passed. Releases
+// up to 4ee7413 send no introduction, and refuse it like any call that they do not know. Such
+// a refusal leaves the connection open.
+
+// callIntroduction is the first byte of an introduction. No request of Config.Call may begin with it.
+const callIntroduction = 0xff
+
+// introductionHead precedes the introduction in its frame: a call without a time limit.
+var introductionHead = []byte{0, 0, 0, 0, callIntroduction}
+
+var errNotAccepted = fmt.Errorf("%w: it did not accept this node's introduction; its log says why", ErrUnreachable)
+
+// An Introducer decides which nodes of the same cluster id may talk to this one.
+type Introducer interface {
+	// Introduce returns this node's introduction to another node, which is -1 if only its address is known.
+	Introduce(ctx context.Context, to int32) ([]byte, error)
+	// Check returns an error if this node must not talk to the other one.
+	Check(ctx context.Context, other Introduction) error
+}
+
+// An Introduction describes the node at the other end of a connection.
+type Introduction struct {
+	Node    int32  // -1 if this node dialed an address only
+	Address string // of its listener
+	// Inbound reports whether it dialed this node as one of its peers.
+	Inbound bool
+	// Body is the result of its Introduce, and valid during Check. It is nil if the node runs an earlier release.
+	Body []byte
+}
+
+// introduce exchanges introductions on a connection that this node has just dialed.
+func (m *Mesh) introduce(ctx context.Context, c *conn, to int32, address string) error {
+	if m.cfg.Introducer == nil {
+		return nil
+	}
+	defer context.AfterFunc(ctx, func() { c.close(ctx.Err()) })()
+	own, err := m.cfg.Introducer.Introduce(ctx, to)
+	if err != nil {
+		return err
+	}
+	if err := c.write(header{kind: kindCall}, introductionHead, own); err != nil {
+		return err
+	}
+	h, b, err := c.read()
+	if err != nil {
+		return fmt.Errorf("introduction: %w", errors.Join(ctx.Err(), err))
+	}
+	defer b.release()
+	other, response := Introduction{Node: to, Address: address}, *b.bytes
+	switch {
+	case h.kind == kindRefusal:
+		return m.cfg.Introducer.Check(ctx, other)
+	case h.kind != kindAnswer || len(response) < 2:
+		return fmt.Errorf("the response to an introduction is a frame of kind %d with %d bytes", h.kind, len(response))
+	}
+	other.Body = response[1:]
+	if err := m.cfg.Introducer.Check(ctx, other); err != nil {
+		return err
+	}
+	if response[0] == 0 {
+		return errNotAccepted
+	}
+	return nil
+}
+
+// introductionIn returns the introduction in a request, or nil if it is another request.
+func introductionIn(h header, body []byte) []byte {
+	if n := len(introductionHead); h.kind == kindCall && len(body) > n && body[n-1] == callIntroduction {
+		return body[n:]
+	}
+	return nil
+}
+
+// checkDialer responds to a dialer's introduction, which is nil if the dialer began with another request.
+// After an error, the caller must close the connection.
+func (m *Mesh) checkDialer(ctx context.Context, dialer hello, c *conn, id uint64, introduction []byte) error {
+	if m.cfg.Introducer == nil {
+		if introduction == nil {
+			return nil
+		}
+		return c.write(header{kind: kindRefusal, id: id}, []byte("this node takes no introductions"))
+	}
+	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
+	defer cancel()
+	other := Introduction{Node: dialer.from, Address: dialer.address, Inbound: dialer.class != singleCall, Body: introduction}
+	refusal := m.cfg.Introducer.Check(ctx, other)
+	if introduction == nil {
+		return refusal
+	}
+	own, err := m.cfg.Introducer.Introduce(ctx, dialer.from)
+	if err == nil {
+		err = c.write(header{kind: kindAnswer, id: id}, putBool(nil, refusal == nil), own)
+	}
+	return errors.Join(refusal, err)
+}
+
+// updateLinks applies the result of checkDialer to this node's own connections to the dialer.
+func (m *Mesh) updateLinks(dialer hello, first bool, refusal error) {
+	p := m.Peer(dialer.from)
+	switch {
+	case p == nil || dialer.class == singleCall:
+	case first && refusal == nil: // not earlier: nodes that refuse each other would dial without a pause
+		p.redial()
+	case !first && refusal != nil: // they were accepted with its previous introduction
+		p.closeConnections(fmt.Errorf("%w: %w", ErrUnreachable, refusal))
+	}
+}
+
+// Reintroduce sends this node's introduction again on its open connections, after it has
+// changed. A peer that no longer accepts it closes them.
+func (m *Mesh) Reintroduce(ctx context.Context) error {
+	for _, p := range m.Peers() {
+		own, err := m.cfg.Introducer.Introduce(ctx, p.node)
+		if err != nil {
+			return err
+		}
+		for _, l := range p.links {
+			// A connection that fails is dialed again, and begins with an introduction.
+			l.send(kindCall, Group{}, [][]byte{introductionHead, own}, func(any, []byte, error) {})
+		}
+	}
+	return nil
+}
