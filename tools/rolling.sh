@@ -1,11 +1,13 @@
 #!/bin/bash
 # rolling.sh OLD: three brokers of an earlier release's program OLD are replaced by today's one after another, and back, while clients work; all that those were told is judged.
-# Environment: PORT (27090); the six ports above it must be free. SECURITY (PLAINTEXT), SSL or SASL_SSL: how brokers connect to each other, which
-# have no permission to do so, as earlier releases did not ask for one. Needs bin/oncelog (make build), and openssl for SSL.
+# Environment: PORT (27090); the six ports above it must be free. SECURITY (PLAINTEXT), SSL or SASL_SSL: how brokers connect to each other.
+# UNPERMITTED=1: the brokers are no super users, which only releases up to 2a4c054 allow. Needs bin/oncelog (make build), and openssl for SSL.
 set -euo pipefail
 old=$(realpath "${1:?name the program of an earlier release: make rolling OLD=/path/to/oncelog}"); cd "$(dirname "$0")/.."
 new=$PWD/bin/oncelog port=${PORT:-27090} scratch=$(mktemp -d); pids=()
 trap 'test ${#pids[@]} = 0 || kill "${pids[@]}" 2>/dev/null; wait; rm -rf "$scratch"' EXIT
+brokers=';User:broker;User:CN=broker1;User:CN=broker2;User:CN=broker3'
+if [[ -n ${UNPERMITTED:-} ]]; then brokers=; fi
 at() { echo "127.0.0.1:$((port + $1))"; }
 
 # The properties of a broker, NODE, beside those that it gets as arguments.
@@ -13,7 +15,7 @@ properties() {
   cat <<END
 listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:${SECURITY:-PLAINTEXT}
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
-super.users=User:ANONYMOUS
+super.users=User:ANONYMOUS$brokers
 sasl.mechanism.inter.broker.protocol=PLAIN
 listener.name.controller.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="broker" password="secret";
 ssl.keystore.type=PEM
