@@ -77,8 +77,9 @@ type Broker struct {
 	listening     []net.Addr
 	endpoints     []*endpoint // those of plan.listen, then that of the nodes if there is one
 	dir           string
-	address       string    // where other nodes reach this one; empty when it is alone
-	gate          *nodeGate // nil: every node may connect
+	address       string         // where other nodes reach this one; empty when it is alone
+	gate          *nodeGate      // nil: every node may connect
+	guard         *foundingGuard // nil: this broker is alone
 
 	meeting   sync.Mutex // guards met, and what the folder remembers of it
 	met       map[int32]string
@@ -196,6 +197,7 @@ func (b *Broker) start(ctx context.Context, s *settings) error {
 	b.tasks.Go(func() { b.topics.run(background) })
 	if b.plan.joins {
 		b.tasks.Go(func() { b.metadata.KeepMembers(background, b.node.Hears) })
+		b.tasks.Go(func() { b.guard.announce(background) })
 	}
 	if b.gate != nil {
 		b.tasks.Go(func() { b.gate.run(background) })
@@ -204,7 +206,13 @@ func (b *Broker) start(ctx context.Context, s *settings) error {
 	if slices.ContainsFunc(b.endpoints, func(e *endpoint) bool { return usesTLS(e.protocol) }) {
 		b.tasks.Go(func() { b.watchCertificates(background) })
 	}
-	return b.listen(ctx, s)
+	if err := b.listen(ctx, s); err != nil {
+		return err
+	}
+	if b.guard != nil {
+		b.tasks.Go(func() { b.guard.disconnectWhenDisplaced(background) })
+	}
+	return nil
 }
 
 // listen opens the listeners, makes their addresses known and serves.
@@ -239,7 +247,7 @@ func (b *Broker) listen(ctx context.Context, s *settings) error {
 		closeAll()
 		return fmt.Errorf("register the broker: %w", err)
 	}
-	if err := b.awaitLeaders(ctx); err != nil {
+	if err := cmp.Or(b.awaitLeaders(ctx), b.guard.checkDisplaced()); err != nil {
 		closeAll()
 		return err
 	}

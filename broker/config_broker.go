@@ -42,6 +42,7 @@ type settings struct {
 	queuedMaxBytes       int64
 	connectionsMaxIdle   time.Duration
 	firstRequestMax      time.Duration
+	foundingWait         time.Duration
 	maxConnections       int32
 	maxConnectionsPerIP  int32
 	maxPerIPOverrides    string
@@ -227,6 +228,10 @@ var brokerKeys = newKeyTable(slices.Concat(securityKeys, shareKeys, shareCoordin
 		doc: "How many recent events the broker keeps for oncelog why and the console; 0 means none. It keeps the same number of frequent events, such as appends, separately. An event needs about 300 bytes."},
 	{name: "oncelog.first.request.max.ms", typ: typeLong, def: "10000", check: atLeast(1), bind: func(s *settings) any { return &s.firstRequestMax },
 		doc: "The maximum time between the first and the last byte of the first request on a connection. For later requests it is connections.max.idle.ms."},
+	{name: "oncelog.founding.wait.ms", typ: typeLong, def: "3000", internal: true, check: atLeast(0),
+		bind: func(s *settings) any { return &s.foundingWait },
+		doc: "How long an empty broker with a cluster.id, a controller listener and no configured peers waits for its " +
+			"existing cluster to connect, before it founds a new one."},
 	{name: "oncelog.fsync", typ: typeString, def: "never", check: fsyncPolicy, bind: func(s *settings) any { return &s.fsync },
 		doc: "When the broker forces records to the disk: always (before it acknowledges them), interval=500ms, or never (the operating system decides, as with Kafka)."},
 	{name: "oncelog.reset.enable", typ: typeBoolean, def: "false", bind: func(s *settings) any { return &s.resetEnabled },

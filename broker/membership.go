@@ -141,6 +141,8 @@ func (b *Broker) openMesh(s *settings, lenient bool) (*transport.Config, error) 
 		ClusterID: s.clusterID, Secret: login.secret, Listener: nodeListener{listener, e, b.authorizer != nil}, Address: b.address, Call: b.servePeer,
 		Dial: func(ctx context.Context, address string) (net.Conn, error) { return b.dialNode(ctx, e, address) },
 	}
+	b.guard = newFoundingGuard(b)
+	config.Introducer = b.guard
 	if b.gate = b.newNodeGate(e, login.user, lenient); b.gate != nil {
 		config.Admit = b.gate.admit
 	}
@@ -178,7 +180,7 @@ func (b *Broker) awaitMajority(ctx context.Context, s *settings) error {
 		return b.metadata.WaitLed(ctx)
 	}
 	said := time.Now()
-	for knock := !b.plan.founds(s.nodeID); ; knock = true {
+	for knock := !b.plan.founds(s.nodeID) || len(b.metadata.Group().Voters()) == 0; ; knock = true {
 		if knock {
 			if err := b.requestJoin(ctx, s); errors.Is(err, transport.ErrRefused) {
 				return err
@@ -222,7 +224,8 @@ type joinAnswer struct {
 // requestJoin asks one node after the other to make this one known, until one does. It
 // changes nothing where this one is known already.
 //
-// Errors: transport.ErrRefused when nobody answers who does not refuse this node.
+// Errors: transport.ErrRefused when nobody answers who does not refuse this node. Brokers of
+// another founding count as down, unless all are of one, or this node has founded its cluster alone.
 func (b *Broker) requestJoin(ctx context.Context, s *settings) error {
 	request, err := json.Marshal(joinRequest{s.nodeID, b.address, s.rack})
 	if err != nil {
@@ -235,7 +238,7 @@ func (b *Broker) requestJoin(ctx context.Context, s *settings) error {
 		}
 	}
 	slices.Sort(addresses)
-	var refused, failed []error
+	var refused, foreign, failed []error
 	for _, address := range addresses {
 		err := b.requestJoinAt(ctx, address, request)
 		switch {
@@ -243,14 +246,19 @@ func (b *Broker) requestJoin(ctx context.Context, s *settings) error {
 			return nil
 		case errors.Is(err, transport.ErrRefused):
 			refused = append(refused, err)
+		case errors.Is(err, errOtherFounding):
+			foreign = append(foreign, err)
 		default:
 			failed = append(failed, err)
 		}
 	}
-	if len(refused) > 0 {
+	switch {
+	case len(refused) > 0:
 		return errors.Join(refused...)
+	case len(foreign) > 0 && (len(failed) == 0 || b.isOnlyVoter()):
+		return fmt.Errorf("%w: %w", transport.ErrRefused, foreign[0])
 	}
-	return errors.Join(failed...)
+	return errors.Join(append(foreign, failed...)...)
 }
 
 func (b *Broker) requestJoinAt(ctx context.Context, address string, request []byte) error {

@@ -213,10 +213,8 @@ func hostOf(a net.Addr) string {
 	return host
 }
 
-// stop ends the server: it accepts no more, lets each request in progress
-// return, and closes every connection. Requests that still run when ctx ends
-// lose their connection first, and then what they wait for: abandon fails it.
-func (s *server) stop(ctx context.Context, abandon func()) error {
+// stopAccepting closes the listeners and ends waiting requests. It may be called again.
+func (s *server) stopAccepting() error {
 	s.closing.Store(true)
 	s.mu.Lock()
 	listeners := s.listeners
@@ -228,6 +226,21 @@ func (s *server) stop(ctx context.Context, abandon func()) error {
 		}
 	}
 	s.cancel()
+	return errors.Join(all...)
+}
+
+// disconnect closes the listeners and all connections without waiting. The caller must still call stop.
+func (s *server) disconnect() error {
+	err := s.stopAccepting()
+	s.each(func(k *conn) { _ = k.socket.Close() }) // its goroutine reports how it ended
+	return err
+}
+
+// stop ends the server: it accepts no more, lets each request in progress
+// return, and closes every connection. Requests that still run when ctx ends
+// lose their connection first, and then what they wait for: abandon fails it.
+func (s *server) stop(ctx context.Context, abandon func()) error {
+	err := s.stopAccepting()
 	s.each(func(k *conn) { _ = k.net.SetReadDeadline(time.Unix(1, 0)) }) // a conn that reads now is idle
 	done := make(chan struct{})
 	go func() {
@@ -241,7 +254,7 @@ func (s *server) stop(ctx context.Context, abandon func()) error {
 		abandon()
 		<-done
 	}
-	return errors.Join(all...)
+	return err
 }
 
 func (s *server) each(f func(*conn)) {

@@ -65,8 +65,12 @@ func (b *Broker) openStorage(ctx context.Context, s *settings) error {
 // openMetadata opens the metadata and waits until it has a leader.
 func (b *Broker) openMetadata(ctx context.Context, s *settings, isNew bool) (err error) {
 	dir := s.logDirs[0]
+	joins, err := b.joinsExisting(ctx, s)
+	if err != nil {
+		return fmt.Errorf("metadata: %w", err)
+	}
 	metadata := cluster.Config{
-		NodeID: s.nodeID, Joins: !b.plan.founds(s.nodeID), ClusterID: s.clusterID, Dir: dir, Features: b.cfg.Features,
+		NodeID: s.nodeID, Joins: joins, ClusterID: s.clusterID, Dir: dir, Features: b.cfg.Features,
 		NumPartitions: s.numPartitions, ReplicationFactor: s.replicationFactor, Rules: configRules{b}, Logger: b.logger,
 	}
 	if b.plan.joins {
@@ -80,6 +84,9 @@ func (b *Broker) openMetadata(ctx context.Context, s *settings, isNew bool) (err
 	}
 	if b.gate != nil {
 		close(b.gate.opened)
+	}
+	if b.guard != nil {
+		close(b.guard.opened)
 	}
 	if err := b.awaitMajority(ctx, s); err != nil {
 		return fmt.Errorf("metadata: %w", err)

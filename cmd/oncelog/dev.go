@@ -49,6 +49,9 @@ const eventsKept = "oncelog.events"
 // resetAllowed lets oncelog reset delete everything.
 const resetAllowed = "oncelog.reset.enable"
 
+// foundingWait is how long an empty broker without configured peers waits for an existing cluster.
+const foundingWait = "oncelog.founding.wait.ms"
+
 // devPrefix begins the name of every temporary folder that dev makes.
 const devPrefix = "oncelog-dev-"
 
@@ -229,6 +232,7 @@ func (f *devFlags) devProperties(portGiven bool) (map[string]string, error) {
 	}
 	setDefault(properties, rebalanceDelay, "0") // a lone developer's first consumer need not wait for others
 	setDefault(properties, resetAllowed, "true")
+	setDefault(properties, foundingWait, "0")
 	if !f.headless {
 		setDefault(properties, eventsKept, strconv.Itoa(event.DefaultSize))
 	}

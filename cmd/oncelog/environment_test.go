@@ -115,6 +115,16 @@ func TestListenersOfTheImage(t *testing.T) {
 	}
 }
 
+func TestImageWaitsForAClusterOnlyIfOthersCanConnect(t *testing.T) {
+	for voters, want := range map[string]string{"1@localhost:9094": "0", "1@127.0.0.1:9094": "0", "1@broker:9094": "", "": ""} {
+		properties := map[string]string{"controller.quorum.voters": voters}
+		imageDefaults(properties, "c")
+		if got := properties[foundingWait]; got != want {
+			t.Errorf("voters %q: %s=%q, want %q", voters, foundingWait, got, want)
+		}
+	}
+}
+
 func TestTopicsToCreate(t *testing.T) {
 	properties := map[string]string{topicsSetting: "orders:3:1, users:1:2:compact,plain", "node.id": "1"}
 	got, err := takeTopics(properties)

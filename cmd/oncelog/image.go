@@ -38,6 +38,9 @@ func imageDefaults(properties map[string]string, clusterID string) {
 	setDefault(properties, "listeners", imageListeners(properties["advertised.listeners"]))
 	setDefault(properties, eventsKept, strconv.Itoa(event.DefaultSize))
 	setDefault(properties, resetAllowed, "true")
+	if voters := properties["controller.quorum.voters"]; strings.Contains(voters, "@localhost:") || strings.Contains(voters, "@127.0.0.1:") {
+		setDefault(properties, foundingWait, "0") // no broker of another container can connect
+	}
 }
 
 // imageListeners are, as in Kafka's images, the ports that are advertised, on every

@@ -14,6 +14,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -323,6 +324,9 @@ func (m *Metadata) update(ctx context.Context, decide func(*Image) ([]command, e
 		var w shard.Write
 		for _, c := range commands {
 			w.Records = append(w.Records, record.Record{Timestamp: now, Value: c.encode()})
+		}
+		if v.image.ClusterID == "" { // brokers tell two foundings of one cluster id apart by their first batches
+			w.Records[0].Key = []byte(rand.Text())
 		}
 		return w, nil
 	})

@@ -1,0 +1,267 @@
+package brokertest_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/log/vfs"
+	"github.com/oncelog/oncelog/protocol/record"
+)
+
+const (
+	twoFoundings = "two clusters were founded with the same cluster.id"
+	metadataDir  = "data/00000000000000000000000000000001-0"
+)
+
+// grow adds two brokers to a single one, moves the partition to all three, and writes a record idempotently.
+func (s *scene) grow() {
+	s.Add(s.T)
+	s.Add(s.T)
+	time.Sleep(5 * time.Second)
+	s.move(true, 2, 3, 1)
+	s.startProducer(1)
+	s.write("of the first producer", 1, 2, 3)
+}
+
+// startProducer gets a producer id from a broker, for the next record.
+func (s *scene) startProducer(node int32) {
+	s.Helper()
+	resp, err := s.ask(node, kmsg.NewPtrInitProducerIDRequest())
+	s.must(err)
+	given := resp.(*kmsg.InitProducerIDResponse)
+	if given.ErrorCode != 0 {
+		s.Fatalf("broker %d refuses a producer id with error %d", node, given.ErrorCode)
+	}
+	s.as = record.BuilderOptions{ProducerID: given.ProducerID}
+}
+
+// wantView checks how many brokers and which topics each of the brokers lists.
+func (s *scene) wantView(want string, nodes ...int32) {
+	s.Helper()
+	for _, node := range nodes {
+		resp, err := s.ask(node, kmsg.NewPtrMetadataRequest())
+		s.must(err)
+		m := resp.(*kmsg.MetadataResponse)
+		var topics []string
+		for _, topic := range m.Topics {
+			topics = append(topics, *topic.Topic)
+		}
+		if got := fmt.Sprint(len(m.Brokers), " brokers, topics ", topics); got != want {
+			s.Errorf("broker %d lists %s, want %s", node, got, want)
+		}
+	}
+}
+
+func (s *scene) replaceDisk(node int32) {
+	s.must(s.Stop(node))
+	s.Wipe(node)
+}
+
+func TestFirstBrokerWithANewDiskJoinsItsCluster(t *testing.T) {
+	for _, down := range []time.Duration{0, 3 * time.Second, 42 * time.Second} {
+		t.Run(down.String(), func(t *testing.T) {
+			inScene(t, 1, []int32{1}, func(s *scene) {
+				s.grow()
+				s.replaceDisk(1)
+				time.Sleep(down)
+				s.must(s.Start(s.Context(), 1))
+				s.startProducer(1)
+				s.write("of the second producer", 2, 3)
+				s.judge()
+				s.restart(1)
+				s.wantView("3 brokers, topics [t]", 1, 2, 3)
+				s.must(s.Stop(2)) // broker 1 is needed for both majorities now
+				time.Sleep(5 * time.Second)
+				s.create(1, "later", 1, 3)
+				s.startProducer(1)
+				s.write("of the third producer", 1, 3)
+				s.judge()
+			})
+		})
+	}
+}
+
+// The broker remembers its cluster, so it founds none even though it cannot reach the others.
+func TestFirstBrokerThatKnowsOthersFoundsNoCluster(t *testing.T) {
+	for name, lose := range map[string]func(s *scene){
+		"its metadata directory was removed": func(s *scene) {
+			s.must(s.Stop(1))
+			s.must(s.Faults(1).RemoveAll(metadataDir))
+		},
+		"it was stopped while it joined with a new disk": func(s *scene) {
+			s.replaceDisk(1)
+			s.must(s.Stop(2))
+			s.must(s.Stop(3))
+			s.wantNoStart(1, 2) // they cannot elect a controller
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inScene(t, 1, []int32{1}, func(s *scene) {
+				s.grow()
+				lose(s)
+				s.link(s.Network.Cut, 1)
+				s.wantNoStart(1)
+				s.judge()
+				s.wantView("3 brokers, topics [t]", 1, 2, 3)
+			})
+		})
+	}
+}
+
+// wantNoStart starts brokers together, and checks that they are still waiting after half a minute.
+func (s *scene) wantNoStart(nodes ...int32) {
+	ctx, cancel := context.WithTimeout(s.Context(), 30*time.Second)
+	defer cancel()
+	var starts sync.WaitGroup
+	for _, node := range nodes {
+		starts.Go(func() {
+			if err := s.Start(ctx, node); err == nil || ctx.Err() == nil {
+				s.Errorf("start of broker %d: %v, want it to wait", node, err)
+			}
+		})
+	}
+	starts.Wait()
+}
+
+// foundSecondCluster gives broker 1 a new disk while the others cannot reach it.
+func (s *scene) foundSecondCluster() {
+	s.replaceDisk(1)
+	s.link(s.Network.Cut, 1)
+	s.must(s.Start(s.Context(), 1))
+	s.create(1, "second", 1)
+}
+
+func TestSecondClusterStopsServingWhenTheOlderOneReachesIt(t *testing.T) {
+	inScene(t, 1, []int32{1}, func(s *scene) {
+		s.grow()
+		s.foundSecondCluster()
+		s.link(s.Network.Heal, 1)
+		time.Sleep(10 * time.Second)
+		if _, err := s.ask(1, kmsg.NewPtrMetadataRequest()); err == nil || s.Servers[0].Ready() {
+			s.Error("the second cluster still serves clients at the address of broker 1")
+		}
+		s.wantView("2 brokers, topics [t]", 2, 3)
+		s.startProducer(2)
+		s.write("while broker 1 is refused", 2, 3)
+
+		s.must(s.Stop(2)) // a broker that refuses them does not keep the others from starting
+		s.must(s.Stop(3))
+		s.must(s.StartAll(s.Context()))
+
+		s.must(s.Stop(1)) // the second cluster's data is unchanged
+		s.link(s.Network.Cut, 1)
+		s.must(s.Start(s.Context(), 1))
+		s.wantView("1 brokers, topics [second]", 1)
+
+		s.replaceDisk(1)
+		s.judge()
+		s.wantView("3 brokers, topics [t]", 1, 2, 3)
+	})
+}
+
+// Broker 2 alone has no controller. The second cluster must not give it one.
+func TestSecondClusterDoesNotCompleteAMajority(t *testing.T) {
+	inScene(t, 1, []int32{1}, func(s *scene) {
+		s.grow()
+		s.must(s.Stop(3))
+		s.foundSecondCluster()
+		s.link(s.Network.Heal, 1)
+		s.as = record.NoProducer()
+		if node := s.offer("without a majority", 2); node != 0 {
+			s.Errorf("broker %d acknowledged a record", node)
+		}
+		s.wantView("1 brokers, topics [second]", 1)
+		s.must(s.Start(s.Context(), 3))
+		s.replaceDisk(1)
+		s.judge()
+	})
+}
+
+func TestFounderKeepsItsLogWhenTheOthersFoundedAgain(t *testing.T) {
+	inScene(t, 3, []int32{1, 2, 3}, func(s *scene) {
+		s.write("of the first history", 1, 2, 3)
+		time.Sleep(time.Second)
+		s.must(s.Stop(3))
+		s.replaceDisk(1)
+		s.replaceDisk(2)
+		started := make(chan error)
+		go func() { started <- s.Start(s.Context(), 1) }()
+		s.must(s.Start(s.Context(), 2))
+		s.must(<-started)
+		s.create(1, "second", 1, 2)
+
+		if err := s.Start(s.Context(), 3); err == nil || !strings.Contains(err.Error(), twoFoundings) {
+			s.Fatalf("start of broker 3: %v, want %q", err, twoFoundings)
+		}
+		s.wantView("2 brokers, topics [second]", 1, 2)
+
+		s.replaceDisk(1) // the operator gives up the second cluster
+		s.replaceDisk(2)
+		s.judge()
+		s.wantView("3 brokers, topics [t]", 1, 2, 3)
+	})
+}
+
+func TestBrokerWithItsOwnClusterCannotJoinAnother(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := brokertest.StartCluster(t, 3, brokertest.Options{})
+		log := new(journal)
+		options := brokertest.Options{Network: c.Network, Host: "fourth", FS: vfs.NewMem(), Logger: log.logger()}
+		options.Properties = map[string]string{
+			"node.id": "4", "cluster.id": "brokertest", "controller.listener.names": "CONTROLLER",
+			"listeners": "PLAINTEXT://127.0.0.1:9099,CONTROLLER://127.0.0.1:9199",
+		}
+		if err := brokertest.Start(t, options).Stop(); err != nil {
+			t.Fatal(err)
+		}
+		options.Properties["controller.quorum.bootstrap.servers"] = "127.0.0.1:9190,127.0.0.1:9198" // the second is down
+		s, err := brokertest.Open(t.Context(), options)
+		if err == nil {
+			t.Fatalf("the broker started; stop: %v", s.Stop())
+		}
+		lines := log.take()
+		if !strings.Contains(err.Error(), twoFoundings) || !strings.Contains(lines, "start them with empty data directories") {
+			t.Errorf("the start failed with %v, and logged\n%s\nwant the cause and what to do", err, lines)
+		}
+		if got := brokersOf(t, c, 1); got != "[1 2 3]" {
+			t.Errorf("the cluster lists the brokers %s", got)
+		}
+	})
+}
+
+func TestOnlyAnEmptyBrokerWithoutPeersWaitsForItsCluster(t *testing.T) {
+	growable := map[string]string{
+		"cluster.id": "c", "controller.listener.names": "CONTROLLER", "listeners": "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093",
+	}
+	for _, c := range []struct {
+		properties map[string]string
+		want       time.Duration
+	}{
+		{nil, 0},
+		{map[string]string{"cluster.id": "c"}, 0},
+		{growable, 3 * time.Second},
+		{merge(growable, map[string]string{"oncelog.founding.wait.ms": "0"}), 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			disk := vfs.NewMem()
+			for start, want := range []time.Duration{c.want, 0} {
+				began := time.Now()
+				s := brokertest.Start(t, brokertest.Options{Properties: c.properties, FS: disk})
+				if took := time.Since(began).Truncate(time.Second); took != want {
+					t.Errorf("start %d with %v took %v, want %v", start+1, c.properties, took, want)
+				}
+				if err := s.Stop(); err != nil {
+					t.Fatal(err)
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,242 @@
+package broker
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/oncelog/oncelog/replication/cluster"
+	"github.com/oncelog/oncelog/replication/transport"
+)
+
+// errOtherFounding is the error for a broker whose cluster was founded separately.
+var errOtherFounding = errors.New("two clusters were founded with the same cluster.id, and their data cannot be merged. " +
+	"Stop the brokers of the cluster that you give up, and start them with empty data directories: they then join the other one")
+
+const (
+	// conflictLogInterval is how often the refusal of the same broker is logged.
+	conflictLogInterval = time.Minute
+	// followFor is how long a broker without a founding refuses others after it has accepted
+	// one, unless it still hears the broker that has it.
+	followFor = 5 * time.Second
+)
+
+// An introduction is what a broker says about itself when it connects to another one.
+type introduction struct {
+	Founding founding `json:"founding"`
+	// Claims reports whether the sender's cluster has a controller, and has a broker with the receiver's node id.
+	Claims bool `json:"claims,omitempty"`
+}
+
+// A foundingGuard keeps apart brokers of different foundings. It implements transport.Introducer.
+type foundingGuard struct {
+	b         *Broker
+	opened    chan struct{}            // closed when the metadata is open
+	callers   chan voter               // holds a broker of an existing cluster that dialed this one as its peer
+	displaced chan struct{}            // closed when another cluster has the better claim to this broker
+	committed atomic.Pointer[founding] // this broker's founding, once it is committed
+
+	mu       sync.Mutex // guards the fields below
+	conflict error      // why displaced was closed
+	logged   map[int32]time.Time
+	followed followedFounding
+}
+
+// A followedFounding is the founding that a broker without one is copying.
+type followedFounding struct {
+	id    cluster.UUID
+	node  int32
+	since time.Time
+}
+
+func newFoundingGuard(b *Broker) *foundingGuard {
+	return &foundingGuard{
+		b: b, opened: make(chan struct{}), callers: make(chan voter, 1), displaced: make(chan struct{}), logged: map[int32]time.Time{},
+	}
+}
+
+// own returns this broker's introduction to another one. It waits until the metadata is open.
+func (g *foundingGuard) own(ctx context.Context, to int32) (introduction, error) {
+	select {
+	case <-g.opened:
+	case <-ctx.Done():
+		return introduction{}, fmt.Errorf("this broker is starting: %w", transport.ErrUnreachable)
+	}
+	group := g.b.metadata.Group()
+	_, member := g.b.addressesIn(g.b.image())[to]
+	leadership := group.Leadership()
+	claims := member && g.b.served(leadership) && (!leadership.Ready || !group.Fenced())
+	if f := g.committed.Load(); f != nil {
+		return introduction{*f, claims}, nil
+	}
+	f, err := readFounding(group, g.b.nodeID(), g.b.ClusterID() != "")
+	if f.Committed {
+		g.committed.Store(&f)
+	}
+	return introduction{f, claims && f.Committed}, err
+}
+
+// Introduce implements transport.Introducer.
+func (g *foundingGuard) Introduce(ctx context.Context, to int32) ([]byte, error) {
+	own, err := g.own(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(own)
+}
+
+// Check implements transport.Introducer.
+//
+// Errors: errOtherFounding; others if the brokers may accept each other later.
+func (g *foundingGuard) Check(ctx context.Context, other transport.Introduction) error {
+	if other.Body == nil {
+		return g.checkEarlierRelease(other)
+	}
+	var theirs introduction
+	if err := json.Unmarshal(other.Body, &theirs); err != nil {
+		return fmt.Errorf("introduction of the broker at %s: %w", other.Address, err)
+	}
+	if other.Inbound && theirs.Founding.Committed {
+		g.noteCaller(other)
+	}
+	own, err := g.own(ctx, other.Node)
+	if err != nil {
+		return err
+	}
+	if !own.Founding.conflicts(theirs.Founding) {
+		if !own.Founding.Committed && theirs.Founding.Committed {
+			return g.follow(other.Node, theirs.Founding)
+		}
+		return nil
+	}
+	err = fmt.Errorf("the broker at %s has the founding %v, this broker has %v: %w", other.Address, theirs.Founding, own.Founding,
+		errOtherFounding)
+	g.logRefusal(other.Node, "refusing a broker of another cluster; it counts as down", err)
+	if other.Inbound && own.yieldsTo(theirs) {
+		g.displace(err)
+	}
+	return err
+}
+
+// yieldsTo reports whether a broker must stop serving clients because a broker of another
+// founding has dialed it. If both clusters work and claim each other's broker, the older one continues.
+func (own introduction) yieldsTo(dialer introduction) bool {
+	return dialer.Claims && (!own.Claims || dialer.Founding.Time < own.Founding.Time)
+}
+
+// checkEarlierRelease decides about a broker that does not name its founding. The only voter
+// of a cluster knows all of its brokers, so it can at least refuse the others.
+func (g *foundingGuard) checkEarlierRelease(other transport.Introduction) error {
+	if !other.Inbound {
+		return nil
+	}
+	g.noteCaller(other)
+	if !g.b.following.Load() || g.b.isKnownNode(other.Node) || !g.b.isOnlyVoter() {
+		return nil
+	}
+	err := fmt.Errorf("the broker at %s is not registered here. Unless it is about to join, %w", other.Address, errOtherFounding)
+	g.logRefusal(other.Node, "refusing an unknown broker of an earlier release", err)
+	return err
+}
+
+// isOnlyVoter reports whether this broker decides alone on its metadata.
+func (b *Broker) isOnlyVoter() bool {
+	return slices.Equal(b.metadata.Group().Voters(), []int32{b.nodeID()})
+}
+
+// noteCaller ends the wait of awaitExistingCluster.
+func (g *foundingGuard) noteCaller(other transport.Introduction) {
+	select {
+	case g.callers <- voter{other.Node, other.Address}:
+	default: // one is enough
+	}
+}
+
+// follow lets a broker without a founding talk to the brokers of one founding at a time.
+func (g *foundingGuard) follow(node int32, f founding) error {
+	g.mu.Lock()
+	before := g.followed
+	g.mu.Unlock()
+	heard := before.id != cluster.UUID{} && g.b.node.Hears(before.node)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if now := g.followed; now.id != f.ID && (heard || time.Since(now.since) < followFor) {
+		return fmt.Errorf("this broker is copying the metadata of the founding %v, not %v", now.id, f)
+	}
+	g.followed = followedFounding{f.ID, node, time.Now()}
+	return nil
+}
+
+func (g *foundingGuard) logRefusal(node int32, message string, err error) {
+	g.mu.Lock()
+	due := time.Since(g.logged[node]) >= conflictLogInterval
+	if due {
+		g.logged[node] = time.Now()
+	}
+	g.mu.Unlock()
+	if due {
+		g.b.logger.Error(message, "peer", node, "error", err)
+	}
+}
+
+func (g *foundingGuard) displace(conflict error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.conflict == nil {
+		g.conflict = conflict
+		close(g.displaced)
+	}
+}
+
+// checkDisplaced returns why this broker must not serve clients, or nil. g may be nil.
+func (g *foundingGuard) checkDisplaced() error {
+	if g == nil {
+		return nil
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.conflict
+}
+
+// disconnectWhenDisplaced disconnects all clients once another cluster claims this broker's
+// address. Clients of that cluster would get producer ids and offsets from the wrong history.
+func (g *foundingGuard) disconnectWhenDisplaced(ctx context.Context) {
+	select {
+	case <-g.displaced:
+	case <-ctx.Done():
+		return
+	}
+	g.b.logger.Error("this broker no longer serves clients, because a running cluster with other data has it as a member. "+
+		"To join that cluster, stop this broker and start it with an empty data directory", "error", g.checkDisplaced())
+	if err := g.b.server.disconnect(); err != nil {
+		g.b.logger.Error("could not close a listener", "error", err)
+	}
+}
+
+// announce introduces this broker again when its founding is committed, because the peers
+// that accepted it without one may have another one by now.
+func (g *foundingGuard) announce(ctx context.Context) {
+	for {
+		changed := g.b.metadata.Changed()
+		var retry <-chan time.Time
+		if g.b.ClusterID() != "" {
+			err := g.b.node.Mesh().Reintroduce(ctx)
+			if err == nil || ctx.Err() != nil {
+				return
+			}
+			g.b.logger.Warn("could not tell the other brokers the founding of this one; trying again", "error", err)
+			retry = time.After(time.Second)
+		}
+		select {
+		case <-changed:
+		case <-retry:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
