@@ -48,3 +48,43 @@ func TestLogsOfADeadBrokerAreNotRead(t *testing.T) {
 		}
 	})
 }
+
+// While a broker delivers only transaction markers, no worker gets a record. The load once ended then, and a record behind the
+// markers, which was still available, counted as lost. A group that stands still must be given up, so that Judge names its records.
+func TestAShareGroupIsAwaitedWhileItsLagFalls(t *testing.T) {
+	for name, stopsAt := range map[string]int64{"all are delivered": 0, "one never is": 1} {
+		synctest.Test(t, func(t *testing.T) {
+			l := &Load{options: Options{Pace: 80, Lock: 2 * time.Second}, recorder: NewRecorder()}
+			began := time.Now()
+			var lag int64
+			l.awaitNoLag(t.Context(), func(context.Context) (int64, error) {
+				lag = max(stopsAt, 10-int64(time.Since(began)/(10*time.Second)))
+				return lag, nil
+			})
+			if took := time.Since(began); lag != stopsAt || took > 3*time.Minute {
+				t.Errorf("%s: the wait ended after %v at lag %d, want %d", name, took, lag, stopsAt)
+			}
+		})
+	}
+}
+
+func TestAClientThatCannotLeaveIsClosed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := &Load{recorder: NewRecorder(), options: Options{Brokers: []string{"127.0.0.1:9092"}, Pace: 80}}
+		l.options.Dial = func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("no broker") }
+		ctx, leave := context.WithCancel(t.Context())
+		began := time.Now()
+		err := l.sessions(ctx, "p", func(_ string, one *life) error {
+			client, err := l.clientOf(one)
+			if err != nil {
+				return err
+			}
+			leave()
+			<-client.Context().Done()
+			return nil
+		})
+		if took := time.Since(began); err != nil || took < leaveTime || took > 2*leaveTime {
+			t.Errorf("the session ended after %v with %v, want %v", took, err, leaveTime)
+		}
+	})
+}

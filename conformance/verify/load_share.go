@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"strconv"
 	"strings"
@@ -26,6 +27,7 @@ const sharers = 10
 const slowWorker = Share + "-0"
 
 // idleWait is short because a worker asks one broker after the other: one without records holds up the rest.
+// At any pace, a round of five brokers must take less time than a lock lasts.
 const idleWait = 50 * time.Millisecond
 
 // Records whose value ends like this fail whenever they are processed, and are given up: one in a hundred.
@@ -102,7 +104,7 @@ func (l *Load) share(slow bool) func(ctx context.Context, process string) error 
 			w := &worker{Load: l, life: one, slow: slow, random: l.random(name), results: map[partition]*ackResult{}}
 			client, err := l.clientOf(one, kgo.ClientID(name), kgo.ShareGroup(l.names.shared), kgo.ConsumeTopics(l.names.topics...),
 				kgo.MaxConcurrentFetches(0), kgo.ShareMaxRecords(50), kgo.ConnIdleTimeout(10*time.Minute),
-				kgo.FetchMaxWait(l.pause(idleWait)),
+				kgo.FetchMaxWait(min(l.pause(idleWait), l.options.Lock/5)),
 				kgo.WithHooks(w), kgo.ShareAckCallback(w.answered))
 			if err != nil {
 				return err
@@ -221,7 +223,7 @@ func (w *worker) judge(r *kgo.Record) kgo.AckStatus {
 	return kgo.AckAccept
 }
 
-// awaitShared waits until all committed records are acknowledged or given up, for as long as workers are given any. What
+// awaitShared waits until all committed records are acknowledged or given up, for as long as the group makes progress. What
 // does not come shows in the history.
 func (l *Load) awaitShared(ctx context.Context, client *kgo.Client, view []Event) {
 	var written kadm.TopicsSet
@@ -230,17 +232,36 @@ func (l *Load) awaitShared(ctx context.Context, client *kgo.Client, view []Event
 			written.Add(view[i].Topic, view[i].Partition)
 		}
 	}
-	for before := -1; ctx.Err() == nil; {
-		now := l.recorder.Tally().Shared
-		if now == before {
-			return
+	l.awaitNoLag(ctx, func(ctx context.Context) (lag int64, err error) {
+		groups, err := kadm.NewClient(client).DescribeShareGroupOffsets(ctx, l.names.shared)
+		if err != nil {
+			return 0, err
 		}
-		before = now
-		done := l.eventually(ctx, l.options.Lock+patience, func(ctx context.Context) bool {
-			done, err := sharegroup.Done(ctx, client, l.names.shared, written)
-			return err == nil && done
+		offsets := groups[l.names.shared].Offsets
+		written.Each(func(topic string, partition int32) {
+			if offset, known := offsets.Lookup(topic, partition); known && offset.Lag >= 0 {
+				lag += offset.Lag
+			} else {
+				lag++ // nothing was delivered yet
+			}
 		})
-		if done {
+		return lag, errors.Join(groups.Error(), offsets.Error())
+	})
+}
+
+// awaitNoLag waits until the lag is 0, for as long as it falls or workers get records. The latter alone is not enough: brokers
+// also deliver transaction markers, one at a time near the delivery limit, and the client shows none of them to its worker.
+func (l *Load) awaitNoLag(ctx context.Context, askLag func(context.Context) (int64, error)) {
+	lowest := int64(math.MaxInt64)
+	for ctx.Err() == nil {
+		given, before := l.recorder.Tally().Shared, lowest
+		l.eventually(ctx, l.options.Lock+patience, func(ctx context.Context) bool {
+			if lag, err := askLag(ctx); err == nil {
+				lowest = min(lowest, lag)
+			}
+			return lowest == 0
+		})
+		if lowest == 0 || lowest == before && l.recorder.Tally().Shared == given {
 			return
 		}
 	}
