@@ -1,0 +1,71 @@
+//go:build synctests
+
+package sim_test
+
+import (
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/log/vfs"
+)
+
+// withOnePartition runs a test on three brokers that hold one partition, and no clients.
+func withOnePartition(t *testing.T, test func(*testing.T, *nemesis)) {
+	synctest.Test(t, func(t *testing.T) {
+		p := plan{world: world{brokers: 3, replicas: 3, coordinators: 3, minInSync: 1}}
+		n := newNemesis(t, p, slog.New(slog.DiscardHandler), counts{})
+		defer n.operator.close()
+		options := []kgo.Opt{kgo.SeedBrokers(n.cluster.Addresses()...), kgo.Dialer(n.cluster.Network.Host(outside).Dial)}
+		if err := createTopic(t.Context(), "t", nil, options); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		if err := n.fillLedger(t.Context(), nil); err != nil {
+			t.Fatal(err)
+		}
+		test(t, n)
+	})
+}
+
+func TestAPartitionThatAcceptsNoWriteIsStuck(t *testing.T) {
+	withOnePartition(t, func(t *testing.T, n *nemesis) {
+		all := func(group) bool { return true }
+		n.machines[3].crash(vfs.Killed, 0)
+		if served, found := n.awaitProgress(t.Context(), []int32{1, 2}, all); served != 1 || found != nil {
+			t.Errorf("with two of three: %d served, found %v", served, found)
+		}
+		n.machines[2].crash(vfs.Killed, 0)
+		if served, found := n.awaitProgress(t.Context(), []int32{1}, all); served != 0 || namesOf(found) != "stuck" {
+			t.Errorf("with one of three: %d served, found %v; want stuck", served, found)
+		}
+		if found := n.settle(t.Context()); namesOf(found) != "stuck" {
+			t.Errorf("with brokers that do not start: found %v, want stuck", found)
+		}
+	})
+}
+
+func TestAReplicaThatMissesRecordsIsBehind(t *testing.T) {
+	withOnePartition(t, func(t *testing.T, n *nemesis) {
+		n.machines[3].crash(vfs.Killed, 0)
+		n.awaitProgress(t.Context(), []int32{1, 2}, func(group) bool { return true })
+		if found, err := n.compareReplicas(t.Context()); err != nil || namesOf(found) != "replica-behind" {
+			t.Errorf("found %v, %v; want replica-behind", found, err)
+		}
+	})
+}
+
+func TestAMissingReplicaIsMisplaced(t *testing.T) {
+	withOnePartition(t, func(t *testing.T, n *nemesis) {
+		n.machines[3].crash(vfs.Killed, 0)
+		if err := n.machines[3].remove(n.ledger.directories[partition{"t", 0}]); err != nil {
+			t.Fatal(err)
+		}
+		if found, err := n.compareReplicas(t.Context()); err != nil || namesOf(found) != "replica-misplaced" {
+			t.Errorf("found %v, %v; want replica-misplaced", found, err)
+		}
+	})
+}
