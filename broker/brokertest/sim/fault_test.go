@@ -33,7 +33,7 @@ const (
 	slowReads kind = "slow reads"        // of the node's disk
 	slowSyncs kind = "slow syncs"        // likewise
 	moved     kind = "move"              // some partitions get other replicas
-	movedBack kind = "move back"         // some partitions get the replicas that they had before their last move
+	movedBack kind = "move back"         // a move, and a while later the same partitions get their former replicas
 	canceled  kind = "canceled move"     // a move begins, and all moves are canceled a moment later
 	elected   kind = "election"          // of the preferred leaders
 )
@@ -49,7 +49,7 @@ var kinds = []struct {
 	{moved, 6}, {movedBack, 3}, {canceled, 2}, {elected, 1},
 }
 
-// isRequest reports whether the kind is a request of an operator, which has no length.
+// isRequest reports whether the kind is a request of an operator, which no later step ends.
 func (k kind) isRequest() bool { return k == moved || k == movedBack || k == canceled || k == elected }
 
 // needsPeers reports whether the kind requires more than one broker.
@@ -62,8 +62,8 @@ type fault struct {
 	at       time.Duration // since the first one could begin
 	kind     kind
 	node     int32
-	length   time.Duration
-	delay    time.Duration // of what is slow; of canceled: until the cancellation
+	length   time.Duration // of a request: until it is taken back
+	delay    time.Duration // of what is slow
 	rule     vfs.Rule      // of faulty and full
 	mode     vfs.CrashMode // of a power failure
 	seed     uint64        // of the remaining choices, such as partitions, replicas and links
@@ -75,8 +75,8 @@ func (f fault) String() string {
 	text := fmt.Sprintf("at %v: %s", f.at, f.kind)
 	switch {
 	case f.kind.isRequest():
-		return text
-	case f.kind != killedAll && f.kind != cutAll && f.kind != split:
+		return text + fmt.Sprintf(", for %v", f.length)
+	case f.kind != killedAll && f.kind != cutAll:
 		text += fmt.Sprintf(", node %d", f.node)
 	}
 	switch f.kind {
@@ -97,10 +97,10 @@ func (f fault) String() string {
 // random returns the source of the fault's remaining choices.
 func (f fault) random() *rand.Rand { return rand.New(rand.NewPCG(f.seed, 8)) }
 
-// faultOf draws a fault of a kind.
-func faultOf(r *rand.Rand, k kind, brokers int) fault {
+// faultOf draws a fault of a kind that lasts at most longest milliseconds.
+func faultOf(r *rand.Rand, k kind, brokers, longest int) fault {
 	f := fault{
-		kind: k, node: int32(1 + r.IntN(brokers)), length: between(r, 100, 2500), delay: between(r, 1, 400),
+		kind: k, node: int32(1 + r.IntN(brokers)), length: between(r, 100, longest), delay: between(r, 1, 400),
 		mode: oneOf(r, vfs.Lost, vfs.Lost, vfs.Partly, vfs.Torn, vfs.Prefix), seed: r.Uint64(),
 		oneByOne: r.IntN(2) == 0, asked: k == cutOff && r.IntN(2) == 0,
 		rule: vfs.Rule{
@@ -108,8 +108,11 @@ func faultOf(r *rand.Rand, k kind, brokers int) fault {
 			After: r.IntN(20), Times: 1 + r.IntN(3), Error: oneOf(r, vfs.ENOSPC, vfs.EIO), Short: r.IntN(100),
 		},
 	}
-	if k.isRequest() {
+	switch k {
+	case moved, elected:
 		f.length = 0
+	case canceled:
+		f.length = between(r, 0, oneOf(r, 20, 200, longest))
 	}
 	return f
 }

@@ -64,32 +64,39 @@ func (n *nemesis) updateLedger(ctx context.Context) {
 	}
 }
 
-// permitted returns a fault as the conditions of the guarantees permit it now, and the directories that it removes.
-// If too many replicas would have lost entries, the fault becomes a kill.
+// permitted returns a fault as the conditions of the guarantees permit it now, and the directories that it removes. If too many
+// replicas would have lost entries, the fault strikes the next node that can afford it, or becomes a kill.
 func (n *nemesis) permitted(ctx context.Context, f fault) (_ fault, directories []string) {
 	if forgets := f.kind == wiped || f.kind == removed || f.kind == unplugged && !n.synced; !forgets {
 		return f, nil
 	}
 	n.updateLedger(ctx)
-	all, ok := sorted(n.ledger.partitions), false
-	switch {
-	case f.kind == removed:
-		random := f.random()
-		for _, p := range all {
-			if random.IntN(2) == 0 && slices.Contains(n.ledger.partitions[p].holders(), f.node) && n.ledger.lose(f.node, []partition{p}, false) {
-				n.logger.Info("remove", "node", f.node, "partition", p)
-				directories = append(directories, n.ledger.directories[p])
-			}
+	for range n.brokers {
+		if directories, ok := n.lose(f); ok {
+			n.counts[lostEntries]++
+			return f, directories
 		}
-		ok = len(directories) > 0
-	case f.kind == wiped && n.grown && f.node == 1: // its settings name no other broker, so it cannot know that there is a cluster
-	default:
-		ok = n.ledger.lose(f.node, all, f.kind == wiped)
+		f.node = f.node%int32(n.brokers) + 1
 	}
-	if !ok {
-		f.kind = killed
-		return f, nil
+	f.kind = killed
+	return f, nil
+}
+
+// lose enters into the ledger what a fault loses, and reports whether that is permitted.
+func (n *nemesis) lose(f fault) (directories []string, ok bool) {
+	all := sorted(n.ledger.partitions)
+	if f.kind == wiped && n.grown && f.node == 1 { // its settings name no other broker, so it cannot know that there is a cluster
+		return nil, false
 	}
-	n.counts[lostEntries]++
-	return f, directories
+	if f.kind != removed {
+		return nil, n.ledger.lose(f.node, all, f.kind == wiped)
+	}
+	random := f.random()
+	for _, p := range all {
+		if random.IntN(2) == 0 && slices.Contains(n.ledger.partitions[p].holders(), f.node) && n.ledger.lose(f.node, []partition{p}, false) {
+			n.logger.Info("remove", "node", f.node, "partition", p)
+			directories = append(directories, n.ledger.directories[p])
+		}
+	}
+	return directories, len(directories) > 0
 }

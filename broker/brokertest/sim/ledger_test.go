@@ -27,9 +27,8 @@ func sorted[V any](all map[partition]V) []partition {
 // A group is what is known of the voters of a partition, or of the metadata.
 type group struct {
 	// sets are the replicas when the group was last seen at rest, and the target of each move since. The voters are a mix of them.
-	sets     [][]int32
-	previous []int32 // the target before the last one
-	forgot   []int32 // nodes that may have lost entries, and were not seen in sync since
+	sets   [][]int32
+	forgot []int32 // nodes that may have lost entries, and were not seen in sync since
 }
 
 // holders returns the nodes that may be voters.
@@ -54,7 +53,6 @@ func (g group) afterLoss(node int32) group {
 
 // afterMove returns the group after a move was requested.
 func (g group) afterMove(to []int32) group {
-	g.previous = g.target()
 	g.sets = append(slices.Clone(g.sets), to)
 	return g
 }

@@ -77,7 +77,7 @@ func worldOf(seed uint64) world {
 	w := world{brokers: oneOf(r, 1, 2, 3, 3, 3, 3, 3, 4, 4, 5, 5, 5)}
 	w.grown = w.brokers > 1 && r.IntN(6) == 0
 	w.fewest = min(w.brokers, oneOf(r, 1, 1, 2, 2, 3, 3, 3, 4, 5))
-	w.replicas = w.fewest + r.IntN(w.brokers-w.fewest+1)
+	w.replicas = oneOf(r, w.fewest, w.fewest+r.IntN(w.brokers-w.fewest+1))
 	w.coordinators = w.fewest + r.IntN(w.brokers-w.fewest+1)
 	w.minInSync = 1 + r.IntN(2)
 	w.synced = r.IntN(3) == 0
@@ -155,6 +155,7 @@ func (w world) enabledKinds(r *rand.Rand) (enabled []kind) {
 // drawFaults sets the faults and the end. A fault begins during the ones before it, or after their end.
 func (p *plan) drawFaults(r *rand.Rand) {
 	enabled, overlap := p.enabledKinds(r), oneOf(r, 0.2, 0.5, 0.7, 0.9)
+	longest := oneOf(r, 1000, 2500, 2500, 5000)
 	var at, allEnded time.Duration
 	for horizon := between(r, 5000, 14000); at < horizon && len(p.faults) < 24; {
 		switch {
@@ -165,7 +166,7 @@ func (p *plan) drawFaults(r *rand.Rand) {
 		default:
 			at = max(at, allEnded) + between(r, 0, 1200)
 		}
-		f := faultOf(r, oneOf(r, enabled...), p.brokers)
+		f := faultOf(r, oneOf(r, enabled...), p.brokers, longest)
 		f.at = at
 		allEnded = max(allEnded, at+f.length)
 		p.faults = append(p.faults, f)

@@ -15,41 +15,75 @@ import (
 
 // request does what an operator does to a cluster. A request may fail, as the cluster may have no controller.
 func (n *nemesis) request(ctx context.Context, f fault) {
+	if f.kind == elected {
+		n.elect(ctx)
+		return
+	}
 	n.updateLedger(ctx)
+	targets, former := n.drawTargets(f.random()), map[partition][]int32{}
+	for p := range targets {
+		former[p] = n.ledger.partitions[p].target()
+	}
+	n.move(ctx, moved, targets)
+	switch f.kind {
+	case canceled:
+		n.after(f.length, func() { n.cancelMoves(ctx) })
+	case movedBack:
+		n.after(f.length, func() {
+			n.updateLedger(ctx)
+			n.move(ctx, movedBack, former)
+		})
+	}
+}
+
+func (n *nemesis) elect(ctx context.Context) {
 	node, _ := n.newest(n.nodes())
 	if node == 0 {
 		return
 	}
-	if f.kind == elected {
-		req := kmsg.NewPtrElectLeadersRequest()
-		req.TimeoutMillis = int32(requestTimeout.Milliseconds())
-		n.counts[string(elected)]++
-		n.operator.background.Go(func() {
-			_, err := ask[*kmsg.ElectLeadersResponse](ctx, n.operator, node, req)
-			n.logger.Info("elected the preferred leaders", "error", err)
-		})
-		return
-	}
-	n.move(ctx, node, f)
-	if f.kind == canceled {
-		n.after(f.delay/4, func() { n.cancelMoves(ctx) })
-	}
+	req := kmsg.NewPtrElectLeadersRequest()
+	req.TimeoutMillis = int32(requestTimeout.Milliseconds())
+	n.counts[string(elected)]++
+	n.operator.background.Go(func() {
+		_, err := ask[*kmsg.ElectLeadersResponse](ctx, n.operator, node, req)
+		n.logger.Info("elected the preferred leaders", "error", err)
+	})
 }
 
-// move requests the moves of a fault, except those after which too many replicas of a partition would have lost entries.
-func (n *nemesis) move(ctx context.Context, node int32, f fault) {
-	random, targets := f.random(), map[partition][]int32{}
-	oneIn := 1 + random.IntN(3)
+// drawTargets returns new replicas for all partitions, or for some. Their number is in a range that is the same for all of them.
+// Some partitions keep all replicas but one.
+func (n *nemesis) drawTargets(random *rand.Rand) map[partition][]int32 {
+	targets, oneIn := map[partition][]int32{}, oneOf(random, 1, 1, 2, 3)
+	fewest := n.fewest + random.IntN(n.brokers-n.fewest+1)
+	most := fewest + random.IntN(n.brokers-fewest+1)
+	fewest = oneOf(random, fewest, fewest, n.fewest)
 	for _, p := range sorted(n.ledger.partitions) {
-		g := n.ledger.partitions[p]
-		to := g.previous
-		if f.kind != movedBack {
-			to = n.drawReplicas(random, g.target())
+		present, nodes := n.ledger.partitions[p].target(), shuffled(random, n.nodes())
+		other := slices.IndexFunc(nodes, func(node int32) bool { return !slices.Contains(present, node) })
+		switch {
+		case random.IntN(oneIn) > 0:
+		case other >= 0 && len(present) >= fewest && random.IntN(3) == 0:
+			targets[p] = slices.Clone(present)
+			targets[p][random.IntN(len(present))] = nodes[other]
+		default:
+			targets[p] = nodes[:fewest+random.IntN(most-fewest+1)]
 		}
-		if chosen := f.kind == movedBack || random.IntN(oneIn) == 0; chosen && to != nil && g.afterMove(to).isSafe() {
-			n.logger.Info("move", "partition", p, "from", g.sets, "to", to)
-			n.ledger.partitions[p] = g.afterMove(to)
-			targets[p] = to
+	}
+	return targets
+}
+
+// move requests moves, except those after which too many replicas of a partition would have lost entries. It counts them as a kind.
+func (n *nemesis) move(ctx context.Context, k kind, targets map[partition][]int32) {
+	node, _ := n.newest(n.nodes())
+	if node == 0 {
+		return
+	}
+	for _, p := range sorted(targets) {
+		if g := n.ledger.partitions[p].afterMove(targets[p]); g.isSafe() {
+			n.logger.Info("move", "partition", p, "replicas", g.sets)
+			n.ledger.partitions[p] = g
+		} else {
+			delete(targets, p)
 		}
 	}
 	if len(targets) == 0 {
@@ -64,20 +98,8 @@ func (n *nemesis) move(ctx context.Context, node int32, f fault) {
 		return
 	}
 	n.ledger.offset = max(n.ledger.offset, n.machines[node].server().MetadataOffset())
-	n.counts[string(f.kind)] += min(accepted, 1)
+	n.counts[string(k)] += min(accepted, 1)
 	n.counts[movedPartitions] += accepted
-}
-
-// drawReplicas returns any replicas, or the present ones with one replaced.
-func (w world) drawReplicas(random *rand.Rand, present []int32) []int32 {
-	nodes := shuffled(random, w.nodes())
-	other := slices.IndexFunc(nodes, func(node int32) bool { return !slices.Contains(present, node) })
-	if other < 0 || random.IntN(3) > 0 {
-		return nodes[:w.fewest+random.IntN(w.brokers-w.fewest+1)]
-	}
-	replicas := slices.Clone(present)
-	replicas[random.IntN(len(replicas))] = nodes[other]
-	return replicas
 }
 
 func shuffled(random *rand.Rand, nodes []int32) []int32 {
@@ -98,6 +120,7 @@ func (n *nemesis) cancelMoves(ctx context.Context) {
 			targets[p] = nil
 		}
 	}
+	n.counts[string(canceled)] += min(len(targets), 1)
 	n.counts[canceledPartitions] += len(targets)
 	node, _ := n.newest(n.nodes())
 	n.logger.Info("cancel", "partitions", sorted(targets))
