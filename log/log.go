@@ -23,12 +23,14 @@
 // Deleting:
 //
 //	start.go              raises the log start offset, as retention and DeleteRecords do
+//	start_lower.go        lowers it when the log ends below it
 //	compact.go            chooses what to compact; clean.go writes it, stale.go knows the keys
 //	reset.go              replaces the log by a snapshot; stage.go fetches a compacted log's files
 //
 // Opening:
 //
 //	recover.go            opens the log; recoversegment.go checks a segment after a crash
+//	leftovers.go          removes the files that a crash left behind
 //	files.go              names of files, and the open ones
 //
 // Formats of files: index.go, sidecar.go, meta.go, snapshot.go, applied.go, seal.go, flush.go.
@@ -54,6 +56,9 @@ type Options struct {
 	// RewriteUnsynced has everything written again that is not known to be on the disk, as after
 	// a process that may have been killed between a sync that failed and its mark.
 	RewriteUnsynced bool
+	// IsOnlyMember reports whether a configuration makes this replica the only member of its group, so that
+	// its offsets need not match another's. Open calls it only for a log that ends below its start. nil: never.
+	IsOnlyMember func(configuration []byte) bool
 }
 
 // A Log is one replica of one topic partition.

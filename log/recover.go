@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/oncelog/oncelog/log/vfs"
@@ -37,8 +36,13 @@ func Open(dir string, cfg Config, opts Options) (*Log, error) {
 	}
 	l.handles = newHandles(l.fs, l.reportError, l.markSyncFailed)
 	l.writer.take()
-	defer l.writer.give()
-	if err := l.recover(opts.RewriteUnsynced); err != nil {
+	err := l.recover(opts.RewriteUnsynced)
+	l.writer.give()
+	if err == nil {
+		err = l.repairStart(opts.IsOnlyMember)
+	}
+	if err != nil {
+		l.tasks.Wait()
 		l.releaseWriting(&l.w)
 		return nil, errors.Join(fmt.Errorf("open log %s: %w", dir, err), l.handles.close())
 	}
@@ -139,62 +143,6 @@ func (l *Log) readMeta() (meta, error) {
 	return l.finishInstall(m)
 }
 
-// removeLeftovers removes files that the meta file does not count as part of the log, and
-// lists the base offsets of the Raft part's segments. If the last process was killed, the
-// present meta file may not be synced yet. It is synced first: a power failure would bring
-// back the older one, which counts the removed files.
-func (l *Log) removeLeftovers(m meta) (bases []int64, err error) {
-	entries, err := l.fs.ReadDir(l.dir)
-	if err != nil {
-		return nil, err
-	}
-	for _, entry := range entries {
-		name := entry.Name()
-		if base, ok := baseOf(name, logSuffix); ok && base >= m.boundary.NextOffset {
-			bases = append(bases, base)
-		}
-	}
-	slices.Sort(bases)
-	removed := false
-	for _, entry := range entries {
-		if !l.isLeftover(m, bases, entry.Name()) {
-			continue
-		}
-		if !removed {
-			if err := l.fs.SyncDir(l.dir); err != nil {
-				return nil, err
-			}
-		}
-		removed = true
-		if err := l.fs.RemoveAll(filepath.Join(l.dir, entry.Name())); err != nil {
-			return nil, err
-		}
-	}
-	if !removed {
-		return bases, nil
-	}
-	return bases, l.fs.SyncDir(l.dir) // or a later crash brings them back
-}
-
-// isLeftover says whether a file is left over from something unfinished or removed.
-func (l *Log) isLeftover(m meta, bases []int64, name string) bool {
-	if strings.HasSuffix(name, tempSuffix) || name == installDir {
-		return true
-	}
-	if strings.HasPrefix(name, cleanDir) {
-		return m.generation == 0 || name != cleanName(m.generation)
-	}
-	if offset, ok := baseOf(name, snapshotSuffix); ok {
-		return offset < m.boundary.NextOffset
-	}
-	for _, suffix := range []string{logSuffix, indexSuffix, timeSuffix, txnSuffix, rowSuffix, payloadSuffix, sealSuffix} {
-		if base, ok := baseOf(name, suffix); ok {
-			return !slices.Contains(bases, base)
-		}
-	}
-	return false
-}
-
 func cleanName(generation uint32) string { return fmt.Sprintf("%s%08d", cleanDir, generation) }
 
 // cleanSegments are the segments of the clean prefix, as the meta file lists them.
@@ -285,7 +233,7 @@ func (r *recovery) loadStateAt(base int64) error {
 	if n := len(v.sealed); n > 0 {
 		known = v.sealed[n-1].sums.epochs
 	}
-	r.state = state{producers: p, epochs: slices.Clone(known), configured: r.index}
+	r.state = state{producers: p, epochs: known.capped(base), configured: r.index}
 	return nil
 }
 

@@ -11,8 +11,8 @@ import (
 )
 
 // TruncateSuffix removes the entries from an index on, and with them what
-// followed from them: producer state, epochs, aborted transactions. When it
-// returns, the removal is on the disk.
+// followed from them: producer state, epochs, aborted transactions. A log start above
+// the new log end falls to it. When it returns, the removal is on the disk.
 //
 // Errors: ErrNotFound for an index at or below the boundary, ErrFailed,
 // ErrClosed, those of the file system (then the log takes no more changes).
@@ -54,6 +54,9 @@ func (l *Log) truncate(from uint64) error {
 		}
 	}
 	s := &c.segment
+	if err := l.lowerStart(s.next); err != nil {
+		return err
+	}
 	if err := l.lowerFlushed(s.base, s.size, int64(s.rows)); err != nil {
 		return err
 	}
@@ -192,12 +195,13 @@ func (l *Log) rebuild(c truncation) error {
 	v.sealed = keepBefore(v.sealed, s.base)
 	v.active = s
 	v.lastTerm = c.lastTerm
+	v.start = l.meta.start
 	p, err := l.producersAt(&v, s.base)
 	if err != nil {
 		return err
 	}
 	l.mu.Lock()
-	built := state{producers: p, epochs: l.state.epochs.truncate(int32(c.lastTerm)), configured: s.firstIndex - 1}
+	built := state{producers: p, epochs: l.state.epochs.truncate(int32(c.lastTerm)).capped(s.next), configured: s.firstIndex - 1}
 	l.mu.Unlock()
 	if err := l.replayActive(&v.active, &built); err != nil {
 		return err

@@ -1,0 +1,71 @@
+package log
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+)
+
+// repairStart repairs a log whose start lies above its end. Earlier releases synced the log start without the batches
+// below it, so a power failure could leave this state.
+//
+// The only member of a group begins anew at the log start, as in Kafka (LogLoader.deleteSegmentsIfLogStartGreaterThanLogEnd).
+// Any other replica must keep the offsets of its leader. It lowers the log start to the log end, and raises it again when
+// it has copied the lost entries, among which is the one that raised it.
+func (l *Log) repairStart(isOnlyMember func(configuration []byte) bool) error {
+	v := l.view.Load()
+	if v.start <= v.end() {
+		return nil
+	}
+	b := *v.boundary
+	if err := l.newestConfiguration(&b, v.lastIndex()); err != nil {
+		return err
+	}
+	if isOnlyMember != nil && len(b.Configuration) > 0 && isOnlyMember(b.Configuration) {
+		l.logger.Warn("the log ends below its start; it begins anew at the log start", "dir", l.dir, "log_start", v.start, "log_end", v.end())
+		b.Index, b.Term, b.NextOffset = v.lastIndex(), v.lastTerm, v.start
+		return l.ResetTo(Snapshot{Boundary: b, LogStart: v.start, Producers: newProducers().encode(), Epochs: v.epochs})
+	}
+	l.logger.Warn("the log ends below its start; lowering the log start", "dir", l.dir, "log_start", v.start, "log_end", v.end())
+	l.writer.take()
+	defer l.writer.give()
+	if err := l.flush(true); err != nil { // or another power failure undoes the repair
+		return err
+	}
+	if err := l.lowerStart(v.end()); err != nil {
+		return err
+	}
+	next := *v
+	next.start = l.meta.start
+	next.epochs = v.epochs.capped(next.start)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.state.epochs = next.epochs
+	l.view.Store(&next)
+	return nil
+}
+
+// lowerStart lowers the log start in the meta file to end, if it is higher. Source: UnifiedLog.truncateTo.
+// The caller holds writer, and publishes the view.
+func (l *Log) lowerStart(end int64) error {
+	if l.meta.start <= end {
+		return nil
+	}
+	m := l.meta
+	m.start = end
+	if err := replaceFile(l.fs, filepath.Join(l.dir, metaFile), m.encode()); err != nil {
+		return fmt.Errorf("lower the log start to %d: %w", end, err)
+	}
+	l.meta = m
+	return nil
+}
+
+// capped returns a copy in which no epoch begins above end. One may do so if the list was trimmed to a log start that
+// was lowered since.
+func (e epochs) capped(end int64) epochs {
+	list := slices.Clone(e)
+	for i := range list {
+		list[i].StartOffset = min(list[i].StartOffset, end)
+	}
+	return list
+}
