@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/replication"
@@ -26,6 +27,7 @@ type fetchItem struct {
 	err       error
 
 	leader               currentLeader // where err may tell of it
+	view                 log.View      // the source of the offsets below, the records and the aborted transactions
 	highWatermark, start int64
 	lastStable           int64
 	// limit is the offset below which this reader may read.
@@ -43,6 +45,19 @@ func (i *fetchItem) available() bool {
 	return i.err == nil && !i.diverging && i.part.asked.FetchOffset < i.limit
 }
 
+// takeOffsets copies the offsets of the response from the view.
+func (i *fetchItem) takeOffsets() {
+	i.start = i.view.StartOffset()
+	i.lastStable = i.view.LastStableOffset()
+	i.highWatermark = i.view.HighWatermark()
+}
+
+// viewOf returns the log of a partition as it is now.
+func viewOf(p *replication.Partition) log.View {
+	highWatermark := p.HighWatermark() // first, so that the log reaches it
+	return p.Log().View(highWatermark)
+}
+
 // A fetchReply is a Fetch that has waited enough. Its records are read when it
 // is encoded, into the buffer that is sent.
 type fetchReply struct {
@@ -57,8 +72,9 @@ type fetchReply struct {
 	items     []fetchItem
 	failure   error // of the whole request
 
-	chosen []*fetchItem      // those that are answered
-	moved  []<-chan struct{} // what wait waits for
+	chosen  []*fetchItem      // those that are answered
+	moved   []<-chan struct{} // what wait waits for
+	aborted []log.AbortedTxn  // of the records that were read last
 
 	// measured is how many bytes the last reading found, -1 before; sizes is how many
 	// bytes of the logs this reader could see then.
@@ -236,10 +252,8 @@ func (r *fetchReply) checkItem(item *fetchItem) {
 	if item.err = checkEpoch(l, r.b.nodeID(), asked.CurrentLeaderEpoch); item.err != nil {
 		return
 	}
-	// Read in this order, none is seen above the next: each of them only rises.
-	item.start = p.StartOffset()
-	item.lastStable = p.LastStableOffset()
-	item.highWatermark = p.HighWatermark()
+	item.view = viewOf(p)
+	item.takeOffsets()
 	item.limit = item.highWatermark
 	if r.committed {
 		item.limit = item.lastStable
@@ -258,9 +272,9 @@ func (r *fetchReply) checkItem(item *fetchItem) {
 // checkOffset finds out whether the reader's offset, and the epoch of what it read before,
 // belong to this log.
 func (r *fetchReply) checkOffset(item *fetchItem) {
-	p, asked := item.partition, &item.part.asked
+	asked := &item.part.asked
 	if asked.LastFetchedEpoch >= 0 {
-		epoch, end := p.Log().EpochEnd(asked.LastFetchedEpoch)
+		epoch, end := item.view.EpochEnd(asked.LastFetchedEpoch)
 		switch {
 		case end < 0:
 			item.err = kerr.OffsetOutOfRange
@@ -270,7 +284,7 @@ func (r *fetchReply) checkOffset(item *fetchItem) {
 			return
 		}
 	}
-	if end := p.EndOffset(); asked.FetchOffset < item.start || asked.FetchOffset > end {
+	if end := item.view.EndOffset(); asked.FetchOffset < item.start || asked.FetchOffset > end {
 		item.err = fmt.Errorf("offset %d is out of range (%d to %d): %w", asked.FetchOffset, item.start, end, kerr.OffsetOutOfRange)
 	}
 }
@@ -336,17 +350,26 @@ func (r *fetchReply) countBytes() int {
 	return total
 }
 
-// read appends an item's records to dst. What goes wrong becomes the item's error.
+// read appends an item's records to dst, and lists their aborted transactions in r.aborted. What goes wrong
+// becomes the item's error.
 func (r *fetchReply) read(dst []byte, item *fetchItem, left int, first bool) []byte {
 	asked := &item.part.asked
 	most := min(int(max(asked.PartitionMaxBytes, 0)), left)
+	r.aborted = r.aborted[:0]
 	if most == 0 && !first {
 		return dst
 	}
-	read, err := item.partition.Log().Read(dst, asked.FetchOffset, item.limit, most, first)
+	var read []byte
+	var err error
+	if r.committed {
+		read, r.aborted, err = item.view.ReadCommitted(dst, r.aborted, asked.FetchOffset, item.limit, most, first)
+	} else {
+		read, err = item.view.Read(dst, asked.FetchOffset, item.limit, most, first)
+	}
 	if err != nil {
 		item.err = r.b.readError(item, err)
 		return dst
 	}
+	item.takeOffsets() // the read may have moved the view
 	return read
 }

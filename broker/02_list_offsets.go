@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/replication"
@@ -92,11 +93,12 @@ func (b *Broker) listOffset(ctx context.Context, req *kmsg.ListOffsetsRequest, t
 			return fmt.Errorf("timestamp %d is not supported in version %d: %w", asked.Timestamp, req.Version, kerr.UnsupportedVersion)
 		}
 	}
-	end := p.HighWatermark()
+	view := viewOf(p)
+	end := view.HighWatermark()
 	if req.IsolationLevel == readCommitted {
-		end = p.LastStableOffset()
+		end = view.LastStableOffset()
 	}
-	found, err := offsetAt(p, asked.Timestamp, end)
+	found, err := offsetAt(p.Log(), &view, asked.Timestamp, end)
 	answer.Offset, answer.Timestamp, answer.LeaderEpoch = found.offset, found.timestamp, found.epoch
 	return err
 }
@@ -122,23 +124,23 @@ type foundOffset struct {
 }
 
 // offsetAt finds the place that a timestamp, special or not, stands for below end.
-func offsetAt(p *replication.Partition, timestamp, end int64) (foundOffset, error) {
-	none, log := foundOffset{-1, -1, -1}, p.Log()
+func offsetAt(l *log.Log, view *log.View, timestamp, end int64) (foundOffset, error) {
+	none := foundOffset{-1, -1, -1}
 	var found foundOffset
 	var ok bool
 	var err error
 	switch timestamp {
 	case latest:
-		return foundOffset{end, -1, log.LatestEpoch()}, nil
+		return foundOffset{end, -1, view.EpochFor(view.EndOffset())}, nil
 	case earliest, earliestLocal:
-		start := p.StartOffset()
-		return foundOffset{start, -1, log.EpochFor(start)}, nil
+		start := view.StartOffset()
+		return foundOffset{start, -1, view.EpochFor(start)}, nil
 	case latestTiered, earliestPending:
 		return none, nil
 	case maxTimestamp:
-		found.offset, found.timestamp, found.epoch, ok, err = log.MaxTimestamp(end)
+		found.offset, found.timestamp, found.epoch, ok, err = l.MaxTimestamp(end)
 	default:
-		found.offset, found.timestamp, found.epoch, ok, err = log.OffsetForTime(timestamp, end)
+		found.offset, found.timestamp, found.epoch, ok, err = l.OffsetForTime(timestamp, end)
 	}
 	if err != nil || !ok {
 		return none, err

@@ -110,8 +110,8 @@ func (r Replica) Leadership() (leader, epoch int32) {
 
 // Ends are up to where the log is stable, committed and written.
 func (r Replica) Ends() (lastStable, highWatermark, end int64) {
-	lastStable, highWatermark = r.p.LastStableOffset(), r.p.HighWatermark() // first, so that none lies above the end
-	return lastStable, highWatermark, r.p.EndOffset()
+	view := viewOf(r.p)
+	return view.LastStableOffset(), view.HighWatermark(), view.EndOffset()
 }
 
 // Read returns the stored batches from an offset on, also those that are not

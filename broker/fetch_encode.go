@@ -90,7 +90,7 @@ func (r *fetchReply) release() {
 	clear(r.items)
 	clear(r.chosen)
 	clear(r.moved)
-	*r = fetchReply{items: r.items[:0], chosen: r.chosen[:0], moved: r.moved[:0]}
+	*r = fetchReply{items: r.items[:0], chosen: r.chosen[:0], moved: r.moved[:0], aborted: r.aborted[:0]}
 	fetchReplies.Put(r)
 }
 
@@ -145,6 +145,10 @@ func (r *fetchReply) encodePart(e *encoder, item *fetchItem, left int, first boo
 	r.encodeHead(e, item)
 	if ok && item.available() {
 		r.encodeRecords(e, item, left, first)
+		end := len(e.b)
+		e.b = e.b[:at]
+		r.encodeHead(e, item) // again, with the offsets of the view that was read
+		e.b = e.b[:end]
 	} else {
 		e.emptyRecords(r.version, isUnreadable(item.err) || r.committed && ok && item.topic != nil)
 	}
@@ -191,29 +195,7 @@ func (r *fetchReply) encodeRecords(e *encoder, item *fetchItem, left int, first 
 	}
 	item.sent = len(e.b) - begin
 	e.putLength(begin, prefix, item.sent)
-	if !r.committed || item.sent == 0 {
-		return
-	}
-	aborted, err := abortedWithin(item, e.b[len(e.b)-item.sent:])
-	if err != nil {
-		item.err, item.sent = r.b.readError(item, err), 0
-		return
-	}
-	e.insertAborted(at, aborted)
-}
-
-// abortedWithin lists the aborted transactions that touch what was read.
-func abortedWithin(item *fetchItem, records []byte) ([]log.AbortedTxn, error) {
-	end := item.part.asked.FetchOffset
-	for len(records) > 0 {
-		batch, err := record.Peek(records)
-		if err != nil {
-			return nil, err
-		}
-		end = batch.NextOffset()
-		records = records[batch.Size():]
-	}
-	return item.partition.Log().Aborted(item.part.asked.FetchOffset, end, nil)
+	e.insertAborted(at, r.aborted)
 }
 
 // encodeTags appends the tagged fields of a partition (v12+).

@@ -50,9 +50,26 @@ func decodeAborted(b []byte) ([]AbortedTxn, error) {
 // Aborted appends to dst the aborted transactions that overlap [from, upTo),
 // by the offset of their marker.
 //
-// Errors: ErrCorrupt, those of the file system.
-func (l *Log) Aborted(from, upTo int64, dst []AbortedTxn) ([]AbortedTxn, error) {
-	v := l.view.Load()
+// The list is that of the present log. Compaction keeps an entry for one more pass after it has
+// removed the records. To read records together with their list, use View.ReadCommitted.
+//
+// Errors: ErrOutOfRange if the segment of from was deleted, ErrCorrupt, those of the file system.
+func (l *Log) Aborted(from, upTo int64, dst []AbortedTxn) (list []AbortedTxn, err error) {
+	err = l.retryRead(func() error {
+		list, err = l.aborted(l.view.Load(), from, upTo, dst)
+		return err
+	})
+	return list, err
+}
+
+// aborted is Aborted in one view.
+func (l *Log) aborted(v *view, from, upTo int64, dst []AbortedTxn) ([]AbortedTxn, error) {
+	switch {
+	case from < min(v.start, v.at(0).base):
+		return dst, v.outOfRange(from)
+	case v.installing:
+		return dst, errInstalling
+	}
 	for n := v.find(from); v.at(n) != nil; n++ {
 		list, err := l.abortedOf(v.at(n))
 		if err != nil {

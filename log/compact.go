@@ -82,7 +82,8 @@ func (l *Log) compactOnce(ctx context.Context, limits CompactLimits) (CompactRes
 	}
 	if err != nil {
 		l.reportError(l.fs.RemoveAll(p.dir(l)))
-		if errors.Is(err, errOvertaken) || vanished(err) && !samePrefix(l.view.Load(), p) {
+		missing := vanished(err) || errors.Is(err, ErrOutOfRange)
+		if errors.Is(err, errOvertaken) || missing && !samePrefix(l.view.Load(), p) {
 			return CompactResult{}, nil // retention or a reset was faster; the next round sees what is left
 		}
 		return CompactResult{}, fmt.Errorf("compact up to offset %d: %w", p.upTo(), err)

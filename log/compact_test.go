@@ -242,7 +242,7 @@ func checkEveryOffset(t *testing.T, l *Log) {
 // checkAbortedKept: an aborted transaction whose data is still there is still listed.
 func checkAbortedKept(t *testing.T, l *Log, before []AbortedTxn) {
 	t.Helper()
-	after, err := l.Aborted(0, l.EndOffset(), nil)
+	after, err := l.Aborted(l.StartOffset(), l.EndOffset(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

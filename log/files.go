@@ -88,6 +88,8 @@ type handles struct {
 	files           map[string]*handle
 	removeOnRelease map[string]*handle // still in use and to be removed afterwards (Windows)
 	tick            uint64
+	discarding      int    // calls of discard under way
+	discards        uint64 // and those that have ended
 	closed          bool
 }
 
@@ -124,7 +126,7 @@ func (f *handle) Sync() error {
 
 // acquire opens a file for reading and writing, or shares it. release must follow.
 func (h *handles) acquire(name string) (*handle, error) {
-	shared, err := h.share(name)
+	shared, discards, err := h.share(name)
 	if shared != nil || err != nil {
 		return shared, err
 	}
@@ -132,7 +134,7 @@ func (h *handles) acquire(name string) (*handle, error) {
 	if err != nil {
 		return nil, err
 	}
-	return h.add(name, file, false), nil
+	return h.add(name, file, false, discards), nil
 }
 
 // create makes an empty file, replacing what a crash may have left. A reader
@@ -142,33 +144,37 @@ func (h *handles) create(name string) (*handle, error) {
 	if err != nil {
 		return nil, err
 	}
-	return h.add(name, file, true), nil
+	return h.add(name, file, true, 0), nil
 }
 
-func (h *handles) share(name string) (*handle, error) {
+// share returns the file if it is open, and otherwise the number of discards so far.
+func (h *handles) share(name string) (shared *handle, discards uint64, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.closed {
-		return nil, ErrClosed
+		return nil, 0, ErrClosed
 	}
-	shared := h.files[name]
+	shared = h.files[name]
 	if shared == nil {
-		return nil, nil
+		return nil, h.discards, nil
 	}
 	h.tick++
 	shared.users, shared.used = shared.users+1, h.tick
-	return shared, nil
+	return shared, 0, nil
 }
 
 // add publishes an opened file. If another goroutine has opened the same file meanwhile, and
-// replace is false, that goroutine's file is shared.
-func (h *handles) add(name string, file vfs.File, replace bool) *handle {
+// replace is false, that goroutine's file is shared. A file that may have been removed while it
+// was opened is not published: it would keep its space, and hide a new file of the same name.
+func (h *handles) add(name string, file vfs.File, replace bool, discards uint64) *handle {
 	h.mu.Lock()
 	var surplus []vfs.File
 	shared := h.files[name]
 	switch {
 	case shared != nil && !replace:
 		surplus = append(surplus, file)
+	case !replace && (h.discarding > 0 || h.discards != discards):
+		shared = &handle{File: file, onSyncFailed: h.onSyncFailed, name: name, discarded: true, syncing: newTurn()}
 	default:
 		if shared != nil {
 			shared.discarded = true
@@ -233,7 +239,9 @@ func (h *handles) release(f *handle) {
 // discard removes a file now, or where an open file cannot be removed, when
 // its last user is done. A missing file is no error.
 func (h *handles) discard(name string) error {
+	defer h.endDiscard()
 	h.mu.Lock()
+	h.discarding++
 	f := h.files[name]
 	busy := false
 	if f != nil {
@@ -258,6 +266,13 @@ func (h *handles) discard(name string) error {
 		return h.remove(name)
 	}
 	return nil
+}
+
+func (h *handles) endDiscard() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.discarding--
+	h.discards++
 }
 
 func (h *handles) remove(name string) error { return removeFile(h.fs, name) }

@@ -15,6 +15,7 @@
 //
 // Reading:
 //
+//	view.go               offsets, records and aborted transactions of one moment
 //	read.go               batches from an offset on
 //	times.go              the first record of a timestamp
 //	aborted.go            the aborted transactions that a consumer must skip
@@ -73,6 +74,7 @@ type Log struct {
 	handles *handles
 
 	view       atomic.Pointer[view]
+	removals   atomic.Uint64 // rises after each new view that lacks records or files of the one before
 	applied    atomic.Pointer[Boundary]
 	failed     atomic.Pointer[error] // the disk error that stopped all writes
 	writer     turn
@@ -216,6 +218,10 @@ func (l *Log) EpochFor(offset int64) int32 {
 func (l *Log) LastStableOffset(highWatermark int64) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	return l.lastStableLocked(highWatermark)
+}
+
+func (l *Log) lastStableLocked(highWatermark int64) int64 {
 	return max(l.StartOffset(), l.state.producers.lastStableOffset(highWatermark))
 }
 

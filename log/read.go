@@ -17,21 +17,16 @@ const readTries = 4
 // Read appends whole stored batches to dst: the one that holds offset from and
 // those after it, all below upTo, at most maxBytes of them. With minOne the
 // first comes whole even if it is larger. dst grows if its free room is less.
-// It waits for no writer and decodes nothing.
+// It decodes nothing, and waits for a writer only if that has removed its files.
 //
 // Errors: ErrOutOfRange below the log start or above the log end, ErrCorrupt,
 // those of the file system.
-func (l *Log) Read(dst []byte, from, upTo int64, maxBytes int, minOne bool) ([]byte, error) {
-	for try := 1; ; try++ {
-		v := l.view.Load()
-		if from < v.start || from > v.end() {
-			return dst, fmt.Errorf("offset %d, log is %d to %d: %w", from, v.start, v.end(), ErrOutOfRange)
-		}
-		read, err := l.read(v, dst, from, min(upTo, v.end()), maxBytes, minOne)
-		if err == nil || try == readTries || !vanished(err) {
-			return read, err
-		}
-	}
+func (l *Log) Read(dst []byte, from, upTo int64, maxBytes int, minOne bool) (read []byte, err error) {
+	err = l.retryRead(func() error {
+		read, err = l.read(l.view.Load(), dst, from, upTo, maxBytes, minOne)
+		return err
+	})
+	return read, err
 }
 
 // vanished says whether an error may come from reading a picture of the log
@@ -41,7 +36,14 @@ func vanished(err error) bool {
 }
 
 func (l *Log) read(v *view, dst []byte, from, upTo int64, maxBytes int, minOne bool) ([]byte, error) {
+	switch {
+	case from < v.start || from > v.end():
+		return dst, v.outOfRange(from)
+	case v.installing:
+		return dst, errInstalling
+	}
 	begin := len(dst)
+	upTo = min(upTo, v.end())
 	for n := v.find(from); from < upTo; n++ {
 		s := v.at(n)
 		if s == nil {

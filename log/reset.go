@@ -143,6 +143,7 @@ func (l *Log) resetTo(m meta, p *producers) error {
 	l.mu.Unlock()
 	l.f = flushed{}
 	l.staged = Boundary{}
+	defer l.removals.Add(1)
 	return l.recoverFrom(m, nil)
 }
 
@@ -150,12 +151,14 @@ func (l *Log) resetTo(m meta, p *producers) error {
 // older log are removed, so that they do not look for them.
 func (l *Log) publishEmpty(m meta, p *producers) {
 	next := &view{boundary: &m.boundary, start: m.start, lastTerm: m.boundary.Term, epochs: m.install.epochs}
+	next.installing = len(m.clean) > 0
 	next.active = emptySegment(l.dir, m.boundary.NextOffset)
 	next.active.firstIndex = m.boundary.Index + 1
 	next.active.active = true
 	l.mu.Lock()
 	l.state = state{producers: p, epochs: m.install.epochs}
 	l.view.Store(next)
+	l.removals.Add(1)
 	l.mu.Unlock()
 }
 

@@ -124,7 +124,15 @@ func (s *segment) fillFromSeal(x seal) {
 // sums are what a segment's files are compared with, once.
 type sums struct {
 	seal
-	usable atomic.Pointer[bool] // what hasValidIndexes has found
+	usable  atomic.Pointer[bool] // what hasValidIndexes has found
+	removed atomic.Bool          // the log deletes the files, so a reader that misses them has found no damage
+}
+
+// markRemoved must be called before the files of a segment are deleted.
+func (s *segment) markRemoved() {
+	if s.sums != nil {
+		s.sums.removed.Store(true)
+	}
 }
 
 // hasValidIndexes says whether the offset and the time index of a finished segment are
@@ -147,7 +155,7 @@ func (l *Log) checkIndexes(s *segment) (valid bool, err error) {
 		want fileSum
 	}{{s.files.index, s.sums.index}, {s.files.time, s.sums.times}} {
 		b, err := l.readShared(f.name)
-		if err != nil && !vanished(err) {
+		if err != nil && (!vanished(err) || s.sums.removed.Load()) {
 			return false, err
 		}
 		if got := sumOf(b); err != nil || got != f.want {

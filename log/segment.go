@@ -76,10 +76,16 @@ type view struct {
 	start         int64
 	lastTerm      uint64
 	epochs        epochs
+	installing    bool // a snapshot's clean prefix belongs to the log, and is not in clean yet
 }
 
 func (v *view) end() int64        { return v.active.next }
 func (v *view) lastIndex() uint64 { return v.active.lastIndex() }
+
+// outOfRange returns the error for an offset that is not in the log.
+func (v *view) outOfRange(offset int64) error {
+	return fmt.Errorf("offset %d, log is %d to %d: %w", offset, v.start, v.end(), ErrOutOfRange)
+}
 
 // all lists the segments by offset.
 func (v *view) all() []*segment {

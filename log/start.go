@@ -131,6 +131,7 @@ func (l *Log) commitMeta(m meta, next *view, boundaryMoved bool) error {
 	l.state.epochs = l.state.epochs.trim(next.start)
 	next.epochs = l.state.epochs
 	l.view.Store(next)
+	l.removals.Add(1)
 	l.mu.Unlock()
 	return nil
 }
@@ -139,6 +140,7 @@ func (l *Log) commitMeta(m meta, next *view, boundaryMoved bool) error {
 // count any more. A failure leaves a file that Open removes.
 func (l *Log) discardSegment(s *segment) {
 	if s.clean {
+		s.markRemoved()
 		for _, name := range s.files.all() {
 			l.reportError(l.handles.discard(name))
 		}

@@ -23,7 +23,8 @@ func (l *Log) repairStart(isOnlyMember func(configuration []byte) bool) error {
 	}
 	if isOnlyMember != nil && len(b.Configuration) > 0 && isOnlyMember(b.Configuration) {
 		l.logger.Warn("the log ends below its start; it begins anew at the log start", "dir", l.dir, "log_start", v.start, "log_end", v.end())
-		b.Index, b.Term, b.NextOffset = v.lastIndex(), v.lastTerm, v.start
+		b.Index, b.Term = v.lastIndex(), v.lastTerm
+		b.NextOffset = v.start
 		return l.ResetTo(Snapshot{Boundary: b, LogStart: v.start, Producers: newProducers().encode(), Epochs: v.epochs})
 	}
 	l.logger.Warn("the log ends below its start; lowering the log start", "dir", l.dir, "log_start", v.start, "log_end", v.end())

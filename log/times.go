@@ -111,21 +111,22 @@ func (l *Log) eachBatch(v *view, s *segment, from int64, fn func(record.Batch) (
 }
 
 func (l *Log) findTime(upTo int64, wanted func(*view) (int64, error)) (offset, timestamp int64, leaderEpoch int32, ok bool, err error) {
-	for try := 1; ; try++ {
+	var r record.Record
+	err = l.retryRead(func() error {
 		v := l.view.Load()
+		if v.installing {
+			return errInstalling
+		}
 		ts, err := wanted(v)
-		r, epoch := record.Record{}, int32(-1)
 		if err == nil {
-			r, epoch, err = l.searchTime(v, ts)
+			r, leaderEpoch, err = l.searchTime(v, ts)
 		}
-		if err != nil && try < readTries && vanished(err) {
-			continue
-		}
-		if err != nil || epoch < 0 || r.Offset >= upTo {
-			return -1, -1, -1, false, err
-		}
-		return r.Offset, r.Timestamp, epoch, true, nil
+		return err
+	})
+	if err != nil || leaderEpoch < 0 || r.Offset >= upTo {
+		return -1, -1, -1, false, err
 	}
+	return r.Offset, r.Timestamp, leaderEpoch, true, nil
 }
 
 // searchTime finds the first record at or after the log start with a timestamp

@@ -123,6 +123,7 @@ func (l *Log) dropSegmentsAfter(base int64) error {
 
 // removeSegment removes a segment's files and the snapshot at its base.
 func (l *Log) removeSegment(s *segment) error {
+	s.markRemoved()
 	for _, name := range append(s.files.all(), snapshotPath(l.dir, s.base)) {
 		if err := l.handles.discard(name); err != nil {
 			return err
@@ -210,6 +211,7 @@ func (l *Log) rebuild(c truncation) error {
 	l.state, v.epochs = built, built.epochs
 	l.unsynced.segments = keepBefore(l.unsynced.segments, s.base)
 	l.view.Store(&v)
+	l.removals.Add(1)
 	l.mu.Unlock()
 	return nil
 }

@@ -2,6 +2,7 @@ package share
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/oncelog/oncelog/broker/share/delivery"
@@ -48,20 +49,17 @@ func (p *Partition) Read(dst []byte, f *Fetch) ([]byte, []delivery.Batch, error)
 	next := int64(0) // what lies before is in the answer, or left out of it
 	for {
 		begin := len(dst)
-		d := f.demand(p)
+		view := p.view()
+		d := f.demand(&view)
 		d.From = next
-		plan, size, err := p.plan(f, &d)
+		plan, size, err := p.plan(f, &d, view.StartOffset())
 		if err != nil || plan.IsEmpty() {
 			return dst, all, errorOfNothing(all, err)
 		}
-		l := p.log.Log()
-		read, largest, err := f.read(dst, l, plan, d.Below, size)
+		read, largest, err := f.read(dst, &view, plan, d.Below, size)
 		dst = read[:begin]
-		if errors.Is(err, log.ErrOutOfRange) && p.log.StartOffset() > plan.From {
+		if errors.Is(err, log.ErrOutOfRange) && view.StartOffset() > plan.From {
 			continue // the records were deleted meanwhile
-		}
-		if err == nil && len(read) > begin {
-			err = f.hideAborted(l, read[begin:])
 		}
 		if err != nil || len(read) == begin {
 			return dst, all, errorOfNothing(all, err)
@@ -104,12 +102,12 @@ func (f *Fetch) take(got []delivery.Batch, size int) {
 // read appends the batches of a plan to dst, and lists them. It returns the bytes of the largest.
 //
 // size is about how many bytes they have. If they have more, it reads on: the member gets as many records as it takes.
-func (f *Fetch) read(dst []byte, l *log.Log, plan delivery.Plan, below int64, size int) (all []byte, largest int, err error) {
+func (f *Fetch) read(dst []byte, view *log.View, plan delivery.Plan, below int64, size int) (all []byte, largest int, err error) {
 	begin := len(dst)
 	f.found = f.found[:0]
 	for next := plan.From; next < plan.To && size > 0; next = f.found[len(f.found)-1].Last + 1 {
 		end := len(dst)
-		read, err := l.Read(f.Grow(dst, size), next, below, size, true)
+		read, err := f.readOnce(f.Grow(dst, size), view, next, below, size)
 		if err != nil {
 			return read[:begin], 0, err
 		}
@@ -123,18 +121,33 @@ func (f *Fetch) read(dst []byte, l *log.Log, plan delivery.Plan, below int64, si
 	return dst, largest, nil
 }
 
+// readOnce appends batches to dst. If the group reads committed records only, it lists their aborted transactions.
+func (f *Fetch) readOnce(dst []byte, view *log.View, from, below int64, size int) (read []byte, err error) {
+	f.aborted = f.aborted[:0]
+	if !f.Settings.ReadCommitted {
+		return view.Read(dst, from, below, size, true)
+	}
+	read, f.aborted, err = view.ReadCommitted(dst, f.aborted, from, below, size, true)
+	return read, err
+}
+
+// view returns the partition's log as it is now.
+func (p *Partition) view() log.View {
+	highWatermark := p.log.HighWatermark() // first, so that the log reaches it
+	return p.log.Log().View(highWatermark)
+}
+
 // demand is what the member takes of a partition now.
-func (f *Fetch) demand(p *Partition) delivery.Demand {
+func (f *Fetch) demand(view *log.View) delivery.Demand {
 	d := delivery.Demand{Limits: f.Settings.limits(), Records: f.Records, Exact: f.Exact, BatchSize: f.BatchSize}
-	if d.Below = p.log.HighWatermark(); f.Settings.ReadCommitted {
-		d.Below = p.log.LastStableOffset()
+	if d.Below = view.HighWatermark(); f.Settings.ReadCommitted {
+		d.Below = view.LastStableOffset()
 	}
 	return d
 }
 
 // plan chooses what to read from the log, and about how many bytes.
-func (p *Partition) plan(f *Fetch, d *delivery.Demand) (delivery.Plan, int, error) {
-	start := p.log.StartOffset()
+func (p *Partition) plan(f *Fetch, d *delivery.Demand, start int64) (delivery.Plan, int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.state == nil {
@@ -146,37 +159,25 @@ func (p *Partition) plan(f *Fetch, d *delivery.Demand) (delivery.Plan, int, erro
 	return plan, int(min(int64(f.MaxBytes), (plan.To-plan.From)*p.recordBytes+p.batchBytes)), nil
 }
 
-// examine lists batches that were read, and returns the bytes of the largest.
+// examine lists the batches of the last read, and returns the bytes of the largest.
 func (f *Fetch) examine(records []byte) (largest int) {
 	for len(records) > 0 {
 		b := record.Batch(records)
-		f.found = append(f.found, delivery.Found{First: b.BaseOffset(), Last: b.LastOffset()})
+		f.found = append(f.found, delivery.Found{First: b.BaseOffset(), Last: b.LastOffset(), Hidden: f.isAborted(b)})
 		largest = max(largest, b.Size())
 		records = records[b.Size():]
 	}
 	return largest
 }
 
-// hideAborted marks the batches of aborted transactions, if the group reads committed records only.
-func (f *Fetch) hideAborted(l *log.Log, records []byte) (err error) {
-	if !f.Settings.ReadCommitted {
-		return nil
+// isAborted reports whether a batch of the last read holds records that the group must not see.
+func (f *Fetch) isAborted(b record.Batch) bool {
+	if !b.IsTransactional() || b.IsControl() {
+		return false
 	}
-	f.aborted, err = l.Aborted(f.found[0].First, f.found[len(f.found)-1].Last+1, f.aborted[:0])
-	if err != nil || len(f.aborted) == 0 {
-		return err
-	}
-	for i := range f.found {
-		b := record.Batch(records)
-		for _, t := range f.aborted {
-			inside := b.BaseOffset() >= t.FirstOffset && b.BaseOffset() < t.LastOffset
-			if inside && b.IsTransactional() && !b.IsControl() && b.ProducerID() == t.ProducerID {
-				f.found[i].Hidden = true
-			}
-		}
-		records = records[b.Size():]
-	}
-	return nil
+	return slices.ContainsFunc(f.aborted, func(t log.AbortedTxn) bool {
+		return b.ProducerID() == t.ProducerID && b.BaseOffset() >= t.FirstOffset && b.BaseOffset() < t.LastOffset
+	})
 }
 
 // acquire gives the member what is still available of the records that were read.
@@ -223,8 +224,9 @@ func keepAcquired(b []byte, begin int, got []delivery.Batch) []byte {
 
 // Bytes is about how many bytes the group could be given now.
 func (p *Partition) Bytes(f *Fetch) int64 {
-	d := f.demand(p)
-	plan, _, err := p.plan(f, &d)
+	view := p.view()
+	d := f.demand(&view)
+	plan, _, err := p.plan(f, &d, view.StartOffset())
 	if err != nil || plan.IsEmpty() {
 		return 0
 	}

@@ -93,6 +93,13 @@ func (l *lines) String() string {
 func start(t *testing.T, args ...string) *process {
 	t.Helper()
 	p := launch(t, args...)
+	p.awaitBanner(t)
+	return p
+}
+
+// awaitBanner waits until the broker has printed its banner.
+func (p *process) awaitBanner(t *testing.T) {
+	t.Helper()
 	if line, ok := <-p.said; !ok {
 		<-p.done
 		t.Fatalf("no banner; the broker said:\n%s", p.errs)
@@ -100,7 +107,6 @@ func start(t *testing.T, args ...string) *process {
 		p.kill()
 		t.Fatalf("banner %q: %v; the broker said:\n%s", line, err, p.errs)
 	}
-	return p
 }
 
 // launch runs a broker and waits for nothing.
@@ -112,8 +118,16 @@ func launch(t *testing.T, args ...string) *process {
 // launchWith is launch with a standard input.
 func launchWith(t *testing.T, in io.Reader, args ...string) *process {
 	t.Helper()
-	p := &process{cmd: command(t, append(args, "-o", "json")...), errs: &lines{}, said: make(chan []byte, 1), done: make(chan struct{})}
-	p.cmd.Stdin, p.cmd.Stderr = in, p.errs
+	cmd := command(t, append(args, "-o", "json")...)
+	cmd.Stdin = in
+	return launchCommand(t, cmd)
+}
+
+// launchCommand starts a command that runs a broker with -o json.
+func launchCommand(t *testing.T, cmd *exec.Cmd) *process {
+	t.Helper()
+	p := &process{cmd: cmd, errs: &lines{}, said: make(chan []byte, 1), done: make(chan struct{})}
+	p.cmd.Stderr = p.errs
 	out, err := p.cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -129,7 +143,7 @@ func launchWith(t *testing.T, in io.Reader, args ...string) *process {
 		}
 		p.cmd.Wait() // how it ended is in ProcessState
 	}()
-	if slices.Contains(args, "--processes") {
+	if slices.Contains(cmd.Args, "--processes") {
 		t.Cleanup(p.end)
 	} else {
 		t.Cleanup(p.kill)

@@ -50,6 +50,11 @@ func (r replica) Append(ctx context.Context, batch record.Batch, opts AppendOpti
 	return done.BaseOffset, err
 }
 
+func (r replica) watchRemovals() (removed func() bool) {
+	view := r.p.Log().View(r.p.HighWatermark())
+	return view.Outdated
+}
+
 func (r replica) Read(dst []byte, from, upTo int64, maxBytes int) ([]byte, error) {
 	return r.p.Log().Read(dst, from, upTo, maxBytes, true)
 }

@@ -124,6 +124,13 @@ func (s *Shard[V]) followLeadership(last *term[V]) *term[V] {
 	return s.startTerm(last, l.Epoch)
 }
 
+// A removalWatcher is a Partition whose records can be deleted or compacted. A load takes many reads. If records are removed
+// between two of them, the view may contain a record without the tombstone or the marker that ended it, so the load is repeated.
+type removalWatcher interface {
+	// watchRemovals returns a function that reports whether records were removed since this call.
+	watchRemovals() (removed func() bool)
+}
+
 // startTerm starts a term. First everything that the log holds at this moment is committed
 // and applied, so no append of an older term can follow.
 func (s *Shard[V]) startTerm(last *term[V], epoch int32) *term[V] {
@@ -135,14 +142,18 @@ func (s *Shard[V]) startTerm(last *term[V], epoch int32) *term[V] {
 	}
 	began := time.Now()
 	r := s.replay.Load()
+	removed := func() bool { return false }
 	if !s.opts.Follow {
+		if watcher, ok := s.p.(removalWatcher); ok {
+			removed = watcher.watchRemovals()
+		}
 		r = newReplay(s.newView(epoch), s.p.StartOffset(), s.opts.Persist)
 	}
 	if err := r.advance(s.ctx, s.p); err != nil {
 		s.recordFailure(epoch, err)
 		return last
 	}
-	if l := s.p.Leadership(); !l.Ready || l.Epoch != epoch {
+	if l := s.p.Leadership(); !l.Ready || l.Epoch != epoch || removed() {
 		s.wakeRun()
 		return last
 	}

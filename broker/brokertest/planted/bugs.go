@@ -70,11 +70,19 @@ var Bugs = []Bug{
 	{
 		Name: "aborted-shown", Does: "readers of committed data are told of no aborted transaction", Simulated: true,
 		Edits: []Edit{
-			{File: "log/aborted.go", Is: `	v := l.view.Load()`,
-				Becomes: `	if BUG {
-		return dst, nil
-	}
-	v := l.view.Load()`},
+			{File: "log/aborted.go", Is: `	for n := v.find(from); v.at(n) != nil; n++ {`,
+				Becomes: `	for n := v.find(from); v.at(n) != nil && !BUG; n++ {`},
+		},
+	},
+	{
+		Name: "aborted-list-stale", Does: "the list of aborted transactions comes from a newer log than the records",
+		Edits: []Edit{
+			{File: "log/view.go", Is: `		list, err = v.log.aborted(v.v, from, offsetAfter(read[len(dst):]), aborted)`,
+				Becomes: `		if now := v.log.view.Load(); BUG {
+			list, err = v.log.aborted(now, max(from, now.start), offsetAfter(read[len(dst):]), aborted)
+			return err
+		}
+		list, err = v.log.aborted(v.v, from, offsetAfter(read[len(dst):]), aborted)`},
 		},
 	},
 	{
@@ -104,11 +112,11 @@ var Bugs = []Bug{
 	{
 		Name: "fetch-beyond-commit", Does: "readers are given what is stored and not committed", Simulated: true,
 		Edits: []Edit{
-			{File: "broker/01_fetch.go", Is: `	if r.committed {`,
-				Becomes: `	if BUG {
+			{File: "broker/01_fetch.go", Is: `	item.limit = item.highWatermark`,
+				Becomes: `	item.limit = item.highWatermark
+	if BUG {
 		item.limit = p.EndOffset()
-	}
-	if r.committed {`},
+	}`},
 		},
 	},
 	{
@@ -321,15 +329,16 @@ var Bugs = []Bug{
 	{
 		Name: "first-batch-cut", Does: "a batch above the limit of a fetch is not returned",
 		Edits: []Edit{
-			{File: "broker/01_fetch.go", Is: `	read, err := item.partition.Log().Read(dst, asked.FetchOffset, item.limit, most, first)`,
-				Becomes: `	read, err := item.partition.Log().Read(dst, asked.FetchOffset, item.limit, most, first && !BUG)`},
+			{File: "broker/01_fetch.go", Is: `	var read []byte`,
+				Becomes: `	first = first && !BUG
+	var read []byte`},
 		},
 	},
 	{
 		Name: "range-unchecked", Does: "no offset is out of range",
 		Edits: []Edit{
-			{File: "broker/01_fetch.go", Is: `	if end := p.EndOffset(); asked.FetchOffset < item.start || asked.FetchOffset > end {`,
-				Becomes: `	if end := p.EndOffset(); (asked.FetchOffset < item.start || asked.FetchOffset > end) && !BUG {`},
+			{File: "broker/01_fetch.go", Is: `	if end := item.view.EndOffset(); asked.FetchOffset < item.start || asked.FetchOffset > end {`,
+				Becomes: `	if end := item.view.EndOffset(); (asked.FetchOffset < item.start || asked.FetchOffset > end) && !BUG {`},
 		},
 	},
 	{

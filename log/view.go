@@ -1,0 +1,127 @@
+package log
+
+import (
+	"fmt"
+	"io/fs"
+
+	"github.com/oncelog/oncelog/protocol/record"
+)
+
+// A View is the log at one moment. Its offsets, leader epochs, records and aborted transactions agree with each other,
+// whatever is deleted, compacted or truncated meanwhile.
+//
+// A View keeps no file open and needs no release. If records were removed since it was taken, a read first moves the
+// whole View to the present, so take the offsets that accompany the records after the read. A View is not safe for
+// concurrent use.
+type View struct {
+	log           *Log
+	v             *view
+	removals      uint64
+	lastStable    int64
+	highWatermark int64
+}
+
+// View returns the log as it is now. All records below highWatermark must be committed.
+func (l *Log) View(highWatermark int64) View {
+	removals := l.removals.Load()
+	l.mu.Lock() // the view and the producer state change together
+	defer l.mu.Unlock()
+	v := l.view.Load()
+	highWatermark = min(max(highWatermark, v.start), v.end())
+	return View{log: l, v: v, removals: removals, lastStable: l.lastStableLocked(highWatermark), highWatermark: highWatermark}
+}
+
+// StartOffset returns the log start offset.
+func (v *View) StartOffset() int64 { return v.v.start }
+
+// LastStableOffset returns the last stable offset, which lies between the log start and the high watermark.
+func (v *View) LastStableOffset() int64 { return v.lastStable }
+
+// HighWatermark returns the high watermark, which lies between the log start and the log end.
+func (v *View) HighWatermark() int64 { return v.highWatermark }
+
+// EndOffset returns the log end offset.
+func (v *View) EndOffset() int64 { return v.v.end() }
+
+// EpochFor is Log.EpochFor in this view.
+func (v *View) EpochFor(offset int64) int32 { return v.v.epochs.at(offset) }
+
+// EpochEnd is Log.EpochEnd in this view.
+func (v *View) EpochEnd(epoch int32) (int32, int64) { return v.v.epochs.end(epoch, v.v.end()) }
+
+// Outdated reports whether records were deleted, compacted, truncated or replaced by a snapshot since the view was taken.
+func (v *View) Outdated() bool { return v.log.removals.Load() != v.removals }
+
+// Read is Log.Read in this view.
+func (v *View) Read(dst []byte, from, upTo int64, maxBytes int, minOne bool) (read []byte, err error) {
+	err = v.log.retryRead(func() error {
+		v.refresh()
+		read, err = v.log.read(v.v, dst, from, upTo, maxBytes, minOne)
+		return err
+	})
+	return read, err
+}
+
+// ReadCommitted is Read for a read_committed consumer. It stops at the last stable offset, and also appends to aborted
+// the aborted transactions that overlap the batches. After an error it has appended nothing.
+func (v *View) ReadCommitted(
+	dst []byte, aborted []AbortedTxn, from, upTo int64, maxBytes int, minOne bool,
+) (read []byte, list []AbortedTxn, err error) {
+	err = v.log.retryRead(func() error {
+		v.refresh()
+		list = aborted
+		read, err = v.log.read(v.v, dst, from, min(upTo, v.lastStable), maxBytes, minOne)
+		if err != nil || len(read) == len(dst) {
+			return err
+		}
+		list, err = v.log.aborted(v.v, from, offsetAfter(read[len(dst):]), aborted)
+		return err
+	})
+	if err != nil {
+		return read[:len(dst)], aborted, err
+	}
+	return read, list, nil
+}
+
+// refresh moves an outdated view to the present.
+func (v *View) refresh() {
+	if v.Outdated() {
+		*v = v.log.View(v.highWatermark)
+	}
+}
+
+// offsetAfter returns the offset after the last of some whole batches.
+func offsetAfter(batches []byte) (next int64) {
+	for len(batches) > 0 {
+		b := record.Batch(batches)
+		next = b.NextOffset()
+		batches = batches[b.Size():]
+	}
+	return next
+}
+
+// retryRead calls read, which must take all that it returns from one view, and calls it again if files of that view
+// were removed meanwhile. A truncation and an installation change files before they publish their view. So a read that
+// fails without a visible reason waits for the writer; no other read does. The caller must not hold writer.
+func (l *Log) retryRead(read func() error) error {
+	for failures := 0; ; {
+		before := l.removals.Load()
+		err := read()
+		if err == nil || !vanished(err) {
+			return err
+		}
+		if l.removals.Load() == before {
+			l.writer.take()
+			l.writer.give()
+		}
+		if l.removals.Load() != before {
+			continue
+		}
+		if failures++; failures == readTries {
+			return err
+		}
+	}
+}
+
+// errInstalling fails a read of a view that lacks its clean prefix, where the missing records would pass for compacted ones.
+var errInstalling = fmt.Errorf("the files of a snapshot are not in place yet: %w", fs.ErrNotExist)
