@@ -82,10 +82,16 @@ func (n *nemesis) permitted(ctx context.Context, f fault) (_ fault, directories 
 	return f, nil
 }
 
+// wipesFounder reports whether a fault empties the first broker of a grown cluster. Its settings name no other broker, so it joins
+// only if the others reach it during its start. No other fault may overlap this one.
+func (w world) wipesFounder(f fault) bool { return f.kind == wiped && w.grown && f.node == 1 }
+
+func (n *nemesis) isDown(node int32) bool { return n.machines[node].server() == nil }
+
 // lose enters into the ledger what a fault loses, and reports whether that is permitted.
 func (n *nemesis) lose(f fault) (directories []string, ok bool) {
 	all := sorted(n.ledger.partitions)
-	if f.kind == wiped && n.grown && f.node == 1 { // its settings name no other broker, so it cannot know that there is a cluster
+	if n.wipesFounder(f) && (n.lasting > 0 || slices.ContainsFunc(n.nodes(), n.isDown)) {
 		return nil, false
 	}
 	if f.kind != removed {

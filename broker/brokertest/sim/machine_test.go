@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"slices"
+	"testing/synctest"
 	"time"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
@@ -28,17 +29,19 @@ type machine struct {
 	logger  *slog.Logger
 	holds   int         // faults that keep the broker down
 	rules   []*vfs.Rule // of the disk's faults
+	delays  []vfs.Rule  // of the disk at all times
 	badDisk bool        // the disk has had a fault since the broker was started
 
 	cancelStart context.CancelFunc
-	startEnded  chan struct{} // the start's goroutine owns the broker and the fields below until it closes this
+	startEnded  chan struct{} // the start's goroutine owns the broker and started until it closes this
 	started     time.Time
-	startError  error // of the last attempt that failed
 }
 
 // newMachine returns the machine of a running broker.
-func newMachine(c *brokertest.Cluster, node int32, logger *slog.Logger) *machine {
-	m := &machine{node: node, cluster: c, logger: logger.With("node", node), cancelStart: func() {}, startEnded: make(chan struct{})}
+func newMachine(c *brokertest.Cluster, node int32, delays []vfs.Rule, logger *slog.Logger) *machine {
+	m := &machine{node: node, cluster: c, delays: delays, logger: logger.With("node", node)}
+	m.cancelStart, m.startEnded = func() {}, make(chan struct{})
+	m.applyRules()
 	close(m.startEnded)
 	return m
 }
@@ -66,7 +69,6 @@ func (m *machine) start(ctx context.Context) {
 				m.started = time.Now()
 				return
 			}
-			m.startError = err
 			m.logger.Info("the start failed", "error", err)
 			sleep.For(ctx, 300*time.Millisecond)
 		}
@@ -101,11 +103,13 @@ func (m *machine) crash(mode vfs.CrashMode, seed uint64) {
 			frozen = append(frozen, vfs.Rule{Op: op, Error: vfs.ErrCrashed})
 		}
 		m.cluster.Faults(m.node).SetRules(frozen...)
-	} else {
-		m.cluster.Faults(m.node).SetRules() // a slow disk does not delay a kill
 	}
 	m.abortStart()
+	disk := m.cluster.Faults(m.node)
+	hurry := time.AfterFunc(time.Nanosecond, func() { disk.SetRules() }) // what waits for the disk fails, and does not delay the kill
 	m.cluster.Crash(m.node, mode, seed)
+	hurry.Stop()
+	synctest.Wait()
 	m.applyRules()
 }
 
@@ -141,5 +145,5 @@ func (m *machine) applyRules() {
 	for _, r := range m.rules {
 		rules = append(rules, *r)
 	}
-	m.cluster.Faults(m.node).SetRules(rules...)
+	m.cluster.Faults(m.node).SetRules(append(rules, m.delays...)...)
 }

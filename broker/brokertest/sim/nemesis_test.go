@@ -116,6 +116,11 @@ func (n *nemesis) begin(ctx context.Context, f fault) {
 	}
 	release := n.hold()
 	ends := n.inject(ctx, f, directories)
+	if n.wipesFounder(f) {
+		n.endAlone(f, ends[0])
+		release()
+		return
+	}
 	random, last := f.random(), f.length
 	for _, end := range ends {
 		length := f.length
@@ -129,6 +134,17 @@ func (n *nemesis) begin(ctx context.Context, f fault) {
 		n.logger.Info("end", "fault", f)
 		release()
 	})
+}
+
+// endAlone ends a fault that has taken a broker down, and waits for that broker. The rest of the plan waits too.
+func (n *nemesis) endAlone(f fault, end func()) {
+	time.Sleep(f.length)
+	end()
+	select {
+	case <-n.machines[f.node].startEnded:
+	case <-time.After(progressTime):
+		n.problems = append(n.problems, anomaly("stuck", "node %d does not finish its start", f.node))
+	}
 }
 
 // inject causes a fault. Each of the returned functions ends a part of it.

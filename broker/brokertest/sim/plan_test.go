@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/conformance/verify"
+	"github.com/oncelog/oncelog/log/vfs"
 )
 
 // A world is the cluster of a run.
@@ -25,6 +26,8 @@ type world struct {
 	smallSegments bool // of the coordinators' topics, so that replicas of these need snapshots
 	rebalances    bool // the controller elects the preferred leaders every 3 s
 	maxDelay      int  // in milliseconds, between two brokers; each direction has its own
+	readDelay     int  // in milliseconds, of each disk
+	syncDelay     int  // likewise
 }
 
 // A workload is the clients of a run.
@@ -84,7 +87,17 @@ func worldOf(seed uint64) world {
 	w.smallSegments = r.IntN(2) == 0
 	w.rebalances = r.IntN(4) == 0
 	w.maxDelay = oneOf(r, 0, 2, 10, 10, 30)
+	w.readDelay = oneOf(r, 0, 0, 1, 10)
+	w.syncDelay = oneOf(r, 0, 0, 1, 5)
 	return w
+}
+
+// diskDelays returns the rules of a disk without a fault.
+func (w world) diskDelays() []vfs.Rule {
+	return []vfs.Rule{
+		{Op: vfs.OpRead, Delay: time.Duration(w.readDelay) * time.Millisecond},
+		{Op: vfs.OpSync, Delay: time.Duration(w.syncDelay) * time.Millisecond},
+	}
 }
 
 // nodes returns the ids of all brokers.

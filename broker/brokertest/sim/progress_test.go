@@ -189,7 +189,7 @@ func (n *nemesis) settle(ctx context.Context) (missing []verify.Anomaly) {
 
 func (n *nemesis) unsettled(ctx context.Context) (missing []verify.Anomaly) {
 	for _, node := range n.nodes() {
-		if n.machines[node].server() == nil {
+		if n.isDown(node) {
 			missing = append(missing, anomaly("stuck", "node %d does not finish its start", node))
 		}
 	}

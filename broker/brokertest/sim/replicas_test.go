@@ -26,10 +26,13 @@ func (n *nemesis) compareReplicas(ctx context.Context) (found []verify.Anomaly, 
 		return nil, err
 	}
 	n.cluster.Network.HealAll() // without delays, no entry is on its way at the end
+	for _, node := range n.nodes() {
+		n.cluster.Faults(node).SetRules()
+	}
 	time.Sleep(2 * time.Second) // followers learn of the last commit within one
 	synctest.Wait()
 	for _, node := range n.nodes() {
-		n.machines[node].crash(vfs.Killed, 0)
+		n.cluster.Crash(node, vfs.Killed, 0)
 	}
 	holders := map[string][]int32{} // by directory
 	for _, node := range n.nodes() {

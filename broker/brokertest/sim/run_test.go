@@ -77,7 +77,7 @@ func newNemesis(t *testing.T, p plan, logger *slog.Logger, counted counts) *neme
 		ledger: &ledger{partitions: map[partition]group{}, directories: map[partition]string{}},
 	}
 	for _, node := range p.nodes() {
-		n.machines[node] = newMachine(c, node, n.logger)
+		n.machines[node] = newMachine(c, node, p.diskDelays(), n.logger)
 	}
 	n.logger.Info("the history begins")
 	n.recorder.Add(verify.Event{Kind: verify.Round})
