@@ -51,6 +51,12 @@ func (t *topics) openTopic(ctx context.Context, tasks *errgroup.Group, was *topi
 			next.partitions[i] = was.partitions[i]
 			next.partitions[i].SetConfig(config)
 			next.partitions[i].SetPreferred(one.Partitions[i].Replicas)
+			if beginsFirstMove(&one.Partitions[i]) {
+				tasks.Go(func() error {
+					t.syncBeforeFirstMove(next.partitions[i])
+					return nil
+				})
+			}
 			continue
 		}
 		tasks.Go(func() error {
@@ -91,6 +97,9 @@ func (t *topics) openPartition(ctx context.Context, one *topic, i int32, config 
 	if err != nil {
 		return nil, err
 	}
+	if beginsFirstMove(record) {
+		t.syncBeforeFirstMove(p)
+	}
 	switch one.Name {
 	case offsetsTopic:
 		err = t.b.groups.Lead(i, shard.OnReplica(p, s.nodeID, one.minInSync(i)))
@@ -104,6 +113,17 @@ func (t *topics) openPartition(ctx context.Context, one *topic, i int32, config 
 		}
 	}
 	return p, err
+}
+
+// beginsFirstMove reports whether the controller is about to record that a partition's group exists.
+func beginsFirstMove(record *cluster.Partition) bool { return record.Moving() && !record.Founded }
+
+// syncBeforeFirstMove syncs a log that may never have been synced. Once the controller has recorded that the group exists, no
+// replica creates it again, so a power failure must not take its first entry.
+func (t *topics) syncBeforeFirstMove(p *replication.Partition) {
+	if err := p.Log().Sync(); err != nil {
+		t.b.logger.Warn("could not sync a partition before its first move", "topic", p.Topic(), "partition", p.ID().Partition, "error", err)
+	}
 }
 
 // existedAtStart reports whether a partition may be older than this run of the broker. If the

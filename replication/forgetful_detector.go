@@ -61,10 +61,10 @@ func (d *detector) readmit(q *groupStatus) {
 	} else if decision.best.compare(after.voteFloor) > 0 {
 		after.voteFloor = decision.best // a founder that was late has entries
 	}
-	if after.term == 0 && !g.wait.warned && time.Since(g.wait.since) >= waitWarningDelay && len(decision.missing) > 0 {
+	if after.term == 0 && !g.wait.warned && time.Since(g.wait.since) >= waitWarningDelay {
 		g.wait.warned = true
-		p.logger.Warn("this replica may lack acknowledged records and waits for other replicas; "+
-			"if they are gone for good, request an unclean election", "waiting_for", decision.missing)
+		p.logger.Warn("this replica waits for replicas that have the partition's data; "+
+			"if none will return, request an unclean election", "not_responding", decision.missing)
 	}
 	if after == *before || !t.forgetful.CompareAndSwap(before, &after) {
 		return

@@ -111,3 +111,21 @@ func TestLeaderAfterOneOfTwoDisksIsReplaced(t *testing.T) {
 		})
 	}
 }
+
+// All replicas lose power after a move has begun, but before it has changed anything. Their logs had never been synced.
+func TestPowerFailureAtTheStartOfTheFirstMove(t *testing.T) {
+	for _, replicas := range [][]int32{{1}, {1, 2}} {
+		t.Run(fmt.Sprint(replicas), func(t *testing.T) {
+			inScene(t, 5, replicas, func(s *scene) {
+				s.must(s.Stop(5))
+				s.move(false, 1, 2, 5) // it waits for broker 5
+				time.Sleep(5 * time.Second)
+				for _, node := range replicas {
+					s.Crash(node, vfs.Lost, 1)
+				}
+				s.must(s.StartAll(s.Context()))
+				s.wantLeader(1, 2, 5)
+			})
+		})
+	}
+}
