@@ -17,10 +17,10 @@ SOAK     ?= 10m
 RACE     ?= ./log/... ./replication/... ./txn/... ./broker/... ./cmd/oncelog/bench
 KGO      := v1.22.2
 
-.PHONY: help dev build cross test test-all race check golden fuzz examples demos pages sim chaos crash judge fulldisk baddisk planted verify bench failover group idle idle3 conform matrix interop registry schemas clients kgo streams verifiable refused proxied demos-kafka tools tools-golden reassign released rolling record-release govulncheck image packages containers release try frameworks lint site soak
+.PHONY: help dev build cross test test-all race check golden fuzz examples demos pages sim chaos crash judge members fulldisk baddisk planted verify bench failover group idle idle3 conform matrix interop registry schemas clients kgo streams verifiable refused proxied demos-kafka tools tools-golden reassign released rolling record-release govulncheck image packages containers release try frameworks lint site soak
 
 # With the flags of make build, these use the packages that it has compiled, also those of a clone in another folder.
-SAME_BUILD := test test-all race check golden released sim planted pages site cross
+SAME_BUILD := test test-all race check golden released sim members planted pages site cross
 $(SAME_BUILD): export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 $(filter-out race,$(SAME_BUILD)): export CGO_ENABLED := 0
 
@@ -90,7 +90,7 @@ check: build ## run the linters, and check that earlier releases stay compatible
 	@! $(MAKE) -n help 2>&1 | grep 'overriding recipe'
 	@test -z "$$(gofmt -l .)" || { echo "gofmt -w these:"; gofmt -l .; exit 1; }
 	$(GO) vet ./...
-	$(GO) vet -tags planted,synctests -overlay "$$($(GO) run ./broker/brokertest/planted/overlay bin/planted)" ./broker/brokertest/sim ./cmd/oncelog
+	$(GO) vet -tags planted,synctests -overlay "$$($(GO) run ./broker/brokertest/planted/overlay bin/planted)" ./broker/brokertest/sim ./cmd/oncelog ./replication
 	$(GO) tool -modfile=tools/go.mod staticcheck ./...
 	$(GO) tool -modfile=tools/go.mod actionlint -shellcheck= -pyflakes=
 	$(GO) test -count=1 -run 'TestImportsPointDown|TestRules|TestOneStatementALine' ./cmd
@@ -154,6 +154,10 @@ crash: ## kill a broker ROUNDS times under load
 judge: ## fuzz how three replicas append, with LEADERSHIPS changes of leader
 	$(GO) test -count=1 -run '^TestAppendFuzz$$' -v -timeout 30m ./replication -leaderships $(LEADERSHIPS)
 
+# It runs SEEDS seeds, beginning with FROM.
+members: ## fuzz moves of one partition with lost disks, power failures and broken links
+	$(GO) test -C replication -count=1 -run '^TestMembersFuzz$$' -timeout 60m -members $(SEEDS) -members-from $(FROM)
+
 # It fills the disk of a single broker, and of one of three. Then it fills, kills and starts brokers in different orders,
 # RUNS times a single one and RUNS times three, 20 by default. SEED=n begins with that run.
 fulldisk: ## fill disks of 24 MB under load, and kill the brokers on them (needs the right to mount)
@@ -167,12 +171,15 @@ baddisk: ## make disks reject writes, then cut the power (needs the right to mou
 # The bugs are in broker/brokertest/planted. BUG=name counts how many of SEEDS seeds, beginning with FROM, find that one.
 planted: ## put known bugs into the broker, and check that the tests find them
 	$(GO) run ./broker/brokertest/planted/overlay bin/planted
-ifdef BUG
+ifdef FUZZBUG
+	$(GO) test -C replication -count=1 -overlay $(CURDIR)/bin/planted/overlay.json -tags planted -timeout 60m \
+		-run '^TestHowOftenABugIsFound$$' -bug $(FUZZBUG) -members-from $(FROM) -members $(SEEDS)
+else ifdef BUG
 	$(GO) test -C broker/brokertest/sim -count=1 -overlay $(CURDIR)/bin/planted/overlay.json -tags planted,synctests -timeout 60m \
 		-run '^TestHowOftenABugIsFound$$' -bug $(BUG) -from $(FROM) -seeds $(SEEDS)
 else
 	$(GO) test -count=1 -overlay bin/planted/overlay.json -tags planted,synctests -timeout 15m -v \
-		-run '^(TestRulesFindPlantedBugs|TestPlantedBugsAreFound)$$' ./cmd/oncelog ./broker/brokertest/sim
+		-run '^(TestRulesFindPlantedBugs|TestPlantedBugsAreFound)$$' ./cmd/oncelog ./broker/brokertest/sim ./replication
 endif
 
 verify: build ## kill and disconnect clients of BROKERS for MINUTE

@@ -52,6 +52,7 @@ var layers = map[string][]string{
 // forTests lists what tests of a part may import beyond that.
 var forTests = map[string][]string{
 	"log":                   {"protocol/scenario"},
+	"replication":           {"broker/brokertest/planted"}, // it imports nothing of the project
 	"broker/proxy":          {"broker", "log/vfs"},
 	"broker/console":        {"broker/proxy"},
 	"broker/group/consumer": {"protocol/scenario"},

@@ -281,3 +281,26 @@ func TestFollowerKeepsCommittedRecordsThatItsLeaderLacks(t *testing.T) {
 		})
 	}
 }
+
+// Node 1 has records that are not synced when two more voters join. After a power failure it must still know of them.
+func TestGrownGroupKeepsItsMembersAfterAPowerFailure(t *testing.T) {
+	ledBy1(t, false, []int32{1}, func(t *testing.T, c *cluster) {
+		c.spec.Replicas = []int32{1, 2, 3}
+		fill(t, c.partition(1), 0, 10, -1)
+		for _, id := range []int32{2, 3} {
+			c.grow(t, id)
+			defer c.stop(id)
+		}
+		if err := c.partition(1).AddObserver(t.Context(), 2); err != nil { // this restarts Raft, which syncs the log
+			t.Fatal(err)
+		}
+		fill(t, c.partition(1), 10, 10, -1)
+		c.move(t, c.spec.Replicas)
+		c.isolate(1)
+		c.reboot(1, vfs.Lost, false)
+		time.Sleep(time.Minute)
+		if p := c.partition(1); len(p.Voters()) != 3 || p.Leadership().Ready {
+			t.Errorf("node 1 has the voters %v and %+v; want three, and that it does not lead alone", p.Voters(), p.Leadership())
+		}
+	})
+}

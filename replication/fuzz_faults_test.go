@@ -9,6 +9,9 @@ import (
 
 // The fuzz test must find bugs. Each of these is a proposer with one rule left out.
 func TestFuzzFindsFaults(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long test")
+	}
 	const bubbles = 100 // the rarest shows in every fourth
 	for name, faulty := range map[string]func(*proposer) proposalTracker{
 		"stale commands are stored":             storeStale,

@@ -25,6 +25,18 @@ var memberActions = map[string]func(w *membersWorld, id int32) (detail string, d
 		w.away[id] = w.random.IntN(2) == 0
 		return fmt.Sprintf("%d, from the controller too: %t", id, w.away[id]), true
 	},
+	"depose": func(w *membersWorld, _ int32) (string, bool) { // the leader is cut off until the others have had time to elect another
+		p := w.leader()
+		if p == nil {
+			return "", false
+		}
+		id := p.node.cfg.NodeID
+		w.healAll()
+		w.isolate(id)
+		w.away[id] = w.random.IntN(2) == 0
+		time.Sleep(3 * time.Second)
+		return fmt.Sprintf("%d, cut off from the controller too: %t", id, w.away[id]), true
+	},
 	"cut a link": func(w *membersWorld, id int32) (string, bool) {
 		other := w.pick()
 		w.setCut(id, other, true)
@@ -47,6 +59,8 @@ var memberActions = map[string]func(w *membersWorld, id int32) (detail string, d
 		w.budget[id] = w.random.IntN(3)
 		return fmt.Sprintf("%d more reach %d", w.budget[id], id), true
 	},
+	"rewire":           (*membersWorld).rewire,
+	"change sides":     (*membersWorld).changeSides,
 	"start":            (*membersWorld).startNode,
 	"kill":             (*membersWorld).killNode,
 	"power failure":    (*membersWorld).cutPower,
@@ -82,6 +96,35 @@ func (w *membersWorld) healAll() {
 	w.letPass(w.hasBudget)
 }
 
+// rewire draws anew which of the other nodes a node reaches.
+func (w *membersWorld) rewire(id int32) (string, bool) {
+	var reached []int32
+	for _, other := range without(w.members, id) {
+		cut := w.random.IntN(3) == 0
+		w.setCut(id, other, cut)
+		w.setCut(other, id, cut)
+		if !cut {
+			reached = append(reached, other)
+		}
+	}
+	w.away[id] = false
+	return fmt.Sprint(id, " reaches ", reached), true
+}
+
+// changeSides lets a node reach exactly those that it did not reach, if there are any.
+func (w *membersWorld) changeSides(id int32) (string, bool) {
+	others := without(w.members, id)
+	reached := slices.DeleteFunc(slices.Clone(others), func(other int32) bool { return !w.isCut(id, other) })
+	if len(reached) == 0 {
+		return fmt.Sprint(id), false
+	}
+	for _, other := range others {
+		w.setCut(id, other, !slices.Contains(reached, other))
+		w.setCut(other, id, !slices.Contains(reached, other))
+	}
+	return fmt.Sprint(id, " reaches ", reached), true
+}
+
 // startNode starts the given node if it is down, and otherwise another one that is.
 func (w *membersWorld) startNode(id int32) (string, bool) {
 	for _, id := range slices.Concat([]int32{id}, w.members) {
@@ -105,13 +148,17 @@ func (w *membersWorld) takeDown(id int32, mode vfs.CrashMode) {
 	w.crash(id, mode, w.seed)
 }
 
-// mayRestart starts a node again at once, or leaves it down.
+// mayRestart leaves a node down, or starts it again at once, perhaps with other links.
 func (w *membersWorld) mayRestart(id int32) (string, bool) {
-	if w.random.IntN(3) == 0 {
-		return fmt.Sprint(id, ", stays down"), true
+	detail := fmt.Sprint(id)
+	switch w.random.IntN(4) {
+	case 0:
+		return detail + ", stays down", true
+	case 1:
+		detail, _ = w.changeSides(id)
 	}
 	w.boot(id)
-	return fmt.Sprint(id, ", starts again"), true
+	return detail + ", starts again", true
 }
 
 func (w *membersWorld) killNode(id int32) (string, bool) {
@@ -138,6 +185,7 @@ func (w *membersWorld) forget(id int32, mode vfs.CrashMode, lose func()) (string
 	}
 	w.takeDown(id, mode)
 	w.forgot[id] = true
+	w.owes[id] = w.lastAcked() + 1
 	lose()
 	return w.mayRestart(id)
 }

@@ -56,6 +56,9 @@ func (w *membersWorld) follow(id int32) {
 	n := w.node(id)
 	w.applied[id] = w.meta
 	if !slices.Contains(w.meta.replicas, id) {
+		if n.Partition(w.spec.ID) != nil {
+			w.owes[id] = w.lastAcked() + 1
+		}
 		if err := n.RemoveReplica(w.t.Context(), w.spec.ID); err != nil {
 			w.fail("node %d does not remove its replica: %v", id, err)
 		}

@@ -86,14 +86,18 @@ func (w *membersWorld) checkHolders(target []int32, acked int64) {
 	}
 }
 
-// checkReplicas checks that an epoch has one leader and that no replica is offline. It notes which replicas are intact again.
+// checkReplicas checks that an epoch has one leader, that no replica is offline, and that none is intact before it has caught up.
 func (w *membersWorld) checkReplicas() {
 	for _, id := range w.members {
 		p := w.partition(id)
 		if p == nil {
 			continue
 		}
-		w.forgot[id] = w.forgot[id] && p.isStillForgetful()
+		intact := !p.isStillForgetful()
+		w.forgot[id] = w.forgot[id] && !intact
+		if intact && p.EndOffset() < w.owes[id] {
+			w.fail("node %d may vote with a log that ends at %d; it lost its log when %d records were acknowledged", id, p.EndOffset(), w.owes[id])
+		}
 		if hasFailed(p) {
 			w.fail("the replica of node %d is offline", id)
 		}

@@ -53,7 +53,7 @@ func TestMembersFuzz(t *testing.T) {
 			})
 		}
 	})
-	t.Logf("%d seeds from %d: %v", seeds, first, total)
+	fmt.Printf("members fuzzer: %d seeds from %d: %v\n", seeds, first, total) // make members shows it without -v
 	for _, what := range slices.Concat(slices.Collect(maps.Keys(memberActions)), []string{"acknowledged", "move ended", "majority led"}) {
 		if seeds >= 20 && total[what] == 0 {
 			t.Errorf("inconclusive: %q never happened", what)
@@ -72,6 +72,7 @@ type membersWorld struct {
 	applied  map[int32]assignment // what each node knows of that
 	away     map[int32]bool       // the node and the controller do not reach each other
 	forgot   map[int32]bool       // the node has lost something, and has not been seen intact since
+	owes     map[int32]int64      // the log end that the node needs to be intact: all that was acknowledged when it last lost its log
 	endAtEnd map[int32]int64      // the log end of a node when it went down
 	appends  sync.WaitGroup
 
@@ -114,6 +115,7 @@ func newMembersWorld(t *testing.T, seed uint64) *membersWorld {
 	w := &membersWorld{
 		seed: seed, random: rand.New(rand.NewPCG(seed, 9)), began: time.Now(), last: -1,
 		applied: map[int32]assignment{}, away: map[int32]bool{}, forgot: map[int32]bool{}, endAtEnd: map[int32]int64{},
+		owes:   map[int32]int64{},
 		budget: map[int32]int{}, acked: map[int64]int64{}, leaders: map[int32]int32{}, counts: map[string]int{},
 	}
 	var cfg Config
@@ -137,11 +139,11 @@ func newMembersWorld(t *testing.T, seed uint64) *membersWorld {
 	return w
 }
 
-// drawActions returns the names of actions, each as often as its weight in this run. A third of them are left out.
+// drawActions returns the names of actions, each as often as its weight in this run. Half of them are left out.
 func (w *membersWorld) drawActions() []string {
-	actions := []string{"start", "start", "heal a link", "heal all"}
+	actions := []string{"start", "start", "heal a link"}
 	for _, name := range slices.Sorted(maps.Keys(memberActions)) {
-		actions = append(actions, slices.Repeat([]string{name}, max(0, w.random.IntN(6)-1))...)
+		actions = append(actions, slices.Repeat([]string{name}, max(0, w.random.IntN(8)-3))...)
 	}
 	return actions
 }
@@ -153,11 +155,16 @@ func (w *membersWorld) drawVoters() (voters []int32) {
 	return voters
 }
 
-// pick returns the node of the next action: the leader more often than the others.
+// pick returns the node of the next action: the leader and forgetful replicas more often than the others.
 func (w *membersWorld) pick() int32 {
-	id, prefersLeader := w.members[w.random.IntN(len(w.members))], w.random.IntN(4) == 0
-	if p := w.leader(); p != nil && prefersLeader {
+	id, preferred := w.members[w.random.IntN(len(w.members))], w.random.IntN(4)
+	if p := w.leader(); p != nil && preferred == 0 {
 		return p.node.cfg.NodeID
+	}
+	for _, other := range w.members {
+		if p := w.partition(other); p != nil && preferred == 1 && p.isStillForgetful() {
+			return other
+		}
 	}
 	return id
 }

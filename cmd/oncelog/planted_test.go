@@ -79,7 +79,7 @@ func TestRulesFindPlantedBugs(t *testing.T) {
 		found[row.bug] = true
 	}
 	for _, b := range planted.Bugs {
-		if !found[b.Name] && !b.Simulated {
+		if !found[b.Name] && !b.Simulated && !b.Fuzzed {
 			t.Errorf("nobody looks for %s", b.Name)
 		}
 	}

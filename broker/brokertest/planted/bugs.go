@@ -1,9 +1,11 @@
 package planted
 
-// Bugs lists every bug. The simulation of three brokers finds the first ones; the
-// rest is left to rules of the conformance suite, as no client of the simulation asks
-// for what they break.
-var Bugs = []Bug{
+// Bugs lists every bug.
+var Bugs = append(brokerBugs, replicationBugs...)
+
+// brokerBugs begins with the bugs that the simulation finds. The others are left to rules of the conformance suite, as no client
+// of the simulation asks for what they break.
+var brokerBugs = []Bug{
 	{
 		Name: "ack-before-commit", Does: "acks=all is answered when the leader has stored the batch", Simulated: true,
 		Edits: []Edit{

@@ -20,6 +20,7 @@ type Bug struct {
 	Name      string
 	Does      string
 	Simulated bool // the simulation of three brokers finds it
+	Fuzzed    bool // the members fuzzer of package replication finds it, or a test there
 	Edits     []Edit
 }
 
