@@ -8,10 +8,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/oncelog/oncelog/conformance/verify"
 )
@@ -74,6 +76,17 @@ func (o *outcome) report(t *testing.T) {
 	for _, a := range o.anomalies[:min(len(o.anomalies), 5)] {
 		t.Error(a)
 	}
+}
+
+// frozenTime is the real time after which a run counts as frozen. Most runs take a second.
+const frozenTime = 3 * time.Minute
+
+// reportFrozen keeps the plan and the log of a run that does not end, and ends the process with the stacks of all goroutines.
+func (o *outcome) reportFrozen() {
+	directory, err := o.keep(*keepIn)
+	debug.SetTraceback("all")
+	panic(fmt.Sprintf("seed %d does not end; the run is kept in %s (error: %v). Virtual time stops while a goroutine spins, "+
+		"or waits for a mutex: look for one in a bubble that is not durably blocked", o.plan.seed, directory, err))
 }
 
 // namesOf lists the different names of anomalies.

@@ -141,9 +141,15 @@ func (m *machine) addRule(rule vfs.Rule) (end func()) {
 }
 
 func (m *machine) applyRules() {
-	var rules []vfs.Rule
+	var failures, delays []vfs.Rule
 	for _, r := range m.rules {
-		rules = append(rules, *r)
+		if r.Error != nil {
+			failures = append(failures, *r)
+		} else {
+			delays = append(delays, *r)
+		}
 	}
-	m.cluster.Faults(m.node).SetRules(append(rules, m.delays...)...)
+	// The slot file is never slow. A mutex is held while it is synced, and virtual time stops while a goroutine waits for a mutex.
+	failures = append(failures, vfs.Rule{Pattern: "raft.slots"})
+	m.cluster.Faults(m.node).SetRules(slices.Concat(failures, delays, m.delays)...)
 }

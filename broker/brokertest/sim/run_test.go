@@ -42,6 +42,7 @@ type outcome struct {
 func simulate(t *testing.T, p plan) *outcome {
 	t.Helper()
 	o := &outcome{plan: p, counts: counts{}}
+	defer time.AfterFunc(frozenTime, o.reportFrozen).Stop()
 	synctest.Test(t, func(t *testing.T) {
 		logger := slog.New(slog.NewTextHandler(&o.log, &slog.HandlerOptions{Level: logLevel}))
 		n := newNemesis(t, p, logger, o.counts)
