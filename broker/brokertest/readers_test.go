@@ -153,12 +153,12 @@ func raceRemoval(t *testing.T, read func(context.Context, *scene) []string, remo
 
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	const slow = 9 * time.Second
+	const slow = 3 * time.Second // with 9 s, the share consumer never received the slow response
 	s.Faults(1).SetRules(vfs.Rule{Op: vfs.OpRead, Pattern: "*07.log", Times: 1, Delay: slow})
 	began := time.Now()
 	values := make(chan []string, 1)
 	go func() { values <- read(ctx, s) }()
-	time.Sleep(6 * time.Second) // a share group takes a heartbeat to begin
+	time.Sleep(slow / 6)
 	remove(s, producer)
 	s.transact(producer, "last", kgo.TryCommit)
 	if got := <-values; slices.Contains(got, "aborted") || !slices.Contains(got, "last") {
