@@ -167,8 +167,8 @@ func TestSecondClusterStopsServingWhenTheOlderOneReachesIt(t *testing.T) {
 	})
 }
 
-// Broker 2 alone has no controller. The second cluster must not give it one.
-func TestSecondClusterDoesNotCompleteAMajority(t *testing.T) {
+// Broker 2 alone may be what is left of a cluster that was given up.
+func TestClusterWithoutAControllerStopsNoOtherCluster(t *testing.T) {
 	inScene(t, 1, []int32{1}, func(s *scene) {
 		s.grow()
 		s.must(s.Stop(3))
@@ -262,6 +262,28 @@ func TestOnlyAnEmptyBrokerWithoutPeersWaitsForItsCluster(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+		})
+	}
+}
+
+// The first leader may keep a first batch that was never committed, while the others commit their own.
+func TestInterruptedFirstStartFoundsOneCluster(t *testing.T) {
+	for cutAfter := 200 * time.Millisecond; cutAfter < 800*time.Millisecond; cutAfter += 30 * time.Millisecond {
+		t.Run(cutAfter.String(), func(t *testing.T) {
+			inScene(t, 3, []int32{1}, func(s *scene) {
+				for node := int32(1); node <= 3; node++ {
+					s.replaceDisk(node)
+					s.link(func(from, to string) { s.Network.Slow(from, to, 20*time.Millisecond) }, node)
+				}
+				time.AfterFunc(cutAfter, func() { s.link(s.Network.Cut, 1) })
+				healed := time.AfterFunc(30*time.Second, func() { s.link(s.Network.Heal, 1) })
+				defer healed.Stop()
+				ctx, cancel := context.WithTimeout(s.Context(), 2*time.Minute)
+				defer cancel()
+				s.must(s.StartAll(ctx))
+				time.Sleep(40 * time.Second)
+				s.wantView("3 brokers, topics []", 1, 2, 3)
+			})
 		})
 	}
 }

@@ -125,6 +125,13 @@ func TestImageWaitsForAClusterOnlyIfOthersCanConnect(t *testing.T) {
 	}
 }
 
+func TestDevDoesNotWaitForACluster(t *testing.T) {
+	properties, err := (&devFlags{brokers: 1}).devProperties(false)
+	if err != nil || properties[foundingWait] != "0" {
+		t.Errorf("%s=%q, %v; want 0", foundingWait, properties[foundingWait], err)
+	}
+}
+
 func TestTopicsToCreate(t *testing.T) {
 	properties := map[string]string{topicsSetting: "orders:3:1, users:1:2:compact,plain", "node.id": "1"}
 	got, err := takeTopics(properties)
