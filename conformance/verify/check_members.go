@@ -3,6 +3,7 @@ package verify
 import (
 	"maps"
 	"slices"
+	"time"
 )
 
 // An ownership is a partition that a group gave to a member in one generation, or epoch.
@@ -12,21 +13,28 @@ type ownership struct {
 }
 
 // owners wants no partition to have two owners in one epoch of its group: group-two-owners.
+//
+// An empty group that changes its protocol numbers its epochs anew, as in Kafka. A member whose session has expired may not know
+// that yet. So epochs are not compared across a change of protocol if more than a session lies between them.
 func owners(x *index) {
-	owner := map[ownership]string{}
-	for i, e := range x.history.each() {
+	owner := map[ownership]*Event{}
+	var changed time.Duration // when a member last changed its protocol
+	for i, e := range x.history.each(Own, Disown, Mishap) {
 		of := ownership{e.groupPartition(), e.Generation}
-		switch {
-		case e.Kind == Own && owner[of] != "" && owner[of] != e.Process:
-			x.report(i, "group-two-owners", "%s of group %s belongs to %s and to %s in epoch %d", e.partition(), e.Group, owner[of], e.Process, e.Generation)
-		case e.Kind == Own:
-			owner[of] = e.Process
-		case e.Kind == Disown: // the epoch of the client may be newer than that of the assignment
-			for other, who := range owner {
-				if who == e.Process && other.groupPartition == of.groupPartition {
-					delete(owner, other)
-				}
+		switch before := owner[of]; {
+		case e.Kind == Mishap:
+			if e.Value == ProtocolChange {
+				changed = e.At
 			}
+		case e.Kind == Disown: // the epoch of the client may be newer than that of the assignment
+			maps.DeleteFunc(owner, func(other ownership, own *Event) bool {
+				return own.Process == e.Process && other.groupPartition == of.groupPartition
+			})
+		case before == nil || before.Process == e.Process || changed > before.At && e.At-before.At > sessionTimeout:
+			owner[of] = e
+		default:
+			x.report(i, "group-two-owners", "%s of group %s belongs to %s and to %s in epoch %d",
+				e.partition(), e.Group, before.Process, e.Process, e.Generation)
 		}
 	}
 }

@@ -12,11 +12,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// sessionTimeout is that of the members of classic groups.
+const sessionTimeout = 6 * time.Second
+
 // member are the options of a group member that comes back quickly.
 func (l *Load) member(one *life, group, topic string, options ...kgo.Opt) []kgo.Opt {
 	return append(slices.Concat(l.patient(), one.options(l.dialAgain), options),
 		kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
-		kgo.HeartbeatInterval(200*time.Millisecond), kgo.SessionTimeout(6*time.Second), kgo.RebalanceTimeout(5*time.Second),
+		kgo.HeartbeatInterval(200*time.Millisecond), kgo.SessionTimeout(sessionTimeout), kgo.RebalanceTimeout(5*time.Second),
 		kgo.DisableAutoCommit(), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 }
 
