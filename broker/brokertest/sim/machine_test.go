@@ -29,7 +29,7 @@ type machine struct {
 	logger  *slog.Logger
 	holds   int         // faults that keep the broker down
 	rules   []*vfs.Rule // of the disk's faults
-	delays  []vfs.Rule  // of the disk at all times
+	delays  []vfs.Rule  // of the disk without a fault
 	badDisk bool        // the disk has had a fault since the broker was started
 
 	cancelStart context.CancelFunc

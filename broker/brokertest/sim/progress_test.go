@@ -59,6 +59,10 @@ func (n *nemesis) leaveMajorityAlone(ctx context.Context) []verify.Anomaly {
 			ends = append(ends, n.inject(ctx, f, nil)...)
 		}
 	}
+	for _, m := range n.machines {
+		m.delays = nil // a leader reads entry by entry for a follower, which may never catch up with a slow disk
+		m.applyRules()
+	}
 	n.endAll()
 	var stuck []verify.Anomaly
 	if len(core) < n.brokers {

@@ -26,9 +26,6 @@ func (n *nemesis) compareReplicas(ctx context.Context) (found []verify.Anomaly, 
 		return nil, err
 	}
 	n.cluster.Network.HealAll() // without delays, no entry is on its way at the end
-	for _, node := range n.nodes() {
-		n.cluster.Faults(node).SetRules()
-	}
 	time.Sleep(2 * time.Second) // followers learn of the last commit within one
 	synctest.Wait()
 	for _, node := range n.nodes() {
