@@ -180,17 +180,22 @@ func (b *Broker) awaitMajority(ctx context.Context, s *settings) error {
 		return b.metadata.WaitLed(ctx)
 	}
 	said := time.Now()
-	for knock := !b.plan.founds(s.nodeID) || len(b.metadata.Group().Voters()) == 0; ; knock = true {
+	// An empty replica must hear from the voters before it accepts the log, and only the response to requestJoin has their addresses.
+	lacksAddresses := len(b.metadata.Group().Voters()) == 0
+	for knock := !b.plan.founds(s.nodeID) || lacksAddresses; ; knock = true {
 		if knock {
 			if err := b.requestJoin(ctx, s); errors.Is(err, transport.ErrRefused) {
 				return err
 			} else if err != nil {
 				b.logger.Info("this broker is not yet part of the cluster, trying again", "error", err)
+			} else {
+				lacksAddresses = false
 			}
 		}
 		wait, cancel := context.WithTimeout(ctx, ledPatience)
 		err := b.metadata.WaitLed(wait)
-		if err == nil && !b.isKnownNode(b.metadata.Leader()) { // it heard of this node from one that could not answer any more: the next can
+		// The leader may have heard of this node from one that could not respond any more: the next can.
+		if err == nil && (lacksAddresses || !b.isKnownNode(b.metadata.Leader())) {
 			<-wait.Done()
 			err = wait.Err()
 		}
