@@ -193,7 +193,7 @@ bench: ## run the micro-benchmarks
 # Three brokers in three processes. It also measures how long BESIDE other partitions have no leader, and checks that
 # nothing is lost.
 failover: ## kill the leader KILLS times, and measure how long writes fail
-	$(GO) test -count=1 -run '^TestFailover$$' -v -timeout 15m ./cmd/oncelog -kills $(KILLS) -beside $(BESIDE) -ack 3s
+	$(GO) test -count=1 -run '^TestFailover$$' -v -timeout 15m ./cmd/oncelog -kills $(KILLS) -beside $(BESIDE)
 
 group: ## have 500 members join one group, and measure time and CPU time until each has a partition
 	$(GO) test -count=1 -run '^TestLargeGroupSettles$$' -v ./cmd/oncelog -members 500

@@ -24,7 +24,7 @@ import (
 var (
 	failoverKills  = flag.Int("kills", 3, "how often TestFailover kills the leader's process")
 	failoverBeside = flag.Int("beside", 9, "partitions of another topic, whose leaders TestFailover's kills move too")
-	failoverAck    = flag.Duration("ack", time.Minute, "how long TestFailover's producer may wait for its next acknowledgement when the leader's process was killed")
+	failoverAck    = flag.Duration("ack", 3*time.Second, "how long TestFailover's producer may wait for its next acknowledgement when the leader's process was killed")
 )
 
 // A trio is three brokers in three processes that are one cluster.
