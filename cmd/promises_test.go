@@ -19,6 +19,7 @@ const promisesPage = "../docs/promises.md"
 // A promise is one row of the page.
 type promise struct {
 	rule, where string
+	conditions  []string
 	tests       []string
 }
 
@@ -31,16 +32,18 @@ func promises(t *testing.T) (rows []promise) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for line := range strings.Lines(string(page)) {
+	_, tables, _ := strings.Cut(string(page), "\n| number |") // the tables before it explain the conditions
+	for line := range strings.Lines(tables) {
 		cells := strings.Split(strings.TrimSpace(line), "|")
 		if len(cells) < 2 || cells[0] != "" || strings.HasPrefix(cells[1], "-") || strings.TrimSpace(cells[1]) == "number" {
 			continue
 		}
-		if len(cells) != 6 {
-			t.Fatalf("a row of %d columns, want 4: %s", len(cells)-2, line)
+		if len(cells) != 7 {
+			t.Fatalf("a row of %d columns, want 5: %s", len(cells)-2, line)
 		}
 		row := promise{rule: strings.TrimSpace(cells[1]), where: strings.TrimSpace(cells[2])}
-		for _, m := range quoted.FindAllStringSubmatch(cells[4], -1) {
+		row.conditions = strings.Split(strings.TrimSpace(cells[3]), ", ")
+		for _, m := range quoted.FindAllStringSubmatch(cells[5], -1) {
 			row.tests = append(row.tests, m[1])
 		}
 		rows = append(rows, row)
@@ -53,7 +56,7 @@ func rules() (all []string) {
 	for _, section := range []struct {
 		format string
 		count  int
-	}{{"3.%d", 10}, {"4.%d", 11}, {"%d", 34}, {"hard-%02d", 40}} {
+	}{{"3.%d", 10}, {"4.%d", 11}, {"%d", 37}, {"hard-%02d", 40}} {
 		for n := 1; n <= section.count; n++ {
 			all = append(all, fmt.Sprintf(section.format, n))
 		}
@@ -77,6 +80,17 @@ func TestEveryRuleIsOnThePage(t *testing.T) {
 	}
 	if want := rules(); !slices.Equal(got, want) {
 		t.Errorf("rules %q\nwant %q", got, want)
+	}
+}
+
+func TestEveryPromiseStatesItsCondition(t *testing.T) {
+	known := []string{"none", "acks=all", "idempotent", "durable", "clean", "available"}
+	for _, row := range promises(t) {
+		for _, condition := range row.conditions {
+			if !slices.Contains(known, condition) || condition == "none" && len(row.conditions) > 1 {
+				t.Errorf("%s has the conditions %q, want none or some of %q", row.rule, row.conditions, known[1:])
+			}
+		}
 	}
 }
 

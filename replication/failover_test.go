@@ -62,7 +62,8 @@ func inFleetOf(t *testing.T, members []int32, replicas [][]int32, test func(t *t
 			faults:  map[int32]*vfs.Err{},
 		}
 		for i, voters := range replicas {
-			f.specs = append(f.specs, Spec{ID: PartitionID{TopicID: [16]byte{9}, Partition: int32(i)}, Topic: "orders", Voters: voters, Replicas: voters})
+			id := PartitionID{TopicID: [16]byte{9}, Partition: int32(i)}
+			f.specs = append(f.specs, Spec{ID: id, Topic: "orders", Voters: voters, Replicas: voters})
 		}
 		for _, id := range members {
 			f.disks[id] = vfs.NewMem()

@@ -215,8 +215,8 @@ func TestForgetfulReplicasVoteOnlyForTheMostCompleteLog(t *testing.T) {
 		if c.wins(2) || c.wins(3) {
 			t.Fatal("a replica without the records is elected")
 		}
-		if !c.wins(1) || c.partition(1).HighWatermark() != 3 {
-			t.Errorf("node 1 has %+v and the high watermark %d, want that it leads with 3", c.partition(1).Leadership(), c.partition(1).HighWatermark())
+		if p := c.partition(1); !c.wins(1) || p.HighWatermark() != 3 {
+			t.Errorf("node 1 has %+v and the high watermark %d, want that it leads with 3", p.Leadership(), p.HighWatermark())
 		}
 	})
 }

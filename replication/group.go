@@ -124,7 +124,8 @@ func startGroup(p *Partition, l *log.Log, v *slot) (*group, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start raft of %v: %w", p.id, err)
 	}
-	g.raft, g.transport.term, g.store.commitIndex = r, r.CurrentTerm, r.CommitIndex
+	g.raft = r
+	g.transport.term, g.store.commitIndex = r.CurrentTerm, r.CommitIndex
 	g.transport.countVoters = func() int { return len(votersOf(r.GetConfiguration().Configuration())) }
 	g.snapshots.started.Store(true)
 	if g.store.failed.Load() {

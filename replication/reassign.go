@@ -50,7 +50,8 @@ func nextMemberStep(members []Member, want []int32, self int32, now time.Time) (
 			return membersRemove, m.Node
 		}
 	}
-	ready, yieldTo, missing := int32(-1), int32(-1), false
+	ready, yieldTo := int32(-1), int32(-1)
+	missing := false
 	for _, node := range want {
 		switch m, member := byNode[node]; {
 		case !member:

@@ -44,7 +44,7 @@ func TestNextMemberStep(t *testing.T) {
 		{"the leader goes last", []Member{voter(1), voter(2), voter(3)}, []int32{2}, membersRemove, 3},
 		{"the leader hands over before it goes", []Member{voter(1), voter(2)}, []int32{2}, membersYield, 2},
 		{"the leader hands over to who is caught up", []Member{voter(1), {Node: 2, Voter: true}, voter(3)}, []int32{2, 3}, membersYield, 3},
-		{"no voter goes while too few that stay are caught up", []Member{voter(1), {Node: 2, Voter: true}, voter(3)}, []int32{1, 2}, membersWait, -1},
+		{"no voter goes while one of two that stay lags", []Member{voter(1), {Node: 2, Voter: true}, voter(3)}, []int32{1, 2}, membersWait, -1},
 		{"a voter that lags goes first", []Member{voter(1), voter(2), {Node: 3, Voter: true}}, []int32{1}, membersRemove, 3},
 		{
 			"a vote is given where none can be taken", []Member{voter(1), {Node: 2, Voter: true}, {Node: 3, Voter: true}, voter(4), near(5)},

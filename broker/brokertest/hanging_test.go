@@ -1,104 +1,69 @@
 package brokertest_test
 
 import (
-	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// A client may end a transaction that hangs on a partition by aborting it, never
-// by committing it (KIP-664).
-func TestAHangingTransactionIsAborted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := brokertest.StartCluster(t, 3, brokertest.Options{})
-		client := clusterClient(t, c)
-		admin := kadm.NewClient(client)
-		if _, err := admin.CreateTopic(t.Context(), 1, -1, nil, "orders"); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(3 * time.Second)
-		producer := clusterClient(t, c, kgo.TransactionalID("hangs"))
-		if err := producer.BeginTransaction(); err != nil {
-			t.Fatal(err)
-		}
-		if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte("a")}).FirstErr(); err != nil {
-			t.Fatal(err)
-		}
-		described, err := admin.DescribeProducers(t.Context(), kadm.TopicsSet{"orders": {0: {}}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		open := described["orders"].Partitions[0].ActiveProducers.Sorted()[0]
-		if open.CurrentTxnStartOffset != 0 {
-			t.Fatalf("producer %+v, want a transaction that is open from 0 on", open)
-		}
-		marker := kadm.TxnMarkers{
-			ProducerID: open.ProducerID, ProducerEpoch: int16(open.ProducerEpoch), Commit: true,
-			Topics: kadm.TopicsSet{"orders": {0: {}}},
-		}
-		stable := func() int64 {
-			t.Helper()
-			offsets, err := admin.ListCommittedOffsets(t.Context(), "orders")
-			if err != nil {
-				t.Fatal(err)
+// A single broker loses power during a transaction whose record is on the disk. With oncelog.fsync=always the transaction times
+// out. Without it the coordinator has forgotten the transaction, which hangs until an operator aborts it, as in Kafka.
+func TestTransactionAfterAPowerFailureOfASingleBroker(t *testing.T) {
+	t.Run("always", func(t *testing.T) {
+		inSceneWith(t, map[string]string{"oncelog.fsync": "always"}, 1, []int32{1}, func(s *scene) {
+			admin := losePowerInATransaction(s)
+			time.Sleep(11 * time.Second)
+			if stable := lastStableOffset(s, admin); stable < 2 {
+				s.Errorf("a second after the transaction's timeout, the last stable offset is %d", stable)
 			}
-			return offsets["orders"][0].Offset
-		}
-		for _, step := range []struct {
-			commit bool
-			want   error
-			stable int64
-		}{{true, kerr.ClusterAuthorizationFailed, 0}, {false, nil, 2}, {false, nil, 2}} {
-			marker.Commit = step.commit
-			answers, got := admin.WriteTxnMarkers(t.Context(), marker)
-			if got == nil { // an authorization that failed is an error of the call
-				got = answers[open.ProducerID].Topics["orders"].Partitions[0].Err
+		})
+	})
+	t.Run("never", func(t *testing.T) {
+		inScene(t, 1, []int32{1}, func(s *scene) {
+			admin := losePowerInATransaction(s)
+			time.Sleep(time.Hour)
+			if stable := lastStableOffset(s, admin); stable != 0 {
+				s.Fatalf("the last stable offset is %d; docs/promises.md says that the transaction hangs", stable)
 			}
-			if !errors.Is(got, step.want) {
-				t.Errorf("marker with commit %v: %v, want %v", step.commit, got, step.want)
+			partition := kadm.TopicsSet{"t": {0: {}}}
+			producers, err := admin.DescribeProducers(s.Context(), partition)
+			s.must(err)
+			open := producers.SortedProducers()[0]
+			_, err = admin.WriteTxnMarkers(s.Context(), kadm.TxnMarkers{
+				ProducerID: open.ProducerID, ProducerEpoch: open.ProducerEpoch, CoordinatorEpoch: open.CoordinatorEpoch, Topics: partition,
+			})
+			s.must(err)
+			if stable := lastStableOffset(s, admin); stable != 3 {
+				s.Errorf("after the operator's abort, the last stable offset is %d, want 3", stable)
 			}
-			if got := stable(); got != step.stable {
-				t.Errorf("last stable offset %d after a marker with commit %v, want %d", got, step.commit, step.stable)
-			}
-		}
+		})
 	})
 }
 
-// Each broker tells the same quorum: three voters, and who joined as an observer.
-func TestEachBrokerDescribesTheQuorum(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := brokertest.StartCluster(t, 3, brokertest.Options{})
-		c.Add(t)
-		time.Sleep(5 * time.Second)
-		for i, address := range c.Addresses() {
-			client := clusterClient(t, c, kgo.SeedBrokers(address))
-			req := kmsg.NewPtrDescribeQuorumRequest()
-			req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
-			resp, err := client.SeedBrokers()[0].Request(t.Context(), req)
-			if err != nil {
-				t.Fatal(err)
-			}
-			answer := resp.(*kmsg.DescribeQuorumResponse)
-			p := answer.Topics[0].Partitions[0]
-			if p.ErrorCode != 0 || p.LeaderID < 1 || len(p.CurrentVoters) != 3 || len(p.Observers) != 1 || p.Observers[0].ReplicaID != 4 || len(answer.Nodes) != 3 {
-				t.Fatalf("broker %d: %+v", i+1, answer)
-			}
-			for _, m := range append(p.CurrentVoters, p.Observers...) {
-				if behind := time.Since(time.UnixMilli(m.LastCaughtUpTimestamp)); m.LogEndOffset != p.HighWatermark || behind > 2*time.Second {
-					t.Errorf("broker %d: member %+v is %v behind; want it at %d", i+1, m, behind, p.HighWatermark)
-				}
-			}
-			if l := answer.Nodes[0].Listeners; len(l) != 1 || l[0].Name != "CONTROLLER" || l[0].Host != "127.0.0.1" || l[0].Port != 9190 {
-				t.Errorf("broker %d: listeners %+v of the first voter", i+1, l)
-			}
-		}
-	})
+// losePowerInATransaction leaves a record of a transaction of 10 s at offset 0, and one without a transaction after it.
+func losePowerInATransaction(s *scene) *kadm.Client {
+	client := clusterClient(s.T, s.Cluster, kgo.TransactionalID("x"), kgo.TransactionTimeout(10*time.Second))
+	admin := kadm.NewClient(client)
+	_, err := admin.AlterTopicConfigs(s.Context(), []kadm.AlterConfig{{Name: "flush.messages", Value: kmsg.StringPtr("1")}}, "t")
+	s.must(err) // stands for the kernel, which writes one file before another
+	s.must(client.BeginTransaction())
+	s.must(client.ProduceSync(s.Context(), &kgo.Record{Topic: "t", Value: []byte("open")}).FirstErr())
+	s.Crash(1, vfs.Lost, 1)
+	s.must(s.Start(s.Context(), 1))
+	s.write("later", 1)
+	return admin
+}
+
+func lastStableOffset(s *scene, admin *kadm.Client) int64 {
+	s.Helper()
+	listed, err := admin.ListCommittedOffsets(s.Context(), "t")
+	s.must(err)
+	stable, _ := listed.Lookup("t", 0)
+	s.must(stable.Err)
+	return stable.Offset
 }

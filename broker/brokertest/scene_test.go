@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -31,8 +32,14 @@ type scene struct {
 
 // inScene starts a cluster, creates the topic on the given replicas, and runs test in virtual time.
 func inScene(t *testing.T, brokers int, replicas []int32, test func(s *scene)) {
+	inSceneWith(t, nil, brokers, replicas, test)
+}
+
+// inSceneWith is inScene with further settings for the brokers.
+func inSceneWith(t *testing.T, settings map[string]string, brokers int, replicas []int32, test func(s *scene)) {
 	synctest.Test(t, func(t *testing.T) {
 		options := brokertest.Options{Properties: map[string]string{"auto.leader.rebalance.enable": "false"}}
+		maps.Copy(options.Properties, settings)
 		if !testing.Verbose() {
 			options.Logger = slog.New(slog.DiscardHandler)
 		}
@@ -63,7 +70,8 @@ func (s *scene) must(err error) {
 func (s *scene) create(node int32, name string, replicas ...int32) kadm.TopicID {
 	s.Helper()
 	req, topic := kmsg.NewPtrCreateTopicsRequest(), kmsg.NewCreateTopicsRequestTopic()
-	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, -1, -1
+	topic.Topic = name
+	topic.NumPartitions, topic.ReplicationFactor = -1, -1
 	topic.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}}
 	req.Topics, req.TimeoutMillis = append(req.Topics, topic), 8000
 	resp, err := s.ask(node, req)
@@ -78,8 +86,10 @@ func (s *scene) produce(node int32, value string) error {
 	b := record.NewBuilder(s.as)
 	b.Append(record.Record{Timestamp: time.Now().UnixMilli(), Value: []byte(value)})
 	req, topic := kmsg.NewPtrProduceRequest(), kmsg.NewProduceRequestTopic()
-	topic.Topic, topic.TopicID, topic.Partitions = "t", s.id, []kmsg.ProduceRequestTopicPartition{{Records: b.Build()}}
-	req.Acks, req.TimeoutMillis, req.Topics = -1, 1000, append(req.Topics, topic)
+	topic.Topic, topic.TopicID = "t", s.id
+	topic.Partitions = []kmsg.ProduceRequestTopicPartition{{Records: b.Build()}}
+	req.Acks, req.TimeoutMillis = -1, 1000
+	req.Topics = append(req.Topics, topic)
 	resp, err := s.ask(node, req)
 	if err != nil {
 		return err
@@ -115,9 +125,11 @@ func (s *scene) write(value string, nodes ...int32) int32 {
 
 // read returns the records that a broker serves from an offset on.
 func (s *scene) read(node int32, from int64) (held []string, err error) {
-	req, topic, p := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopic(), kmsg.NewFetchRequestTopicPartition()
+	req, topic := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopic()
+	p := kmsg.NewFetchRequestTopicPartition()
 	p.PartitionMaxBytes, p.FetchOffset = 1<<20, from
-	topic.Topic, topic.TopicID, topic.Partitions = "t", s.id, append(topic.Partitions, p)
+	topic.Topic, topic.TopicID = "t", s.id
+	topic.Partitions = append(topic.Partitions, p)
 	req.MaxBytes, req.Topics = 1<<20, append(req.Topics, topic)
 	resp, err := s.ask(node, req)
 	if err != nil {
