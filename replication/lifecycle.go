@@ -78,7 +78,9 @@ func (p *Partition) openGroup() (*group, error) {
 }
 
 func (p *Partition) openLog() (*log.Log, error) {
-	l, err := log.Open(p.dir, *p.config.Load(), log.Options{FS: p.node.cfg.FS, Logger: p.logger, RewriteUnsynced: p.rewriteUnsynced})
+	l, err := log.Open(p.dir, *p.config.Load(), log.Options{
+		FS: p.node.cfg.FS, Logger: p.logger, RewriteUnsynced: p.rewriteUnsynced, IsOnlyMember: p.isOnlyMemberOf,
+	})
 	if err != nil {
 		return nil, fmt.Errorf("open log of %v: %w", p.id, err)
 	}
@@ -87,6 +89,17 @@ func (p *Partition) openLog() (*log.Log, error) {
 		p.lostEntries = true
 	}
 	return l, nil
+}
+
+// isOnlyMemberOf reports whether a stored configuration certainly makes this replica the only member of its group.
+// It is not certain while the replica copies a log, whose members may be those of long ago.
+func (p *Partition) isOnlyMemberOf(configuration []byte) bool {
+	members, err := decodeMembers(configuration)
+	if err != nil || len(members.Servers) != 1 || !onlyVoter(members, p.node.cfg.NodeID) {
+		return false
+	}
+	v, err := p.node.slots.openSlot(p.id)
+	return err == nil && !v.value.catchingUp
 }
 
 // checkTerm compares the saved term with the log. A term is saved before an entry of it is
