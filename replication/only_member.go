@@ -73,12 +73,15 @@ func (o *proposer) refuseRound(r *round) {
 func (m *stateMachine) applyStored(logs []*raft.Log) error {
 	last := logs[len(logs)-1].Index
 	raise(&m.g.store.applied, last)
-	m.noteApplied(m.g.partition.node.cfg.noteAppliedEvery)
 	started, err := m.applyLogStarts(logs, m.g.log.EndOffset())
+	if err != nil {
+		return err
+	}
 	if started {
 		m.g.partition.proposer.raiseApplied(last)
 	}
-	return err
+	m.noteApplied(m.g.partition.node.cfg.noteAppliedEvery) // last: the next start skips what is noted
+	return nil
 }
 
 // raiseApplied has those answered that wait for a log start.
