@@ -6,7 +6,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
+	"os"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -42,9 +44,14 @@ type outcome struct {
 func simulate(t *testing.T, p plan) *outcome {
 	t.Helper()
 	o := &outcome{plan: p, counts: counts{}}
+	var out io.Writer = &o.log
+	if *oneSeed != 0 { // at once, because a broker that panics ends the process
+		fmt.Println(p)
+		out = io.MultiWriter(out, os.Stdout)
+	}
 	defer time.AfterFunc(frozenTime, o.reportFrozen).Stop()
 	synctest.Test(t, func(t *testing.T) {
-		logger := slog.New(slog.NewTextHandler(&o.log, &slog.HandlerOptions{Level: logLevel}))
+		logger := slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: logLevel}))
 		n := newNemesis(t, p, logger, o.counts)
 		defer n.operator.close()
 		o.anomalies = n.play(t.Context())

@@ -33,9 +33,6 @@ func TestSimulation(t *testing.T) {
 	total, began := counts{}, time.Now()
 	n := eachSeed(t, func(t *testing.T, o *outcome) {
 		total.add(o.counts)
-		if *oneSeed != 0 {
-			t.Logf("%v\n%s", o.plan, o.log.bytes())
-		}
 		o.report(t)
 	})
 	fmt.Printf("%d seeds in %v:%v\n", n, time.Since(began).Round(time.Millisecond), total)
