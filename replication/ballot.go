@@ -9,9 +9,10 @@ import (
 // them. It could then follow an older leader while its vote elects a new one (Michael et al.,
 // "Recovering Shared Objects Without Stable Storage").
 //
-// So a candidate asks each voter again once a majority has granted its vote, and gives Raft
-// the second response. By then a majority has stored the term, and a voter that forgets later
-// learns it. With up to three voters, the first vote already completes the majority.
+// So once a majority has granted its vote, the candidate asks these voters whether they still
+// remember it, and gives Raft the second responses. By then a majority has stored the term, and a
+// voter that forgets later learns it. The second request claims an empty log, for which Raft only
+// repeats a vote that it has stored. With up to three voters, the first vote completes the majority.
 
 // A ballot counts the first responses to the vote requests of one term. campaign.mu guards it.
 type ballot struct {
@@ -43,10 +44,11 @@ func (b *ballot) decideLocked() {
 	}
 }
 
-// count records a first response.
-func (c *campaign) count(b *ballot, granted bool) {
+// count records a first response, and reports whether it is a vote of the first majority.
+func (c *campaign) count(b *ballot, granted bool) (counts bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	counts = granted && !b.closed
 	b.outstanding--
 	if granted {
 		b.needed--
@@ -54,6 +56,7 @@ func (c *campaign) count(b *ballot, granted bool) {
 	if b.needed <= 0 || b.needed > b.outstanding {
 		b.decideLocked()
 	}
+	return counts
 }
 
 // hasMajority reports whether a majority has granted its vote.
@@ -78,11 +81,11 @@ func (t *groupTransport) RequestVote(
 		return errTermOver
 	}
 	err := t.askForVote(id, args, resp)
-	t.campaign.count(b, resp.Granted)
-	if !resp.Granted {
+	counts := t.campaign.count(b, resp.Granted)
+	resp.Granted = false
+	if !counts {
 		return err
 	}
-	resp.Granted = false
 	select {
 	case <-b.decided:
 	case <-t.stop:
@@ -91,7 +94,14 @@ func (t *groupTransport) RequestVote(
 	if !t.campaign.hasMajority(b) {
 		return nil
 	}
-	return t.askForVote(id, args, resp)
+	again := *args
+	again.LastLogIndex, again.LastLogTerm = 0, 0
+	return t.askForVote(id, &again, resp)
+}
+
+// isRepeatedVote reports whether a request can only be granted as a vote that this replica has stored.
+func (t *groupTransport) isRepeatedVote(r *raft.RequestVoteRequest) bool {
+	return r.LastLogIndex == 0 && t.store.log.LastIndex() > 0
 }
 
 // askForVote sends one vote request. It changes resp only if there is a response.

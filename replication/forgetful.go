@@ -134,8 +134,14 @@ func (t *groupTransport) nextTerm() uint64 { return max(t.term(), t.newestTerm.L
 // it is called before the response, so a leader that sees a follower caught up can count on
 // its vote.
 func (t *groupTransport) readmitIfCaughtUp() {
-	r := t.forgetful.Load()
-	if r == nil || !r.isCaughtUp(lastPosition(t.store.log)) || t.store.failed.Load() || !t.background.begin() {
+	if r := t.forgetful.Load(); r != nil && r.isCaughtUp(lastPosition(t.store.log)) {
+		t.becomeIntact()
+	}
+}
+
+// becomeIntact ends the rule for a replica that has caught up, or has won an election.
+func (t *groupTransport) becomeIntact() {
+	if t.forgetful.Load() == nil || t.store.failed.Load() || !t.background.begin() {
 		return
 	}
 	defer t.background.done()

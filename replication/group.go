@@ -155,7 +155,7 @@ func appendVoters(l *log.Log, term uint64, voters []int32) error {
 }
 
 // observe follows Raft's changes of state. Raft calls it from the goroutine that makes the
-// change, so it never blocks.
+// change, so it never waits for Raft.
 func (g *group) observe(o *raft.Observation) bool {
 	if g.stopped.Load() {
 		return false
@@ -186,6 +186,7 @@ func (g *group) observe(o *raft.Observation) bool {
 // proposed; once it is committed, the leader is ready.
 func (g *group) startLeaderTerm() {
 	term := g.raft.CurrentTerm()
+	g.transport.becomeIntact() // before its first entry: after a crash, the most complete log must not seem half copied
 	g.transport.resetFollowers()
 	g.partition.proposer.becomeLeader(&leaderTerm{group: g, term: term})
 	if g.store.isOnlyVoter.Load() {

@@ -1,0 +1,90 @@
+package replication
+
+import (
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/oncelog/oncelog/log/vfs"
+)
+
+// The first leader of the metadata is killed at each write of its election.
+func TestFirstLeaderMayBeKilledAtAnyWrite(t *testing.T) {
+	for writes := range 14 {
+		t.Run(fmt.Sprint(writes), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t, 1, Config{}, 1, 2, 3)
+				c.spec.Sync, c.spec.Existed = true, true
+				for _, id := range c.members {
+					if err := c.start(id); err != nil {
+						t.Fatal(err)
+					}
+					defer c.stop(id)
+				}
+				time.Sleep(2 * time.Second)
+				c.mem[1].CrashAfter(writes, 1)
+				c.campaign(1)
+				time.Sleep(50 * time.Millisecond)
+				c.reboot(1, vfs.Killed, false)
+				time.Sleep(5 * time.Second)
+				for range 3 {
+					if c.wins(1) || c.wins(2) || c.wins(3) {
+						return
+					}
+				}
+				p := c.partition(1)
+				t.Errorf("all founders run and none can lead; node 1: %+v", p.replicaStatus(p.group.Load()))
+			})
+		})
+	}
+}
+
+// Nodes 3 and 4 lose their disks one after the other, each after a vote for node 2.
+func TestTwoForgottenVotesElectNoLeader(t *testing.T) {
+	ledBy1(t, false, []int32{1, 2, 3, 4, 5}, func(t *testing.T, c *cluster) {
+		first4, second3 := make(chan struct{}), make(chan struct{})
+		var to3, to4 atomic.Int32
+		c.letPass(func(from, to int32, req any) bool {
+			if _, vote := req.(*raft.RequestVoteRequest); vote {
+				if to == 4 && to4.Add(1) == 1 {
+					<-first4
+				}
+				if to == 3 && to3.Add(1) == 2 {
+					<-second3
+				}
+				return to == 3 || to == 4
+			}
+			return from == 1 && to != 2 && to != 4
+		})
+		replace := func(id int32) {
+			c.setCut(id, 2, true)
+			c.reboot(id, vfs.Killed, true)
+			c.partition(1).node.peerConnected(id)
+			began := time.Now()
+			for c.partition(id).isStillForgetful() && time.Since(began) < time.Minute {
+				time.Sleep(10 * time.Millisecond)
+			}
+			c.setCut(id, 2, false)
+		}
+		c.campaign(2)
+		time.Sleep(10 * time.Millisecond)
+		replace(3)
+		close(first4)
+		time.Sleep(10 * time.Millisecond)
+		c.letPass(func(from, to int32, _ any) bool { return from == 1 && to != 2 && to != 3 })
+		replace(4)
+		_, err := c.partition(1).Append(within(3*time.Second), Append{Batch: plainBatch(1), Acks: -1}) // on 1, 4 and 5
+		close(second3)
+		time.Sleep(time.Second)
+		if err != nil {
+			t.Fatalf("node 1 acknowledges nothing: %v", err)
+		}
+		if c.partition(2).isElected() {
+			t.Errorf("node 2 is elected and ends at %d; node 1 has acknowledged offset 0", c.partition(2).EndOffset())
+		}
+	})
+}
