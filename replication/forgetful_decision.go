@@ -29,8 +29,8 @@ type quorumKind uint8
 const (
 	// noQuorum: a replica that has not responded may know a later term or hold a longer log.
 	noQuorum quorumKind = iota
-	// intactMajority: the intact voters that responded are a majority without this replica.
-	// One of them was part of every majority that this replica was part of.
+	// intactMajority: a majority of the other voters is intact and has responded. One of them was
+	// part of every majority that this replica was part of.
 	intactMajority
 	// allVoters: too few voters are intact, but all have responded.
 	allVoters
@@ -63,6 +63,7 @@ func (q *groupStatus) decideReadmission(self int32, replicas []int32) readmissio
 	d := readmissionDecision{term: q.own.term}
 	var best replicaStatus
 	responded, intact := 0, 0
+	awaited := voters
 	for _, node := range voters {
 		w, ok := all[node]
 		if !ok {
@@ -72,13 +73,16 @@ func (q *groupStatus) decideReadmission(self int32, replicas []int32) readmissio
 		if !w.forgetful {
 			intact++
 		}
+		if w.beganEmpty { // it may have lost a change of members that only a new replica has
+			awaited = union(voters, replicas)
+		}
 		d.term = max(d.term, w.term)
 		if order := w.position().compare(best.position()); order > 0 || order == 0 && !w.copying {
 			best = w
 		}
 	}
 	d.best, d.mayBeLost = best.position(), responded-intact > len(voters)/2
-	d.missing = slices.DeleteFunc(union(voters, replicas), func(node int32) bool { return all[node].open })
+	d.missing = slices.DeleteFunc(slices.Clone(awaited), func(node int32) bool { return all[node].open })
 	leader, led := leaderAmong(all, d.term)
 	if led {
 		d.term, d.end = leader.term, leader.lastIndex
@@ -86,6 +90,8 @@ func (q *groupStatus) decideReadmission(self int32, replicas []int32) readmissio
 	switch {
 	case intact > len(voters)/2 || led && leader.short: // a leader of an earlier release does not name the voters
 		d.quorum = intactMajority
+	case 2*intact == len(voters) && led && leader.settled && slices.Contains(voters, self):
+		d.quorum = intactMajority // half could miss a majority of the next or the previous voters, but this leader rules those out
 	case best.lastIndex == 0 || best.copying: // a half-copied log names the voters of long ago
 	case len(d.missing) == 0:
 		d.quorum = allVoters

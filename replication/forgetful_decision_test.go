@@ -25,7 +25,8 @@ func TestDecideReadmission(t *testing.T) {
 	offline := with(intact(4, 9, three...), func(w *replicaStatus) { w.offline = true })
 	halfCopied := with(forgetful(intact(4, 9, 2)), func(w *replicaStatus) { w.copying = true })
 	earlier := with(leads(2, intact(4, 9)), func(w *replicaStatus) { w.short = true })
-	empty := forgetful(intact(1, 1, three...))
+	empty := with(forgetful(intact(1, 1, three...)), func(w *replicaStatus) { w.beganEmpty = true })
+	settled := with(leads(2, intact(4, 9, 1, 2)), func(w *replicaStatus) { w.settled = true })
 	for _, c := range []struct {
 		name      string
 		replicas  []int32
@@ -44,6 +45,8 @@ func TestDecideReadmission(t *testing.T) {
 		{"the most complete log names the voters", three, replies{2: intact(4, 9, 2, 4, 5), 3: intact(4, 7, three...)}, noQuorum, 4, 0},
 		{"two voters", []int32{1, 2}, replies{2: intact(4, 9, 1, 2)}, allVoters, 4, 0},
 		{"two voters that may have become three", three, replies{2: intact(4, 9, 1, 2)}, noQuorum, 4, 0},
+		{"two voters whose leader has changed nothing", three, replies{2: settled}, intactMajority, 4, 9},
+		{"two voters whose leader is changing them", three, replies{2: leads(2, intact(4, 9, 1, 2))}, noQuorum, 4, 9},
 		{"a new replica of a single voter", []int32{2, 1}, replies{2: leads(2, intact(4, 9, 2))}, intactMajority, 4, 9},
 		{"a half-copied log never wins", []int32{1, 2}, replies{2: halfCopied}, noQuorum, 4, 0},
 		{"empty replicas wait for the third", three, replies{2: empty}, noQuorum, 1, 0},
@@ -84,6 +87,7 @@ func TestReplicaStatusEncoding(t *testing.T) {
 	}
 	full := replicaStatus{
 		open: true, canVote: true, ready: true, forgetful: true, offline: true, copying: true, stranger: true,
+		beganEmpty: true, settled: true,
 		leader: 3, epoch: 7, lastTerm: 6, lastIndex: 1 << 50, term: 8, generation: 2, voters: []int32{3, 1},
 	}
 	long := encodeStatuses([]replicaStatus{notOpen, full}, true)

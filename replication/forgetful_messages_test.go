@@ -304,3 +304,27 @@ func TestGrownGroupKeepsItsMembersAfterAPowerFailure(t *testing.T) {
 		}
 	})
 }
+
+// Node 3 is the target of a move, is down, and has never been a member. The two voters do not need it.
+func TestVotersDoNotWaitForTheTargetOfAMove(t *testing.T) {
+	for name, forget := range map[string]func(c *cluster){
+		"the follower gets a new disk": func(c *cluster) { c.reboot(2, vfs.Killed, true) },
+		"both lose power": func(c *cluster) {
+			c.reboot(1, vfs.Lost, false)
+			c.reboot(2, vfs.Lost, false)
+			time.Sleep(time.Second)
+			c.elect(1)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ledBy1(t, false, []int32{1, 2}, func(t *testing.T, c *cluster) {
+				c.spec.Replicas = []int32{1, 3, 2}
+				c.partition(1).SetPreferred(c.spec.Replicas)
+				forget(c)
+				if _, err := c.partition(1).Append(within(30*time.Second), Append{Batch: plainBatch(1), Acks: -1}); err != nil {
+					t.Error(err)
+				}
+			})
+		})
+	}
+}

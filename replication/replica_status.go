@@ -26,6 +26,8 @@ type replicaStatus struct {
 	short      bool
 	offline    bool    // its disk has failed
 	copying    bool    // its log began empty and has not caught up, so its voters may be outdated
+	beganEmpty bool    // likewise, but its voters may be current. Otherwise it has every change of members that it ever stored
+	settled    bool    // it leads, and its list of voters is committed
 	stranger   bool    // its log does not list the asking node as a member
 	term       uint64  // Raft's current term; in the short form, the highest one that the other fields show
 	generation uint32  // see Recovery
@@ -106,9 +108,14 @@ func (n *Node) queryVoters(ctx context.Context, groups []*Partition) []*groupSta
 }
 
 // addReply records a node's response. A replica of another generation is not part of this group.
+// A leader whose term is older than an entry here has been replaced, although it may never hear
+// of that from the voters that it knows.
 func (q *groupStatus) addReply(node int32, w replicaStatus) {
 	if w.open && !w.short && w.generation != q.own.generation {
 		w = notOpen
+	}
+	if w.leader == node && w.term < q.own.lastTerm {
+		w.leader, w.ready = -1, false
 	}
 	q.replies[node] = w
 }
@@ -213,7 +220,9 @@ func (p *Partition) replicaStatus(g *group) replicaStatus {
 		voters:     votersOf(g.raft.GetConfiguration().Configuration()),
 	}
 	// A partition whose voters have changed is opened with Spec.Joins. The voters of the metadata may change without that.
-	w.copying = g.store.catchingUp.Load() && (g.joined || p.replicas() == nil && (at.term > 1 || len(w.voters) == 1))
+	w.beganEmpty = g.store.catchingUp.Load()
+	w.settled = l.Ready && g.store.membersIndex.Load() <= g.raft.CommitIndex()
+	w.copying = w.beganEmpty && (g.joined || p.replicas() == nil && (at.term > 1 || len(w.voters) == 1))
 	switch {
 	case elected == w.term:
 		w.leader = self

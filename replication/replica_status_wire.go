@@ -31,11 +31,19 @@ const (
 	statusReady
 	statusCanVote
 	statusForgetful
-	statusOffline
+)
+
+// The further flags of the long form.
+const (
+	statusOffline = 1 << iota
 	statusCopying
 	statusStranger
-	statusLongForm // only in the byte that begins a long response
+	statusBeganEmpty
+	statusSettled
 )
+
+// statusLongForm is the byte that begins a long response. The flags that begin a short one never have this value.
+const statusLongForm = 1 << 7
 
 // A statusQuery asks a node for the status of its replicas.
 type statusQuery struct {
@@ -84,14 +92,13 @@ func encodeStatuses(statuses []replicaStatus, long bool) []byte {
 	for _, w := range statuses {
 		flags := flagIf(w.open, statusOpen) | flagIf(w.ready, statusReady) | flagIf(w.canVote, statusCanVote) |
 			flagIf(w.forgetful, statusForgetful)
-		if long {
-			flags |= flagIf(w.offline, statusOffline) | flagIf(w.copying, statusCopying) | flagIf(w.stranger, statusStranger)
-		}
 		b = be.AppendUint32(be.AppendUint32(append(b, flags), uint32(w.leader)), uint32(w.epoch))
 		b = be.AppendUint64(be.AppendUint64(b, w.lastTerm), w.lastIndex)
 		if !long {
 			continue
 		}
+		b = append(b, flagIf(w.offline, statusOffline)|flagIf(w.copying, statusCopying)|flagIf(w.stranger, statusStranger)|
+			flagIf(w.beganEmpty, statusBeganEmpty)|flagIf(w.settled, statusSettled))
 		b = be.AppendUint32(be.AppendUint64(b, w.term), w.generation)
 		b = be.AppendUint16(b, uint16(len(w.voters)))
 		for _, v := range w.voters {
@@ -127,9 +134,6 @@ func decodeStatus(r *kbin.Reader, long bool) replicaStatus {
 		ready:     flags&statusReady != 0,
 		canVote:   flags&statusCanVote != 0,
 		forgetful: flags&statusForgetful != 0,
-		offline:   flags&statusOffline != 0,
-		copying:   flags&statusCopying != 0,
-		stranger:  flags&statusStranger != 0,
 		short:     !long,
 		leader:    r.Int32(),
 		epoch:     r.Int32(),
@@ -141,6 +145,12 @@ func decodeStatus(r *kbin.Reader, long bool) replicaStatus {
 		w.forgetful = w.forgetful || !w.canVote
 		return w
 	}
+	flags = byte(r.Int8())
+	w.offline = flags&statusOffline != 0
+	w.copying = flags&statusCopying != 0
+	w.stranger = flags&statusStranger != 0
+	w.beganEmpty = flags&statusBeganEmpty != 0
+	w.settled = flags&statusSettled != 0
 	w.term = uint64(r.Int64())
 	w.generation = r.Uint32()
 	for n := r.Uint16(); n > 0 && r.Ok(); n-- {

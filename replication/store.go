@@ -83,6 +83,8 @@ type store struct {
 	catchingUp   atomic.Bool   // the members in the log may be those of long ago: see forgetful.go
 	applied      atomic.Uint64 // last index applied; only entries above it may be truncated
 
+	membersIndex atomic.Uint64 // of the newest change of members that was stored since Raft started
+
 	raftBehind atomic.Bool // entries were stored that Raft does not know of
 
 	writer   chan struct{} // holds a value while Raft's main goroutine or an append without Raft writes
@@ -288,6 +290,7 @@ func (s *store) noteStored(logs []*raft.Log) {
 	for i, l := range logs {
 		e := s.entries[i]
 		if l.Type == raft.LogConfiguration {
+			s.membersIndex.Store(l.Index)
 			s.setMembers(raft.DecodeConfiguration(l.Data))
 		}
 		if len(l.Extensions) != proposedMark {

@@ -129,3 +129,32 @@ func TestPowerFailureAtTheStartOfTheFirstMove(t *testing.T) {
 		})
 	}
 }
+
+// Both voters run, and the leader is intact. The target of a move is down and has never been a member.
+func TestPowerFailureDuringAMoveToADeadBroker(t *testing.T) {
+	inScene(t, 5, []int32{1, 2}, func(s *scene) {
+		s.write("a", 1)
+		s.must(s.Kill(3))
+		s.move(false, 1, 3)
+		time.Sleep(5 * time.Second)
+		s.Crash(2, vfs.Lost, 1)
+		s.must(s.Start(s.Context(), 2))
+		time.Sleep(2 * time.Minute)
+		s.write("b", 1, 2)
+	})
+}
+
+// The leader is cut off while the partition moves. When it returns, the voters that it knows have no replica any more, so they cannot
+// tell it of the newer term. It is needed for a majority all the same.
+func TestDeposedLeaderDoesNotDelayAnElection(t *testing.T) {
+	inScene(t, 5, []int32{1, 4, 5}, func(s *scene) {
+		s.write("on all", 1)
+		s.link(s.Network.Cut, 1)
+		s.write("without 1", 4, 5)
+		s.move(true, 3, 1, 2)
+		leader := s.write("after the move", 2, 3)
+		s.Crash(leader, vfs.Killed, 1)
+		s.link(s.Network.Heal, 1)
+		s.wantLeader(1, 5-leader)
+	})
+}
