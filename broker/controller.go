@@ -118,7 +118,7 @@ func (c *controller) continueReassignments(ctx context.Context, moving []placedP
 		case !p.record().Founded && served[state.Leader] <= p.record().Since: // it may not have founded the group yet
 		case !p.record().Founded:
 			found = append(found, cluster.GroupFound{Topic: p.topic.ID, Partition: p.partition})
-		case slices.ContainsFunc(p.record().Adding, func(node int32) bool { return served[node] <= p.record().Since }):
+		case slices.ContainsFunc(c.awaitedNodes(p.record()), func(node int32) bool { return served[node] <= p.record().Since }):
 		default:
 			moves[state.Leader] = append(moves[state.Leader], partitionMove{p.id(), p.record().Target()})
 			asked[state.Leader] = append(asked[state.Leader], p)
@@ -142,6 +142,15 @@ func (c *controller) continueReassignments(ctx context.Context, moving []placedP
 	if err := c.b.metadata.Moved(ctx, found); err != nil && !errors.Is(err, kerr.NotController) {
 		c.b.logger.Warn("could not store the end of reassignments, trying again", "partitions", len(found), "error", err)
 	}
+}
+
+// awaitedNodes returns the nodes that must have applied a move before its leader begins. After an unclean
+// election, the running replicas do not wait for those that are gone.
+func (c *controller) awaitedNodes(p *cluster.Partition) []int32 {
+	if p.Recovery != nil {
+		return c.b.heard(p.Adding)
+	}
+	return p.Adding
 }
 
 // metadataOffsets asks the nodes that are to get replicas up to which offset they have
@@ -179,7 +188,7 @@ func (b *Broker) changeLocalVoters(ctx context.Context, all []partitionMove) []p
 		if record == nil {
 			return fmt.Errorf("%v: node %d has no request for the voters %v, or a newer one: %w", m.ID, b.nodeID(), m.Voters, kerr.InvalidUpdateVersion)
 		}
-		if node, waits := awaitedByShrink(record, p.Voters(), p.InSync()); waits {
+		if node, waits := awaitedVoter(record, p.Voters(), p.InSync()); waits {
 			return fmt.Errorf("%v: the replica on node %d stays but is not in sync: %w", m.ID, node, replication.ErrMembers)
 		}
 		ctx, cancel := context.WithTimeout(ctx, moveTime/4)
@@ -196,23 +205,21 @@ func (b *Broker) currentMove(m partitionMove) *cluster.Partition {
 		return nil
 	}
 	p := &t.Partitions[m.ID.Partition]
-	if !p.Founded || !p.Moving() || !slices.Equal(p.Target(), m.Voters) {
+	if !p.Founded || !p.Moving() || p.Recovery != nil && p.Recovery.Survivor >= 0 || !slices.Equal(p.Target(), m.Voters) {
 		return nil
 	}
 	return p
 }
 
-// awaitedByShrink returns a voter that a move must wait for: a move that lowers the number of
-// replicas goes on only while all that stay are in sync.
+// awaitedVoter returns a voter that is not in sync and that a move must wait for: one that it
+// adds, or any that stays if it lowers the number of replicas.
 // Source: PartitionReassignmentReplicas.maybeCompleteReassignment.
-func awaitedByShrink(p *cluster.Partition, voters, inSync []int32) (node int32, waits bool) {
+func awaitedVoter(p *cluster.Partition, voters, inSync []int32) (node int32, waits bool) {
 	target := p.Target()
 	before := slices.DeleteFunc(slices.Clone(voters), func(node int32) bool { return slices.Contains(p.Adding, node) })
-	if len(before) <= len(target) {
-		return -1, false
-	}
-	for _, node := range before {
-		if slices.Contains(target, node) && !slices.Contains(inSync, node) {
+	shrinks := len(before) > len(target)
+	for _, node := range voters {
+		if slices.Contains(target, node) && !slices.Contains(inSync, node) && (shrinks || slices.Contains(p.Adding, node)) {
 			return node, true
 		}
 	}

@@ -34,12 +34,12 @@ func (b *Broker) remotePartitionStates(ctx context.Context, topics ...*topic) ma
 	found := map[replication.PartitionID]partitionState{}
 	for _, t := range topics {
 		for i := range t.partitions {
-			if t.isHere(i, b.nodeID()) {
+			if t.isHere(i, b.nodeID()) && !t.isOutsideGroup(i) {
 				continue
 			}
 			found[t.partitionID(i)] = partitionState{leader: -1, epoch: -1, replicas: t.Partitions[i].Replicas, inSync: []int32{}, offline: []int32{}}
 			for _, node := range replicaHolders(&t.Partitions[i]) {
-				if b.node.Hears(node) {
+				if node != b.nodeID() && b.node.Hears(node) {
 					asked[node] = append(asked[node], t.partitionID(i))
 					break
 				}
@@ -59,6 +59,13 @@ func (b *Broker) remotePartitionStates(ctx context.Context, topics ...*topic) ma
 		}
 	}
 	return found
+}
+
+// isOutsideGroup reports whether this node's replica of a moving partition knows no leader. It may
+// not have been added yet, or may have been removed already.
+func (t *topic) isOutsideGroup(partition int) bool {
+	p := t.partitions[partition]
+	return p != nil && t.Partitions[partition].Moving() && p.Leadership().Leader < 0
 }
 
 // replicaHolders lists the replicas. Those that are being added, or return after an

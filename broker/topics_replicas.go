@@ -186,7 +186,9 @@ func (t *topics) closeReplica(ctx context.Context, was *topic, partition int) {
 		return
 	}
 	t.resignCoordinator(was, partition)
-	if err := t.b.node.ClosePartition(ctx, p.ID()); err != nil {
+	over, cancel := context.WithCancel(ctx)
+	cancel() // appends under way would wait for a majority that is gone
+	if err := t.b.node.ClosePartition(over, p.ID()); err != nil {
 		t.b.logger.Warn("could not close an older replica", "topic", was.Name, "partition", partition, "error", err)
 	}
 }

@@ -44,7 +44,8 @@ func (b *Broker) silentMajority(p *cluster.Partition) bool {
 // leadersOf returned. If not, only its replicas' logs can tell (logInfosOf).
 func (b *Broker) seemsLed(p placedPartition, leaders map[replication.PartitionID]peerState) bool {
 	s, led := leaders[p.id()]
-	return led && b.node.Hears(s.Leader) && len(b.heard(s.InSync)) > len(p.record().Voted())/2
+	fewestVoters := min(len(p.record().Voted()), len(p.record().Replicas)-len(p.record().Adding))
+	return led && b.node.Hears(s.Leader) && len(b.heard(s.InSync)) > fewestVoters/2
 }
 
 // recoverLostMajorities starts an unclean recovery where a partition has had no leader for
@@ -80,7 +81,7 @@ func (c *controller) recoverLostMajorities(ctx context.Context) {
 			continue
 		}
 		silent[p.id()] = time.Now() // if it does not help, the next survivor has its time
-		if err := c.b.recoverUnclean(ctx, p); err != nil && !errors.Is(err, kerr.ElectionNotNeeded) {
+		if err := c.b.recoverUnclean(ctx, p, false); err != nil && !errors.Is(err, kerr.ElectionNotNeeded) {
 			c.b.logger.Warn("no unclean election", "topic", p.topic.Name, "partition", p.partition, "error", err)
 		}
 	}
@@ -98,12 +99,19 @@ func (c *controller) noteRecovered(ctx context.Context, p placedPartition, r clu
 	}
 }
 
-// recoverUnclean has a partition go on from one survivor's log.
+// recoverUnclean has a partition go on from one survivor's log. Only an operator's request can make it
+// begin empty while a replica that may have a log is down.
 //
 // Errors: ELECTION_NOT_NEEDED when it has a leader, ELIGIBLE_LEADERS_NOT_AVAILABLE
-// when no replica with a log is running, NOT_CONTROLLER.
-func (b *Broker) recoverUnclean(ctx context.Context, p placedPartition) error {
-	r, err := chooseSurvivor(p.record(), b.logInfosOf(ctx, p))
+// when no replica can continue or a running one has not responded, NOT_CONTROLLER.
+func (b *Broker) recoverUnclean(ctx context.Context, p placedPartition, requested bool) error {
+	logs := b.logInfosOf(ctx, p)
+	for _, node := range b.heard(p.record().Replicas) {
+		if _, responded := logs[node]; !responded { // its log would be discarded unseen
+			return refuse(kerr.EligibleLeadersNotAvailable, "broker %d is running but has not described its replica; try again", node)
+		}
+	}
+	r, err := chooseSurvivor(p.record(), logs, requested)
 	if err != nil {
 		return err
 	}
@@ -118,14 +126,20 @@ func (b *Broker) recoverUnclean(ctx context.Context, p placedPartition) error {
 
 // chooseSurvivor takes the newest log of those that are there: of the newest
 // generation, the highest term, the most entries; the preferred replica before
-// others. If every replica is running and none has a log, the partition begins empty.
+// others. If none of them has a log, the partition begins empty, but only if that is requested
+// or no replica is missing.
 //
 // Errors: ELECTION_NOT_NEEDED, ELIGIBLE_LEADERS_NOT_AVAILABLE.
-func chooseSurvivor(p *cluster.Partition, standings map[int32]replication.ReplicaLogInfo) (cluster.Recovery, error) {
+func chooseSurvivor(p *cluster.Partition, standings map[int32]replication.ReplicaLogInfo, requested bool) (cluster.Recovery, error) {
 	r := cluster.Recovery{Generation: p.Generation() + 1, Survivor: -1}
 	if p.Recovery != nil {
 		r.Term = p.Recovery.Term
 	}
+	isMissing := func(node int32) bool {
+		s, ok := standings[node]
+		return !ok || s.Offline
+	}
+	mayBeEmpty := requested || !slices.ContainsFunc(p.Replicas, isMissing)
 	var best replication.ReplicaLogInfo
 	for _, node := range p.Replicas {
 		s, ok := standings[node]
@@ -136,16 +150,10 @@ func chooseSurvivor(p *cluster.Partition, standings map[int32]replication.Replic
 			return r, kerr.ElectionNotNeeded
 		}
 		r.Term = max(r.Term, s.Term, s.LastTerm)
-		if s.LastIndex > 0 && !s.Offline && (r.Survivor < 0 || s.Compare(best) > 0) {
+		isBetter := r.Survivor < 0 || s.LastIndex > 0 && (best.LastIndex == 0 || s.Compare(best) > 0)
+		if isBetter && !s.Offline && (s.LastIndex > 0 || mayBeEmpty) {
 			r.Survivor, best = node, s
 		}
-	}
-	mayHaveLog := func(node int32) bool {
-		s, ok := standings[node]
-		return !ok || s.Offline || s.LastIndex > 0
-	}
-	if !slices.ContainsFunc(p.Replicas, mayHaveLog) {
-		r.Survivor = p.Replicas[0]
 	}
 	if r.Survivor < 0 {
 		return r, refuse(kerr.EligibleLeadersNotAvailable, "none of the replicas %v is running and has its data", p.Replicas)
@@ -154,15 +162,24 @@ func chooseSurvivor(p *cluster.Partition, standings map[int32]replication.Replic
 	return r, nil
 }
 
-// logInfosOf asks the nodes that hold a partition for the state of their logs.
+// logInfosOf asks the nodes that hold a partition for the state of their logs. If the leader has
+// responded, its word counts: its followers do not know that it has lost its majority.
 func (b *Broker) logInfosOf(ctx context.Context, p placedPartition) map[int32]replication.ReplicaLogInfo {
-	heard := b.heard(p.record().Replicas)
-	return askNodes(ctx, b, slices.Values(heard), "its replica", func(ctx context.Context, node int32) (replication.ReplicaLogInfo, error) {
+	known, hasLeader := b.leadersOf(ctx, []placedPartition{p})[p.id()]
+	heard := slices.Values(b.heard(p.record().Replicas))
+	logs := askNodes(ctx, b, heard, "its replica", func(ctx context.Context, node int32) (replication.ReplicaLogInfo, error) {
 		if node == b.nodeID() {
 			return b.localLogInfo(p.id()), nil
 		}
 		return askPeer[replication.PartitionID, replication.ReplicaLogInfo](ctx, b, node, peerStanding, p.id())
 	})
+	if leader, responded := logs[known.Leader]; hasLeader && responded && !leader.Led {
+		for node, s := range logs {
+			s.Led = s.Led && s.Term > uint64(known.Epoch)
+			logs[node] = s
+		}
+	}
+	return logs
 }
 
 // localLogInfo answers logInfosOf on another node.
@@ -190,7 +207,7 @@ func (b *Broker) electUnclean(ctx context.Context, partitions []placedPartition)
 		tasks.start(func() {
 			if !b.silentMajority(p.record()) && b.awaitCleanElection(ctx, p) {
 				each[i] = kerr.ElectionNotNeeded
-			} else if each[i] = b.recoverUnclean(ctx, p); each[i] == nil {
+			} else if each[i] = b.recoverUnclean(ctx, p, true); each[i] == nil {
 				each[i] = b.awaitLeader(ctx, p, p.record().Generation()+1)
 			}
 		})

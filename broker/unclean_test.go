@@ -28,10 +28,15 @@ func TestChooseSurvivor(t *testing.T) {
 		{"a log of the newest generation before a longer one", again, standings{2: {Generation: 1, LastTerm: 2000, LastIndex: 90}, 3: {Generation: 2, LastTerm: 5000, LastIndex: 10}},
 			cluster.Recovery{Generation: 3, Survivor: 3, Term: 6000}, nil},
 		{"a broken disk and an empty one", three, standings{1: {LastTerm: 6, LastIndex: 9, Offline: true}, 2: {Term: 9}}, cluster.Recovery{}, kerr.EligibleLeadersNotAvailable},
+		{"all run without a log", three, standings{1: {}, 2: {Term: 9}, 3: {}}, cluster.Recovery{Generation: 1, Survivor: 1, Term: 1009}, nil},
+		{
+			"an old log before none", again, standings{1: {Generation: 2}, 2: {Generation: 1, LastIndex: 9}, 3: {Generation: 2}},
+			cluster.Recovery{Generation: 3, Survivor: 2, Term: 6000}, nil,
+		},
 		{"nobody", three, nil, cluster.Recovery{}, kerr.EligibleLeadersNotAvailable},
 		{"one that hears its leader", three, standings{2: {LastTerm: 6, LastIndex: 9}, 3: {LastTerm: 6, LastIndex: 9, Led: true}}, cluster.Recovery{}, kerr.ElectionNotNeeded},
 	} {
-		got, err := chooseSurvivor(&c.p, c.s)
+		got, err := chooseSurvivor(&c.p, c.s, false)
 		if !errors.Is(err, c.err) || err == nil && got != c.want {
 			t.Errorf("%s: %+v, %v; want %+v, %v", c.name, got, err, c.want, c.err)
 		}

@@ -158,3 +158,16 @@ func TestDeposedLeaderDoesNotDelayAnElection(t *testing.T) {
 		s.wantLeader(1, 5-leader)
 	})
 }
+
+// Broker 2 is to get a replica, but the move waits for broker 3. Clients that ask broker 2 must still find the leader.
+func TestNewReplicaNamesTheLeaderBeforeItIsAMember(t *testing.T) {
+	inScene(t, 5, []int32{1}, func(s *scene) {
+		s.write("old", 1)
+		s.must(s.Kill(3))
+		s.move(false, 2, 3)
+		time.Sleep(5 * time.Second)
+		if leader := metadataOf(s.T, s.Cluster, 2).Topics["t"].Partitions[0].Leader; leader != 1 {
+			s.Errorf("broker 2 names the leader %d, want 1", leader)
+		}
+	})
+}

@@ -10,8 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
@@ -97,5 +99,81 @@ func TestUncleanElectionYieldsToACleanOne(t *testing.T) {
 			s.Errorf("an unclean election during a failover: %v, want ELECTION_NOT_NEEDED", err)
 		}
 		s.wantLeader(2, 3)
+	})
+}
+
+// The leader and one follower of four replicas are left. The follower still hears its leader, and a record waits for its commit.
+func TestUncleanElectionWhenAFencedLeaderHasAFollower(t *testing.T) {
+	inScene(t, 5, []int32{1, 2, 4, 5}, func(s *scene) {
+		s.write("on all", 1)
+		s.link(s.Network.Cut, 4)
+		s.link(s.Network.Cut, 5)
+		client := clusterClient(s.T, s.Cluster, kgo.ProduceRequestTimeout(time.Minute), kgo.DisableIdempotentWrite())
+		client.Produce(s.Context(), &kgo.Record{Topic: "t", Value: []byte("x")}, nil)
+		time.Sleep(5 * time.Second)
+		began := time.Now()
+		s.must(s.electUnclean())
+		s.write("after the election", 1)
+		if took := time.Since(began); took > 5*time.Second {
+			s.Errorf("the election took %v", took)
+		}
+	})
+}
+
+// One replica of a moved partition never returns, and the other has a new disk.
+func TestUncleanElectionWhenOnlyAnEmptyReplicaRuns(t *testing.T) {
+	inScene(t, 5, []int32{1, 2}, func(s *scene) {
+		s.write("a", 1)
+		s.move(true, 2, 3)
+		s.must(s.Stop(2))
+		s.Wipe(2)
+		s.must(s.Kill(3))
+		s.must(s.Start(s.Context(), 2))
+		time.Sleep(time.Minute)
+		s.must(s.electUnclean())
+		s.write("after the election", 2)
+	})
+}
+
+// The replica with the data runs, but needs 600 ms to respond.
+func TestUncleanElectionDiscardsNoLogUnseen(t *testing.T) {
+	inScene(t, 5, []int32{5, 4, 3}, func(s *scene) {
+		s.write("a", 5)
+		s.must(s.Kill(3))
+		s.must(s.Stop(4))
+		s.Wipe(4)
+		s.must(s.Start(s.Context(), 4))
+		s.restart(5)
+		slow := func(delay time.Duration) {
+			for node := range int32(4) {
+				s.Network.Slow(brokertest.HostName(5), brokertest.HostName(node+1), delay)
+			}
+		}
+		slow(600 * time.Millisecond)
+		time.Sleep(20 * time.Second)
+		if err := s.electUnclean(); !errors.Is(err, kerr.EligibleLeadersNotAvailable) {
+			s.Errorf("the election while broker 5 is slow: %v, want ELIGIBLE_LEADERS_NOT_AVAILABLE", err)
+		}
+		slow(0)
+		time.Sleep(5 * time.Second)
+		s.must(s.electUnclean())
+		s.judge()
+	})
+}
+
+// Broker 3 is gone for good. Broker 2 discards its log after the unclean election, and must get the survivor's.
+func TestRunningReplicaRejoinsAfterAnUncleanElection(t *testing.T) {
+	inScene(t, 5, []int32{1, 2, 3}, func(s *scene) {
+		s.write("a", 1)
+		s.must(s.Kill(3))
+		s.Crash(2, vfs.Lost, 1)
+		s.must(s.Start(s.Context(), 2))
+		time.Sleep(10 * time.Second)
+		s.must(s.electUnclean())
+		time.Sleep(2 * time.Minute)
+		s.write("b", 1)
+		if isr := metadataOf(s.T, s.Cluster, 1).Topics["t"].Partitions[0].ISR; len(isr) != 2 {
+			s.Errorf("in sync are %v, want [1 2]", isr)
+		}
 	})
 }
