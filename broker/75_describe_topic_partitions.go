@@ -116,8 +116,16 @@ func (b *Broker) describePartitions(ctx context.Context, permissions *clientPerm
 	answer = kmsg.NewDescribeTopicPartitionsResponseTopic()
 	answer.Topic, answer.TopicID, answer.IsInternal, answer.AuthorizedOperations = &t.Name, t.ID, t.Internal, permissions.operations(acl.Topic, t.Name)
 	elsewhere := b.remotePartitionStates(ctx, t)
-	for next = first; next < min(len(t.partitions), first+count); next++ {
+	var described []placedPartition
+	for i := first; i < min(len(t.partitions), first+count); i++ {
+		described = append(described, placedPartition{t.Topic, int32(i)})
+	}
+	leaders := b.leadersOf(ctx, described) // only they know which replicas are in sync
+	for next = first; next < first+len(described); next++ {
 		state := b.stateOf(t, next, elsewhere)
+		if led, ok := leaders[t.partitionID(next)]; ok && led.Leader == state.leader {
+			state.inSync = led.InSync
+		}
 		one := protocol.Append(&answer.Partitions)
 		one.Partition, one.LeaderID, one.LeaderEpoch = int32(next), state.leader, state.epoch
 		one.Replicas, one.ISR, one.OfflineReplicas = state.replicas, state.inSync, state.offline

@@ -252,6 +252,9 @@ func (b *Broker) inSync(t *topic, partition int) []int32 {
 	if p != nil && p.Leadership().Ready {
 		return p.InSync()
 	}
+	if p != nil && p.Leadership().Stranded {
+		return []int32{b.nodeID()}
+	}
 	return b.heard(t.Partitions[partition].Replicas)
 }
 

@@ -3,9 +3,12 @@ package brokertest_test
 import (
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/log/vfs"
@@ -110,5 +113,22 @@ func TestPowerFailureWaitsForTheCompleteLog(t *testing.T) {
 		both.Wait()
 		time.Sleep(10 * time.Second)
 		s.judge()
+	})
+}
+
+// Broker 2 runs but cannot write its replica. kafka-topics --describe must show that, whichever broker it asks.
+func TestEveryBrokerDescribesTheLeadersInSyncReplicas(t *testing.T) {
+	inScene(t, 3, []int32{1, 2, 3}, func(s *scene) {
+		s.Faults(2).SetRules(vfs.Rule{Op: vfs.OpWrite, Pattern: "*.log", Error: vfs.ENOSPC})
+		s.write("without 2", 1)
+		time.Sleep(time.Minute)
+		req := kmsg.NewPtrDescribeTopicPartitionsRequest()
+		req.Topics = []kmsg.DescribeTopicPartitionsRequestTopic{{Topic: "t"}}
+		resp, err := s.ask(3, req)
+		s.must(err)
+		if isr := resp.(*kmsg.DescribeTopicPartitionsResponse).Topics[0].Partitions[0].ISR; !slices.Equal(isr, []int32{1, 3}) {
+			s.Errorf("broker 3 says that %v are in sync, want [1 3]", isr)
+		}
+		s.Faults(2).SetRules()
 	})
 }

@@ -53,6 +53,8 @@ type clusterStatus struct {
 	Quorum          string   `json:"quorum_error,omitempty"`
 	Leaderless      []string `json:"without_leader"`
 	UnderReplicated []string `json:"under_replicated"`
+	// Silent lists the brokers that did not respond to this command. Their replicas count as not in sync.
+	Silent []int32 `json:"not_responding,omitempty"`
 
 	replicas map[int32]int // by broker
 }
@@ -159,10 +161,12 @@ func askStatus(ctx context.Context, client *kgo.Client) (clusterStatus, error) {
 	if err != nil {
 		return clusterStatus{}, err
 	}
+	silent := confirmPartitions(ctx, client, meta)
 	status, err := statusOf(meta)
 	if err != nil {
 		return status, err
 	}
+	status.Silent = silent
 	quorum, unknown := describeQuorum(ctx, client)
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.IncludeFencedBrokers, req.EndpointType = true, 1
@@ -199,6 +203,9 @@ func (a *app) printStatus(s clusterStatus) error {
 	}
 	_, err := fmt.Fprintf(a.out, "\ncluster %s, %d partitions\nwithout leader: %s\nunder-replicated: %s\n",
 		s.ClusterID, s.Partitions, someOf(s.Leaderless), someOf(s.UnderReplicated))
+	if err == nil && len(s.Silent) > 0 {
+		_, err = fmt.Fprintf(a.out, "brokers %v did not respond, so their partitions count as under-replicated\n", s.Silent)
+	}
 	if err == nil && s.Quorum != "" {
 		_, err = fmt.Fprintf(a.out, "the quorum is unknown: %s\n", s.Quorum)
 	}

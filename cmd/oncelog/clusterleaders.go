@@ -1,0 +1,85 @@
+package main
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Only the leader of a partition knows which replicas are in sync; other brokers of oncelog list those that they can reach.
+// Operators decide by cluster status whether the next disk may be replaced, so it asks every broker.
+
+// A partitionName identifies a partition in Metadata responses.
+type partitionName struct {
+	topic     string
+	partition int32
+}
+
+// brokerViews contains each broker's view of the partitions. A broker that did not respond is missing.
+type brokerViews map[int32]map[partitionName]kmsg.MetadataResponseTopicPartition
+
+// askEachBroker requests the metadata of all topics from each broker concurrently.
+func askEachBroker(ctx context.Context, client *kgo.Client, brokers []int32) brokerViews {
+	var mu sync.Mutex
+	var requests sync.WaitGroup
+	views := brokerViews{}
+	for _, id := range brokers {
+		requests.Go(func() {
+			resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, client.Broker(int(id)))
+			if err != nil {
+				return // status lists the brokers that did not respond
+			}
+			view := map[partitionName]kmsg.MetadataResponseTopicPartition{}
+			for _, topic := range resp.Topics {
+				for _, p := range topic.Partitions {
+					if topic.Topic != nil {
+						view[partitionName{*topic.Topic, p.Partition}] = p
+					}
+				}
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			views[id] = view
+		})
+	}
+	requests.Wait()
+	return views
+}
+
+// confirmPartitions replaces the leaders and in-sync replicas in meta with confirmed ones, and returns the brokers that did not respond.
+// It asks twice: a leader learns that a replica has lost its data only when that replica's broker has started.
+func confirmPartitions(ctx context.Context, client *kgo.Client, meta kadm.Metadata) (silent []int32) {
+	first := askEachBroker(ctx, client, meta.Brokers.NodeIDs())
+	responded := slices.DeleteFunc(meta.Brokers.NodeIDs(), func(id int32) bool { return first[id] == nil })
+	second := askEachBroker(ctx, client, responded)
+	for _, topic := range meta.Topics {
+		for id, p := range topic.Partitions {
+			topic.Partitions[id] = confirmPartition(p, first, second)
+		}
+	}
+	return slices.DeleteFunc(meta.Brokers.NodeIDs(), func(id int32) bool { return second[id] != nil })
+}
+
+// confirmPartition returns a partition as its leader describes it in the second round. A replica counts as in sync only if its own
+// broker knew a leader in the first round.
+func confirmPartition(p kadm.PartitionDetail, first, second brokerViews) kadm.PartitionDetail {
+	name := partitionName{p.Topic, p.Partition}
+	if second[p.Leader] != nil {
+		p.Leader = -1 // unless it confirms that below
+	}
+	p.ISR, p.LeaderEpoch = nil, -1
+	for _, id := range p.Replicas {
+		if own, ok := second[id][name]; ok && own.Leader == id && own.LeaderEpoch >= p.LeaderEpoch {
+			p.Leader, p.LeaderEpoch = id, own.LeaderEpoch
+			p.ISR = slices.DeleteFunc(slices.Clone(own.ISR), func(replica int32) bool {
+				seen, ok := first[replica][name]
+				return !ok || seen.Leader < 0
+			})
+		}
+	}
+	return p
+}
