@@ -57,9 +57,9 @@ type Options struct {
 	// RewriteUnsynced has everything written again that is not known to be on the disk, as after
 	// a process that may have been killed between a sync that failed and its mark.
 	RewriteUnsynced bool
-	// IsOnlyMember reports whether a configuration makes this replica the only member of its group, so that
-	// its offsets need not match another's. Open calls it only for a log that ends below its start. nil: never.
-	IsOnlyMember func(configuration []byte) bool
+	// OnlyMember is the configuration that makes this replica the only member of its group, so that its
+	// offsets need not match another's. It matters only for a log that ends below its start. "": none does.
+	OnlyMember string
 }
 
 // A Log is one replica of one topic partition.

@@ -39,7 +39,7 @@ func Open(dir string, cfg Config, opts Options) (*Log, error) {
 	err := l.recover(opts.RewriteUnsynced)
 	l.writer.give()
 	if err == nil {
-		err = l.repairStart(opts.IsOnlyMember)
+		err = l.repairStart(opts.OnlyMember)
 	}
 	if err != nil {
 		l.tasks.Wait()

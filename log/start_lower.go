@@ -12,7 +12,7 @@ import (
 // The only member of a group begins anew at the log start, as in Kafka (LogLoader.deleteSegmentsIfLogStartGreaterThanLogEnd).
 // Any other replica must keep the offsets of its leader. It lowers the log start to the log end, and raises it again when
 // it has copied the lost entries, among which is the one that raised it.
-func (l *Log) repairStart(isOnlyMember func(configuration []byte) bool) error {
+func (l *Log) repairStart(onlyMember string) error {
 	v := l.view.Load()
 	if v.start <= v.end() {
 		return nil
@@ -21,7 +21,7 @@ func (l *Log) repairStart(isOnlyMember func(configuration []byte) bool) error {
 	if err := l.newestConfiguration(&b, v.lastIndex()); err != nil {
 		return err
 	}
-	if isOnlyMember != nil && len(b.Configuration) > 0 && isOnlyMember(b.Configuration) {
+	if onlyMember != "" && string(b.Configuration) == onlyMember {
 		l.logger.Warn("the log ends below its start; it begins anew at the log start", "dir", l.dir, "log_start", v.start, "log_end", v.end())
 		b.Index, b.Term = v.lastIndex(), v.lastTerm
 		b.NextOffset = v.start

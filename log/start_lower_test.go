@@ -44,9 +44,11 @@ func endsBelowItsStart(t *testing.T, kept int64) (*vfs.Mem, []Entry) {
 // eachRepair calls check with the log as Open repairs it, also after every crash during the repair.
 func eachRepair(t *testing.T, disk *vfs.Mem, only bool, check func(t *testing.T, l *Log, reopen func() *Log)) {
 	open := func(disk *vfs.Mem) *Log {
-		l, err := Open(filepath.FromSlash(testDir), crashConfig, Options{FS: disk, IsOnlyMember: func(c []byte) bool {
-			return only && string(c) == "a"
-		}})
+		options := Options{FS: disk, OnlyMember: "b"}
+		if only {
+			options.OnlyMember = "a"
+		}
+		l, err := Open(filepath.FromSlash(testDir), crashConfig, options)
 		if err != nil {
 			t.Fatal(err)
 		}

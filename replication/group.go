@@ -147,11 +147,16 @@ func writeFirstConfiguration(l *log.Log, voters []int32) error { return appendVo
 
 // appendVoters appends an entry that makes these nodes the only members.
 func appendVoters(l *log.Log, term uint64, voters []int32) error {
+	return l.Append([]log.Entry{{Index: l.LastIndex() + 1, Term: term, Kind: log.KindConfiguration, Data: encodeVoters(voters)}})
+}
+
+// encodeVoters returns the stored form of a configuration with these voters and no observers.
+func encodeVoters(voters []int32) []byte {
 	var c raft.Configuration
 	for _, v := range voters {
 		c.Servers = append(c.Servers, raft.Server{Suffrage: raft.Voter, ID: serverID(v), Address: serverAddress(v)})
 	}
-	return l.Append([]log.Entry{{Index: l.LastIndex() + 1, Term: term, Kind: log.KindConfiguration, Data: encodeMembers(c)}})
+	return encodeMembers(c)
 }
 
 // observe follows Raft's changes of state. Raft calls it from the goroutine that makes the

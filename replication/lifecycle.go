@@ -50,7 +50,7 @@ func (p *Partition) openGroup() (*group, error) {
 	if err := p.enterGeneration(v); err != nil {
 		return nil, err
 	}
-	l, err := p.openLog()
+	l, err := p.openLog(v)
 	if err != nil {
 		return nil, err
 	}
@@ -77,10 +77,12 @@ func (p *Partition) openGroup() (*group, error) {
 	return g, nil
 }
 
-func (p *Partition) openLog() (*log.Log, error) {
-	l, err := log.Open(p.dir, *p.config.Load(), log.Options{
-		FS: p.node.cfg.FS, Logger: p.logger, RewriteUnsynced: p.rewriteUnsynced, IsOnlyMember: p.isOnlyMemberOf,
-	})
+func (p *Partition) openLog(v *slot) (*log.Log, error) {
+	options := log.Options{FS: p.node.cfg.FS, Logger: p.logger, RewriteUnsynced: p.rewriteUnsynced}
+	if !v.value.catchingUp { // a half-copied log lists the members of long ago
+		options.OnlyMember = string(encodeVoters([]int32{p.node.cfg.NodeID}))
+	}
+	l, err := log.Open(p.dir, *p.config.Load(), options)
 	if err != nil {
 		return nil, fmt.Errorf("open log of %v: %w", p.id, err)
 	}
@@ -89,17 +91,6 @@ func (p *Partition) openLog() (*log.Log, error) {
 		p.lostEntries = true
 	}
 	return l, nil
-}
-
-// isOnlyMemberOf reports whether a stored configuration certainly makes this replica the only member of its group.
-// It is not certain while the replica copies a log, whose members may be those of long ago.
-func (p *Partition) isOnlyMemberOf(configuration []byte) bool {
-	members, err := decodeMembers(configuration)
-	if err != nil || len(members.Servers) != 1 || !onlyVoter(members, p.node.cfg.NodeID) {
-		return false
-	}
-	v, err := p.node.slots.openSlot(p.id)
-	return err == nil && !v.value.catchingUp
 }
 
 // checkTerm compares the saved term with the log. A term is saved before an entry of it is

@@ -37,10 +37,10 @@ func (p *Partition) enterGeneration(v *slot) error {
 	next := hardState{term: max(v.value.term, 1), voteTerm: v.value.voteTerm, candidate: v.value.candidate, generation: p.recovery.Generation}
 	var err error
 	if p.recovery.discardsLogOf(p.node.cfg.NodeID) {
-		err = p.discardLog()
+		err = p.discardLog(v)
 	} else {
 		next = hardState{term: p.recovery.Term, generation: p.recovery.Generation}
-		err = p.becomeOnlyVoter()
+		err = p.becomeOnlyVoter(v)
 	}
 	if err != nil {
 		return fmt.Errorf("generation %d of %v: %w", p.recovery.Generation, p.id, err)
@@ -50,8 +50,8 @@ func (p *Partition) enterGeneration(v *slot) error {
 
 // becomeOnlyVoter makes this node the group's only voter, in the new term. Without a log it
 // does so only if Spec.Voters names this node alone.
-func (p *Partition) becomeOnlyVoter() (err error) {
-	l, err := p.openLog()
+func (p *Partition) becomeOnlyVoter(v *slot) (err error) {
+	l, err := p.openLog(v)
 	if err != nil {
 		return err
 	}
@@ -71,8 +71,8 @@ func (p *Partition) becomeOnlyVoter() (err error) {
 }
 
 // discardLog removes the log of a replica that was given up.
-func (p *Partition) discardLog() error {
-	l, err := p.openLog()
+func (p *Partition) discardLog(v *slot) error {
+	l, err := p.openLog(v)
 	if err != nil {
 		return err
 	}
