@@ -265,8 +265,12 @@ func (r *shareFetchReply) look(ctx context.Context, group string, watch bool) (w
 			r.moved = append(r.moved, item.partition.Moved())
 		}
 		if l := item.partition.Leadership(); l.Leader < 0 || l.Leader == r.b.nodeID() && !l.Ready && !l.Stranded {
-			healthy = true // a leader is being elected
-			continue
+			select {
+			case <-item.partition.Moved(): // the replica is closed, so waiting would return at once, again and again
+			default:
+				healthy = true // a leader is being elected
+				continue
+			}
 		}
 		if item.leader, item.err = r.b.shareLeader(item.partition); item.err != nil {
 			waits = false

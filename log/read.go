@@ -245,7 +245,11 @@ func (l *Log) Payload(row Row, buf []byte) ([]byte, error) {
 	}
 	begin := len(buf)
 	err := l.readPayload(s, row, &buf)
-	if now, rowErr := l.Row(row.Index); rowErr != nil || now != row {
+	now, rowErr := l.Row(row.Index)
+	if rowErr != nil { // ErrNotFound, or an error of the disk
+		return buf[:begin], rowErr
+	}
+	if now != row {
 		return buf[:begin], fmt.Errorf("index %d was replaced: %w", row.Index, ErrNotFound)
 	}
 	if err != nil {
