@@ -188,7 +188,7 @@ func (b *Broker) changeLocalVoters(ctx context.Context, all []partitionMove) []p
 		if record == nil {
 			return fmt.Errorf("%v: node %d has no request for the voters %v, or a newer one: %w", m.ID, b.nodeID(), m.Voters, kerr.InvalidUpdateVersion)
 		}
-		if node, waits := awaitedVoter(record, p.Voters(), p.InSync()); waits {
+		if node, waits := awaitedVoter(record, p.Members()); waits {
 			return fmt.Errorf("%v: the replica on node %d stays but is not in sync: %w", m.ID, node, replication.ErrMembers)
 		}
 		ctx, cancel := context.WithTimeout(ctx, moveTime/4)
@@ -211,16 +211,24 @@ func (b *Broker) currentMove(m partitionMove) *cluster.Partition {
 	return p
 }
 
+// moveLag is how long ago a voter may last have had its leader's whole log, to count as in sync for a move.
+// The ISR would not do: it keeps a dead broker for replica.lag.time.max.ms, where Kafka fences it much sooner.
+const moveLag = 2 * time.Second
+
 // awaitedVoter returns a voter that is not in sync and that a move must wait for: one that it
 // adds, or any that stays if it lowers the number of replicas.
 // Source: PartitionReassignmentReplicas.maybeCompleteReassignment.
-func awaitedVoter(p *cluster.Partition, voters, inSync []int32) (node int32, waits bool) {
-	target := p.Target()
-	before := slices.DeleteFunc(slices.Clone(voters), func(node int32) bool { return slices.Contains(p.Adding, node) })
-	shrinks := len(before) > len(target)
-	for _, node := range voters {
-		if slices.Contains(target, node) && !slices.Contains(inSync, node) && (shrinks || slices.Contains(p.Adding, node)) {
-			return node, true
+func awaitedVoter(p *cluster.Partition, members []replication.Member) (node int32, waits bool) {
+	target, before := p.Target(), 0
+	for _, m := range members {
+		if m.Voter && !slices.Contains(p.Adding, m.Node) {
+			before++
+		}
+	}
+	for _, m := range members {
+		needed := m.Voter && slices.Contains(target, m.Node) && (before > len(target) || slices.Contains(p.Adding, m.Node))
+		if needed && time.Since(m.CaughtUp) > moveLag {
+			return m.Node, true
 		}
 	}
 	return -1, false

@@ -10,16 +10,21 @@ import (
 // checkInSync refuses an append with acks=all if fewer voters are in sync than
 // min.insync.replicas. It returns how many voters must hold the batch, or 0 if the
 // majority that commits it is enough. If a partition has fewer voters than
-// min.insync.replicas, all of them must hold it.
+// min.insync.replicas, all of them must hold it. After an unclean recovery, the replicas that
+// have not returned yet count as voters that are not in sync.
 //
 // Errors: NOT_ENOUGH_REPLICAS.
 func (p *Partition) checkInSync(a Append) (need int, err error) {
 	g := p.group.Load()
-	if a.Acks != -1 || g.store.isOnlyVoter.Load() {
+	recovered := p.recovery.Generation > 0
+	if a.Acks != -1 || g.store.isOnlyVoter.Load() && !recovered {
 		return 0, nil
 	}
 	voters := p.Voters()
 	need = min(int(a.MinInSync), len(voters))
+	if recovered {
+		need = max(need, min(int(a.MinInSync), len(p.replicas())))
+	}
 	if have := len(p.InSync()); p.Leadership().Ready && have < need {
 		return 0, fmt.Errorf("%d replicas are in sync, want %d: %w", have, need, kerr.NotEnoughReplicas)
 	}

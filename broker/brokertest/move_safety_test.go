@@ -59,7 +59,7 @@ func TestShrinkWaitsForEveryReplicaThatStays(t *testing.T) {
 		s.write("on all", 1)
 		s.must(s.Stop(2))
 		s.write("without 2", 1)
-		time.Sleep(time.Minute)
+		time.Sleep(3 * time.Second)
 		s.move(false, 1, 2, 3)
 		time.Sleep(10 * time.Second)
 		if _, err := s.Faults(4).Stat(s.folder()); err != nil {

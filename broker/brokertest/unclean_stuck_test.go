@@ -177,3 +177,20 @@ func TestRunningReplicaRejoinsAfterAnUncleanElection(t *testing.T) {
 		}
 	})
 }
+
+// As in Kafka, an unclean election does not lower min.insync.replicas.
+func TestSurvivorAloneRefusesWritesThatNeedTwoReplicas(t *testing.T) {
+	inSceneWith(t, map[string]string{"min.insync.replicas": "2"}, 5, []int32{1, 4, 5}, func(s *scene) {
+		s.write("on all", 1)
+		s.must(s.Kill(4))
+		s.must(s.Kill(5))
+		time.Sleep(5 * time.Second)
+		s.must(s.electUnclean())
+		time.Sleep(5 * time.Second)
+		if err := s.produce(1, "on one"); !errors.Is(err, kerr.NotEnoughReplicas) {
+			s.Errorf("a write with one replica: %v, want NOT_ENOUGH_REPLICAS", err)
+		}
+		s.must(s.Start(s.Context(), 4))
+		s.wantLeader(1)
+	})
+}
