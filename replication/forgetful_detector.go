@@ -63,8 +63,7 @@ func (d *detector) readmit(q *groupStatus) {
 	}
 	if after.term == 0 && !g.wait.warned && time.Since(g.wait.since) >= waitWarningDelay {
 		g.wait.warned = true
-		p.logger.Warn("this replica waits for replicas that have the partition's data; "+
-			"if none will return, request an unclean election", "not_responding", decision.missing)
+		p.warnOfWait(decision.missing)
 	}
 	if after == *before || !t.forgetful.CompareAndSwap(before, &after) {
 		return
@@ -93,6 +92,17 @@ func (w *readmissionWait) isOver(d readmissionDecision, now time.Time) bool {
 		w.emptySince = now
 	}
 	return now.Sub(w.emptySince) >= lateFounderDelay
+}
+
+// warnOfWait logs for which nodes a forgetful replica waits, and the way out.
+func (p *Partition) warnOfWait(missing []int32) {
+	if p.replicas() == nil {
+		p.logger.Warn("this broker has no copy of the metadata and waits for the other voters; "+
+			"if one will not return, see \"Replace a disk\" in docs/operating.md", "not_responding", missing)
+		return
+	}
+	p.logger.Warn("this replica waits for replicas that have the partition's data; "+
+		"if none will return, request an unclean election", "not_responding", missing)
 }
 
 // reportUncleanVote logs and counts that a forgetful replica votes, unless the group is new.

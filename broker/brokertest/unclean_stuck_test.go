@@ -3,8 +3,11 @@ package brokertest_test
 import (
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -193,4 +196,50 @@ func TestSurvivorAloneRefusesWritesThatNeedTwoReplicas(t *testing.T) {
 		s.must(s.Start(s.Context(), 4))
 		s.wantLeader(1)
 	})
+}
+
+// The steps of docs/operating.md for three brokers of which one never returns and another has an empty disk.
+func TestMetadataContinuesFromACopy(t *testing.T) {
+	inScene(t, 3, []int32{1, 2, 3}, func(s *scene) {
+		s.write("on all", 1)
+		time.Sleep(3 * time.Second)
+		s.must(s.Kill(3))
+		s.must(s.Stop(2))
+		s.Wipe(2)
+		s.must(s.Stop(1))
+		const metadata = "data/00000000000000000000000000000001-0"
+		s.must(s.Faults(2).MkdirAll(metadata, 0o700))
+		files, err := s.Faults(1).ReadDir(metadata)
+		s.must(err)
+		for _, file := range files {
+			s.copyFile(1, 2, metadata+"/"+file.Name())
+		}
+		s.copyFile(1, 2, "data/raft.slots")
+		var both sync.WaitGroup
+		for _, node := range []int32{1, 2} {
+			both.Go(func() {
+				if err := s.Start(s.Context(), node); err != nil {
+					s.Error(err)
+				}
+			})
+		}
+		both.Wait()
+		s.must(s.electUnclean())
+		s.write("after the election", 1)
+		s.wantHeld(1)
+	})
+}
+
+func (s *scene) copyFile(from, to int32, name string) {
+	s.Helper()
+	source, err := s.Faults(from).OpenFile(name, os.O_RDONLY, 0)
+	s.must(err)
+	size, err := source.Size()
+	s.must(err)
+	content, err := io.ReadAll(io.NewSectionReader(source, 0, size))
+	s.must(errors.Join(err, source.Close()))
+	target, err := s.Faults(to).OpenFile(name, os.O_RDWR|os.O_CREATE, 0o600)
+	s.must(err)
+	_, err = target.WriteAt(content, 0)
+	s.must(errors.Join(err, target.Close()))
 }

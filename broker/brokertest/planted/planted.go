@@ -19,7 +19,7 @@ import (
 type Bug struct {
 	Name      string
 	Does      string
-	Simulated bool // the simulation of three brokers finds it
+	Simulated bool // the simulator finds it
 	Fuzzed    bool // the members fuzzer of package replication finds it, or a test there
 	Edits     []Edit
 }
