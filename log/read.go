@@ -1,6 +1,7 @@
 package log
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -218,7 +219,7 @@ func (l *Log) readRow(s *segment, index uint64) (Row, error) {
 	buf := rowBuffers.Get().(*[rowSize]byte)
 	defer rowBuffers.Put(buf)
 	if n, err := file.ReadAt(buf[:], s.rowPosition(index)); n < rowSize {
-		return Row{}, fmt.Errorf("%s: row of index %d: %w", s.files.rows, index, eofIsCorrupt(errors.Join(io.ErrUnexpectedEOF, err)))
+		return Row{}, fmt.Errorf("%s: row of index %d: %w", s.files.rows, index, eofIsCorrupt(cmp.Or(err, io.ErrUnexpectedEOF)))
 	}
 	row, err := decodeRow(buf[:])
 	if err == nil && row.Index != index {
