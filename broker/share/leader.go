@@ -77,7 +77,8 @@ func (l *Leader) Partition(key delivery.Key, log *replication.Partition) *Partit
 	epoch := log.Leadership().Epoch
 	for {
 		known := l.find(key)
-		if known != nil && !known.isOver() && known.epoch >= epoch {
+		// The first move of an unused partition opens its replica again, in the same epoch.
+		if known != nil && !known.isOver() && (known.epoch > epoch || known.epoch == epoch && known.log == log) {
 			return known
 		}
 		next := &Partition{leader: l, key: key, log: log, epoch: epoch}
