@@ -27,6 +27,8 @@ const (
 	uncleanLook = time.Second
 	// cleanElectionTime is how long a requested recovery waits while a majority of the voters is running.
 	cleanElectionTime = 3 * time.Second
+	// cleanElectionLook is how often it checks meanwhile.
+	cleanElectionLook = 200 * time.Millisecond
 )
 
 // termsApart is how far a recovery's leader epoch lies above all that survivors
@@ -197,17 +199,18 @@ func (b *Broker) localLogInfo(id replication.PartitionID) replication.ReplicaLog
 // survivor does not lead within ctx.
 func (b *Broker) electUnclean(ctx context.Context, partitions []placedPartition) []error {
 	each := make([]error, len(partitions))
-	states := b.leadersOf(ctx, partitions)
+	states := b.awaitCleanElections(ctx, partitions)
 	var tasks parallelTasks
+	slots := make(chan struct{}, movesAtOnce) // each recovery asks the replicas, which must respond in time
 	for i, p := range partitions {
 		if b.seemsLed(p, states) {
 			each[i] = kerr.ElectionNotNeeded
 			continue
 		}
 		tasks.start(func() {
-			if !b.silentMajority(p.record()) && b.awaitCleanElection(ctx, p) {
-				each[i] = kerr.ElectionNotNeeded
-			} else if each[i] = b.recoverUnclean(ctx, p, true); each[i] == nil {
+			slots <- struct{}{}
+			defer func() { <-slots }()
+			if each[i] = b.recoverUnclean(ctx, p, true); each[i] == nil {
 				each[i] = b.awaitLeader(ctx, p, p.record().Generation()+1)
 			}
 		})
@@ -216,12 +219,16 @@ func (b *Broker) electUnclean(ctx context.Context, partitions []placedPartition)
 	return each
 }
 
-// awaitCleanElection gives the running voters of a partition time to elect a leader, and
-// reports whether they did. They cannot if too few of them have their data.
-func (b *Broker) awaitCleanElection(ctx context.Context, p placedPartition) bool {
-	ctx, cancel := context.WithTimeout(ctx, cleanElectionTime)
-	defer cancel()
-	return b.awaitLeader(ctx, p, p.record().Generation()) == nil
+// awaitCleanElections gives the partitions of which a majority is running time to elect a leader, and
+// returns the leaders. They cannot elect one if too few of them have their data.
+func (b *Broker) awaitCleanElections(ctx context.Context, partitions []placedPartition) map[replication.PartitionID]peerState {
+	for began := time.Now(); ; {
+		leaders := b.leadersOf(ctx, partitions)
+		mayElect := func(p placedPartition) bool { return !b.seemsLed(p, leaders) && !b.silentMajority(p.record()) }
+		if !slices.ContainsFunc(partitions, mayElect) || time.Since(began) >= cleanElectionTime || !sleep.For(ctx, cleanElectionLook) {
+			return leaders
+		}
+	}
 }
 
 // awaitLeader waits until a partition is led in the given generation or a later one.

@@ -125,7 +125,7 @@ func TestUncleanElectionWhenAFencedLeaderHasAFollower(t *testing.T) {
 
 // One replica of a moved partition never returns, and the other has a new disk.
 func TestUncleanElectionWhenOnlyAnEmptyReplicaRuns(t *testing.T) {
-	inScene(t, 5, []int32{1, 2}, func(s *scene) {
+	inSceneWith(t, map[string]string{"min.insync.replicas": "1"}, 5, []int32{1, 2}, func(s *scene) {
 		s.write("a", 1)
 		s.move(true, 2, 3)
 		s.must(s.Stop(2))
