@@ -245,7 +245,8 @@ func (l *Log) syncRows(r *appendRun) error {
 	l.mu.Lock()
 	directory := l.unsynced.directory
 	l.mu.Unlock()
-	if !directory {
+	isNewFile := r.payloadFrom == 0 && r.payload > 0 // a flush in the background may have taken the mark, and not be done yet
+	if !directory && !isNewFile {
 		return nil
 	}
 	if err := l.fs.SyncDir(l.dir); err != nil {
