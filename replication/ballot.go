@@ -1,6 +1,8 @@
 package replication
 
 import (
+	"math"
+
 	"github.com/hashicorp/raft"
 )
 
@@ -99,9 +101,14 @@ func (t *groupTransport) RequestVote(
 	return t.askForVote(id, &again, resp)
 }
 
-// isRepeatedVote reports whether a request can only be granted as a vote that this replica has stored.
-func (t *groupTransport) isRepeatedVote(r *raft.RequestVoteRequest) bool {
-	return r.LastLogIndex == 0 && t.store.log.LastIndex() > 0
+// checkVoteRequest returns an error if this replica must refuse a request. A repeated one has no log to compare. A forgetful
+// replica may grant it only in a term that began after its readmission, so the first request came in this run too.
+func (t *groupTransport) checkVoteRequest(r *raft.RequestVoteRequest) error {
+	candidate := logPosition{r.LastLogTerm, r.LastLogIndex}
+	if r.LastLogIndex == 0 {
+		candidate = logPosition{math.MaxUint64, math.MaxUint64}
+	}
+	return t.checkVote(r.Term, candidate)
 }
 
 // askForVote sends one vote request. It changes resp only if there is a response.

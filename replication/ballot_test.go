@@ -88,3 +88,21 @@ func TestTwoForgottenVotesElectNoLeader(t *testing.T) {
 		}
 	})
 }
+
+// Two of four voters have no log at all, and one of their votes is needed.
+func TestEmptyReplicaRepeatsItsVote(t *testing.T) {
+	afterAMove(t, func(t *testing.T, c *cluster, joined Spec) {
+		c.grow(t, 3)
+		c.grow(t, 4)
+		c.move(t, c.members)
+		joined.Replicas = c.members
+		c.spec = joined
+		c.reboot(2, vfs.Killed, false)
+		c.reboot(3, vfs.Killed, true)
+		c.reboot(4, vfs.Killed, true)
+		time.Sleep(5 * time.Second)
+		if !c.wins(2) {
+			t.Error("the complete log does not win")
+		}
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -35,6 +36,7 @@ func TestMembersFuzz(t *testing.T) {
 	if testing.Short() {
 		seeds = cmp.Or(*memberSeeds, 20)
 	}
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // a run keeps little, so collections would come very often
 	var mu sync.Mutex
 	total := map[string]int{}
 	t.Run("seeds", func(t *testing.T) {

@@ -33,7 +33,7 @@ func (t *groupTransport) receive(req any) transport.Wait {
 		return t.install(r)
 	case *raft.RequestVoteRequest:
 		t.observeTerm(r.Term)
-		if err := t.checkVote(r.Term, logPosition{r.LastLogTerm, r.LastLogIndex}); err != nil && !t.isRepeatedVote(r) {
+		if err := t.checkVoteRequest(r); err != nil {
 			return failedWait(err)
 		}
 		// Raft refuses a candidate that its log does not list, unless the request has no ID. But this
