@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"os"
 	"slices"
 	"testing"
@@ -21,6 +22,7 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/conformance/verify"
 	"github.com/oncelog/oncelog/log/vfs"
+	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
 const (
@@ -157,8 +159,18 @@ type clients struct {
 	stopSides func() error
 }
 
+// dialOutside connects a client. A refusal takes time: franz-go retries some requests without a pause, which would stop
+// virtual time while all brokers are down.
+func (n *nemesis) dialOutside(ctx context.Context, network, address string) (net.Conn, error) {
+	c, err := n.cluster.Network.Host(outside).Dial(ctx, network, address)
+	if err != nil {
+		sleep.For(ctx, 10*time.Millisecond)
+	}
+	return c, err
+}
+
 func (n *nemesis) startClients(ctx context.Context) (c *clients, err error) {
-	dial := n.cluster.Network.Host(outside).Dial
+	dial := n.dialOutside
 	c = &clients{options: []kgo.Opt{
 		kgo.SeedBrokers(n.cluster.Addresses()...), kgo.Dialer(dial), kgo.MetadataMinAge(100 * time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 200 * time.Millisecond }), kgo.RequestRetries(1000), kgo.ProducerLinger(0),
