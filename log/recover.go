@@ -331,9 +331,11 @@ func (r *recovery) finish() error {
 	if v.start > 0 { // a crash may have come between the meta file and the next checkpoint
 		r.state.epochs = r.state.epochs.trim(v.start)
 	}
+	l.mu.Lock() // after ResetTo, readers are running
 	l.state, v.epochs = r.state, r.state.epochs
 	l.unsynced.directory, l.unsynced.rows = true, v.active.rows > 0 // by whom and whether synced is not known
 	l.view.Store(v)
+	l.mu.Unlock()
 	if r.mustSync {
 		return l.flush(true)
 	}
