@@ -81,9 +81,11 @@ ONE_BY_ONE := TestCrashAtEveryWrite TestCrashDuringCompaction TestDamagedBytes T
 	TestFuzzFindsFaults TestHostileCodecs TestHostileProduce TestKeyStoresAreReadAsJavaDoes TestMembersAtStart TestOpenAfterAKillNeedsNoRoom \
 	TestOpenOnAFullDisk TestPowerCutWhileARowIsSynced
 
+# Each package uses one thread (-cpu 1). Go 1.26 runs all timers of a synctest bubble with one context of the race detector, and
+# can crash when two threads use it. The detector does not depend on real parallelism.
 race: export ONCELOG_FUZZ_SECONDS = 10
 race: ## run the packages with goroutines under the race detector
-	$(GO) test -race -short -timeout 15m -skip "^($$(echo $(ONE_BY_ONE) | tr ' ' '|'))$$" $(RACE)
+	$(GO) test -race -cpu 1 -short -timeout 15m -skip "^($$(echo $(ONE_BY_ONE) | tr ' ' '|'))$$" $(RACE)
 
 # It also checks which package imports which (cmd/layers_test.go), that lines are not dense (cmd/density_test.go), and go.mod.
 check: build ## run the linters, and check that earlier releases stay compatible
