@@ -18,6 +18,7 @@ func (e *Event) sharedPlace() sharedPlace { return sharedPlace{e.Group, e.place(
 type sharedRecord struct {
 	last    int    // position of its newest delivery
 	asked   string // how its worker has asked to acknowledge it; "": not yet
+	askedAt int    // position of that request
 	late    bool   // the worker did so long after its lock must have ended
 	other   string // who has asked to acknowledge it while that worker had it
 	done    int    // position of the answer that it is accepted or rejected; 0: there is none
@@ -113,14 +114,15 @@ func (s *shareCheck) acknowledge(i int, e *Event, r *sharedRecord) {
 	}
 	// A broker may be busy when a lock ends, so there is as much time again.
 	r.late = r.asked != renew && given.Within > 0 && e.At > given.At+2*given.Within
-	r.asked = e.Type
+	r.asked, r.askedAt = e.Type, i
 }
 
 func (s *shareCheck) acknowledged(i int, e *Event, r *sharedRecord) {
 	given := &s.history[r.last]
 	current := given.Process == e.Process
 	if e.Error != "" {
-		if current {
+		// After a lost connection the client repeats its request, which is refused if the first one took effect.
+		if current && s.closed[e.Process] < r.askedAt {
 			r.asked = release // it has to come again
 		}
 		return

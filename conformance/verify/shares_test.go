@@ -154,6 +154,10 @@ func TestRecordsThatAreNotSharedWell(t *testing.T) {
 			q.gives("b", 0, 4)
 		}},
 		"a record is given up too early": {"share-lost-record", func(q *queue) { q.takes("a", release, 0, 1) }},
+		"a record does not come again after a refused acknowledgement": {"share-lost-record", func(q *queue) {
+			q.add(Acknowledge, "a", 0, 1, accept)
+			q.add(Acknowledged, "a", 0, 1, accept).Error = "INVALID_RECORD_STATE"
+		}},
 		"no worker gets a record": {"share-lost-record", func(q *queue) {
 			q.takes("a", accept, 0, 1)
 			q.add(View, "end", 7, 0, "")
@@ -187,6 +191,12 @@ func TestWhatAShareGroupMayDo(t *testing.T) {
 		"the answer is lost": func(q *queue) {
 			q.gives("a", 0, 1)
 			q.add(Acknowledge, "a", 0, 1, accept)
+		},
+		"an acknowledgement is repeated after a lost connection, and refused": func(q *queue) {
+			q.gives("a", 0, 1)
+			q.add(Acknowledge, "a", 0, 1, accept)
+			q.happens(Disconnect, "a")
+			q.add(Acknowledged, "a", 0, 1, accept).Error = "INVALID_RECORD_STATE"
 		},
 		"the last delivery is lost on its way": func(q *queue) {
 			q.gives("a", 0, 1)
