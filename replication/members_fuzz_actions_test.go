@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -205,7 +206,8 @@ func (w *membersWorld) giveNewDisk(id int32) (string, bool) {
 
 func (w *membersWorld) removeDirectory(id int32) (string, bool) {
 	return w.forget(id, vfs.Killed, func() {
-		if err := w.mem[id].RemoveAll("data/" + w.spec.ID.String()); err != nil {
+		err := w.mem[id].RemoveAll("data/" + w.spec.ID.String())
+		if err = errors.Join(err, w.mem[id].SyncDir("data")); err != nil { // or a power failure would bring it back
 			w.t.Error(err)
 		}
 	})

@@ -176,11 +176,12 @@ func (w *membersWorld) checkAllHeals() {
 	}
 }
 
-// awaitReplicas reports whether all replicas are intact and have all acknowledged records after a second.
+// awaitReplicas reports whether all replicas are intact and have committed all acknowledged records. Their log ends would not
+// show that: a replica that lags may still have uncommitted records of an older term.
 func (w *membersWorld) awaitReplicas() bool {
-	time.Sleep(time.Second)
+	time.Sleep(3 * commitIdle)
 	return !slices.ContainsFunc(w.meta.replicas, func(id int32) bool {
-		return w.partition(id).isStillForgetful() || w.partition(id).EndOffset() <= w.lastAcked()
+		return w.partition(id).isStillForgetful() || w.partition(id).HighWatermark() <= w.lastAcked()
 	})
 }
 
