@@ -77,7 +77,7 @@ var brokerBugs = []Bug{
 		},
 	},
 	{
-		Name: "aborted-list-stale", Does: "the list of aborted transactions comes from a newer log than the records",
+		Name: "aborted-list-stale", Does: "the list of aborted transactions comes from a newer log than the records", Simulated: true,
 		Edits: []Edit{
 			{File: "log/view.go", Is: `		list, err = v.log.aborted(v.v, from, offsetAfter(read[len(dst):]), aborted)`,
 				Becomes: `		if now := v.log.view.Load(); BUG {
@@ -275,11 +275,13 @@ var brokerBugs = []Bug{
 		},
 	},
 	{
-		Name: "stable-of-newest", Does: "the newest open transaction holds the last stable offset",
+		Name: "stable-of-newest", Does: "only the newest transaction holds the last stable offset",
 		Edits: []Edit{
 			{File: "log/producers.go", Is: `	if n := len(s.open); n > 0 {`,
 				Becomes: `	if n := len(s.open); n > 0 && BUG {
-		stable = min(stable, s.open[n-1].firstOffset)
+		if m := len(s.completed); m == 0 || s.completed[m-1].firstOffset < s.open[n-1].firstOffset {
+			stable = min(stable, s.open[n-1].firstOffset)
+		}
 	} else if n > 0 {`},
 		},
 	},

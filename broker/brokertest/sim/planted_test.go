@@ -15,8 +15,8 @@ import (
 
 var countedBug = flag.String("bug", "", "the planted bug for TestHowOftenABugIsFound")
 
-// plantedSeeds bounds how many seeds a bug may need to show.
-const plantedSeeds = 150
+// plantedSeeds bounds how many seeds a bug may need to show. So many are expected to find the rarest one ten times.
+const plantedSeeds = 500
 
 // TestPlantedBugsAreFound plants one bug after the other and wants the
 // simulation to find it, and none where none is planted.
@@ -79,6 +79,8 @@ func planFor(name string, seed uint64) plan {
 		if seed == 5 {
 			p.deposeEach()
 		}
+	case "aborted-list-stale":
+		return planOf(seed)
 	case "lock-unending":
 		p.shares, p.faults = true, nil
 	case "deliveries-forgotten":
