@@ -3,6 +3,7 @@ package replication
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"time"
 
@@ -207,7 +208,10 @@ func (w *membersWorld) giveNewDisk(id int32) (string, bool) {
 func (w *membersWorld) removeDirectory(id int32) (string, bool) {
 	return w.forget(id, vfs.Killed, func() {
 		err := w.mem[id].RemoveAll("data/" + w.spec.ID.String())
-		if err = errors.Join(err, w.mem[id].SyncDir("data")); err != nil { // or a power failure would bring it back
+		if err == nil {
+			err = w.mem[id].SyncDir("data") // or a power failure would bring it back
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // a new disk has no data directory yet
 			w.t.Error(err)
 		}
 	})
