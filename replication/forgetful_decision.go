@@ -87,7 +87,11 @@ func (q *groupStatus) decideReadmission(self int32, replicas []int32) readmissio
 	if led {
 		d.term, d.end = leader.term, leader.lastIndex
 	}
+	halfRemoved := !led && hasHalfRemovedVoter(all, voters, d.best)
 	switch {
+	case halfRemoved && intact > len(voters)/2 && len(d.missing) == 0:
+		d.quorum = allVoters // the intact voters have all that is committed, but need another vote in place of that one
+	case halfRemoved && intact <= len(voters)/2: // it may be the only one with a committed entry
 	case intact > len(voters)/2 || led && leader.short: // a leader of an earlier release does not name the voters
 		d.quorum = intactMajority
 	case 2*intact == len(voters) && led && leader.settled && slices.Contains(voters, self):
@@ -99,6 +103,18 @@ func (q *groupStatus) decideReadmission(self int32, replicas []int32) readmissio
 		d.quorum = emptyMajority
 	}
 	return d
+}
+
+// hasHalfRemovedVoter reports whether a replica has stored its own removal, which the voters have not received. It neither
+// campaigns nor votes for their shorter logs, yet they still count it as a voter.
+func hasHalfRemovedVoter(all map[int32]replicaStatus, voters []int32, best logPosition) bool {
+	for node, w := range all {
+		countsIt := func(voter int32) bool { return slices.Contains(all[voter].voters, node) }
+		if !slices.Contains(voters, node) && w.position().compare(best) > 0 && slices.ContainsFunc(voters, countsIt) {
+			return true
+		}
+	}
+	return false
 }
 
 // newestVoters returns the voters according to the most complete log. A forgetful replica

@@ -47,6 +47,11 @@ func TestDecideReadmission(t *testing.T) {
 		{"two voters that may have become three", three, replies{2: intact(4, 9, 1, 2)}, noQuorum, 4, 0},
 		{"two voters whose leader has changed nothing", three, replies{2: settled}, intactMajority, 4, 9},
 		{"two voters whose leader is changing them", three, replies{2: leads(2, intact(4, 9, 1, 2))}, noQuorum, 4, 9},
+		{
+			"only the removed voter has its removal", three,
+			replies{2: intact(4, 8, 1, 2, 3, 5), 3: intact(4, 8, 1, 2, 3, 5), 5: intact(4, 9, three...)}, allVoters, 4, 0,
+		},
+		{"it may have the only copy of an entry", three, replies{2: intact(4, 7, three...), 3: intact(4, 9, 1, 2)}, noQuorum, 4, 0},
 		{"a new replica of a single voter", []int32{2, 1}, replies{2: leads(2, intact(4, 9, 2))}, intactMajority, 4, 9},
 		{"a half-copied log never wins", []int32{1, 2}, replies{2: halfCopied}, noQuorum, 4, 0},
 		{"empty replicas wait for the third", three, replies{2: empty}, noQuorum, 1, 0},

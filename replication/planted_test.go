@@ -25,7 +25,7 @@ var plantedChecks = map[string]struct {
 	test  string
 }{
 	"members-unsynced":  {0, "TestGrownGroupKeepsItsMembersAfterAPowerFailure"},
-	"term-unlearned":    {0, "TestLostTermDoesNotElectASecondLeader"},
+	"term-unlearned":    {500, "TestLostTermDoesNotElectASecondLeader"},
 	"move-unconfirmed":  {0, "TestSetVotersNeedsAConfirmedResult"},
 	"confirmation-kept": {0, "TestLostConfirmationDoesNotCount"},
 	"term-forgotten":    {0, "TestAReplicaThatReturnsRefusesADeposedLeader"},
