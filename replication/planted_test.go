@@ -26,7 +26,7 @@ var plantedChecks = map[string]struct {
 }{
 	"members-unsynced":  {0, "TestGrownGroupKeepsItsMembersAfterAPowerFailure"},
 	"term-unlearned":    {500, "TestLostTermDoesNotElectASecondLeader"},
-	"move-unconfirmed":  {0, "TestSetVotersNeedsAConfirmedResult"},
+	"move-unconfirmed":  {500, "TestSetVotersNeedsAConfirmedResult"},
 	"confirmation-kept": {0, "TestLostConfirmationDoesNotCount"},
 	"term-forgotten":    {0, "TestAReplicaThatReturnsRefusesADeposedLeader"},
 	"copy-trusted":      {0, "TestAReplicaThatRestartsWhileItCatchesUpDoesNotLead"},
@@ -41,7 +41,8 @@ func TestPlantedBugsAreFound(t *testing.T) {
 		}
 		t.Run(bug.Name, func(t *testing.T) {
 			check := plantedChecks[bug.Name]
-			child := exec.Command(os.Args[0], "-test.run=^"+check.test+"$", "-test.timeout=2m")
+			// Raft's random backoff can hide term-forgotten in two of three runs.
+			child := exec.Command(os.Args[0], "-test.run=^"+check.test+"$", "-test.count=50", "-test.failfast", "-test.timeout=2m")
 			child.Env = append(os.Environ(), "ONCELOG_BUG="+bug.Name)
 			if out, err := child.CombinedOutput(); !bytes.Contains(out, []byte("--- FAIL: "+check.test)) {
 				t.Errorf("test %q does not fail: %v\n%s", check.test, err, out)
