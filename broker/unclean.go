@@ -219,8 +219,8 @@ func (b *Broker) electUnclean(ctx context.Context, partitions []placedPartition)
 	return each
 }
 
-// awaitCleanElections gives the partitions of which a majority is running time to elect a leader, and
-// returns the leaders. They cannot elect one if too few of them have their data.
+// awaitCleanElections waits briefly for partitions with a running majority to elect a leader, and
+// returns the leaders. No leader is elected if too few replicas have their data.
 func (b *Broker) awaitCleanElections(ctx context.Context, partitions []placedPartition) map[replication.PartitionID]peerState {
 	for began := time.Now(); ; {
 		leaders := b.leadersOf(ctx, partitions)

@@ -35,7 +35,7 @@ const (
 	// allVoters: too few voters are intact, but all have responded.
 	allVoters
 	// emptyMajority: a majority has responded and has no entries. This may be the first start
-	// of a cluster of which a founder is late.
+	// of a cluster with a late founder.
 	emptyMajority
 )
 

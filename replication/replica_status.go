@@ -26,7 +26,7 @@ type replicaStatus struct {
 	short      bool
 	offline    bool    // its disk has failed
 	copying    bool    // its log began empty and has not caught up, so its voters may be outdated
-	beganEmpty bool    // likewise, but its voters may be current. Otherwise it has every change of members that it ever stored
+	beganEmpty bool    // its log began empty and has not caught up, so it may lack a change of members that it once stored
 	settled    bool    // it leads, and its list of voters is committed
 	stranger   bool    // its log does not list the asking node as a member
 	term       uint64  // Raft's current term; in the short form, the highest one that the other fields show
