@@ -5,8 +5,11 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/log/vfs"
 )
 
 // Raft does not know of the appends of an only member. When it stores an entry of its own,
@@ -67,6 +70,40 @@ func TestElectionsAmongAppendsWithoutRaft(t *testing.T) {
 		all.Wait()
 		if end := p.EndOffset(); int64(len(acked)) != end {
 			t.Errorf("%d batches acknowledged, log end %d", len(acked), end)
+		}
+	})
+}
+
+// An only member serves as soon as its first entry is stored. Raft then still reads the older ones, and panics if one is missing.
+func TestDeleteRecordsWhileRaftAppliesOldEntries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const records = 2000 // more than the log keeps in memory
+		mem := vfs.NewMem()
+		disk := vfs.NewErr(mem)
+		n := openNode(t, disk)
+		p := openOne(t, n, 0)
+		for range records {
+			mustAppend(t, p, Append{Batch: plainBatch(1), Acks: -1})
+		}
+		mem.Crash(vfs.Killed, 1)
+		if err := n.Close(t.Context()); err == nil {
+			t.Fatal("the node closed its files after it was killed")
+		}
+
+		disk.SetRules(vfs.Rule{Op: vfs.OpRead, Pattern: "*.raft", Delay: time.Millisecond})
+		n = openNode(t, disk)
+		defer closeNode(t, n)
+		p = openOne(t, n, 0)
+		if _, err := p.DeleteRecords(t.Context(), records); err != nil {
+			t.Fatal(err)
+		}
+		if g := p.group.Load(); g.raft.AppliedIndex() >= g.log.Boundary().Index-1 {
+			t.Fatalf("Raft had applied index %d before the records were deleted, so the test shows nothing", g.raft.AppliedIndex())
+		}
+		time.Sleep(time.Minute)
+		mustAppend(t, p, Append{Batch: plainBatch(1), Acks: -1})
+		if p.StartOffset() != records || p.HighWatermark() != records+1 {
+			t.Errorf("log start %d, high watermark %d, want %d and %d", p.StartOffset(), p.HighWatermark(), records, records+1)
 		}
 	})
 }

@@ -130,6 +130,12 @@ func (s *store) GetLog(index uint64, out *raft.Log) error {
 		*out = raft.Log{Index: b.Index, Term: b.Term, Type: raft.LogNoop, Extensions: boundaryMark}
 		return nil
 	}
+	if index < s.log.Boundary().Index && s.raftBehind.Load() {
+		// Appends without Raft have moved the boundary while Raft still applies older entries, and it panics if one is
+		// missing. There is no follower that could be sent this no-op.
+		*out = raft.Log{Index: index, Type: raft.LogNoop}
+		return nil
+	}
 	if errors.Is(err, log.ErrNotFound) {
 		return raft.ErrLogNotFound
 	}
