@@ -311,7 +311,10 @@ func (b *Broker) Close(ctx context.Context) error {
 func (b *Broker) stopBackgroundWork() {
 	if b.cancel != nil {
 		b.cancel()
-		b.tasks.Wait()
+	}
+	// Only its coordinator's Close ends an append. So each coordinator closes before the tasks that call it are waited for.
+	if b.shareStates != nil {
+		b.shareStates.Close()
 	}
 	if b.shares != nil {
 		b.shares.Close()
@@ -322,9 +325,7 @@ func (b *Broker) stopBackgroundWork() {
 	if b.txns != nil {
 		b.txns.Close()
 	}
-	if b.shareStates != nil {
-		b.shareStates.Close()
-	}
+	b.tasks.Wait()
 	b.schemas.Resign()
 }
 

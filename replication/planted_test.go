@@ -26,7 +26,7 @@ var plantedChecks = map[string]struct {
 }{
 	"members-unsynced":  {0, "TestGrownGroupKeepsItsMembersAfterAPowerFailure"},
 	"term-unlearned":    {500, "TestLostTermDoesNotElectASecondLeader"},
-	"move-unconfirmed":  {500, "TestSetVotersNeedsAConfirmedResult"},
+	"move-unconfirmed":  {250, "TestSetVotersNeedsAConfirmedResult"},
 	"confirmation-kept": {0, "TestLostConfirmationDoesNotCount"},
 	"term-forgotten":    {0, "TestAReplicaThatReturnsRefusesADeposedLeader"},
 	"copy-trusted":      {0, "TestAReplicaThatRestartsWhileItCatchesUpDoesNotLead"},

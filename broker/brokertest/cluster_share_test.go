@@ -114,3 +114,33 @@ func TestShareGroupOutlivesBrokers(t *testing.T) {
 		}
 	})
 }
+
+// An acknowledgement can wait without end for a replica that min.insync.replicas requires. It must not keep the broker from closing.
+func TestBrokerClosesWhileShareStateWaitsForAReplica(t *testing.T) {
+	t.Parallel()
+	settings := map[string]string{"share.coordinator.state.topic.min.isr": "3"}
+	for leader := int32(1); leader <= 3; leader++ { // one of them also is the share coordinator
+		inSceneWith(t, settings, 3, []int32{leader}, func(s *scene) {
+			m := newConfirming(s.T, s.Cluster)
+			setGroup(s.T, m.client, "g", "share.auto.offset.reset", "earliest")
+			s.write("a", leader)
+			ctx, stop := context.WithTimeout(s.Context(), time.Minute)
+			defer stop()
+			records := m.client.PollRecords(ctx, 1).Records()
+			if len(records) != 1 {
+				s.Fatalf("got %d records, want 1", len(records))
+			}
+			follower := leader%3 + 1
+			s.link(s.Network.Cut, follower)
+			records[0].Ack(kgo.AckAccept)
+			go func() { _ = m.client.FlushAcks(ctx) }() // it fails
+			time.Sleep(time.Second)
+
+			healed := time.AfterFunc(time.Minute, func() { s.link(s.Network.Heal, follower) })
+			s.must(s.Kill(leader))
+			if !healed.Stop() {
+				s.Errorf("broker %d closed only when its follower was back", leader)
+			}
+		})
+	}
+}
