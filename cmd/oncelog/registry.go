@@ -225,6 +225,11 @@ func (a *app) encoder(ctx context.Context, f *registryFlags, topic, with string)
 		return nil, usage("--schema needs a schema registry: start oncelog dev --schema-registry, or pass --schema-registry http://%s",
 			defaultRegistry)
 	}
+	return encoderOf(ctx, c, topic, with)
+}
+
+// encoderOf is encoder for a given registry.
+func encoderOf(ctx context.Context, c *serde.Client, topic, with string) (func([]byte) ([]byte, error), error) {
 	values := serde.Place{Topic: topic}
 	id, err := strconv.Atoi(with)
 	kind, isFile := kinds[strings.ToLower(filepath.Ext(with))]

@@ -13,21 +13,20 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/fixture"
 	"github.com/oncelog/oncelog/cmd/oncelog/login"
 	"github.com/oncelog/oncelog/cmd/oncelog/try"
-	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
 // tryFlags are those of try.
 type tryFlags struct {
 	try.Settings
-	users  []string // NAME:PASSWORD
-	expect string
-	junit  string
-	html   string
+	users    []string // NAME:PASSWORD
+	topics   []string // NAME or NAME:PARTITIONS
+	response string   // the file for CallsResponse
+	expect   string
+	junit    string
+	html     string
 }
 
 func (a *app) tryCommand() *cobra.Command {
@@ -35,30 +34,33 @@ func (a *app) tryCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "try [flags] -- PROGRAM [ARGUMENT...]",
 		Short: "Find out which delivery guarantee your own program has",
-		Long: `Run your own program against a broker that fails on purpose at each step of the
-protocol that the program uses. The answer is one of: no guarantee, at most once, at
-least once, effectively once. It comes with the run that proves it, and the cause.
+		Long: `Run your own program while the broker, its database and the services that it calls fail on
+purpose, at each step that the program takes. The answer is one of: no guarantee, at most
+once, at least once, effectively once; or that the program stops, or that a value differs.
+It comes with the run that proves it, the cause, and what was not checked.
 
 The program finds the broker's address in KAFKA_BOOTSTRAP_SERVERS, BOOTSTRAP_SERVERS,
 SPRING_KAFKA_BOOTSTRAP_SERVERS and similar variables, or instead of {brokers} in its
 arguments. With --tls and --user, the brokers accept only clients that use TLS and log in.
-The program gets generated records with distinct keys, or your own with --data.
+The program gets generated records with distinct keys, or your own with --data: from the
+topics of --input, or by HTTP with --post.
+
+By default, oncelog looks at the topics that the program writes to. --effects looks at
+what it does elsewhere: "stdout" counts the lines that it prints, "file:NAME" reads a file,
+and any other text is a command whose lines are compared after each run. --uses makes the
+program's database fail, too. --calls gives it an HTTP service that counts its requests.
 
 With --bad-records, it also says what the program does with records that it cannot read:
 stop, skip them, put them aside, or lose others. The guarantee is judged without them.
 
-By default, oncelog looks at the topics that the program writes to. --effects looks at
-what it does elsewhere: "stdout" counts the lines that it prints, "file:NAME" the lines of
-a file, and any other text is a command whose lines are counted after each run.
-
 Exit codes: 0: the guarantee is as good as --expect, or nothing was expected. 1: it is
-not, or the program could not be tried; or it must lose no records, and bad ones kept it
-from processing good ones.`,
-		Example: `  oncelog try --input orders --output receipts -- python payments.py
+not, the program stops, or it could not be tried; or it must lose no records, and bad ones
+kept it from processing good ones.`,
+		Example: `  oncelog try --input orders --calls PAYMENTS_URL -- python billing.py
   oncelog try --input orders --expect at-least-once -- java -jar app.jar {brokers}
-  oncelog try --input orders --tls --user alice:secret -- ./payments
-  oncelog try --input orders --before 'rm -f pay.db' \
-    --effects 'sqlite3 pay.db "select order_id from charges"' -- ./payments`,
+  oncelog try --post http://localhost:8080/orders --output orders -- ./api
+  oncelog try --input orders --uses DATABASE_URL --before 'psql "$DATABASE_URL" -f schema.sql' \
+    --effects 'psql -At "$DATABASE_URL" -c "select * from balances"' -- ./payments`,
 		Args: atLeastOne("PROGRAM"),
 		RunE: func(cmd *cobra.Command, program []string) error {
 			f.Program = program
@@ -79,6 +81,18 @@ func (f *tryFlags) on(cmd *cobra.Command) {
 	flags.StringArrayVar(&f.Inputs, "input", nil, "topic that the program reads (repeat); without it, the program is a producer")
 	flags.StringArrayVar(&f.Outputs, "output", nil, "topic that the program writes to (repeat; default: those that it is seen to write to)")
 	flags.StringArrayVar(&f.Effects, "effects", nil, `what the program does elsewhere: "stdout", "file:NAME" or a command (repeat)`)
+	flags.StringArrayVar(&f.EffectsNames, "effects-name", nil, "name for an --effects in the verdict (repeat, in the same order)")
+	flags.StringArrayVar(&f.Ignore, "ignore", nil,
+		"regular expression for a part of the results that may change; of one with a group, only the group (repeat)")
+	flags.StringArrayVar(&f.Uses, "uses", nil,
+		"variable with the address of a database or another TCP service, whose connections fail too (repeat)")
+	flags.StringArrayVar(&f.Calls, "calls", nil, "variable to set to the URL of an HTTP service that counts the program's requests (repeat)")
+	flags.StringVar(&f.response, "calls-response", "", "file with the body of that service's responses (default: {})")
+	flags.IntVar(&f.CallsStatus, "calls-status", 0, "status of that service's responses, 200 to 299 (default: 200)")
+	flags.StringVar(&f.Post, "post", "", "post the input to this URL of the program; {port} is a free port, which it finds in PORT")
+	flags.StringArrayVar(&f.topics, "topic", nil, "create a topic, NAME or NAME:PARTITIONS (repeat)")
+	flags.StringVar(&f.Schema, "schema", "", "write the input's values with this schema: a file (.avsc, .json or .proto), an id, or latest")
+	flags.StringVar(&f.KeyField, "key-field", "", "field with the key, if --data has a JSON value in each line; or the key's column in CSV")
 	flags.StringVar(&f.Match, "match", "", "where an effect names its input record: a JSON field, or a regular expression with a group (default: the key, anywhere)")
 	flags.IntVar(&f.Records, "records", 24, "how many records to generate")
 	flags.StringVar(&f.Data, "data", "", "file with the input: JSON lines as of produce --input json, or CSV whose first column is the key")
@@ -95,7 +109,7 @@ func (f *tryFlags) on(cmd *cobra.Command) {
 	flags.DurationVar(&f.Budget, "budget", 2*time.Minute, "begin no more runs after this long")
 	flags.BoolVar(&f.BadRecords, "bad-records", false,
 		"also say what the program does with records that it cannot read: two of the input are broken in one more run")
-	flags.IntVar(&f.Runs, "runs", 0, "how many failures to try (default: up to 46)")
+	flags.IntVar(&f.Runs, "runs", 0, "how many failures to try (default: up to 46, or more for the steps of --uses)")
 	flags.Uint64Var(&f.Seed, "seed", 1, "choose other failures; the same seed chooses the same ones")
 	flags.StringVar(&f.expect, "expect", "", "fail unless the program is at-most-once, at-least-once or effectively-once")
 	flags.StringVar(&f.junit, "junit", "", "write the result as JUnit XML to this file")
@@ -125,7 +139,10 @@ func (f *tryFlags) check() (err error) {
 	case f.expect != "" && !slices.Contains([]try.Guarantee{try.AtMostOnce, try.AtLeastOnce, try.EffectivelyOnce}, try.Guarantee(f.expect)):
 		return usage("--expect must be at-most-once, at-least-once or effectively-once, not %q", f.expect)
 	}
-	if err := f.CheckMatch(); err != nil {
+	if err := f.checkServices(); err != nil {
+		return err
+	}
+	if err := f.Check(); err != nil {
 		return usage("%w", err)
 	}
 	if f.Users, err = login.ParseUsers(f.users); err != nil {
@@ -137,15 +154,45 @@ func (f *tryFlags) check() (err error) {
 	return nil
 }
 
+// checkServices checks the flags for topics, schemas and calls, and completes the settings from them.
+func (f *tryFlags) checkServices() error {
+	switch {
+	case f.KeyField != "" && f.Data == "":
+		return usage("--key-field needs --data")
+	case f.Schema != "" && len(f.Inputs) == 0:
+		return usage("--schema needs --input")
+	case (f.response != "" || f.CallsStatus != 0) && len(f.Calls) == 0:
+		return usage("--calls-response and --calls-status need --calls")
+	case f.CallsStatus != 0 && f.CallsStatus/100 != 2:
+		return usage("--calls-status must be 200 to 299, not %d", f.CallsStatus)
+	}
+	if f.response != "" {
+		var err error
+		if f.CallsResponse, err = readSchema(f.response); err != nil {
+			return usage("--calls-response: %w", err)
+		}
+	}
+	topics, err := parseTopics(f.topics)
+	if len(topics) > 0 {
+		f.Topics = map[string]int32{}
+	}
+	for _, t := range topics {
+		if slices.Contains(f.Inputs, t.Name) {
+			return usage("--topic %s is an --input, which is created anyway: set its size with --partitions", t.Name)
+		}
+		f.Topics[t.Name] = t.Partitions
+	}
+	return err
+}
+
 func (a *app) try(ctx context.Context, f *tryFlags) error {
 	if err := f.check(); err != nil {
 		return err
 	}
-	input, err := readInput(f.Data)
+	o, err := tryOptions(&f.Settings)
 	if err != nil {
 		return err
 	}
-	o := try.Options{Settings: f.Settings, Input: input, Store: tries()}
 	if a.format != "json" {
 		o.Progress = a.tryProgress()
 		fmt.Fprint(a.out, "Learning what the program does ... ")
@@ -155,7 +202,7 @@ func (a *app) try(ctx context.Context, f *tryFlags) error {
 		if a.format != "json" {
 			fmt.Fprintln(a.out)
 		}
-		if ctx.Err() != nil && len(r.Effects) > 0 {
+		if ctx.Err() != nil && r != nil && len(r.Effects) > 0 {
 			return errors.Join(err, a.tellTry(r, f))
 		}
 		return err
@@ -163,13 +210,8 @@ func (a *app) try(ctx context.Context, f *tryFlags) error {
 	if err := a.tellTry(r, f); err != nil || f.expect == "" {
 		return err
 	}
-	for _, e := range r.Effects {
-		if !e.Guarantee.Keeps(try.Guarantee(f.expect)) {
-			return failed(exitFailed, "%s is %s, but --expect is %s", e.Name, e.Guarantee, f.expect)
-		}
-	}
-	if bad := r.BadRecords; bad != nil && bad.Breaks(try.Guarantee(f.expect)) {
-		return failed(exitFailed, "good records were not processed because of bad ones, but --expect is %s", f.expect)
+	if why := r.Fails(try.Guarantee(f.expect)); why != "" {
+		return failed(exitFailed, "%s", why)
 	}
 	if bad := r.BadRecords; bad != nil && bad.Outcome == try.BadUnknown {
 		fmt.Fprintf(a.err, "oncelog: --expect %s was judged without bad records. %s\n", f.expect, bad.What)
@@ -235,51 +277,4 @@ func (a *app) tryProgress() func(try.Progress) {
 			fmt.Fprintln(a.out, line)
 		}
 	}
-}
-
-// readInput reads the records of a file; nil for "".
-func readInput(name string) (records []*kgo.Record, err error) {
-	if name == "" {
-		return nil, nil
-	}
-	file, err := os.Open(name)
-	if err != nil {
-		return nil, usage("--data: %w", err)
-	}
-	defer file.Close()
-	read := readJSONRecords
-	if strings.EqualFold(filepath.Ext(name), ".csv") {
-		read = readCSVRecords
-	}
-	records, err = read(textfile.NewReader(file, maxInputLine))
-	switch {
-	case err != nil:
-		return nil, usage("--data %s: %w", name, err)
-	case len(records) == 0:
-		return nil, usage("--data %s has no records", name)
-	case len(records) > maxInput:
-		return nil, usage("--data %s has %d records; at most %d are allowed", name, len(records), maxInput)
-	}
-	return records, nil
-}
-
-const (
-	maxInputLine = 1 << 20
-	maxInput     = 10_000
-)
-
-// readJSONRecords reads what produce --input json does.
-func readJSONRecords(in io.Reader) (records []*kgo.Record, err error) {
-	lines := textfile.NewScanner(in, maxInputLine)
-	for lines.Scan() {
-		if lines.Blank() {
-			continue
-		}
-		record := new(kgo.Record)
-		if err := fixture.DecodeRecord(record, lines.Bytes()); err != nil {
-			return nil, lines.Errorf("%w", err)
-		}
-		records = append(records, record)
-	}
-	return records, lines.Err()
 }

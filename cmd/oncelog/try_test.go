@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try"
 )
 
 func TestReadInput(t *testing.T) {
@@ -30,7 +32,7 @@ func TestReadInput(t *testing.T) {
 		if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		records, err := readInput(file)
+		records, err := readInput(&try.Settings{Data: file})
 		var got []string
 		for _, r := range records {
 			got = append(got, string(r.Key)+"="+string(r.Value))

@@ -29,8 +29,9 @@ func (a *app) tryAgainCommand() *cobra.Command {
 		Long: `Repeat one run of oncelog try: the program starts as it did then, and the same failure
 happens at the same step. Use it to see whether a change has helped.
 
-Exit codes: 0: every record was processed once. 1: records were lost or duplicated again, or
-the run could not be judged. For the run with bad records: 0: all good records were processed.`,
+Exit codes: 0: every record was processed once. 1: records were lost or duplicated again, a
+value differs, the program stops, or the run could not be judged.
+For the run with bad records: 0: all good records were processed.`,
 		Example: "  oncelog try again 17",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r, n, err := a.findRun(name, args[0])
@@ -89,11 +90,10 @@ func (a *app) tryAgain(ctx context.Context, r *try.Result, n int) error {
 	if n == 0 {
 		return usage("RUN must be 1 to %d: run 0 is the one without a failure", len(r.Tried))
 	}
-	input, err := readInput(r.Settings.Data)
+	o, err := tryOptions(&r.Settings)
 	if err != nil {
 		return err
 	}
-	o := try.Options{Input: input, Store: tries()}
 	if a.format != "json" {
 		o.Progress = a.attempts(n)
 	}
@@ -257,11 +257,7 @@ func (a *app) tryListCommand() *cobra.Command {
 			for _, r := range all {
 				var came []string
 				for _, e := range r.Effects {
-					soFar := ""
-					if len(e.Open) > 0 {
-						soFar = " so far"
-					}
-					came = append(came, e.Name+": "+string(e.Guarantee)+soFar)
+					came = append(came, e.Name+": "+e.Verdict())
 				}
 				if r.BadRecords != nil {
 					came = append(came, "bad records: "+string(r.BadRecords.Outcome))

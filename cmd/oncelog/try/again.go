@@ -27,7 +27,7 @@ func Again(ctx context.Context, o Options, earlier *Result, n int) (Run, error) 
 	if err != nil {
 		return Run{}, err
 	}
-	s, dir, end, err := reopen(o, earlier)
+	s, dir, end, err := reopen(ctx, o, earlier)
 	if err != nil {
 		return Run{}, errors.Join(err, end())
 	}
@@ -39,8 +39,11 @@ func Again(ctx context.Context, o Options, earlier *Result, n int) (Run, error) 
 }
 
 // reopen opens an earlier try to repeat one of its runs, whose files will be in dir.
-func reopen(o Options, earlier *Result) (s *session, dir string, end func() error, err error) {
+func reopen(ctx context.Context, o Options, earlier *Result) (s *session, dir string, end func() error, err error) {
 	o.Settings = earlier.Settings
+	if err := o.resolve(ctx); err != nil {
+		return nil, "", func() error { return nil }, err
+	}
 	s = open(o, earlier.Try)
 	s.result.Learned = earlier.Learned
 	dir = filepath.Join(o.Store.Dir, earlier.Try, AgainFolder)
@@ -67,7 +70,7 @@ func (s *Settings) again(run int) string {
 // new at each start, or the client packs records into requests as they come.
 func (f Failure) atSameRequest(run, usual []Line) Failure {
 	hit := slices.IndexFunc(run, func(l Line) bool { return l.Act != "" && l.stepAPI() == f.Step.API })
-	if hit < 0 {
+	if hit < 0 || f.Step.Service != "" { // which is found by its name
 		return f
 	}
 	f.Step.Txid = knownTxid(run[hit].Txid, usual)
@@ -97,7 +100,7 @@ func (f Failure) atCommit(effects []Wrong, t *trace, usual []Line) Failure {
 	}
 	doubled := slices.ContainsFunc(effects, func(w Wrong) bool { return len(w.Doubled) > 0 })
 	packed := f.Step.API == "Produce" && (f.Act == KillBefore || f.Act == KillApplied)
-	if f.Act != KillAnswered && !(packed && doubled) {
+	if f.Act != KillAnswered && !(packed && doubled) || f.Step.Service != "" {
 		return f
 	}
 	seen := make([]int, len(t.inAll))

@@ -146,7 +146,7 @@ func (r *Run) reusedSequence() bool {
 
 // repeats says that a run shows the harm of another. Only a loss repeats a reused sequence: duplicates come without it, too.
 func (r *Run) repeats(was *Run) bool {
-	return alike(r.Effects, was.Effects) && (r.lost() || !was.reusedSequence())
+	return r.Stops != nil && was.Stops != nil || alike(r.Effects, was.Effects) && (r.lost() || !was.reusedSequence())
 }
 
 func (r *Run) lost() bool {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"time"
 
@@ -41,13 +40,8 @@ func (s *session) tryBadRecords(ctx context.Context, dir string, n int) (*BadRec
 	s.beside = false
 	settings := s.result.Settings
 	settings.inOrder = true
-	b := &badRun{trial: s.trial(n, working)}
+	b := &badRun{trial: s.laterTrial(dir)}
 	b.settings = &settings
-	b.learned = &s.result.Learned
-	b.dir = dir
-	if b.learned.StartsAtEnd {
-		b.phase = unwritten
-	}
 	began := time.Now()
 	r, err := b.run(ctx)
 	err = errors.Join(err, b.close())
@@ -64,7 +58,7 @@ func (s *session) tryBadRecords(ctx context.Context, dir string, n int) (*BadRec
 
 // BadRecordsAgain repeats the run with bad records of an earlier try.
 func BadRecordsAgain(ctx context.Context, o Options, earlier *Result) (*BadRecords, error) {
-	s, dir, end, err := reopen(o, earlier)
+	s, dir, end, err := reopen(ctx, o, earlier)
 	if err != nil {
 		return nil, errors.Join(err, end())
 	}
@@ -73,11 +67,16 @@ func BadRecordsAgain(ctx context.Context, o Options, earlier *Result) (*BadRecor
 }
 
 func (b *badRun) run(ctx context.Context) (*BadRecords, error) {
+	if err := b.prepare(ctx); err != nil {
+		return nil, err
+	}
 	if err := b.spoil(); err != nil {
 		return nil, err
 	}
-	if err := b.open(ctx); err != nil {
-		return nil, err
+	if b.phase == working {
+		if err := b.feed(ctx); err != nil {
+			return nil, err
+		}
 	}
 	if err := b.play(ctx); err != nil {
 		return nil, err
@@ -299,8 +298,8 @@ func (b *badRun) tookForGood(ctx context.Context, w *watched, got []Yield) (bool
 	for i, y := range got {
 		counted := y.Counts[w.name] > 0 && b.learned.Yields[i].Counts[w.name] > 0
 		isTopic := slices.Contains(b.settings.Outputs, y.Effect)
-		if counted && !isTopic && b.settings.Match == "" {
-			text, err := b.readEffect(ctx, y.Effect)
+		if source := b.settings.effectSource(y.Effect); counted && source != "" && b.settings.Match == "" {
+			text, err := b.readEffect(ctx, source)
 			if err != nil {
 				return false, err
 			}
@@ -326,8 +325,7 @@ func (b *badRun) asides(ctx context.Context, w *watched) (topics []string, err e
 		return mentions(string(r.Key), w.name) || mentions(string(r.Value), w.name) || bytes.Equal(r.Value, w.value)
 	}
 	for _, topic := range written(b.cluster.traffic.story(), b.settings.Inputs) {
-		usual := func(s Step) bool { return s.API == "Produce" && s.Topic == topic }
-		if slices.ContainsFunc(b.learned.Steps, usual) {
+		if b.learned.writesTo(topic) {
 			continue
 		}
 		found, err := b.has(ctx, topic, isAbout)
@@ -349,10 +347,10 @@ func (b *badRun) has(ctx context.Context, topic string, wanted func(*kgo.Record)
 
 // readPrinted reads all that the program has printed.
 func (b *badRun) readPrinted() ([]byte, error) {
-	out, err := os.ReadFile(b.printed.stdout.Name())
+	out, err := b.printed.text(b.printed.stdout)
 	if err != nil {
 		return nil, err
 	}
-	errs, err := os.ReadFile(b.printed.stderr.Name())
+	errs, err := b.printed.text(b.printed.stderr)
 	return slices.Concat(out, []byte("\n"), errs), err
 }

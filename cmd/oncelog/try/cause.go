@@ -13,12 +13,15 @@ import (
 // reusedSequence is a mistake that the same failure may show only now and then, so a run with it has more attempts.
 const reusedSequence = "reused-sequence"
 
-// mistakes are what is recognised, and what to do about it. The advice is for clients that have
-// no words of their own for the remedy.
-var mistakes = map[string]struct {
+// A mistake is what a program does wrong, and what to do about it.
+type mistake struct {
 	what, advice string
 	remedy       remedy
-}{
+}
+
+// mistakes are what is recognised, and what to do about it. The advice is for clients that have
+// no words of their own for the remedy.
+var mistakes = map[string]mistake{
 	"commit-before-work": {
 		"The program commits the offset before the work is done.",
 		"Commit after the work: then records can be processed twice, but none is lost.", waitForWork,
@@ -89,7 +92,12 @@ var mistakes = map[string]struct {
 	},
 	"effect-and-offset-apart": {
 		"The effect happens outside the brokers, and the offset is committed separately.",
-		"Store the offset with the result, in one transaction of the database, or let a unique key refuse the second write.", 0,
+		"Store the record's id or its offset with the result, in one transaction of the database, and skip a record that is there. " +
+			"If the effect is a call to another service, only an idempotency key helps.", 0,
+	},
+	"revoked-in-transaction": {
+		"The program lost a partition while its transaction was open, and committed the results without the offsets of that partition.",
+		"Commit or abort the transaction in the callback for revoked partitions (onPartitionsRevoked, on_revoke).", 0,
 	},
 
 	// Of programs that read with a share group.
@@ -121,7 +129,10 @@ var mistakes = map[string]struct {
 
 // explain says what a mistake is, and what to do, in the words of the program's client.
 func (e *evidence) explain(name string, run int) Cause {
-	m := mistakes[name]
+	m, known := mistakes[name]
+	if !known {
+		m = serviceMistakes[name]
+	}
 	said := clientWords(e.client).say(m.remedy, len(e.outputs) > 0)
 	return Cause{Name: name, Run: run, What: m.what, Advice: cmp.Or(said, m.advice)}
 }
@@ -134,7 +145,10 @@ type evidence struct {
 	commitsEarly bool     // Learned.CommitsFirst
 	commitsNever bool     // Learned.NeverCommits
 	fromEnd      bool     // a program asked for the end of its input
-	producer     bool     // there is no input
+	producer     bool     // there is no input topic
+	posted       bool     // the input comes by HTTP
+	remembers    bool     // Learned.Remembers
+	topics       int      // that get the input
 	client       string   // Client.Name
 }
 
@@ -163,12 +177,13 @@ func (e *evidence) causes(run int, wrong []Wrong) (found []Cause) {
 		if seen := findReusedSequence(e.story, w.Effect); seen != "" {
 			add(reusedSequence, w.Effect, Lost, seen)
 		} else {
-			add(e.lost(w.Lost[0], slices.Contains(e.outputs, w.Effect)), w.Effect, Lost)
+			add(cmp.Or(e.lostOutside(w.Lost[0], w.Effect), e.lost(w.Lost[0], slices.Contains(e.outputs, w.Effect))), w.Effect, Lost)
 		}
 	}
 	for _, w := range wrong {
 		if len(w.Doubled) > 0 {
-			add(e.doubled(w.Doubled[0], slices.Contains(e.outputs, w.Effect)), w.Effect, Doubled)
+			key := w.Doubled[0]
+			add(cmp.Or(e.doubledOutside(key, w.Effect), e.doubled(key, slices.Contains(e.outputs, w.Effect))), w.Effect, Doubled)
 		}
 	}
 	if e.commitsNever && !e.inShareGroup() {
@@ -272,6 +287,8 @@ func (e *evidence) doubled(key string, inTopic bool) string {
 		return "sent-as-new"
 	case e.producer:
 		return ""
+	case first.Txid != "" && first.Program != last.Program && e.onlyRebalanced():
+		return "revoked-in-transaction"
 	case e.refused():
 		return "revoked-partition"
 	case first.Txid == "":
@@ -282,6 +299,13 @@ func (e *evidence) doubled(key string, inTopic bool) string {
 		return "new-transactional-id"
 	}
 	return ""
+}
+
+// onlyRebalanced reports whether a program that commits offsets in its transactions ran to the end, beside a second instance.
+func (e *evidence) onlyRebalanced() bool {
+	return slices.ContainsFunc(e.story, func(l Line) bool { return l.API == "TxnOffsetCommit" }) &&
+		slices.ContainsFunc(e.story, func(l Line) bool { return l.Program > 1 && l.joins }) &&
+		!slices.ContainsFunc(e.story, func(l Line) bool { return l.Change != "" && l.Change != Started })
 }
 
 // readBetween says that a program may have got a record between two of its requests. Not all records of a Fetch are named.
@@ -300,7 +324,7 @@ func (e *evidence) promised(all []Wrong) (wrong []Wrong) {
 		w.Lost = slices.DeleteFunc(w.Lost, func(key string) bool {
 			return !slices.ContainsFunc(e.writes(key), func(l *Line) bool { return l.Acks == 0 || l.OK() && l.Act == "" })
 		})
-		if w.broken() || len(w.Uncommitted) > 0 {
+		if w.isNotable() {
 			wrong = append(wrong, w)
 		}
 	}

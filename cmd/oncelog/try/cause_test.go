@@ -172,7 +172,7 @@ func TestNeverCommitting(t *testing.T) {
 	r := Result{Learned: Learned{NeverCommits: true, Client: Client{Name: "kafka-go"}}, Settings: Settings{Outputs: e.outputs}}
 	r.Tried = []Run{{N: 1, Failure: Failure{Act: KillBefore}, Outcome: Broken, Effects: wrong, Causes: e.causes(1, wrong)}}
 	r.explainRestarts()
-	effects, _ := judge([]Yield{{Effect: "receipts"}, {Effect: "stdout"}}, r.Tried)
+	effects, _ := judge([]Yield{oneReceipt[0], {Effect: "stdout", Counts: oneReceipt[0].Counts}}, r.Tried)
 	for _, effect := range effects {
 		if len(effect.Causes) != 1 || effect.Cause != "never-commits" || !strings.HasPrefix(effect.Causes[0].Advice, "Call CommitMessages") {
 			t.Errorf("%s: %+v", effect.Name, effect.Causes)

@@ -10,51 +10,70 @@ import (
 // transaction, a kill anywhere comes to the same as one before its EndTxn.
 var deciding = []string{
 	"OffsetCommit", "ShareAcknowledge", "Produce", "EndTxn", "Fetch", "ShareFetch",
-	"TxnOffsetCommit", "AddPartitionsToTxn", "AddOffsetsToTxn", "InitProducerID", "JoinGroup",
+	"TxnOffsetCommit", "AddPartitionsToTxn", "AddOffsetsToTxn", "InitProducerID", "JoinGroup", apiCall, apiPost,
 }
 
-// most is how many failures are tried unless the user says otherwise.
-const most = 46
+const (
+	// most is how many failures are tried unless the user says otherwise, or more are essential.
+	most = 46
+	// fewestOthers is how many are tried beside the essential ones.
+	fewestOthers = 20
+)
 
 // A candidate is a failure that may be tried, those with a low rank first.
 type candidate struct {
 	Failure
-	rank float64
+	rank      float64
+	essential bool // it is at a step of the first record at a service, so it is not left out
 }
 
 // choose lists the failures to try, the most telling first. The same seed chooses the same
 // ones. Steps that look alike are sampled: the first one, the last one and some between.
 func choose(l *Learned, s *Settings) []Failure {
 	random := rand.New(rand.NewPCG(s.Seed, 19))
-	first, last := map[Step]Step{}, map[Step]Step{} // by API and topic
-	for _, step := range l.Steps {
-		alike := Step{API: step.API, Topic: step.Topic}
-		if first[alike].Nth == 0 {
-			first[alike] = step
+	all := atSteps(l, s, random)
+	for _, k := range kindsAt(apiRequest) {
+		all = append(all, k.atServices(l, s, random)...)
+	}
+	slices.SortStableFunc(all, func(a, b candidate) int { return cmp.Compare(a.rank, b.rank) })
+	essential := len(slices.DeleteFunc(slices.Clone(all), func(c candidate) bool { return !c.essential }))
+	others := max(most-essential, fewestOthers)
+	chosen := []Failure{{Act: Nothing}}
+	for _, c := range all {
+		if !c.essential {
+			others--
 		}
-		if step.Nth > last[alike].Nth {
-			last[alike] = step
+		if s.Runs > 0 && len(chosen) <= s.Runs || s.Runs == 0 && (c.essential || others >= 0) {
+			chosen = append(chosen, c.Failure)
 		}
 	}
-	var all []candidate
+	return chosen
+}
+
+// atSteps returns the failures at Learned.Steps.
+func atSteps(l *Learned, s *Settings, random *rand.Rand) (all []candidate) {
+	first, last := map[Step]Step{}, map[Step]Step{} // by kind
+	for _, step := range l.Steps {
+		if first[step.kind()].Nth == 0 {
+			first[step.kind()] = step
+		}
+		if step.Nth > last[step.kind()].Nth {
+			last[step.kind()] = step
+		}
+	}
 	for _, api := range deciding {
 		for _, step := range l.Steps {
-			if step.API != api || step != first[Step{API: api, Topic: step.Topic}] {
+			if step.API != api || step != first[step.kind()] {
 				continue
 			}
 			for _, k := range kindsAt(api) {
 				if k.applies == nil || k.applies(&step, l, s) {
-					all = append(all, k.candidates(last[Step{API: api, Topic: step.Topic}], random)...)
+					all = append(all, k.candidates(last[step.kind()], random)...)
 				}
 			}
 		}
 	}
-	slices.SortStableFunc(all, func(a, b candidate) int { return cmp.Compare(a.rank, b.rank) })
-	chosen := []Failure{{Act: Nothing}}
-	for _, c := range all[:min(len(all), cmp.Or(s.Runs, most))] {
-		chosen = append(chosen, c.Failure)
-	}
-	return chosen
+	return all
 }
 
 // planned is how many failures there are to try if the user sets no limit.
@@ -88,12 +107,12 @@ func (k *kind) candidates(last Step, random *rand.Rand) (all []candidate) {
 		f.Step.Nth = nth
 		rank := float64(k.turns[last.API]) + 4*float64(round) + random.Float64()
 		if f.Act != KillAnswered {
-			all = append(all, candidate{f, rank})
+			all = append(all, candidate{Failure: f, rank: rank})
 			continue
 		}
 		for i, after := range delays(last.API, random) {
 			f.After = after
-			all = append(all, candidate{f, rank + 2*float64(i)})
+			all = append(all, candidate{Failure: f, rank: rank + 2*float64(i)})
 		}
 	}
 	return all

@@ -18,6 +18,7 @@ import (
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/proxy"
+	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/broker/rig"
 	"github.com/oncelog/oncelog/cmd/oncelog/clients"
 	"github.com/oncelog/oncelog/cmd/oncelog/login"
@@ -28,19 +29,23 @@ import (
 // A cluster is the brokers of one run. Programs reach them by proxies, one for each start
 // of a program; the run itself reaches them directly.
 type cluster struct {
-	rig     rig.Rig
-	faults  *fault.Set // of programs that start from now on
-	events  *event.Ring
-	seeds   []string // where the brokers are without a proxy
-	nodes   []proxy.Node
-	plain   *kgo.Client
-	traffic *traffic
-	ends    map[topicPartition]int64 // of the input
-	login   *login.Setup
-	created []string // topics that a program asked for before they were there
+	rig           rig.Rig
+	faults        *fault.Set // of programs that start from now on
+	serviceFaults *fault.Set // the same for their requests outside Kafka
+	events        *event.Ring
+	seeds         []string // where the brokers are without a proxy
+	nodes         []proxy.Node
+	plain         *kgo.Client
+	traffic       *traffic
+	ends          map[topicPartition]int64 // of the input
+	input         []*kgo.Record            // as it was written, with offsets
+	login         *login.Setup
+	commands      *proxy.Proxy // for --before and --effects; nil until one runs
+	created       []string     // topics that a program asked for before they were there
 
-	schemas   *http.Server // a schema registry
-	schemasAt string       // its URL
+	schemas      *http.Server // a schema registry
+	schemasAt    string       // its URL
+	schemaClient *serde.Client
 
 	mu     sync.Mutex // guards the fields below; startShareGroup holds it while it asks the brokers
 	shared []string   // share groups that a program has joined
@@ -57,6 +62,7 @@ const (
 
 func startCluster(ctx context.Context, s *Settings) (c *cluster, err error) {
 	c = &cluster{events: event.NewRing(maxEvents), traffic: newTraffic(), ends: map[topicPartition]int64{}, login: &s.Setup}
+	c.traffic.secrets, c.traffic.working = s.secrets, s.isProducer()
 	c.resetFaults()
 	properties := map[string]string{
 		"num.partitions": fmt.Sprint(s.Partitions), "offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1",
@@ -112,8 +118,10 @@ func (c *cluster) directly() []kgo.Opt {
 
 func (c *cluster) createTopics(ctx context.Context, s *Settings) error {
 	bySize := map[int32][]string{}
-	for _, topic := range slices.Concat(s.Inputs, s.Outputs) {
-		partitions := cmp.Or(s.OwnPartitions[topic], s.Partitions)
+	all := slices.Concat(s.Inputs, s.Outputs, slices.Collect(maps.Keys(s.Topics)))
+	slices.Sort(all)
+	for _, topic := range slices.Compact(all) {
+		partitions := cmp.Or(s.OwnPartitions[topic], s.Topics[topic], s.Partitions)
 		bySize[partitions] = append(bySize[partitions], topic)
 	}
 	for partitions, topics := range bySize {
@@ -174,6 +182,7 @@ func (c *cluster) write(ctx context.Context, topics []string, input []*kgo.Recor
 		at := topicPartition{r.Record.Topic, r.Record.Partition}
 		c.ends[at] = max(c.ends[at], r.Record.Offset+1)
 	}
+	c.input = append(c.input, records...)
 	return nil
 }
 
@@ -181,6 +190,7 @@ func (c *cluster) write(ctx context.Context, topics []string, input []*kgo.Recor
 func (c *cluster) resetFaults() {
 	c.faults = new(fault.Set)
 	c.faults.Tell(c.events)
+	c.serviceFaults = new(fault.Set)
 }
 
 // openProxy opens the proxy by which one start of a program reaches the brokers.
@@ -194,6 +204,20 @@ func (c *cluster) openProxy(program int) (*proxy.Proxy, error) {
 		return nil, err
 	}
 	return proxy.Open(config)
+}
+
+// forCommands returns the addresses by which the user's commands reach the brokers. Their requests are not part of the story.
+func (c *cluster) forCommands() (brokers string, err error) {
+	if c.commands == nil {
+		config := proxy.Config{Nodes: c.nodes}
+		if err := accept(c.login, &config); err != nil {
+			return "", err
+		}
+		if c.commands, err = proxy.Open(config); err != nil {
+			return "", err
+		}
+	}
+	return c.bootstrap(c.commands), nil
 }
 
 // removeMembers has the groups of a dead program give its partitions to others at once.
@@ -251,6 +275,9 @@ func (c *cluster) close() error {
 	var err error
 	if c.schemas != nil {
 		err = c.schemas.Close()
+	}
+	if c.commands != nil {
+		err = errors.Join(err, c.commands.Close())
 	}
 	return errors.Join(err, c.rig.Close(ctx))
 }

@@ -173,7 +173,7 @@ func (t *traffic) recordsLocked(part *Part, batches []byte) {
 			if err != nil || len(part.Keys) == maxKeys {
 				break
 			}
-			part.Keys = append(part.Keys, identity(r.Key, r.Value))
+			part.Keys = append(part.Keys, identity(r.Key, t.secrets.hideBytes(r.Value)))
 		}
 	}
 }

@@ -2,6 +2,8 @@ package try
 
 import (
 	"bytes"
+	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -30,7 +32,21 @@ func (t *trial) describe(err error) error {
 	if other != "" {
 		advice = capital(other)
 	}
+	advice = cmp.Or(t.tlsAdvice(), advice)
 	return errors.New(withPrinted("the program must do its work once without a failure, but "+err.Error(), t.dir, advice))
+}
+
+// tlsAdvice says what TLS may have prevented; "" if the program has not used it with a service.
+func (t *trial) tlsAdvice() string {
+	if t.cluster == nil {
+		return ""
+	}
+	services := t.cluster.traffic.encryptedServices()
+	if len(services) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("It connects to %s with TLS. If it checks the host name, the certificate does not fit the relay on this machine: "+
+		"turn TLS or that check off for this test, such as with sslmode=disable", strings.Join(services, " and "))
 }
 
 // withPrinted adds to a message what the program printed last, and then what to do. The program's own error says more
@@ -49,10 +65,16 @@ func withPrinted(why, dir, advice string) string {
 // missedTopic says how to create the topic that the program could not write to; "" if nothing speaks for
 // that. Many clients create no topics, and some do not even name the one that they miss.
 func (t *trial) missedTopic() string {
-	if t.cluster == nil || len(t.settings.Outputs)+len(t.settings.Effects) > 0 {
+	if t.cluster == nil {
 		return ""
 	}
 	traffic := t.cluster.traffic
+	if created := t.cluster.created; len(created) > 0 && len(t.settings.Inputs) > 0 && !traffic.any((*Line).hasRecords) {
+		return "If it needs the topics that it asked for, create them: --topic " + strings.Join(created, " --topic ")
+	}
+	if len(t.settings.Outputs) > 0 || t.settings.hasOtherEffects() {
+		return ""
+	}
 	worked := traffic.any((*Line).hasRecords) || len(t.settings.Inputs) == 0 && traffic.any((*Line).served)
 	if traffic.wrote() > 0 || !worked {
 		return ""
@@ -88,7 +110,15 @@ func (t *trial) whyLate() string {
 	switch {
 	case t.settings.On() && !traffic.any((*Line).served):
 		return fmt.Sprintf("it did not get in within %v: it must connect with security.protocol=%s%s. "+
-			"oncelog tells it all settings in KAFKA_SECURITY_PROTOCOL and similar variables", within, t.settings.Protocol(), asUser(&t.settings.Setup))
+			"oncelog tells it all settings in KAFKA_SECURITY_PROTOCOL and similar variables",
+			within, t.settings.Protocol(), asUser(&t.settings.Setup))
+	case !t.posted():
+		accepted, refusal, _ := t.poster.state()
+		return fmt.Sprintf("it accepted only %d of %d records at %s within %v: %s", accepted, len(t.input), t.poster.url, within,
+			cmp.Or(inLine(t.settings.secrets.hide(refusal)), "nothing responded there"))
+	case t.settings.isProducer() && traffic.wrote() == 0 && (len(busy) == 0 || t.connected()):
+		return fmt.Sprintf("it wrote nothing within %v. If it waits for HTTP requests, use --post with its URL; "+
+			"if it reads a topic, use --input. It finds the test brokers in KAFKA_BOOTSTRAP_SERVERS", within)
 	case !t.connected():
 		return fmt.Sprintf("it did not connect to the test brokers within %v. oncelog tells it their address in KAFKA_BOOTSTRAP_SERVERS "+
 			"and similar variables; or write {brokers} where its arguments have the address", within)
@@ -122,11 +152,11 @@ func busyWith(story []Line) (apis []string, last time.Duration) {
 const unsent = "Clients send records in the background. Have the program call flush() or close() on its producer before it ends"
 
 // whyNoEffects says why no effect was found, and what to do.
-func (t *trial) whyNoEffects() (why, advice string) {
+func (t *trial) whyNoEffects(l *Learned) (why, advice string) {
 	wrote := written(t.cluster.traffic.story(), t.settings.Inputs)
-	places := strings.Join(slices.Concat(t.settings.Outputs, t.settings.Effects), " and ")
+	places := strings.Join(t.settings.outputNames(), " and ")
 	var todo []string
-	if t.phase == exited && len(wrote)+len(t.settings.Effects) == 0 {
+	if t.phase == exited && len(wrote) == 0 && !t.settings.hasOtherEffects() {
 		todo = append(todo, unsent)
 	}
 	switch {
@@ -136,25 +166,57 @@ func (t *trial) whyNoEffects() (why, advice string) {
 			todo = append(todo, fmt.Sprintf("If it reported that there is no topic %s, use --output %s", topic, topic))
 		}
 		return "the program ended before it had sent a record", strings.Join(todo, ". ")
+	case places == "" && t.settings.isProducer() && t.phase != exited:
+		return "the program wrote to no topic", "If it waits for HTTP requests, use --post with its URL"
 	case places == "":
 		if missed := t.missedTopic(); missed != "" {
 			todo = append(todo, missed)
 		}
 		todo = append(todo, "If its results are elsewhere, say where: --effects stdout, --effects file:NAME, "+
-			"or --effects with a command that prints them")
+			"--effects with a command that prints them, or --calls with the variable that has the URL of a service")
 		return "the program wrote to no topic", strings.Join(todo, ". ")
+	case t.settings.hasOtherEffects():
+		return t.whyNoOtherEffects(l, places)
 	case len(wrote) > 0 && !slices.ContainsFunc(wrote, func(topic string) bool { return slices.Contains(t.settings.Outputs, topic) }):
 		return fmt.Sprintf("the program wrote nothing to %s, but to %s", places, strings.Join(wrote, " and ")), ""
-	case len(wrote) == 0 && len(t.settings.Effects) == 0 && len(t.input) > 0:
+	case len(wrote) == 0 && len(t.input) > 0:
 		todo = append(todo, "If it needs other records, use --data FILE")
 		return fmt.Sprintf("the program wrote nothing to %s. It read records such as %s",
-			places, protocol.Shorten(string(t.input[0].Value), maxName)), strings.Join(todo, ". ")
+			places, protocol.Shorten(string(t.plain[0].Value), maxName)), strings.Join(todo, ". ")
 	case len(wrote) > 0:
 		return "no record of the output names the key of an input record",
 			"Let the program copy the key to the record that it writes. If the output has the key in another form, say where: " +
 				"--match with a JSON field, or with a regular expression whose first group is the key"
 	}
-	return fmt.Sprintf("nothing in %s names the key of an input record", places), "Say where the key is with --match, or use another --effects"
+	return "the program wrote nothing to " + places, strings.Join(todo, ". ")
+}
+
+// whyNoOtherEffects is whyNoEffects for a program with results outside Kafka.
+func (t *trial) whyNoOtherEffects(l *Learned, places string) (why, advice string) {
+	unmatched := ""
+	for _, y := range l.Yields {
+		if texts := y.Values[""]; len(texts) > 0 {
+			unmatched = texts[len(texts)/2] // the first and the last line may be a header and a footer
+		}
+	}
+	calls := t.cluster.traffic.any(func(l *Line) bool { return l.API == apiCall })
+	isCommand := func(from string) bool { return from != "stdout" && !strings.HasPrefix(from, "file:") }
+	empty := unmatched == "" && !calls && !slices.ContainsFunc(t.settings.Effects, func(from string) bool { return !isCommand(from) })
+	unnamed := fmt.Sprintf("nothing in %s names the key of an input record", places)
+	switch match := t.settings.Match; {
+	case len(t.plain) == 0:
+		return "the program wrote nothing to " + places, cmp.Or(t.tlsAdvice(), "If its results are elsewhere, use another --effects")
+	case empty || slices.ContainsFunc(l.Yields, func(y Yield) bool { return y.Unchanged }):
+		why = fmt.Sprintf("the program changed nothing in %s. It got records such as %s",
+			places, protocol.Shorten(string(t.plain[0].Value), maxName))
+		return why, cmp.Or(t.tlsAdvice(), "If it needs other records, use --data FILE")
+	case match != "" && !strings.Contains(match, "(") && unmatched != "" && !json.Valid([]byte(unmatched)):
+		return fmt.Sprintf("--match %s names a JSON field, but %s has lines such as %s",
+				match, places, inLine(protocol.Shorten(unmatched, maxName))),
+			"Leave --match out if each line contains the record's key, or give a regular expression whose first group is the key"
+	}
+	return unnamed, "If the program needs other records, use --data FILE. " +
+		"Otherwise say where the key is with --match, or use another --effects"
 }
 
 // unlike says why a run without a failure was not like the one before, and what to do.
@@ -169,9 +231,9 @@ func (r *Run) unlike(s *Settings, dir string) error {
 		return errors.New(withPrinted(unlike+"without any failure, a second run came to nothing: "+r.Problem, dir, advice))
 	}
 	for _, w := range r.Effects {
-		if s.keeps() && isOutside(w.Effect) && slices.Contains(s.Effects, w.Effect) && len(w.Lost) == 0 {
+		if source := s.effectSource(w.Effect); s.keeps() && source != "" && isOutside(source) && len(w.Lost) == 0 {
 			return fmt.Errorf("%s still has the results of the run before, so records seem to be processed twice. Use %s",
-				protocol.Shorten(w.Effect, maxName), emptied(w.Effect))
+				protocol.Shorten(w.Effect, maxName), emptied(source))
 		}
 	}
 	return fmt.Errorf(unlike+"after a second run without any failure, %s. "+
@@ -203,7 +265,10 @@ func notes(r *Result) (notes []string) {
 	if r.Apart != "" {
 		notes = append(notes, "The runs went one after the other, because the program failed beside another run: "+r.Apart)
 	}
-	if r.Single && slices.ContainsFunc(r.Tried, func(one Run) bool { return one.Outcome == Untried }) {
+	for _, name := range r.Empty {
+		notes = append(notes, fmt.Sprintf("Nothing was written to %s without a failure, so it has no verdict.", protocol.Shorten(name, maxName)))
+	}
+	if r.Single {
 		notes = append(notes, "Failures that need a second instance were not tried. Have the program choose a free port to try them, too.")
 	}
 	if left := r.Learned.LeftOut; len(left) > 0 {
@@ -214,7 +279,7 @@ func notes(r *Result) (notes []string) {
 	if at >= 0 && r.Settings.keeps() {
 		effect := r.Settings.Effects[at]
 		notes = append(notes, fmt.Sprintf("A lost record does not show if %s still has its result from the run before. Use %s.",
-			protocol.Shorten(effect, maxName), emptied(effect)))
+			protocol.Shorten(r.Settings.effectName(at), maxName), emptied(effect)))
 	}
 	if r.Learned.IgnoresSIGTERM {
 		notes = append(notes, fmt.Sprintf("The program does not end on SIGTERM within %v, so it was killed.", grace))

@@ -26,7 +26,7 @@ func TestAMissingTopicIsNamed(t *testing.T) {
 	traffic := newTraffic()
 	traffic.addLocked(&Line{API: "Fetch", Parts: []Part{{Topic: "orders"}}})
 	goesOn := &trial{settings: &Settings{Inputs: []string{"orders"}}, cluster: &cluster{traffic: traffic}}
-	if _, advice := goesOn.whyNoEffects(); !strings.Contains(advice, "--output TOPIC") {
+	if _, advice := goesOn.whyNoEffects(new(Learned)); !strings.Contains(advice, "--output TOPIC") {
 		t.Errorf("a program that goes on without its topic is told: %s", advice)
 	}
 }
@@ -76,7 +76,7 @@ func TestAProducerThatDoesNotWaitIsToldTo(t *testing.T) {
 		"with results of another": {Settings{Effects: []string{"stdout"}}, "use another --effects"},
 	} {
 		ended := &trial{settings: &c.settings, phase: exited, cluster: &cluster{traffic: newTraffic(), created: []string{"events"}}}
-		if why, advice := ended.whyNoEffects(); !strings.HasSuffix(advice, c.want) {
+		if why, advice := ended.whyNoEffects(new(Learned)); !strings.HasSuffix(advice, c.want) {
 			t.Errorf("%s: %s. %s, want %s", name, why, advice, c.want)
 		}
 	}

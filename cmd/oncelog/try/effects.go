@@ -2,25 +2,38 @@ package try
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/cmd/oncelog/clients"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/internal/values"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/lazy"
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
-// maxLine bounds a line that a program or a command prints.
-const maxLine = 1 << 20
+const (
+	// maxLine bounds a line that a program or a command prints.
+	maxLine = 1 << 20
+	// maxValue is how much of a result is compared field by field, and maxValues how much of an output.
+	maxValue, maxValues = 8 << 10, 16 << 20
+	// noKey names a record without a key and without a value.
+	noKey = "(empty)"
+)
 
 // yields counts the effects of a run, for each input record.
 func (t *trial) yields(ctx context.Context) ([]Yield, error) {
@@ -39,58 +52,146 @@ func (t *trial) count(ctx context.Context, usual kgo.IsolationLevel) ([]Yield, e
 	}
 	var all []Yield
 	for _, topic := range t.settings.Outputs {
-		y := Yield{Effect: topic, Counts: map[string]int{}, Raw: map[string]int{}, stored: map[string][]location{}}
-		for counts, level := range map[*map[string]int]kgo.IsolationLevel{&y.Counts: usual, &y.Raw: kgo.ReadUncommitted()} {
-			err := t.cluster.read(ctx, topic, level, func(r *kgo.Record) {
-				if key, ok := m.record(r.Key, r.Value); ok {
-					(*counts)[key]++
-					if counts == &y.Counts {
-						y.stored[key] = append(y.stored[key], location{r.Partition, r.Offset})
-					}
-				}
-			})
-			if err != nil {
-				return nil, err
-			}
-		}
-		all = append(all, y)
-	}
-	for _, from := range t.settings.Effects {
-		y := Yield{Effect: from, Counts: map[string]int{}}
-		text, err := t.readEffect(ctx, from)
+		y, err := t.countTopic(ctx, m, topic, usual)
 		if err != nil {
 			return nil, err
 		}
-		lines := textfile.NewScanner(bytes.NewReader(text), maxLine)
-		lines.TakeBytes()
-		for lines.Scan() {
-			if key, ok := m.line(lines.Text()); ok && !lines.Blank() {
-				y.Counts[key]++
-			}
+		all = append(all, y)
+	}
+	for i := range t.settings.Effects {
+		y, err := t.countLines(ctx, m, i)
+		if err != nil {
+			return nil, err
 		}
-		if err := lines.Err(); err != nil {
-			return nil, fmt.Errorf("--effects %s: %w", from, err)
+		all = append(all, y)
+	}
+	for _, service := range t.settings.Calls {
+		y := newYield(service)
+		for _, c := range t.calls.of(service) {
+			y.add(c.record, c.text)
 		}
 		all = append(all, y)
 	}
 	return all, nil
 }
 
-// matcher finds the records of the run's input.
-func (t *trial) matcher() (*matcher, error) {
-	var keys []string
-	for _, r := range t.input {
-		keys = append(keys, identity(r.Key, r.Value))
+func newYield(effect string) Yield {
+	return Yield{Effect: effect, Counts: map[string]int{}, Values: values.Texts{}}
+}
+
+// add counts a result of a key, and keeps its text. The key "" is for a line that names no record.
+func (y *Yield) add(key, text string) {
+	if key != "" {
+		y.Counts[key]++
 	}
-	return newMatcher(t.settings.Match, keys)
+	if y.size += len(text); y.size > maxValues {
+		y.Values = nil
+		return
+	}
+	y.Values[key] = append(y.Values[key], text)
+}
+
+func (t *trial) countTopic(ctx context.Context, m *matcher, topic string, usual kgo.IsolationLevel) (Yield, error) {
+	y := newYield(topic)
+	y.Raw, y.stored = map[string]int{}, map[string][]location{}
+	match := func(r *kgo.Record) (key, text string, found bool) {
+		value := t.settings.secrets.hideBytes(r.Value)
+		text = t.cluster.textOf(ctx, topic, value)
+		if key, found = m.record(r.Key, value); !found {
+			key, found = m.record(r.Key, []byte(text))
+		}
+		return key, text, found
+	}
+	err := t.cluster.read(ctx, topic, usual, func(r *kgo.Record) {
+		if key, text, found := match(r); found {
+			y.add(cmp.Or(key, noKey), t.comparable(text))
+			y.stored[key] = append(y.stored[key], location{r.Partition, r.Offset})
+		}
+	})
+	if err != nil {
+		return y, err
+	}
+	y.sortByLocation()
+	return y, t.cluster.read(ctx, topic, kgo.ReadUncommitted(), func(r *kgo.Record) {
+		if key, _, found := match(r); found {
+			y.Raw[cmp.Or(key, noKey)]++
+		}
+	})
+}
+
+// sortByLocation sorts the values of a key that is in several partitions, which have no order among each other.
+func (y *Yield) sortByLocation() {
+	for key, at := range y.stored {
+		if slices.ContainsFunc(at, func(l location) bool { return l.Partition != at[0].Partition }) {
+			slices.Sort(y.Values[key])
+		}
+	}
+}
+
+// textOf returns a value as text: decoded with its schema, as a number if it has the size of one, or else in hexadecimal.
+func (c *cluster) textOf(ctx context.Context, topic string, value []byte) string {
+	const header = 5 // a zero and the id of the schema
+	if len(value) >= header && value[0] == 0 && binary.BigEndian.Uint32(value[1:]) > 0 {
+		// Other bytes can begin in the same way, so an error only means that the value has no schema.
+		if known, err := c.schemaClient.Schema(ctx, serde.Place{Topic: topic}, int(binary.BigEndian.Uint32(value[1:]))); err == nil {
+			if text, err := known.Decode(value[header:]); err == nil {
+				return string(text)
+			}
+		}
+	}
+	switch {
+	case utf8.Valid(value) && !bytes.ContainsFunc(value, func(r rune) bool { return r < '\t' }):
+		return string(value)
+	case len(value) == 8:
+		return fmt.Sprint(int64(binary.BigEndian.Uint64(value)))
+	case len(value) == 4:
+		return fmt.Sprint(int32(binary.BigEndian.Uint32(value)))
+	}
+	return fmt.Sprintf("0x%x", value)
+}
+
+// comparable masks what differs from run to run, and the passwords. Of a long text it returns the beginning and a checksum.
+func (t *trial) comparable(text string) string {
+	text = strings.ToValidUTF8(values.Mask(t.settings.secrets.hide(text), t.began), "\uFFFD")
+	if len(text) <= maxValue {
+		return text
+	}
+	for _, pattern := range t.settings.ignore {
+		text = values.Without(text, pattern)
+	}
+	return fmt.Sprintf("%s rest=%x", strings.ToValidUTF8(text[:min(len(text), maxValue)], ""), sha256.Sum256([]byte(text)))
+}
+
+// countLines counts the lines of Settings.Effects[i].
+func (t *trial) countLines(ctx context.Context, m *matcher, i int) (Yield, error) {
+	from := t.settings.Effects[i]
+	y := newYield(t.settings.effectName(i))
+	y.printed = from == "stdout"
+	text, err := t.readEffect(ctx, from)
+	if err != nil {
+		return y, err
+	}
+	isCommand := from != "stdout" && !strings.HasPrefix(from, "file:")
+	lines := textfile.NewScanner(bytes.NewReader(t.settings.secrets.hideBytes(text)), maxLine)
+	lines.TakeBytes()
+	for lines.Scan() {
+		// A row of a query that names no record may be a total. Other such lines are log lines.
+		if key, found := m.line(lines.Text()); !lines.Blank() && (found || isCommand) {
+			y.add(key, t.comparable(lines.Text()))
+		}
+	}
+	if err := lines.Err(); err != nil {
+		return y, fmt.Errorf("--effects %s: %w", from, err)
+	}
+	return y, nil
 }
 
 // readEffect gives the text in which each line is an effect.
 func (t *trial) readEffect(ctx context.Context, from string) ([]byte, error) {
 	if from == "stdout" {
-		return os.ReadFile(t.printed.stdout.Name())
+		return t.printed.text(t.printed.stdout)
 	}
-	if file, ok := strings.CutPrefix(from, "file:"); ok {
+	if file, ok := strings.CutPrefix(t.settings.unfold(from), "file:"); ok {
 		if !filepath.IsAbs(file) {
 			file = filepath.Join(t.folder(), file)
 		}
@@ -100,12 +201,15 @@ func (t *trial) readEffect(ctx context.Context, from string) ([]byte, error) {
 		}
 		return text, err
 	}
-	cmd := shell(ctx, t.folder(), from)
+	cmd, err := t.shell(ctx, from)
+	if err != nil {
+		return nil, err
+	}
 	var errs bytes.Buffer
 	cmd.Stderr = &errs
 	text, err := cmd.Output()
 	if err != nil {
-		return nil, fmt.Errorf("--effects %s: %w: %s", from, err, tail(errs.Bytes()))
+		return nil, fmt.Errorf("--effects %s: %w: %s", from, err, tail(t.settings.secrets.hideBytes(errs.Bytes())))
 	}
 	return text, nil
 }

@@ -29,8 +29,9 @@ const (
 // A kind is all that there is to know about one kind of failure. Programs that it has killed or
 // stopped are started again.
 type kind struct {
-	act  Act
-	what string // what happens, in words; %s is the request
+	act     Act
+	what    string // what happens, in words; %s is the request
+	outside string // the same for a step outside Kafka; "": what
 	// rule is a line as docs/faults.md describes it, without the part that finds the request. Without perform, it is all
 	// that fails. With perform, it stays in force until perform has done its part, and mostly keeps the request back
 	// meanwhile. "": the failure comes after the answer.
@@ -42,6 +43,8 @@ type kind struct {
 	slow bool
 	// second failures start a second instance of the program beside the first.
 	second bool
+	// arriving failures write most of the input themselves, while they happen.
+	arriving bool
 	// rank is above 0 if the failure is rare, or races with the program's own work. Of the runs with the same harm, the
 	// verdict names one with the lowest rank.
 	rank    int
@@ -60,16 +63,20 @@ var kinds = []kind{
 		act:     KillBefore,
 		what:    "killed before %s reached the broker",
 		rule:    "drop then=hang",
-		turns:   map[string]int{"OffsetCommit": 0, "ShareAcknowledge": 0, "EndTxn": 0, "Produce": 5},
-		applies: reads,
+		turns:   map[string]int{"OffsetCommit": 0, "ShareAcknowledge": 0, "EndTxn": 0, "Produce": 5, apiRequest: 2, apiCall: 2},
+		outside: "killed before %s reached the service",
+		applies: restartable,
 		perform: (*trial).killNow,
 	},
 	{ // The same, when the broker has the request and the program does not know it.
-		act:     KillApplied,
-		what:    "killed before it got the answer to %s",
-		rule:    "lose-answer then=hang",
-		turns:   map[string]int{"OffsetCommit": 1, "ShareAcknowledge": 1, "EndTxn": 1, "Produce": 0, "InitProducerID": 3, "JoinGroup": 6},
-		applies: reads,
+		act:  KillApplied,
+		what: "killed before it got the answer to %s",
+		rule: "lose-answer then=hang",
+		turns: map[string]int{
+			"OffsetCommit": 1, "ShareAcknowledge": 1, "EndTxn": 1, "Produce": 0, "InitProducerID": 3, "JoinGroup": 6, apiRequest: 0, apiCall: 0,
+		},
+		outside: "killed after %s was applied, before it got the response",
+		applies: restartable,
 		perform: (*trial).killNow,
 	},
 	{ // What the program does with its records between two requests is not repeated, or is.
@@ -78,9 +85,15 @@ var kinds = []kind{
 		rank:  3,
 		turns: map[string]int{"OffsetCommit": 6, "ShareAcknowledge": 6, "EndTxn": 6, "Produce": 10, "Fetch": 0, "ShareFetch": 0},
 		applies: func(_ *Step, l *Learned, s *Settings) bool { // what brokers hold differs only from one request to the next
-			return len(s.Inputs) > 0 && len(s.Effects) > 0
+			return restartable(nil, l, s) && len(s.Effects) > 0
 		},
 		perform: (*trial).killLater,
+	},
+	{ // A record is stored before the program accepts it.
+		act:     "kill-accepted",
+		what:    "killed right after it had accepted %s",
+		turns:   map[string]int{apiPost: 0},
+		perform: (*trial).killNow,
 	},
 	{ // Another start of the program goes on where this one was, although nobody has told the group.
 		act:     "kill-expired",
@@ -103,27 +116,66 @@ var kinds = []kind{
 		act:   "kill-overtaken",
 		what:  "killed while %s was under way, after a later commit",
 		rule:  "drop then=hang",
-		turns: map[string]int{"Produce": -1},
+		turns: map[string]int{"Produce": -1, apiRequest: 1, apiCall: 1},
 		slow:  true,
 		applies: func(step *Step, l *Learned, s *Settings) bool {
 			return staysInGroup(step, l, s) && l.Kinds["EndTxn"] == 0
 		},
 		perform: (*trial).killAfterCommit,
 	},
+	{ // The same for a program without offsets: it marks or accepts no record that the broker has not acknowledged.
+		act:     "kill-unconfirmed",
+		what:    "killed while it waited for %s, which never arrived",
+		rule:    "drop then=hang",
+		turns:   map[string]int{"Produce": -1},
+		applies: func(step *Step, l *Learned, s *Settings) bool { return len(s.Inputs) == 0 && restartable(step, l, s) },
+		perform: (*trial).killUnconfirmed,
+	},
+	{ // The program looks at the result of each write. An outage that is longer than the client's timeout ends in the same way.
+		// Java's client splits a batch after MESSAGE_TOO_LARGE and sends it again, and old clients do not know INVALID_RECORD.
+		act:   "reject",
+		what:  "the broker rejected %s with an error that clients do not retry",
+		rank:  1,
+		rule:  "error code=RECORD_LIST_TOO_LARGE",
+		turns: map[string]int{"Produce": 1},
+		slow:  true,
+		applies: func(step *Step, l *Learned, s *Settings) bool {
+			return restartable(step, l, s) && isAnswered(step, l, s)
+		},
+	},
+	{ // The program does not give a record up when its retries are used up.
+		act:     "down",
+		what:    "the service was down for 5 s, beginning with %s",
+		rank:    1,
+		rule:    "drop then=hang",
+		turns:   map[string]int{apiRequest: 1, apiCall: 3},
+		slow:    true,
+		perform: (*trial).takeDown,
+	},
+	{ // The program looks at the status of each response.
+		act:     "unavailable",
+		what:    "the service responded with 503 for 5 s, beginning with %s",
+		rank:    1,
+		rule:    "hold",
+		turns:   map[string]int{apiCall: 1},
+		slow:    true,
+		perform: (*trial).makeUnavailable,
+	},
 	{ // A new release of the program does not interrupt its work.
 		act:     "stop",
 		what:    "asked to end (SIGTERM) while %s was under way",
 		rank:    1,
 		rule:    "hold",
-		turns:   map[string]int{"OffsetCommit": 2, "ShareAcknowledge": 3, "Produce": 4},
-		applies: staysInGroup,
+		turns:   map[string]int{"OffsetCommit": 2, "ShareAcknowledge": 3, "Produce": 4, apiCall: 4},
+		applies: func(step *Step, l *Learned, s *Settings) bool { return restartable(step, l, s) && l.Stays },
 		perform: (*trial).interrupt,
 	},
 	{ // The program sends again what did not arrive.
-		act:   "lose-request",
-		what:  "%s was lost on its way to the broker",
-		rule:  "drop",
-		turns: map[string]int{"OffsetCommit": 5, "ShareAcknowledge": 5, "EndTxn": 5, "Produce": 8},
+		act:     "lose-request",
+		what:    "%s was lost on its way to the broker",
+		rule:    "drop",
+		turns:   map[string]int{"OffsetCommit": 5, "ShareAcknowledge": 5, "EndTxn": 5, "Produce": 8, apiRequest: 1, apiCall: 2},
+		outside: "the connection was cut before %s reached the service",
 	},
 	{ // What the program sends again is not stored twice.
 		act:  "lose-answer",
@@ -131,11 +183,10 @@ var kinds = []kind{
 		rule: "lose-answer",
 		turns: map[string]int{
 			"OffsetCommit": 9, "ShareAcknowledge": 4, "EndTxn": 4, "Produce": 1, "InitProducerID": 7, "JoinGroup": 8,
-			"TxnOffsetCommit": 1, "AddPartitionsToTxn": 0, "AddOffsetsToTxn": 0,
+			"TxnOffsetCommit": 1, "AddPartitionsToTxn": 0, "AddOffsetsToTxn": 0, apiRequest: 0, apiCall: 0, apiPost: 0,
 		},
-		applies: func(step *Step, l *Learned, _ *Settings) bool { // with acks=0 there is no answer
-			return step.API != "Produce" || !slices.Contains(l.Unacknowledged, step.Topic)
-		},
+		outside: "the connection was cut in place of the response to %s",
+		applies: isAnswered,
 	},
 	{ // The broker sees that a batch is a duplicate.
 		act:   "repeat",
@@ -173,6 +224,17 @@ var kinds = []kind{
 		applies: staysInGroup,
 		perform: (*trial).rebalance,
 	},
+	{ // The same with input that keeps arriving, so that the program has uncommitted work when it gives them up.
+		act:      "rebalance-amid-input",
+		what:     "a second instance joined after %s, while more input arrived",
+		rank:     1,
+		turns:    map[string]int{"Fetch": 2, "ShareFetch": 6, "EndTxn": 3},
+		slow:     true,
+		second:   true,
+		arriving: true,
+		applies:  staysInGroup,
+		perform:  (*trial).rebalanceAmidInput,
+	},
 	{ // An instance that its group has replaced can write nothing more.
 		act:     "zombie",
 		what:    "paused at %s until a second instance had taken over",
@@ -186,8 +248,17 @@ var kinds = []kind{
 	},
 }
 
-// reads says that the program has an input. A producer that is started again writes all again,
+// restartable reports whether the program can be killed. A producer that does not remember what it sent writes all again,
 // as it is told to.
+func restartable(_ *Step, l *Learned, s *Settings) bool {
+	return !s.isProducer() || l != nil && l.Remembers
+}
+
+// isAnswered reports whether a step gets a response. With acks=0 it does not.
+func isAnswered(step *Step, l *Learned, _ *Settings) bool {
+	return step.API != "Produce" || !slices.Contains(l.Unacknowledged, step.Topic)
+}
+
 func reads(_ *Step, _ *Learned, s *Settings) bool { return len(s.Inputs) > 0 }
 
 func staysInGroup(_ *Step, l *Learned, s *Settings) bool { return len(s.Inputs) > 0 && l.Stays }
@@ -211,6 +282,9 @@ func (f Failure) String() string {
 		return string(f.Act)
 	}
 	what := fmt.Sprintf(k.what, f.Step)
+	if f.Step.Service != "" && k.outside != "" {
+		what = fmt.Sprintf(k.outside, f.Step)
+	}
 	if f.Act == KillAnswered {
 		what = fmt.Sprintf("%s (%d ms)", what, f.After)
 	}

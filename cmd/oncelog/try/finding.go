@@ -26,7 +26,7 @@ type finding struct {
 
 // find says what a run did wrong, for people who have not seen it.
 func find(run *Run, snap *snapshot, story []Line, events []event.Event, marks []mark) finding {
-	all := fates(run.Effects...)
+	all := run.followed(run.Effects...)
 	f := finding{What: capital(run.What) + ".", Causes: run.Causes, Marks: map[string]string{}, Followed: follow(story, all)}
 	var titles []string
 	for _, one := range all {

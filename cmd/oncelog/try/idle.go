@@ -101,3 +101,13 @@ func (o *offsets) store(commit *Line) {
 		o.committed[groupPartition{commit.Group, topicPartition{p.Topic, p.Partition}}] = p.Offset
 	}
 }
+
+// furthest returns the highest offset that a group has committed for a partition.
+func (o *offsets) furthest(at topicPartition) (offset int64) {
+	for of, committed := range o.committed {
+		if of.topicPartition == at {
+			offset = max(offset, committed)
+		}
+	}
+	return offset
+}

@@ -6,36 +6,6 @@ import (
 	"slices"
 )
 
-// compare says what a run did wrong: each input record must have as many effects as
-// without a failure.
-func compare(want, got []Yield) (wrong []Wrong) {
-	for i, w := range want {
-		one := Wrong{Effect: w.Effect}
-		for _, key := range inOrder(w.Counts) {
-			switch n := got[i].Counts[key]; {
-			case n < w.Counts[key]:
-				one.Lost = append(one.Lost, key)
-			case n > w.Counts[key]:
-				one.Doubled = append(one.Doubled, key)
-			}
-		}
-		for _, key := range inOrder(got[i].Counts) {
-			if w.Counts[key] == 0 {
-				one.Doubled = append(one.Doubled, key)
-			}
-		}
-		for _, key := range inOrder(got[i].Raw) {
-			if got[i].Raw[key] > w.Raw[key] && !slices.Contains(one.Doubled, key) {
-				one.Uncommitted = append(one.Uncommitted, key)
-			}
-		}
-		if one.broken() || len(one.Uncommitted) > 0 {
-			wrong = append(wrong, one)
-		}
-	}
-	return wrong
-}
-
 // judged says that the run had a failure, and shows what it did.
 func (r *Run) judged() bool {
 	return r.Failure.Act != Nothing && (r.Outcome == Kept || r.Outcome == Broken)
@@ -54,24 +24,39 @@ func (r *Run) wrong(effect string) Wrong {
 // broken says that the effect is not what it was without a failure.
 func (w Wrong) broken() bool { return len(w.Lost)+len(w.Doubled) > 0 }
 
+// isNotable reports whether there is anything to tell.
+func (w Wrong) isNotable() bool {
+	return w.broken() || len(w.Uncommitted)+len(w.Differs)+len(w.Reordered)+len(w.Aside) > 0
+}
+
 // A fate is what became of some input records in an effect.
 type fate struct {
 	effect string
 	keys   []string
-	lost   bool // else they are there twice
+	lost   bool   // else they are there twice
+	value  *Value // of the first key, if its number shows the fate
+	other  string // what became of them, if they are neither lost nor there twice
 }
 
 // fates are those of the records that a run has lost or duplicated.
 func fates(wrong ...Wrong) (all []fate) {
 	for _, w := range wrong {
 		if len(w.Lost) > 0 {
-			all = append(all, fate{w.Effect, w.Lost, true})
+			all = append(all, w.fate(w.Lost, Lost))
 		}
 		if len(w.Doubled) > 0 {
-			all = append(all, fate{w.Effect, w.Doubled, false})
+			all = append(all, w.fate(w.Doubled, Doubled))
 		}
 	}
 	return all
+}
+
+func (w *Wrong) fate(keys []string, harm Harm) fate {
+	f := fate{effect: w.Effect, keys: keys, lost: harm == Lost}
+	if at := slices.IndexFunc(w.Values, func(v Value) bool { return v.Key == keys[0] && v.Harm == harm }); at >= 0 {
+		f.value = &w.Values[at]
+	}
+	return f
 }
 
 // inOrder lists keys as people count them: order-9 stands before order-10.
@@ -81,19 +66,22 @@ func inOrder(counts map[string]int) []string {
 	})
 }
 
-// alike says that two runs have both lost records of an effect, or both doubled some.
+// alike says that two runs have both lost records of an effect, both doubled some, or both changed a value.
 func alike(a, b []Wrong) bool {
 	return slices.ContainsFunc(a, func(x Wrong) bool {
 		return slices.ContainsFunc(b, func(y Wrong) bool {
-			return x.Effect == y.Effect && (len(x.Lost) > 0 && len(y.Lost) > 0 || len(x.Doubled) > 0 && len(y.Doubled) > 0)
+			both := func(x, y []string) bool { return len(x) > 0 && len(y) > 0 }
+			return x.Effect == y.Effect && (both(x.Lost, y.Lost) || both(x.Doubled, y.Doubled) || both(x.Differs, y.Differs))
 		})
 	})
 }
 
 // judge says which guarantee each effect has, by all runs.
 func judge(want []Yield, runs []Run) (effects []Effect, judged int) {
-	for _, y := range want {
-		effects = append(effects, Effect{Name: y.Effect})
+	for i := range want {
+		if !want[i].isEmpty() {
+			effects = append(effects, Effect{Name: want[i].Effect})
+		}
 	}
 	for i := range runs {
 		r := &runs[i]
@@ -101,25 +89,35 @@ func judge(want []Yield, runs []Run) (effects []Effect, judged int) {
 			continue
 		}
 		judged++
-		for _, w := range r.Effects {
-			e := &effects[slices.IndexFunc(effects, func(e Effect) bool { return e.Name == w.Effect })]
-			if !w.broken() {
-				e.Uncommitted++
-			}
-			if len(w.Lost) > 0 {
-				e.Lost++
-				e.LostRun = simpler(runs, e.LostRun, r.N, func(w Wrong) int { return len(w.Lost) })
-			}
-			if len(w.Doubled) > 0 {
-				e.Doubled++
-				e.DoubledRun = simpler(runs, e.DoubledRun, r.N, func(w Wrong) int { return len(w.Doubled) })
-			}
+		for j := range effects {
+			effects[j].add(runs, r)
 		}
 	}
 	for i := range effects {
 		effects[i].conclude(runs)
 	}
 	return effects, judged
+}
+
+// add counts what one of the runs did to the effect.
+func (e *Effect) add(runs []Run, r *Run) {
+	w := r.wrong(e.Name)
+	if len(w.Uncommitted) > 0 && !w.broken() {
+		e.Uncommitted++
+	}
+	count := func(n, simplest *int, happened bool, size func(Wrong) int) {
+		if happened {
+			*n++
+			*simplest = simpler(runs, *simplest, r.N, size)
+		}
+	}
+	first := func(Wrong) int { return 0 }
+	count(&e.Lost, &e.LostRun, len(w.Lost) > 0, func(w Wrong) int { return len(w.Lost) })
+	count(&e.Doubled, &e.DoubledRun, len(w.Doubled) > 0, func(w Wrong) int { return len(w.Doubled) })
+	count(&e.Stops, &e.StopsRun, r.Stops != nil, first)
+	count(&e.Differs, &e.DiffersRun, len(w.Differs) > 0, first)
+	count(&e.Reordered, &e.ReorderedRun, len(w.Reordered) > 0, first)
+	count(&e.Aside, &e.AsideRun, len(w.Aside) > 0, first)
 }
 
 // simpler picks the run that shows a fault best: one whose failure has a low rank; one that only lost or only doubled
@@ -162,7 +160,7 @@ func (e *Effect) conclude(runs []Run) {
 		e.Guarantee = AtMostOnce
 	case e.Doubled > 0:
 		e.Guarantee = AtLeastOnce
-	default:
+	case e.Stops+e.Differs == 0:
 		e.Guarantee = EffectivelyOnce
 	}
 	e.explain(runs, e.LostRun, Lost)
@@ -193,8 +191,7 @@ func (e *Effect) why(run int) []Cause {
 func (r *Result) leaveOpen() {
 	r.Untried = r.Planned
 	for i := range r.Tried {
-		one := &r.Tried[i]
-		if one.Failure.Act != Nothing && one.Outcome != Untried && one.Outcome != Late {
+		if r.counts(&r.Tried[i]) {
 			r.Untried--
 		}
 	}
@@ -213,38 +210,22 @@ func (r *Result) leaveOpen() {
 	}
 }
 
+// counts reports whether a run counts as a failure that was tried. One that missed its step does if another run had the same
+// failure at a step of that kind: clients pack records into more requests or fewer.
+func (r *Result) counts(one *Run) bool {
+	if one.Outcome != Missed {
+		return one.judged() && !one.Unfinished
+	}
+	return slices.ContainsFunc(r.Tried, func(other Run) bool {
+		return other.judged() && other.Failure.Act == one.Failure.Act && other.Failure.Step.kind() == one.Failure.Step.kind()
+	})
+}
+
 // fewestRuns are enough to say that nothing went wrong so far. The first failures find most.
 const fewestRuns = 5
 
 // hasTooFewRuns says that the budget was over before the runs could tell anything. One that shows a fault is enough.
 func (r *Result) hasTooFewRuns() bool {
-	harmless := !slices.ContainsFunc(r.Effects, func(e Effect) bool { return e.Lost+e.Doubled > 0 })
+	harmless := !slices.ContainsFunc(r.Effects, func(e Effect) bool { return e.Lost+e.Doubled+e.Stops+e.Differs > 0 })
 	return harmless && r.Runs < fewestRuns && r.Untried > 0 && r.Settings.Runs == 0
-}
-
-// Unproven says what was not tried of that which a guarantee excludes; "" if all was.
-func (r *Result) Unproven(expected Guarantee) string {
-	for i := range r.Effects {
-		for _, harm := range r.Effects[i].Open {
-			w := Wrong{Lost: []string{""}}
-			if harm == Doubled {
-				w = Wrong{Doubled: []string{""}}
-			}
-			if w.breaks(expected) {
-				return r.shortfall()
-			}
-		}
-	}
-	return ""
-}
-
-// Keeps says whether a guarantee is as good as the one that is expected.
-func (g Guarantee) Keeps(expected Guarantee) bool {
-	switch g {
-	case EffectivelyOnce:
-		return true
-	case expected:
-		return true
-	}
-	return expected == None
 }

@@ -8,6 +8,9 @@ import (
 	"testing"
 )
 
+// oneReceipt is what a program does without a failure.
+var oneReceipt = []Yield{{Effect: "receipts", Counts: map[string]int{"a": 1}}}
+
 func TestCompare(t *testing.T) {
 	want := []Yield{{Effect: "receipts", Counts: map[string]int{"a": 1, "b": 2, "c": 1}}} // d is filtered out
 	for name, c := range map[string]struct {
@@ -41,7 +44,7 @@ func TestUncommittedRecordsKeepTheGuarantee(t *testing.T) {
 	if len(wrong) != 1 || wrong[0].broken() || !slices.Equal(wrong[0].Uncommitted, []string{"a"}) {
 		t.Fatalf("%v, want a to be there uncommitted as well", wrong)
 	}
-	effects, _ := judge([]Yield{{Effect: "receipts"}}, []Run{{N: 1, Outcome: Kept, Failure: Failure{Act: KillBefore}, Effects: wrong}})
+	effects, _ := judge(oneReceipt, []Run{{N: 1, Outcome: Kept, Failure: Failure{Act: KillBefore}, Effects: wrong}})
 	if e := effects[0]; e.Guarantee != EffectivelyOnce || e.Uncommitted != 1 {
 		t.Errorf("%+v", e)
 	}
@@ -66,7 +69,7 @@ func TestJudge(t *testing.T) {
 		"both":                        {2, []Run{judged(1, Broken, 1, 0), judged(2, Broken, 0, 1)}, None, 1, 2},
 		"other failures do not count": {1, []Run{judged(1, Kept, 0, 0), judged(2, Crashed, 5, 0), judged(3, Late, 5, 0), judged(4, Missed, 0, 0)}, EffectivelyOnce, 0, 0},
 	} {
-		effects, n := judge([]Yield{{Effect: "receipts"}}, c.runs)
+		effects, n := judge(oneReceipt, c.runs)
 		e := effects[0]
 		if e.Guarantee != c.want || e.LostRun != c.lostRun || e.DoubledRun != c.doubledRun {
 			t.Errorf("%s: %s by runs %d and %d, want %s by %d and %d", name, e.Guarantee, e.LostRun, e.DoubledRun, c.want, c.lostRun, c.doubledRun)
@@ -86,7 +89,7 @@ func TestAVerdictThatWasCutShort(t *testing.T) {
 		unprovenBy Guarantee // the weakest that --expect may not take without a word
 	}{
 		"all were tried": {
-			2, []Run{judged(1, Broken, 1, 0), judged(2, Missed, 0, 0)},
+			2, []Run{judged(1, Broken, 1, 0), judged(2, Missed, 0, 0)}, // at a step like the first
 			"AT MOST ONCE   records were lost in 1 of 1 run, and never duplicated\n", "",
 		},
 		"lost": {
@@ -107,7 +110,7 @@ func TestAVerdictThatWasCutShort(t *testing.T) {
 		},
 	} {
 		r := &Result{Planned: c.planned, Tried: c.runs}
-		r.Effects, r.Runs = judge([]Yield{{Effect: "receipts"}}, r.Tried)
+		r.Effects, r.Runs = judge(oneReceipt, r.Tried)
 		r.leaveOpen()
 		var text, page, cases strings.Builder
 		r.Write(&text)
@@ -143,7 +146,7 @@ func TestFewRunsNameNoGuarantee(t *testing.T) {
 		"enough are without faults": {30, 0, slices.Repeat([]Run{judged(1, Kept, 0, 0)}, fewestRuns), false},
 	} {
 		r := &Result{Planned: c.planned, Tried: c.runs, Settings: Settings{Runs: c.limit}}
-		r.Effects, r.Runs = judge([]Yield{{Effect: "receipts"}}, r.Tried)
+		r.Effects, r.Runs = judge(oneReceipt, r.Tried)
 		r.leaveOpen()
 		if got := r.hasTooFewRuns(); got != c.want {
 			t.Errorf("%s: there are too few runs: %t, want %t", name, got, c.want)
@@ -276,7 +279,7 @@ func TestEachProofHasOneReason(t *testing.T) {
 		"one run that is both": {[]Run{lost}, []string{"  Why lost: lost. ", "  Why duplicated: doubled. "}},
 	} {
 		r := &Result{Tried: c.runs}
-		r.Effects, r.Runs = judge([]Yield{{Effect: "receipts"}}, r.Tried)
+		r.Effects, r.Runs = judge(oneReceipt, r.Tried)
 		var text strings.Builder
 		r.Write(&text)
 		var got []string

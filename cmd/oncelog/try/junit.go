@@ -31,8 +31,12 @@ func (r *Result) junitSuite(e *Effect, expected Guarantee) junit.Suite {
 			c.Skipped = &junit.Message{Message: run.Problem}
 		}
 		wrong := run.wrong(e.Name)
-		c.Output = wrong.String()
-		if wrong.breaks(expected) {
+		c.Output = run.harm(e.Name)
+		if run.Unfinished {
+			c.Output = run.Result()
+		}
+		if wrong.breaks(expected) || expected != "" && (run.Stops != nil || run.Unfinished) {
+			c.Skipped = nil
 			c.Failure = &junit.Message{Message: c.Output, Text: run.advice(r.Settings.again(run.N))}
 		}
 		suite.Cases = append(suite.Cases, c)
@@ -40,6 +44,9 @@ func (r *Result) junitSuite(e *Effect, expected Guarantee) junit.Suite {
 	if r.Untried > 0 {
 		left := junit.Case{Name: "failures that were not tried", ClassName: name, Skipped: &junit.Message{Message: r.shortfall() + e.open()}}
 		suite.Cases = append(suite.Cases, left)
+	}
+	for _, text := range r.Unchecked {
+		suite.Cases = append(suite.Cases, junit.Case{Name: "not checked: " + text, ClassName: name, Skipped: &junit.Message{Message: text}})
 	}
 	return suite
 }
@@ -60,12 +67,16 @@ func (r *BadRecords) junitSuite(of *Result, expected Guarantee) junit.Suite {
 // breaks says whether that may not happen under a guarantee.
 func (w *Wrong) breaks(expected Guarantee) bool {
 	return len(w.Lost) > 0 && (expected == AtLeastOnce || expected == EffectivelyOnce) ||
-		len(w.Doubled) > 0 && (expected == AtMostOnce || expected == EffectivelyOnce)
+		len(w.Doubled) > 0 && (expected == AtMostOnce || expected == EffectivelyOnce) ||
+		len(w.Differs) > 0 && expected == EffectivelyOnce
 }
 
 // advice says why a run went wrong, and again how to repeat it.
 func (r *Run) advice(again string) string {
 	var lines []string
+	for _, detail := range r.details(r.Effects...) {
+		lines = append(lines, detail[0]+": "+detail[1])
+	}
 	for _, c := range r.Causes {
 		lines = append(lines, c.What+" "+c.Advice)
 	}

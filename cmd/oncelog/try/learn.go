@@ -3,6 +3,9 @@ package try
 import (
 	"context"
 	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -18,14 +21,28 @@ func (s *session) learn(ctx context.Context) error {
 			learned.StartsAtEnd = true
 		}
 	}
+	if err == nil {
+		err = errors.Join(t.checkUsed(learned), t.calls.checkKeys())
+	}
 	if err == nil && learned.Out == 0 {
-		why, advice := t.whyNoEffects()
+		why, advice := t.whyNoEffects(learned)
 		err = errors.New(withPrinted(why, t.dir, advice))
 	}
 	if err != nil {
 		return t.describe(err)
 	}
 	s.result.Learned = *learned
+	return nil
+}
+
+// checkUsed returns an error if the program has done its work without a relay of --uses: no failure could hit it there.
+func (t *trial) checkUsed(l *Learned) error {
+	for _, name := range t.settings.Uses {
+		if l.Out > 0 && !t.cluster.traffic.hasContacted(name) {
+			return fmt.Errorf("the program did not connect to the address in %s. Give --uses the variable that the program reads, "+
+				"and check that no .env file or setting overrides it", name)
+		}
+	}
 	return nil
 }
 
@@ -39,57 +56,195 @@ func (s *session) observe(ctx context.Context, t *trial) (l *Learned, err error)
 	}()
 	before := readLoad()
 	defer func() { err = errors.Join(err, t.close()) }()
-	if err := t.open(ctx); err != nil {
+	if err := t.workWithoutFailure(ctx); err != nil {
 		return nil, err
 	}
-	if _, err := t.start(); err != nil {
-		return nil, err
-	}
-	if _, err := t.wait(ctx, t.cluster.traffic.readsOther(t.settings)); err != nil {
-		return nil, err
-	}
-	if t.otherInput() != "" { // it would wait for records until its time is over
-		return nil, errLate
-	}
-	took := time.Since(t.began).Seconds()
+	l = &Learned{Seconds: time.Since(t.began).Seconds(), In: len(s.Input), Stays: t.phase != exited}
 	after := readLoad()
-	killed, err := t.stop(ctx)
-	if err != nil {
+	working := t.cluster.traffic.story() // what it sends while it shuts down does not come in a run until then
+	if l.IgnoresSIGTERM, err = t.stop(ctx); err != nil {
 		return nil, err
 	}
-	if len(t.settings.Outputs)+len(t.settings.Effects) == 0 {
-		t.settings.Outputs = written(t.cluster.traffic.story(), t.settings.Inputs)
-	}
-	if t.settings.OwnPartitions, err = t.cluster.ownPartitions(ctx, t.settings); err != nil {
-		return nil, err
-	}
-	yields, err := t.yields(ctx)
-	if err != nil {
+	l.CPUShare = t.used.Seconds() / l.Seconds
+	l.FreeProcessors = after.freeSince(before, l.CPUShare)
+	t.learnRequests(l, working)
+	if err := s.learnResults(ctx, t, l); err != nil {
 		return nil, err
 	}
 	shown, err := t.shows()
 	if err != nil {
 		return nil, err
 	}
-	l = &Learned{
-		Client:         recognise(shown, libraries(goProgram(t.settings.Program))),
-		Seconds:        took,
-		In:             len(s.Input),
-		LeftOut:        t.leftOut(yields),
-		Yields:         yields,
-		Stays:          t.phase != exited,
-		IgnoresSIGTERM: killed,
-		CPUShare:       t.used.Seconds() / took,
-		CommitsFirst:   t.evidence().commitsFirst(),
+	l.Client = recognise(shown, libraries(goProgram(t.settings.Program)))
+	l.CommitsFirst = t.evidence().commitsFirst()
+	if t.settings.isProducer() && l.Out > 0 {
+		l.Remembers, err = t.remembers(ctx, l)
 	}
-	l.FreeProcessors = after.freeSince(before, l.CPUShare)
-	t.cluster.traffic.learn(l)
-	for _, y := range yields {
-		for _, n := range y.Counts {
-			l.Out += n
+	return l, errors.Join(err, s.learnInitial(ctx, l))
+}
+
+func (t *trial) workWithoutFailure(ctx context.Context) error {
+	if err := t.open(ctx); err != nil {
+		return err
+	}
+	if _, err := t.start(); err != nil {
+		return err
+	}
+	if _, err := t.wait(ctx, t.cluster.traffic.readsOther(t.settings)); err != nil {
+		return err
+	}
+	if t.otherInput() != "" { // it would wait for records until its time is over
+		return errLate
+	}
+	if !t.cluster.traffic.usedServiceWithin(t.settings.Quiet) || len(t.programs) == 0 {
+		return nil
+	}
+	return t.settle(ctx)
+}
+
+// learnRequests adds what the requests show. Failures are tried only at those that were sent while the program was working.
+func (t *trial) learnRequests(l *Learned, working []Line) {
+	traffic := t.cluster.traffic
+	l.Encrypted = traffic.encryptedServices()
+	l.ServiceSteps = serviceSteps(working, t.settings.Uses)
+	if first := slices.IndexFunc(working, func(l Line) bool { return l.API == "Produce" || l.API == apiPost }); first >= 0 {
+		l.Startup = (working[first].Ms - working[0].Ms) / 1000
+	}
+	for i := range working {
+		for _, step := range working[i].steps {
+			if slices.Contains(deciding, step.API) && (!working[i].emptyPoll || step.API == apiCall) {
+				l.Steps = append(l.Steps, step)
+			}
 		}
 	}
-	return l, nil
+	traffic.mu.Lock()
+	defer traffic.mu.Unlock()
+	l.Written, l.Session = traffic.written, traffic.session
+	l.Kinds = map[string]int{}
+	for _, line := range traffic.lines {
+		if api := line.stepAPI(); api != "" {
+			l.Kinds[api]++
+		}
+		for _, topic := range line.topics() {
+			if !line.wantsAnswer() && !slices.Contains(l.Unacknowledged, topic) {
+				l.Unacknowledged = append(l.Unacknowledged, topic)
+			}
+		}
+	}
+}
+
+// learnResults adds the results that every run must come to.
+func (s *session) learnResults(ctx context.Context, t *trial, l *Learned) (err error) {
+	story := t.cluster.traffic.story()
+	if len(t.settings.Outputs)+len(t.settings.Effects) == 0 {
+		t.settings.Outputs = written(story, t.settings.Inputs)
+	}
+	if t.settings.OwnPartitions, err = t.cluster.ownPartitions(ctx, t.settings); err != nil {
+		return err
+	}
+	if t.settings.isProducer() {
+		l.Sent = sentKeys(story)
+		t.sent = l.Sent
+	}
+	if l.Yields, err = t.yields(ctx); err != nil {
+		return err
+	}
+	l.LeftOut = t.leftOut(l.Yields)
+	l.countOut()
+	return nil
+}
+
+func (l *Learned) countOut() {
+	l.Out = 0
+	for _, y := range l.Yields {
+		for _, n := range y.Counts {
+			if !y.Unchanged {
+				l.Out += n
+			}
+		}
+	}
+}
+
+// sentKeys counts the records that the program has written, by key.
+func sentKeys(story []Line) map[string]int {
+	sent := map[string]int{}
+	for i := range story {
+		for _, p := range story[i].Parts {
+			for _, key := range p.Keys {
+				if story[i].API == "Produce" {
+					sent[key]++
+				}
+			}
+		}
+	}
+	return sent
+}
+
+// learnInitial adds what --before alone puts into each effect, such as the balances that the program changes. It has a run
+// of its own, without the program, because even a query may change something: sqlite3 creates the file that it reads.
+func (s *session) learnInitial(ctx context.Context, l *Learned) (err error) {
+	if s.Settings.Before == "" || !slices.ContainsFunc(s.Settings.Effects, isOutside) {
+		return nil
+	}
+	t := s.trial(0, working)
+	t.dir = filepath.Join(t.dir, "initial")
+	t.sent = l.Sent
+	defer func() { err = errors.Join(err, t.close(), os.RemoveAll(t.dir)) }()
+	if err := t.prepare(ctx); err != nil {
+		return err
+	}
+	m, err := t.matcher()
+	if err != nil {
+		return err
+	}
+	for i := range t.settings.Effects {
+		// An error means that nothing is there yet, such as a table that the program creates.
+		if initial, err := t.countLines(ctx, m, i); err == nil && len(initial.Counts) > 0 {
+			y := &l.Yields[len(t.settings.Outputs)+i]
+			y.Initial = initial.Values
+			y.Unchanged = y.Values != nil && sameResults([]Yield{initial}, []Yield{*y})
+		}
+	}
+	l.countOut()
+	return context.Cause(ctx)
+}
+
+// startupLimit returns how long a program without --input may stay silent after its start, and still have work.
+func (l *Learned) startupLimit(s *Settings) time.Duration {
+	return time.Duration(3*l.Startup*float64(time.Second)) + 2*s.Quiet
+}
+
+// remembers starts a producer once more, and reports whether it writes nothing again, as an outbox relay does. Such a
+// program can be killed. This start is left out of the story.
+func (t *trial) remembers(ctx context.Context, l *Learned) (bool, error) {
+	traffic, phase := t.cluster.traffic, t.phase
+	defer traffic.forgetLinesAfter(t.starts)
+	defer func() { t.phase = phase }()
+	writes := traffic.watch(func(l *Line) bool { return l.API == "Produce" })
+	t.phase, t.startup = probing, l.startupLimit(t.settings)
+	if _, err := t.start(); err != nil {
+		return false, err
+	}
+	_, waited := t.wait(ctx, writes)
+	if _, err := t.stop(ctx); err != nil {
+		return false, err
+	}
+	var own *programError
+	switch {
+	case isClosed(writes), errors.As(waited, &own):
+		return false, nil
+	case waited != nil:
+		return false, waited
+	}
+	yields, err := t.yields(ctx)
+	return err == nil && len(compare(l.Yields, yields)) == 0, err
+}
+
+// forgetLinesAfter removes the lines of later starts of the program from the story.
+func (t *traffic) forgetLinesAfter(program int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.lines = slices.DeleteFunc(t.lines, func(l *Line) bool { return l.Program > program })
 }
 
 // leftOut lists the input records without a result, if most have one.

@@ -1,6 +1,7 @@
 package try
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,6 +32,12 @@ type Line struct {
 	AnsweredMs  float64  `json:"answered_ms,omitempty"`      // 0: there was no answer
 	Codes       []string `json:"codes,omitempty"`            // the errors of the answer
 	Parts       []Part   `json:"parts,omitempty"`
+
+	// Of a request outside Kafka. Nothing else of its bytes is kept.
+	Service        string `json:"service,omitempty"` // as in Step
+	Word           string `json:"word,omitempty"`
+	Record         string `json:"record,omitempty"`          // the key of the input record that it names
+	IdempotencyKey string `json:"idempotency_key,omitempty"` // of a call
 
 	// The fault that hit the request.
 	Act      fault.Act `json:"fault_act,omitempty"`   // "": none
@@ -145,13 +152,31 @@ func (l *Line) wantsAnswer() bool { return l.API != "Produce" || l.Acks != 0 }
 // OK says that the request was answered, and without an error.
 func (l *Line) OK() bool { return l.AnsweredMs > 0 && len(l.Codes) == 0 }
 
+// name is the API of a request, or what is known about one outside Kafka.
+func (l *Line) name() string {
+	if l.Service == "" {
+		return l.API
+	}
+	name := cmp.Or(l.Word, "request") + " to " + l.Service
+	if l.API == apiPost {
+		name = "POST from oncelog"
+	}
+	if l.Record != "" {
+		name += ": " + inLine(l.Record)
+	}
+	if l.IdempotencyKey != "" {
+		name += ", Idempotency-Key " + inLine(l.IdempotencyKey)
+	}
+	return name
+}
+
 // String is the line without its time.
 func (l *Line) String() string {
 	if l.API == "" {
 		return l.Text
 	}
 	var b strings.Builder
-	b.WriteString(l.API)
+	b.WriteString(l.name())
 	for i, p := range l.Parts[:min(len(l.Parts), 4)] {
 		if i > 0 {
 			b.WriteString(";")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,7 +14,8 @@ import (
 
 // A matcher finds the input record that an effect belongs to.
 type matcher struct {
-	keys    []string // of the input, the longest first; none: each effect stands for itself
+	keys    []string // of the input, the longest first
+	open    bool     // there is no input: an effect that names none of the keys stands for itself
 	field   string
 	pattern *regexp.Regexp
 }
@@ -21,9 +23,7 @@ type matcher struct {
 // newMatcher reads --match: the name of a JSON field, or a regular expression whose first
 // group is the key.
 func newMatcher(match string, keys []string) (*matcher, error) {
-	m := &matcher{keys: slices.Clone(keys)}
-	slices.SortStableFunc(m.keys, func(a, b string) int { return cmp.Compare(len(b), len(a)) })
-	m.keys = slices.Compact(m.keys)
+	m := &matcher{keys: longestFirst(keys), open: len(keys) == 0}
 	if !strings.Contains(match, "(") {
 		m.field = match
 		return m, nil
@@ -39,16 +39,35 @@ func newMatcher(match string, keys []string) (*matcher, error) {
 	return m, nil
 }
 
-// CheckMatch refuses a --match that finds nothing, before the program runs.
-func (s *Settings) CheckMatch() error {
-	_, err := newMatcher(s.Match, nil)
-	return err
+// longestFirst sorts keys so that none is taken for a shorter one that it contains.
+func longestFirst(keys []string) []string {
+	sorted := slices.Clone(keys)
+	slices.SortFunc(sorted, func(a, b string) int { return cmp.Or(cmp.Compare(len(b), len(a)), cmp.Compare(a, b)) })
+	return slices.Compact(sorted)
+}
+
+// inputMatcher finds the records of the run's input.
+func (t *trial) inputMatcher() (*matcher, error) {
+	var keys []string
+	for _, r := range t.input {
+		keys = append(keys, identity(r.Key, r.Value))
+	}
+	return newMatcher(t.settings.Match, keys)
+}
+
+// matcher is inputMatcher, but for a producer it finds the records that it writes.
+func (t *trial) matcher() (*matcher, error) {
+	m, err := t.inputMatcher()
+	if err == nil && m.open {
+		m.keys = longestFirst(slices.Collect(maps.Keys(t.sent)))
+	}
+	return m, err
 }
 
 // record finds the key of the input record that a record of an output belongs to.
 func (m *matcher) record(key, value []byte) (string, bool) {
 	if m.field == "" && m.pattern == nil {
-		if own := identity(key, value); len(m.keys) == 0 || slices.Contains(m.keys, own) {
+		if own := identity(key, value); m.open || slices.Contains(m.keys, own) {
 			return own, true
 		}
 		if found, ok := m.find(string(key)); ok {
@@ -62,21 +81,37 @@ func (m *matcher) record(key, value []byte) (string, bool) {
 func (m *matcher) line(text string) (string, bool) {
 	switch {
 	case m.field != "":
-		var fields map[string]any
-		if json.Unmarshal([]byte(text), &fields) != nil || fields[m.field] == nil {
-			return "", false
-		}
-		return fmt.Sprint(fields[m.field]), true
+		return JSONField([]byte(text), m.field)
 	case m.pattern != nil:
 		groups := m.pattern.FindStringSubmatch(text)
 		if groups == nil {
 			return "", false
 		}
 		return groups[1], true
-	case len(m.keys) == 0:
-		return text, true
 	}
-	return m.find(text)
+	if key, found := m.find(text); found || !m.open {
+		return key, found
+	}
+	return text, true
+}
+
+// JSONField returns a field of a JSON object as text. A name with dots may be a path, such as order.id. Numbers keep their digits.
+func JSONField(object []byte, name string) (text string, found bool) {
+	var fields map[string]json.RawMessage
+	if json.Unmarshal(object, &fields) != nil {
+		return "", false
+	}
+	value, found := fields[name]
+	if outer, inner, nested := strings.Cut(name, "."); !found && nested {
+		return JSONField(fields[outer], inner)
+	}
+	if !found || string(value) == "null" {
+		return "", false
+	}
+	if json.Unmarshal(value, &text) != nil { // it is no string
+		text = string(value)
+	}
+	return text, true
 }
 
 // isEffect says that a line names an input record.

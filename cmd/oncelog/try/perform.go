@@ -2,7 +2,6 @@ package try
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -48,7 +47,7 @@ func (t *trial) perform(ctx context.Context, f Failure) (came bool, err error) {
 		return false, err
 	}
 	reached, err := t.wait(ctx, in.reached)
-	if !reached || err != nil {
+	if !reached && !isClosed(in.reached) || err != nil { // a producer may exit right after its failure
 		return false, err
 	}
 	there, err := waitFor(ctx, 2*t.settings.Quiet, caughtUp)
@@ -58,12 +57,12 @@ func (t *trial) perform(ctx context.Context, f Failure) (came bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if !slices.Contains(t.programs, p) { // it has ended by itself and was started again
+	if len(t.programs) > 0 && !slices.Contains(t.programs, p) { // it has ended by itself and was started again
 		p = t.programs[len(t.programs)-1]
 	}
 	t.failed = true
 	t.cluster.resetFaults()
-	if k.perform == nil {
+	if k.perform == nil || len(t.programs) == 0 {
 		return true, nil
 	}
 	return true, k.perform(t, ctx, p, in)
@@ -88,6 +87,18 @@ func (t *trial) inject(ctx context.Context, f Failure, line string) (*injection,
 		return &injection{Failure: f, reached: t.cluster.traffic.watch(answered), stop: func() {}}, nil
 	}
 	faults := t.cluster.faults
+	if f.Step.Service != "" {
+		faults = t.cluster.serviceFaults
+	}
+	in, err := t.injectRule(ctx, faults, line)
+	if err == nil {
+		in.Failure = f
+	}
+	return in, err
+}
+
+// injectRule adds a rule to a set, and watches for its first hit.
+func (t *trial) injectRule(ctx context.Context, faults *fault.Set, line string) (*injection, error) {
 	rule, err := fault.Parse(line)
 	if err != nil {
 		return nil, err
@@ -108,7 +119,7 @@ func (t *trial) inject(ctx context.Context, f Failure, line string) (*injection,
 		cancel()
 		<-done
 	}
-	return &injection{Failure: f, reached: reached, stop: stop, faults: faults, rule: id}, nil
+	return &injection{reached: reached, stop: stop, faults: faults, rule: id}, nil
 }
 
 func (t *trial) killNow(ctx context.Context, p *program, _ *injection) error {
@@ -151,6 +162,14 @@ func (t *trial) killAfterCommit(ctx context.Context, p *program, _ *injection) e
 	return t.kill(ctx, p, false)
 }
 
+// killUnconfirmed gives a program without offsets time to mark a record as sent, or to accept it, while its request waits.
+func (t *trial) killUnconfirmed(ctx context.Context, p *program, _ *injection) error {
+	if _, err := waitFor(ctx, t.settings.Quiet, nil); err != nil {
+		return err
+	}
+	return t.kill(ctx, p, false)
+}
+
 // interrupt asks the program to end in the middle of its work, as each new release of it does.
 func (t *trial) interrupt(ctx context.Context, p *program, in *injection) error {
 	t.cluster.traffic.note(p.number, Interrupted, "SIGTERM")
@@ -181,60 +200,6 @@ func (t *trial) interrupt(ctx context.Context, p *program, in *injection) error 
 	}
 	_, err := t.start()
 	return err
-}
-
-// rebalance has a second instance join the group while the first is at work.
-func (t *trial) rebalance(ctx context.Context, p *program, in *injection) error {
-	joins := t.cluster.traffic.watch(func(l *Line) bool { return l.Program != p.number && l.joins })
-	second, err := t.start()
-	if err != nil {
-		return err
-	}
-	joining, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	go func() {
-		select {
-		case <-second.process.done:
-			cancel(&programError{"a second instance ended by itself with " + second.process.ended()})
-		case <-joining.Done():
-		}
-	}()
-	if _, err := waitFor(joining, t.settings.Timeout/2, joins); err != nil {
-		return err
-	}
-	heard := t.cluster.traffic.watch(func(l *Line) bool {
-		return l.Program == p.number && (l.joins || l.rebalances || slices.Contains(l.Codes, "REBALANCE_IN_PROGRESS"))
-	})
-	if _, err := waitFor(ctx, heartbeat, heard); err != nil {
-		return err
-	}
-	return in.release()
-}
-
-// replace stops the program for longer than its session, and lets it go on when a second
-// instance has done its work.
-func (t *trial) replace(ctx context.Context, p *program, in *injection) error {
-	pauseGroup(p.process.cmd.Process)
-	p.paused = true
-	t.cluster.traffic.note(p.number, Paused, "SIGSTOP")
-	if err := t.cluster.removeMembers(ctx, t.cluster.traffic.forget(p.number)); err != nil {
-		return err
-	}
-	if lock := t.cluster.traffic.lockTime(); lock > 0 { // the program still holds its records
-		if err := t.cluster.expire(ctx, lock); err != nil {
-			return err
-		}
-	}
-	if _, err := t.start(); err != nil {
-		return err
-	}
-	if _, err := t.wait(ctx, nil); err != nil {
-		return err
-	}
-	t.cluster.traffic.note(p.number, Resumed, "SIGCONT")
-	p.paused = false
-	resumeGroup(p.process.cmd.Process)
-	return errors.Join(in.release(), t.held.release())
 }
 
 // waitFor waits for something that may come, but not for long.

@@ -19,19 +19,53 @@ const (
 
 // A printed is what the programs of a run print, over all their starts.
 type printed struct {
+	dir            string
+	secrets        secrets
 	stdout, stderr *os.File
 	isResult       func(line string) bool // nil: nothing that is printed is a result
 	read           int64                  // how many bytes of stdout were searched for results
 	worked         time.Time              // when the last result was found
 }
 
-// open creates the files in the folder of a run.
-func (p *printed) open(dir string) (err error) {
-	if p.stdout, err = os.Create(filepath.Join(dir, StdoutFile)); err != nil {
+// open creates the files in the folder of a run. If there are secrets, the program writes to temporary files without a
+// name, and close stores them masked: so nothing is left if oncelog is killed.
+func (p *printed) open(dir string, hide secrets) (err error) {
+	p.dir, p.secrets = dir, hide
+	create := func(name string) (*os.File, error) {
+		if len(hide) == 0 {
+			return os.Create(filepath.Join(dir, name))
+		}
+		file, err := os.CreateTemp("", "oncelog-try-*")
+		if err == nil && canPause { // Windows cannot remove an open file
+			err = os.Remove(file.Name())
+		}
+		return file, err
+	}
+	if p.stdout, err = create(StdoutFile); err != nil {
 		return err
 	}
-	p.stderr, err = os.Create(filepath.Join(dir, StderrFile))
+	p.stderr, err = create(StderrFile)
 	return err
+}
+
+// text returns all that one of the files has, masked.
+func (p *printed) text(file *os.File) ([]byte, error) {
+	text, err := io.ReadAll(io.NewSectionReader(file, 0, 2*maxPrinted))
+	return p.secrets.hideBytes(text), err
+}
+
+// lastError returns the last error that the program printed, and the text from there on; "" if it printed none.
+func (p *printed) lastError() (line, rest string, err error) {
+	for _, file := range []*os.File{p.stderr, p.stdout} {
+		text, err := p.text(file)
+		if err != nil {
+			return "", "", err
+		}
+		if line, rest = lastErrorIn(string(text[max(len(text)-maxKept, 0):])); line != "" {
+			break
+		}
+	}
+	return line, rest, nil
 }
 
 // check ends the run of a program that prints too much.
@@ -90,12 +124,32 @@ func (p *printed) newResult() (found bool, err error) {
 // close ends the files. All that is in them was searched for results until now.
 func (p *printed) close() error {
 	var errs []error
-	for _, file := range []*os.File{p.stdout, p.stderr} {
-		if file != nil {
+	for name, file := range map[string]*os.File{StdoutFile: p.stdout, StderrFile: p.stderr} {
+		switch {
+		case file == nil:
+		case len(p.secrets) == 0:
 			errs = append(errs, shorten(file, maxKept), file.Close())
+		default:
+			errs = append(errs, p.storeMasked(file, name), file.Close())
+			if !canPause {
+				errs = append(errs, os.Remove(file.Name()))
+			}
 		}
 	}
 	return errors.Join(errs...)
+}
+
+func (p *printed) storeMasked(temporary *os.File, name string) error {
+	text, err := p.text(temporary)
+	if err != nil {
+		return err
+	}
+	file, err := os.Create(filepath.Join(p.dir, name))
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(text)
+	return errors.Join(err, shorten(file, maxKept), file.Close())
 }
 
 // shorten keeps the beginning and the end of a long file, and says between them how much it left out.

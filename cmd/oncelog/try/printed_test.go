@@ -32,7 +32,7 @@ func TestLogLinesDoNotKeepARunGoing(t *testing.T) {
 
 func TestNewResult(t *testing.T) {
 	var p printed
-	if err := p.open(t.TempDir()); err != nil {
+	if err := p.open(t.TempDir(), nil); err != nil {
 		t.Fatal(err)
 	}
 	defer p.close()
@@ -65,7 +65,7 @@ func TestNewResult(t *testing.T) {
 // What programs print would fill the disk, run by run.
 func TestOnlyTheBeginningAndTheEndAreKept(t *testing.T) {
 	var p printed
-	if err := p.open(t.TempDir()); err != nil {
+	if err := p.open(t.TempDir(), nil); err != nil {
 		t.Fatal(err)
 	}
 	const left = 54321
@@ -103,7 +103,7 @@ func TestAProgramThatPrintsTooMuchIsToldWhatToDo(t *testing.T) {
 		{maxPrinted, 1, func(string) bool { return true }, "it printed more than 64 MB, most of it to stdout. Have it print less"},
 	} {
 		p := printed{isResult: c.isResult}
-		if err := errors.Join(p.open(t.TempDir()), p.stdout.Truncate(c.out), p.stderr.Truncate(c.errs)); err != nil {
+		if err := errors.Join(p.open(t.TempDir(), nil), p.stdout.Truncate(c.out), p.stderr.Truncate(c.errs)); err != nil {
 			t.Fatal(err)
 		}
 		got := ""

@@ -4,13 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/proxy"
 )
 
@@ -25,79 +22,41 @@ const (
 
 // A program is one start of the user's program.
 type program struct {
-	number  int
-	proxy   *proxy.Proxy
-	process *process
-	paused  bool // it is paused, and nobody waits for it
+	number   int
+	began    time.Time
+	proxy    *proxy.Proxy
+	faults   *fault.Set // of its proxy
+	services []*service
+	process  *process
+	paused   bool // it is paused, and nobody waits for it
 }
 
-// addressed are the variables by which programs and frameworks learn of their brokers.
-var addressed = []string{
-	"KAFKA_BOOTSTRAP_SERVERS", "BOOTSTRAP_SERVERS", "KAFKA_BROKERS",
-	"SPRING_KAFKA_BOOTSTRAP_SERVERS", "SPRING_CLOUD_STREAM_KAFKA_BINDER_BROKERS",
-	"QUARKUS_KAFKA_BOOTSTRAP_SERVERS", "QUARKUS_KAFKA_STREAMS_BOOTSTRAP_SERVERS", "MP_MESSAGING_CONNECTOR_SMALLRYE_KAFKA_BOOTSTRAP_SERVERS",
-}
-
-// start starts the program once more, with a proxy of its own.
+// start starts the program once more, with a proxy and services of its own.
 func (t *trial) start() (*program, error) {
 	t.starts++
-	p := &program{number: t.starts}
+	p := &program{number: t.starts, faults: t.cluster.faults, began: time.Now()}
 	var err error
 	if p.proxy, err = t.cluster.openProxy(p.number); err != nil {
 		return nil, err
 	}
-	var at []string
-	for _, n := range t.cluster.nodes {
-		at = append(at, p.proxy.AddressOf(n.ID))
+	if err := t.openServices(p); err != nil {
+		return nil, errors.Join(err, p.close())
 	}
-	brokers := strings.Join(at, ",")
-	args := make([]string, len(t.settings.Program))
-	filled := placeholders(&t.settings.Setup, brokers)
-	for i, arg := range t.settings.Program {
-		if t.settings.OwnFolder {
-			arg = absolute(arg)
-		}
-		args[i] = filled.Replace(arg)
+	if t.poster != nil {
+		t.poster.setProgram(p.number)
 	}
-	cmd := exec.Command(args[0], args[1:]...)
-	cmd.Stdout = t.printed.stdout
-	cmd.Stderr = t.printed.stderr
-	cmd.Dir = t.folder()
-	cmd.Env = append(os.Environ(), "PYTHONUNBUFFERED=1")
-	for _, name := range addressed {
-		cmd.Env = append(cmd.Env, name+"="+brokers)
-	}
-	for _, name := range registryVariables {
-		cmd.Env = append(cmd.Env, name+"="+t.cluster.schemasAt)
-	}
-	cmd.Env = append(cmd.Env, loginEnvironment(&t.settings.Setup)...)
+	cmd := t.programCommand(p)
 	if p.process, err = startProcess(cmd, t.guard); err != nil {
-		return nil, errors.Join(fmt.Errorf("start the program: %w", err), p.proxy.Close())
+		return nil, errors.Join(fmt.Errorf("start the program: %w", err), p.close())
 	}
 	t.cluster.traffic.note(p.number, Started, fmt.Sprintf("process %d", cmd.Process.Pid))
 	t.programs = append(t.programs, p)
 	return p, nil
 }
 
-// absolute makes an argument that names a file, or a list of files, name it from any
-// folder.
-func absolute(arg string) string {
-	parts := filepath.SplitList(arg)
-	for i, part := range parts {
-		info, err := os.Stat(strings.TrimSuffix(part, "*"))
-		if err != nil || info.IsDir() && !strings.ContainsRune(part, filepath.Separator) {
-			return arg
-		}
-		if parts[i], err = filepath.Abs(part); err != nil {
-			return arg
-		}
-	}
-	return strings.Join(parts, string(filepath.ListSeparator))
-}
-
 // end notes that a program has ended, and has its groups know.
 func (t *trial) end(ctx context.Context, p *program, expires bool) error {
-	err := p.proxy.Close() // what it holds of the program's requests is lost with it
+	err := p.close()
 	t.programs = slices.DeleteFunc(t.programs, func(o *program) bool { return o == p })
 	t.used += p.process.used()
 	members := t.cluster.traffic.forget(p.number)
@@ -132,9 +91,13 @@ func (t *trial) stop(ctx context.Context) (killed bool, err error) {
 	return killed, errors.Join(errs...)
 }
 
-// connected says that each program has reached the brokers. Some take long to start.
+// connected says that each program has reached the brokers. Some take long to start. Some without --input
+// connect only when they have a record to send: they count as connected after their startup time.
 func (t *trial) connected() bool {
-	return !slices.ContainsFunc(t.programs, func(p *program) bool { return !p.paused && !t.cluster.traffic.connected(p.number) })
+	return !slices.ContainsFunc(t.programs, func(p *program) bool {
+		silent := t.startup > 0 && time.Since(p.began) > t.startup || t.learned == nil && t.poster != nil && t.posted()
+		return !p.paused && !silent && !t.cluster.traffic.connected(p.number)
+	})
 }
 
 // ended decides what follows when a program has ended by itself. done says that its input is consumed.
@@ -146,22 +109,26 @@ func (t *trial) ended(ctx context.Context, p *program, done bool) (over bool, er
 		return false, err
 	}
 	alive := slices.ContainsFunc(t.programs, func(o *program) bool { return !o.paused })
-	producer := len(t.settings.Inputs) == 0
+	producer := t.settings.isProducer()
 	switch {
 	case alive:
 		return false, nil
+	case t.phase == probing && !failed:
+		return true, nil
 	case t.learned == nil && failed:
 		return false, &programError{"it ended by itself with " + how}
 	case t.learned == nil && !t.cluster.traffic.connected(p.number):
 		return false, &programError{"it ended without connecting to a broker"}
 	case t.beside && !t.failed && t.restarts == crowdedRestarts && (failed || t.learned.Stays && !done): // it did not do so alone
 		return false, &programError{"it ended by itself with " + how}
-	case producer && failed:
+	case producer && failed && !t.canRestart():
 		t.phase = gaveUp
 		return true, nil
-	case t.learned == nil, producer, !failed && done:
+	case t.learned == nil, !failed && done:
 		t.phase = exited
 		return true, nil
+	case t.recovering:
+		return false, t.restartAfterExit()
 	case t.restarts == maxRestarts:
 		return false, &programError{fmt.Sprintf("it ended by itself %d times, the last time with %s", maxRestarts+1, how)}
 	}

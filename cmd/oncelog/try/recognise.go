@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -123,10 +122,10 @@ func (t *trial) shows() (string, error) {
 	t.cluster.traffic.mu.Unlock()
 	lines = append(lines, t.settings.Program...)
 	var errs []error
-	for _, name := range []string{StdoutFile, StderrFile} {
-		text, err := beginning(filepath.Join(t.dir, name))
+	for _, file := range []*os.File{t.printed.stdout, t.printed.stderr} {
+		text, err := io.ReadAll(io.NewSectionReader(file, 0, maxShown))
 		errs = append(errs, err)
-		lines = append(lines, text)
+		lines = append(lines, string(text))
 	}
 	return strings.Join(lines, "\n"), errors.Join(errs...)
 }
@@ -155,13 +154,4 @@ func libraries(info *buildinfo.BuildInfo) string {
 		lines = append(lines, fmt.Sprintf("library %s %s", module.Path, module.Version))
 	}
 	return strings.Join(lines, "\n")
-}
-
-func beginning(file string) (string, error) {
-	f, err := os.Open(file)
-	if err != nil {
-		return "", err
-	}
-	text, err := io.ReadAll(io.LimitReader(f, maxShown))
-	return string(text), errors.Join(err, f.Close())
 }

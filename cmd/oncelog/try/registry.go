@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"github.com/oncelog/oncelog/broker/registry"
+	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
 )
 
@@ -27,12 +28,14 @@ func (c *cluster) openRegistry() error {
 		return fmt.Errorf("listen for the schema registry: %w", err)
 	}
 	c.schemasAt = "http://" + l.Addr().String()
-	c.schemas = &http.Server{Handler: local.OnlyLocal(registry.New(func() registry.Broker {
+	handler := registry.New(func() registry.Broker {
 		if found := (local.Here{Rig: &c.rig}).Healthy(); found != nil {
 			return openBroker{found}
 		}
 		return nil
-	}, slog.New(slog.DiscardHandler)))}
+	}, slog.New(slog.DiscardHandler))
+	c.schemas = &http.Server{Handler: local.OnlyLocal(handler)}
+	c.schemaClient = serde.Within(handler, "", "")
 	go func() { _ = c.schemas.Serve(l) }() // it returns when the run closes the server
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	_ "embed"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,6 +37,9 @@ func (r *Result) HTML(w io.Writer, story func(run int) ([]Line, error)) error {
 		}
 	}
 	p.badRecords(r.BadRecords)
+	for _, text := range r.Unchecked {
+		p.Put("<p><b>Not checked:</b> %s</p>\n", text)
+	}
 	for _, note := range r.Notes {
 		p.Put("<p class=\"soft\">Note: %s</p>\n", note)
 	}
@@ -47,7 +51,11 @@ func (r *Result) HTML(w io.Writer, story func(run int) ([]Line, error)) error {
 
 // effect writes the guarantee of one output in large words, and what proves it.
 func (p *report) effect(e *Effect) error {
-	p.Put(`<section class="%s"><h2>%s <strong>%s</strong></h2>`+"\n", string(e.Guarantee), e.Name, strings.ToLower(e.title()))
+	class := e.Guarantee
+	if class == "" || e.Stops > 0 {
+		class = None
+	}
+	p.Put(`<section class="%s"><h2>%s <strong>%s</strong></h2>`+"\n", string(class), e.Name, strings.ToLower(e.title()))
 	p.Put("<p>%s.</p>\n", capital(e.summary(p.result.Runs)))
 	if p.result.Untried > 0 {
 		p.Put("<p><b>%s</b>%s</p>\n", p.result.shortfall(), e.open())
@@ -62,6 +70,9 @@ func (p *report) effect(e *Effect) error {
 		if err := p.proof(e, &p.result.Tried[n-1], id); err != nil {
 			return err
 		}
+	}
+	for _, text := range p.result.remarks(e) {
+		p.Put("<p>%s</p>\n", text)
 	}
 	p.Put("</section>\n")
 	return nil
@@ -91,7 +102,7 @@ func (p *report) strip(e *Effect) {
 		}
 		class := ""
 		switch w := run.wrong(e.Name); {
-		case len(w.Lost) > 0:
+		case len(w.Lost)+len(w.Differs) > 0 || run.Stops != nil:
 			class = "lost"
 		case len(w.Doubled) > 0:
 			class = "doubled"
@@ -99,9 +110,10 @@ func (p *report) strip(e *Effect) {
 		p.Put(`<i class="%s"></i>`, class)
 	}
 	p.Put("</p>\n")
-	if e.Lost+e.Doubled > 0 {
+	if len(e.proofs()) > 0 {
 		p.Put(`<p class="soft legend"><span>A box for each run:</span> <span><i></i> right</span>
-<span><i class="lost"></i> lost a record</span> <span><i class="doubled"></i> duplicated one</span></p>` + "\n")
+<span><i class="lost"></i> lost a record, changed a value or stopped</span>
+<span><i class="doubled"></i> duplicated one</span></p>` + "\n")
 	}
 }
 
@@ -113,7 +125,10 @@ func (p *report) proof(e *Effect, run *Run, id string) error {
 		return err
 	}
 	p.Put("<dl>\n")
-	for _, c := range e.why(run.N) {
+	for _, detail := range run.details(run.wrong(e.Name)) {
+		p.Put("<dt>%s</dt><dd><code>%s</code></dd>\n", detail[0], detail[1])
+	}
+	for _, c := range slices.Concat(e.why(run.N), run.whyStops()) {
 		p.Put("<dt>Why</dt><dd>%s</dd>\n<dt>What to change</dt><dd><b>%s</b></dd>\n", c.What, c.Advice)
 	}
 	p.Put("<dt>Repeat it</dt><dd><code>%s</code></dd>\n", p.result.Settings.again(run.N))
@@ -127,7 +142,7 @@ func (p *report) timelines(run *Run, wrong ...Wrong) error {
 	if err != nil {
 		return err
 	}
-	for _, f := range follow(story, fates(wrong...)) {
+	for _, f := range follow(story, run.followed(wrong...)) {
 		p.Put("<h3>%s</h3>\n<p class=\"soft\">Run %s: %s.", f.Came, fmt.Sprint(run.N), run.What)
 		if len(f.more) > 0 {
 			p.Put(" The same happened to %s.", listOf(f.more, len(f.more)))

@@ -3,7 +3,7 @@ package try
 import (
 	"time"
 
-	"github.com/oncelog/oncelog/cmd/oncelog/login"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/internal/values"
 )
 
 // A Result is what one try came to. Its JSON is what -o json prints and what the store keeps.
@@ -23,37 +23,10 @@ type Result struct {
 	Problem  string    `json:"problem,omitempty"` // why there is no guarantee to tell
 	Tried    []Run     `json:"tried"`             // all runs with a failure; run N is Tried[N-1]
 
+	Empty     []string `json:"empty,omitempty"`     // outputs that got nothing without a failure, and so have no verdict
+	Unchecked []string `json:"unchecked,omitempty"` // what the verdict does not cover, in sentences
+
 	BadRecords *BadRecords `json:"bad_records,omitempty"` // the run after these; nil: it was not asked for
-}
-
-// Settings say what to run and what to look at. They are all that repeats a run.
-type Settings struct {
-	Program     []string `json:"program"`           // with its arguments; {brokers} stands for the brokers' addresses
-	Inputs      []string `json:"inputs,omitempty"`  // topics that get the input; none: the program is a producer
-	Outputs     []string `json:"outputs,omitempty"` // topics that the program writes to
-	Effects     []string `json:"effects,omitempty"` // outside the brokers: "stdout", "file:NAME", or a command that prints lines
-	Match       string   `json:"match,omitempty"`   // how an effect names its input record: a JSON field, or a regular expression with a group
-	Records     int      `json:"records,omitempty"` // how many to generate, where there is no Data
-	Data        string   `json:"data,omitempty"`    // the file with the input
-	Partitions  int32    `json:"partitions"`        // of each topic
-	Brokers     int      `json:"brokers"`
-	Before      string   `json:"before,omitempty"` // a command that runs before each run
-	OwnFolder   bool     `json:"own_folder,omitempty"`
-	login.Setup          // how the program connects; the zero value is without TLS and without a login
-
-	// OwnPartitions are the partitions of the outputs that the program has created with another number of them.
-	OwnPartitions map[string]int32 `json:"own_partitions,omitempty"`
-
-	Quiet   time.Duration `json:"quiet_ns"`   // a run is over when the program only polls for this long
-	Timeout time.Duration `json:"timeout_ns"` // of one run
-	Budget  time.Duration `json:"budget_ns"`  // of all runs together
-	Runs    int           `json:"runs,omitempty"`
-	// TimeoutIsLeast lets runs take longer than Timeout if the first one was slow, or the machine is busy.
-	TimeoutIsLeast bool   `json:"timeout_is_least,omitempty"`
-	Seed           uint64 `json:"seed"`
-	BadRecords     bool   `json:"bad_records,omitempty"` // one more run has records that cannot be read
-
-	inOrder bool // the records of the input say in which partition they are
 }
 
 // A Guarantee is what a program does with each input record, whatever fails.
@@ -70,8 +43,8 @@ const (
 // An Effect is one kind of thing that the program does with records: records in a topic, or
 // lines that it writes.
 type Effect struct {
-	Name        string    `json:"name"` // the topic, "stdout", the file or the command
-	Guarantee   Guarantee `json:"guarantee"`
+	Name        string    `json:"name"`                          // the topic, --effects or its name, or the variable of --calls
+	Guarantee   Guarantee `json:"guarantee,omitempty"`           // "": nothing was lost or doubled, but that proves nothing
 	Lost        int       `json:"lost"`                          // runs in which a record had fewer effects than without a failure
 	Doubled     int       `json:"doubled"`                       // runs in which a record had more
 	Uncommitted int       `json:"doubled_uncommitted,omitempty"` // runs in which only readers of uncommitted records find some twice
@@ -80,6 +53,16 @@ type Effect struct {
 	Open        []Harm    `json:"open,omitempty"`                // what did not happen, but could in a failure that was not tried
 	Cause       string    `json:"cause,omitempty"`               // the name of the first cause, such as "commit-before-work"
 	Causes      []Cause   `json:"causes,omitempty"`              // with the advice, the loss first
+
+	// How many runs had another result, and the first of them.
+	Stops        int `json:"stops,omitempty"` // the program made no more progress
+	StopsRun     int `json:"stops_run,omitempty"`
+	Differs      int `json:"differs,omitempty"` // a value changed, and is neither a loss nor a duplicate
+	DiffersRun   int `json:"differs_run,omitempty"`
+	Reordered    int `json:"reordered,omitempty"` // the results of a key came in another order
+	ReorderedRun int `json:"reordered_run,omitempty"`
+	Aside        int `json:"put_aside,omitempty"` // a record went to another topic, such as a dead-letter topic
+	AsideRun     int `json:"put_aside_run,omitempty"`
 }
 
 // A Harm is what a failure can do to a record.
@@ -122,15 +105,29 @@ type Learned struct {
 	NeverCommits   bool           `json:"never_commits,omitempty"`
 	Kinds          map[string]int `json:"kinds,omitempty"`  // requests by API
 	Unacknowledged []string       `json:"silent,omitempty"` // topics that it writes to with acks=0, so no answer comes
+
+	Remembers    bool           `json:"remembers,omitempty"` // a producer writes nothing again when it is restarted
+	Startup      float64        `json:"startup,omitempty"`   // seconds from its start to its first Produce, or else its first request
+	Sent         map[string]int `json:"sent,omitempty"`      // how many records with each key a producer wrote
+	ServiceSteps []ServiceStep  `json:"service_steps,omitempty"`
+	Encrypted    []string       `json:"encrypted,omitempty"` // services to which it connects with TLS
+
+	// What differs in run 1, which has no failure either. Other runs read these after trial.awaitCalm.
+	Unstable  map[string][]string `json:"unstable,omitempty"`  // the fields of each output
+	Unordered []string            `json:"unordered,omitempty"` // the outputs with another order
 }
 
 // A Step is a request that matters for what becomes of records: the Nth of its API that
-// names the topic and the transactional.id.
+// names the topic and the transactional.id, or the Nth with its name at a service.
 type Step struct {
 	API   string `json:"api"`
 	Topic string `json:"topic,omitempty"`
 	Txid  string `json:"txid,omitempty"` // "": any
 	Nth   int    `json:"nth"`
+
+	Service string `json:"service,omitempty"` // the variable of --uses or --calls, or "--post"; "": Kafka
+	Word    string `json:"word,omitempty"`    // its first word, such as COMMIT
+	Keyed   bool   `json:"keyed,omitempty"`   // it has no word, but names an input record
 
 	partition int32 // of a run that is repeated: of this partition of the topic, from 1; 0: any
 }
@@ -141,23 +138,34 @@ type Yield struct {
 	Counts map[string]int `json:"counts"`        // by the key of the input record
 	Raw    map[string]int `json:"raw,omitempty"` // of a topic: with the records of aborted transactions
 
-	stored map[string][]location // of a topic: where they are
+	Values    values.Texts `json:"values,omitempty"`    // the results themselves; nil: they are too large
+	Initial   values.Texts `json:"initial,omitempty"`   // what --before has put there
+	Unchanged bool         `json:"unchanged,omitempty"` // the program has changed nothing of that
+
+	stored  map[string][]location // of a topic: where they are
+	size    int                   // of Values
+	printed bool                  // it is what the program prints
 }
 
 // A Run is one run with one failure.
 type Run struct {
-	N        int     `json:"run"`
-	Failure  Failure `json:"failure"`
-	What     string  `json:"what"` // the failure in words
-	Seconds  float64 `json:"seconds"`
-	Outcome  Outcome `json:"outcome"`
-	Problem  string  `json:"problem,omitempty"` // why it could not be judged
-	Effects  []Wrong `json:"effects,omitempty"` // what went wrong
-	Causes   []Cause `json:"causes,omitempty"`
-	Attempts int     `json:"attempts,omitempty"` // of a run that was repeated: how many of them were judged
+	N          int     `json:"run"`
+	Failure    Failure `json:"failure"`
+	What       string  `json:"what"` // the failure in words
+	Seconds    float64 `json:"seconds"`
+	Outcome    Outcome `json:"outcome"`
+	Problem    string  `json:"problem,omitempty"` // why it could not be judged
+	Effects    []Wrong `json:"effects,omitempty"` // what went wrong
+	Causes     []Cause `json:"causes,omitempty"`
+	Attempts   int     `json:"attempts,omitempty"`   // of a run that was repeated: how many of them were judged
+	Stops      *Stop   `json:"stops,omitempty"`      // the program made no more progress
+	Unfinished bool    `json:"unfinished,omitempty"` // its failure happened, but it did not end, so a loss would not show
 
-	crowded  bool // it came to nothing before its failure, while others went on
-	diverged bool // Missed: it did not come as far as the run that it repeats
+	single    bool                // a second instance could not run
+	unstable  map[string][]string // of the run without a failure: for Learned
+	unordered []string
+	crowded   bool // it came to nothing before its failure, while others went on
+	diverged  bool // Missed: it did not come as far as the run that it repeats
 
 	neverCommits bool // the program had time to commit offsets, and did not
 }
@@ -169,7 +177,7 @@ type Outcome string
 // The outcomes.
 const (
 	Kept    Outcome = "kept"    // every record had its effects, once
-	Broken  Outcome = "broken"  // records were lost or doubled
+	Broken  Outcome = "broken"  // records were lost or doubled, a value differs, or the program stops
 	Missed  Outcome = "missed"  // the program did not come to the step, so nothing failed
 	Crashed Outcome = "crashed" // the program did not go on for a reason of its own
 	Late    Outcome = "late"    // it did not finish in time
@@ -184,4 +192,19 @@ type Wrong struct {
 	// Uncommitted are the keys of records that are there once, and in an aborted transaction
 	// as well. They keep the guarantee for readers with isolation.level=read_committed.
 	Uncommitted []string `json:"uncommitted,omitempty"`
+
+	Differs   []string `json:"differs,omitempty"`   // keys whose value has changed for an unknown reason; "" for lines without a key
+	Values    []Value  `json:"values,omitempty"`    // of the keys that are lost, doubled or differ by their value
+	Reordered []string `json:"reordered,omitempty"` // keys whose results came in another order
+	Aside     []string `json:"put_aside,omitempty"` // keys that are missing, but are in the topic AsideIn
+	AsideIn   string   `json:"put_aside_in,omitempty"`
+}
+
+// A Value is a result that is not what it is without a failure.
+type Value struct {
+	Key    string   `json:"key"`
+	Harm   Harm     `json:"harm,omitempty"`   // "": it differs
+	Got    string   `json:"got"`              // the number that shows the harm, or else the whole text
+	Usual  string   `json:"usual"`            // the same without a failure
+	Ignore []string `json:"ignore,omitempty"` // patterns for --ignore that would hide the difference
 }

@@ -1,11 +1,13 @@
 package try
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 )
@@ -21,9 +23,15 @@ var (
 func (s *session) tryAll(ctx context.Context, failures []Failure) error {
 	s.tell(Progress{Total: len(failures) - 1}) // the first run has none
 	runs := make([]*Run, len(failures))
+	s.calmEnded = make(chan struct{})
 	until := time.Now().Add(s.Settings.Budget)
 	err := s.runMissing(ctx, failures, runs, until, s.atOnce())
 	if errors.Is(err, errCrowded) { // the time until now has shown nothing
+		for i, r := range runs {
+			if r != nil && (r.Stops != nil || r.Unfinished || runs[0] == nil) { // another run may have caused that
+				runs[i] = nil
+			}
+		}
 		until = time.Now().Add(s.Settings.Budget)
 		err = s.runMissing(ctx, failures, runs, until, 1)
 	}
@@ -32,6 +40,7 @@ func (s *session) tryAll(ctx context.Context, failures []Failure) error {
 		return err
 	}
 	s.result.Tried = listed(failures, runs)
+	s.result.Single = s.single.Load()
 	s.result.Planned = planned(&s.result.Learned, &s.result.Settings)
 	return errors.Join(s.conclude(), context.Cause(ctx))
 }
@@ -61,11 +70,14 @@ func (s *session) runMissing(ctx context.Context, failures []Failure, runs []*Ru
 			case ctx.Err() != nil: // it was ended with the others
 				return
 			case r.crowded:
-				s.result.Apart = r.Problem
+				s.result.Apart = cmp.Or(r.Problem, r.Result())
 				stop(errCrowded)
 				return
 			case f.Act == Nothing && r.Outcome != Kept:
 				stop(errUnlike)
+			case f.Act == Nothing:
+				s.result.Learned.Unstable, s.result.Learned.Unordered = r.unstable, r.unordered
+				close(s.calmEnded)
 			}
 			runs[i] = &r
 			s.tell(Progress{Total: len(failures) - 1, Done: countEnded(runs), Run: &r})
@@ -78,19 +90,12 @@ func (s *session) runMissing(ctx context.Context, failures []Failure, runs []*Ru
 // oneIfPossible leaves out failures that need two instances if there can be only one. The first
 // of these failures shows that.
 func (s *session) oneIfPossible(ctx context.Context, n int, f Failure) Run {
-	k, err := kindOf(f.Act)
-	second := !s.beside && s.result.Apart != "" && err == nil && k.second
-	if !second {
-		return s.one(ctx, s.Store.RunFolder(s.result.Try, n), n, f)
+	if k, err := kindOf(f.Act); err == nil && k.second && s.single.Load() {
+		return Run{N: n, Failure: f, What: f.String(), Outcome: Untried, Problem: errSingle.Error()}
 	}
-	r := Run{N: n, Failure: f, What: f.String(), Outcome: Crashed}
-	if !s.result.Single {
-		r = s.one(ctx, s.Store.RunFolder(s.result.Try, n), n, f)
-		s.result.Single = r.Outcome == Crashed
-	}
-	if s.result.Single {
-		r.Outcome = Untried
-		r.Problem = "a second instance cannot run beside the first"
+	r := s.one(ctx, s.Store.RunFolder(s.result.Try, n), n, f)
+	if r.single {
+		s.single.Store(true)
 	}
 	return r
 }
@@ -123,8 +128,9 @@ func listed(failures []Failure, runs []*Run) (all []Run) {
 // atOnce is how many runs fit beside each other.
 func (s *session) atOnce() int {
 	outside := slices.ContainsFunc(s.Settings.Effects, func(e string) bool { return e != "stdout" })
-	if (s.Settings.Before != "" || outside) && !s.Settings.OwnFolder {
-		return 1 // they share a database or a file
+	port := s.Settings.Post != "" && !strings.Contains(s.Settings.Post, portPlaceholder)
+	if (s.Settings.Before != "" || outside) && !s.Settings.OwnFolder || len(s.Settings.Uses) > 0 || port {
+		return 1 // they share a database, a file or a port
 	}
 	return s.result.Learned.fit(runtime.GOMAXPROCS(0), s.Settings.limit(&s.result.Learned))
 }

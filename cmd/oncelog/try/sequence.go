@@ -39,16 +39,23 @@ func (t *traffic) numberedLocked(b record.Batch) *numberedBatch {
 	return &numberedBatch{id: batchID{b.ProducerID(), b.ProducerEpoch(), b.BaseSequence(), b.LastSequence()}, content: content.Sum64()}
 }
 
-// producedLocked notes which batches of a request the broker has refused. Each partition has its own error code.
+// producedLocked notes where the batches of a request end, and which ones the broker has refused.
+// Each partition has its own error code.
 func (t *traffic) producedLocked(l *Line, r *kmsg.ProduceResponse) {
-	codes := map[topicPartition]int16{}
+	codes, bases := map[topicPartition]int16{}, map[topicPartition]int64{}
 	for _, topic := range r.Topics {
 		for _, p := range topic.Partitions {
-			codes[topicPartition{t.nameLocked(topic.Topic, topic.TopicID), p.Partition}] = p.ErrorCode
+			at := topicPartition{t.nameLocked(topic.Topic, topic.TopicID), p.Partition}
+			codes[at], bases[at] = p.ErrorCode, p.BaseOffset
 		}
 	}
 	for _, p := range l.Parts {
-		if code := codes[topicPartition{p.Topic, p.Partition}]; p.batch != nil {
+		at := topicPartition{p.Topic, p.Partition}
+		code := codes[at]
+		if code == 0 {
+			t.produced[at] = max(t.produced[at], bases[at]+int64(p.Records))
+		}
+		if p.batch != nil {
 			p.batch.refused = code != 0 && code != kerr.RequestTimedOut.Code && code != kerr.NotEnoughReplicasAfterAppend.Code
 		}
 	}

@@ -42,7 +42,7 @@ func (s Store) WritePage(r *Result, n int, again *Run) (file string, err error) 
 		run = &r.Tried[n-1]
 	}
 	if run == nil || run.Outcome != Broken {
-		return "", &NoPageError{"only runs that lost or duplicated a record have one"}
+		return "", &NoPageError{"only runs in which something went wrong have one"}
 	}
 	snap, err := readSnapshot(filepath.Join(dir, SnapshotFile))
 	if errors.Is(err, fs.ErrNotExist) {

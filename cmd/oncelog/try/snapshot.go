@@ -75,11 +75,9 @@ func (s *snapshot) batches(yield func(batch, int64) bool) {
 
 // saveSnapshot asks the brokers what they hold, if the run has lost or doubled something. Whether the
 // run can be judged does not depend on it, so a snapshot that fails only tells why.
-func (t *trial) saveSnapshot(ctx context.Context, yields []Yield) error {
+func (t *trial) saveSnapshot(ctx context.Context, r *Run, yields []Yield) error {
 	s := snapshot{Began: t.cluster.traffic.began, Doubled: map[string]map[string][]location{}}
-	broken := false
-	for _, wrong := range compare(t.learned.Yields, yields) {
-		broken = broken || wrong.broken()
+	for _, wrong := range r.Effects {
 		y := yields[slices.IndexFunc(yields, func(y Yield) bool { return y.Effect == wrong.Effect })]
 		s.Doubled[y.Effect] = map[string][]location{}
 		for _, key := range wrong.Doubled {
@@ -88,7 +86,7 @@ func (t *trial) saveSnapshot(ctx context.Context, yields []Yield) error {
 			}
 		}
 	}
-	if !broken {
+	if r.Outcome != Broken {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, snapshotTime)
@@ -96,6 +94,7 @@ func (t *trial) saveSnapshot(ctx context.Context, yields []Yield) error {
 	if err := s.ask(ctx, t.cluster); err != nil {
 		s.Problem = err.Error()
 	}
+	s.hide(t.settings.secrets)
 	return s.write(filepath.Join(t.dir, SnapshotFile))
 }
 
@@ -117,6 +116,25 @@ func (s *snapshot) ask(ctx context.Context, c *cluster) (err error) {
 	}
 	s.Why = explain.Ask(ctx, c.plain, c.allEvents(), questions[max(len(questions)-maxExplained, 0):])
 	return nil
+}
+
+// hide masks the passwords in the values of records, such as the error in a dead letter.
+func (s *snapshot) hide(all secrets) {
+	for i := range s.Why {
+		s.Why[i].Text = all.hide(s.Why[i].Text)
+	}
+	if s.State == nil {
+		return
+	}
+	for _, t := range s.State.Topics {
+		for _, p := range t.Partitions {
+			for _, b := range p.Batches {
+				for i := range b.Records {
+					b.Records[i].Value = all.hide(b.Records[i].Value)
+				}
+			}
+		}
+	}
 }
 
 func (s *snapshot) write(file string) error {

@@ -1,12 +1,21 @@
 package try
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
 
 // String names the request: "the 2nd Produce to receipts".
 func (s Step) String() string {
+	switch {
+	case s.API == apiPost:
+		return fmt.Sprintf("the %s POST", ordinal(s.Nth))
+	case s.Keyed:
+		return fmt.Sprintf("the %s request with a record to %s", ordinal(s.Nth), s.Service)
+	case s.Service != "":
+		return fmt.Sprintf("the %s %s to %s", ordinal(s.Nth), cmp.Or(s.Word, "request"), s.Service)
+	}
 	name := s.API
 	if isFetch(s.API) {
 		name += " with records"
@@ -44,6 +53,9 @@ func ordinal(n int) string {
 
 // match is the part of a rule that finds the request.
 func (s *Step) match() string {
+	if s.Service != "" { // exchange.count describes such requests to the rules
+		return fmt.Sprintf(" client=%q topic=%q nth=%d", s.Service, s.label(), s.Nth)
+	}
 	api := s.API
 	if api == "ShareAcknowledge" {
 		api = "ShareFetch,ShareAcknowledge acknowledges=yes"
@@ -63,6 +75,9 @@ func (s *Step) match() string {
 
 // is says whether a request is of the same kind as a step.
 func (s *Step) is(l *Line) bool {
+	if s.Service != "" || l.Service != "" {
+		return s.kind() == l.serviceStep()
+	}
 	return l.stepAPI() == s.API && (s.Txid == "" || s.Txid == l.Txid) && slices.Contains(l.topics(), s.Topic) &&
 		(s.partition == 0 || slices.ContainsFunc(l.Parts, func(p Part) bool { return p.Topic == s.Topic && p.Partition+1 == s.partition }))
 }
@@ -76,3 +91,19 @@ func (s *Step) count(lines []Line) (n int) {
 	}
 	return n
 }
+
+// kind returns what the step has in common with the other steps that are counted with it.
+func (s Step) kind() Step {
+	return Step{API: s.API, Topic: s.Topic, Service: s.Service, Word: s.Word, Keyed: s.Keyed}
+}
+
+// serviceStep returns the kind of step that a request outside Kafka is.
+func (l *Line) serviceStep() Step {
+	return Step{API: l.API, Service: l.Service, Word: l.Word, Keyed: l.Word == "" && l.Record != ""}
+}
+
+// isNamed reports whether a step outside Kafka can be told from a login or a ping.
+func (s Step) isNamed() bool { return s.Word != "" || s.Keyed }
+
+// label distinguishes the kinds of steps at one service.
+func (s Step) label() string { return fmt.Sprint(s.Word, "-", s.Keyed) }

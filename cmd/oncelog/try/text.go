@@ -1,11 +1,13 @@
 package try
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -29,32 +31,81 @@ func (r *Result) Write(w io.Writer) {
 		if r.Untried > 0 {
 			fmt.Fprintf(w, "  %s%s\n", r.shortfall(), e.open())
 		}
-		proofs := e.proofs()
-		for _, n := range proofs {
-			run := &r.Tried[n-1]
-			fmt.Fprintf(w, "  run %-3d %s: %s\n", n, run.wrong(e.Name), run.What)
-			writeCauses(w, e.why(n))
-		}
-		if len(proofs) > 0 {
-			fmt.Fprintf(w, "  Repeat it:  %s          See it:  oncelog try show %d\n", r.Settings.again(proofs[0]), proofs[0])
-		}
+		r.writeProofs(w, e)
 	}
 	if bad := r.BadRecords; bad != nil {
 		fmt.Fprintln(w)
 		bad.Write(w)
 		fmt.Fprintf(w, "  Repeat it:  %s          See it:  oncelog try show %d\n", r.Settings.again(bad.Run), bad.Run)
 	}
+	if len(r.Unchecked) > 0 {
+		fmt.Fprintln(w)
+	}
+	for _, text := range r.Unchecked {
+		fmt.Fprintf(w, "  Not checked: %s\n", explain.Printable(text))
+	}
 	for _, note := range r.Notes {
 		fmt.Fprintf(w, "\n  Note: %s\n", note)
 	}
 }
 
+// writeProofs writes the runs that show the verdict on an effect.
+func (r *Result) writeProofs(w io.Writer, e *Effect) {
+	proofs := e.proofs()
+	for _, n := range proofs {
+		run := &r.Tried[n-1]
+		fmt.Fprintf(w, "  run %-3d %s: %s\n", n, run.harm(e.Name), run.What)
+		run.writeDetails(w, run.wrong(e.Name))
+		writeCauses(w, slices.Concat(e.why(n), run.whyStops()))
+	}
+	for _, text := range r.remarks(e) {
+		fmt.Fprintf(w, "  %s\n", text)
+	}
+	if len(proofs) > 0 {
+		fmt.Fprintf(w, "  Repeat it:  %s          See it:  oncelog try show %d\n", r.Settings.again(proofs[0]), proofs[0])
+	}
+}
+
+// remarks returns the findings about an effect that do not change its guarantee.
+func (r *Result) remarks(e *Effect) (all []string) {
+	if e.Reordered > 0 {
+		run := &r.Tried[e.ReorderedRun-1]
+		keys := run.wrong(e.Name).Reordered
+		all = append(all, fmt.Sprintf("Order: in %s, the results of a key came in another order, such as those of %s in run %d: %s.",
+			protocol.Count(e.Reordered, "run"), listOf(keys, len(keys)), run.N, run.What))
+	}
+	if e.Aside > 0 {
+		run := &r.Tried[e.AsideRun-1]
+		all = append(all, fmt.Sprintf("Put aside: in %s, a record went to %s instead, such as in run %d: %s. That does not count as lost.",
+			protocol.Count(e.Aside, "run"), run.wrong(e.Name).AsideIn, run.N, run.What))
+	}
+	return all
+}
+
 // title is the guarantee in large letters. Other failures may show a worse one.
 func (e *Effect) title() string {
-	if len(e.Open) > 0 {
-		return title[e.Guarantee] + " SO FAR"
+	text := title[e.Guarantee]
+	if text != "" && len(e.Open) > 0 {
+		text += " SO FAR"
 	}
-	return title[e.Guarantee]
+	switch {
+	case e.Stops > 0 && text != "":
+		return text + ", AND STOPS"
+	case e.Stops > 0:
+		return "STOPS"
+	case text == "" && e.Differs > 0:
+		return "DIFFERS"
+	}
+	return cmp.Or(text, "NOT KNOWN")
+}
+
+// Verdict is the guarantee in a few words, or why there is none.
+func (e *Effect) Verdict() string {
+	verdict := strings.ToLower(e.title())
+	if e.Guarantee == "" {
+		return verdict
+	}
+	return strings.Replace(verdict, strings.ToLower(title[e.Guarantee]), string(e.Guarantee), 1)
 }
 
 // shortfall says how many failures were tried.
@@ -75,28 +126,43 @@ func (e *Effect) open() string {
 	return ""
 }
 
-// proofs are the simplest runs that lost a record and that duplicated one, if there are any.
-func (e *Effect) proofs() []int {
-	return slices.DeleteFunc(slices.Compact([]int{e.LostRun, e.DoubledRun}), func(n int) bool { return n == 0 })
+// proofs are the simplest runs that lost a record, duplicated one, stopped the program and changed a value, if there are any.
+func (e *Effect) proofs() (runs []int) {
+	for _, n := range []int{e.LostRun, e.DoubledRun, e.StopsRun, e.DiffersRun} {
+		if n > 0 && !slices.Contains(runs, n) {
+			runs = append(runs, n)
+		}
+	}
+	return runs
 }
 
 // summary counts the runs in which the effect went wrong.
 func (e *Effect) summary(of int) string {
 	runs := protocol.Count(of, "run")
-	switch e.Guarantee {
-	case AtMostOnce:
-		return fmt.Sprintf("records were lost in %d of %s%s", e.Lost, runs, e.unless(Doubled, ", and never duplicated"))
-	case AtLeastOnce:
-		return fmt.Sprintf("records were duplicated in %d of %s%s", e.Doubled, runs, e.unless(Lost, ", and never lost"))
-	case EffectivelyOnce:
-		return fmt.Sprintf("no record was lost or duplicated in %s", runs)
+	var parts []string
+	certain := e.Stops+e.Differs == 0
+	switch {
+	case e.Lost > 0 && e.Doubled > 0:
+		parts = append(parts, fmt.Sprintf("records were lost in %d of %s, and duplicated in %d", e.Lost, runs, e.Doubled))
+	case e.Lost > 0:
+		parts = append(parts, fmt.Sprintf("records were lost in %d of %s%s", e.Lost, runs, e.unless(Doubled, ", and never duplicated")))
+	case e.Doubled > 0:
+		parts = append(parts, fmt.Sprintf("records were duplicated in %d of %s%s", e.Doubled, runs, e.unless(Lost, ", and never lost")))
+	case certain:
+		parts = append(parts, "no record was lost or duplicated in "+runs)
 	}
-	return fmt.Sprintf("records were lost in %d of %s, and duplicated in %d", e.Lost, runs, e.Doubled)
+	if e.Stops > 0 {
+		parts = append(parts, fmt.Sprintf("the program stopped for good in %d of %s", e.Stops, runs))
+	}
+	if e.Differs > 0 {
+		parts = append(parts, fmt.Sprintf("a value was not what it is without a failure in %d of %s", e.Differs, runs))
+	}
+	return strings.Join(parts, "; ")
 }
 
 // unless gives a text if nothing is left to try that could prove it wrong.
 func (e *Effect) unless(open Harm, text string) string {
-	if slices.Contains(e.Open, open) {
+	if slices.Contains(e.Open, open) || e.Stops+e.Differs > 0 {
 		return ""
 	}
 	return text
@@ -109,7 +175,55 @@ func (r *Run) Write(w io.Writer) {
 		result += fmt.Sprintf(", in each of %d attempts", r.Attempts)
 	}
 	fmt.Fprintf(w, "run %d: %s\n  %s\n", r.N, r.What, result)
+	r.writeDetails(w, r.Effects...)
 	writeCauses(w, r.Causes)
+}
+
+// details returns the last error of a program that stops, and for each effect a value that differs, each with a heading.
+func (r *Run) details(wrong ...Wrong) (all [][2]string) {
+	if r.Stops != nil && r.Stops.Error != "" {
+		all = append(all, [2]string{"Last error", inLine(r.Stops.Error)})
+	}
+	for _, w := range wrong {
+		at := slices.IndexFunc(w.Values, func(v Value) bool { return v.Harm == "" })
+		if at < 0 {
+			continue
+		}
+		v := w.Values[at]
+		all = append(all, [2]string{"It is", cmp.Or(inLine(v.Got), "(nothing)")})
+		all = append(all, [2]string{"Without a failure", cmp.Or(inLine(v.Usual), "(nothing)")})
+		var flags []string
+		for _, pattern := range v.Ignore {
+			flags = append(flags, "--ignore '"+strings.ReplaceAll(inLine(pattern), "'", `'\''`)+"'")
+		}
+		if len(flags) > 0 {
+			all = append(all, [2]string{"If it may change", strings.Join(flags, " ")})
+		}
+	}
+	return all
+}
+
+func (r *Run) writeDetails(w io.Writer, wrong ...Wrong) {
+	for _, detail := range r.details(wrong...) {
+		fmt.Fprintf(w, "  %s: %s\n", detail[0], detail[1])
+	}
+}
+
+// whyStops returns the cause of a stop, which belongs to no effect.
+func (r *Run) whyStops() []Cause {
+	if r.Stops == nil {
+		return nil
+	}
+	return r.Causes[max(len(r.Causes)-1, 0):]
+}
+
+// harm says what a run did to one effect, and whether the program stops.
+func (r *Run) harm(effect string) string {
+	all := []string{r.wrong(effect).String()}
+	if r.Stops != nil {
+		all = append(all, r.Stops.String())
+	}
+	return strings.Join(slices.DeleteFunc(all, func(text string) bool { return text == "" }), "; ")
 }
 
 func writeCauses(w io.Writer, causes []Cause) {
@@ -135,23 +249,51 @@ func (r *Run) Result() string {
 	for _, w := range r.Effects { // of a kept guarantee, such as in an aborted transaction
 		all = append(all, w.String())
 	}
+	if r.Stops != nil {
+		all = append(all, r.Stops.String())
+	}
+	if r.Unfinished {
+		all = append(all, r.Problem)
+	}
 	return strings.Join(all, "; ")
 }
 
 // String says what went wrong, such as "order-1 is missing from receipts"; "" if nothing did.
 func (w Wrong) String() string {
-	if len(w.Uncommitted) > 0 && !w.broken() {
-		return fmt.Sprintf("%s also in an aborted transaction in %s", subject(w.Uncommitted), w.Effect)
-	}
 	var all []string
 	for _, f := range fates(w) {
 		all = append(all, f.String())
+	}
+	effect := protocol.Shorten(w.Effect, maxName)
+	if len(w.Differs) > 0 {
+		names := slices.Clone(w.Differs)
+		names[0] = cmp.Or(names[0], "a line without a key")
+		all = append(all, fmt.Sprintf("%s different in %s", subject(names), effect))
+	}
+	if len(w.Uncommitted) > 0 && len(all) == 0 {
+		all = append(all, fmt.Sprintf("%s also in an aborted transaction in %s", subject(w.Uncommitted), w.Effect))
+	}
+	if len(w.Aside) > 0 {
+		all = append(all, fmt.Sprintf("%s in %s instead of %s", subject(w.Aside), w.AsideIn, effect))
+	}
+	if len(w.Reordered) > 0 {
+		all = append(all, fmt.Sprintf("the results of %s are in another order in %s", listOf(w.Reordered, len(w.Reordered)), effect))
 	}
 	return strings.Join(all, "; ")
 }
 
 func (f fate) String() string {
+	if f.other != "" {
+		return f.other
+	}
 	effect := protocol.Shorten(f.effect, maxName)
+	if v := f.value; v != nil {
+		text := fmt.Sprintf("%s is %s in %s, but %s without a failure", inLine(v.Key), v.Got, effect, v.Usual)
+		if len(f.keys) > 1 {
+			text += fmt.Sprintf(" (and %d more)", len(f.keys)-1)
+		}
+		return text
+	}
 	if f.lost {
 		return fmt.Sprintf("%s missing from %s", subject(f.keys), effect)
 	}
@@ -161,19 +303,19 @@ func (f fate) String() string {
 // subject begins a sentence about some records.
 func subject(keys []string) string {
 	if len(keys) == 1 {
-		return inLine.Replace(keys[0]) + " is"
+		return inLine(keys[0]) + " is"
 	}
 	return listOf(keys, len(keys)) + " are"
 }
 
-// inLine keeps a key with line breaks in the line that names it.
-var inLine = strings.NewReplacer("\n", `\n`, "\r", `\r`)
+// inLine escapes the line breaks and control characters of a key or a value.
+func inLine(text string) string { return explain.Printable(text) }
 
 // listOf names a few of n things.
 func listOf(names []string, n int) string {
 	const most = 3
 	shown := names[:min(len(names), most)]
-	text := inLine.Replace(strings.Join(shown, ", "))
+	text := inLine(strings.Join(shown, ", "))
 	if n > len(shown) {
 		text += fmt.Sprintf(" and %d more", n-len(shown))
 	}

@@ -46,6 +46,20 @@ type openTxn struct {
 	id      string
 }
 
+// followed returns the fates that a run's timelines show: also that of a value that differs, and of the record at which it stops.
+func (r *Run) followed(wrong ...Wrong) []fate {
+	all := fates(wrong...)
+	for _, w := range wrong {
+		if len(w.Differs) > 0 {
+			all = append(all, fate{effect: w.Effect, keys: w.Differs, other: Wrong{Effect: w.Effect, Differs: w.Differs[:1]}.String()})
+		}
+	}
+	if r.Stops != nil {
+		all = append(all, fate{keys: []string{r.Stops.Record}, other: r.Stops.String()})
+	}
+	return all
+}
+
 // follow tells what happened to the first record of each fate.
 func follow(story []Line, fates []fate) (all []followed) {
 	story = slices.Clone(story)
@@ -56,7 +70,8 @@ func follow(story []Line, fates []fate) (all []followed) {
 	}
 	for _, f := range fates {
 		t := &timeline{fate: f, key: f.keys[0], ends: ends, at: map[topicPartition]int64{}, committed: map[string]bool{}}
-		first := fate{f.effect, f.keys[:1], f.lost}
+		first := f
+		first.keys = f.keys[:1]
 		all = append(all, followed{Came: first.String(), Steps: t.moments(story), more: f.keys[1:]})
 	}
 	return all
@@ -69,7 +84,7 @@ func (t *timeline) moments(story []Line) (all []moment) {
 		l := &story[i]
 		text, wrong := t.tell(l)
 		if text == "" && l.Act != "" {
-			text = "sends " + l.API
+			text = "sends " + l.name()
 		}
 		if text == "" {
 			continue
@@ -123,6 +138,8 @@ func (t *timeline) tell(l *Line) (text string, wrong bool) {
 		return t.fetch(l), false
 	case "Produce":
 		return t.produce(l)
+	case apiRequest, apiCall, apiPost:
+		return t.exchange(l)
 	case "OffsetCommit", "TxnOffsetCommit":
 		return t.commit(l)
 	case "EndTxn":
@@ -135,9 +152,41 @@ func (t *timeline) tell(l *Line) (text string, wrong bool) {
 		if slices.Contains(l.Codes, "REBALANCE_IN_PROGRESS") {
 			return "hears that its group rebalances", false
 		}
-		return "hears that its group has removed it", false
+		if len(l.Codes) > 0 {
+			return "hears that its group has removed it", false
+		}
 	}
 	return "", false
+}
+
+// exchange tells of a request outside Kafka that names the record, and of the end of the transaction that has it.
+func (t *timeline) exchange(l *Line) (text string, wrong bool) {
+	at := openTxn{l.Program, l.Service}
+	open := slices.Index(t.open, at)
+	switch {
+	case l.Record != t.key && open >= 0 && (l.Word == "COMMIT" || l.Word == "ROLLBACK"):
+		t.open = slices.Delete(t.open, open, open+1)
+		return fmt.Sprintf("sends %s to %s", l.Word, l.Service), false
+	case l.Record != t.key || l.Record == "":
+		return "", false
+	case l.API == apiPost && l.OK():
+		return fmt.Sprintf("gets %s by HTTP, and accepts it", t.key), false
+	case l.API == apiPost:
+		return fmt.Sprintf("gets %s by HTTP", t.key), false
+	case l.API == apiRequest:
+		if open < 0 {
+			t.open = append(t.open, at)
+		}
+		return fmt.Sprintf("sends %s with %s to %s", cmp.Or(l.Word, "a request"), t.key, l.Service), false
+	}
+	text = fmt.Sprintf("calls %s for %s without an Idempotency-Key", l.Service, t.key)
+	if l.IdempotencyKey != "" {
+		text = fmt.Sprintf("calls %s for %s with the Idempotency-Key %s", l.Service, t.key, l.IdempotencyKey)
+	}
+	if l.Service == t.effect && l.OK() {
+		t.writes++
+	}
+	return text, t.writes > 1
 }
 
 // others counts the starts of the program that are still at work.
@@ -258,6 +307,8 @@ func (t *timeline) is(written string) bool { return mentions(written, t.key) }
 // outcome says what became of a request, unless it went well.
 func (l *Line) outcome() string {
 	switch {
+	case l.Service != "" && len(l.Codes) > 0:
+		return "; the response is " + l.Codes[0]
 	case l.Act == fault.Drop:
 		return "; the request is lost"
 	case l.Act == fault.LoseAnswer:

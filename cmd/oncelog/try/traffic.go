@@ -1,6 +1,7 @@
 package try
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -20,7 +21,8 @@ const (
 // traffic is all that the programs of a run and the brokers say to each other. It is told
 // by the proxies before a message is passed on, so it is never behind.
 type traffic struct {
-	began time.Time
+	began   time.Time
+	secrets secrets
 
 	mu          sync.Mutex // guards the fields below
 	lines       []*Line
@@ -37,6 +39,15 @@ type traffic struct {
 	signs       []string            // of the programs' clients, for recognise
 	decoding    record.Buffers
 	watching    []*watch
+	progress    progress
+	produced    map[topicPartition]int64 // where the records of the programs end
+
+	// Of requests outside Kafka.
+	working      bool           // the programs have got input, or need none
+	exchanges    map[*Line]bool // work that has no response yet
+	lastExchange time.Time
+	contacted    map[string]bool // services
+	encrypted    []string        // services
 }
 
 // An instance is a start of the program that has not ended.
@@ -74,6 +85,8 @@ func newTraffic() *traffic {
 	now := time.Now()
 	return &traffic{
 		began: now, busy: now, instances: map[int]*instance{}, topics: map[[16]byte]string{}, counts: map[Step]int{}, offsets: newOffsets(),
+		progress: progress{seen: map[string]bool{}}, produced: map[topicPartition]int64{},
+		exchanges: map[*Line]bool{}, contacted: map[string]bool{},
 	}
 }
 
@@ -86,6 +99,7 @@ func (t *traffic) note(program int, change Change, detail string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.busy = time.Now()
+	t.progress.restart()
 	l := &Line{Ms: t.sinceLocked(), Program: program, Change: change, Detail: detail}
 	l.Text = "the program " + l.changed()
 	t.addLocked(l)
@@ -138,7 +152,14 @@ func (t *traffic) observe(program int, m proxy.Message) {
 		if !l.emptyPoll && l.API != "ShareFetch" { // which waits for records after it has acknowledged others
 			t.busy = time.Now()
 		}
+		t.working = t.working || l.API == "ShareFetch" && len(l.steps) > 0 || l.hasRecords()
+		t.progress.note(l)
 	}
+	t.showLocked(l)
+}
+
+// showLocked shows a line to the watches.
+func (t *traffic) showLocked(l *Line) {
 	t.watching = slices.DeleteFunc(t.watching, func(w *watch) bool {
 		found := w.wanted(l)
 		if found {
@@ -164,7 +185,7 @@ func (l *Line) retries(failed *Line) bool {
 	if failed.acknowledges() { // or it gets the records again
 		return l.Program == failed.Program && (l.API == "ShareFetch" || l.acknowledges())
 	}
-	if l.Program != failed.Program || l.API != failed.API {
+	if l.Program != failed.Program || l.API != failed.API || l.Service != failed.Service {
 		return false
 	}
 	return l.API != "Produce" || slices.ContainsFunc(l.Parts, func(p Part) bool {
@@ -221,6 +242,7 @@ func (t *traffic) forget(program int) []member {
 	if t.awaitsRetry != nil && t.awaitsRetry.Program == program {
 		t.awaitsRetry = nil
 	}
+	maps.DeleteFunc(t.exchanges, func(l *Line, _ bool) bool { return l.Program == program })
 	ended := t.instances[program]
 	if ended == nil {
 		return nil
@@ -255,44 +277,6 @@ func (t *traffic) staleMembers() (all []member) {
 	return all
 }
 
-// consumed says that the programs read on from the end of each partition, or beyond. While a
-// partition goes from one program to another, the requests of both keep the run going.
-func (t *traffic) consumed(ends map[topicPartition]int64) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for at, end := range ends {
-		furthest := int64(-1) // it is not read
-		for _, one := range t.instances {
-			if from, known := one.positions[at]; known {
-				furthest = max(furthest, from)
-			}
-			if one.readsShared(at) {
-				furthest = end
-			}
-		}
-		if furthest < end {
-			return false
-		}
-	}
-	return true
-}
-
-// polls says that programs have begun to read all partitions of these topics.
-func (t *traffic) polls(topics []string, partitions int32) bool {
-	beginnings := map[topicPartition]int64{}
-	for _, topic := range topics {
-		for p := range partitions {
-			beginnings[topicPartition{topic, p}] = 0
-		}
-	}
-	return t.consumed(beginnings)
-}
-
-// startedAtEnd says that a program asked where a topic ends, and read nothing.
-func (t *traffic) startedAtEnd() bool {
-	return t.any((*Line).asksForEnd) && !t.any((*Line).hasRecords)
-}
-
 // connected says that a program has said anything.
 func (t *traffic) connected(program int) bool {
 	t.mu.Lock()
@@ -309,6 +293,11 @@ func (t *traffic) quiet() time.Duration {
 	late := func(l *Line) bool { return now-l.Ms > float64(retryTime.Milliseconds()) }
 	if t.awaitsRetry != nil && !late(t.awaitsRetry) {
 		return 0
+	}
+	for l := range t.exchanges {
+		if !late(l) {
+			return 0
+		}
 	}
 	for _, one := range t.instances {
 		for _, l := range one.unanswered {
@@ -357,26 +346,4 @@ func (t *traffic) wrote() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.written
-}
-
-// learn adds what the requests of the run without failures show.
-func (t *traffic) learn(l *Learned) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	l.Written = t.written
-	l.Session = t.session
-	l.Kinds = map[string]int{}
-	for _, line := range t.lines {
-		if api := line.stepAPI(); api != "" {
-			l.Kinds[api]++
-		}
-		for _, step := range line.steps {
-			if slices.Contains(deciding, step.API) && !line.emptyPoll {
-				l.Steps = append(l.Steps, step)
-			}
-			if !line.wantsAnswer() && !slices.Contains(l.Unacknowledged, step.Topic) {
-				l.Unacknowledged = append(l.Unacknowledged, step.Topic)
-			}
-		}
-	}
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"time"
@@ -23,15 +22,23 @@ const (
 
 // A trial is one run while it goes on: its brokers, and the programs that use them.
 type trial struct {
-	settings *Settings
-	learned  *Learned // nil: this is the run that learns
-	input    []*kgo.Record
-	guard    *guard
-	dir      string // of the run's files
-	earlier  trace  // of the run that this one repeats
-	beside   bool   // other runs go on at the same time
-	failed   bool   // its failure has happened
-	noCommit bool   // its failure has waited for a commit in vain
+	settings  *Settings
+	learned   *Learned      // nil: this is the run that learns
+	plain     []*kgo.Record // the input as the user gave it
+	input     []*kgo.Record // the same with the values that the program gets
+	encoder   Encoder
+	sent      map[string]int  // Learned.Sent
+	startup   time.Duration   // how long a program without --input may need for its first request; 0: it must send one
+	calmEnded <-chan struct{} // closed when Learned.Unstable is set; nil: it is
+	guard     *guard
+	dir       string           // of the run's files
+	earlier   trace            // of the run that this one repeats
+	beside    bool             // other runs go on at the same time
+	failed    bool             // its failure has happened
+	noCommit  bool             // its failure has waited for a commit in vain
+	calm      bool             // it has no failure
+	withheld  int              // how many records at the end of the input are not written yet
+	byKey     map[string][]int // the cache of inputsOf
 
 	began    time.Time
 	phase    phase
@@ -42,13 +49,21 @@ type trial struct {
 	restarts int           // of programs that ended by themselves
 	used     time.Duration // of processors
 	held     heldRequests
+	calls    callLog
+	poster   *poster // nil without --post
+	port     int     // that stands for {port}
+
+	recovering  bool // the failure has ended, and the program must make progress
+	fruitless   int  // exits in a row without progress
+	stepsAtExit int  // the progress at the last exit
+	stopped     *Stop
 }
 
 // A phase is how far a run is. It begins with one of the first two, and goes on like this:
 //
 //	unwritten  → working
-//	working    → exited, gaveUp or rechecking
-//	exited     → rechecking
+//	working    → exited, gaveUp, rechecking or probing
+//	exited     → rechecking or probing
 //	rechecking → exited
 type phase int
 
@@ -58,10 +73,25 @@ const (
 	exited                  // the program has ended by itself, as one does that has an end
 	gaveUp                  // so has a producer, with an error: it has reported what it did not write
 	rechecking              // records are missing: the program has started once more, and may process them now
+	probing                 // run 0 of a producer is over: it has started once more, to show whether it writes its records again
 )
 
-// open starts the brokers and writes the input.
-func (t *trial) open(ctx context.Context) (err error) {
+// open starts the brokers and provides the input.
+func (t *trial) open(ctx context.Context) error {
+	if err := t.prepare(ctx); err != nil {
+		return err
+	}
+	switch {
+	case t.settings.Post != "":
+		return t.openPoster(ctx)
+	case t.phase == working:
+		return t.feed(ctx)
+	}
+	return nil
+}
+
+// prepare starts the brokers, and runs --before.
+func (t *trial) prepare(ctx context.Context) (err error) {
 	t.began = time.Now()
 	if err := os.MkdirAll(t.dir, 0o755); err != nil {
 		return err
@@ -71,25 +101,23 @@ func (t *trial) open(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if err := t.printed.open(t.dir); err != nil {
+	if err := t.printed.open(t.dir, t.settings.secrets); err != nil {
 		return err
-	}
-	if slices.Contains(t.settings.Effects, "stdout") {
-		m, err := t.matcher()
-		if err != nil {
-			return err
-		}
-		t.printed.isResult = m.isEffect
 	}
 	if t.cluster, err = startCluster(ctx, t.settings); err != nil {
 		return err
 	}
-	if t.phase == working {
-		if err := t.cluster.write(ctx, t.settings.Inputs, t.input); err != nil {
-			return err
-		}
+	if err := t.before(ctx); err != nil {
+		return err
 	}
-	return t.before(ctx)
+	if err := t.encodeInput(ctx); err != nil || !slices.Contains(t.settings.Effects, "stdout") {
+		return err
+	}
+	m, err := t.inputMatcher()
+	if err == nil {
+		t.printed.isResult = m.isEffect
+	}
+	return err
 }
 
 // before runs the command that makes the program's own state empty.
@@ -97,36 +125,14 @@ func (t *trial) before(ctx context.Context) error {
 	if t.settings.Before == "" {
 		return nil
 	}
-	said, err := shell(ctx, t.folder(), t.settings.Before).CombinedOutput()
+	cmd, err := t.shell(ctx, t.settings.Before)
 	if err != nil {
-		return fmt.Errorf("--before %s: %w: %s", t.settings.Before, err, tail(said))
+		return err
+	}
+	if said, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("--before %s: %w: %s", t.settings.Before, err, tail(t.settings.secrets.hideBytes(said)))
 	}
 	return nil
-}
-
-// shell is a command of the user.
-func shell(ctx context.Context, folder, line string) *exec.Cmd {
-	program, flag := "sh", "-c"
-	if !canPause { // Windows
-		program, flag = "cmd", "/C"
-	}
-	cmd := exec.CommandContext(ctx, program, flag, line)
-	cmd.Dir = folder
-	cmd.WaitDelay = time.Second
-	asGroup(cmd)
-	cmd.Cancel = func() error {
-		killGroup(cmd.Process)
-		return nil
-	}
-	return cmd
-}
-
-// folder is where the program and the user's commands run; "" is where oncelog does.
-func (t *trial) folder() string {
-	if t.settings.OwnFolder {
-		return filepath.Join(t.dir, "folder")
-	}
-	return ""
 }
 
 // wait goes on until a channel is closed, the programs have done all that they will do, or
@@ -163,7 +169,10 @@ func (t *trial) wait(ctx context.Context, until <-chan struct{}) (reached bool, 
 				return false, err
 			}
 		}
-		if t.connected() && quiet > stallTimeout+5*t.settings.Quiet {
+		switch idle := t.connected() && quiet > stallTimeout+5*t.settings.Quiet; {
+		case t.recovering && (idle || t.goesInCircles()):
+			return false, errStalled
+		case idle:
 			return false, errLate
 		}
 	}
@@ -174,11 +183,11 @@ func (t *trial) look(ctx context.Context, toCome bool) (over bool, err error) {
 	traffic := t.cluster.traffic
 	if t.phase == unwritten && traffic.polls(t.settings.Inputs, t.settings.Partitions) {
 		t.phase = working
-		if err := t.cluster.write(ctx, t.settings.Inputs, t.input); err != nil {
+		if err := t.feed(ctx); err != nil {
 			return false, err
 		}
 	}
-	if err := t.printed.check(); err != nil {
+	if err := errors.Join(t.printed.check(), t.checkPosts()); err != nil {
 		return false, err
 	}
 	worked, err := t.printed.newResult()
@@ -194,7 +203,7 @@ func (t *trial) look(ctx context.Context, toCome bool) (over bool, err error) {
 	if err := t.cluster.removeMembers(ctx, traffic.takeUnaware()); err != nil {
 		return false, err
 	}
-	done := t.phase != unwritten && traffic.consumed(t.cluster.ends)
+	done := t.phase != unwritten && traffic.consumed(t.cluster.ends) && t.posted()
 	for _, p := range slices.Clone(t.programs) {
 		if p.process.over() {
 			over, err := t.ended(ctx, p, done)
@@ -213,10 +222,10 @@ func (t *trial) patience(toCome bool) time.Duration {
 	quiet := t.settings.Quiet
 	long := max(stallTimeout, quiet)
 	wrote := t.cluster.traffic.wrote()
-	producer := len(t.settings.Inputs) == 0
+	producer, lags := t.settings.isProducer(), t.cluster.traffic.lagsOnOwnRecords()
 	if t.learned == nil {
 		switch {
-		case wrote == 0 && len(t.settings.Effects) == 0 && !t.cluster.traffic.startedAtEnd():
+		case lags, wrote == 0 && !t.settings.hasOtherEffects() && !t.cluster.traffic.startedAtEnd():
 			return long // it must write something
 		case producer: // it may end by itself
 			return 5 * quiet
@@ -225,9 +234,11 @@ func (t *trial) patience(toCome bool) time.Duration {
 	}
 	hasRecords := func(l *Line) bool { return l.Program == t.starts && l.hasRecords() }
 	switch {
-	case !t.learned.Stays, producer && wrote < t.learned.Written:
+	case !t.learned.Stays, producer && wrote < t.learned.Written && t.phase != rechecking:
 		return long
-	case t.phase == rechecking && t.cluster.traffic.any(hasRecords): // it may still work on them
+	case lags:
+		return min(10*quiet, long)
+	case t.phase == rechecking && (len(t.settings.Inputs) == 0 || t.cluster.traffic.any(hasRecords)): // it may still work on them
 		return 5 * quiet
 	case toCome:
 		return 3 * quiet
@@ -242,7 +253,10 @@ func (t *trial) close() error {
 	var errs []error
 	for _, p := range t.programs {
 		p.process.kill()
-		errs = append(errs, p.proxy.Close())
+		errs = append(errs, p.close())
+	}
+	if t.poster != nil {
+		t.poster.close()
 	}
 	if t.cluster != nil {
 		errs = append(errs, t.cluster.close())

@@ -1,16 +1,16 @@
 package try
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -18,9 +18,13 @@ import (
 type Options struct {
 	Settings Settings
 	Input    []*kgo.Record // for each topic of Settings.Inputs; nil: some are generated
+	Encoder  Encoder       // for Settings.Schema
 	Store    Store
 	Progress func(Progress) // is told how the try goes on, one call at a time; may be nil
 }
+
+// An Encoder registers a schema for the values of a topic, and returns a function that converts JSON to such a value.
+type Encoder func(ctx context.Context, registry *serde.Client, topic string) (func(json []byte) ([]byte, error), error)
 
 // Progress is how far a try is.
 type Progress struct {
@@ -47,19 +51,37 @@ type session struct {
 	guard   *guard
 	earlier trace // of the run that is repeated
 	beside  bool  // several runs go on at once
+
+	calmEnded chan struct{} // closed when run 1 has ended; nil if it is no part of the session
+	single    atomic.Bool   // a second instance cannot run
 }
 
 func open(o Options, name string) *session {
 	if o.Input == nil {
-		o.Input = generate(o.Settings.Inputs, cmp.Or(o.Settings.Records, 24))
+		o.Input = generate(&o.Settings)
 	}
 	result := &Result{Try: name, Began: time.Now(), Settings: o.Settings, Tried: []Run{}, Effects: []Effect{}}
 	return &session{Options: o, result: result, guard: startGuard()}
 }
 
+// resolve prepares the settings for a session, and checks that the program's services run.
+func (o *Options) resolve(ctx context.Context) error {
+	input := o.Input
+	if input == nil {
+		input = generate(&o.Settings)
+	}
+	if err := o.Settings.resolve(input); err != nil {
+		return err
+	}
+	return o.Settings.checkServices(ctx)
+}
+
 // Do tries a program. An error says that the try came to nothing; the result then has what
-// is known until there.
+// is known until there, and is nil if nothing was started.
 func Do(ctx context.Context, o Options) (*Result, error) {
+	if err := o.resolve(ctx); err != nil {
+		return nil, err
+	}
 	name, err := o.Store.create(time.Now())
 	if err != nil {
 		return nil, err
@@ -84,20 +106,6 @@ func Do(ctx context.Context, o Options) (*Result, error) {
 	return s.result, errors.Join(err, removeLogin(), o.Store.save(s.result), o.Store.trim(maxStore))
 }
 
-// generate makes records with distinct keys: order-1, order-2 and so on for orders.
-func generate(topics []string, n int) (all []*kgo.Record) {
-	if len(topics) == 0 {
-		return nil
-	}
-	name := strings.TrimSuffix(topics[0], "s")
-	for i := range n {
-		key := fmt.Sprintf("%s-%d", name, i+1)
-		value := fmt.Sprintf(`{"id":%q,"number":%d,"amount":%d}`, key, i+1, 100*(i+1))
-		all = append(all, &kgo.Record{Key: []byte(key), Value: []byte(value)})
-	}
-	return all
-}
-
 // conclude judges all runs.
 func (s *session) conclude() error {
 	r := s.result
@@ -108,7 +116,17 @@ func (s *session) conclude() error {
 	r.explainRestarts()
 	r.Effects, r.Runs = judge(r.Learned.Yields, r.Tried)
 	r.leaveOpen()
-	r.Notes = notes(r)
+	for i := range r.Learned.Yields {
+		if y := &r.Learned.Yields[i]; y.isEmpty() {
+			r.Empty = append(r.Empty, y.Effect)
+		}
+	}
+	r.Notes, r.Unchecked = notes(r), unchecked(r)
+	if r.Runs == 0 || r.hasTooFewRuns() {
+		for i := range r.Effects {
+			r.Effects[i].Guarantee = ""
+		}
+	}
 	switch {
 	case r.Runs == 0:
 		return errors.New("no run could be judged; oncelog try show 1 has what the program said")
@@ -129,96 +147,100 @@ func (s *session) tell(p Progress) {
 // trial is a run that has not begun. Run 0 is the one that learns.
 func (s *session) trial(n int, begins phase) *trial {
 	return &trial{
-		settings: &s.result.Settings, input: s.Input, guard: s.guard, beside: s.beside,
+		settings: &s.result.Settings, plain: s.Input, input: s.Input, encoder: s.Encoder, guard: s.guard, beside: s.beside,
 		dir: s.Store.RunFolder(s.result.Try, n), phase: begins,
 	}
 }
 
-// one runs the program with one failure, and judges what it did. Its files are in dir.
-func (s *session) one(ctx context.Context, dir string, n int, f Failure) (r Run) {
-	learned := &s.result.Learned
-	t := s.trial(n, working)
-	if learned.StartsAtEnd {
-		t.phase = unwritten
-	}
-	t.learned = learned
+// laterTrial is a run after run 0, with its files in dir.
+func (s *session) laterTrial(dir string) *trial {
+	t := s.trial(0, working)
+	t.learned = &s.result.Learned
+	t.sent = t.learned.Sent
 	t.dir = dir
 	t.earlier = s.earlier
+	t.calmEnded = s.calmEnded
+	if t.learned.StartsAtEnd {
+		t.phase = unwritten
+	}
+	if len(t.settings.Inputs) == 0 && t.canRestart() {
+		t.startup = t.learned.startupLimit(t.settings)
+	}
+	return t
+}
+
+// one runs the program with one failure, and judges what it did. Its files are in dir.
+func (s *session) one(ctx context.Context, dir string, n int, f Failure) (r Run) {
+	t := s.laterTrial(dir)
 	r = Run{N: n, Failure: f, What: f.String()}
 	began := time.Now()
 	defer func() { r.Seconds = time.Since(began).Seconds() }()
-	within, cancel := s.Settings.bound(ctx, learned)
+	within, cancel := s.Settings.bound(ctx, t.learned)
 	defer cancel()
 	yields, came, err := t.play(within, f)
 	if came && err == nil {
-		err = t.saveSnapshot(within, yields)
+		err = t.judgeRun(within, &r, yields)
 	}
-	err = errors.Join(err, t.close())
 	switch {
 	case errors.Is(err, errDiverged):
-		r.Outcome = Missed
-		r.Problem = err.Error()
+		r.Outcome, r.Problem = Missed, err.Error()
 		r.diverged = true
+	case errors.Is(err, errSingle):
+		r.Outcome, r.Problem = Untried, err.Error()
+		r.single = true
 	case err != nil && isLate(errors.Join(err, context.Cause(within))):
-		r.Outcome = Late
-		r.Problem = "the run did not end: " + t.whyLate()
+		r.Outcome, r.Problem = Late, "the run did not end: "+t.whyLate()
 	case err != nil:
-		r.Outcome = Crashed
-		r.Problem = err.Error()
+		r.Outcome, r.Problem = Crashed, err.Error()
 	case !came:
-		r.Outcome = Missed
-		r.Problem = "the program did not come to this step"
-	default:
-		r.Outcome = Kept
-		r.Effects = compare(learned.Yields, yields)
-		if t.phase == gaveUp {
-			r.Effects = t.evidence().promised(r.Effects)
+		r.Outcome, r.Problem = Missed, "the program did not come to this step"
+	}
+	if r.Unfinished = t.failed && (r.Outcome == Late || r.Outcome == Crashed); r.Unfinished && ctx.Err() == nil {
+		t.setWrong(&r, t.salvage(ctx))
+	}
+	if err := t.close(); err != nil && r.Problem == "" {
+		r.Problem = err.Error()
+		if r.Outcome != Broken {
+			r.Outcome = Crashed
 		}
-		if slices.ContainsFunc(r.Effects, Wrong.broken) {
-			r.Outcome = Broken
-			r.Causes = t.evidence().causes(n, r.Effects)
-		}
-		r.neverCommits = f.Act == Nothing && t.evidence().neverCommits(learned)
 	}
 	if t.noCommit {
 		r.What = fmt.Sprintf("killed while %s was under way, after %.0f s without a commit", f.Step, autoCommit.Seconds())
 	}
-	r.crowded = t.beside && !t.failed && (r.Outcome == Crashed || r.Outcome == Late)
+	r.crowded = t.beside && !t.failed && (r.Outcome == Crashed || r.Outcome == Late || r.Outcome == Broken)
 	return r
 }
 
-// play runs the program, has the failure happen, and counts the effects. Where some are
-// missing, the program is started once more: what it does then was not lost.
-func (t *trial) play(ctx context.Context, f Failure) (yields []Yield, came bool, err error) {
-	if err := t.open(ctx); err != nil {
-		return nil, false, err
+// judgeRun compares the results of a run that has ended with those without a failure.
+func (t *trial) judgeRun(ctx context.Context, r *Run, yields []Yield) error {
+	wrong, err := t.assess(ctx, yields)
+	if err != nil {
+		return err
 	}
-	if came, err = t.perform(ctx, f); !came || err != nil {
-		return nil, came, err
+	switch {
+	case t.stopped != nil:
+		wrong = onlyDoubled(wrong)
+	case t.phase == gaveUp:
+		wrong = t.evidence().promised(wrong)
+	case t.calm:
+		r.neverCommits = t.evidence().neverCommits(t.learned)
+		r.unstable, r.unordered = t.findUnstable(yields)
 	}
-	for rechecked := false; ; rechecked = true {
-		if _, err := t.wait(ctx, nil); err != nil {
-			return nil, true, err
-		}
-		if f.Act == Nothing {
-			if err := t.awaitCommit(ctx); err != nil {
-				return nil, true, err
-			}
-		}
-		if _, err := t.stop(ctx); err != nil {
-			return nil, true, err
-		}
-		if yields, err = t.yields(ctx); err != nil {
-			return nil, true, err
-		}
-		lacks := slices.ContainsFunc(compare(t.learned.Yields, yields), func(w Wrong) bool { return len(w.Lost) > 0 })
-		if !lacks || rechecked || len(t.settings.Inputs) == 0 {
-			return yields, true, nil
-		}
-		t.phase = rechecking
-		if _, err := t.start(); err != nil {
-			return nil, true, err
-		}
+	r.Outcome = Kept
+	t.setWrong(r, wrong)
+	if r.Stops = t.stopped; r.Stops != nil {
+		r.Outcome = Broken
+		r.Causes = append(r.Causes, t.evidence().causeOfStop(r.N, r.Stops))
+	}
+	return t.saveSnapshot(ctx, r, yields)
+}
+
+// setWrong records what went wrong in a run, and why.
+func (t *trial) setWrong(r *Run, wrong []Wrong) {
+	r.Effects = wrong
+	if slices.ContainsFunc(wrong, func(w Wrong) bool { return w.broken() || len(w.Differs) > 0 }) {
+		r.Outcome = Broken
+		r.Causes = t.evidence().causes(r.N, wrong)
 	}
 }
 
@@ -229,10 +251,13 @@ func (t *trial) evidence() *evidence {
 		outputs:  t.settings.Outputs,
 		fromEnd:  t.cluster.traffic.any((*Line).asksForEnd),
 		producer: len(t.settings.Inputs) == 0,
+		posted:   t.settings.Post != "",
+		topics:   len(t.settings.Inputs),
 	}
 	if t.learned != nil {
 		e.commitsEarly = t.learned.CommitsFirst
 		e.commitsNever = t.learned.NeverCommits
+		e.remembers = t.learned.Remembers
 		e.client = t.learned.Client.Name
 	}
 	return e

@@ -1,0 +1,268 @@
+package try
+
+import (
+	"bytes"
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/internal/values"
+	"github.com/oncelog/oncelog/protocol"
+)
+
+// maxShownValue is how much of a result that differs is stored and shown.
+const maxShownValue = 400
+
+// compare says what a run did wrong: each input record must have as many effects as
+// without a failure. An output that stayed empty then is not judged.
+func compare(want, got []Yield) (wrong []Wrong) {
+	for i := range want {
+		if w := compareCounts(&want[i], &got[i]); !want[i].isEmpty() && w.isNotable() {
+			wrong = append(wrong, w)
+		}
+	}
+	return wrong
+}
+
+func compareCounts(want, got *Yield) Wrong {
+	w := Wrong{Effect: want.Effect}
+	for _, key := range inOrder(want.Counts) {
+		switch n := got.Counts[key]; {
+		case n < want.Counts[key]:
+			w.Lost = append(w.Lost, key)
+		case n > want.Counts[key]:
+			w.Doubled = append(w.Doubled, key)
+		}
+	}
+	for _, key := range inOrder(got.Counts) {
+		if want.Counts[key] == 0 {
+			w.Doubled = append(w.Doubled, key)
+		}
+	}
+	for _, key := range inOrder(got.Raw) {
+		if got.Raw[key] > want.Raw[key] && !slices.Contains(w.Doubled, key) {
+			w.Uncommitted = append(w.Uncommitted, key)
+		}
+	}
+	return w
+}
+
+// isEmpty reports whether the program has done nothing to an output.
+func (y *Yield) isEmpty() bool { return len(y.Counts) == 0 || y.Unchanged }
+
+// assess compares the results of a run with those without a failure: their number, their values and their order.
+func (t *trial) assess(ctx context.Context, yields []Yield) ([]Wrong, error) {
+	all := compare(t.learned.Yields, yields)
+	for i := range t.learned.Yields {
+		want := &t.learned.Yields[i]
+		if want.isEmpty() || want.Values == nil || yields[i].Values == nil { // earlier releases stored none
+			continue
+		}
+		at := slices.IndexFunc(all, func(w Wrong) bool { return w.Effect == want.Effect })
+		if at < 0 {
+			at = len(all)
+			all = append(all, Wrong{Effect: want.Effect})
+		}
+		if err := t.compareValues(ctx, &all[at], want, &yields[i]); err != nil {
+			return nil, err
+		}
+	}
+	if err := t.excusePutAside(ctx, all, yields); err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(all, func(w Wrong) bool { return !w.isNotable() }), nil
+}
+
+// baseline returns what the values of an output are compared with, and the values of the run. Of running totals, both have
+// only the last one.
+func (t *trial) baseline(want, got *Yield) (b *values.Baseline, texts values.Texts, totals map[string]bool) {
+	b = &values.Baseline{Texts: maps.Clone(want.Values), Initial: want.Initial, Ignore: t.settings.ignore, Inputs: t.inputValues}
+	texts = maps.Clone(got.Values)
+	if slices.Contains(t.settings.Outputs, want.Effect) {
+		totals = b.Totals()
+	}
+	for key := range totals {
+		n := len(texts[key])
+		if n == 0 || len(slices.Compact(slices.Clone(texts[key]))) < n { // it is missing, or was written twice
+			delete(totals, key)
+			continue
+		}
+		texts[key] = texts[key][n-1:]
+		b.Texts[key] = b.Texts[key][len(b.Texts[key])-1:]
+	}
+	return b, texts, totals
+}
+
+// comparesValues reports whether the texts of an output are compared. Log lines are only counted.
+func (s *Settings) comparesValues(y *Yield) bool {
+	source := s.effectSource(y.Effect)
+	return y.Values != nil && source != "stdout" && (source == "" || !(&values.Baseline{Texts: y.Values}).IsLog())
+}
+
+func (t *trial) compareValues(ctx context.Context, w *Wrong, want, got *Yield) error {
+	b, texts, totals := t.baseline(want, got)
+	isTotal := func(key string) bool { return totals[key] }
+	w.Lost, w.Doubled = slices.DeleteFunc(w.Lost, isTotal), slices.DeleteFunc(w.Doubled, isTotal)
+	if t.calm {
+		return nil
+	}
+	var found []values.Difference
+	look := func() {
+		if t.settings.comparesValues(want) {
+			found = b.Compare(texts, t.redeliveries())
+		}
+		w.Reordered = b.Reordered(texts)
+	}
+	if look(); len(found)+len(w.Reordered) == 0 {
+		return nil
+	}
+	if err := t.awaitCalm(ctx); err != nil { // only now, because it may take a while
+		return err
+	}
+	b.Unstable = t.learned.Unstable[want.Effect]
+	if look(); slices.Contains(t.learned.Unordered, want.Effect) {
+		w.Reordered = nil
+	}
+	for _, d := range found {
+		w.addDifference(d)
+	}
+	return nil
+}
+
+func (w *Wrong) addDifference(d values.Difference) {
+	v := Value{Key: d.Key, Got: protocol.Shorten(d.Got, maxShownValue), Usual: protocol.Shorten(d.Want, maxShownValue), Ignore: d.Ignore}
+	switch {
+	case d.Kind == values.Doubled:
+		v.Harm = Doubled
+		w.Doubled = append(w.Doubled, d.Key)
+	case d.Kind == values.Lost:
+		v.Harm = Lost
+		w.Lost = append(w.Lost, d.Key)
+	case d.Key == "" && w.broken(): // a total or a number of rows, which follows from the others
+		return
+	default:
+		w.Differs = append(w.Differs, d.Key)
+	}
+	w.Values = append(w.Values, v)
+}
+
+// awaitCalm waits until the second run without a failure has shown which values are unstable.
+func (t *trial) awaitCalm(ctx context.Context) error {
+	if t.calmEnded == nil {
+		return nil
+	}
+	select {
+	case <-t.calmEnded:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// findUnstable returns what differs between the two runs without a failure: fields by output, and outputs whose order does.
+func (t *trial) findUnstable(yields []Yield) (fields map[string][]string, unordered []string) {
+	fields = map[string][]string{}
+	for i := range t.learned.Yields {
+		want := &t.learned.Yields[i]
+		if want.isEmpty() || want.Values == nil {
+			continue
+		}
+		b, texts, _ := t.baseline(want, &yields[i])
+		if b.Unstable = b.FindUnstable(texts); len(b.Unstable) > 0 {
+			fields[want.Effect] = b.Unstable
+		}
+		if len(b.Reordered(texts)) > 0 {
+			unordered = append(unordered, want.Effect)
+		}
+	}
+	return fields, unordered
+}
+
+// redeliveries returns a function that reports whether the run gave the program a reason to process a key's record twice: it
+// got the record again, or it got no response and may have retried.
+func (t *trial) redeliveries() func(key string) bool {
+	delivered, total := map[string]int{}, 0
+	var unnamed, retried bool
+	for _, l := range t.cluster.traffic.story() {
+		retried = retried || l.Act == fault.LoseAnswer && !l.Hangs || l.Act == fault.Duplicate
+		if l.API == apiPost {
+			delivered[l.Record]++
+		}
+		for _, p := range l.Parts {
+			if !l.hasRecords() {
+				break
+			}
+			total += p.Records
+			unnamed = unnamed || p.Records > len(p.Keys)
+			for _, key := range p.Keys {
+				delivered[key]++
+			}
+		}
+	}
+	retried = retried || unnamed && total > len(t.cluster.input)
+	return func(key string) bool {
+		return retried || t.settings.isProducer() && delivered[key] > t.sent[key] || slices.ContainsFunc(t.inputsOf(key), func(i int) bool {
+			name := identity(t.input[i].Key, t.input[i].Value)
+			return delivered[name] > len(t.inputValues(name))
+		})
+	}
+}
+
+// excusePutAside takes the records out of Lost that are in a topic where they are not without a failure, such as a
+// dead-letter topic. They are no duplicates there, either.
+func (t *trial) excusePutAside(ctx context.Context, all []Wrong, yields []Yield) error {
+	if !slices.ContainsFunc(all, func(w Wrong) bool { return len(w.Lost) > 0 }) || t.calm {
+		return nil
+	}
+	for _, topic := range written(t.cluster.traffic.story(), t.settings.Inputs) {
+		if t.learned.writesTo(topic) && !slices.Contains(t.settings.Outputs, topic) {
+			continue // nothing is known about its usual records
+		}
+		var records []*kgo.Record
+		if err := t.cluster.read(ctx, topic, kgo.ReadCommitted(), func(r *kgo.Record) { records = append(records, r) }); err != nil {
+			return err
+		}
+		for i := range all {
+			w := &all[i]
+			got := yields[slices.IndexFunc(yields, func(y Yield) bool { return y.Effect == w.Effect })]
+			for _, key := range slices.Clone(w.Lost) {
+				if t.learned.count(topic, key) == 0 && t.copiesOf(key, records) >= max(t.learned.count(w.Effect, key)-got.Counts[key], 1) {
+					putAside(all, w, key, topic)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// copiesOf counts the records that name a key, or have the value of one of its input records.
+func (t *trial) copiesOf(key string, records []*kgo.Record) (n int) {
+	for _, r := range records {
+		sameValue := func(i int) bool { return len(r.Value) > 0 && bytes.Equal(r.Value, t.input[i].Value) }
+		if mentions(string(r.Key), key) || mentions(string(r.Value), key) || slices.ContainsFunc(t.inputsOf(key), sameValue) {
+			n++
+		}
+	}
+	return n
+}
+
+func putAside(all []Wrong, w *Wrong, key, topic string) {
+	is := func(other string) bool { return other == key }
+	w.Lost = slices.DeleteFunc(w.Lost, is)
+	w.Values = slices.DeleteFunc(w.Values, func(v Value) bool { return v.Key == key })
+	w.Aside = append(w.Aside, key)
+	w.AsideIn = topic
+	for i := range all {
+		if all[i].Effect == topic {
+			all[i].Doubled = slices.DeleteFunc(all[i].Doubled, is)
+		}
+	}
+}
+
+// writesTo reports whether the program writes to a topic without a failure.
+func (l *Learned) writesTo(topic string) bool {
+	return slices.ContainsFunc(l.Steps, func(s Step) bool { return s.API == "Produce" && s.Topic == topic })
+}

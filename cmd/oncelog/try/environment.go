@@ -1,0 +1,125 @@
+package try
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/oncelog/oncelog/broker/proxy"
+)
+
+// addressed are the variables by which programs and frameworks learn of their brokers.
+var addressed = []string{
+	"KAFKA_BOOTSTRAP_SERVERS", "BOOTSTRAP_SERVERS", "KAFKA_BROKERS",
+	"SPRING_KAFKA_BOOTSTRAP_SERVERS", "SPRING_CLOUD_STREAM_KAFKA_BINDER_BROKERS",
+	"QUARKUS_KAFKA_BOOTSTRAP_SERVERS", "QUARKUS_KAFKA_STREAMS_BOOTSTRAP_SERVERS", "MP_MESSAGING_CONNECTOR_SMALLRYE_KAFKA_BOOTSTRAP_SERVERS",
+}
+
+// portVariables are set to the port that stands for {port} in --post.
+var portVariables = []string{"PORT", "SERVER_PORT", "QUARKUS_HTTP_PORT"}
+
+// bootstrap returns the addresses of the brokers at a proxy.
+func (c *cluster) bootstrap(p *proxy.Proxy) string {
+	var at []string
+	for _, n := range c.nodes {
+		at = append(at, p.AddressOf(n.ID))
+	}
+	return strings.Join(at, ",")
+}
+
+// environment returns the variables of a process that reaches the run's brokers at these addresses.
+func (t *trial) environment(brokers string) []string {
+	all := append(os.Environ(), "PYTHONUNBUFFERED=1")
+	for _, name := range addressed {
+		all = append(all, name+"="+brokers)
+	}
+	for _, name := range registryVariables {
+		all = append(all, name+"="+t.cluster.schemasAt)
+	}
+	if t.port > 0 {
+		for _, name := range portVariables {
+			all = append(all, fmt.Sprintf("%s=%d", name, t.port))
+		}
+	}
+	return append(all, loginEnvironment(&t.settings.Setup)...)
+}
+
+// programCommand returns the command for one start of the program.
+func (t *trial) programCommand(p *program) *exec.Cmd {
+	brokers := t.cluster.bootstrap(p.proxy)
+	env := t.environment(brokers)
+	var own []string
+	for _, s := range p.services {
+		env = append(env, s.name+"="+s.value)
+		own = append(own, (&use{name: s.name}).placeholder(), s.value)
+	}
+	if t.port > 0 {
+		own = append(own, portPlaceholder, strconv.Itoa(t.port))
+	}
+	args := make([]string, len(t.settings.Program))
+	filled := placeholders(&t.settings.Setup, brokers)
+	for i, arg := range t.settings.Program {
+		arg = t.settings.secrets.unfold(strings.NewReplacer(own...).Replace(arg))
+		if t.settings.OwnFolder {
+			arg = absolute(arg)
+		}
+		args[i] = filled.Replace(arg)
+	}
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Stdout = t.printed.stdout
+	cmd.Stderr = t.printed.stderr
+	cmd.Dir = t.folder()
+	cmd.Env = env
+	return cmd
+}
+
+// absolute makes an argument that names a file, or a list of files, name it from any
+// folder.
+func absolute(arg string) string {
+	parts := filepath.SplitList(arg)
+	for i, part := range parts {
+		info, err := os.Stat(strings.TrimSuffix(part, "*"))
+		if err != nil || info.IsDir() && !strings.ContainsRune(part, filepath.Separator) {
+			return arg
+		}
+		if parts[i], err = filepath.Abs(part); err != nil {
+			return arg
+		}
+	}
+	return strings.Join(parts, string(filepath.ListSeparator))
+}
+
+// shell returns the command of --before or --effects. No failure hits its requests, to the brokers or to a service.
+func (t *trial) shell(ctx context.Context, line string) (*exec.Cmd, error) {
+	brokers, err := t.cluster.forCommands()
+	if err != nil {
+		return nil, err
+	}
+	program, flag := "sh", "-c"
+	if !canPause { // Windows
+		program, flag = "cmd", "/C"
+	}
+	cmd := exec.CommandContext(ctx, program, flag, t.settings.unfold(line))
+	cmd.Dir = t.folder()
+	cmd.Env = t.environment(brokers)
+	cmd.WaitDelay = time.Second
+	asGroup(cmd)
+	cmd.Cancel = func() error {
+		killGroup(cmd.Process)
+		return nil
+	}
+	return cmd, nil
+}
+
+// folder is where the program and the user's commands run; "" is where oncelog does.
+func (t *trial) folder() string {
+	if t.settings.OwnFolder {
+		return filepath.Join(t.dir, "folder")
+	}
+	return ""
+}

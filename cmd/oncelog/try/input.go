@@ -1,0 +1,102 @@
+package try
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// generate makes records with distinct keys: order-1, order-2 and so on for orders.
+func generate(s *Settings) (all []*kgo.Record) {
+	if s.isProducer() {
+		return nil
+	}
+	name := "order"
+	if len(s.Inputs) > 0 {
+		name = strings.TrimSuffix(s.Inputs[0], "s")
+	}
+	for i := range cmp.Or(s.Records, 24) {
+		key := fmt.Sprintf("%s-%d", name, i+1)
+		value := fmt.Sprintf(`{"id":%q,"number":%d,"amount":%d}`, key, i+1, 100*(i+1))
+		all = append(all, &kgo.Record{Key: []byte(key), Value: []byte(value)})
+	}
+	return all
+}
+
+// encodeInput registers the schema for each input topic, and encodes the input with it.
+func (t *trial) encodeInput(ctx context.Context) error {
+	if t.settings.Schema == "" {
+		return nil
+	}
+	var encode func([]byte) ([]byte, error)
+	for _, topic := range t.settings.Inputs { // all get the same id
+		var err error
+		if encode, err = t.encoder(ctx, t.cluster.schemaClient, topic); err != nil {
+			return err
+		}
+	}
+	t.input = nil
+	for i, r := range t.plain {
+		one := *r
+		if r.Value != nil {
+			var err error
+			if one.Value, err = encode(r.Value); err != nil {
+				return fmt.Errorf("input record %d does not fit --schema %s: %w. Give other records with --data", i+1, t.settings.Schema, err)
+			}
+		}
+		t.input = append(t.input, &one)
+	}
+	return nil
+}
+
+// feed writes the input, except for the records that are withheld.
+func (t *trial) feed(ctx context.Context) error {
+	return t.cluster.write(ctx, t.settings.Inputs, t.input[:len(t.input)-t.withheld])
+}
+
+// feedWithheld writes up to n of the withheld records.
+func (t *trial) feedWithheld(ctx context.Context, n int) error {
+	rest := t.input[len(t.input)-t.withheld:]
+	n = min(n, len(rest))
+	t.withheld -= n
+	return t.cluster.write(ctx, t.settings.Inputs, rest[:n])
+}
+
+// inputsOf returns the indexes of the input records that the results with a key come from: those with this key, or else
+// those whose value names it.
+func (t *trial) inputsOf(key string) []int {
+	if t.byKey == nil {
+		t.byKey = map[string][]int{}
+		for i, r := range t.input {
+			name := identity(r.Key, r.Value)
+			t.byKey[name] = append(t.byKey[name], i)
+		}
+	}
+	found, known := t.byKey[key]
+	if !known && key != "" {
+		for i, r := range t.plain[:min(len(t.plain), len(t.input))] {
+			if mentions(string(r.Value), key) {
+				found = append(found, i)
+			}
+		}
+		t.byKey[key] = found
+	}
+	return found
+}
+
+// inputValues returns the values of the input records of a key, once for each topic. Of a producer's records, only the
+// number is known.
+func (t *trial) inputValues(key string) (all []string) {
+	if t.settings.isProducer() {
+		return make([]string, t.sent[key])
+	}
+	for range max(len(t.settings.Inputs), 1) {
+		for _, i := range t.inputsOf(key) {
+			all = append(all, string(t.plain[i].Value))
+		}
+	}
+	return all
+}

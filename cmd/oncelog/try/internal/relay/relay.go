@@ -1,0 +1,183 @@
+// Package relay passes TCP connections to a server, and lets its caller hold or cut them at each step.
+//
+// It decodes no protocol. A step is what a client sends before its next response.
+package relay
+
+import (
+	"context"
+	"errors"
+	"hash/maphash"
+	"io"
+	"net"
+	"sync"
+	"time"
+)
+
+const (
+	bufferSize  = 64 << 10
+	dialTimeout = 5 * time.Second
+	// drainTime is how long Close waits for data that clients sent before they exited.
+	drainTime = 100 * time.Millisecond
+	// maxRemembered limits how many different steps are counted to find repeated ones.
+	maxRemembered = 100_000
+)
+
+// A Step is all that the relay reveals about the bytes of a step.
+type Step struct {
+	Word      string // its first word in upper case, such as COMMIT; "" if it has none, or may be part of a login
+	Record    string // the result of Config.Record
+	Encrypted bool   // the connection uses TLS, so the step has no word and no record
+	Repeated  bool   // the same bytes were sent at least twice before, as by a client that polls
+}
+
+// An Exchange decides what happens to one step. Its methods may block until the context is canceled, which happens when the
+// connection is closed.
+type Exchange interface {
+	// Send is called before the server gets the step. If it returns false, the connection is cut.
+	Send(ctx context.Context) bool
+	// Names is called if the client sends more of the step, and that part names a record.
+	Names(record string)
+	// Respond is called before the client gets the first byte of the response. If it returns false, the connection is cut.
+	Respond(ctx context.Context) bool
+}
+
+// Config configures a Relay. Its functions are called concurrently.
+type Config struct {
+	Server  string                   // host:port
+	Record  func(data []byte) string // returns the key of the input record that data names, or ""
+	Secrets []string                 // a step that begins with one of these has no word
+	Begin   func(Step) Exchange      // is called when a step begins
+}
+
+// A Relay passes the connections of its Listener to a server.
+type Relay struct {
+	*Listener
+	config Config
+	all    sync.WaitGroup
+
+	mu   sync.Mutex // guards the fields below
+	seed maphash.Seed
+	seen map[uint64]int // steps, by their hash
+}
+
+// Open starts a relay.
+func Open(config Config) (*Relay, error) {
+	l, err := Listen()
+	if err != nil {
+		return nil, err
+	}
+	r := &Relay{Listener: l, config: config, seed: maphash.MakeSeed(), seen: map[uint64]int{}}
+	r.all.Go(func() {
+		for {
+			client, err := l.accept()
+			if err != nil { // the relay is closed
+				return
+			}
+			r.all.Go(func() { r.serve(client) })
+		}
+	})
+	return r, nil
+}
+
+// Close closes all connections and waits for their goroutines. Steps that are held never reach the server.
+func (r *Relay) Close() error {
+	err := r.Listener.Close()
+	cut := time.AfterFunc(drainTime, func() { r.SetDown(true) })
+	defer cut.Stop()
+	r.all.Wait()
+	return err
+}
+
+// repeated counts a step, and reports whether it was sent at least twice before.
+func (r *Relay) repeated(data []byte) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	hash := maphash.Bytes(r.seed, data)
+	if r.seen[hash] > 0 || len(r.seen) < maxRemembered {
+		r.seen[hash]++
+	}
+	return r.seen[hash] > 2
+}
+
+// A link is a client's connection and the relay's connection to the server.
+type link struct {
+	relay  *Relay
+	client *conn
+	namer  namer
+
+	mu      sync.Mutex // guards the fields below
+	current Exchange   // nil: the last step has its response
+	named   bool       // the current step has a word or a record
+}
+
+// serve relays one connection. The client sees each error of the server's connection as a reset of its own.
+func (r *Relay) serve(client *conn) {
+	dialer := net.Dialer{Timeout: dialTimeout}
+	dialed, err := dialer.DialContext(client.ctx, "tcp", r.config.Server)
+	if err != nil {
+		client.reset()
+		return
+	}
+	server := dialed.(*net.TCPConn)
+	defer server.Close()
+	defer client.Close()
+	defer context.AfterFunc(client.ctx, func() { _ = server.Close() })() // ends the read from the server
+	l := &link{relay: r, client: client, namer: namer{config: &r.config}}
+	var both sync.WaitGroup
+	both.Go(func() { l.copy(server, client.TCPConn, l.sent) })
+	both.Go(func() { l.copy(client.TCPConn, server, l.received) })
+	both.Wait()
+}
+
+// copy passes data on until from ends, or pass returns false.
+func (l *link) copy(to, from *net.TCPConn, pass func([]byte) bool) {
+	buffer := make([]byte, bufferSize)
+	for {
+		n, err := from.Read(buffer)
+		if errors.Is(err, io.EOF) && to.CloseWrite() == nil {
+			return
+		}
+		if err == nil && pass(buffer[:n]) {
+			if _, err = to.Write(buffer[:n]); err == nil {
+				continue
+			}
+		}
+		l.client.reset()
+		return
+	}
+}
+
+// sent handles data from the client. Some messages get no response, such as MySQL's COM_STMT_CLOSE. So data with a name
+// begins a new step if the current one has none.
+func (l *link) sent(data []byte) bool {
+	step := l.namer.name(data)
+	named := step.Word != "" || step.Record != ""
+	l.mu.Lock()
+	current := l.current
+	continues := current != nil && (l.named || !named)
+	l.mu.Unlock()
+	if continues {
+		if step.Record != "" {
+			current.Names(step.Record)
+		}
+		return true
+	}
+	step.Repeated = l.relay.repeated(data)
+	current = l.relay.config.Begin(step)
+	if !current.Send(l.client.ctx) {
+		return false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.current, l.named = current, named
+	return true
+}
+
+// received handles data from the server.
+func (l *link) received([]byte) bool {
+	l.mu.Lock()
+	current := l.current
+	l.current = nil
+	l.mu.Unlock()
+	return current == nil || current.Respond(l.client.ctx)
+}

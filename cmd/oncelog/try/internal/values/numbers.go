@@ -1,0 +1,250 @@
+package values
+
+import (
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+
+	"github.com/oncelog/oncelog/protocol/lazy"
+)
+
+const (
+	// minSerial is how many consecutive numbers make a field look like a serial id.
+	minSerial = 4
+	// maxSummed is how many records of a key are searched for those that explain a difference, which takes quadratic time.
+	maxSummed = 2000
+	// perRecord is the label of an input field that is 1 in each record.
+	perRecord = ""
+)
+
+// attempts matches the labels of numbers that a correct program raises after a failure.
+var attempts = lazy.Regexp(`(?i)attempt|retr(?:y|ies)|tries|deliver(?:y|ies)`)
+
+// A sum is a field of the results that is its initial value plus a factor times a field of each input record.
+type sum struct {
+	input  string // the label in the input records
+	factor float64
+}
+
+// total adds up a field of the rows. ok is false if one of them has something else than a number there.
+func total(rows []row, label string) (n float64, ok bool) {
+	for _, r := range rows {
+		if f, found := r.fields[label]; found {
+			one, isNumber := number(f.value)
+			if !isNumber {
+				return 0, false
+			}
+			n += one
+			ok = true
+		}
+	}
+	return n, ok
+}
+
+// moves returns by how much the input changes a field of each key.
+func (b *Baseline) moves(label string) map[string]float64 {
+	moves := map[string]float64{}
+	for key, texts := range b.Texts {
+		if final, ok := total(b.final(key, texts), label); ok && key != "" {
+			initial, _ := total(b.final(key, b.Initial[key]), label) // 0 for a row that did not exist
+			moves[key] = final - initial
+		}
+	}
+	return moves
+}
+
+// amounts returns a field of each input record of a key.
+func (b *Baseline) amounts(key, label string) (all []float64) {
+	for _, text := range b.Inputs(key) {
+		n := 1.0
+		if label != perRecord {
+			n, _ = number(parse(text).fields[label].value) // 0 where the record does not have it
+		}
+		all = append(all, n)
+	}
+	return all
+}
+
+// sums returns the ways in which a field follows from the input, with the same factor for all keys.
+func (b *Baseline) sums(label string, moves map[string]float64) (all []sum) {
+	if len(moves) == 0 || attempts().MatchString(label) || !anyValue(moves, func(move float64) bool { return move != 1 }) {
+		return nil // a 1 for each key may count attempts
+	}
+	inputs := setOf(perRecord)
+	for _, text := range b.Inputs(slices.Min(slices.Collect(maps.Keys(moves)))) {
+		for input, f := range parse(text).fields {
+			if _, ok := number(f.value); ok {
+				inputs[input] = true
+			}
+		}
+	}
+	for _, input := range slices.Sorted(maps.Keys(inputs)) {
+		if factor := b.factor(input, moves); factor != 0 {
+			all = append(all, sum{input, factor})
+		}
+	}
+	return all
+}
+
+// factor returns the ratio of each key's move to the sum of a field of its input; 0 if the keys have different ones.
+func (b *Baseline) factor(input string, moves map[string]float64) (factor float64) {
+	for key, move := range moves {
+		added := 0.0
+		for _, n := range b.amounts(key, input) {
+			added += n
+		}
+		switch {
+		case near(added, 0) && near(move, 0):
+		case near(added, 0), near(move, 0), factor != 0 && math.Abs(move/added/factor-1) > 1e-6:
+			return 0
+		default:
+			factor = move / added
+		}
+	}
+	return factor
+}
+
+func anyValue(numbers map[string]float64, is func(float64) bool) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(numbers)), is)
+}
+
+// isSum reports whether each of the fields adds up a field of the input.
+func (b *Baseline) isSum(labels []string) bool {
+	return !slices.ContainsFunc(labels, func(label string) bool { return len(b.sums(label, b.moves(label))) == 0 })
+}
+
+// Totals returns the keys whose results are running totals that the program writes less often than it gets records, as
+// Kafka Streams does. How many of them there are depends on timing, so only the last one counts.
+func (b *Baseline) Totals() map[string]bool {
+	last := *b
+	last.Texts = Texts{}
+	totals, labels := map[string]bool{}, map[string]bool{}
+	for key, texts := range b.Texts {
+		if key == "" {
+			continue
+		}
+		last.Texts[key] = texts[len(texts)-1:]
+		if len(texts) < len(b.Inputs(key)) {
+			totals[key] = true
+			maps.Copy(labels, setOf(slices.Collect(maps.Keys(b.rows(last.Texts[key])[0].fields))...))
+		}
+	}
+	for label := range labels {
+		if slices.ContainsFunc(last.sums(label, last.moves(label)), func(s sum) bool { return near(math.Abs(s.factor), 1) }) {
+			return totals
+		}
+	}
+	return nil
+}
+
+// accountsFor reports whether consecutive input records of a key add up to an amount.
+func (b *Baseline) accountsFor(key string, sums []sum, amount float64) bool {
+	for _, s := range sums {
+		amounts := b.amounts(key, s.input)
+		amounts = amounts[:min(len(amounts), maxSummed)]
+		for first := range amounts {
+			added := 0.0
+			for _, n := range amounts[first:] {
+				if added += s.factor * n; math.Abs(added/amount-1) < 1e-6 {
+					return true
+				}
+			}
+		}
+	}
+	return false
+}
+
+// explain classifies the changes of one field in some keys. serial reports that the field is a serial id, which may change.
+func (b *Baseline) explain(label string, keys []string, got Texts, redelivered func(string) bool) (found []Difference, serial bool) {
+	moves := b.moves(label)
+	sums := b.sums(label, moves)
+	var exact, likely []Difference
+	for _, key := range keys {
+		now, isNumber := total(b.final(key, got[key]), label)
+		usual, _ := total(b.final(key, b.Texts[key]), label)
+		move, known := moves[key]
+		if !isNumber || !known || near(now, usual) {
+			continue
+		}
+		d := Difference{Key: key, Got: format(now), Want: format(usual)}
+		if d.Kind = b.byAmount(key, sums, now-usual, redelivered(key)); d.Kind != Other {
+			exact = append(exact, d)
+		} else if d.Kind = byDirection(move, now-usual, redelivered(key)); d.Kind != Other {
+			likely = append(likely, d)
+		}
+	}
+	switch {
+	case len(exact) == len(keys):
+		return exact, false
+	case b.isSerial(label):
+		return nil, b.isUnique(got, label)
+	case len(exact)+len(likely) == len(keys) && (len(sums) > 0 || varies(moves) && !attempts().MatchString(label)):
+		return append(exact, likely...), false
+	}
+	return exact, false
+}
+
+// byAmount classifies a change that is as large as some input records.
+func (b *Baseline) byAmount(key string, sums []sum, change float64, redelivered bool) Kind {
+	doubled := redelivered && b.accountsFor(key, sums, change)
+	lost := b.accountsFor(key, sums, -change)
+	switch {
+	case doubled == lost:
+		return Other
+	case lost:
+		return Lost
+	}
+	return Doubled
+}
+
+// byDirection classifies a change by whether it goes beyond the usual move, or falls short of it.
+func byDirection(move, change float64, redelivered bool) Kind {
+	switch {
+	case redelivered && move*change > 0:
+		return Doubled
+	case !redelivered && move*change < 0 && math.Abs(change) <= math.Abs(move):
+		return Lost
+	}
+	return Other
+}
+
+// varies reports whether a field depends on the key's input.
+func varies(moves map[string]float64) bool {
+	all := slices.Collect(maps.Values(moves))
+	return len(all) > 1 && slices.Min(all) != slices.Max(all)
+}
+
+func format(n float64) string {
+	return strconv.FormatFloat(math.Round(n*1e6)/1e6, 'f', -1, 64)
+}
+
+// integers returns a field of all results, sorted; nil unless it is an integer wherever it occurs.
+func (b *Baseline) integers(texts Texts, label string) (all []int64) {
+	for key := range texts {
+		for _, r := range b.rows(texts[key]) {
+			if f, found := r.fields[label]; found && key != "" {
+				n, err := strconv.ParseInt(f.value, 10, 64)
+				if err != nil {
+					return nil
+				}
+				all = append(all, n)
+			}
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+// isUnique reports whether each result has another integer in a field.
+func (b *Baseline) isUnique(texts Texts, label string) bool {
+	all := b.integers(texts, label)
+	n := len(all)
+	return n > 0 && len(slices.Compact(all)) == n
+}
+
+// isSerial reports whether a field numbers the results of the baseline without a gap.
+func (b *Baseline) isSerial(label string) bool {
+	all := b.integers(b.Texts, label)
+	return len(all) >= minSerial && all[len(all)-1]-all[0] == int64(len(all)-1) && b.isUnique(b.Texts, label)
+}

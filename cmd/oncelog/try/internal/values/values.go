@@ -1,0 +1,249 @@
+// Package values compares the results of a run with those of the runs without a failure, by what they contain.
+//
+// fields.go splits a text into fields, values.go finds those that differ, numbers.go decides whether a changed number is
+// a duplicate or a loss, and order.go compares the order of a key's results. docs/decisions/0605-try.md explains the rules.
+package values
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+)
+
+// Texts has the masked results of each key, in the order in which they were written or listed. The key "" has those that
+// belong to no input record.
+type Texts map[string][]string
+
+// A Baseline is what a program does without a failure.
+type Baseline struct {
+	Texts    Texts
+	Initial  Texts    // what was there before the program started
+	Unstable []string // the labels of fields that differ between runs without a failure
+	Ignore   []*regexp.Regexp
+	// Inputs returns the values of the input records that a key's results come from.
+	Inputs func(key string) []string
+}
+
+// A Kind classifies a difference.
+type Kind int
+
+// The kinds of differences.
+const (
+	Other   Kind = iota // nothing in the run explains it
+	Doubled             // a number contains an input record twice
+	Lost                // a number lacks an input record
+)
+
+// A Difference is a result that is not what it is without a failure.
+type Difference struct {
+	Key       string
+	Kind      Kind
+	Got, Want string   // the texts; for Doubled and Lost, the numbers
+	Ignore    []string // for Other: patterns that would hide it
+}
+
+// maxPaired is how many changed rows of a key are paired by similarity, which takes quadratic time.
+const maxPaired = 200
+
+// A pair is a row of a run and the row of the baseline that is most like it.
+type pair struct {
+	got, want row
+	labels    []string // of the fields that differ
+}
+
+func (b *Baseline) rows(texts []string) (all []row) {
+	for _, text := range texts {
+		for _, pattern := range b.Ignore {
+			text = Without(text, pattern)
+		}
+		all = append(all, parse(text))
+	}
+	return all
+}
+
+// isHistory reports whether a key has a result for each of several input records. Only the last of them is final.
+func (b *Baseline) isHistory(key string) bool {
+	inputs := len(b.Inputs(key))
+	return key != "" && inputs > 1 && len(b.Texts[key]) >= inputs
+}
+
+// final returns the rows of a key that are compared.
+func (b *Baseline) final(key string, texts []string) []row {
+	if b.isHistory(key) {
+		texts = texts[max(len(texts)-1, 0):]
+	}
+	return b.rows(texts)
+}
+
+// differing returns the sorted labels of the fields that differ.
+func differing(a, b row, skip map[string]bool) (labels []string) {
+	for label, f := range a.fields {
+		if other, found := b.fields[label]; !skip[label] && (!found || !equal(f.value, other.value)) {
+			labels = append(labels, label)
+		}
+	}
+	for label := range b.fields {
+		if _, found := a.fields[label]; !found && !skip[label] {
+			labels = append(labels, label)
+		}
+	}
+	slices.Sort(labels)
+	return labels
+}
+
+// signature is the same for rows with the same fields.
+func (r row) signature(skip map[string]bool) (s string) {
+	for _, label := range slices.Sorted(maps.Keys(r.fields)) {
+		if !skip[label] {
+			s += label + "\x00" + r.fields[label].value + "\x00"
+		}
+	}
+	return s
+}
+
+// unmatched returns the rows of a that have no equal in b.
+func unmatched(a, b []row, skip map[string]bool) (left []row) {
+	count := map[string]int{}
+	for _, r := range b {
+		count[r.signature(skip)]++
+	}
+	for _, r := range a {
+		signature := r.signature(skip)
+		if count[signature]--; count[signature] < 0 {
+			left = append(left, r)
+		}
+	}
+	return left
+}
+
+// changed pairs the rows that differ, whatever their order. A row without a partner is paired with an empty one.
+func changed(got, want []row, skip map[string]bool) (all []pair) {
+	got, want = unmatched(got, want, skip), unmatched(want, got, skip)
+	for len(got) < len(want) {
+		got = append(got, row{})
+	}
+	for _, g := range got {
+		best := pair{got: g, labels: differing(g, row{}, skip)}
+		at := -1
+		for i, w := range want[:min(len(want), maxPaired)] {
+			if labels := differing(g, w, skip); at < 0 || len(labels) < len(best.labels) {
+				best, at = pair{g, w, labels}, i
+			}
+		}
+		if at >= 0 {
+			want = slices.Delete(want, at, at+1)
+		}
+		if len(best.labels) > 0 {
+			all = append(all, best)
+		}
+	}
+	return all
+}
+
+func setOf(labels ...string) map[string]bool {
+	set := map[string]bool{}
+	for _, label := range labels {
+		set[label] = true
+	}
+	return set
+}
+
+// FindUnstable returns the labels of the fields that differ in another run without a failure.
+func (b *Baseline) FindUnstable(again Texts) []string {
+	unstable := map[string]bool{}
+	for key, want := range b.Texts {
+		for _, p := range changed(b.rows(again[key]), b.rows(want), nil) {
+			// Intermediate totals may differ while the final value does not.
+			if !b.isHistory(key) || !b.isSum(p.labels) {
+				maps.Copy(unstable, setOf(p.labels...))
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(unstable))
+}
+
+// IsLog reports whether all results look like log lines, which are not compared.
+func (b *Baseline) IsLog() bool {
+	for key, texts := range b.Texts {
+		if key != "" && slices.ContainsFunc(texts, func(text string) bool { return !logLevels().MatchString(text) }) {
+			return false
+		}
+	}
+	return len(b.Texts) > 0
+}
+
+// Compare returns one difference for each key whose final value has changed, sorted by key. It leaves out keys that have
+// another number of results. redelivered reports whether the run had a reason to process a key's record twice.
+func (b *Baseline) Compare(got Texts, redelivered func(key string) bool) (all []Difference) {
+	skip := setOf(b.Unstable...)
+	pairs := b.changedKeys(got, skip)
+	if len(pairs) == 0 {
+		return nil
+	}
+	explained := map[string]Difference{}
+	for label, keys := range keysByLabel(pairs) {
+		found, serial := b.explain(label, keys, got, redelivered)
+		skip[label] = serial
+		for _, d := range found {
+			if old, known := explained[d.Key]; !known || old.Want < d.Want { // any rule that does not depend on the map's order
+				explained[d.Key] = d
+			}
+		}
+	}
+	pairs = b.changedKeys(got, skip)
+	for _, key := range slices.Sorted(maps.Keys(pairs)) {
+		d, known := explained[key]
+		if !known {
+			d = pairs[key][0].difference(key, skip)
+		}
+		all = append(all, d)
+	}
+	return all
+}
+
+func (b *Baseline) changedKeys(got Texts, skip map[string]bool) map[string][]pair {
+	pairs := map[string][]pair{}
+	reordered := setOf(b.Reordered(got)...)
+	keys := setOf(slices.Collect(maps.Keys(b.Texts))...)
+	keys[""] = true
+	for key := range keys {
+		want := b.Texts[key]
+		if key != "" && len(got[key]) != len(want) {
+			continue
+		}
+		if b.isHistory(key) && len(unmatched(b.rows(got[key]), b.rows(want), skip)) == 0 {
+			continue
+		}
+		if reordered[key] && len(unmatched(b.rows(got[key]), b.rows(want), b.unordered())) == 0 {
+			continue
+		}
+		if found := changed(b.final(key, got[key]), b.final(key, want), skip); len(found) > 0 {
+			pairs[key] = found
+		}
+	}
+	return pairs
+}
+
+func keysByLabel(pairs map[string][]pair) map[string][]string {
+	keys := map[string][]string{}
+	for key, all := range pairs {
+		labels := map[string]bool{}
+		for _, p := range all {
+			maps.Copy(labels, setOf(p.labels...))
+		}
+		for label := range labels {
+			keys[label] = append(keys[label], key)
+		}
+	}
+	return keys
+}
+
+func (p *pair) difference(key string, skip map[string]bool) Difference {
+	d := Difference{Key: key, Got: p.got.text, Want: p.want.text}
+	for _, label := range p.labels {
+		if pattern := hint(p.got, p.want, label, skip); pattern != "" && !slices.Contains(d.Ignore, pattern) {
+			d.Ignore = append(d.Ignore, pattern)
+		}
+	}
+	return d
+}

@@ -1,0 +1,229 @@
+package try
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/protocol/freeport"
+)
+
+const (
+	// portPlaceholder stands for a free port in --post and in the program's arguments.
+	portPlaceholder = "{port}"
+	// postService is the service of the lines and steps of --post.
+	postService = "--post"
+	// postInterval is the pause before a record is posted again.
+	postInterval = 100 * time.Millisecond
+	// refusalTime is how long a program may refuse a record without a failure. Frameworks open their port before they are ready.
+	refusalTime = 10 * time.Second
+	// conflictTime is how long 409 may mean that an earlier request is still being processed.
+	conflictTime = time.Second
+	// maxQuoted is how much of a response's body an error quotes.
+	maxQuoted = 300
+)
+
+// A poster posts the input records to the program one after the other, each until it is accepted.
+type poster struct {
+	url     *url.URL
+	traffic *traffic
+	faults  *fault.Set
+	cancel  context.CancelFunc
+	done    chan struct{}
+
+	mu       sync.Mutex // guards the fields below
+	program  int        // the start that has the port
+	accepted int        // records
+	refusal  string     // the last response that was no 2xx to the current record
+	since    time.Time  // of the first such response
+}
+
+// openPoster begins to post the input. It fails if another process has the port, because that would get the records.
+func (t *trial) openPoster(ctx context.Context) error {
+	target := t.settings.Post
+	if strings.Contains(target, portPlaceholder) {
+		free, err := freeport.Listen()
+		if err == nil {
+			t.port = free.Addr().(*net.TCPAddr).Port
+			err = free.Close()
+		}
+		if err != nil {
+			return fmt.Errorf("find a port for --post: %w", err)
+		}
+		target = strings.ReplaceAll(target, portPlaceholder, strconv.Itoa(t.port))
+	}
+	to, err := url.Parse(target)
+	if err != nil {
+		return fmt.Errorf("--post: %w", err)
+	}
+	p := &poster{url: to, traffic: t.cluster.traffic, faults: t.cluster.serviceFaults, done: make(chan struct{})}
+	if conn, err := p.dial(ctx); err == nil {
+		return errors.Join(fmt.Errorf("--post: another process listens on %s. Stop it, or use another port", to.Host), conn.Close())
+	}
+	ctx, p.cancel = context.WithCancel(ctx)
+	t.poster = p
+	go p.run(ctx, t.input)
+	return nil
+}
+
+func (p *poster) dial(ctx context.Context) (net.Conn, error) {
+	return new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(p.url.Hostname(), cmp.Or(p.url.Port(), "80")))
+}
+
+func (p *poster) run(ctx context.Context, input []*kgo.Record) {
+	defer close(p.done)
+	for i, r := range input {
+		key := fmt.Sprintf("oncelog-try-%d", i+1) // the same in each attempt, and another one for each record
+		for reached := 0; ; {
+			accepted, sent := p.attempt(ctx, r, key, reached > 0)
+			if accepted {
+				break
+			}
+			if sent {
+				reached++
+			}
+			if _, err := waitFor(ctx, postInterval, nil); err != nil {
+				return
+			}
+		}
+		p.mu.Lock()
+		p.accepted++
+		p.refusal = ""
+		p.mu.Unlock()
+	}
+}
+
+// attempt posts a record once, on a connection of its own, so that nothing retries it unseen. A repeated record also counts as
+// accepted if the program keeps responding with 409: it claims to have the record.
+func (p *poster) attempt(ctx context.Context, r *kgo.Record, key string, repeated bool) (accepted, sent bool) {
+	conn, err := p.dial(ctx)
+	if err != nil { // the program does not listen yet
+		return false, false
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // ends the wait for the response
+	p.mu.Lock()
+	line := &Line{Program: p.program, API: apiPost, Service: postService, Word: http.MethodPost, Record: identity(r.Key, r.Value)}
+	p.mu.Unlock()
+	x := p.traffic.begin(line, false)
+	status, body, err := roundTrip(conn, p.request(r, key))
+	if err != nil {
+		x.end(false, "")
+		p.refuse(err.Error())
+		return false, true
+	}
+	if status/100 == 2 {
+		return x.count(p.faults).Respond(ctx), true
+	}
+	refusedFor := p.refuse(strings.TrimSpace(fmt.Sprintf("%d %s %s", status, http.StatusText(status), body)))
+	x.end(true, strconv.Itoa(status))
+	return status == http.StatusConflict && repeated && refusedFor > conflictTime && p.traffic.mayHaveGot(line.Record), true
+}
+
+func (p *poster) request(r *kgo.Record, key string) *http.Request {
+	header := http.Header{"Idempotency-Key": {key}, "Content-Type": {"text/plain; charset=utf-8"}, "User-Agent": {ownClient}}
+	if json.Valid(r.Value) {
+		header.Set("Content-Type", "application/json")
+	}
+	for _, h := range r.Headers {
+		header.Set(h.Key, string(h.Value))
+	}
+	return &http.Request{
+		Method: http.MethodPost, URL: p.url, Header: header, Close: true,
+		Body: io.NopCloser(bytes.NewReader(r.Value)), ContentLength: int64(len(r.Value)),
+	}
+}
+
+// roundTrip returns the status of the response, and the beginning of its body.
+func roundTrip(conn net.Conn, request *http.Request) (status int, body string, err error) {
+	if err := request.Write(conn); err != nil {
+		return 0, "", err
+	}
+	response, err := http.ReadResponse(bufio.NewReader(conn), request)
+	if err != nil {
+		return 0, "", err
+	}
+	if response.StatusCode/100 == 2 { // a caller may rely on it at once, so the failure must not wait for the body
+		return response.StatusCode, "", nil
+	}
+	text, _ := io.ReadAll(io.LimitReader(response.Body, maxQuoted)) // the status says enough if the body is cut off
+	return response.StatusCode, string(text), nil
+}
+
+// mayHaveGot reports whether the program got a record without refusing it, though no acceptance reached oncelog.
+func (t *traffic) mayHaveGot(record string) bool {
+	return t.any(func(l *Line) bool {
+		return l.API == apiPost && l.Record == record && (l.Act != "" || !l.OK()) && (len(l.Codes) == 0 || l.Codes[0] >= "500")
+	})
+}
+
+// refuse records a failed attempt, and returns how long the current record has been refused.
+func (p *poster) refuse(why string) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.refusal == "" {
+		p.since = time.Now()
+	}
+	p.refusal = why
+	return time.Since(p.since)
+}
+
+// state returns how many records were accepted, and why and for how long the next one has been refused.
+func (p *poster) state() (accepted int, refusal string, refusedFor time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.refusal == "" {
+		return p.accepted, "", 0
+	}
+	return p.accepted, p.refusal, time.Since(p.since)
+}
+
+// setProgram records which start of the program gets the next requests.
+func (p *poster) setProgram(number int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.program = number
+}
+
+func (p *poster) close() {
+	p.cancel()
+	<-p.done
+}
+
+// posted reports whether the program has accepted all input of --post, or needs none.
+func (t *trial) posted() bool {
+	if t.poster == nil {
+		return true
+	}
+	accepted, _, _ := t.poster.state()
+	return accepted == len(t.input)
+}
+
+// checkPosts returns an error if the program refuses a record in the run that learns.
+func (t *trial) checkPosts() error {
+	if t.poster == nil || t.learned != nil {
+		return nil
+	}
+	accepted, refusal, refusedFor := t.poster.state()
+	if refusedFor < refusalTime {
+		return nil
+	}
+	r := t.input[accepted]
+	return &programError{fmt.Sprintf("it did not accept %s at %s: %s. Check the URL, or give other records with --data",
+		inLine(identity(r.Key, r.Value)), t.poster.url, inLine(t.settings.secrets.hide(refusal)))}
+}

@@ -1,0 +1,136 @@
+package try
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/oncelog/oncelog/broker/fault"
+)
+
+const (
+	// arrivalInterval is the time between two writes of input during a rebalance.
+	arrivalInterval = 40 * time.Millisecond
+	// arrivals is into how many writes the withheld input is divided. The last ones come after the partitions have moved.
+	arrivals, lateArrivals = 16, 3
+	// maxHeldArrivals is how many writes a heartbeat is held at most, if the program shows no work on them.
+	maxHeldArrivals = 6
+)
+
+// errSingle ends a run whose failure needs a second instance.
+var errSingle = errors.New("a second instance cannot run beside the first")
+
+// joinSecond starts a second instance, and waits until it joins the group.
+func (t *trial) joinSecond(ctx context.Context, first *program) error {
+	joins := t.cluster.traffic.watch(func(l *Line) bool { return l.Program != first.number && l.joins })
+	second, err := t.start()
+	if err != nil {
+		return err
+	}
+	timer := time.NewTimer(t.settings.Timeout / 2)
+	defer timer.Stop()
+	select {
+	case <-second.process.done:
+		if !t.cluster.traffic.any(func(l *Line) bool { return l.Program == second.number && l.joins }) {
+			return errSingle
+		}
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-joins:
+	case <-timer.C:
+	}
+	return nil
+}
+
+// rebalance has a second instance join the group while the first is at work.
+func (t *trial) rebalance(ctx context.Context, p *program, in *injection) error {
+	if err := t.joinSecond(ctx, p); err != nil {
+		return err
+	}
+	heard := t.cluster.traffic.watch(func(l *Line) bool {
+		return l.Program == p.number && (l.joins || l.rebalances || slices.Contains(l.Codes, "REBALANCE_IN_PROGRESS"))
+	})
+	if _, err := waitFor(ctx, heartbeat, heard); err != nil {
+		return err
+	}
+	return in.release()
+}
+
+// rebalanceAmidInput has a second instance join while input arrives. It holds the heartbeat by which the first instance
+// learns of the rebalance until that instance works on new records, so its transaction is open when it loses partitions.
+func (t *trial) rebalanceAmidInput(ctx context.Context, p *program, _ *injection) error {
+	if err := t.joinSecond(ctx, p); err != nil {
+		return err
+	}
+	traffic := t.cluster.traffic
+	moved := traffic.watch(func(l *Line) bool { return l.Program != p.number && isFetch(l.API) })
+	held, err := t.injectRule(ctx, p.faults, "hold api=Heartbeat,ConsumerGroupHeartbeat,ShareGroupHeartbeat")
+	if err != nil {
+		return err
+	}
+	defer held.stop()
+	if _, err := waitFor(ctx, heartbeat, held.reached); err != nil {
+		return err
+	}
+	works := traffic.watch(func(l *Line) bool { return l.Program == p.number && (l.API == "Produce" || l.Record != "") })
+	size := (t.withheld + arrivals - 1) / arrivals
+	for n := range arrivals - lateArrivals {
+		if err := t.feedWithheld(ctx, size); err != nil {
+			return err
+		}
+		if _, err := waitFor(ctx, arrivalInterval, nil); err != nil {
+			return err
+		}
+		if n == maxHeldArrivals || n > 1 && isClosed(works) { // several records, so that each partition has one
+			if err := held.release(); err != nil && !errors.Is(err, fault.ErrNoRule) {
+				return err
+			}
+		}
+	}
+	if _, err := waitFor(ctx, heartbeat, moved); err != nil {
+		return err
+	}
+	return t.feedWithheld(ctx, t.withheld)
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// replace stops the program for longer than its session, and lets it go on when a second
+// instance has done its work.
+func (t *trial) replace(ctx context.Context, p *program, in *injection) error {
+	pauseGroup(p.process.cmd.Process)
+	p.paused = true
+	t.cluster.traffic.note(p.number, Paused, "SIGSTOP")
+	if err := t.cluster.removeMembers(ctx, t.cluster.traffic.forget(p.number)); err != nil {
+		return err
+	}
+	if lock := t.cluster.traffic.lockTime(); lock > 0 { // the program still holds its records
+		if err := t.cluster.expire(ctx, lock); err != nil {
+			return err
+		}
+	}
+	if _, err := t.start(); err != nil {
+		return err
+	}
+	// The second instance may wait for a lock of the first. That is no stop, because the failure has not ended.
+	t.watchProgress()
+	_, err := t.wait(ctx, nil)
+	if err != nil && !errors.Is(err, errStalled) {
+		return err
+	}
+	if err != nil && len(t.programs) == 1 && !t.cluster.traffic.any(func(l *Line) bool { return l.Program > p.number && l.hasRecords() }) {
+		return errSingle
+	}
+	t.cluster.traffic.note(p.number, Resumed, "SIGCONT")
+	p.paused = false
+	resumeGroup(p.process.cmd.Process)
+	return errors.Join(in.release(), t.held.release())
+}

@@ -1,0 +1,96 @@
+package try
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+const (
+	// hidden stands in place of a password.
+	hidden = "***"
+	// minSecret is the length below which a password occurs in other words by chance.
+	minSecret = 5
+)
+
+// A secret is one spelling of the password in a variable of --uses.
+type secret struct {
+	text        string
+	placeholder string         // stands for it in stored commands
+	pattern     *regexp.Regexp // its first group is what comes before the password, its second what follows
+}
+
+// secrets are masked in all that a try stores or prints.
+type secrets []secret
+
+// newSecrets returns the secrets of a variable. A password that is short, or that public contains, is masked only where a
+// password stands: otherwise postgres:postgres would also hide the user's name, and so give the password away.
+func newSecrets(name string, passwords []string, public func(string) bool) (all secrets) {
+	var forms []string
+	for _, password := range passwords {
+		quoted, _ := json.Marshal(password) // a string always has an encoding
+		forms = append(forms, password, url.QueryEscape(password), string(quoted[1:len(quoted)-1]))
+	}
+	for i, text := range forms {
+		if slices.Index(forms, text) < i {
+			continue
+		}
+		pattern := "()" + regexp.QuoteMeta(text) + "()"
+		if len(text) < minSecret || public(text) {
+			const before = `(?i:password|pwd|pass)\\?["']?\s*[=: ]\s*\\?["']?|\s-p|\s-a `
+			pattern = fmt.Sprintf(`(%s)%[2]s(\W|$)|(:)%[2]s(@)`, before, regexp.QuoteMeta(text))
+		}
+		all = append(all, secret{text, fmt.Sprintf("{password:%s:%d}", name, i+1), regexp.MustCompile(pattern)})
+	}
+	slices.SortStableFunc(all, func(a, b secret) int { return len(b.text) - len(a.text) })
+	return all
+}
+
+func (s *secret) replace(text, with string) string {
+	if !strings.Contains(text, s.text) {
+		return text
+	}
+	return s.pattern.ReplaceAllString(text, "${1}${3}"+with+"${2}${4}")
+}
+
+// hide masks the passwords in a text.
+func (all secrets) hide(text string) string {
+	for i := range all {
+		text = all[i].replace(text, hidden)
+	}
+	return text
+}
+
+// hideBytes is hide for data that may be large. Without secrets it makes no copy.
+func (all secrets) hideBytes(data []byte) []byte {
+	if len(all) == 0 {
+		return data
+	}
+	return []byte(all.hide(string(data)))
+}
+
+// fold replaces the passwords in a command with placeholders, so that it can be stored.
+func (all secrets) fold(command string) string {
+	for i := range all {
+		command = all[i].replace(command, all[i].placeholder)
+	}
+	return command
+}
+
+// unfold reverses fold.
+func (all secrets) unfold(command string) string {
+	for _, s := range all {
+		command = strings.ReplaceAll(command, s.placeholder, s.text)
+	}
+	return command
+}
+
+func (all secrets) texts() (texts []string) {
+	for _, s := range all {
+		texts = append(texts, s.text)
+	}
+	return texts
+}

@@ -1,0 +1,179 @@
+package try
+
+import (
+	"slices"
+
+	"github.com/oncelog/oncelog/broker/fault"
+)
+
+// serviceMistakes are the mistakes of programs that use other services than Kafka, or get their input from elsewhere.
+var serviceMistakes = map[string]mistake{
+	"no-idempotency-key": {
+		"The program repeated a call, and there was no Idempotency-Key, so the service could not recognize the second one.",
+		"Send an Idempotency-Key that you derive from the record, such as its id. A table of processed ids cannot prevent this.", 0,
+	},
+	"key-changed-after-restart": {
+		"The program processed the record again, and its Idempotency-Key changed after the restart.",
+		"Derive the key from the record, such as its id, so that each start of the program sends the same one.", 0,
+	},
+	"key-changed-on-retry": {
+		"The program repeated a call with another Idempotency-Key.",
+		"Derive the key from the record, such as its id, so that each attempt sends the same one.", 0,
+	},
+	"key-reused": {
+		"The program sent the Idempotency-Key of another record, so the service dropped the call.",
+		"Derive the key from the record, such as its id, and not from a counter.", 0,
+	},
+	"ignores-service-error": {
+		"A request to a service failed, and the program went on with the next record.",
+		"Retry until the request succeeds, or exit before the record is committed, marked or accepted.", 0,
+	},
+	"marked-before-work": {
+		"The program got the record again and skipped it: it marks a record as processed before the work is done.",
+		"Store the mark and the result in one transaction. Or mark after the work: then records can be processed twice, but none is lost.", 0,
+	},
+	"retry-not-idempotent": {
+		"The response to a request was lost after the service had applied it, and the program did the work again.",
+		"Make the work idempotent: store the record's id under a unique key in the same transaction, and skip the record if it is there.", 0,
+	},
+	"marked-before-send": {
+		"The program marks a record as sent before the broker has acknowledged it.",
+		"Mark it after the acknowledgement: then records can be sent twice, but none is lost. If it sends them later, use a longer --quiet.", 0,
+	},
+	"marked-after-send": {
+		"The program sends a record and marks it as sent in two steps, so it sends the record again after a restart.",
+		"An outbox cannot prevent this. Let the consumers drop duplicates by the record's id, for example with an inbox table.", 0,
+	},
+	"responds-before-stored": {
+		"The program responds with 2xx before the record is stored.",
+		"Respond only after the broker has acknowledged the record, or the database has committed it. Otherwise respond with 5xx.", 0,
+	},
+	"request-repeated": {
+		"The caller got no 2xx and posted the record again, and the program took it for a new one.",
+		"Store the Idempotency-Key or the record's id together with the result, or let the consumers drop duplicates.", 0,
+	},
+	"stops-at-duplicate": {
+		"The program fails at a record that it gets a second time, and so never commits it.",
+		"Treat a duplicate as success: catch the error of the unique key, or use ON CONFLICT DO NOTHING, and commit the offset.", 0,
+	},
+	"stops": {
+		"The program does not get past the record, although the failure has ended and it was restarted.",
+		"Find what the failure has left behind, such as a lock or a half-done change. If the program only needs longer, use a longer --quiet.", 0,
+	},
+}
+
+// lostOutside returns the mistake that lost a record if it has to do with a service, --post or an outbox; otherwise "".
+func (e *evidence) lostOutside(key, effect string) string {
+	calls := e.calls(effect, key)
+	switch {
+	case slices.ContainsFunc(calls, func(l *Line) bool { return l.OK() && l.IdempotencyKey != "" }):
+		return "key-reused"
+	case e.serviceFailed() && !e.wasInterrupted() && e.deliveries(key) <= e.usualDeliveries(key):
+		return "ignores-service-error"
+	case e.posted:
+		return "responds-before-stored"
+	case e.remembers:
+		return "marked-before-send"
+	case e.deliveries(key) > e.usualDeliveries(key) && e.skippedAgain(key):
+		return "marked-before-work"
+	}
+	return ""
+}
+
+// skippedAgain reports whether a record was delivered again before its offset was committed.
+func (e *evidence) skippedAgain(key string) bool {
+	commit := e.committed(key)
+	first := slices.IndexFunc(e.story, func(l Line) bool { return l.delivers(key) })
+	return len(e.writes(key)) == 0 && first >= 0 && commit != nil && commit.Program > e.story[first].Program
+}
+
+// doubledOutside is lostOutside for a duplicate.
+func (e *evidence) doubledOutside(key, effect string) string {
+	if name := keyMistake(e.calls(effect, key)); name != "" {
+		return name
+	}
+	lostResponse := slices.ContainsFunc(e.story, func(l Line) bool { return l.API == apiRequest && l.Act == fault.LoseAnswer && !l.Hangs })
+	switch {
+	case e.posted && e.deliveries(key) > e.usualDeliveries(key):
+		return "request-repeated"
+	case (e.remembers || e.posted) && (e.wasInterrupted() || e.serviceFailed()):
+		return "marked-after-send"
+	case lostResponse && e.deliveries(key) <= e.usualDeliveries(key):
+		return "retry-not-idempotent"
+	}
+	return ""
+}
+
+// keyMistake returns what was wrong with the Idempotency-Key of the calls for one record; "" if there were none.
+func keyMistake(calls []*Line) string {
+	if len(calls) == 0 {
+		return ""
+	}
+	switch {
+	case slices.ContainsFunc(calls, func(l *Line) bool { return l.IdempotencyKey == "" }):
+		return "no-idempotency-key"
+	case calls[0].Program != calls[len(calls)-1].Program:
+		return "key-changed-after-restart"
+	}
+	return "key-changed-on-retry"
+}
+
+// calls returns the calls for a record that reached a service.
+func (e *evidence) calls(service, key string) (all []*Line) {
+	for i := range e.story {
+		if l := &e.story[i]; l.API == apiCall && l.Service == service && l.Record == key && l.OK() {
+			all = append(all, l)
+		}
+	}
+	return all
+}
+
+// serviceFailed reports whether the failure hit a request of the program outside Kafka.
+func (e *evidence) serviceFailed() bool {
+	return slices.ContainsFunc(e.story, func(l Line) bool { return l.Service != "" && l.API != apiPost && l.Act != "" })
+}
+
+// wasInterrupted reports whether the failure ended or paused the program.
+func (e *evidence) wasInterrupted() bool {
+	return slices.ContainsFunc(e.story, func(l Line) bool { return l.Change == Killed || l.Change == Interrupted || l.Change == Paused })
+}
+
+// delivers reports whether the program got a record with the key.
+func (l *Line) delivers(key string) bool {
+	return l.API == apiPost && l.Record == key ||
+		l.hasRecords() && slices.ContainsFunc(l.Parts, func(p Part) bool { return slices.Contains(p.Keys, key) })
+}
+
+// deliveries counts how often the program got records with a key.
+func (e *evidence) deliveries(key string) (n int) {
+	for i := range e.story {
+		l := &e.story[i]
+		if l.API == apiPost && l.Record == key {
+			n++
+		}
+		for _, p := range l.Parts {
+			if l.hasRecords() {
+				n += len(slices.DeleteFunc(slices.Clone(p.Keys), func(other string) bool { return other != key }))
+			}
+		}
+	}
+	return n
+}
+
+// usualDeliveries counts the input records with a key.
+func (e *evidence) usualDeliveries(key string) (n int) {
+	for _, r := range e.input {
+		if identity(r.Key, r.Value) == key {
+			n += max(e.topics, 1)
+		}
+	}
+	return max(n, 1)
+}
+
+// causeOfStop names the mistake of a program that stops.
+func (e *evidence) causeOfStop(run int, s *Stop) Cause {
+	if s.Duplicate {
+		return e.explain("stops-at-duplicate", run)
+	}
+	return e.explain("stops", run)
+}

@@ -1,0 +1,142 @@
+package try
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/try/internal/relay"
+)
+
+// downtime is how long a service is down or unavailable. It outlasts a few quick retries.
+const downtime = 5 * time.Second
+
+// A service is what one start of the program reaches through a variable of --uses or --calls.
+type service struct {
+	name, value string // of the variable
+	listener    *relay.Listener
+	close       func() error
+	unavailable atomic.Bool // calls get the status 503
+}
+
+// openServices opens the relays and the HTTP services of one start of the program.
+func (t *trial) openServices(p *program) error {
+	if len(t.settings.uses)+len(t.settings.Calls) == 0 {
+		return nil
+	}
+	m, err := t.inputMatcher()
+	if err != nil {
+		return err
+	}
+	for i := range t.settings.uses {
+		s, err := t.openRelay(p.number, &t.settings.uses[i], m)
+		if err != nil {
+			return fmt.Errorf("listen for %s: %w", t.settings.uses[i].name, err)
+		}
+		p.services = append(p.services, s)
+	}
+	for _, name := range t.settings.Calls {
+		s, err := t.openCalls(p.number, name, m)
+		if err != nil {
+			return fmt.Errorf("listen for %s: %w", name, err)
+		}
+		p.services = append(p.services, s)
+	}
+	return nil
+}
+
+func (t *trial) openRelay(program int, u *use, m *matcher) (*service, error) {
+	traffic, faults := t.cluster.traffic, t.cluster.serviceFaults
+	r, err := relay.Open(relay.Config{
+		Server:  u.address.Server(),
+		Secrets: t.settings.secrets.texts(),
+		Record: func(data []byte) string {
+			key, _ := m.find(string(data))
+			return key
+		},
+		Begin: func(step relay.Step) relay.Exchange {
+			if step.Encrypted {
+				traffic.noteEncrypted(u.name)
+			}
+			l := &Line{Program: program, API: apiRequest, Service: u.name, Word: step.Word, Record: step.Record}
+			return traffic.begin(l, step.Repeated).count(faults)
+		},
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &service{name: u.name, value: u.address.WithLocalPort(r.Port()), listener: r.Listener, close: r.Close}, nil
+}
+
+func (t *traffic) noteEncrypted(service string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !slices.Contains(t.encrypted, service) {
+		t.encrypted = append(t.encrypted, service)
+	}
+}
+
+// encryptedServices returns the services to which a program has connected with TLS.
+func (t *traffic) encryptedServices() []string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.Clone(t.encrypted)
+}
+
+// checkServices returns an error if a server of --uses accepts no connection.
+func (s *Settings) checkServices(ctx context.Context) error {
+	dialer := net.Dialer{Timeout: downtime}
+	for _, u := range s.uses {
+		conn, err := dialer.DialContext(ctx, "tcp", u.address.Server())
+		if err == nil {
+			err = conn.Close()
+		}
+		if err != nil {
+			return fmt.Errorf("--uses %s: %w. Start the service first", u.name, err)
+		}
+	}
+	return nil
+}
+
+// close closes the proxy and the services of a program. What they hold of its requests is lost.
+func (p *program) close() error {
+	errs := []error{p.proxy.Close()}
+	for _, s := range p.services {
+		errs = append(errs, s.close())
+	}
+	return errors.Join(errs...)
+}
+
+func (p *program) service(name string) *service {
+	return p.services[slices.IndexFunc(p.services, func(s *service) bool { return s.name == name })]
+}
+
+// takeDown resets all connections to the service, and new ones for a while.
+func (t *trial) takeDown(ctx context.Context, p *program, in *injection) error {
+	s := p.service(in.Step.Service)
+	s.listener.SetDown(true)
+	defer s.listener.SetDown(false)
+	return t.outlast(ctx, p, in)
+}
+
+// makeUnavailable has the service respond with 503 for a while, beginning with the call that is held.
+func (t *trial) makeUnavailable(ctx context.Context, p *program, in *injection) error {
+	s := p.service(in.Step.Service)
+	s.unavailable.Store(true)
+	defer s.unavailable.Store(false)
+	if err := in.release(); err != nil {
+		return err
+	}
+	return t.outlast(ctx, p, in)
+}
+
+// outlast waits for the end of a service's downtime. A program that exits is restarted only afterwards, so it need not wait.
+func (t *trial) outlast(ctx context.Context, p *program, in *injection) error {
+	_, err := waitFor(ctx, downtime, p.process.done)
+	t.cluster.traffic.expectRetry(p.number, in.Step)
+	return err
+}

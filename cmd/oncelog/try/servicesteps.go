@@ -1,0 +1,87 @@
+package try
+
+import (
+	"math/rand/v2"
+	"slices"
+)
+
+const (
+	// stepsPerRound is how many steps with the same name count as the work on one record, if the steps name no records.
+	stepsPerRound = 4
+	// unnamedRounds is how many rounds of steps without a name are tried: a login takes some of them.
+	unnamedRounds = 3
+)
+
+// A ServiceStep is a step at a service of --uses at which failures are tried.
+type ServiceStep struct {
+	Step
+	Round int `json:"round"` // 0 for the work on the first record, 1 for the second
+}
+
+// serviceSteps returns the steps of the work on the first two records, and the first step of each name.
+func serviceSteps(story []Line, services []string) (all []ServiceStep) {
+	for _, service := range services {
+		keyed := slices.ContainsFunc(story, func(l Line) bool { return l.Service == service && l.Record != "" })
+		var records []string
+		produced := 0
+		for i := range story {
+			l := &story[i]
+			if l.API == "Produce" && !keyed {
+				produced++
+			}
+			if l.Service != service || len(l.steps) == 0 || l.AnsweredMs == 0 {
+				continue
+			}
+			if l.Record != "" && !slices.Contains(records, l.Record) && len(records) <= 2 {
+				records = append(records, l.Record)
+			}
+			step := l.steps[0]
+			round := max(len(records)-1, produced-1, (step.Nth-1)/stepsPerRound)
+			switch {
+			case step.Nth == 1:
+				all = append(all, ServiceStep{step, 0})
+			case round < 2, !step.isNamed() && !keyed && round < unnamedRounds:
+				all = append(all, ServiceStep{step, round})
+			}
+		}
+	}
+	return all
+}
+
+// atServices returns the failures of one kind at the steps of --uses. Earlier steps come first, and steps without a
+// name, which may be logins or pings, later.
+func (k *kind) atServices(l *Learned, s *Settings, random *rand.Rand) (all []candidate) {
+	position := map[string]float64{}
+	for _, step := range l.ServiceSteps {
+		if k.slow && step.Step != l.mainStep(step.Service) || k.applies != nil && !k.applies(&step.Step, l, s) {
+			continue
+		}
+		rank := float64(k.turns[apiRequest]) + 7*float64(step.Round) + random.Float64()
+		if step.Round == 0 {
+			rank += position[step.Service]
+			position[step.Service] += 0.3
+		}
+		if !step.isNamed() && slices.ContainsFunc(l.ServiceSteps, func(o ServiceStep) bool { return o.Service == step.Service && o.isNamed() }) {
+			rank += 4
+		}
+		all = append(all, candidate{Failure: Failure{Act: k.act, Step: step.Step}, rank: rank, essential: step.Round == 0})
+	}
+	return all
+}
+
+// mainStep returns the step at which the failures are tried that take long: the first one that may write, or else the first one.
+func (l *Learned) mainStep(service string) (main Step) {
+	reading := []string{"BEGIN", "START", "SELECT", "GET", "EXISTS", "SHOW", "PING", "CREATE"}
+	for _, step := range l.ServiceSteps {
+		if step.Service != service {
+			continue
+		}
+		if step.isNamed() && !slices.Contains(reading, step.Word) {
+			return step.Step
+		}
+		if main == (Step{}) {
+			main = step.Step
+		}
+	}
+	return main
+}

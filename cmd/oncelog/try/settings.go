@@ -1,0 +1,220 @@
+package try
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/login"
+	"github.com/oncelog/oncelog/cmd/oncelog/try/internal/address"
+	"github.com/oncelog/oncelog/protocol/lazy"
+)
+
+// Settings say what to run and what to look at. They are all that repeats a run.
+type Settings struct {
+	Program     []string `json:"program"`           // with its arguments; {brokers} stands for the brokers' addresses
+	Inputs      []string `json:"inputs,omitempty"`  // topics that get the input; none, and no Post: the program is a producer
+	Outputs     []string `json:"outputs,omitempty"` // topics that the program writes to
+	Effects     []string `json:"effects,omitempty"` // outside the brokers: "stdout", "file:NAME", or a command that prints lines
+	Match       string   `json:"match,omitempty"`   // how an effect names its input record: a JSON field, or a regular expression with a group
+	Records     int      `json:"records,omitempty"` // how many to generate, where there is no Data
+	Data        string   `json:"data,omitempty"`    // the file with the input
+	Partitions  int32    `json:"partitions"`        // of each topic
+	Brokers     int      `json:"brokers"`
+	Before      string   `json:"before,omitempty"` // a command that runs before each run
+	OwnFolder   bool     `json:"own_folder,omitempty"`
+	login.Setup          // how the program connects; the zero value is without TLS and without a login
+
+	EffectsNames []string         `json:"effects_names,omitempty"` // of the first Effects
+	Ignore       []string         `json:"ignore,omitempty"`        // patterns for the parts of a result that are not compared
+	KeyField     string           `json:"key_field,omitempty"`     // Data has plain JSON, and this field is the key
+	Schema       string           `json:"schema,omitempty"`        // of the input's values, as for produce --schema
+	Topics       map[string]int32 `json:"topics,omitempty"`        // more topics to create, with their partitions; 0: Partitions
+
+	Uses          []string `json:"uses,omitempty"`           // variables with the address of a service; the program gets a relay's
+	Calls         []string `json:"calls,omitempty"`          // variables that get the URL of an HTTP service of oncelog
+	CallsStatus   int      `json:"calls_status,omitempty"`   // of its responses; 0: 200
+	CallsResponse string   `json:"calls_response,omitempty"` // their body; "": {}
+	Post          string   `json:"post,omitempty"`           // the URL that gets the input; {port} stands for a free port
+
+	// OwnPartitions are the partitions of the outputs that the program has created with another number of them.
+	OwnPartitions map[string]int32 `json:"own_partitions,omitempty"`
+
+	Quiet   time.Duration `json:"quiet_ns"`   // a run is over when the program only polls for this long
+	Timeout time.Duration `json:"timeout_ns"` // of one run
+	Budget  time.Duration `json:"budget_ns"`  // of all runs together
+	Runs    int           `json:"runs,omitempty"`
+	// TimeoutIsLeast lets runs take longer than Timeout if the first one was slow, or the machine is busy.
+	TimeoutIsLeast bool   `json:"timeout_is_least,omitempty"`
+	Seed           uint64 `json:"seed"`
+	BadRecords     bool   `json:"bad_records,omitempty"` // one more run has records that cannot be read
+
+	inOrder bool // the records of the input say in which partition they are
+
+	// Set by resolve.
+	uses    []use
+	secrets secrets
+	ignore  []*regexp.Regexp
+}
+
+// A use is a variable of --uses.
+type use struct {
+	name, value string
+	address     *address.Value
+}
+
+// placeholder stands for the variable's value in stored commands.
+func (u *use) placeholder() string { return "{uses:" + u.name + "}" }
+
+var variableName = lazy.Regexp(`^[A-Za-z_][\w.]*$`)
+
+// Check returns an error for settings that cannot work. It starts nothing.
+func (s *Settings) Check() error {
+	if _, err := newMatcher(s.Match, nil); err != nil {
+		return err
+	}
+	if err := errors.Join(s.checkPost(), s.checkNames()); err != nil {
+		return err
+	}
+	resolved := *s
+	return resolved.resolve(nil)
+}
+
+func (s *Settings) checkNames() error {
+	variables := slices.Concat(s.Uses, s.Calls)
+	for i, name := range variables {
+		if !variableName().MatchString(name) { // it may be a value with a password, so the error does not quote it
+			return errors.New("--uses and --calls take the name of an environment variable, without $, such as DATABASE_URL")
+		}
+		if slices.Contains(variables[:i], name) {
+			return fmt.Errorf("%s can be given only once to --uses and --calls", name)
+		}
+	}
+	if len(s.EffectsNames) > len(s.Effects) {
+		return errors.New("each --effects-name needs an --effects: the first one names the first --effects, and so on")
+	}
+	for i, name := range s.EffectsNames {
+		if name == "" || slices.Contains(slices.Concat(s.Outputs, s.Calls, s.EffectsNames[:i], s.Effects[i+1:]), name) {
+			return fmt.Errorf("--effects-name %q must differ from the names of all other outputs, and cannot be empty", name)
+		}
+	}
+	return nil
+}
+
+func (s *Settings) checkPost() error {
+	if s.Post == "" {
+		return nil
+	}
+	to, err := url.Parse(strings.ReplaceAll(s.Post, portPlaceholder, "80"))
+	switch {
+	case len(s.Inputs) > 0:
+		return errors.New("--post cannot be used with --input: the input goes either to a URL or to topics")
+	case err != nil || to.Scheme != "http" || to.User != nil:
+		return errors.New("--post must be a URL without a login, such as http://localhost:8080/orders")
+	case to.Hostname() != "localhost" && !net.ParseIP(to.Hostname()).IsLoopback():
+		return fmt.Errorf("--post must name this machine, where the program runs, not %q: use localhost", to.Hostname())
+	}
+	return nil
+}
+
+// resolve reads the variables of Uses, and compiles Ignore. A shell may have put a variable's value or its password into the
+// commands. resolve replaces both with placeholders, because the settings are stored.
+func (s *Settings) resolve(input []*kgo.Record) error {
+	s.ignore = nil
+	for _, pattern := range s.Ignore {
+		compiled, err := regexp.Compile(pattern)
+		if err != nil {
+			return fmt.Errorf("--ignore: %w", err)
+		}
+		s.ignore = append(s.ignore, compiled)
+	}
+	s.uses, s.secrets = nil, nil
+	for _, name := range s.Uses {
+		value := os.Getenv(name)
+		if value == "" {
+			return fmt.Errorf("--uses %s: the variable is not set. Export it with the address that the program uses", name)
+		}
+		parsed, err := address.Parse(value)
+		if err != nil {
+			return fmt.Errorf("--uses %s: %w", name, err)
+		}
+		s.uses = append(s.uses, use{name, value, parsed})
+		public := func(password string) bool { return strings.Count(value, password) > 1 || s.isPublic(password, input) }
+		s.secrets = append(s.secrets, newSecrets(name, parsed.Passwords, public)...)
+	}
+	s.Before = s.fold(s.Before)
+	s.Program, s.Effects = slices.Clone(s.Program), slices.Clone(s.Effects)
+	for _, commands := range [][]string{s.Program[min(1, len(s.Program)):], s.Effects} {
+		for i := range commands {
+			commands[i] = s.fold(commands[i])
+		}
+	}
+	return nil
+}
+
+// isPublic reports whether a text is part of a name or a record that the try has to show.
+func (s *Settings) isPublic(text string, input []*kgo.Record) bool {
+	return strings.Contains(strings.Join(slices.Concat(s.Inputs, s.Outputs, s.Uses, s.EffectsNames), " "), text) ||
+		slices.ContainsFunc(input, func(r *kgo.Record) bool {
+			return bytes.Contains(r.Key, []byte(text)) || bytes.Contains(r.Value, []byte(text))
+		})
+}
+
+func (s *Settings) fold(command string) string {
+	for _, u := range s.uses {
+		if strings.ContainsAny(u.value, ":=") { // a port alone may be any number
+			command = strings.ReplaceAll(command, u.value, u.placeholder())
+		}
+	}
+	return s.secrets.fold(command)
+}
+
+// unfold returns a stored command as the user gave it.
+func (s *Settings) unfold(command string) string {
+	for _, u := range s.uses {
+		command = strings.ReplaceAll(command, u.placeholder(), u.value)
+	}
+	return s.secrets.unfold(command)
+}
+
+// isProducer reports whether the program gets no input from oncelog.
+func (s *Settings) isProducer() bool { return len(s.Inputs) == 0 && s.Post == "" }
+
+// effectName returns the name of Effects[i].
+func (s *Settings) effectName(i int) string {
+	if i < len(s.EffectsNames) {
+		return s.EffectsNames[i]
+	}
+	return s.Effects[i]
+}
+
+// effectSource returns the element of Effects that has a name; "" for the name of a topic or of calls.
+func (s *Settings) effectSource(name string) string {
+	for i, source := range s.Effects {
+		if s.effectName(i) == name {
+			return source
+		}
+	}
+	return ""
+}
+
+// hasOtherEffects reports whether the user has named results outside the brokers.
+func (s *Settings) hasOtherEffects() bool { return len(s.Effects)+len(s.Calls) > 0 }
+
+// outputNames returns the names of all outputs, in the order of a run's yields.
+func (s *Settings) outputNames() []string {
+	names := slices.Clone(s.Outputs)
+	for i := range s.Effects {
+		names = append(names, s.effectName(i))
+	}
+	return append(names, s.Calls...)
+}

@@ -1,0 +1,143 @@
+package try
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/lazy"
+)
+
+// A Stop describes a program that makes no progress after a failure has ended, also after a restart.
+type Stop struct {
+	Record    string `json:"record"`          // the key of the input record at which it stands
+	Duplicate bool   `json:"duplicate"`       // it had processed that record before
+	Exits     int    `json:"exits"`           // how often it exited by itself
+	Error     string `json:"error,omitempty"` // the last one that it printed
+}
+
+// String describes the stop without its error.
+func (s *Stop) String() string {
+	text := "the program stops"
+	if s.Record != "" {
+		text += " at " + inLine(s.Record)
+	}
+	if s.Duplicate {
+		text += ", which it had processed before"
+	}
+	if s.Exits > 0 {
+		return fmt.Sprintf("%s (it exited %s)", text, protocol.Count(s.Exits, "time"))
+	}
+	return text
+}
+
+// uncommitted returns the keys of the input records whose offsets no group has committed, in the order of the input. known
+// is false if the program commits no offsets.
+func (t *trial) uncommitted(ctx context.Context) (keys []string, known bool, err error) {
+	var groups []string
+	story := t.cluster.traffic.story()
+	for i := range story {
+		if l := &story[i]; l.Group != "" && !slices.Contains(groups, l.Group) {
+			groups = append(groups, l.Group)
+		}
+	}
+	e := evidence{story: story}
+	commits := t.learned.commits() || slices.ContainsFunc(story, func(l Line) bool { return l.commits() })
+	if len(t.settings.Inputs) == 0 || e.inShareGroup() || !commits {
+		return nil, false, nil
+	}
+	next := map[topicPartition]int64{}
+	for _, group := range groups {
+		offsets, err := kadm.NewClient(t.cluster.plain).FetchOffsets(ctx, group)
+		if err != nil {
+			return nil, false, fmt.Errorf("read the offsets of group %s: %w", group, err)
+		}
+		offsets.Each(func(o kadm.OffsetResponse) {
+			at := topicPartition{o.Topic, o.Partition}
+			next[at] = max(next[at], o.At)
+		})
+	}
+	for _, r := range t.cluster.input {
+		if r.Offset >= next[topicPartition{r.Topic, r.Partition}] {
+			keys = append(keys, identity(r.Key, r.Value))
+		}
+	}
+	return keys, true, nil
+}
+
+// among returns the keys of results that come from one of the input records.
+func (t *trial) among(keys, records []string) []string {
+	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
+		return !slices.ContainsFunc(t.inputsOf(key), func(i int) bool {
+			return slices.Contains(records, identity(t.input[i].Key, t.input[i].Value))
+		})
+	})
+}
+
+// noteStop sets t.stopped if input is still unprocessed. The program has stalled twice, and has been stopped.
+func (t *trial) noteStop(ctx context.Context, missing []string, yields []Yield) error {
+	open, known, err := t.uncommitted(ctx)
+	if err != nil {
+		return err
+	}
+	story := t.cluster.traffic.story()
+	stop := &Stop{Exits: len(restarts(story))}
+	switch {
+	case !t.posted():
+		accepted, refusal, _ := t.poster.state()
+		open = []string{identity(t.input[accepted].Key, t.input[accepted].Value)}
+		stop.Error = t.settings.secrets.hide(refusal)
+	case !known:
+		open = missing
+	case len(t.among(missing, open)) == 0 && t.fruitless < maxFruitless && !t.goesInCircles():
+		open = nil // it has committed them while it was stopped
+	}
+	if len(open) == 0 {
+		return nil
+	}
+	last, about, err := t.printed.lastError()
+	if last != "" {
+		stop.Error = last
+	}
+	stop.Record = standsAt(story, open, missing, about)
+	stop.Duplicate = !slices.Contains(missing, stop.Record) &&
+		slices.ContainsFunc(yields, func(y Yield) bool { return y.Counts[stop.Record] > 0 })
+	t.stopped = stop
+	return err
+}
+
+// standsAt picks the open record at which the program stands: the one that it worked on last, or that its error names, or
+// one that already has its results, or the first.
+func standsAt(story []Line, open, missing []string, said string) string {
+	for _, l := range slices.Backward(story) {
+		if l.Record != "" && slices.Contains(open, l.Record) {
+			return l.Record
+		}
+	}
+	m := matcher{keys: longestFirst(open)}
+	if key, found := m.find(said); found {
+		return key
+	}
+	if at := slices.IndexFunc(open, func(key string) bool { return !slices.Contains(missing, key) }); at >= 0 {
+		return open[at]
+	}
+	return open[0]
+}
+
+var errorWords = lazy.Regexp(`(?i)error|exception|panic|fatal|fail`)
+
+// lastErrorIn returns the last line of a text that names an error and is no frame of a stack trace, and the text from there on.
+func lastErrorIn(text string) (line, rest string) {
+	const maxError = 300
+	lines := strings.Split(strings.TrimSpace(colors().ReplaceAllString(text, "")), "\n")
+	for i, l := range slices.Backward(lines) {
+		if errorWords().MatchString(l) && !strings.HasPrefix(l, "  ") && !strings.HasPrefix(l, "\t") {
+			return protocol.Shorten(strings.TrimSpace(l), maxError), strings.Join(lines[i:], "\n")
+		}
+	}
+	return "", ""
+}

@@ -1,0 +1,100 @@
+package try
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/oncelog/oncelog/protocol"
+)
+
+// Keeps says whether a guarantee is as good as the one that is expected.
+func (g Guarantee) Keeps(expected Guarantee) bool {
+	return g == EffectivelyOnce || g == expected || expected == None
+}
+
+// Fails returns why the result does not show the expected guarantee, or "" if it does.
+func (r *Result) Fails(expected Guarantee) string {
+	for i := range r.Effects {
+		e := &r.Effects[i]
+		switch {
+		case e.Guarantee != "" && !e.Guarantee.Keeps(expected):
+			return fmt.Sprintf("%s is %s, but --expect is %s", e.Name, e.Guarantee, expected)
+		case e.Stops > 0:
+			return fmt.Sprintf("the program stops in run %d, but --expect is %s", e.StopsRun, expected)
+		case e.Differs > 0 && expected == EffectivelyOnce:
+			return fmt.Sprintf("%s differs in run %d, but --expect is %s", e.Name, e.DiffersRun, expected)
+		}
+	}
+	if at := slices.IndexFunc(r.Tried, func(one Run) bool { return one.Unfinished }); at >= 0 {
+		return fmt.Sprintf("run %d did not end after its failure, so --expect %s is not shown: %s", at+1, expected, r.Tried[at].Problem)
+	}
+	if bad := r.BadRecords; bad != nil && bad.Breaks(expected) {
+		return fmt.Sprintf("good records were not processed because of bad ones, but --expect is %s", expected)
+	}
+	return ""
+}
+
+// Unproven says what was not tried of that which a guarantee excludes; "" if all was.
+func (r *Result) Unproven(expected Guarantee) string {
+	for i := range r.Effects {
+		e := &r.Effects[i]
+		if e.Differs > 0 {
+			return fmt.Sprintf("%s differs in run %d, which may be a loss or a duplicate.", e.Name, e.DiffersRun)
+		}
+		for _, harm := range e.Open {
+			w := Wrong{Lost: []string{""}}
+			if harm == Doubled {
+				w = Wrong{Doubled: []string{""}}
+			}
+			if w.breaks(expected) {
+				return r.shortfall()
+			}
+		}
+	}
+	return ""
+}
+
+// unchecked returns what the verdict does not cover, in sentences.
+func unchecked(r *Result) (all []string) {
+	s, l := &r.Settings, &r.Learned
+	if s.isProducer() && !l.Remembers {
+		all = append(all, "The program was not killed, because it does not continue where it was when it is started again.")
+	}
+	if len(s.Uses) == 0 && (len(s.Effects) > 0 || l.Remembers) {
+		all = append(all, "The program's database did not fail. If it has one on a TCP port, name the variable with its address: "+
+			"--uses DATABASE_URL.")
+	}
+	for _, name := range s.Uses {
+		switch {
+		case !slices.ContainsFunc(l.ServiceSteps, func(step ServiceStep) bool { return step.Service == name }):
+			all = append(all, fmt.Sprintf("%s did not fail, because the program sent nothing there while it worked on the input.", name))
+		case slices.Contains(l.Encrypted, name):
+			all = append(all, fmt.Sprintf("TLS hides the steps at %s, so they were only counted, and some may not have failed. "+
+				"Turn TLS off for this test, such as with sslmode=disable.", name))
+		}
+	}
+	for i := range l.Yields {
+		if text := s.uncompared(&l.Yields[i], l); text != "" {
+			all = append(all, text)
+		}
+	}
+	return all
+}
+
+// uncompared says which values of an output were not compared; "" if all were.
+func (s *Settings) uncompared(y *Yield, l *Learned) string {
+	name := protocol.Shorten(y.Effect, maxName)
+	unstable := slices.DeleteFunc(slices.Clone(l.Unstable[y.Effect]), func(label string) bool { return strings.HasPrefix(label, "the name ") })
+	switch {
+	case y.isEmpty():
+		return ""
+	case y.Values == nil:
+		return fmt.Sprintf("The results in %s were only counted: they are larger than %d MB.", name, maxValues>>20)
+	case !s.comparesValues(y):
+		return fmt.Sprintf("The lines of %s were only counted, as log lines are.", name)
+	case len(unstable) > 0:
+		return fmt.Sprintf("Not compared in %s, because they differ even without a failure: %s.", name, listOf(unstable, len(unstable)))
+	}
+	return ""
+}

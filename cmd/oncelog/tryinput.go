@@ -1,0 +1,119 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/broker/fixture"
+	"github.com/oncelog/oncelog/broker/registry/serde"
+	"github.com/oncelog/oncelog/cmd/oncelog/try"
+	"github.com/oncelog/oncelog/protocol/textfile"
+)
+
+const (
+	maxInputLine = 1 << 20
+	maxInput     = 10_000
+)
+
+// tryOptions returns the options of a try with these settings, and reads its input.
+func tryOptions(s *try.Settings) (try.Options, error) {
+	input, err := readInput(s)
+	encoder := func(ctx context.Context, registry *serde.Client, topic string) (func([]byte) ([]byte, error), error) {
+		return encoderOf(ctx, registry, topic, s.Schema)
+	}
+	return try.Options{Settings: *s, Input: input, Encoder: encoder, Store: tries()}, err
+}
+
+// readInput reads the records of --data; nil without it.
+func readInput(s *try.Settings) (records []*kgo.Record, err error) {
+	if s.Data == "" {
+		return nil, nil
+	}
+	file, err := os.Open(s.Data)
+	if err != nil {
+		return nil, usage("--data: %w", err)
+	}
+	defer file.Close()
+	in := textfile.NewReader(file, maxInputLine)
+	if strings.EqualFold(filepath.Ext(s.Data), ".csv") {
+		records, err = readCSVWithKey(in, s.KeyField)
+	} else {
+		records, err = readJSONRecords(in, s)
+	}
+	switch {
+	case err != nil:
+		return nil, usage("--data %s: %w", s.Data, err)
+	case len(records) == 0:
+		return nil, usage("--data %s has no records", s.Data)
+	case len(records) > maxInput:
+		return nil, usage("--data %s has more than the %d records that are allowed", s.Data, maxInput)
+	}
+	return records, nil
+}
+
+// readCSVWithKey reads CSV whose key is in a column; "": in the first one.
+func readCSVWithKey(in io.Reader, column string) ([]*kgo.Record, error) {
+	records, err := readCSVRecords(in)
+	if err != nil || column == "" {
+		return records, err
+	}
+	for _, r := range records {
+		key, found := try.JSONField(r.Value, column)
+		if !found {
+			return nil, fmt.Errorf("--key-field: there is no column %q", column)
+		}
+		r.Key = []byte(key)
+	}
+	return records, nil
+}
+
+// readJSONRecords reads what produce --input json does, or with --key-field a value in each line.
+func readJSONRecords(in io.Reader, s *try.Settings) (records []*kgo.Record, err error) {
+	lines := textfile.NewScanner(in, maxInputLine)
+	for lines.Scan() && len(records) <= maxInput {
+		if lines.Blank() {
+			continue
+		}
+		record, err := decodeInput(bytes.TrimSpace(lines.Bytes()), s)
+		if err != nil {
+			return nil, lines.Errorf("%w", err)
+		}
+		records = append(records, record)
+	}
+	return records, lines.Err()
+}
+
+func decodeInput(line []byte, s *try.Settings) (*kgo.Record, error) {
+	var fields map[string]json.RawMessage
+	isObject := json.Unmarshal(line, &fields) == nil
+	if s.KeyField != "" {
+		key, found := try.JSONField(line, s.KeyField)
+		switch {
+		case !isObject:
+			return nil, errors.New("a line must be a JSON object")
+		case !found:
+			return nil, fmt.Errorf("--key-field: the line has no field %q", s.KeyField)
+		}
+		return &kgo.Record{Key: []byte(key), Value: bytes.Clone(line)}, nil
+	}
+	record := new(kgo.Record)
+	if err := fixture.DecodeRecord(record, line); err != nil {
+		if isObject && fields["value"] == nil {
+			err = fmt.Errorf("%w. If each line is a value, name the field with its key: --key-field NAME", err)
+		}
+		return nil, err
+	}
+	if decoded := fields["value_json"]; decoded != nil && s.Schema != "" { // the bytes have the schema id of another registry
+		record.Value = decoded
+	}
+	return record, nil
+}
