@@ -89,8 +89,8 @@ func (q *groupStatus) decideReadmission(self int32, replicas []int32) readmissio
 	}
 	halfRemoved := !led && hasHalfRemovedVoter(all, voters, d.best)
 	switch {
-	case halfRemoved && intact > len(voters)/2 && len(d.missing) == 0:
-		d.quorum = allVoters // the intact voters have all that is committed, but need another vote in place of that one
+	case intact > len(voters)/2 && len(d.missing) == 0 && (halfRemoved || !led && !best.copying && !intactCanElect(all)):
+		d.quorum = allVoters // the intact voters have all that is committed, but have missed a change of voters and need this vote
 	case halfRemoved && intact <= len(voters)/2: // it may be the only one with a committed entry
 	case intact > len(voters)/2 || led && leader.short: // a leader of an earlier release does not name the voters
 		d.quorum = intactMajority
@@ -111,6 +111,23 @@ func hasHalfRemovedVoter(all map[int32]replicaStatus, voters []int32, best logPo
 	for node, w := range all {
 		countsIt := func(voter int32) bool { return slices.Contains(all[voter].voters, node) }
 		if !slices.Contains(voters, node) && w.position().compare(best) > 0 && slices.ContainsFunc(voters, countsIt) {
+			return true
+		}
+	}
+	return false
+}
+
+// intactCanElect reports whether an intact replica can win an election without the vote of a forgetful one. Each replica counts
+// the voters of its own log, which may lack the newest change.
+func intactCanElect(all map[int32]replicaStatus) bool {
+	for node, candidate := range all {
+		votes := 0
+		for _, voter := range candidate.voters {
+			if w := all[voter]; w.open && !w.forgetful && w.position().compare(candidate.position()) <= 0 {
+				votes++
+			}
+		}
+		if !candidate.forgetful && (candidate.short || slices.Contains(candidate.voters, node) && votes > len(candidate.voters)/2) {
 			return true
 		}
 	}

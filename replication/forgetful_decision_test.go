@@ -51,6 +51,12 @@ func TestDecideReadmission(t *testing.T) {
 			"only the removed voter has its removal", three,
 			replies{2: intact(4, 8, 1, 2, 3, 5), 3: intact(4, 8, 1, 2, 3, 5), 5: intact(4, 9, three...)}, allVoters, 4, 0,
 		},
+		{
+			"only a forgetful replica has the promotion of a voter", five,
+			replies{2: intact(4, 7, 1, 2, 3, 4), 3: intact(4, 7, 1, 2, 3, 4), 4: forgetful(intact(4, 9, five...)), 5: intact(4, 8, 1, 2, 3, 4)},
+			allVoters, 4, 0,
+		},
+		{"only the new voter has its promotion", three, replies{2: intact(4, 8, 1, 2), 3: intact(4, 9, three...)}, intactMajority, 4, 0},
 		{"it may have the only copy of an entry", three, replies{2: intact(4, 7, three...), 3: intact(4, 9, 1, 2)}, noQuorum, 4, 0},
 		{"a new replica of a single voter", []int32{2, 1}, replies{2: leads(2, intact(4, 9, 2))}, intactMajority, 4, 9},
 		{"a half-copied log never wins", []int32{1, 2}, replies{2: halfCopied}, noQuorum, 4, 0},

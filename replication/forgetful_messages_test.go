@@ -328,3 +328,31 @@ func TestVotersDoNotWaitForTheTargetOfAMove(t *testing.T) {
 		})
 	}
 }
+
+// Only the leader has stored the promotion of an observer when it loses power. By its list, two of three voters are intact.
+// By their own list, they cannot elect a leader without it.
+func TestLeaderAfterAPromotionThatOnlyAForgetfulReplicaHas(t *testing.T) {
+	ledBy1(t, false, []int32{1, 2}, func(t *testing.T, c *cluster) {
+		c.spec.Replicas = []int32{1, 2, 3}
+		c.grow(t, 3)
+		defer c.stop(3)
+		if err := c.partition(1).AddObserver(t.Context(), 3); err != nil {
+			t.Fatal(err)
+		}
+		fill(t, c.partition(1), 0, 10, -1)
+		time.Sleep(5 * time.Second)
+		c.isolate(1)
+		if c.partition(1).AddVoter(within(time.Millisecond), 3) == nil {
+			t.Fatal("a leader that is cut off has promoted node 3")
+		}
+		c.reboot(1, vfs.Lost, false)
+		if voters := c.partition(1).Voters(); len(voters) != 3 {
+			t.Fatalf("node 1 has the voters %v, so the test shows nothing", voters)
+		}
+		c.heal()
+		time.Sleep(time.Minute)
+		if !c.wins(2) && !c.wins(3) && !c.wins(1) || c.leader().HighWatermark() != 10 {
+			t.Error("no replica can lead with all 10 records")
+		}
+	})
+}
