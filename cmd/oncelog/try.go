@@ -64,6 +64,9 @@ kept it from processing good ones.`,
 		Args: atLeastOne("PROGRAM"),
 		RunE: func(cmd *cobra.Command, program []string) error {
 			f.Program = program
+			if len(f.Uses) > 0 && !cmd.Flags().Changed("budget") { // its runs go one after the other
+				f.Budget = 5 * time.Minute
+			}
 			f.TimeoutIsLeast = !cmd.Flags().Changed("timeout")
 			return a.try(cmd.Context(), &f)
 		},
@@ -91,7 +94,8 @@ func (f *tryFlags) on(cmd *cobra.Command) {
 	flags.IntVar(&f.CallsStatus, "calls-status", 0, "status of that service's responses, 200 to 299 (default: 200)")
 	flags.StringVar(&f.Post, "post", "", "post the input to this URL of the program; {port} is a free port, which it finds in PORT")
 	flags.StringArrayVar(&f.topics, "topic", nil, "create a topic, NAME or NAME:PARTITIONS (repeat)")
-	flags.StringVar(&f.Schema, "schema", "", "write the input's values with this schema: a file (.avsc, .json or .proto), an id, or latest")
+	flags.StringVar(&f.Schema, "schema", "",
+		"write the input with this schema: a file (.avsc, .json or .proto), or latest if --before registers one")
 	flags.StringVar(&f.KeyField, "key-field", "", "field with the key, if --data has a JSON value in each line; or the key's column in CSV")
 	flags.StringVar(&f.Match, "match", "", "where an effect names its input record: a JSON field, or a regular expression with a group (default: the key, anywhere)")
 	flags.IntVar(&f.Records, "records", 24, "how many records to generate")
@@ -106,7 +110,7 @@ func (f *tryFlags) on(cmd *cobra.Command) {
 	flags.BoolVar(&f.OwnFolder, "own-folder", false, "start each run in an empty folder of its own")
 	flags.DurationVar(&f.Quiet, "quiet", time.Second, "a run is over when the program only polls for this long")
 	flags.DurationVar(&f.Timeout, "timeout", time.Minute, "give up a run after this long; slow programs get longer by default")
-	flags.DurationVar(&f.Budget, "budget", 2*time.Minute, "begin no more runs after this long")
+	flags.DurationVar(&f.Budget, "budget", 2*time.Minute, "begin no more runs after this long; 5m with --uses")
 	flags.BoolVar(&f.BadRecords, "bad-records", false,
 		"also say what the program does with records that it cannot read: two of the input are broken in one more run")
 	flags.IntVar(&f.Runs, "runs", 0, "how many failures to try (default: up to 46, or more for the steps of --uses)")
@@ -263,7 +267,11 @@ func (a *app) tryProgress() func(try.Progress) {
 		}
 		if p.Run == nil {
 			l := p.Learned
-			fmt.Fprintf(a.out, "%d records in, %d out, %d kinds of requests (%.1f s)\n", l.In, l.Out, len(l.Kinds), l.Seconds)
+			records := fmt.Sprintf("%d records in, %d out", l.In, l.Out)
+			if l.In == 0 {
+				records = fmt.Sprintf("%d records out", l.Out)
+			}
+			fmt.Fprintf(a.out, "%s, %d kinds of requests (%.1f s)\n", records, len(l.Kinds), l.Seconds)
 		}
 		done := wide * p.Done / max(p.Total, 1)
 		line := fmt.Sprintf("Trying %d failures %s%s %d/%d  %v", p.Total, strings.Repeat("█", done), strings.Repeat("░", wide-done), p.Done, p.Total, time.Since(began).Round(time.Second))

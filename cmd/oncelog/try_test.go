@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -46,6 +47,31 @@ func TestReadInput(t *testing.T) {
 	}
 }
 
+func TestReadInputWithAKeyField(t *testing.T) {
+	for _, c := range []struct{ name, text, field, schema, want string }{
+		{"a.jsonl", "\ufeff" + `{"id": 1000001, "value": 2}` + "\r\n\r\n", "id", "", `1000001={"id": 1000001, "value": 2}`},
+		{"a.jsonl", `{"order":{"id":"a"}}`, "order.id", "", `a={"order"`},
+		{"a.jsonl", `{"id":"a"}` + "\n{}", "id", "", `line 2: --key-field: the line has no field "id"`},
+		{"a.jsonl", `{"id":"a"}`, "", "", "--key-field NAME"},
+		{"a.jsonl", `{"key":"a","value_base64":"AAAAAAcC","value_json":{"n":1}}`, "", "a.avsc", `a={"n":1}`},
+		{"a.csv", "amount,id\n1,a\n", "id", "", `a={"amount"`},
+		{"a.csv", "amount,id\n1,a\n", "key", "", `no column "key"`},
+	} {
+		file := filepath.Join(t.TempDir(), c.name)
+		if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		records, err := readInput(&try.Settings{Data: file, KeyField: c.field, Schema: c.schema})
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = fmt.Sprintf("%s=%s", records[0].Key, records[0].Value)
+		}
+		if !strings.Contains(got, c.want) {
+			t.Errorf("%s: %s, want %s", c.text, got, c.want)
+		}
+	}
+}
+
 func TestTryMistakes(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for line, want := range map[string]string{
@@ -60,6 +86,19 @@ func TestTryMistakes(t *testing.T) {
 		"try --bad-records -- true":                            "--bad-records needs --input",
 		"try --bad-records --input orders --records 5 -- true": "--bad-records needs --records 6 or more",
 		"try --data nowhere -- true":                           "--data: open nowhere",
+
+		"try --uses ONCELOG_TEST_UNSET -- true":         "the variable is not set",
+		"try --uses redis://:secret@db -- true":         "take the name of an environment variable",
+		"try --calls A --calls A -- true":               "only once",
+		"try --calls A --calls-status 500 -- true":      "must be 200 to 299",
+		"try --post http://example.com/a -- true":       "must name this machine",
+		"try --post localhost:1 -- true":                "--post must be a URL",
+		"try --post http://localhost --input a -- true": "cannot be used with --input",
+		"try --ignore ( -- true":                        "--ignore: error parsing regexp",
+		"try --effects-name a -- true":                  "needs an --effects",
+		"try --key-field id -- true":                    "needs --data",
+		"try --schema a.avsc -- true":                   "needs --input",
+		"try --topic a:0 -- true":                       "at least one partition",
 	} {
 		code, _, said := execute(t, "", strings.Fields(line)...)
 		if code != exitUsage || !strings.Contains(said, want) {

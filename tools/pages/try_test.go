@@ -9,7 +9,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// billing is the program of docs/try.md. It loses records and doubles others.
+// billing is the program in the pictures of docs/try.md. It loses records and doubles others.
 const billing = `oncelog consume orders --group billing --format '%k paid\n' -b "$KAFKA_BOOTSTRAP_SERVERS" |
   oncelog produce receipts -b "$KAFKA_BOOTSTRAP_SERVERS"
 `

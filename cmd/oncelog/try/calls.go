@@ -36,26 +36,30 @@ type call struct {
 type callLog struct {
 	mu     sync.Mutex // guards the fields below
 	calls  []call
-	keys   map[[2]string]string // the record of each service and Idempotency-Key
-	reused string               // describes the first key that came with two records
+	keys   map[idempotencyKey]call // the first call with each
+	reused string                  // describes the first key that came with two different calls
 }
 
+// An idempotencyKey is valid for one endpoint of a service.
+type idempotencyKey struct{ service, endpoint, key string }
+
 // add counts a call, unless one with the same Idempotency-Key came before.
-func (c *callLog) add(one call, key string) {
+func (c *callLog) add(one call, key idempotencyKey) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	first, known := c.keys[[2]string{one.service, key}]
+	first, known := c.keys[key]
 	switch {
-	case known && first != one.record && c.reused == "":
-		c.reused = fmt.Sprintf("it sent the same Idempotency-Key to %s for %s and for %s", one.service, inLine(first), inLine(one.record))
+	case known && first != one && c.reused == "":
+		c.reused = fmt.Sprintf("it sent the same Idempotency-Key to %s for different requests, of %s and of %s",
+			one.service, inLine(first.record), inLine(one.record))
 	case known, len(c.calls) == maxCalls:
-	case key == "":
+	case key.key == "":
 		c.calls = append(c.calls, one)
 	default:
 		if c.keys == nil {
-			c.keys = map[[2]string]string{}
+			c.keys = map[idempotencyKey]call{}
 		}
-		c.keys[[2]string{one.service, key}] = one.record
+		c.keys[key] = one
 		c.calls = append(c.calls, one)
 	}
 }
@@ -67,14 +71,14 @@ func (c *callLog) of(service string) []call {
 	return slices.DeleteFunc(slices.Clone(c.calls), func(one call) bool { return one.service != service })
 }
 
-// checkKeys returns an error if the service dropped a call because its key belonged to another record.
+// checkKeys returns an error if the service dropped a call because its key belonged to another request.
 func (c *callLog) checkKeys() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.reused == "" {
 		return nil
 	}
-	return &programError{c.reused + ", so the second call had no effect. Derive the key from the record"}
+	return &programError{c.reused + ", so the second call had no effect. Derive the key from the id of the record"}
 }
 
 // openCalls opens the HTTP service of a variable for one start of the program.
@@ -94,8 +98,10 @@ func (t *trial) openCalls(program int, name string, m *matcher) (*service, error
 		key := cmp.Or(r.Header.Get("Idempotency-Key"), r.Header.Get("X-Idempotency-Key"))
 		line := &Line{Program: program, API: apiCall, Service: name, Word: r.Method, Record: recordOfCall(m, r, body, key)}
 		line.IdempotencyKey = protocol.Shorten(t.settings.secrets.hide(key), maxIdempotencyKey)
-		one := call{name, line.Record, t.comparable(r.Method + " " + r.URL.Path + " " + string(body))}
-		t.serveCall(w, r, s, traffic.begin(line, false).count(faults), func() { t.calls.add(one, key) })
+		endpoint := r.Method + " " + r.URL.Path
+		one := call{name, line.Record, t.comparable(endpoint + " " + string(body))}
+		takeEffect := func() { t.calls.add(one, idempotencyKey{name, endpoint, key}) }
+		t.serveCall(w, r, s, traffic.begin(line, false).count(faults), takeEffect)
 	}
 	server := &http.Server{
 		Handler:           http.HandlerFunc(serve),

@@ -287,7 +287,7 @@ func (e *evidence) doubled(key string, inTopic bool) string {
 		return "sent-as-new"
 	case e.producer:
 		return ""
-	case first.Txid != "" && first.Program != last.Program && e.onlyRebalanced():
+	case first.Txid != "" && e.onlyRebalanced():
 		return "revoked-in-transaction"
 	case e.refused():
 		return "revoked-partition"

@@ -32,6 +32,11 @@ type candidate struct {
 func choose(l *Learned, s *Settings) []Failure {
 	random := rand.New(rand.NewPCG(s.Seed, 19))
 	all := atSteps(l, s, random)
+	for i := range all {
+		if all[i].Act == KillAnswered && len(l.ServiceSteps) > 0 { // kills at those steps find more than kills at random times
+			all[i].rank += 5
+		}
+	}
 	for _, k := range kindsAt(apiRequest) {
 		all = append(all, k.atServices(l, s, random)...)
 	}

@@ -126,11 +126,13 @@ func (c *cluster) createTopics(ctx context.Context, s *Settings) error {
 	}
 	for partitions, topics := range bySize {
 		created, err := kadm.NewClient(c.plain).CreateTopics(ctx, partitions, -1, nil, topics...)
-		if err == nil {
-			err = created.Error()
-		}
 		if err != nil {
 			return fmt.Errorf("create the topics: %w", err)
+		}
+		for _, topic := range created.Sorted() {
+			if topic.Err != nil {
+				return fmt.Errorf("create topic %q: %s", topic.Topic, cmp.Or(topic.ErrMessage, topic.Err.Error()))
+			}
 		}
 	}
 	return nil

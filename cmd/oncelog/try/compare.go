@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -50,8 +51,11 @@ func compareCounts(want, got *Yield) Wrong {
 	return w
 }
 
-// isEmpty reports whether the program has done nothing to an output.
-func (y *Yield) isEmpty() bool { return len(y.Counts) == 0 || y.Unchanged }
+// isEmpty reports whether the program has done nothing to an output. Lines that name no record count if they may be a total.
+func (y *Yield) isEmpty() bool {
+	isTotal := func(text string) bool { return strings.ContainsAny(text, "123456789") }
+	return y.Unchanged || len(y.Counts) == 0 && !slices.ContainsFunc(y.Values[""], isTotal)
+}
 
 // assess compares the results of a run with those without a failure: their number, their values and their order.
 func (t *trial) assess(ctx context.Context, yields []Yield) ([]Wrong, error) {
@@ -73,7 +77,34 @@ func (t *trial) assess(ctx context.Context, yields []Yield) ([]Wrong, error) {
 	if err := t.excusePutAside(ctx, all, yields); err != nil {
 		return nil, err
 	}
+	for i := range all {
+		w := &all[i]
+		w.Calls = slices.Contains(t.settings.Calls, w.Effect)
+		t.addCount(w, Lost, w.Lost, yields)
+		t.addCount(w, Doubled, w.Doubled, yields)
+	}
 	return slices.DeleteFunc(all, func(w Wrong) bool { return !w.isNotable() }), nil
+}
+
+// addCount adds how many results the first of the keys has, if "twice" or "missing" would not say it.
+func (t *trial) addCount(w *Wrong, harm Harm, keys []string, yields []Yield) {
+	if len(keys) == 0 {
+		return
+	}
+	usual, got := t.learned.count(w.Effect, keys[0]), countIn(yields, w.Effect, keys[0])
+	if usual > 1 && got > 0 && got != usual {
+		w.Values = append(w.Values, Value{Key: keys[0], Harm: harm, Got: protocol.Count(got, "time"), Usual: protocol.Count(usual, "time")})
+	}
+}
+
+// countIn returns how many results of a key an output has.
+func countIn(yields []Yield, effect, key string) int {
+	for i := range yields {
+		if yields[i].Effect == effect {
+			return yields[i].Counts[key]
+		}
+	}
+	return 0
 }
 
 // baseline returns what the values of an output are compared with, and the values of the run. Of running totals, both have
@@ -218,18 +249,18 @@ func (t *trial) excusePutAside(ctx context.Context, all []Wrong, yields []Yield)
 		return nil
 	}
 	for _, topic := range written(t.cluster.traffic.story(), t.settings.Inputs) {
-		if t.learned.writesTo(topic) && !slices.Contains(t.settings.Outputs, topic) {
-			continue // nothing is known about its usual records
-		}
 		var records []*kgo.Record
 		if err := t.cluster.read(ctx, topic, kgo.ReadCommitted(), func(r *kgo.Record) { records = append(records, r) }); err != nil {
 			return err
 		}
 		for i := range all {
 			w := &all[i]
-			got := yields[slices.IndexFunc(yields, func(y Yield) bool { return y.Effect == w.Effect })]
 			for _, key := range slices.Clone(w.Lost) {
-				if t.learned.count(topic, key) == 0 && t.copiesOf(key, records) >= max(t.learned.count(w.Effect, key)-got.Counts[key], 1) {
+				copies := countIn(yields, topic, key) // 0 if the topic is not judged: then its usual records are not known
+				if !t.learned.writesTo(topic) {
+					copies = t.copiesOf(key, records)
+				}
+				if t.learned.count(topic, key) == 0 && copies >= max(t.learned.count(w.Effect, key)-countIn(yields, w.Effect, key), 1) {
 					putAside(all, w, key, topic)
 				}
 			}

@@ -266,7 +266,14 @@ func notes(r *Result) (notes []string) {
 		notes = append(notes, "The runs went one after the other, because the program failed beside another run: "+r.Apart)
 	}
 	for _, name := range r.Empty {
-		notes = append(notes, fmt.Sprintf("Nothing was written to %s without a failure, so it has no verdict.", protocol.Shorten(name, maxName)))
+		text := "Nothing was written to %s without a failure, so it has no verdict."
+		if r.Learned.writesTo(name) {
+			text = "No record in %s names an input record, so it has no verdict."
+		}
+		notes = append(notes, fmt.Sprintf(text, protocol.Shorten(name, maxName)))
+	}
+	if r.outOfTime {
+		notes = append(notes, fmt.Sprintf("The time for failures was over after %v. Allow more with --budget.", r.Settings.Budget))
 	}
 	if r.Single {
 		notes = append(notes, "Failures that need a second instance were not tried. Have the program choose a free port to try them, too.")

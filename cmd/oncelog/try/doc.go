@@ -1,16 +1,20 @@
-// Package try finds out which delivery guarantee a program has. It runs the
-// program against brokers in memory, first without failures and then with one failure a
-// run, and counts what the program did with each input record.
+// Package try finds out which delivery guarantee a program has. It runs the program against
+// brokers in memory, first without failures and then with one failure a run, and compares what
+// the program did with each input record. docs/decisions/0605-try.md explains the rules.
 //
 // A try passes these files in order:
 //
+//	settings.go   what to run; secrets.go masks its passwords
 //	try.go        runs the program again and again; schedule.go says when
 //	learn.go      the first time, without a failure, it finds out which requests the program sends
-//	failures.go   has a row for each failure; choose.go picks those that fit the program
-//	trial.go      is one run; perform.go makes its failure happen
-//	effects.go    counts the results of a run; match.go finds the input record of each
-//	judge.go      compares them with the run without a failure, and names the guarantee
-//	cause.go      finds the mistakes that lost or duplicated records; sequence.go finds reused sequences
+//	failures.go   has a row for each failure; choose.go and servicesteps.go pick those that fit the program
+//	trial.go      is one run; perform.go and rebalance.go make its failure happen
+//	finish.go     lets the program work to its end; progress.go and stops.go find that it does not
+//	effects.go    reads the results of a run; match.go finds the input record of each
+//	compare.go    compares them with the run without a failure; internal/values compares their fields
+//	judge.go      names the guarantee; verdict.go says what fails --expect, and what was not checked
+//	cause.go      finds the mistakes that lost or duplicated records; servicecauses.go those outside Kafka
+//	sequence.go   finds reused sequences
 //	commits.go    says when the program commits offsets, and whether it does
 //	sharing.go    is about programs that read with a share group, and acknowledge records
 //	recognise.go  finds the client of the program; clients.go has a row for each, with its words for the advice
@@ -18,11 +22,14 @@
 // What a run consists of:
 //
 //	cluster.go    the brokers; registry.go their schema registry; login.go what a program needs to log in
-//	program.go    the starts of the program; printed.go what they print
+//	input.go      the input; post.go sends it by HTTP
+//	program.go    the starts of the program; environment.go their variables; printed.go what they print
+//	services.go   the relays of --uses (internal/relay, internal/address); calls.go the service of --calls
 //	process.go    their processes; guard.go ends them if oncelog is killed
 //	load.go       how busy the machine is, and how long a run may take there
 //	traffic.go    what the program and the brokers say to each other; decode.go reads it
-//	idle.go       tells requests that change nothing from work
+//	exchange.go   the same for requests outside Kafka
+//	idle.go       tells requests that change nothing from work; positions.go says how far the program has read
 //	line.go       a line of its story, which is kept; step.go a request that can fail
 //
 // One more run has records that cannot be read:

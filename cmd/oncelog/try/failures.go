@@ -95,6 +95,16 @@ var kinds = []kind{
 		turns:   map[string]int{apiPost: 0},
 		perform: (*trial).killNow,
 	},
+	{ // The same for a program that commits by a timer, later than its run without a failure ends.
+		act:   "kill-uncommitted",
+		what:  "killed after its work on %s, before it had committed",
+		turns: map[string]int{"Fetch": -1},
+		applies: func(step *Step, l *Learned, s *Settings) bool {
+			commits := func(s Step) bool { return s.API == "OffsetCommit" || s.API == "TxnOffsetCommit" }
+			return staysInGroup(step, l, s) && !slices.ContainsFunc(l.Steps, commits)
+		},
+		perform: (*trial).killUncommitted,
+	},
 	{ // Another start of the program goes on where this one was, although nobody has told the group.
 		act:     "kill-expired",
 		what:    "killed before it got the answer to %s, and restarted after its session had timed out",
@@ -240,7 +250,7 @@ var kinds = []kind{
 		what:    "paused at %s until a second instance had taken over",
 		rank:    1,
 		rule:    "hold",
-		turns:   map[string]int{"OffsetCommit": 0, "ShareAcknowledge": 2, "EndTxn": 3, "Produce": 6, "TxnOffsetCommit": 0},
+		turns:   map[string]int{"OffsetCommit": 1, "ShareAcknowledge": 2, "EndTxn": 3, "Produce": 6, "TxnOffsetCommit": 0},
 		slow:    true,
 		second:  true,
 		applies: func(step *Step, l *Learned, s *Settings) bool { return canPause && staysInGroup(step, l, s) },

@@ -153,14 +153,7 @@ func marks(r *Result, run *Run, snap *snapshot, story []Line, events []event.Eve
 }
 
 // count is how often a record has an effect without a failure.
-func (l *Learned) count(effect, key string) int {
-	for _, y := range l.Yields {
-		if y.Effect == effect {
-			return y.Counts[key]
-		}
-	}
-	return 0
-}
+func (l *Learned) count(effect, key string) int { return countIn(l.Yields, effect, key) }
 
 // readAt finds where the program read an input record.
 func readAt(story []Line, key string) (topic string, at location, read bool) {

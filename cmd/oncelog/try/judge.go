@@ -35,6 +35,7 @@ type fate struct {
 	keys   []string
 	lost   bool   // else they are there twice
 	value  *Value // of the first key, if its number shows the fate
+	calls  bool   // the effect is a service of --calls
 	other  string // what became of them, if they are neither lost nor there twice
 }
 
@@ -52,7 +53,7 @@ func fates(wrong ...Wrong) (all []fate) {
 }
 
 func (w *Wrong) fate(keys []string, harm Harm) fate {
-	f := fate{effect: w.Effect, keys: keys, lost: harm == Lost}
+	f := fate{effect: w.Effect, keys: keys, lost: harm == Lost, calls: w.Calls}
 	if at := slices.IndexFunc(w.Values, func(v Value) bool { return v.Key == keys[0] && v.Harm == harm }); at >= 0 {
 		f.value = &w.Values[at]
 	}

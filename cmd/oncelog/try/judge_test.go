@@ -229,6 +229,8 @@ func TestMatcher(t *testing.T) {
 		{"", "paid order-123", ""},
 		{"id", `{"id":"order-7"}`, "order-7"},
 		{"id", `{"id":7}`, "7"},
+		{"id", `{"id":1000001}`, "1000001"},
+		{"order.id", `{"order":{"id":"a"}}`, "a"},
 		{"id", "order-1", ""},
 		{`#(\d+)`, "order #12 is paid", "12"},
 	} {
@@ -305,8 +307,8 @@ func TestRunsWithoutTheirFailureAreCounted(t *testing.T) {
 
 // A key may have line breaks, and a sentence names it in one line.
 func TestKeysStayInTheirLine(t *testing.T) {
-	w := Wrong{Effect: "receipts", Lost: []string{"a\nb"}, Doubled: []string{"c", "d\r\n"}}
-	if got, want := w.String(), `a\nb is missing from receipts; c, d\r\n are in receipts twice`; got != want {
+	w := Wrong{Effect: "receipts", Lost: []string{"a\nb"}, Doubled: []string{"c\x00", "d\r\n"}}
+	if got, want := w.String(), `a\nb is missing from receipts; c\x00, d\r\n are in receipts twice`; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 }

@@ -199,7 +199,7 @@ func (s *session) learnInitial(ctx context.Context, l *Learned) (err error) {
 	}
 	for i := range t.settings.Effects {
 		// An error means that nothing is there yet, such as a table that the program creates.
-		if initial, err := t.countLines(ctx, m, i); err == nil && len(initial.Counts) > 0 {
+		if initial, err := t.countLines(ctx, m, i); err == nil && len(initial.Values) > 0 {
 			y := &l.Yields[len(t.settings.Outputs)+i]
 			y.Initial = initial.Values
 			y.Unchanged = y.Values != nil && sameResults([]Yield{initial}, []Yield{*y})

@@ -162,6 +162,19 @@ func (t *trial) killAfterCommit(ctx context.Context, p *program, _ *injection) e
 	return t.kill(ctx, p, false)
 }
 
+// killUncommitted kills the program when it has done all its work, and keeps its commits from the broker until then.
+func (t *trial) killUncommitted(ctx context.Context, p *program, _ *injection) error {
+	commit, err := t.injectRule(ctx, p.faults, "drop then=hang api=OffsetCommit")
+	if err != nil {
+		return err
+	}
+	defer commit.stop()
+	if _, err := t.wait(ctx, commit.reached); err != nil || !slices.Contains(t.programs, p) {
+		return err
+	}
+	return t.kill(ctx, p, false)
+}
+
 // killUnconfirmed gives a program without offsets time to mark a record as sent, or to accept it, while its request waits.
 func (t *trial) killUnconfirmed(ctx context.Context, p *program, _ *injection) error {
 	if _, err := waitFor(ctx, t.settings.Quiet, nil); err != nil {

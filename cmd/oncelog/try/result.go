@@ -27,6 +27,8 @@ type Result struct {
 	Unchecked []string `json:"unchecked,omitempty"` // what the verdict does not cover, in sentences
 
 	BadRecords *BadRecords `json:"bad_records,omitempty"` // the run after these; nil: it was not asked for
+
+	outOfTime bool // Budget has kept runs from beginning
 }
 
 // A Guarantee is what a program does with each input record, whatever fails.
@@ -193,6 +195,7 @@ type Wrong struct {
 	// as well. They keep the guarantee for readers with isolation.level=read_committed.
 	Uncommitted []string `json:"uncommitted,omitempty"`
 
+	Calls     bool     `json:"calls,omitempty"`     // the effect is a service of --calls
 	Differs   []string `json:"differs,omitempty"`   // keys whose value has changed for an unknown reason; "" for lines without a key
 	Values    []Value  `json:"values,omitempty"`    // of the keys that are lost, doubled or differ by their value
 	Reordered []string `json:"reordered,omitempty"` // keys whose results came in another order

@@ -40,6 +40,7 @@ func (s *session) tryAll(ctx context.Context, failures []Failure) error {
 		return err
 	}
 	s.result.Tried = listed(failures, runs)
+	s.result.outOfTime = err == nil && slices.Contains(runs, nil)
 	s.result.Single = s.single.Load()
 	s.result.Planned = planned(&s.result.Learned, &s.result.Settings)
 	return errors.Join(s.conclude(), context.Cause(ctx))

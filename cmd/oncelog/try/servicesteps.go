@@ -48,8 +48,8 @@ func serviceSteps(story []Line, services []string) (all []ServiceStep) {
 	return all
 }
 
-// atServices returns the failures of one kind at the steps of --uses. Earlier steps come first, and steps without a
-// name, which may be logins or pings, later.
+// atServices returns the failures of one kind at the steps of --uses. Earlier steps come first, and later those that
+// only read, or have no name and may be logins or pings.
 func (k *kind) atServices(l *Learned, s *Settings, random *rand.Rand) (all []candidate) {
 	position := map[string]float64{}
 	for _, step := range l.ServiceSteps {
@@ -64,19 +64,26 @@ func (k *kind) atServices(l *Learned, s *Settings, random *rand.Rand) (all []can
 		if !step.isNamed() && slices.ContainsFunc(l.ServiceSteps, func(o ServiceStep) bool { return o.Service == step.Service && o.isNamed() }) {
 			rank += 4
 		}
+		if step.onlyReads() {
+			rank += 3
+		}
 		all = append(all, candidate{Failure: Failure{Act: k.act, Step: step.Step}, rank: rank, essential: step.Round == 0})
 	}
 	return all
 }
 
+// onlyReads reports whether a step is unlikely to change a result.
+func (s Step) onlyReads() bool {
+	return slices.Contains([]string{"BEGIN", "START", "SELECT", "GET", "EXISTS", "SHOW", "PING", "CREATE"}, s.Word)
+}
+
 // mainStep returns the step at which the failures are tried that take long: the first one that may write, or else the first one.
 func (l *Learned) mainStep(service string) (main Step) {
-	reading := []string{"BEGIN", "START", "SELECT", "GET", "EXISTS", "SHOW", "PING", "CREATE"}
 	for _, step := range l.ServiceSteps {
 		if step.Service != service {
 			continue
 		}
-		if step.isNamed() && !slices.Contains(reading, step.Word) {
+		if step.isNamed() && !step.onlyReads() {
 			return step.Step
 		}
 		if main == (Step{}) {

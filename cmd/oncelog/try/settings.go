@@ -95,6 +95,9 @@ func (s *Settings) checkNames() error {
 		if !variableName().MatchString(name) { // it may be a value with a password, so the error does not quote it
 			return errors.New("--uses and --calls take the name of an environment variable, without $, such as DATABASE_URL")
 		}
+		if slices.Contains(slices.Concat(addressed, registryVariables), name) {
+			return fmt.Errorf("%s cannot be given to --uses or --calls, because oncelog sets it for the run's brokers", name)
+		}
 		if slices.Contains(variables[:i], name) {
 			return fmt.Errorf("%s can be given only once to --uses and --calls", name)
 		}

@@ -294,7 +294,12 @@ func (f fate) String() string {
 		}
 		return text
 	}
-	if f.lost {
+	switch {
+	case f.calls && f.lost:
+		return fmt.Sprintf("%s never reached %s", listOf(f.keys, len(f.keys)), effect)
+	case f.calls:
+		return fmt.Sprintf("%s reached %s twice", listOf(f.keys, len(f.keys)), effect)
+	case f.lost:
 		return fmt.Sprintf("%s missing from %s", subject(f.keys), effect)
 	}
 	return fmt.Sprintf("%s in %s twice", subject(f.keys), effect)

@@ -65,6 +65,13 @@ func unchecked(r *Result) (all []string) {
 		all = append(all, "The program's database did not fail. If it has one on a TCP port, name the variable with its address: "+
 			"--uses DATABASE_URL.")
 	}
+	var others []string
+	for _, step := range l.Steps {
+		if step.API == "Produce" && !isState(step.Topic) && !slices.Contains(slices.Concat(s.Inputs, s.Outputs, others), step.Topic) {
+			others = append(others, step.Topic)
+			all = append(all, fmt.Sprintf("The program also writes to the topic %s. To judge it, add --output %[1]s.", step.Topic))
+		}
+	}
 	for _, name := range s.Uses {
 		switch {
 		case !slices.ContainsFunc(l.ServiceSteps, func(step ServiceStep) bool { return step.Service == name }):

@@ -24,14 +24,23 @@ var (
 	logLevels  = lazy.Regexp(`\b(?:INFO|DEBUG|TRACE)\b|(?i)\blevel"?[=:] ?"?(?:info|debug|trace)\b`)
 )
 
-// Mask replaces the times and UUIDs in a text. A number counts as a time if it is within a day of now, in seconds or a
-// smaller unit since 1970.
+// recent is how far a time may be from now, in any time zone, and still come from the clock.
+const recent = 48 * time.Hour
+
+// Mask replaces the times and UUIDs in a text. Of a time that is not recent, the date stays: it may be a result, such as
+// the end of a subscription. A number counts as a time if it is recent, in seconds or a smaller unit since 1970.
 func Mask(text string, now time.Time) string {
 	text = uuids().ReplaceAllString(text, "<uuid>")
-	text = times().ReplaceAllString(text, "<time>")
+	text = times().ReplaceAllStringFunc(text, func(found string) string {
+		date := found[:min(len(found), len(time.DateOnly))]
+		if day, err := time.Parse(time.DateOnly, date); err == nil && now.Sub(day).Abs() > recent {
+			return date
+		}
+		return "<time>"
+	})
 	return epochs().ReplaceAllStringFunc(text, func(digits string) string {
 		seconds, err := strconv.ParseInt(digits[:10], 10, 64)
-		if err != nil || now.Sub(time.Unix(seconds, 0)).Abs() > 24*time.Hour {
+		if err != nil || now.Sub(time.Unix(seconds, 0)).Abs() > recent {
 			return digits
 		}
 		return "<time>"
@@ -59,19 +68,21 @@ type field struct {
 	before string // the previous token and the separators up to the value
 }
 
-// A row has the fields of a text by their labels, such as "balance", "column 2" or "word 3".
+// A row has the fields of a text by their labels, such as "balance", "column 2 of 3" or "word 3".
 type row struct {
 	text   string
+	width  int // its number of columns, which tells the rows of different tables apart; 0 if it has none
 	fields map[string]field
 }
 
 func parse(text string) row {
-	r := row{text, map[string]field{}}
+	r := row{text: text, fields: map[string]field{}}
 	columns := strings.Split(strings.ReplaceAll(text, "\t", "|"), "|")
 	if len(columns) == 1 || strings.HasPrefix(text, "{") {
 		r.add(text, 0)
 		return r
 	}
+	r.width = len(columns)
 	for i, column := range columns {
 		r.add(column, i+1)
 	}
@@ -85,21 +96,21 @@ func (r *row) add(text string, column int) {
 		token := text[at[0]:at[1]]
 		if names().MatchString(token) && assignment().MatchString(text[at[1]:]) {
 			name = token
-			r.fields["the name "+labelOf(column, name, 1)] = field{value: name, column: column}
+			r.fields["the name "+r.label(column, name, 1)] = field{value: name, column: column}
 		} else {
 			count[name]++
-			r.fields[labelOf(column, name, count[name])] = field{token, column, text[previous:at[0]]}
+			r.fields[r.label(column, name, count[name])] = field{token, column, text[previous:at[0]]}
 		}
 		previous = at[0]
 	}
 }
 
-func labelOf(column int, name string, nth int) string {
+func (r *row) label(column int, name string, nth int) string {
 	switch {
 	case column > 0 && name != "":
-		name = fmt.Sprintf("%s in column %d", name, column)
+		name = fmt.Sprintf("%s in column %d of %d", name, column, r.width)
 	case column > 0:
-		name = fmt.Sprintf("column %d", column)
+		name = fmt.Sprintf("column %d of %d", column, r.width)
 	case name == "":
 		return fmt.Sprintf("word %d", nth)
 	}

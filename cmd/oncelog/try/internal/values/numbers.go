@@ -21,6 +21,9 @@ const (
 // attempts matches the labels of numbers that a correct program raises after a failure.
 var attempts = lazy.Regexp(`(?i)attempt|retr(?:y|ies)|tries|deliver(?:y|ies)`)
 
+// idLabels matches the labels of fields that are often serial ids.
+var idLabels = lazy.Regexp(`^column 1 of |^(?i:id|seq)$|_id$`)
+
 // A sum is a field of the results that is its initial value plus a factor times a field of each input record.
 type sum struct {
 	input  string // the label in the input records
@@ -107,11 +110,6 @@ func (b *Baseline) factor(input string, moves map[string]float64) (factor float6
 
 func anyValue(numbers map[string]float64, is func(float64) bool) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(numbers)), is)
-}
-
-// isSum reports whether each of the fields adds up a field of the input.
-func (b *Baseline) isSum(labels []string) bool {
-	return !slices.ContainsFunc(labels, func(label string) bool { return len(b.sums(label, b.moves(label))) == 0 })
 }
 
 // Totals returns the keys whose results are running totals that the program writes less often than it gets records, as
@@ -243,8 +241,19 @@ func (b *Baseline) isUnique(texts Texts, label string) bool {
 	return n > 0 && len(slices.Compact(all)) == n
 }
 
-// isSerial reports whether a field numbers the results of the baseline without a gap.
+// isSerial reports whether a field numbers the results of the baseline. An upsert uses up a number even if it only updates,
+// so there may be gaps, but only as many as input records.
 func (b *Baseline) isSerial(label string) bool {
+	if !b.isUnique(b.Texts, label) {
+		return false
+	}
 	all := b.integers(b.Texts, label)
-	return len(all) >= minSerial && all[len(all)-1]-all[0] == int64(len(all)-1) && b.isUnique(b.Texts, label)
+	span, inputs := int(all[len(all)-1]-all[0]+1), 0
+	if span == len(all) && span >= minSerial {
+		return true
+	}
+	for key := range b.Texts {
+		inputs += len(b.Inputs(key))
+	}
+	return span <= inputs && (all[0] == 1 && len(all) > 1 || idLabels().MatchString(label)) && len(b.sums(label, b.moves(label))) == 0
 }

@@ -61,18 +61,46 @@ func (b *Baseline) rows(texts []string) (all []row) {
 	return all
 }
 
-// isHistory reports whether a key has a result for each of several input records. Only the last of them is final.
-func (b *Baseline) isHistory(key string) bool {
-	inputs := len(b.Inputs(key))
-	return key != "" && inputs > 1 && len(b.Texts[key]) >= inputs
+// final returns the rows of a key that are final. If the baseline has a row for each of several input records, that is
+// only the last of them.
+func (b *Baseline) final(key string, texts []string) (final []row) {
+	rows, inputs := b.rows(texts), len(b.Inputs(key))
+	if key == "" || inputs < 2 {
+		return rows
+	}
+	usual, later := map[int]int{}, map[int]bool{}
+	for _, r := range b.rows(b.Texts[key]) {
+		usual[r.width]++
+	}
+	for _, r := range slices.Backward(rows) {
+		if usual[r.width] < inputs || !later[r.width] {
+			final = append(final, r)
+		}
+		later[r.width] = true
+	}
+	return final
 }
 
-// final returns the rows of a key that are compared.
-func (b *Baseline) final(key string, texts []string) []row {
-	if b.isHistory(key) {
-		texts = texts[max(len(texts)-1, 0):]
+// changes returns the rows of a key that differ. Intermediate totals may differ while the final value does not.
+func (b *Baseline) changes(key string, got []string, skip map[string]bool) []pair {
+	rows, usual := b.rows(got), b.rows(b.Texts[key])
+	all := changed(rows, usual, skip)
+	if len(all) == 0 {
+		return nil
 	}
-	return b.rows(texts)
+	final := b.final(key, b.Texts[key])
+	if len(final) == len(usual) {
+		return all
+	}
+	if found := changed(b.final(key, got), final, skip); len(found) > 0 {
+		return found
+	}
+	skip = maps.Clone(skip)
+	for label := range keysByLabel(map[string][]pair{key: all}) {
+		grows := slices.ContainsFunc(usual, func(r row) bool { return r.fields[label] != usual[0].fields[label] })
+		skip[label] = grows && len(b.sums(label, b.moves(label))) > 0
+	}
+	return changed(rows, usual, skip)
 }
 
 // differing returns the sorted labels of the fields that differ.
@@ -151,10 +179,10 @@ func setOf(labels ...string) map[string]bool {
 // FindUnstable returns the labels of the fields that differ in another run without a failure.
 func (b *Baseline) FindUnstable(again Texts) []string {
 	unstable := map[string]bool{}
-	for key, want := range b.Texts {
-		for _, p := range changed(b.rows(again[key]), b.rows(want), nil) {
-			// Intermediate totals may differ while the final value does not.
-			if !b.isHistory(key) || !b.isSum(p.labels) {
+	for known := -1; known < len(unstable); { // a difference in the last row hides those in earlier ones
+		known = len(unstable)
+		for key := range b.Texts {
+			for _, p := range b.changes(key, again[key], unstable) {
 				maps.Copy(unstable, setOf(p.labels...))
 			}
 		}
@@ -181,16 +209,18 @@ func (b *Baseline) Compare(got Texts, redelivered func(key string) bool) (all []
 		return nil
 	}
 	explained := map[string]Difference{}
-	for label, keys := range keysByLabel(pairs) {
-		found, serial := b.explain(label, keys, got, redelivered)
-		skip[label] = serial
-		for _, d := range found {
-			if old, known := explained[d.Key]; !known || old.Want < d.Want { // any rule that does not depend on the map's order
+	for more := true; more; { // without a serial id, other rows may be the ones that differ
+		more = false
+		keys := keysByLabel(pairs)
+		for _, label := range slices.Sorted(maps.Keys(keys)) {
+			found, serial := b.explain(label, keys[label], got, redelivered)
+			skip[label], more = serial, more || serial
+			for _, d := range found {
 				explained[d.Key] = d
 			}
 		}
+		pairs = b.changedKeys(got, skip)
 	}
-	pairs = b.changedKeys(got, skip)
 	for _, key := range slices.Sorted(maps.Keys(pairs)) {
 		d, known := explained[key]
 		if !known {
@@ -211,13 +241,10 @@ func (b *Baseline) changedKeys(got Texts, skip map[string]bool) map[string][]pai
 		if key != "" && len(got[key]) != len(want) {
 			continue
 		}
-		if b.isHistory(key) && len(unmatched(b.rows(got[key]), b.rows(want), skip)) == 0 {
-			continue
-		}
 		if reordered[key] && len(unmatched(b.rows(got[key]), b.rows(want), b.unordered())) == 0 {
 			continue
 		}
-		if found := changed(b.final(key, got[key]), b.final(key, want), skip); len(found) > 0 {
+		if found := b.changes(key, got[key], skip); len(found) > 0 {
 			pairs[key] = found
 		}
 	}

@@ -1,0 +1,246 @@
+package try
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func init() {
+	maps.Copy(programs, map[string]func(context.Context) error{
+		"adds": bank("add", nil), "adds once": bank("once", nil), "refuses": bank("unique", nil), "counts attempts": bank("attempt", nil),
+		"swallows": bank("once", func(context.Context, *kgo.Client, *kgo.Record) error { return nil }),
+		"puts aside": bank("once", func(ctx context.Context, c *kgo.Client, order *kgo.Record) error {
+			value := []byte("cannot reach " + os.Getenv(bankVariable))
+			return c.ProduceSync(ctx, &kgo.Record{Topic: "failed", Key: order.Key, Value: value}).FirstErr()
+		}),
+		"unchecked": ignoresResults, "retries later": retriesLater, "outbox": outbox, "pays": pays, "accepts": accepts,
+		"timer": timer,
+	})
+}
+
+const (
+	bankVariable = "ONCELOG_TEST_BANK"
+	bankPassword = "s3cr3t/pw"
+)
+
+// eachOrder commits each order after its work.
+func eachOrder(ctx context.Context, work func(*kgo.Client, *kgo.Record) error, opts ...kgo.Opt) error {
+	c, err := client(append(opts, kgo.DisableAutoCommit(), kgo.AllowAutoTopicCreation(), kgo.ProducerLinger(0))...)
+	if err != nil {
+		return err
+	}
+	for {
+		for _, order := range c.PollFetches(ctx).Records() {
+			if err := work(c, order); err != nil {
+				return err
+			}
+			if err := c.CommitRecords(ctx, order); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// bank returns a program that sends each order to the server of startBank. If that fails, it calls failed, or else exits.
+func bank(command string, failed func(context.Context, *kgo.Client, *kgo.Record) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		fmt.Println("connecting to", os.Getenv(bankVariable))
+		return eachOrder(ctx, func(c *kgo.Client, order *kgo.Record) error {
+			var value struct{ Amount int }
+			if err := json.Unmarshal(order.Value, &value); err != nil {
+				return err
+			}
+			err := askBank(fmt.Sprintf("%s %s %d %d", command, order.Key, value.Amount, order.Offset))
+			if err != nil && failed != nil {
+				return failed(ctx, c, order)
+			}
+			return err
+		})
+	}
+}
+
+// askBank logs in, and sends a line.
+func askBank(line string) error {
+	to, err := url.Parse(os.Getenv(bankVariable))
+	if err != nil {
+		return err
+	}
+	conn, err := net.Dial("tcp", to.Host)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	password, _ := to.User.Password()
+	for _, line := range []string{password, line} {
+		fmt.Fprintln(conn, line)
+		if response, err := bufio.NewReader(conn).ReadString('\n'); err != nil || response != "OK\n" {
+			return errors.Join(err, fmt.Errorf("%q failed with password %s: %s", line, password, response))
+		}
+	}
+	return nil
+}
+
+// startBank starts a server that keeps balances in a file, and begins anew when that is removed. It sets bankVariable.
+func startBank(t *testing.T) (file string) {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	t.Setenv(bankVariable, fmt.Sprintf("bank://teller:%s@%s", url.QueryEscape(bankPassword), l.Addr()))
+	b := &bankServer{file: filepath.Join(t.TempDir(), "balances")}
+	go func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			go func() {
+				defer conn.Close()
+				for lines := bufio.NewScanner(conn); lines.Scan(); {
+					fmt.Fprintln(conn, b.apply(lines.Text()))
+				}
+			}()
+		}
+	}()
+	return b.file
+}
+
+type bankServer struct {
+	file string
+
+	mu                 sync.Mutex // guards the fields below
+	balances, attempts map[string]int
+	seen               map[string]bool
+}
+
+func (b *bankServer) apply(line string) string {
+	var command, key string
+	var amount, offset int
+	if n, _ := fmt.Sscan(line, &command, &key, &amount, &offset); n < 4 {
+		return "OK" // the login
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if _, err := os.Stat(b.file); err != nil {
+		b.balances, b.attempts = map[string]int{}, map[string]int{}
+		b.seen = map[string]bool{}
+	}
+	if b.seen[line] && command == "unique" {
+		return "error: duplicate key"
+	}
+	if !b.seen[line] || command == "add" {
+		b.balances[key] += amount
+	}
+	if command == "attempt" {
+		b.attempts[key]++
+	}
+	b.seen[line] = true
+	var rows []string
+	for _, key := range slices.Sorted(maps.Keys(b.balances)) {
+		rows = append(rows, fmt.Sprintf("%s|%d|%d\n", key, b.balances[key], b.attempts[key]))
+	}
+	if err := os.WriteFile(b.file, []byte(strings.Join(rows, "")), 0o600); err != nil {
+		return err.Error()
+	}
+	return "OK"
+}
+
+// ignoresResults never looks at the result of a write.
+func ignoresResults(ctx context.Context) error {
+	return eachOrder(ctx, func(c *kgo.Client, order *kgo.Record) error {
+		c.Produce(ctx, receipt(order), nil)
+		return c.Flush(ctx)
+	})
+}
+
+// timer prints each order, writes its receipt, and leaves the commit to its client.
+func timer(ctx context.Context) error {
+	c, err := client(kgo.AutoCommitInterval(time.Minute), kgo.AllowAutoTopicCreation())
+	for err == nil {
+		for _, order := range c.PollFetches(ctx).Records() {
+			fmt.Println("shipped", string(order.Key))
+			err = errors.Join(err, c.ProduceSync(ctx, receipt(order)).FirstErr())
+		}
+	}
+	return err
+}
+
+// retriesLater writes a receipt that failed once more, after the others.
+func retriesLater(ctx context.Context) error {
+	return eachOrder(ctx, func(c *kgo.Client, order *kgo.Record) error {
+		if c.ProduceSync(ctx, &kgo.Record{Topic: "receipts", Key: order.Key, Value: order.Value}).FirstErr() == nil {
+			return nil
+		}
+		return c.ProduceSync(ctx, &kgo.Record{Topic: "retry", Key: order.Key, Value: order.Value}).FirstErr()
+	}, kgo.ConsumeTopics("orders", "retry"))
+}
+
+// outbox sends five orders, and marks each with a directory "before" or "after" that.
+func outbox(ctx context.Context) error {
+	c, err := kgo.NewClient(withBrokers(nil)[0], kgo.AllowAutoTopicCreation())
+	for n := 1; n <= 5 && err == nil; n++ {
+		key := fmt.Sprint("order-", n)
+		if _, unmarked := os.Stat(key); unmarked == nil {
+			continue
+		}
+		if os.Args[3] == "before" {
+			err = os.Mkdir(key, 0o700)
+		}
+		if err = errors.Join(err, c.ProduceSync(ctx, &kgo.Record{Topic: "events", Key: []byte(key)}).FirstErr()); err == nil {
+			err = os.MkdirAll(key, 0o700)
+		}
+	}
+	return err
+}
+
+// pays calls a service once for each order, with the Idempotency-Key that its argument describes, and ignores the status.
+func pays(ctx context.Context) error {
+	calls := 0
+	return eachOrder(ctx, func(_ *kgo.Client, order *kgo.Record) error {
+		calls++
+		r, err := http.NewRequestWithContext(ctx, http.MethodPost, os.Getenv("PAY")+"/charges", strings.NewReader(string(order.Value)))
+		if err != nil {
+			return err
+		}
+		r.Header.Set("Idempotency-Key", map[string]string{
+			"order": string(order.Key), "process": fmt.Sprint(os.Getpid(), "-", calls), "counter": fmt.Sprint(calls), "constant": "key",
+		}[os.Args[3]])
+		response, err := http.DefaultClient.Do(r)
+		if err != nil {
+			return err
+		}
+		return response.Body.Close()
+	})
+}
+
+// accepts takes orders by HTTP, and responds "early" or after the broker has acknowledged them.
+func accepts(ctx context.Context) error {
+	c, err := kgo.NewClient(withBrokers(nil)[0], kgo.AllowAutoTopicCreation(), kgo.ProducerLinger(0))
+	if err != nil {
+		return err
+	}
+	return http.ListenAndServe("127.0.0.1:"+os.Getenv("PORT"), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		value, err := io.ReadAll(r.Body)
+		order := &kgo.Record{Topic: "accepted", Value: value}
+		if os.Args[3] == "early" {
+			c.Produce(ctx, order, nil)
+		} else if errors.Join(err, c.ProduceSync(ctx, order).FirstErr()) != nil {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	}))
+}

@@ -1,0 +1,259 @@
+package try
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/broker/registry/schema"
+	"github.com/oncelog/oncelog/broker/registry/serde"
+)
+
+// tryThese is Do with the given failures, and six records unless the options have others.
+func tryThese(t *testing.T, o Options, failures ...Failure) (*Result, Store) {
+	t.Helper()
+	o.Store = Store{t.TempDir()}
+	o.Settings.Records, o.Settings.Runs = 6, len(failures)
+	if err := o.resolve(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	s := open(o, "try")
+	defer s.guard.close()
+	if err := s.learn(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	planned := choose(&s.result.Learned, &Settings{Inputs: o.Settings.Inputs, Post: o.Settings.Post, Runs: 1000})
+	for _, f := range failures {
+		if !slices.Contains(planned, f) {
+			t.Errorf("a try would not choose this: %s", f)
+		}
+	}
+	if err := errors.Join(s.tryAll(t.Context(), append([]Failure{{Act: Nothing}}, failures...)), o.Store.save(s.result)); err != nil {
+		tell(t, s.result)
+		t.Fatal(err)
+	}
+	return s.result, o.Store
+}
+
+// says checks that the verdict has some texts.
+func says(t *testing.T, r *Result, want ...string) {
+	t.Helper()
+	var text strings.Builder
+	r.Write(&text)
+	for _, part := range want {
+		if !strings.Contains(text.String(), part) {
+			t.Errorf("the verdict does not say %q", part)
+			tell(t, r)
+		}
+	}
+}
+
+func bankSettings(t *testing.T, program, file string) Settings {
+	s := settingsOf(t, program)
+	s.Partitions = 1
+	s.Uses = []string{bankVariable}
+	s.Before = fmt.Sprintf("rm -f %s # %s, %s", file, os.Getenv(bankVariable), bankPassword)
+	s.Effects, s.EffectsNames = []string{"file:" + file}, []string{"balances"}
+	return s
+}
+
+// The programs share a server and its variable, so they run one after the other.
+func TestProgramsWithADatabase(t *testing.T) {
+	file := startBank(t)
+	for _, c := range []struct {
+		program, word string
+		act           Act
+		passes        Guarantee // the best that --expect accepts
+		want          []string
+	}{
+		{"adds", "ADD", KillApplied, AtLeastOnce, []string{"AT LEAST ONCE", "order-1 is 200 in balances, but 100 without a failure"}},
+		{"adds once", "ONCE", "lose-answer", EffectivelyOnce, []string{"EFFECTIVELY ONCE"}},
+		{"swallows", "ONCE", "lose-request", AtMostOnce, []string{"order-1 is missing", "went on with the next record"}},
+		{"puts aside", "ONCE", "down", EffectivelyOnce, []string{"Put aside: in 1 run, a record went to failed"}},
+		{"counts attempts", "ATTEMPT", KillApplied, AtLeastOnce, []string{"DIFFERS", "It is: order-1|100|2", "order-1|100|1", "--ignore '^"}},
+		{"refuses", "UNIQUE", KillApplied, "", []string{"STOPS", "stops at order-1, which it had processed", "duplicate key", "***"}},
+	} {
+		t.Run(c.program, func(t *testing.T) {
+			f := Failure{Act: c.act, Step: Step{API: apiRequest, Service: bankVariable, Word: c.word, Nth: 1}}
+			r, store := tryThese(t, Options{Settings: bankSettings(t, c.program, file)}, f)
+			says(t, r, c.want...)
+			if why := r.Fails(c.passes); c.passes != "" && why != "" {
+				t.Errorf("--expect %s fails: %s", c.passes, why)
+			}
+			if c.passes != EffectivelyOnce && r.Fails(EffectivelyOnce) == "" || c.passes == "" && r.Fails(AtMostOnce) == "" {
+				t.Error("--expect passes")
+			}
+			checkReports(t, store)
+		})
+	}
+}
+
+// checkReports repeats run 2 of the stored try, writes its pages, and looks for the password in all files.
+func checkReports(t *testing.T, store Store) {
+	t.Helper()
+	r, err := store.Load("try")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var reports bytes.Buffer
+	story := func(n int) ([]Line, error) { return store.Story(r.Try, n) }
+	err = errors.Join(r.HTML(&reports, story), r.JUnit(&reports, EffectivelyOnce))
+	if err := errors.Join(err, os.WriteFile(filepath.Join(store.Dir, "reports"), reports.Bytes(), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if was := &r.Tried[1]; was.Outcome == Broken {
+		again, err := Again(t.Context(), Options{Store: store}, r, was.N)
+		if _, failed := store.WritePage(r, was.N, nil); err != nil || failed != nil || !again.repeats(was) {
+			t.Errorf("again: %s, %v; the page: %v", again.Result(), err, failed)
+		}
+		if !strings.Contains(reports.String(), "<failure") {
+			t.Error("JUnit has no failure")
+		}
+	}
+	err = filepath.WalkDir(store.Dir, func(name string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		text, err := os.ReadFile(name)
+		if packed, notPacked := gzip.NewReader(bytes.NewReader(text)); notPacked == nil {
+			text, err = io.ReadAll(packed)
+		}
+		if bytes.Contains(text, []byte(bankPassword)) || bytes.Contains(text, []byte(url.QueryEscape(bankPassword))) {
+			t.Errorf("%s has the password", name)
+		}
+		return err
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+func TestWhatWasNotCheckedIsSaid(t *testing.T) {
+	file := startBank(t)
+	s := bankSettings(t, "adds once", file)
+	s.Uses, s.Outputs = nil, []string{"unused"}
+	s.Before = "rm -f " + file
+	r, _ := tryThese(t, Options{Settings: s}, Failure{Act: KillBefore, Step: Step{API: "OffsetCommit", Topic: "orders", Nth: 1}})
+	says(t, r, "Not checked: The program's database did not fail", "--uses", "Nothing was written to unused")
+	if len(r.Effects) != 1 || r.Fails(EffectivelyOnce) != "" {
+		t.Errorf("effects %+v: %s", r.Effects, r.Fails(EffectivelyOnce))
+	}
+}
+
+func TestTriesThatWouldShowNothing(t *testing.T) {
+	file := startBank(t)
+	bypassed := bankSettings(t, "after", file)
+	bypassed.Effects, bypassed.EffectsNames = nil, nil
+	seeded := bankSettings(t, "after", file)
+	seeded.Before = "echo 'order-1|5' > " + file
+	constant := settingsOf(t, "pays")
+	constant.Program, constant.Calls = append(constant.Program, "constant"), []string{"PAY"}
+	for want, s := range map[string]Settings{
+		"did not connect to the address in " + bankVariable: bypassed,
+		"changed nothing in balances":                       seeded,
+		"the same Idempotency-Key to PAY for different":     constant,
+	} {
+		if _, err := Do(t.Context(), Options{Store: Store{t.TempDir()}, Settings: s}); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("the try ended with %v, want %q", err, want)
+		}
+	}
+}
+
+// In each of these runs a record is lost or duplicated, unless the cause is "".
+func TestCausesOutsideKafka(t *testing.T) {
+	t.Parallel()
+	call, post := Step{API: apiCall, Service: "PAY", Word: "POST", Nth: 1}, Step{API: apiPost, Service: postService, Word: "POST", Nth: 1}
+	produce := func(topic string) Step { return Step{API: "Produce", Topic: topic, Nth: 1} }
+	last := call
+	last.Nth = 6
+	for _, c := range []struct {
+		program, argument string
+		act               Act
+		step              Step
+		cause             string
+	}{
+		{"pays", "order", KillApplied, call, ""},
+		{"pays", "order", "unavailable", call, "ignores-service-error"},
+		{"pays", "none", "lose-answer", call, "no-idempotency-key"},
+		{"pays", "process", KillApplied, call, "key-changed-after-restart"},
+		{"pays", "counter", KillBefore, last, "key-reused"},
+		{"unchecked", "", "reject", produce("receipts"), "gives-up"},
+		{"after", "", "reject", produce("receipts"), ""},
+		{"outbox", "before", KillBefore, produce("events"), "marked-before-send"},
+		{"outbox", "after", KillApplied, produce("events"), "marked-after-send"},
+		{"outbox", "after", "reject", produce("events"), ""},
+		{"accepts", "early", "kill-unconfirmed", produce("accepted"), "responds-before-stored"},
+		{"accepts", "late", "lose-answer", post, "request-repeated"},
+		{"accepts", "late", "kill-accepted", post, "request-repeated or nothing"},
+	} {
+		t.Run(fmt.Sprint(c.program, " ", c.argument, " ", c.act), func(t *testing.T) {
+			t.Parallel()
+			s := settingsOf(t, c.program)
+			s.Program, s.Partitions = append(s.Program, c.argument), 1
+			switch c.program {
+			case "pays":
+				s.Calls = []string{"PAY"}
+			case "outbox":
+				s.Inputs, s.OwnFolder = nil, true
+			case "accepts":
+				s.Inputs, s.Post = nil, "http://127.0.0.1:{port}/orders"
+			}
+			r, _ := tryThese(t, Options{Settings: s}, Failure{Act: c.act, Step: c.step})
+			e := r.Effects[0]
+			harmless := e.Guarantee == EffectivelyOnce && (c.cause == "" || strings.HasSuffix(c.cause, "or nothing"))
+			if !harmless && (e.Cause == "" || e.Cause != strings.TrimSuffix(c.cause, " or nothing")) {
+				t.Errorf("%s because of %q, want %q", e.Guarantee, e.Cause, c.cause)
+				tell(t, r)
+			}
+		})
+	}
+}
+
+// No request and no kill at a random time comes between the work of this program and its commit.
+func TestAProgramThatCommitsByATimerIsKilledBeforeThat(t *testing.T) {
+	t.Parallel()
+	s := settingsOf(t, "timer")
+	s.Effects = []string{"stdout"}
+	r, _ := tryThese(t, Options{Settings: s}, Failure{Act: "kill-uncommitted", Step: Step{API: "Fetch", Topic: "orders", Nth: 1}})
+	says(t, r, "AT LEAST ONCE", "Not checked: The lines of stdout were only counted", "also writes to the topic receipts")
+}
+
+func TestAProducerThatDoesNotRememberIsNotKilled(t *testing.T) {
+	t.Parallel()
+	s := settingsOf(t, "producer")
+	s.Inputs = nil
+	r, _ := tryThese(t, Options{Settings: s}, Failure{Act: "lose-answer", Step: Step{API: "Produce", Topic: "orders", Nth: 1}})
+	says(t, r, "Not checked: The program was not killed")
+}
+
+// The input has a schema, so the output is decoded, too.
+func TestAnotherOrderIsALineOfItsOwn(t *testing.T) {
+	t.Parallel()
+	o := Options{Settings: settingsOf(t, "retries later")}
+	o.Settings.Schema, o.Settings.Topics = "order.avsc", map[string]int32{"retry": 1}
+	o.Encoder = func(ctx context.Context, c *serde.Client, topic string) (func([]byte) ([]byte, error), error) {
+		const text = `{"type":"record","name":"Order","fields":[{"name":"amount","type":"int"}]}`
+		id, err := c.Register(ctx, topic+"-value", schema.Avro, text)
+		return func(value []byte) ([]byte, error) { return c.Encode(ctx, serde.Place{Topic: topic}, id, value) }, err
+	}
+	for _, amount := range []int{30, 10, 70} {
+		o.Input = append(o.Input, &kgo.Record{Key: []byte("account-1"), Value: fmt.Appendf(nil, `{"amount":%d}`, amount)})
+	}
+	r, _ := tryThese(t, o, Failure{Act: "reject", Step: Step{API: "Produce", Topic: "receipts", Nth: 1}})
+	says(t, r, "EFFECTIVELY ONCE", "Order: in 1 run, the results of a key came in another order, such as those of account-1 in run 2")
+	if got := r.Learned.Yields[0].Values["account-1"]; len(got) != 3 || got[0] != `{"amount":30}` {
+		t.Errorf("the results are %q", got)
+	}
+}
