@@ -135,6 +135,9 @@ func (x *exchange) end(answered bool, status string) {
 	if !l.emptyPoll {
 		t.busy = time.Now()
 	}
+	if l.API == apiPost && l.OK() {
+		t.accepting = l.Program
+	}
 	t.progress.note(l)
 	t.showLocked(l)
 }

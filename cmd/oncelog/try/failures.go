@@ -245,12 +245,14 @@ var kinds = []kind{
 		applies:  staysInGroup,
 		perform:  (*trial).rebalanceAmidInput,
 	},
-	{ // An instance that its group has replaced can write nothing more.
-		act:     "zombie",
-		what:    "paused at %s until a second instance had taken over",
-		rank:    1,
-		rule:    "hold",
-		turns:   map[string]int{"OffsetCommit": 1, "ShareAcknowledge": 2, "EndTxn": 3, "Produce": 6, "TxnOffsetCommit": 0},
+	{ // An instance that its group has replaced can write nothing more. At a service, a check before the write is not enough.
+		act:  "zombie",
+		what: "paused at %s until a second instance had taken over",
+		rank: 1,
+		rule: "hold",
+		turns: map[string]int{
+			"OffsetCommit": 1, "ShareAcknowledge": 2, "EndTxn": 3, "Produce": 6, "TxnOffsetCommit": 0, apiRequest: 2, apiCall: 3,
+		},
 		slow:    true,
 		second:  true,
 		applies: func(step *Step, l *Learned, s *Settings) bool { return canPause && staysInGroup(step, l, s) },

@@ -228,5 +228,5 @@ const fewestRuns = 5
 // hasTooFewRuns says that the budget was over before the runs could tell anything. One that shows a fault is enough.
 func (r *Result) hasTooFewRuns() bool {
 	harmless := !slices.ContainsFunc(r.Effects, func(e Effect) bool { return e.Lost+e.Doubled+e.Stops+e.Differs > 0 })
-	return harmless && r.Runs < fewestRuns && r.Untried > 0 && r.Settings.Runs == 0
+	return harmless && r.Runs < fewestRuns && r.Untried > 0 && (r.Settings.Runs == 0 || r.cutShort)
 }

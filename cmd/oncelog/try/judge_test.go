@@ -142,10 +142,11 @@ func TestFewRunsNameNoGuarantee(t *testing.T) {
 		"the time was over":         {30, 0, []Run{judged(1, Kept, 0, 0)}, true},
 		"all were tried":            {1, 0, []Run{judged(1, Kept, 0, 0)}, false},
 		"the user wants no more":    {30, 1, []Run{judged(1, Kept, 0, 0)}, false},
+		"the user wanted more":      {30, 20, []Run{judged(1, Kept, 0, 0)}, true},
 		"one run shows a fault":     {30, 0, []Run{judged(1, Broken, 1, 0)}, false},
 		"enough are without faults": {30, 0, slices.Repeat([]Run{judged(1, Kept, 0, 0)}, fewestRuns), false},
 	} {
-		r := &Result{Planned: c.planned, Tried: c.runs, Settings: Settings{Runs: c.limit}}
+		r := &Result{Planned: c.planned, Tried: c.runs, Settings: Settings{Runs: c.limit}, cutShort: len(c.runs) < c.limit}
 		r.Effects, r.Runs = judge(oneReceipt, r.Tried)
 		r.leaveOpen()
 		if got := r.hasTooFewRuns(); got != c.want {

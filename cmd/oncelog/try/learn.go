@@ -221,7 +221,7 @@ func (t *trial) remembers(ctx context.Context, l *Learned) (bool, error) {
 	defer traffic.forgetLinesAfter(t.starts)
 	defer func() { t.phase = phase }()
 	writes := traffic.watch(func(l *Line) bool { return l.API == "Produce" })
-	t.phase, t.startup = probing, l.startupLimit(t.settings)
+	t.phase, t.startup = probing, 2*l.startupLimit(t.settings)
 	if _, err := t.start(); err != nil {
 		return false, err
 	}
@@ -236,6 +236,7 @@ func (t *trial) remembers(ctx context.Context, l *Learned) (bool, error) {
 	case waited != nil:
 		return false, waited
 	}
+	l.ConnectsLate = !traffic.connected(t.starts)
 	yields, err := t.yields(ctx)
 	return err == nil && len(compare(l.Yields, yields)) == 0, err
 }

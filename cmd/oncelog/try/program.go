@@ -92,10 +92,10 @@ func (t *trial) stop(ctx context.Context) (killed bool, err error) {
 }
 
 // connected says that each program has reached the brokers. Some take long to start. Some without --input
-// connect only when they have a record to send: they count as connected after their startup time.
+// connect only when they have a record to send: after a restart, they count as connected when their startup time is over.
 func (t *trial) connected() bool {
 	return !slices.ContainsFunc(t.programs, func(p *program) bool {
-		silent := t.startup > 0 && time.Since(p.began) > t.startup || t.learned == nil && t.poster != nil && t.posted()
+		silent := t.startup > 0 && p.number > 1 && time.Since(p.began) > t.startup
 		return !p.paused && !silent && !t.cluster.traffic.connected(p.number)
 	})
 }

@@ -28,7 +28,8 @@ type Result struct {
 
 	BadRecords *BadRecords `json:"bad_records,omitempty"` // the run after these; nil: it was not asked for
 
-	outOfTime bool // Budget has kept runs from beginning
+	cutShort  bool // Budget or an interruption has kept runs from ending
+	outOfTime bool // it was Budget
 }
 
 // A Guarantee is what a program does with each input record, whatever fails.
@@ -108,9 +109,10 @@ type Learned struct {
 	Kinds          map[string]int `json:"kinds,omitempty"`  // requests by API
 	Unacknowledged []string       `json:"silent,omitempty"` // topics that it writes to with acks=0, so no answer comes
 
-	Remembers    bool           `json:"remembers,omitempty"` // a producer writes nothing again when it is restarted
-	Startup      float64        `json:"startup,omitempty"`   // seconds from its start to its first Produce, or else its first request
-	Sent         map[string]int `json:"sent,omitempty"`      // how many records with each key a producer wrote
+	Remembers    bool           `json:"remembers,omitempty"`     // a producer writes nothing again when it is restarted
+	ConnectsLate bool           `json:"connects_late,omitempty"` // it then does not even connect
+	Startup      float64        `json:"startup,omitempty"`       // seconds from its start to its first Produce, or else its first request
+	Sent         map[string]int `json:"sent,omitempty"`          // how many records with each key a producer wrote
 	ServiceSteps []ServiceStep  `json:"service_steps,omitempty"`
 	Encrypted    []string       `json:"encrypted,omitempty"` // services to which it connects with TLS
 

@@ -40,7 +40,8 @@ func (s *session) tryAll(ctx context.Context, failures []Failure) error {
 		return err
 	}
 	s.result.Tried = listed(failures, runs)
-	s.result.outOfTime = err == nil && slices.Contains(runs, nil)
+	s.result.cutShort = slices.Contains(runs, nil)
+	s.result.outOfTime = s.result.cutShort && err == nil
 	s.result.Single = s.single.Load()
 	s.result.Planned = planned(&s.result.Learned, &s.result.Settings)
 	return errors.Join(s.conclude(), context.Cause(ctx))
@@ -133,8 +134,15 @@ func (s *session) atOnce() int {
 	if (s.Settings.Before != "" || outside) && !s.Settings.OwnFolder || len(s.Settings.Uses) > 0 || port {
 		return 1 // they share a database, a file or a port
 	}
-	return s.result.Learned.fit(runtime.GOMAXPROCS(0), s.Settings.limit(&s.result.Learned))
+	size := 1
+	for _, r := range s.Input {
+		size += (len(r.Key) + len(r.Value)) * max(len(s.Settings.Inputs), 1)
+	}
+	return min(s.result.Learned.fit(runtime.GOMAXPROCS(0), s.Settings.limit(&s.result.Learned)), max(maxInputAtOnce/size, 1))
 }
+
+// maxInputAtOnce bounds the bytes of input of the runs that go on at once. Their brokers keep it in memory, and the output too.
+const maxInputAtOnce = 32 << 20
 
 // fairShare is how much of a processor a program gets at least, however busy the machine is.
 const fairShare = 0.1

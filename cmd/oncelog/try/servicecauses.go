@@ -36,9 +36,13 @@ var serviceMistakes = map[string]mistake{
 		"The response to a request was lost after the service had applied it, and the program did the work again.",
 		"Make the work idempotent: store the record's id under a unique key in the same transaction, and skip the record if it is there.", 0,
 	},
+	"check-then-write": {
+		"Two instances worked on the record at the same time, and the first one had checked for a duplicate before the second one wrote.",
+		"Let the database decide: a unique key, a locked row or a conditional update, in the same transaction as the result.", 0,
+	},
 	"marked-before-send": {
 		"The program marks a record as sent before the broker has acknowledged it.",
-		"Mark it after the acknowledgement: then records can be sent twice, but none is lost. If it sends them later, use a longer --quiet.", 0,
+		"Mark it after the acknowledgement: then records can be sent twice, but none is lost.", 0,
 	},
 	"marked-after-send": {
 		"The program sends a record and marks it as sent in two steps, so it sends the record again after a restart.",
@@ -98,10 +102,18 @@ func (e *evidence) doubledOutside(key, effect string) string {
 		return "request-repeated"
 	case (e.remembers || e.posted) && (e.wasInterrupted() || e.serviceFailed()):
 		return "marked-after-send"
+	case e.checkedBeforePause():
+		return "check-then-write"
 	case lostResponse && e.deliveries(key) <= e.usualDeliveries(key):
 		return "retry-not-idempotent"
 	}
 	return ""
+}
+
+// checkedBeforePause reports whether the program was paused at a write to a service, after it had read there.
+func (e *evidence) checkedBeforePause() bool {
+	held := slices.IndexFunc(e.story, func(l Line) bool { return l.API == apiRequest && l.Act == fault.Hold })
+	return held >= 0 && slices.ContainsFunc(e.story[:held], func(l Line) bool { return l.Record != "" && l.serviceStep().onlyReads() })
 }
 
 // keyMistake returns what was wrong with the Idempotency-Key of the calls for one record; "" if there were none.

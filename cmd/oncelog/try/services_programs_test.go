@@ -31,7 +31,7 @@ func init() {
 			return c.ProduceSync(ctx, &kgo.Record{Topic: "failed", Key: order.Key, Value: value}).FirstErr()
 		}),
 		"unchecked": ignoresResults, "retries later": retriesLater, "outbox": outbox, "pays": pays, "accepts": accepts,
-		"timer": timer,
+		"timer": timer, "checks first": checksFirst,
 	})
 }
 
@@ -74,6 +74,16 @@ func bank(command string, failed func(context.Context, *kgo.Client, *kgo.Record)
 			return err
 		})
 	}
+}
+
+// checksFirst asks whether the bank has an order, and adds it if not.
+func checksFirst(ctx context.Context) error {
+	return eachOrder(ctx, func(_ *kgo.Client, order *kgo.Record) error {
+		if askBank(fmt.Sprintf("exists %s 0 0", order.Key)) != nil {
+			return nil
+		}
+		return askBank(fmt.Sprintf("add %s 5 0", order.Key))
+	})
 }
 
 // askBank logs in, and sends a line.
@@ -140,8 +150,11 @@ func (b *bankServer) apply(line string) string {
 		b.balances, b.attempts = map[string]int{}, map[string]int{}
 		b.seen = map[string]bool{}
 	}
-	if b.seen[line] && command == "unique" {
+	switch {
+	case command == "unique" && b.seen[line], command == "exists" && b.balances[key] > 0:
 		return "error: duplicate key"
+	case command == "exists":
+		return "OK"
 	}
 	if !b.seen[line] || command == "add" {
 		b.balances[key] += amount

@@ -80,6 +80,7 @@ func TestProgramsWithADatabase(t *testing.T) {
 	}{
 		{"adds", "ADD", KillApplied, AtLeastOnce, []string{"AT LEAST ONCE", "order-1 is 200 in balances, but 100 without a failure"}},
 		{"adds once", "ONCE", "lose-answer", EffectivelyOnce, []string{"EFFECTIVELY ONCE"}},
+		{"checks first", "ADD", "zombie", AtLeastOnce, []string{"order-1 is 10 in balances", "had checked for a duplicate"}},
 		{"swallows", "ONCE", "lose-request", AtMostOnce, []string{"order-1 is missing", "went on with the next record"}},
 		{"puts aside", "ONCE", "down", EffectivelyOnce, []string{"Put aside: in 1 run, a record went to failed"}},
 		{"counts attempts", "ATTEMPT", KillApplied, AtLeastOnce, []string{"DIFFERS", "It is: order-1|100|2", "order-1|100|1", "--ignore '^"}},

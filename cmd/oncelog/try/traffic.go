@@ -45,6 +45,7 @@ type traffic struct {
 	// Of requests outside Kafka.
 	working      bool           // the programs have got input, or need none
 	exchanges    map[*Line]bool // work that has no response yet
+	accepting    int            // the newest program that has accepted a POST
 	lastExchange time.Time
 	contacted    map[string]bool // services
 	encrypted    []string        // services
@@ -277,11 +278,11 @@ func (t *traffic) staleMembers() (all []member) {
 	return all
 }
 
-// connected says that a program has said anything.
+// connected says that a program has said anything to the brokers, or has accepted a POST.
 func (t *traffic) connected(program int) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.instances[program] != nil
+	return t.instances[program] != nil || t.accepting == program
 }
 
 // quiet is for how long the programs have only polled. It is 0 while one waits for the

@@ -1,6 +1,7 @@
 package try
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,18 +41,19 @@ type trial struct {
 	withheld  int              // how many records at the end of the input are not written yet
 	byKey     map[string][]int // the cache of inputsOf
 
-	began    time.Time
-	phase    phase
-	cluster  *cluster
-	printed  printed
-	programs []*program // those that run, or have ended by themselves
-	starts   int
-	restarts int           // of programs that ended by themselves
-	used     time.Duration // of processors
-	held     heldRequests
-	calls    callLog
-	poster   *poster // nil without --post
-	port     int     // that stands for {port}
+	began      time.Time
+	phase      phase
+	pollsSince time.Time // in the phase unwritten
+	cluster    *cluster
+	printed    printed
+	programs   []*program // those that run, or have ended by themselves
+	starts     int
+	restarts   int           // of programs that ended by themselves
+	used       time.Duration // of processors
+	held       heldRequests
+	calls      callLog
+	poster     *poster // nil without --post
+	port       int     // that stands for {port}
 
 	recovering  bool // the failure has ended, and the program must make progress
 	fruitless   int  // exits in a row without progress
@@ -182,6 +184,9 @@ func (t *trial) wait(ctx context.Context, until <-chan struct{}) (reached bool, 
 func (t *trial) look(ctx context.Context, toCome bool) (over bool, err error) {
 	traffic := t.cluster.traffic
 	if t.phase == unwritten && traffic.polls(t.settings.Inputs, t.settings.Partitions) {
+		t.pollsSince = cmp.Or(t.pollsSince, time.Now())
+	}
+	if t.phase == unwritten && !t.pollsSince.IsZero() && time.Since(t.pollsSince) > t.settings.Quiet/3 { // it may have more consumers
 		t.phase = working
 		if err := t.feed(ctx); err != nil {
 			return false, err

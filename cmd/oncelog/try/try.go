@@ -163,7 +163,7 @@ func (s *session) laterTrial(dir string) *trial {
 	if t.learned.StartsAtEnd {
 		t.phase = unwritten
 	}
-	if len(t.settings.Inputs) == 0 && t.canRestart() {
+	if t.settings.Post != "" || t.learned.ConnectsLate {
 		t.startup = t.learned.startupLimit(t.settings)
 	}
 	return t

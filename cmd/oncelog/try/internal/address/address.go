@@ -38,6 +38,9 @@ var defaultPorts = map[string]string{
 	"http": "80", "https": "443",
 }
 
+// withoutUsers are the default ports of the servers whose URLs may have a password or a token alone.
+var withoutUsers = []string{defaultPorts["redis"], defaultPorts["nats"]}
+
 var (
 	urlScheme = lazy.Regexp(`^([A-Za-z][\w+.:-]*)://`)
 	oracle    = lazy.Regexp(`^(jdbc:oracle:\w+:(?:[^/@]*/(.*))?@(?://)?)([\w.-]+(?::\d+)?)(.*)$`)
@@ -113,9 +116,14 @@ func (v *Value) parseURL(scheme, rest string) error {
 	start, end := serverIn(rest)
 	if _, password, found := strings.Cut(rest[:max(start-1, 0)], ":"); found {
 		v.addPassword(password)
+	} else if slices.Contains(withoutUsers, port) {
+		v.addPassword(rest[:max(start-1, 0)])
 	}
 	before, after := scheme+"://"+rest[:start], rest[end:]
 	options := findOptions(after, queryOption())
+	if !strings.Contains(after, "?") {
+		options = findOptions(after, semicolonOption())
+	}
 	v.addPasswords(options)
 	if start == end {
 		return v.setOptions(before, after, options, "&", port)
@@ -129,8 +137,10 @@ func serverIn(rest string) (start, end int) {
 	endFrom := func(start int) int { return start + strings.IndexAny(rest[start:]+"/", "/?;#") }
 	end = endFrom(0)
 	start = strings.LastIndex(rest[:end], "@") + 1
-	if server := rest[start:end]; strings.Contains(server, ":") && !hostPort().MatchString(server) && strings.Contains(rest[end:], "@") {
-		start = strings.LastIndex(rest, "@") + 1 // the password contains a separator
+	at := strings.LastIndex(rest, "@")
+	if server := rest[start:end]; at > end && strings.Contains(server, ":") &&
+		(!hostPort().MatchString(server) || start == 0 && !strings.Contains(rest[end:at], "=")) {
+		start = at + 1 // the password contains a separator
 		end = endFrom(start)
 	}
 	return start, end

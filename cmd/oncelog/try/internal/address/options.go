@@ -15,10 +15,11 @@ type option struct {
 }
 
 var (
-	queryOption     = lazy.Regexp(`[?&;](\w+)=([^&;]*)`)
-	spaceOption     = lazy.Regexp(`(\w+)\s*=\s*('(?:[^'\\]|\\.)*'|\S*)`)
+	queryOption     = lazy.Regexp(`[?&](\w+)=([^&]*)`)
+	spaceOption     = lazy.Regexp(`(\w+)\s*=\s*('(?:[^'\\]|\\.)*'|(?:\\.|\S)*)`)
 	semicolonOption = lazy.Regexp(`(\w[\w ]*?)\s*=\s*("[^"]*"|'[^']*'|[^;]*)`)
 	hasSemicolons   = lazy.Regexp(`^\w[\w ]*=[^;=]*;`)
+	secretNames     = lazy.Regexp(`(?:password|passwd|pwd|token|secret|api_?key)$`)
 	escaped         = lazy.Regexp(`\\(.)`)
 )
 
@@ -57,7 +58,7 @@ func (v *Value) parseKeywords(text string) error {
 
 func (v *Value) addPasswords(options []option) {
 	for _, o := range options {
-		if strings.HasSuffix(o.name, "password") || o.name == "pwd" {
+		if secretNames().MatchString(o.name) {
 			v.addPassword(unquoted(o.value))
 			v.addPassword(escaped().ReplaceAllString(unquoted(o.value), "$1"))
 		}

@@ -2,6 +2,7 @@ package relay
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strings"
 
@@ -40,9 +41,15 @@ func (n *namer) name(data []byte) Step {
 	if n.encrypted {
 		return Step{Encrypted: true}
 	}
-	word := commandIn(data[:min(len(data), maxSearched)])
-	if slices.Contains(logins, word) {
+	word, end := commandIn(data[:min(len(data), maxSearched)])
+	switch {
+	case slices.Contains(logins, word):
 		return Step{}
+	case word == "BEGIN": // JDBC sends it together with the first statement
+		next, _ := commandIn(data[end:min(len(data), end+maxSearched)])
+		word = cmp.Or(next, word)
+	case word == "EVALSHA": // a client sends EVAL only as long as the server does not have the script
+		word = "EVAL"
 	}
 	step := Step{Word: word, Record: n.config.Record(data)}
 	n.loggedIn = n.loggedIn || step.Record != ""
@@ -57,9 +64,9 @@ func (n *namer) name(data []byte) Step {
 	return step
 }
 
-// commandIn returns the first word of commands or logins that stands alone in data, or "". The last byte of a length
-// may come directly before it.
-func commandIn(data []byte) string {
+// commandIn returns the first word of commands or logins that stands alone in data, or "", and where it ends. The last
+// byte of a length may come directly before it.
+func commandIn(data []byte) (word string, end int) {
 	separates := func(at int) bool { return at < 0 || at >= len(data) || data[at] <= ' ' }
 	for _, at := range letters().FindAllIndex(data, -1) {
 		start, end := at[0], at[1]
@@ -70,10 +77,10 @@ func commandIn(data []byte) string {
 		known := func(word string) bool { return slices.Contains(commands, word) || slices.Contains(logins, word) }
 		switch {
 		case known(word) && (separates(start-1) || separates(start-2)):
-			return word
+			return word, end
 		case known(word[1:]) && start > 0 && data[start-1] < ' ':
-			return word[1:]
+			return word[1:], end
 		}
 	}
-	return ""
+	return "", 0
 }

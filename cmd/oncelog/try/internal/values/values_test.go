@@ -86,7 +86,8 @@ func TestCompare(t *testing.T) {
 func TestRandomBalances(t *testing.T) {
 	random := rand.New(rand.NewPCG(testseed.Get(t), 1))
 	for range 300 {
-		inputs, usual, got := Texts{}, Texts{}, Texts{}
+		inputs := Texts{}
+		usual, got := Texts{}, Texts{}
 		balances := make([]int, 1+random.IntN(6))
 		hit, want := random.IntN(len(balances)), []Kind{Doubled, Lost}[random.IntN(2)]
 		for i := range balances {
