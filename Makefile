@@ -126,7 +126,7 @@ pages: build site ## open the web pages in headless Chromium; check errors, link
 try: build ## check what oncelog try says about programs in Go, Python, JavaScript and Java
 	tools/try/run.sh -seeds 3 $(if $(ONLY),-run TestSamples/$(ONLY)) $(if $(AGAIN),-again $(AGAIN))
 
-# It judges what has no verdict yet, three times each, for one or two minutes. AGAIN=kafkajs,faust judges these anew.
+# It judges what has no verdict yet, for one or two minutes each. AGAIN=kafkajs,aiokafka judges these anew, AGAIN=all every one.
 frameworks: build ## have oncelog try judge the programs of examples/frameworks, and write docs/frameworks.md
 	cd tools && $(GO) run ./frameworks -again "$(AGAIN)"
 

@@ -28,6 +28,7 @@ type framework struct {
 	Flags      []string `json:"flags,omitempty"` // more of them for oncelog try
 
 	Verdicts []verdict `json:"-"` // verdicts.json
+	earlier  []verdict // before it was judged anew
 	dir      string
 	built    string // the folder with the built programs; "": they are not built yet
 	Folder   string `json:"-"` // its name
@@ -43,6 +44,8 @@ type verdict struct {
 	Seconds int    `json:"seconds"`
 	Lost    string `json:"lost,omitempty"`    // the failure that lost records
 	Doubled string `json:"doubled,omitempty"` // the failure that doubled some
+	Stops   string `json:"stops,omitempty"`   // the failure after which the program made no progress
+	Differs string `json:"differs,omitempty"` // the failure that changed a value
 }
 
 func readFrameworks(root string) ([]*framework, error) {

@@ -26,11 +26,19 @@ func TestOneBadSeedDecides(t *testing.T) {
 		{Program: "default", Runs: 21, Lost: "b", Doubled: "c"},
 		{Program: "safe", Runs: 22},
 	}}
-	if got, want := f.together("default"), (judged{"none", "b", "a", 2, 41}); got != want {
+	if got, want := f.together("default"), (judged{"none", verdict{Lost: "b", Doubled: "a"}, 2, 41}); got != want {
 		t.Errorf("by default: %+v, want %+v", got, want)
 	}
-	if got, want := f.together("safe"), (judged{"effectively once", "", "", 1, 22}); got != want {
+	if got, want := f.together("safe"), (judged{"effectively once", verdict{}, 1, 22}); got != want {
 		t.Errorf("with the change: %+v, want %+v", got, want)
+	}
+}
+
+func TestAProgramThatStopsHasChanged(t *testing.T) {
+	stops, err := readVerdict([]byte(`{"effects":[{"name":"receipts","stops_run":1}],"tried":[{"what":"first"}]}`))
+	f := framework{Verdicts: []verdict{stops}, earlier: []verdict{{}}}
+	if got := f.together(""); err != nil || got.Guarantee != "stops" || got.Takes() != "stops: first" || !f.changed("") {
+		t.Errorf("%+v, %v; changed: %t", got, err, f.changed(""))
 	}
 }
 

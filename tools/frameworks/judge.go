@@ -18,10 +18,10 @@ const output = "receipts"
 // budget is how long failures are caused in each try. The most telling ones come first.
 const budget = time.Minute
 
-// judge has both programs judged with a seed, unless they were.
+// judge has both programs judged with a seed, unless they were. A later seed is only for a program whose verdict has changed.
 func (f *framework) judge(root, commit string, seed int) error {
 	for _, program := range []struct{ name, line string }{{"default", f.Default}, {"safe", f.Safe}} {
-		if program.line == "" || f.has(program.name, seed) {
+		if program.line == "" || f.has(program.name, seed) || seed > 1 && !f.changed(program.name) {
 			continue
 		}
 		if f.built == "" {
@@ -45,6 +45,12 @@ func (f *framework) judge(root, commit string, seed int) error {
 		}
 	}
 	return nil
+}
+
+// changed reports whether a program that is judged anew has another guarantee than before.
+func (f *framework) changed(program string) bool {
+	before := framework{Verdicts: f.earlier}
+	return len(f.earlier) > 0 && before.together(program).Guarantee != f.together(program).Guarantee
 }
 
 // build builds the programs in a copy of their folder, which is kept for the next time.
@@ -94,6 +100,8 @@ func readVerdict(result []byte) (v verdict, err error) {
 			Name       string
 			LostRun    int `json:"lost_run"`
 			DoubledRun int `json:"doubled_run"`
+			StopsRun   int `json:"stops_run"`
+			DiffersRun int `json:"differs_run"`
 		}
 		Tried []struct{ What string }
 	}
@@ -105,11 +113,10 @@ func readVerdict(result []byte) (v verdict, err error) {
 			continue
 		}
 		v = verdict{Runs: r.Runs, Untried: r.Untried, Seconds: int(r.Seconds)}
-		if e.LostRun > 0 {
-			v.Lost = r.Tried[e.LostRun-1].What
-		}
-		if e.DoubledRun > 0 {
-			v.Doubled = r.Tried[e.DoubledRun-1].What
+		for failure, run := range map[*string]int{&v.Lost: e.LostRun, &v.Doubled: e.DoubledRun, &v.Stops: e.StopsRun, &v.Differs: e.DiffersRun} {
+			if run > 0 {
+				*failure = r.Tried[run-1].What
+			}
 		}
 		return v, nil
 	}
@@ -142,7 +149,8 @@ func waitUntilQuiet() error {
 	return errors.New("other programs keep this machine busy")
 }
 
-// busyTime is for how long processors have worked since the machine was started.
+// busyTime is for how long processors have worked since the machine was started. Processes with a low
+// priority do not count, because they give way.
 func busyTime() (time.Duration, error) {
 	stat, err := os.ReadFile("/proc/stat")
 	if err != nil {
@@ -152,7 +160,7 @@ func busyTime() (time.Duration, error) {
 	if _, err := fmt.Sscanf(string(stat), "cpu %d %d %d", &user, &nice, &system); err != nil {
 		return 0, fmt.Errorf("/proc/stat: %w", err)
 	}
-	return time.Duration(user+nice+system) * time.Second / 100, nil
+	return time.Duration(user+system) * time.Second / 100, nil
 }
 
 // judgingCommit is the newest commit that changed the program, from which bin/oncelog must have been built.

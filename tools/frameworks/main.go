@@ -19,17 +19,16 @@ import (
 
 func main() {
 	root := flag.String("root", "..", "the folder of the repository")
-	seeds := flag.Int("seeds", 3, "how often to judge each program, each time with other failures")
-	again := flag.String("again", "", "judge these anew, and no others: folders, separated by commas")
+	again := flag.String("again", "", "judge these anew, and no others: folders, separated by commas, or all")
 	flag.Parse()
-	if err := run(*root, *seeds, strings.FieldsFunc(*again, func(r rune) bool { return r == ',' })); err != nil {
+	if err := run(*root, strings.FieldsFunc(*again, func(r rune) bool { return r == ',' })); err != nil {
 		fmt.Fprintln(os.Stderr, "frameworks:", err)
 		os.Exit(1)
 	}
 }
 
 // run judges what has no verdict yet, or some programs anew. One that cannot be judged does not keep the others from it.
-func run(root string, seeds int, again []string) error {
+func run(root string, again []string) error {
 	root, err := filepath.Abs(root)
 	if err != nil {
 		return err
@@ -49,15 +48,14 @@ func run(root string, seeds int, again []string) error {
 		return err
 	}
 	var failed []string
-	for seed := 1; seed <= seeds; seed++ { // soon, there is something to see of each framework
-		for _, f := range chosen {
-			if slices.Contains(failed, f.Folder) {
-				continue
-			}
-			if err := f.judge(root, commit, seed); err != nil {
-				fmt.Fprintf(os.Stderr, "%s: %v\n", f.Folder, err)
-				failed = append(failed, f.Folder)
-			}
+	for _, f := range chosen {
+		err := f.judge(root, commit, 1)
+		if err == nil {
+			err = f.judge(root, commit, 2)
+		}
+		if err != nil {
+			fmt.Fprintf(os.Stderr, "%s: %v\n", f.Folder, err)
+			failed = append(failed, f.Folder)
 		}
 	}
 	if err := writePage(root, all); err != nil {
@@ -71,12 +69,18 @@ func run(root string, seeds int, again []string) error {
 
 // forget finds frameworks by their folders, without their verdicts.
 func forget(all []*framework, folders []string) (found []*framework, err error) {
+	if slices.Equal(folders, []string{"all"}) {
+		folders = nil
+		for _, f := range all {
+			folders = append(folders, f.Folder)
+		}
+	}
 	for _, name := range folders {
 		at := slices.IndexFunc(all, func(f *framework) bool { return f.Folder == name })
 		if at < 0 {
 			return nil, fmt.Errorf("examples/frameworks has no %s", name)
 		}
-		all[at].Verdicts = nil
+		all[at].earlier, all[at].Verdicts = all[at].Verdicts, nil
 		found = append(found, all[at])
 	}
 	return found, nil

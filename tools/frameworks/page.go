@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	_ "embed"
 	"fmt"
 	"os"
@@ -24,7 +25,7 @@ type row struct {
 
 // Helps says that the program with the change has a better guarantee.
 func (r row) Helps() bool {
-	worstFirst := []string{"none", "at most once", "at least once", "effectively once"}
+	worstFirst := []string{"none", "stops", "at most once", "at least once", "differs", "effectively once"}
 	return slices.Index(worstFirst, r.Safe.Guarantee) > slices.Index(worstFirst, r.Default.Guarantee)
 }
 
@@ -35,9 +36,9 @@ func (r row) short() string {
 
 // judged is what all verdicts on one program say together: a failure that happened once can happen.
 type judged struct {
-	Guarantee     string
-	Lost, Doubled string // the failures
-	Tries, Runs   int
+	Guarantee   string
+	failures    verdict // that show it
+	Tries, Runs int
 }
 
 // writePage writes the table of all frameworks that have been judged.
@@ -88,17 +89,14 @@ func (f *framework) together(program string) (j judged) {
 		}
 		j.Tries++
 		j.Runs += v.Runs
-		if all.Lost == "" {
-			all.Lost = v.Lost
-		}
-		if all.Doubled == "" {
-			all.Doubled = v.Doubled
-		}
+		all.Lost = cmp.Or(all.Lost, v.Lost)
+		all.Doubled = cmp.Or(all.Doubled, v.Doubled)
+		all.Stops = cmp.Or(all.Stops, v.Stops)
+		all.Differs = cmp.Or(all.Differs, v.Differs)
 	}
 	if j.Tries > 0 {
 		j.Guarantee = guaranteeOf(all)
-		j.Lost = all.Lost
-		j.Doubled = all.Doubled
+		j.failures = all
 	}
 	return j
 }
@@ -107,10 +105,14 @@ func guaranteeOf(v verdict) string {
 	switch {
 	case v.Lost != "" && v.Doubled != "":
 		return "none"
+	case v.Stops != "":
+		return "stops"
 	case v.Lost != "":
 		return "at most once"
 	case v.Doubled != "":
 		return "at least once"
+	case v.Differs != "":
+		return "differs"
 	}
 	return "effectively once"
 }
@@ -118,7 +120,9 @@ func guaranteeOf(v verdict) string {
 // Takes says what it takes to lose or double a record.
 func (j judged) Takes() string {
 	var all []string
-	for _, harm := range []struct{ what, failure string }{{"lost", j.Lost}, {"doubled", j.Doubled}} {
+	for _, harm := range []struct{ what, failure string }{
+		{"lost", j.failures.Lost}, {"doubled", j.failures.Doubled}, {"stops", j.failures.Stops}, {"differs", j.failures.Differs},
+	} {
 		if harm.failure != "" {
 			all = append(all, fmt.Sprintf("%s: %s", harm.what, harm.failure))
 		}
