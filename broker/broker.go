@@ -306,13 +306,16 @@ func (b *Broker) Close(ctx context.Context) error {
 	return errors.Join(all...)
 }
 
-// stopBackgroundWork ends the broker's own tasks, and fails what waits for the
-// coordinators' logs: without a majority that might take for ever. It may be called again.
+// stopBackgroundWork ends the broker's own tasks, and fails what waits for the logs of the
+// metadata and the coordinators: without a majority that might take for ever. It may be called again.
 func (b *Broker) stopBackgroundWork() {
 	if b.cancel != nil {
 		b.cancel()
 	}
 	// Only its coordinator's Close ends an append. So each coordinator closes before the tasks that call it are waited for.
+	if b.metadata != nil {
+		b.metadata.Stop()
+	}
 	if b.shareStates != nil {
 		b.shareStates.Close()
 	}

@@ -203,9 +203,12 @@ func (m *Metadata) publish(img *Image) {
 	}
 }
 
-// Close stops following the log.
+// Stop stops following the log, and fails the changes that wait for it. Image still works. The caller must also call Close.
+func (m *Metadata) Stop() { m.shard.Close() }
+
+// Close stops following the log, and writes the state file.
 func (m *Metadata) Close() error {
-	m.shard.Close()
+	m.Stop()
 	if !m.hasState() || m.state.db == nil {
 		return nil
 	}
