@@ -20,14 +20,15 @@ async function main() {
   await consumer.subscribe({ topic: 'orders', fromBeginning: true })
   await consumer.run({
     eachBatch: async ({ batch, resolveOffset, heartbeat }) => {
-      try {
-        for (const order of batch.messages) {
-          await pay(order)
-          resolveOffset(order.offset)
+      for (const order of batch.messages) {
+        await pay(order)
+        resolveOffset(order.offset)
+        try {
           await heartbeat()
+        } catch (error) {
+          console.error(`leaving the batch of partition ${batch.partition}:`, error.message)
+          return
         }
-      } catch (error) {
-        console.error(`batch of partition ${batch.partition} failed:`, error.message)
       }
     }
   })
