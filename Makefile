@@ -17,10 +17,10 @@ SOAK     ?= 10m
 RACE     ?= ./log/... ./replication/... ./txn/... ./broker/... ./cmd/oncelog/bench
 KGO      := v1.22.2
 
-.PHONY: help dev build cross test test-all race check golden fuzz examples demos pages sim chaos crash judge members fulldisk baddisk planted verify bench failover group idle idle3 conform matrix interop registry schemas clients kgo streams verifiable refused proxied demos-kafka tools tools-golden reassign released rolling record-release govulncheck image packages containers release try frameworks lint site soak
+.PHONY: help dev build cross test test-all race check golden fuzz examples demos pages sim chaos crash judge members fulldisk baddisk planted verify bench failover group idle idle3 conform matrix interop registry schemas clients kgo streams verifiable refused proxied demos-kafka tools tools-golden reassign released rolling record-release govulncheck image packages containers release try frameworks patterns test-patterns lint site soak
 
 # With the flags of make build, these use the packages that it has compiled, also those of a clone in another folder.
-SAME_BUILD := test test-all race check golden released sim members planted pages site cross
+SAME_BUILD := test test-all test-patterns patterns race check golden released sim members planted pages site cross
 $(SAME_BUILD): export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 $(filter-out race,$(SAME_BUILD)): export CGO_ENABLED := 0
 
@@ -102,7 +102,7 @@ check: build ## run the linters, and check that earlier releases stay compatible
 	cd tools && $(GO) test ./...
 	cd tools && $(GO) run ./released -program $(CURDIR)/bin/oncelog
 
-lint: ## run the linters and type checkers of Python, JavaScript and Java on examples/frameworks
+lint: ## run the linters and type checkers of Python, JavaScript and Java on the examples
 	tools/lint.sh
 
 # It leaves out broker/registry, whose files have the responses of Confluent's registry.
@@ -129,6 +129,15 @@ try: build ## check what oncelog try says about programs in Go, Python, JavaScri
 # It judges what has no verdict yet, for one or two minutes each. AGAIN=kafkajs,aiokafka judges these anew, AGAIN=all every one.
 frameworks: build ## have oncelog try judge the programs of examples/frameworks, and write docs/frameworks.md
 	cd tools && $(GO) run ./frameworks -again "$(AGAIN)"
+
+# It needs python3. The programs have --calls, --post or SQLite, and only the first failures are tried.
+test-patterns: build ## check the verdicts of oncelog try on ten programs of examples/patterns
+	tools/patterns/run.sh test
+
+# It also needs Debian's postgresql and redis-server, and judges what has no verdict yet. ONLY=sum,stuck or ONLY=all judges these anew.
+# It judges four programs concurrently, or JOBS.
+patterns: build ## have oncelog try judge the programs of examples/patterns, and write docs/patterns.md
+	tools/patterns/run.sh -only "$(ONLY)" $(if $(JOBS),-jobs $(JOBS))
 
 # SOAK=1m is shorter.
 soak: site ## run demos and faults in the playground for ten minutes, and measure the tab's memory

@@ -1,5 +1,5 @@
 #!/bin/bash
-# lint.sh: checks the programs in examples/frameworks, each with the usual tools of its language. Needs python3, npm, java and mvn; the tools come from
+# lint.sh: checks the programs in examples/frameworks and examples/patterns, each with the usual tools of its language. Needs python3, npm, java and mvn; the tools come from
 # their registries into a cache outside of the repository. make check does the same for Go.
 set -euo pipefail
 cd "$(dirname "$0")/../examples/frameworks"
@@ -24,6 +24,12 @@ files '*.py' | while read -r program; do # each is a program of its own; what it
   (cd "$(dirname "$program")" && "$cache/python/bin/mypy" --strict --allow-subclassing-any --allow-untyped-decorators --ignore-missing-imports \
     --no-error-summary --cache-dir="$cache/mypy" "$(basename "$program")")
 done
+(
+  cd ../patterns # these programs import each other's modules
+  "$cache/python/bin/ruff" check --no-cache --select E,F,I,B,UP . ../../tools/patterns
+  "$cache/python/bin/ruff" format --no-cache --check . ../../tools/patterns
+  "$cache/python/bin/mypy" --strict --ignore-missing-imports --no-error-summary --cache-dir="$cache/mypy" . ../../tools/patterns
+)
 
 once js "prettier $prettier, eslint $eslint" js
 "$cache/js/node_modules/.bin/prettier" --log-level warn --check $(files '*.js' '*.ts')

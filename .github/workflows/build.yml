@@ -12,7 +12,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix: # the steps of .ci/run
-        run: [check test, test-all, released, sim, planted, pages, race, chaos, cross]
+        run: [check test, test-all, test-patterns, released, sim, planted, pages, race, chaos, cross]
     name: make ${{ matrix.run }}
     runs-on: ubuntu-latest
     timeout-minutes: 60

@@ -1,0 +1,71 @@
+//go:build unix
+
+package main
+
+import (
+	_ "embed"
+	"os"
+	"path/filepath"
+	"strings"
+	"text/template"
+)
+
+//go:embed page.md.tmpl
+var pageTemplate string
+
+// A section is a table of the page.
+type section struct {
+	Title string
+	Rows  []row
+}
+
+// A row is a pattern with what its verdicts have shown.
+type row struct {
+	pattern
+	Verdict     string
+	Failures    string // that show the verdict
+	Seeds, Runs int
+}
+
+func writePage(root string, stored verdicts) error {
+	text, err := render(stored)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(root, "docs", "patterns.md"), []byte(text), 0o644)
+}
+
+func render(stored verdicts) (string, error) {
+	var sections []section
+	for _, p := range patterns {
+		if len(sections) == 0 || sections[len(sections)-1].Title != p.Section {
+			sections = append(sections, section{Title: p.Section})
+		}
+		last := &sections[len(sections)-1]
+		last.Rows = append(last.Rows, newRow(p, stored[p.Name]))
+	}
+	t, err := template.New("page").Parse(pageTemplate)
+	if err != nil {
+		return "", err
+	}
+	var text strings.Builder
+	err = t.Execute(&text, sections)
+	return text.String(), err
+}
+
+// newRow joins the verdicts on a pattern, which all agree.
+func newRow(p pattern, all []verdict) row {
+	r := row{pattern: p, Seeds: len(all)}
+	var failures []string
+	for _, v := range all {
+		r.Verdict = v.Verdict
+		r.Runs += v.Runs
+		for _, harm := range [][2]string{{"lost: ", v.Lost}, {"twice: ", v.Doubled}, {"", v.Stops}} {
+			if harm[1] != "" {
+				failures = append(failures, harm[0]+harm[1])
+			}
+		}
+	}
+	r.Failures = strings.Join(failures, "<br>")
+	return r
+}
