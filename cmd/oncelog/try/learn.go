@@ -47,6 +47,22 @@ func (t *trial) checkUsed(l *Learned) error {
 }
 
 func (s *session) observe(ctx context.Context, t *trial) (l *Learned, err error) {
+	defer func() { err = errors.Join(err, t.close()) }()
+	if l, err = s.observeWork(ctx, t); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, 2*l.startupLimit(t.settings)+t.settings.limit(l), errLate)
+	defer cancel()
+	if t.settings.isProducer() && l.Out > 0 {
+		if l.Remembers, err = t.remembers(ctx, l); err != nil {
+			return nil, err
+		}
+	}
+	return l, s.learnInitial(ctx, l)
+}
+
+// observeWork is the part of run 0 in which the program does its work.
+func (s *session) observeWork(ctx context.Context, t *trial) (l *Learned, err error) {
 	ctx, cancel := t.settings.bound(ctx, new(Learned))
 	defer cancel()
 	defer func() {
@@ -55,7 +71,6 @@ func (s *session) observe(ctx context.Context, t *trial) (l *Learned, err error)
 		}
 	}()
 	before := readLoad()
-	defer func() { err = errors.Join(err, t.close()) }()
 	if err := t.workWithoutFailure(ctx); err != nil {
 		return nil, err
 	}
@@ -77,10 +92,7 @@ func (s *session) observe(ctx context.Context, t *trial) (l *Learned, err error)
 	}
 	l.Client = recognise(shown, libraries(goProgram(t.settings.Program)))
 	l.CommitsFirst = t.evidence().commitsFirst()
-	if t.settings.isProducer() && l.Out > 0 {
-		l.Remembers, err = t.remembers(ctx, l)
-	}
-	return l, errors.Join(err, s.learnInitial(ctx, l))
+	return l, nil
 }
 
 func (t *trial) workWithoutFailure(ctx context.Context) error {

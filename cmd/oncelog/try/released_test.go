@@ -12,10 +12,12 @@ import (
 )
 
 // openEarlier has a try of an earlier release, which told in sentences what happened to a program.
-func openEarlier(t *testing.T) (Store, *Result) {
+func openEarlier(t *testing.T) (Store, *Result) { return openRelease(t, "2a4c054") }
+
+func openRelease(t *testing.T, release string) (Store, *Result) {
 	t.Helper()
 	store := Store{t.TempDir()}
-	if err := os.CopyFS(store.Dir, os.DirFS("testdata/2a4c054")); err != nil {
+	if err := os.CopyFS(store.Dir, os.DirFS("testdata/"+release)); err != nil {
 		t.Fatal(err)
 	}
 	all, err := store.List()
@@ -82,6 +84,23 @@ func TestARunOfAnEarlierReleaseIsRepeated(t *testing.T) {
 	r.Settings.Program = settingsOf(t, "after").Program
 	run, err := Again(t.Context(), Options{Store: store}, r, 13)
 	if err != nil || run.Outcome != Broken {
+		t.Errorf("%s: %s, %v; want it to double a record again", run.What, run.Result(), err)
+	}
+}
+
+// That release stored only how many results each record has.
+func TestATryWithoutValuesIsShownAndRepeated(t *testing.T) {
+	t.Parallel()
+	store, r := openRelease(t, "4ee7413")
+	n := r.Effects[0].DoubledRun
+	says(t, r, "stdout  AT LEAST ONCE SO FAR", "in stdout twice")
+	shows(t, r, n, store)
+	if r.Fails(AtLeastOnce) != "" || r.Fails(EffectivelyOnce) == "" {
+		t.Errorf("--expect at-least-once: %q; effectively-once: %q", r.Fails(AtLeastOnce), r.Fails(EffectivelyOnce))
+	}
+	r.Settings.Program = settingsOf(t, "printer").Program
+	run, err := Again(t.Context(), Options{Store: store}, r, n)
+	if err != nil || !run.repeats(&r.Tried[n-1]) {
 		t.Errorf("%s: %s, %v; want it to double a record again", run.What, run.Result(), err)
 	}
 }
