@@ -2,6 +2,7 @@ package try
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -210,7 +211,7 @@ func (e *evidence) lost(key string, inTopic bool) string {
 		return "starts-at-end"
 	case commit == nil:
 		return ""
-	case len(writes) > 0 && writes[len(writes)-1].failed():
+	case endsInFailure(writes):
 		return "gives-up"
 	case e.commitsEarly && workedFirst == 0 || !inTopic:
 		return "commit-before-work"
@@ -218,6 +219,17 @@ func (e *evidence) lost(key string, inTopic bool) string {
 		return "skipped-in-rebalance"
 	}
 	return "commit-during-work"
+}
+
+// endsInFailure reports whether the last of the writes to some topic has failed.
+func endsInFailure(writes []*Line) bool {
+	last := map[string]*Line{}
+	for _, l := range writes {
+		for _, topic := range l.topics() {
+			last[topic] = l
+		}
+	}
+	return slices.ContainsFunc(slices.Collect(maps.Values(last)), (*Line).failed)
 }
 
 // unstored says that the program took a record for stored when it had only been sent. What was not

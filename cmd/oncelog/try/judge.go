@@ -225,8 +225,10 @@ func (r *Result) counts(one *Run) bool {
 // fewestRuns are enough to say that nothing went wrong so far. The first failures find most.
 const fewestRuns = 5
 
-// hasTooFewRuns says that the budget was over before the runs could tell anything. One that shows a fault is enough.
+// hasTooFewRuns says that too few runs were judged to tell anything, and not by the user's wish.
+// One that shows a fault is enough.
 func (r *Result) hasTooFewRuns() bool {
 	harmless := !slices.ContainsFunc(r.Effects, func(e Effect) bool { return e.Lost+e.Doubled+e.Stops+e.Differs > 0 })
-	return harmless && r.Runs < fewestRuns && r.Untried > 0 && (r.Settings.Runs == 0 || r.cutShort)
+	failed := slices.ContainsFunc(r.Tried, func(one Run) bool { return one.Outcome == Crashed || one.Outcome == Late })
+	return harmless && r.Runs < fewestRuns && r.Untried > 0 && (r.Settings.Runs == 0 || r.cutShort || failed)
 }

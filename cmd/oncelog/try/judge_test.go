@@ -143,6 +143,7 @@ func TestFewRunsNameNoGuarantee(t *testing.T) {
 		"all were tried":            {1, 0, []Run{judged(1, Kept, 0, 0)}, false},
 		"the user wants no more":    {30, 1, []Run{judged(1, Kept, 0, 0)}, false},
 		"the user wanted more":      {30, 20, []Run{judged(1, Kept, 0, 0)}, true},
+		"the others crashed":        {30, 2, []Run{judged(1, Kept, 0, 0), judged(2, Crashed, 0, 0)}, true},
 		"one run shows a fault":     {30, 0, []Run{judged(1, Broken, 1, 0)}, false},
 		"enough are without faults": {30, 0, slices.Repeat([]Run{judged(1, Kept, 0, 0)}, fewestRuns), false},
 	} {

@@ -248,10 +248,11 @@ func transaction(ctx context.Context) error {
 		if err := s.Begin(); err != nil {
 			return err
 		}
+		results := kgo.AbortingFirstErrPromise(s.Client())
 		for _, order := range orders {
-			s.Produce(ctx, receipt(order), nil)
+			s.Produce(ctx, receipt(order), results.Promise())
 		}
-		if _, err := s.End(ctx, kgo.TryCommit); err != nil {
+		if _, err := s.End(ctx, results.Err() == nil); err != nil {
 			return err
 		}
 	}

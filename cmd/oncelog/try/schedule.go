@@ -115,14 +115,14 @@ func countEnded(runs []*Run) (n int) {
 // listed are the runs up to the last one that has ended. Where others were ended before, there
 // may have been no time left for one between.
 func listed(failures []Failure, runs []*Run) (all []Run) {
+	for len(runs) > 0 && runs[len(runs)-1] == nil {
+		runs = runs[:len(runs)-1]
+	}
 	for i, r := range runs {
 		if r == nil {
 			r = &Run{N: i + 1, Failure: failures[i], What: failures[i].String(), Outcome: Untried, Problem: "there was no time left for it"}
 		}
 		all = append(all, *r)
-	}
-	for len(all) > 0 && all[len(all)-1].Outcome == Untried {
-		all = all[:len(all)-1]
 	}
 	return all
 }

@@ -52,13 +52,17 @@ var serviceMistakes = map[string]mistake{
 		"The program responds with 2xx before the record is stored.",
 		"Respond only after the broker has acknowledged the record, or the database has committed it. Otherwise respond with 5xx.", 0,
 	},
+	"request-marked-before-work": {
+		"The first request for the record failed halfway, and the program accepted the second one without doing the rest.",
+		"Store the Idempotency-Key, the result and the record to send in one transaction, and send it from there: an outbox.", 0,
+	},
 	"request-repeated": {
 		"The caller got no 2xx and posted the record again, and the program took it for a new one.",
 		"Store the Idempotency-Key or the record's id together with the result, or let the consumers drop duplicates.", 0,
 	},
 	"stops-at-duplicate": {
 		"The program fails at a record that it gets a second time, and so never commits it.",
-		"Treat a duplicate as success: catch the error of the unique key, or use ON CONFLICT DO NOTHING, and commit the offset.", 0,
+		"Treat a duplicate as success, and commit its offset. In SQL, catch the error of the unique key, or use ON CONFLICT DO NOTHING.", 0,
 	},
 	"stops": {
 		"The program does not get past the record, although the failure has ended and it was restarted.",
@@ -74,6 +78,8 @@ func (e *evidence) lostOutside(key, effect string) string {
 		return "key-reused"
 	case e.serviceFailed() && !e.wasInterrupted() && e.deliveries(key) <= e.usualDeliveries(key):
 		return "ignores-service-error"
+	case e.posted && e.deliveries(key) > e.usualDeliveries(key):
+		return "request-marked-before-work"
 	case e.posted:
 		return "responds-before-stored"
 	case e.remembers:

@@ -153,6 +153,16 @@ func TestWhatWasNotCheckedIsSaid(t *testing.T) {
 	}
 }
 
+func TestATotalWithoutAKeyIsCompared(t *testing.T) {
+	file := startBank(t)
+	s := bankSettings(t, "adds", file)
+	s.Effects = append(s.Effects, fmt.Sprintf(`awk -F'|' '{ n += $2 } END { print "revenue", n }' %s`, file))
+	s.EffectsNames = append(s.EffectsNames, "revenue")
+	add := Step{API: apiRequest, Service: bankVariable, Word: "ADD", Nth: 1}
+	r, _ := tryThese(t, Options{Settings: s}, Failure{Act: KillApplied, Step: add})
+	says(t, r, "revenue   DIFFERS", "It is: revenue 2200")
+}
+
 func TestTriesThatWouldShowNothing(t *testing.T) {
 	file := startBank(t)
 	bypassed := bankSettings(t, "after", file)

@@ -57,7 +57,7 @@ func (k *kind) atServices(l *Learned, s *Settings, random *rand.Rand) (all []can
 			continue
 		}
 		rank := float64(k.turns[apiRequest]) + 7*float64(step.Round) + random.Float64()
-		if step.Round == 0 {
+		if step.Round == 0 && step.Word != "COMMIT" && !step.onlyReads() { // a commit tells most, wherever it stands
 			rank += position[step.Service]
 			position[step.Service] += 0.3
 		}
@@ -65,7 +65,7 @@ func (k *kind) atServices(l *Learned, s *Settings, random *rand.Rand) (all []can
 			rank += 4
 		}
 		if step.onlyReads() {
-			rank += 3
+			rank += 4
 		}
 		all = append(all, candidate{Failure: Failure{Act: k.act, Step: step.Step}, rank: rank, essential: step.Round == 0})
 	}
@@ -74,7 +74,7 @@ func (k *kind) atServices(l *Learned, s *Settings, random *rand.Rand) (all []can
 
 // onlyReads reports whether a step is unlikely to change a result.
 func (s Step) onlyReads() bool {
-	return slices.Contains([]string{"BEGIN", "START", "SELECT", "GET", "EXISTS", "SHOW", "PING", "CREATE"}, s.Word)
+	return slices.Contains([]string{"BEGIN", "START", "SELECT", "GET", "EXISTS", "SHOW", "PING", "CREATE", "ROLLBACK"}, s.Word)
 }
 
 // mainStep returns the step at which the failures are tried that take long: the first one that may write, or else the first one.

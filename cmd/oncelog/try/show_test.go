@@ -51,7 +51,7 @@ func shows(t *testing.T, r *Result, n int, store Store) {
 func TestRunsWithoutAPage(t *testing.T) {
 	store := Store{t.TempDir()}
 	r := &Result{Try: "a", Tried: []Run{{N: 1, Outcome: Kept}, {N: 2, Outcome: Broken}}}
-	for n, want := range []string{"something went wrong", "lost or duplicated", "oncelog try again 2"} {
+	for n, want := range []string{"something went wrong", "something went wrong", "oncelog try again 2"} {
 		_, err := store.WritePage(r, n, nil)
 		if none := new(NoPageError); !errors.As(err, &none) || !strings.Contains(none.Why, want) {
 			t.Errorf("run %d: %v, want %s", n, err, want)

@@ -12,7 +12,7 @@ func (s Step) String() string {
 	case s.API == apiPost:
 		return fmt.Sprintf("the %s POST", ordinal(s.Nth))
 	case s.Keyed:
-		return fmt.Sprintf("the %s request with a record to %s", ordinal(s.Nth), s.Service)
+		return fmt.Sprintf("the %s request to %s that names a record", ordinal(s.Nth), s.Service)
 	case s.Service != "":
 		return fmt.Sprintf("the %s %s to %s", ordinal(s.Nth), cmp.Or(s.Word, "request"), s.Service)
 	}

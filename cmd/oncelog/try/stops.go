@@ -57,12 +57,14 @@ func (t *trial) uncommitted(ctx context.Context) (keys []string, known bool, err
 			return nil, false, fmt.Errorf("read the offsets of group %s: %w", group, err)
 		}
 		offsets.Each(func(o kadm.OffsetResponse) {
-			at := topicPartition{o.Topic, o.Partition}
-			next[at] = max(next[at], o.At)
+			if at := (topicPartition{o.Topic, o.Partition}); o.At >= 0 {
+				next[at] = max(next[at], o.At)
+			}
 		})
 	}
 	for _, r := range t.cluster.input {
-		if r.Offset >= next[topicPartition{r.Topic, r.Partition}] {
+		from, committed := next[topicPartition{r.Topic, r.Partition}]
+		if r.Offset >= from && (committed || !t.learned.StartsAtEnd) { // or it has skipped the record by starting at the end
 			keys = append(keys, identity(r.Key, r.Value))
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -130,6 +131,9 @@ func (s *session) conclude() error {
 	switch {
 	case r.Runs == 0:
 		return errors.New("no run could be judged; oncelog try show 1 has what the program said")
+	case r.hasTooFewRuns() && !r.cutShort:
+		return fmt.Errorf("no record was lost or duplicated, but %s tells too little. %s",
+			protocol.Count(r.Runs, "run"), strings.Join(r.Notes, " "))
 	case r.hasTooFewRuns():
 		return fmt.Errorf("no record was lost or duplicated, but %s tells too little: the time was over after %d of %d failures. "+
 			"Allow more time with --budget, such as --budget 5m", protocol.Count(r.Runs, "run"), r.Planned-r.Untried, r.Planned)

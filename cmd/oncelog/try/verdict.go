@@ -27,7 +27,7 @@ func (r *Result) Fails(expected Guarantee) string {
 		}
 	}
 	if at := slices.IndexFunc(r.Tried, func(one Run) bool { return one.Unfinished }); at >= 0 {
-		return fmt.Sprintf("run %d did not end after its failure, so --expect %s is not shown: %s", at+1, expected, r.Tried[at].Problem)
+		return fmt.Sprintf("run %d could not be judged after its failure, so --expect %s is not shown: %s", at+1, expected, r.Tried[at].Problem)
 	}
 	if bad := r.BadRecords; bad != nil && bad.Breaks(expected) {
 		return fmt.Sprintf("good records were not processed because of bad ones, but --expect is %s", expected)

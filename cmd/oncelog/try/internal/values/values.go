@@ -193,7 +193,8 @@ func (b *Baseline) FindUnstable(again Texts) []string {
 // IsLog reports whether all results look like log lines, which are not compared.
 func (b *Baseline) IsLog() bool {
 	for key, texts := range b.Texts {
-		if key != "" && slices.ContainsFunc(texts, func(text string) bool { return !logLevels().MatchString(text) }) {
+		isResult := key != "" || len(b.Texts) == 1
+		if isResult && slices.ContainsFunc(texts, func(text string) bool { return !logLevels().MatchString(text) }) {
 			return false
 		}
 	}
@@ -216,7 +217,9 @@ func (b *Baseline) Compare(got Texts, redelivered func(key string) bool) (all []
 			found, serial := b.explain(label, keys[label], got, redelivered)
 			skip[label], more = serial, more || serial
 			for _, d := range found {
-				explained[d.Key] = d
+				if len(d.Want) >= len(explained[d.Key].Want) { // a balance says more than a version
+					explained[d.Key] = d
+				}
 			}
 		}
 		pairs = b.changedKeys(got, skip)

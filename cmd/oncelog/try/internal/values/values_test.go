@@ -188,7 +188,11 @@ func TestTotals(t *testing.T) {
 }
 
 func TestIsLog(t *testing.T) {
-	if !baseline(one, "a: <time> INFO paid a / b: level=info msg=b").IsLog() || baseline(one, "a: a|INFO / b: b|ERROR").IsLog() {
-		t.Error("log lines and rows are not told apart")
+	for usual, want := range map[string]bool{
+		"a: <time> INFO paid a / b: level=info msg=b / : done": true, "a: a|INFO / b: b|ERROR": false, ": revenue|2100": false,
+	} {
+		if got := baseline(one, usual).IsLog(); got != want {
+			t.Errorf("%s is a log: %t", usual, got)
+		}
 	}
 }
