@@ -90,11 +90,14 @@ func (e *evidence) lostOutside(key, effect string) string {
 	return ""
 }
 
-// skippedAgain reports whether a record was delivered again before its offset was committed.
+// skippedAgain reports whether a later start of the program committed a record, and wrote nothing for it.
 func (e *evidence) skippedAgain(key string) bool {
 	commit := e.committed(key)
 	first := slices.IndexFunc(e.story, func(l Line) bool { return l.delivers(key) })
-	return len(e.writes(key)) == 0 && first >= 0 && commit != nil && commit.Program > e.story[first].Program
+	if first < 0 || commit == nil || commit.Program == e.story[first].Program {
+		return false
+	}
+	return !slices.ContainsFunc(e.writes(key), func(l *Line) bool { return l.Program == commit.Program })
 }
 
 // doubledOutside is lostOutside for a duplicate.
