@@ -132,6 +132,9 @@ const (
 // waitUntilQuiet waits until other programs leave the processors free: a busy machine is slow, and a slow
 // program can be judged in fewer runs.
 func waitUntilQuiet() error {
+	if *now {
+		return nil
+	}
 	for until := time.Now().Add(patient); time.Now().Before(until); {
 		before, err := busyTime()
 		if err != nil {

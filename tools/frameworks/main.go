@@ -17,6 +17,8 @@ import (
 	"strings"
 )
 
+var now = flag.Bool("now", false, "do not wait for an idle machine; fewer failures may then fit into the time")
+
 func main() {
 	root := flag.String("root", "..", "the folder of the repository")
 	again := flag.String("again", "", "judge these anew, and no others: folders, separated by commas, or all")

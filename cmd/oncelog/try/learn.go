@@ -118,7 +118,7 @@ func (t *trial) workWithoutFailure(ctx context.Context) error {
 func (t *trial) learnRequests(l *Learned, working []Line) {
 	traffic := t.cluster.traffic
 	l.Encrypted = traffic.encryptedServices()
-	l.ServiceSteps = serviceSteps(working, t.settings.Uses)
+	l.ServiceSteps = serviceSteps(working, t.settings.Uses, l.Encrypted)
 	if first := slices.IndexFunc(working, func(l Line) bool { return l.API == "Produce" || l.API == apiPost }); first >= 0 {
 		l.Startup = (working[first].Ms - working[0].Ms) / 1000
 	}

@@ -10,6 +10,8 @@ const (
 	stepsPerRound = 4
 	// unnamedRounds is how many rounds of steps without a name are tried: a login takes some of them.
 	unnamedRounds = 3
+	// encryptedSteps is how many steps count as the first record's if TLS hides them: a handshake, a login and a transaction.
+	encryptedSteps = 12
 )
 
 // A ServiceStep is a step at a service of --uses at which failures are tried.
@@ -19,7 +21,7 @@ type ServiceStep struct {
 }
 
 // serviceSteps returns the steps of the work on the first two records, and the first step of each name.
-func serviceSteps(story []Line, services []string) (all []ServiceStep) {
+func serviceSteps(story []Line, services, encrypted []string) (all []ServiceStep) {
 	for _, service := range services {
 		keyed := slices.ContainsFunc(story, func(l Line) bool { return l.Service == service && l.Record != "" })
 		var records []string
@@ -38,7 +40,7 @@ func serviceSteps(story []Line, services []string) (all []ServiceStep) {
 			step := l.steps[0]
 			round := max(len(records)-1, produced-1, (step.Nth-1)/stepsPerRound)
 			switch {
-			case step.Nth == 1:
+			case step.Nth == 1, step.Nth <= encryptedSteps && slices.Contains(encrypted, service):
 				all = append(all, ServiceStep{step, 0})
 			case round < 2, !step.isNamed() && !keyed && round < unnamedRounds:
 				all = append(all, ServiceStep{step, round})

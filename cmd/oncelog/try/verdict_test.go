@@ -2,6 +2,7 @@ package try
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -80,6 +81,23 @@ func TestTheLastErrorIsNoStackFrame(t *testing.T) {
 	} {
 		if got, _ := lastErrorIn(text); got != want {
 			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}
+
+// With TLS, a transaction's commit is only a number, behind the handshake and the login.
+func TestEveryStepOfTheFirstRecordFails(t *testing.T) {
+	var story []Line
+	for nth := 1; nth <= 100; nth++ {
+		story = append(story, Line{API: apiRequest, Service: "DB", AnsweredMs: 1, steps: []Step{{API: apiRequest, Service: "DB", Nth: nth}}})
+	}
+	l := &Learned{ServiceSteps: serviceSteps(story, []string{"DB"}, []string{"DB"})}
+	chosen := choose(l, &Settings{Inputs: []string{"orders"}})
+	for _, line := range story[:encryptedSteps] {
+		for _, act := range []Act{KillBefore, KillApplied, "lose-request", "lose-answer"} {
+			if f := (Failure{Act: act, Step: line.steps[0]}); !slices.Contains(chosen, f) {
+				t.Errorf("this is not tried: %s", f)
+			}
 		}
 	}
 }
