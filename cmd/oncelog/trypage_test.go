@@ -37,7 +37,7 @@ func TestTryPage(t *testing.T) {
 	shell.Env = append(os.Environ(), asProgram+"=1", "PATH="+bin+string(os.PathListSeparator)+os.Getenv("PATH"))
 	out, err := shell.CombinedOutput()
 	for _, want := range []string{
-		"24 records in, 24 out", "NO GUARANTEE   records were lost in ", "Why: The program commits the offset before the work is done.",
+		"24 records in, 24 out", "NO GUARANTEE   records were lost in ", "never reached PAYMENTS_URL", "there was no Idempotency-Key",
 		"run 2: ", "run 0: no failure",
 	} {
 		if !strings.Contains(string(out), want) {
