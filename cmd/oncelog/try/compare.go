@@ -17,7 +17,7 @@ import (
 // maxShownValue is how much of a result that differs is stored and shown.
 const maxShownValue = 400
 
-// compare says what a run did wrong: each input record must have as many effects as
+// compare returns the losses and duplicates of a run: each input record must have as many effects as
 // without a failure. An output that stayed empty then is not judged.
 func compare(want, got []Yield) (wrong []Wrong) {
 	for i := range want {

@@ -36,7 +36,7 @@ func (t *trial) describe(err error) error {
 	return errors.New(withPrinted("the program must do its work once without a failure, but "+err.Error(), t.dir, advice))
 }
 
-// tlsAdvice says what TLS may have prevented; "" if the program has not used it with a service.
+// tlsAdvice returns advice on certificate checks, or "" if the program has not used TLS with a service.
 func (t *trial) tlsAdvice() string {
 	if t.cluster == nil {
 		return ""

@@ -12,9 +12,9 @@
 //	finish.go     lets the program work to its end; progress.go and stops.go find that it does not
 //	effects.go    reads the results of a run; match.go finds the input record of each
 //	compare.go    compares them with the run without a failure; internal/values compares their fields
-//	judge.go      names the guarantee; verdict.go says what fails --expect, and what was not checked
+//	judge.go      names the guarantee; verdict.go applies --expect, and lists what was not checked
 //	cause.go      finds the mistakes that lost or duplicated records; servicecauses.go those outside Kafka
-//	sequence.go   finds reused sequences
+//	mistakes.go   describes each mistake, with its advice; sequence.go finds reused sequences
 //	commits.go    says when the program commits offsets, and whether it does
 //	sharing.go    is about programs that read with a share group, and acknowledge records
 //	recognise.go  finds the client of the program; clients.go has a row for each, with its words for the advice

@@ -13,7 +13,7 @@ import (
 	"github.com/oncelog/oncelog/broker/proxy"
 )
 
-// addressed are the variables by which programs and frameworks learn of their brokers.
+// addressed are the variables from which programs and frameworks read their bootstrap servers.
 var addressed = []string{
 	"KAFKA_BOOTSTRAP_SERVERS", "BOOTSTRAP_SERVERS", "KAFKA_BROKERS",
 	"SPRING_KAFKA_BOOTSTRAP_SERVERS", "SPRING_CLOUD_STREAM_KAFKA_BINDER_BROKERS",
