@@ -112,7 +112,7 @@ func (p *Partition) firstOffset() (int64, error) {
 	case !reset.ByDuration:
 		return end, nil
 	}
-	offset, _, _, ok, err := p.log.Log().OffsetForTime(time.Now().Add(-reset.Age).UnixMilli(), end)
+	offset, _, _, ok, err := p.log.Log().OffsetForTime(max(0, time.Now().Add(-reset.Age).UnixMilli()), end)
 	if err == nil && !ok {
 		return end, nil // all records are older
 	}

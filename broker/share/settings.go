@@ -45,27 +45,36 @@ func ParseOffsetReset(value string) (OffsetReset, error) {
 	return OffsetReset{ByDuration: true, Age: age}, err
 }
 
-// isoDuration matches what java.time.Duration reads, without signs.
-var isoDuration = lazy.Regexp(`(?i)^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d*)?)S)?)?$`)
+// isoDuration matches what java.time.Duration parses: a sign, then days, hours, minutes and seconds, each with a sign of its own.
+var isoDuration = lazy.Regexp(`(?i)^([-+]?)P(?:([-+]?\d+)D)?(?:T(?:([-+]?\d+)H)?(?:([-+]?\d+)M)?(?:([-+]?\d+(?:[.,]\d{0,9})?)S)?)?$`)
 
+// parseDuration parses a duration that is not negative. One of more than 292 years, which reaches before every record, is cut to that.
 func parseDuration(text string) (time.Duration, error) {
 	parts := isoDuration().FindStringSubmatch(text)
-	if parts == nil || len(text) < 3 || strings.HasSuffix(strings.ToUpper(text), "T") {
+	if parts == nil || strings.ContainsAny(text[len(text)-1:], "PpTt") {
 		return 0, fmt.Errorf("%q is not a duration such as P1DT12H or PT30M", text)
 	}
 	total := 0.0
 	for i, unit := range []time.Duration{24 * time.Hour, time.Hour, time.Minute, time.Second} {
-		if parts[i+1] == "" {
+		if parts[i+2] == "" {
 			continue
 		}
-		n, err := strconv.ParseFloat(parts[i+1], 64)
+		n, err := strconv.ParseFloat(strings.Replace(parts[i+2], ",", ".", 1), 64)
 		if err != nil {
 			return 0, fmt.Errorf("duration %q: %w", text, err)
 		}
 		total += n * float64(unit)
 	}
-	if total >= math.MaxInt64 {
+	if parts[1] == "-" {
+		total = -total
+	}
+	switch {
+	case total < 0:
+		return 0, fmt.Errorf("duration %q is negative", text)
+	case total/float64(time.Second) >= math.MaxInt64: // the limit of Java
 		return 0, fmt.Errorf("duration %q is too long", text)
+	case total >= math.MaxInt64:
+		return math.MaxInt64, nil
 	}
 	return time.Duration(total), nil
 }
