@@ -2,6 +2,8 @@ package broker
 
 import (
 	"io/fs"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -13,6 +15,7 @@ import (
 	"github.com/oncelog/oncelog/broker/share/delivery"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol/record"
+	"github.com/oncelog/oncelog/protocol/testseed"
 )
 
 // A member gets as many records as it takes, also if most records between them are with other members.
@@ -77,4 +80,65 @@ func TestReleasedRecordComesBackLater(t *testing.T) {
 		put(t, b, "t", 0, batchOf(record.NoProducer(), "d"), nil)
 		want(t, "an error beside records", anna.ack(1, 1, delivery.Release).fetch(), "INVALID_RECORD_STATE 3-3x1")
 	})
+}
+
+// One member that accepts everything gets each committed record once and in order, wherever aborted transactions and markers lie.
+func TestShareGroupDeliversInOrder(t *testing.T) {
+	random := rand.New(rand.NewPCG(testseed.Get(t), 0))
+	for range 20 {
+		sharing(t, nil, nil, func(t *testing.T, b *Broker, member func(string) *sharer) {
+			setGroup(t, b, "share.isolation.level", "read_committed")
+			committed := writeTransactions(t, b, random)
+			anna, got := member("anna"), []int64(nil)
+			records, mode := 1+random.Int32N(120), int8(random.IntN(2))
+			for more := true; more; {
+				r := anna.request()
+				r.MaxRecords, r.BatchSize = records, records
+				r.ShareAcquireMode = mode
+				more = false
+				for _, topic := range anna.send(r).Topics {
+					for _, a := range topic.Partitions[0].AcquiredRecords {
+						more = true
+						anna.ack(a.FirstOffset, a.LastOffset, delivery.Accept)
+						for offset := a.FirstOffset; offset <= a.LastOffset; offset++ {
+							got = append(got, offset)
+						}
+					}
+				}
+			}
+			if !slices.IsSorted(got) {
+				t.Fatalf("%d records a fetch, mode %d: got the offsets %v", records, mode, got)
+			}
+			got = slices.DeleteFunc(got, func(offset int64) bool { return !slices.Contains(committed, offset) }) // markers
+			if !slices.Equal(got, committed) {
+				t.Fatalf("%d records a fetch, mode %d: got %v, want %v", records, mode, got, committed)
+			}
+		})
+	}
+}
+
+// writeTransactions writes transactions to topic t and aborts a quarter of them. It returns the offsets of the committed records.
+func writeTransactions(t *testing.T, b *Broker, random *rand.Rand) (committed []int64) {
+	id := "pay"
+	find := kmsg.NewPtrFindCoordinatorRequest()
+	find.Version, find.CoordinatorType = 4, 1
+	find.CoordinatorKeys = []string{id}
+	ask(t, b, find, kmsg.NewPtrFindCoordinatorResponse())
+	for range 30 {
+		producer := producerID(t, b, &id)
+		producer.Transactional = true
+		values := make([]string, 1+random.IntN(40))
+		written := put(t, b, "t", 0, batchOf(producer, values...), &id)
+		noError(t, written.ErrorCode)
+		end := kmsg.NewPtrEndTxnRequest()
+		end.Version, end.TransactionalID = 5, id
+		end.ProducerID, end.ProducerEpoch = producer.ProducerID, producer.ProducerEpoch
+		end.Commit = random.IntN(4) > 0
+		noError(t, ask(t, b, end, kmsg.NewPtrEndTxnResponse()).ErrorCode)
+		synctest.Wait() // its marker is written
+		for i := 0; end.Commit && i < len(values); i++ {
+			committed = append(committed, written.BaseOffset+int64(i))
+		}
+	}
+	return committed
 }

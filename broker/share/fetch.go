@@ -46,14 +46,16 @@ func (f *Fetch) Reset() Fetch { return Fetch{found: f.found[:0], aborted: f.abor
 // Errors: those of log.Log.Read; why the partition is closed.
 func (p *Partition) Read(dst []byte, f *Fetch) ([]byte, []delivery.Batch, error) {
 	var all []delivery.Batch
-	next := int64(0) // what lies before is in the answer, or left out of it
+	next := int64(0)      // the offset after the last acquired record
+	lastSent := int64(-1) // the last offset of the batch that contains this record
 	for {
 		begin := len(dst)
 		view := p.view()
 		d := f.demand(&view)
 		d.From = next
 		plan, size, err := p.plan(f, &d, view.StartOffset())
-		if err != nil || plan.IsEmpty() {
+		// A batch cannot be sent twice in a response, and later records must not overtake those that it still has.
+		if err != nil || plan.IsEmpty() || plan.From <= lastSent {
 			return dst, all, errorOfNothing(all, err)
 		}
 		read, largest, err := f.read(dst, &view, plan, d.Below, size)
@@ -78,7 +80,8 @@ func (p *Partition) Read(dst []byte, f *Fetch) ([]byte, []delivery.Batch, error)
 		if plan.Alone || f.Records <= 0 || f.MaxBytes <= 0 {
 			return dst, all, nil
 		}
-		next = f.found[len(f.found)-1].Last + 1
+		next = got[len(got)-1].Last + 1
+		lastSent = f.found[slices.IndexFunc(f.found, func(b delivery.Found) bool { return b.Last >= next-1 })].Last
 	}
 }
 
