@@ -1,9 +1,12 @@
 package broker
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -20,7 +23,7 @@ import (
 
 // A shareItem is one partition of a ShareFetch as it was last looked at.
 type shareItem struct {
-	part      *share.SessionPartition
+	part      share.SessionPartition
 	topic     *topic // nil: unknown here
 	partition *replication.Partition
 	shared    *share.Partition // what the group has of it, once it was looked at
@@ -28,13 +31,13 @@ type shareItem struct {
 	err       error
 	leader    currentLeader // where err may tell of it
 
-	ack  *shareAck // what the request says of its records; nil: nothing
-	sent int       // bytes of records in the answer
-	told bool      // the answer names the partition
+	ack      *shareAck        // the request's acknowledgements for the partition; nil: none
+	acquired []delivery.Batch // the records that the member gets
+	start    int              // where their batches start in shareFetchReply.batches
+	sent     int              // the size of these batches in bytes
 }
 
-// A shareFetchReply is the answer to a ShareFetch. It is encoded while the partitions are looked at, since only reading
-// them tells which records the member gets.
+// A shareFetchReply is the response to a ShareFetch. share_fetch_acquire.go fills it, and share_fetch_encode.go encodes it.
 type shareFetchReply struct {
 	b        *Broker
 	request  *protocol.Request
@@ -44,10 +47,10 @@ type shareFetchReply struct {
 	maxBytes int
 	minBytes int64
 
-	items []shareItem
-	acks  []shareAck
-	moved []<-chan struct{} // what wait waits for
-	body  encoder           // begins with room for the head of the answer
+	items   []shareItem // the partitions of the session; after finish, those of the response
+	acks    []shareAck
+	moved   []<-chan struct{} // what wait waits for
+	batches []byte            // the record batches of all items, in a buffer of the pool
 }
 
 // shareFetchReplies holds those that were sent, for the room of their lists.
@@ -90,6 +93,12 @@ func (b *Broker) shareFetch(ctx context.Context, req *kmsg.ShareFetchRequest) (p
 		return nil, err
 	}
 	defer b.shares.ReturnSession(session)
+	if !share.IsFinal(req.ShareSessionEpoch) {
+		if err := b.updateSession(session, req); err != nil {
+			b.shares.CloseSession(group, member)
+			return nil, err
+		}
+	}
 	r := shareFetchReplies.Get().(*shareFetchReply)
 	r.begin(ctx, b, req, member, b.shareSettings(group))
 	r.acks = acks
@@ -97,11 +106,8 @@ func (b *Broker) shareFetch(ctx context.Context, req *kmsg.ShareFetchRequest) (p
 	if share.IsFinal(req.ShareSessionEpoch) {
 		awaitStored(ctx, acks)
 		b.shares.CloseSession(group, member)
-	} else {
-		updateSession(session, req)
-		if !req.IsRenewAck { // renewed locks must not end while the client waits for records
-			r.list(session, permissions)
-		}
+	} else if !req.IsRenewAck { // renewed locks must not end while the client waits for records
+		r.list(session, permissions)
 	}
 	err = r.wait(waiting, group, maxWait)
 	awaitStored(ctx, acks)
@@ -109,8 +115,7 @@ func (b *Broker) shareFetch(ctx context.Context, req *kmsg.ShareFetchRequest) (p
 		r.release()
 		return nil, err
 	}
-	r.tellFailedAcks()
-	r.noteAnswer(session)
+	r.finish(session)
 	return r, nil
 }
 
@@ -149,8 +154,15 @@ func shareAcksOf(req *kmsg.ShareFetchRequest) (all []shareAck) {
 	return all
 }
 
+// spareSessionPartitions is how many more partitions than the cluster a share session may have. A client can name partitions that
+// were deleted, or that this broker does not know yet.
+const spareSessionPartitions = 1000
+
 // updateSession adds and removes the partitions that a request names.
-func updateSession(s *share.Session, req *kmsg.ShareFetchRequest) {
+//
+// Errors: INVALID_REQUEST if the session grows past its limit.
+func (b *Broker) updateSession(s *share.Session, req *kmsg.ShareFetchRequest) error {
+	before := len(s.Partitions)
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
 			s.Add(t.TopicID, p.Partition)
@@ -161,6 +173,18 @@ func updateSession(s *share.Session, req *kmsg.ShareFetchRequest) {
 			s.Remove(t.TopicID, partition)
 		}
 	}
+	if len(s.Partitions) <= max(before, spareSessionPartitions) {
+		return nil
+	}
+	limit := spareSessionPartitions
+	for _, t := range b.topics.load().ids {
+		limit += len(t.partitions)
+	}
+	if len(s.Partitions) > limit {
+		return refuse(kerr.InvalidRequest, "A share session can have at most %d partitions, %d more than the cluster.",
+			limit, spareSessionPartitions)
+	}
+	return nil
 }
 
 // begin notes what the request asks for.
@@ -179,30 +203,43 @@ func (r *shareFetchReply) begin(ctx context.Context, b *Broker, req *kmsg.ShareF
 	r.fetch.Grow, r.fetch.Cause = r.grow, b.deliveryCause(ctx)
 }
 
-// list lists the partitions of the session in their turn.
+// list adds an item for each partition of the session, in the order in which they get to deliver records.
 func (r *shareFetchReply) list(s *share.Session, p *clientPermissions) {
-	turns := s.Turns()
-	for i := range turns {
-		part := &turns[i]
-		item := shareItem{part: part, missing: p.requireTopic(acl.Read, "", part.Topic, true)}
-		for j := range r.acks {
-			if a := &r.acks[j]; a.partition == part.Partition && a.id == part.Topic {
-				item.ack = a
-			}
-		}
-		r.items = append(r.items, item)
+	for _, part := range s.Turns() {
+		r.items = append(r.items, shareItem{part: part, missing: p.requireTopic(acl.Read, "", part.Topic, true)})
 	}
 }
 
-// noteAnswer has the session remember what the answer says of its partitions.
-func (r *shareFetchReply) noteAnswer(s *share.Session) {
+// finish records the outcome in the session, and leaves in r.items the partitions that the response names.
+func (r *shareFetchReply) finish(s *share.Session) {
+	for i := range r.items {
+		item, part := &r.items[i], &s.Partitions[i]
+		part.Answer = item.err != nil
+		if item.sent > 0 {
+			s.Gave(part)
+		}
+	}
+	r.attachAcks()
+	r.items = slices.DeleteFunc(r.items, func(item shareItem) bool {
+		return item.sent == 0 && item.err == nil && item.ack == nil && !item.part.Answer
+	})
+}
+
+// attachAcks gives each of r.acks an item: that of its partition, or a new one.
+func (r *shareFetchReply) attachAcks() {
+	compare := func(a, b shareAck) int {
+		return cmp.Or(bytes.Compare(a.id[:], b.id[:]), cmp.Compare(a.partition, b.partition))
+	}
+	slices.SortStableFunc(r.acks, compare)
 	for i := range r.items {
 		item := &r.items[i]
-		if item.told {
-			item.part.Answer = item.err != nil
+		if j, ok := slices.BinarySearchFunc(r.acks, shareAck{id: item.part.Topic, partition: item.part.Partition}, compare); ok {
+			item.ack, r.acks[j].attached = &r.acks[j], true
 		}
-		if item.sent > 0 {
-			s.Gave(item.part)
+	}
+	for i := range r.acks {
+		if a := &r.acks[i]; !a.attached {
+			r.items = append(r.items, shareItem{part: share.SessionPartition{Topic: a.id, Partition: a.partition}, ack: a})
 		}
 	}
 }
@@ -212,10 +249,10 @@ func (r *shareFetchReply) noteAnswer(s *share.Session) {
 func (r *shareFetchReply) wait(ctx context.Context, group string, maxWait time.Duration) error {
 	if !r.look(ctx, group, false) || r.records <= 0 || r.maxBytes <= 0 || maxWait <= 0 {
 		r.minBytes = 0
-		r.encode()
+		r.acquire()
 		return nil
 	}
-	if r.encode() {
+	if r.acquire() {
 		return nil
 	}
 	timer := time.NewTimer(maxWait)
@@ -223,7 +260,7 @@ func (r *shareFetchReply) wait(ctx context.Context, group string, maxWait time.D
 	for {
 		// What to wait for is asked first: nothing can come unseen between the look and the wait.
 		waits := r.look(ctx, group, true)
-		if r.encode() || !waits {
+		if r.acquire() || !waits {
 			return nil
 		}
 		since := beginWait(ctx)
@@ -235,7 +272,7 @@ func (r *shareFetchReply) wait(ctx context.Context, group string, maxWait time.D
 				r.records = 0 // nobody is there to get them
 			}
 			r.minBytes = 0
-			r.encode()
+			r.acquire()
 			return gone
 		}
 	}
@@ -306,4 +343,13 @@ func (r *shareFetchReply) Outcome() protocol.Outcome {
 		o.Idle = o.Idle && r.items[i].sent == 0
 	}
 	return o
+}
+
+// release returns the reply and its buffer to their pools.
+func (r *shareFetchReply) release() {
+	r.b.buffers.put(r.batches)
+	clear(r.items)
+	clear(r.moved)
+	*r = shareFetchReply{items: r.items[:0], moved: r.moved[:0], fetch: r.fetch.Reset()}
+	shareFetchReplies.Put(r)
 }

@@ -88,7 +88,8 @@ type shareAck struct {
 	stored <-chan error // gets the outcome; nil: err has it
 	err    error
 	leader currentLeader // where err may tell of it
-	at     int           // where the answer to a ShareFetch says what became of it
+
+	attached bool // an item of the ShareFetch response reports the outcome
 }
 
 // acknowledge begins what a member says of its records. Until it is stored, nobody gets them: see awaitStored.

@@ -3,6 +3,7 @@ package broker
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -127,5 +128,30 @@ func TestShareAcknowledgeWithoutRecords(t *testing.T) {
 		if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 2 || resp.Topics[0].Partitions[0].ErrorCode != 0 {
 			t.Errorf("beside an acknowledgement: %+v", resp)
 		}
+	})
+}
+
+// Partitions that do not exist cannot fill a session, neither with one request nor with many.
+func TestShareSessionHasALimit(t *testing.T) {
+	sharing(t, nil, []string{"a"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
+		name := func(s *sharer, from, to int32) *kmsg.ShareFetchResponse {
+			r := s.request()
+			r.MaxWaitMillis = 0
+			r.Topics = []kmsg.ShareFetchRequestTopic{{TopicID: s.topic.ID}}
+			for p := from; p < to; p++ {
+				r.Topics[0].Partitions = append(r.Topics[0].Partitions, kmsg.ShareFetchRequestTopicPartition{Partition: p})
+			}
+			return s.send(r)
+		}
+		anna := member("anna")
+		if resp := name(anna, 0, 1000); resp.ErrorCode != 0 || len(resp.Topics[0].Partitions) != 1000 {
+			t.Fatalf("1,000 partitions: error %d", resp.ErrorCode)
+		}
+		for _, resp := range []*kmsg.ShareFetchResponse{name(anna, 1000, 2000), name(member("bert"), 0, 100_000)} {
+			if resp.ErrorCode != kerr.InvalidRequest.Code || !strings.Contains(*resp.ErrorMessage, "1000 more than the cluster") {
+				t.Errorf("got error %d, want the limit of the session", resp.ErrorCode)
+			}
+		}
+		want(t, "the record of the closed session", member("carl").fetch(), "0-0x2")
 	})
 }

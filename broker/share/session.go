@@ -28,6 +28,13 @@ type Session struct {
 
 	Partitions []SessionPartition // in the order in which Turns has put them
 	answers    int64              // how many were begun
+
+	index map[partitionKey]int // the positions in Partitions; empty until find needs them
+}
+
+type partitionKey struct {
+	topic     [16]byte
+	partition int32
 }
 
 // A SessionPartition is one that a member reads.
@@ -135,21 +142,28 @@ func (l *Leader) ReturnSession(s *Session) {
 // Add adds a partition, unless the session has it.
 func (s *Session) Add(topic [16]byte, partition int32) {
 	if s.find(topic, partition) < 0 {
+		s.index[partitionKey{topic, partition}] = len(s.Partitions)
 		s.Partitions = append(s.Partitions, SessionPartition{Topic: topic, Partition: partition, Answer: true})
 	}
 }
 
 // Remove removes a partition.
 func (s *Session) Remove(topic [16]byte, partition int32) {
-	if i := s.find(topic, partition); i >= 0 {
-		s.Partitions = slices.Delete(s.Partitions, i, i+1)
+	i := s.find(topic, partition)
+	if i < 0 {
+		return
 	}
+	last := s.Partitions[len(s.Partitions)-1]
+	s.Partitions[i], s.index[partitionKey{last.Topic, last.Partition}] = last, i
+	s.Partitions = s.Partitions[:len(s.Partitions)-1]
+	delete(s.index, partitionKey{topic, partition})
 }
 
 // Turns puts the partitions into the order in which the next answer takes records from them: first come those that gave none for the
 // longest time. So none is left out for long, however few records the member takes.
 func (s *Session) Turns() []SessionPartition {
 	s.answers++
+	clear(s.index)
 	slices.SortStableFunc(s.Partitions, func(a, b SessionPartition) int { return cmp.Compare(a.gave, b.gave) })
 	return s.Partitions
 }
@@ -157,8 +171,20 @@ func (s *Session) Turns() []SessionPartition {
 // Gave notes that this answer has records of a partition.
 func (s *Session) Gave(p *SessionPartition) { p.gave = s.answers }
 
+// find returns the position of a partition in Partitions, or -1.
 func (s *Session) find(topic [16]byte, partition int32) int {
-	return slices.IndexFunc(s.Partitions, func(p SessionPartition) bool { return p.Partition == partition && p.Topic == topic })
+	if s.index == nil {
+		s.index = map[partitionKey]int{}
+	}
+	if len(s.index) == 0 {
+		for i, p := range s.Partitions {
+			s.index[partitionKey{p.Topic, p.Partition}] = i
+		}
+	}
+	if i, ok := s.index[partitionKey{topic, partition}]; ok {
+		return i
+	}
+	return -1
 }
 
 // CloseSession ends the session of a member, and gives its records to others. It is no error if there is none.
