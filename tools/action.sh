@@ -26,16 +26,32 @@ if ! test -e "$folder/installed"; then # an earlier step may have done it
   echo "$folder" >>"$GITHUB_PATH"
 fi
 program=$folder/oncelog
+unset GH_TOKEN # only the download needs it
 
 if test -n "$TRY"; then
+  # The input is a list of words in the syntax of bash, on one or more lines.
+  split="words=($TRY"$'\n)'
+  if ! bash -n -c "$split" 2>/dev/null; then
+    echo "The input try must be a list of arguments. Close its quotes, and put ; | & < > ( ) in quotes." >&2
+    exit 2
+  fi
+  eval "$split"
   code=0
-  eval "\"\$program\" try $TRY" 2>&1 | tee "$folder/result.txt" || code=$?
-  printf '### oncelog try\n```\n%s\n```\n' "$(cat "$folder/result.txt")" >>"$GITHUB_STEP_SUMMARY"
+  "$program" try "${words[@]}" 2>&1 | tee "$folder/result.txt" || code=$?
+  fence='```' # longer than any run of backticks in the output, which would end the block
+  while grep -qaF -- "$fence" "$folder/result.txt"; do fence+=$fence; done
+  printf '### oncelog try\n%s\n%s\n%s\n' "$fence" "$(cat "$folder/result.txt")" "$fence" >>"$GITHUB_STEP_SUMMARY"
   exit $code
 fi
 
+# xargs follows quotes and expands nothing, so a password may contain $ or ;.
+printf '%s\n' "dev -o json $DEV" | xargs printf '%s\0' >"$folder/arguments" || { echo "The input dev has a quote that is not closed." >&2; exit 2; }
+words=()
+while IFS= read -r -d '' word; do words+=("$word"); done <"$folder/arguments"
+rm "$folder/arguments"
+
 # The broker runs until the job ends. It prints one line when it is ready.
-"$program" dev -o json $DEV >"$folder/broker.json" 2>"$folder/broker.log" &
+"$program" "${words[@]}" >"$folder/broker.json" 2>"$folder/broker.log" &
 until test -s "$folder/broker.json"; do
   kill -0 $! 2>/dev/null || { cat "$folder/broker.log" >&2; exit 1; }
   sleep 0.1

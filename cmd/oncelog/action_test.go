@@ -71,7 +71,7 @@ func (r actionRun) read(t *testing.T, name string) string {
 
 func TestActionStartsABroker(t *testing.T) {
 	run := newActionRun(t)
-	out, err := run.step(t, "DEV=--port 0 --console-port 0 --topic orders:3")
+	out, err := run.step(t, "DEV=--port 0 --console-port 0\n--topic 'orders:3'")
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
@@ -120,5 +120,48 @@ func TestActionTriesAProgram(t *testing.T) {
 	out, err = run.step(t, "TRY=--runs 2 -- no-such-program")
 	if err == nil || !strings.Contains(run.read(t, "summary"), "cannot start no-such-program") {
 		t.Errorf("the step ends with %v, want an error that the summary has, too:\n%s", err, out)
+	}
+}
+
+// withProgram installs a shell script in place of oncelog.
+func (r actionRun) withProgram(t *testing.T, script string) {
+	t.Helper()
+	if err := os.MkdirAll(r.file("oncelog"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	saveFile(t, r.file("oncelog/installed"), "")
+	if err := os.WriteFile(r.file("oncelog/oncelog"), []byte("#!/bin/sh\n"+script), 0o700); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestActionSplitsItsInputs(t *testing.T) {
+	t.Setenv("GH_TOKEN", "secret")
+	for input, want := range map[string]string{
+		"TRY=--input 'a b'\n  -- python \"$RUNNER_OS.py\"\n": "<try><--input><a b><--><python><Linux.py>",
+		"TRY=--help; touch x":                                "must be a list of arguments",
+		"TRY=-- 'python":                                     "must be a list of arguments",
+		"DEV=--user 'alice:a b' --user bob:$x;y":             "<dev><-o><json><--user><alice:a b><--user><bob:$x;y>",
+		"DEV=":                                               "<dev><-o><json>",
+		"DEV=--user 'alice":                                  "quote that is not closed",
+	} {
+		run := actionRun{dir: t.TempDir()}
+		run.withProgram(t, `printf '<%s>' "$@" >&2; printf '%s' "$GH_TOKEN" >&2; exit 1`)
+		if out, err := run.step(t, input); err == nil || !strings.Contains(out, want) || strings.Contains(out, "secret") {
+			t.Errorf("%q: got %q, %v; want %q without the token", input, out, err, want)
+		}
+	}
+}
+
+func TestActionKeepsOutputInsideItsCodeBlock(t *testing.T) {
+	const output = "```\n# FORGED\n```````"
+	run := actionRun{dir: t.TempDir()}
+	run.withProgram(t, "echo '"+output+"'")
+	if out, err := run.step(t, "TRY=-- program"); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	lines := strings.Split(strings.TrimSpace(run.read(t, "summary")), "\n")
+	if fence := lines[1]; strings.Trim(fence, "`") != "" || strings.Contains(output, fence) || lines[len(lines)-1] != fence {
+		t.Errorf("the summary is %q", lines)
 	}
 }
