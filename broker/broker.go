@@ -136,6 +136,7 @@ func Open(ctx context.Context, cfg Config) (*Broker, error) {
 		b.logger.Warn("these settings have no effect", "names", explained(unknown))
 	}
 	b.warnOfTextPlaceholders(b.cfg.Properties)
+	b.warnOfZooKeeper(s)
 	b.checkInternal(s)
 	if b.cfg.Events == nil && s.eventsKept > 0 {
 		b.cfg.Events = event.NewRing(int(s.eventsKept))

@@ -150,6 +150,19 @@ func unknownNames(static map[string]string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(static)), func(name string) bool { return brokerKey(name) != nil })
 }
 
+// warnOfZooKeeper logs that the broker is a cluster of its own, if it expects to find other brokers through ZooKeeper. One broker
+// cannot tell whether others have the same setting, and a single broker with it must start.
+func (b *Broker) warnOfZooKeeper(s *settings) {
+	address := b.cfg.Properties["zookeeper.connect"]
+	if address == "" || len(s.voters) > 1 || len(s.bootstrapServers) > 0 {
+		return
+	}
+	b.logger.Warn("this broker is a cluster of its own, because oncelog does not use ZooKeeper; other brokers with the same "+
+		"zookeeper.connect do not see its records. To form one cluster, give all brokers the same cluster.id (CLUSTER_ID) and "+
+		"controller.quorum.voters (KAFKA_CONTROLLER_QUORUM_VOTERS). If this is the only broker, remove zookeeper.connect",
+		"zookeeper.connect", address, "node.id", s.nodeID)
+}
+
 // brokerKey finds the row of a setting, also of one that is set for a listener alone.
 func brokerKey(name string) *key[settings] {
 	if k := brokerKeys.byName[name]; k != nil {

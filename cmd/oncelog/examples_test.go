@@ -140,6 +140,10 @@ func TestExamplesOfOthersStart(t *testing.T) {
 			if code, out, errOut := execute(t, "a\n", "produce", "greetings", "-b", bootstrap, "--command-config", client); code != exitOK {
 				t.Errorf("produce: exit %d, %s%s; the broker said %s", code, out, errOut, p.errs)
 			}
+			const alone = "this broker is a cluster of its own"
+			if got, want := strings.Contains(p.errs.String(), alone), os.Getenv("KAFKA_ZOOKEEPER_CONNECT") != ""; got != want {
+				t.Errorf("the log contains %q: %t, want %t\n%s", alone, got, want, p.errs)
+			}
 			if example.client == "" {
 				return
 			}

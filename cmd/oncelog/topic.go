@@ -71,6 +71,7 @@ func (a *app) topicCreate() *cobra.Command {
 	var partitions int32
 	var replicas int16
 	var config []string
+	var ifNotExists bool
 	cmd := &cobra.Command{
 		Use: "create TOPIC...", Short: "Create topics",
 		RunE: func(cmd *cobra.Command, topics []string) error {
@@ -85,6 +86,9 @@ func (a *app) topicCreate() *cobra.Command {
 				}
 				found := newListing("TOPIC", "PARTITIONS", "REPLICAS", "TOPIC ID")
 				for _, t := range answers.Sorted() {
+					if ifNotExists && errors.Is(t.Err, kerr.TopicAlreadyExists) {
+						continue
+					}
 					if err := topicError("create", t.Topic, t.Err, t.ErrMessage); err != nil {
 						return err
 					}
@@ -98,6 +102,7 @@ func (a *app) topicCreate() *cobra.Command {
 	cmd.Flags().Int32VarP(&partitions, "partitions", "p", -1, "number of partitions, -1 for the broker's default")
 	cmd.Flags().Int16VarP(&replicas, "replicas", "r", -1, "replication factor, -1 for the broker's default")
 	cmd.Flags().StringArrayVarP(&config, "config", "c", nil, "a topic config, name=value (repeat)")
+	cmd.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "leave a topic that already exists as it is, instead of failing")
 	return cmd
 }
 

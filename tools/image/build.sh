@@ -42,6 +42,12 @@ root() { # ARCH: writes root.tar
   done <"$cache/applets"
   ln -s ../../kafka/docker/run "$root/etc/confluent/docker/run"
   ln -s ../../kafka/docker/run "$root/etc/confluent/docker/launch"
+  # Compose files call Kafka's scripts by their names, and by their paths in the images of Confluent, Apache and Bitnami.
+  mkdir -p "$root"/{usr/bin,opt/kafka/bin,opt/bitnami/kafka/bin}
+  ln -s /usr/sbin/kafka-topics "$root/usr/bin/cub"
+  for tool in kafka-{topics,broker-api-versions,cluster,configs,acls,consumer-groups,console-producer,console-consumer}; do
+    for link in {bin,usr/bin}/$tool {usr/bin,opt/kafka/bin,opt/bitnami/kafka/bin}/$tool.sh; do ln -s /usr/sbin/kafka-topics "$root/$link"; done
+  done
   if [ -n "${BINARIES-}" ]; then
     cp "$BINARIES/linux-$arch/oncelog" "$root/usr/local/bin"
   else
