@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/oncelog/oncelog/internal/pages"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/replication/cluster"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -25,6 +26,7 @@ func isSoftwareName(s string) bool {
 //   - The table itself is the answer; an unknown version is answered in v0 with
 //     UNSUPPORTED_VERSION by the table.
 //   - A client that expects another cluster or node is told to bootstrap again.
+//   - oncelog's commands can ask for the broker's pages, by a tagged field (package pages).
 //
 // Versions: v3 client software (KIP-511) and features (KIP-584); v4 features whose lowest level is 0 (KAFKA-17011); v5 cluster and node id (KIP-1242).
 func (b *Broker) apiVersions(ctx context.Context, req *kmsg.ApiVersionsRequest, resp *kmsg.ApiVersionsResponse) error {
@@ -59,6 +61,9 @@ func (b *Broker) apiVersions(ctx context.Context, req *kmsg.ApiVersionsRequest, 
 	for _, name := range slices.Sorted(maps.Keys(finalized)) {
 		f := protocol.Append(&resp.FinalizedFeatures)
 		f.Name, f.MinVersionLevel, f.MaxVersionLevel = name, finalized[name], finalized[name]
+	}
+	if b.cfg.Pages != nil && pages.Requested(req) {
+		return pages.OfBroker.Write(resp, b.cfg.Pages.Get())
 	}
 	return nil
 }

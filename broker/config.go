@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/auth"
+	"github.com/oncelog/oncelog/internal/pages"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/spelling"
@@ -70,6 +71,10 @@ type Config struct {
 	// the port that advertised.listeners=auto would tell.
 	AdvertisedHost string
 	AdvertisedPort int32
+
+	// Pages is set by the oncelog program, whose commands ask the broker where its page is.
+	// nil: they look at the default port.
+	Pages *pages.List
 }
 
 // notSettings are variables of Kafka's start scripts, which are no settings.

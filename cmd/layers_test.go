@@ -24,6 +24,7 @@ var layers = map[string][]string{
 	"protocol/textfile":      {},
 	"protocol/lazy":          {},
 	"protocol/acl":           {},
+	"internal":               {"protocol", "internal"},
 	"protocol":               {"protocol"},
 	"log":                    {"protocol/record", "protocol/event", "protocol/lazy", "log"},
 	"replication":            {"protocol/record", "protocol/event", "protocol/lease", "protocol/memnet", "log", "replication"},
@@ -34,7 +35,7 @@ var layers = map[string][]string{
 	"broker/group":           {"protocol", "log", "replication", "broker/group"},
 	"broker/group/consumer":  {},
 	"broker/share/delivery":  {},
-	"broker":                 {"protocol", "log", "replication", "txn", "broker"},
+	"broker":                 {"protocol", "log", "replication", "txn", "broker", "internal"},
 	"broker/share/store":     {"protocol", "replication/shard", "broker/share"},
 	"broker/auth":            {"protocol/lazy", "protocol/textfile"},
 	"broker/registry":        {"protocol/record", "broker/registry"},
@@ -42,10 +43,10 @@ var layers = map[string][]string{
 	"broker/registry/schema": {"protocol/lazy", "broker/registry/schema"},
 	"broker/fault":           {"protocol"},
 	"broker/console":         {"protocol", "broker/fault", "broker/console", "broker/brokertest", "conformance/wire", "conformance/sharegroup"}, // it stands beside any broker, as a client; brokertest is for tests
-	"broker/proxy":           {"protocol", "broker/fault", "broker/proxy", "conformance/wire"},
+	"broker/proxy":           {"protocol", "broker/fault", "broker/proxy", "conformance/wire", "internal"},
 	"broker/brokertest/sim":  {"protocol", "log", "replication", "broker", "conformance/verify"}, // tests only
 	"conformance":            {"protocol/freeport", "protocol/lazy", "protocol/textfile", "protocol/sleep", "conformance"},
-	"cmd":                    {"protocol", "log", "replication", "txn", "broker", "conformance", "cmd"},
+	"cmd":                    {"protocol", "log", "replication", "txn", "broker", "conformance", "cmd", "internal"},
 	"examples":               {"broker"},
 }
 

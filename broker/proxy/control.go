@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/oncelog/oncelog/internal/pages"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -35,7 +36,9 @@ func Serve(p *Proxy, address, token string) (*Control, error) {
 		return nil, err
 	}
 	c := &Control{listener: l, served: make(chan struct{})}
-	guarded := Guard(token, p.Handler())
+	page := pages.At(pages.NewID(), l.Addr())
+	p.control.Set(page)
+	guarded := pages.Identify(page.ID, Guard(token, p.Handler()))
 	c.server = &http.Server{ReadHeaderTimeout: 10 * time.Second, MaxHeaderBytes: 64 << 10, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c.requests.Add(1)
 		defer c.requests.Done()

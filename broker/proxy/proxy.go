@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/internal/pages"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
@@ -78,6 +79,7 @@ type Proxy struct {
 	wg       sync.WaitGroup
 	lastConn atomic.Int64
 	watchers atomic.Pointer[[]*Watcher]
+	control  pages.List // set by Serve
 
 	mu     sync.Mutex // guards the fields below
 	closed bool

@@ -54,6 +54,11 @@ func (s *session) rewrite(r protocol.Request, frame []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	if versions, ok := response.(*kmsg.ApiVersionsResponse); ok {
+		if err := s.rewritePages(r, versions); err != nil {
+			return nil, err
+		}
+	}
 	changed, err := s.rewriteAddresses(response)
 	if err != nil || !changed {
 		return frame, err

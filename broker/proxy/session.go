@@ -112,7 +112,7 @@ func (s *session) requests(ctx context.Context) error {
 			return fmt.Errorf("SaslHandshake v0 is not supported; use v1: %w", protocol.ErrClose)
 		}
 		e := &exchange{request: request}
-		look := s.p.faults.Wants(request.Key) || s.p.watched()
+		look := (s.p.faults.Wants(request.Key) || s.p.watched()) && !findsPage(request)
 		answered, known := expectsAnswer(request, body)
 		if look || !known {
 			err = s.inspect(ctx, e, size)

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -110,6 +111,13 @@ func call(ctx context.Context, file local.Control, act local.Act) (now local.Now
 			return now, err
 		}
 		method = http.MethodPost
+	}
+	if file.PageID != "" { // a process that was killed leaves its file, and another one may have its port now
+		if err := confirmID(ctx, file.Control, file.PageID); errors.Is(err, errNoPage) {
+			return now, failed(exitUnreachable, "process %d of oncelog dev does not answer: %w", file.PID, err)
+		} else if err != nil {
+			return now, failed(exitFailed, "the cluster of this folder is not running: %w", err)
+		}
 	}
 	target := "?" + url.Values{local.ClusterParameter: {file.ClusterID}}.Encode()
 	response, err := sendTo(ctx, file.Control, file.Token, method, target, body)

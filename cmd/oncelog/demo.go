@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oncelog/oncelog/cmd/oncelog/demo"
+	"github.com/oncelog/oncelog/cmd/oncelog/local"
 )
 
 func (a *app) demoCommand() *cobra.Command {
@@ -184,9 +185,13 @@ func (a *app) runDemos(ctx context.Context, f *demoFlags, names []string) (err e
 
 // pageOf is where the page of the brokers is, "" when there is none.
 func pageOf(ctx context.Context, against string) string {
-	first, _, _ := strings.Cut(against, ",")
-	if page := consoleOf(first); page != "" && servesPage(ctx, page) {
-		return pageAt("http://"+page, tokenAt(page))
+	if against == "" {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, consoleTime)
+	defer cancel()
+	if page, err := pageOfBroker(ctx, against, false); err == nil && servesPage(ctx, page) { // most brokers have none
+		return pageAt("http://"+local.Localhost(page), tokenAt(page))
 	}
 	return ""
 }

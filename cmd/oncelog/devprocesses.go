@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -29,6 +30,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/freeport"
 )
+
+// clusterPageFlag passes the page of dev --processes to its brokers, which report it to commands.
+const clusterPageFlag = "cluster-page"
 
 // runProcesses runs a cluster of processes until ctx ends.
 func (a *app) runProcesses(
@@ -75,6 +79,9 @@ func (a *app) runProcesses(
 	}
 	brokers.Events = s.cluster.Events
 	defer func() { err = errors.Join(err, s.close(), brokers.Close()) }()
+	if err := s.listenForProcesses(f, brokers); err != nil {
+		return err
+	}
 	if err := brokers.StartAll(ctx, nodes); err != nil {
 		return err
 	}
@@ -91,6 +98,19 @@ func (a *app) runProcesses(
 	s.banner(fmt.Sprintf("%s · development cluster of processes (data in %s; try: %s)", title(), dir, hint), &f.security)
 	<-ctx.Done()
 	return nil
+}
+
+// listenForProcesses takes the port of the page for all brokers, before they start.
+func (s *localBrokers) listenForProcesses(f *devFlags, brokers *processes.Brokers) error {
+	if f.headless {
+		return nil
+	}
+	if _, err := s.listen(fmt.Sprintf("localhost:%d", f.httpPort), nil, &f.page, len(f.security.Users) > 0); err != nil {
+		return err
+	}
+	page, err := json.Marshal(s.pages.Get())
+	brokers.Args = append(brokers.Args, "--"+clusterPageFlag, string(page))
+	return err
 }
 
 // openProcesses puts the proxy and the page around processes that serve.
@@ -112,9 +132,6 @@ func (s *localBrokers) openProcesses(f *devFlags, brokers *processes.Brokers) er
 	}
 	config := console.Config{Software: title(), Command: typed(os.Args[0]), Begin: brokers.Relay}
 	if !f.headless {
-		if _, err := s.listen(fmt.Sprintf("localhost:%d", f.httpPort), nil, &f.page, len(f.security.Users) > 0); err != nil {
-			return err
-		}
 		var own []string
 		config.Consoles = map[int32]string{}
 		for _, n := range s.cluster.Nodes {

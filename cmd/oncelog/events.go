@@ -7,24 +7,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/protocol/event"
 )
-
-// consoleAbove is how far the port of a broker's console is above that for clients,
-// unless told otherwise.
-const consoleAbove = 1000
 
 // consoleTime bounds how long a console may take to answer: most brokers have none.
 const consoleTime = 2 * time.Second
@@ -39,42 +32,17 @@ type eventFlags struct {
 }
 
 func (f *eventFlags) on(cmd *cobra.Command) {
-	cmd.Flags().StringSliceVar(&f.consoles, "console", nil, "addresses of the brokers' consoles, host:port (default: 1000 above the port of each broker)")
+	cmd.Flags().StringSliceVar(&f.consoles, "console", nil, "addresses of the brokers' consoles, host:port (default: those that the brokers report)")
 	f.tokenFlag.on(cmd, "that they need beyond their own machine")
 }
 
-// consoleOf is where dev serves the page of a broker, "" when its address has no port.
-func consoleOf(broker string) string {
-	if at, _, err := locatePage(broker); err == nil {
-		broker = at.Host
-	}
-	return portsAway(broker, consoleAbove)
-}
-
-// portsAway is an address on the same host, "" for an address without a port.
-func portsAway(address string, by int) string {
-	host, port, err := net.SplitHostPort(address)
-	number, notNumber := strconv.Atoi(port)
-	if err != nil || notNumber != nil {
-		return ""
-	}
-	return net.JoinHostPort(host, strconv.Itoa(number+by))
-}
-
-// addresses are the consoles to ask.
-func (f *eventFlags) addresses(ctx context.Context, client *kgo.Client) ([]string, error) {
+// addresses returns the consoles to ask: those that the user has named, or else the confirmed ones of the brokers.
+// missing says why some brokers have none.
+func (f *eventFlags) addresses(ctx context.Context, client *kgo.Client) (found, missing []string, err error) {
 	if len(f.consoles) > 0 {
-		return f.consoles, nil
+		return f.consoles, nil, nil
 	}
-	brokers, err := kadm.NewClient(client).ListBrokers(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var all []string
-	for _, b := range brokers {
-		all = append(all, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)+consoleAbove)))
-	}
-	return all, nil
+	return pagesOfCluster(ctx, client)
 }
 
 // told is what consoles told.
@@ -87,9 +55,12 @@ type told struct {
 // read asks the consoles for the events that a query names. Brokers of one process
 // tell the same, and so does the page of those that are processes, by other numbers.
 func (f *eventFlags) read(ctx context.Context, client *kgo.Client, query url.Values) (all told, err error) {
-	addresses, err := f.addresses(ctx, client)
+	addresses, missing, err := f.addresses(ctx, client)
 	if err != nil {
 		return all, err
+	}
+	if len(missing) > 0 {
+		all.silent = []string{strings.Join(missing, "; ") + "; pass the address of a page with --console"}
 	}
 	token, err := f.token()
 	if err != nil {
@@ -103,11 +74,7 @@ func (f *eventFlags) read(ctx context.Context, client *kgo.Client, query url.Val
 		var some []event.Event
 		err := askConsole(ctx, address, token, "/api/events?"+query.Encode(), &some)
 		if unreached := new(url.Error); errors.As(err, &unreached) {
-			closed = append(closed, address)
-			why = unreached.Err
-			if network := new(net.OpError); errors.As(err, &network) {
-				why = network.Err // without the address
-			}
+			closed, why = append(closed, address), withoutAddress(err)
 			continue
 		}
 		if err != nil {
@@ -123,11 +90,8 @@ func (f *eventFlags) read(ctx context.Context, client *kgo.Client, query url.Val
 			}
 		}
 	}
-	switch {
-	case len(closed) > 0 && len(f.consoles) > 0:
+	if len(closed) > 0 {
 		all.silent = append(all.silent, fmt.Sprintf("no console at %s: %v", strings.Join(closed, ", "), why))
-	case len(closed) > 0:
-		all.silent = append(all.silent, fmt.Sprintf("no console at %s: %v; --console says where it is", strings.Join(closed, ", "), why))
 	}
 	if len(f.consoles) > 0 && all.brokers == 0 {
 		return all, failed(exitUnreachable, "--console: %s", strings.Join(all.silent, "; "))

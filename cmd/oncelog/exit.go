@@ -67,7 +67,7 @@ func (a *app) report(ctx context.Context, err error) int {
 		fmt.Fprintf(a.err, "  %s\n", hint)
 	case code != exitUnreachable, errors.As(err, &said) && !errors.Is(err, errNoBroker), errors.Is(err, serde.ErrNoAnswer):
 	case len(a.client.brokers) > 0 && servesPage(context.WithoutCancel(ctx), a.client.brokers[0]):
-		fmt.Fprintf(a.err, "  %s is the page of oncelog dev, not its broker; try -b %s\n", a.client.brokers[0], portsAway(a.client.brokers[0], -consoleAbove))
+		fmt.Fprintf(a.err, "  %s is the page of oncelog dev, not its broker; pass the address that it prints after \"Kafka\"\n", a.client.brokers[0])
 	default:
 		fmt.Fprintf(a.err, "  tried %s; is a broker running there? Start one with: oncelog dev\n", strings.Join(a.client.brokers, ","))
 	}

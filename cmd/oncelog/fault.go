@@ -37,7 +37,7 @@ const tokenOfControl = "of --control"
 
 func (f *controlFlags) on(cmd *cobra.Command) {
 	flags := cmd.PersistentFlags()
-	flags.StringVarP(&f.address, "control", "b", "", "where to send rules: --control of a proxy, or the console port of oncelog dev --faults (default: "+defaultControl+", then "+defaultConsole+")")
+	flags.StringVarP(&f.address, "control", "b", "", "where to send rules: a proxy or its --control, or a broker of oncelog dev --faults or its page (default: "+defaultControl+", then "+defaultConsole+")")
 	f.tokenFlag.on(cmd, tokenOfControl)
 }
 
@@ -203,13 +203,13 @@ func (f *controlFlags) open(ctx context.Context, method, path string, body []byt
 	addresses := []string{f.address}
 	if f.address == "" {
 		addresses = []string{defaultControl, defaultConsole}
-	} else if above := consoleOf(f.address); above != "" { // it may be the broker's address, as for other commands
-		addresses = append(addresses, above)
-	}
-	for _, f.address = range addresses {
-		if response, err = sendTo(ctx, f.address, token, method, path, body); err == nil || ctx.Err() != nil {
-			break
+		for _, f.address = range addresses {
+			if response, err = sendTo(ctx, f.address, token, method, path, body); err == nil || ctx.Err() != nil {
+				break
+			}
 		}
+	} else {
+		response, err = f.send(ctx, true, token, method, path, body)
 	}
 	var wrong *exitError
 	switch {
@@ -218,9 +218,28 @@ func (f *controlFlags) open(ctx context.Context, method, path string, body []byt
 	case errors.As(err, &wrong):
 		return nil, fmt.Errorf("--control: %w", err)
 	case err != nil:
-		return nil, failed(exitUnreachable, "no fault-control endpoint at %s: start oncelog dev --faults, or oncelog proxy --control %s: %w", strings.Join(addresses, " or "), defaultControl, err)
+		return nil, failed(exitUnreachable, "no fault-control endpoint at %s: start oncelog dev --faults or oncelog proxy --control %s, or pass the address of the page with -b: %w", strings.Join(addresses, " or "), defaultControl, err)
 	}
 	return response, refusalIn(response)
+}
+
+// send sends one request to the address that the user has named. If that is a broker's, the request goes to the broker's page
+// instead, and so do later ones. With control, it goes to the control port of a proxy in front of the broker, if there is one.
+func (f *controlFlags) send(ctx context.Context, control bool, token, method, path string, body []byte) (*http.Response, error) {
+	response, err := sendTo(ctx, f.address, token, method, path, body)
+	var wrong *exitError
+	if err == nil || ctx.Err() != nil || errors.As(err, &wrong) {
+		return response, err
+	}
+	page, errBroker := pageOfBroker(ctx, f.address, control)
+	if isDialError(errBroker) {
+		return nil, withoutAddress(err) // nothing listens there
+	}
+	if errBroker != nil {
+		return nil, errBroker
+	}
+	f.address = page
+	return sendTo(ctx, page, token, method, path, body)
 }
 
 // sendTo sends one HTTP request to a page, whose address can be as locatePage takes it. The token of a page of this system user

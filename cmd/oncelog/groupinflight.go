@@ -43,7 +43,7 @@ func (a *app) addInFlight(ctx context.Context, client *kgo.Client, f *eventFlags
 	if err != nil {
 		return err
 	}
-	addresses, err := f.addresses(ctx, client)
+	addresses, _, err := f.addresses(ctx, client)
 	if err != nil {
 		return err
 	}
@@ -52,9 +52,15 @@ func (a *app) addInFlight(ctx context.Context, client *kgo.Client, f *eventFlags
 		return err
 	}
 	states, failure := askStates(ctx, addresses, token, cluster.Cluster)
-	more, moreFailure := askStates(ctx, otherConsoles(states, addresses), token, cluster.Cluster)
-	states = append(states, more...)
-	failure = errors.Join(failure, moreFailure)
+	if others := otherConsoles(states); len(others) > 0 {
+		confirmed, _, err := pagesOfCluster(ctx, client, others...) // reportUnknown names what is missing
+		if err != nil {
+			return err
+		}
+		confirmed = slices.DeleteFunc(confirmed, func(address string) bool { return slices.Contains(addresses, address) })
+		more, moreFailure := askStates(ctx, confirmed, token, cluster.Cluster)
+		states, failure = append(states, more...), errors.Join(failure, moreFailure)
+	}
 	for i := range states {
 		failure = errors.Join(failure, copyInFlight(&states[i], rows))
 	}
@@ -89,10 +95,10 @@ func askStates(ctx context.Context, addresses []string, token, clusterID string)
 }
 
 // otherConsoles are those of running brokers to which the console of dev --processes refers: it cannot look into them itself.
-func otherConsoles(states []console.State, asked []string) (others []string) {
+func otherConsoles(states []console.State) (others []string) {
 	for _, state := range states {
 		for _, n := range state.Nodes {
-			if n.Console != "" && n.State == "up" && !slices.Contains(asked, n.Console) {
+			if n.Console != "" && n.State == "up" {
 				others = append(others, n.Console)
 			}
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -173,28 +172,11 @@ func TestDescribeSaysWhenRecordsInFlightAreUnknown(t *testing.T) {
 	}
 }
 
-// startBesideMock starts a broker without a console, and serves a handler where commands look for its console.
-func startBesideMock(t *testing.T, handler http.Handler) *process {
-	t.Helper()
-	for range 5 {
-		p := start(t, "dev", "--port", "0", "--headless", "--topic", "orders:1")
-		l, err := net.Listen("tcp", consoleOf(p.Bootstrap))
-		if err != nil {
-			t.Log(err) // another program has the port
-			continue
-		}
-		mock := &httptest.Server{Listener: l, Config: &http.Server{Handler: handler}}
-		mock.Start()
-		t.Cleanup(mock.Close)
-		return p
-	}
-	t.Fatal("found no free port beside a broker")
-	return nil
-}
-
 func TestDescribeNeedsNoConsole(t *testing.T) {
 	answers := http.NewServeMux()
-	p := startBesideMock(t, answers)
+	mock := httptest.NewServer(answers)
+	defer mock.Close()
+	p := start(t, "dev", "--port", "0", "--headless", "--topic", "orders:1")
 	lockFour(t, p)
 	const plain = `^GROUP .*\npackers Stable orders 0 - 6 - worker-1 .*\n$`
 	out, errOut := describePackers(t, p)
@@ -203,7 +185,7 @@ func TestDescribeNeedsNoConsole(t *testing.T) {
 	if out, _ := describePackers(t, p, "-o", "json"); strings.Contains(out, "in_flight") {
 		t.Errorf("nothing is known of the records: %s", out)
 	}
-	out, errOut = describePackers(t, p, "--console", consoleOf(p.Bootstrap))
+	out, errOut = describePackers(t, p, "--console", mock.URL)
 	mustMatch(t, out, plain)
 	mustMatch(t, errOut, `records in flight may be missing: .* 404`)
 
@@ -216,10 +198,10 @@ func TestDescribeNeedsNoConsole(t *testing.T) {
 			}
 		})
 	}
-	out, errOut = describePackers(t, p)
+	out, errOut = describePackers(t, p, "--console", mock.URL)
 	mustMatch(t, out, `0-3 locked 2 11s - gone\n$`) // by the clock of the broker
 	mustMatch(t, errOut, `orders-0 in group packers: later ranges of records are not shown \(7\)`)
-	out, errOut = describePackers(t, p, "--console", consoleOf(p.Bootstrap)+"/other")
+	out, errOut = describePackers(t, p, "--console", mock.URL+"/other")
 	mustMatch(t, out, plain)
 	mustMatch(t, errOut, `shows another cluster`)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -17,6 +19,7 @@ import (
 	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/broker/rig"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
+	"github.com/oncelog/oncelog/internal/pages"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/sleep"
@@ -40,6 +43,8 @@ type localBrokers struct {
 	token   string          // which the page asks for; "": none
 	forget  []func() error  // end what tells other commands of the page and the schema registry
 
+	pages pages.List // that the brokers report to commands
+
 	registry string // URL of the schema registry; "": there is none
 }
 
@@ -59,6 +64,7 @@ func (a *app) runBrokers(ctx context.Context, f *brokerFlags, c *local.Cluster, 
 	r := new(rig.Rig)
 	c.Brokers = local.Here{Rig: r}
 	s := &localBrokers{app: a, began: time.Now(), cluster: c, logger: a.logger(f.verbose)}
+	s.pages.Set(f.clusterPage...)
 	err := s.open(ctx, f, r, withConsole)
 	if err == nil {
 		err = ready(s, r)
@@ -127,7 +133,7 @@ func (s *localBrokers) open(ctx context.Context, f *brokerFlags, r *rig.Rig, wit
 
 // configs are those of the brokers, which keep their events together.
 func (s *localBrokers) configs(f *brokerFlags) (all []broker.Config, err error) {
-	common := broker.Config{Providers: f.providers, Logger: s.logger}
+	common := broker.Config{Providers: f.providers, Logger: s.logger, Pages: &s.pages}
 	if common.Features, err = f.levels(); err != nil {
 		return nil, err
 	}
@@ -159,6 +165,10 @@ func (s *localBrokers) listen(address string, own http.Handler, page *tokenFlag,
 		return "", usage("serve the page: %w; choose another port (--console-port or --http), or 0 for a free one", err)
 	}
 	s.servers = append(s.servers, &server{address: address, listener: l, own: own})
+	if s.cluster.PageID == "" {
+		s.cluster.PageID = pages.NewID()
+		s.pages.Set(append(slices.Clone(s.pages.Get()), pages.At(s.cluster.PageID, l.Addr()))...)
+	}
 	if s.token == "" {
 		if s.token, err = page.tokenFor(l.Addr(), login); err != nil {
 			return "", err
@@ -191,16 +201,29 @@ func (s *localBrokers) serve(config console.Config, demos, breakable bool) error
 		case one.own != nil:
 			handler = besidePage(one.own, s.console)
 		}
-		one.stop = s.app.serveOn(one.listener, handler)
+		one.stop = s.app.serveOn(one.listener, pages.Identify(s.cluster.PageID, handler))
 		names = append(names, namesOf(one.address, one.listener.Addr())...)
 	}
-	if s.console == nil || s.token == "" {
-		return nil
-	}
-	if err := s.record(pageRecord{Addresses: names, Token: s.token}); err != nil {
-		s.logger.Info("oncelog reset and other commands need --token-file for the page", "error", err)
+	if s.console != nil && (breakable || s.token != "") {
+		s.recordPages(names)
 	}
 	return nil
+}
+
+// recordPages lets commands of this system user find the token of the page at the given addresses, and find the page
+// while a broker cannot report it.
+func (s *localBrokers) recordPages(names []string) {
+	var brokers []string
+	for _, n := range s.cluster.Nodes {
+		brokers = append(brokers, brokerNames(cmp.Or(n.Public, n.Address))...)
+	}
+	err := s.record(pageRecord{Addresses: brokers, Pages: s.pages.Get()})
+	if err == nil && s.token != "" {
+		err = s.record(pageRecord{Addresses: names, Token: s.token})
+	}
+	if err != nil {
+		s.logger.Info("oncelog reset and other commands need --token-file if the page has a token", "error", err)
+	}
 }
 
 // record tells other commands of this system user something about addresses of this process.
@@ -224,9 +247,10 @@ func (s *localBrokers) publish() error {
 		return fmt.Errorf("listen for oncelog cluster: %w", err)
 	}
 	one, token := &server{listener: l}, rand.Text()
+	s.cluster.PageID = cmp.Or(s.cluster.PageID, pages.NewID())
 	s.servers = append(s.servers, one)
 	s.tell("http://"+l.Addr().String(), token)
-	one.stop = s.app.serveOn(l, local.WithToken(token, s.cluster.Commands()))
+	one.stop = s.app.serveOn(l, pages.Identify(s.cluster.PageID, local.WithToken(token, s.cluster.Commands())))
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/oncelog/oncelog/internal/pages"
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
@@ -19,11 +20,12 @@ const (
 	pageFile   = "page.json"
 )
 
-// A pageRecord is what pageFile says: the token of a page, or the schema registry of brokers.
+// A pageRecord is what pageFile says: the token of a page, or the schema registry or the pages of brokers.
 type pageRecord struct {
-	Addresses []string `json:"addresses"` // of the page or of the brokers, host:port
-	Token     string   `json:"token,omitempty"`
-	Registry  string   `json:"registry,omitempty"` // URL
+	Addresses []string     `json:"addresses"` // of the page or of the brokers, host:port
+	Token     string       `json:"token,omitempty"`
+	Registry  string       `json:"registry,omitempty"` // URL
+	Pages     []pages.Page `json:"pages,omitempty"`
 }
 
 // recordPage lets commands of the same system user find the token of a page, until remove is
@@ -63,19 +65,33 @@ func namesOf(asked string, at net.Addr) []string {
 // tokenAt finds the token of a page that this system user serves on this machine, "" if there is
 // none: the page may need no token.
 func tokenAt(address string) string {
-	return recordedAt(address, func(p pageRecord) string { return p.Token })
+	return recordedAt(address, func(p pageRecord) bool { return p.Token != "" }).Token
 }
 
 // registryOf finds the schema registry of a broker that this system user runs on this machine, "" if there is none.
 func registryOf(broker string) string {
-	return recordedAt(broker, func(p pageRecord) string { return p.Registry })
+	return recordedAt(broker, func(p pageRecord) bool { return p.Registry != "" }).Registry
 }
 
-// recordedAt returns the first text that a record about an address has.
-func recordedAt(address string, text func(pageRecord) string) string {
+// pagesRecordedFor returns the pages of a broker that this system user runs on this machine.
+func pagesRecordedFor(broker string) []pages.Page {
+	return recordedAt(broker, func(p pageRecord) bool { return len(p.Pages) > 0 }).Pages
+}
+
+// brokerNames returns the addresses by which this machine reaches a broker that listens at the given one, and no other broker.
+func brokerNames(address string) []string {
+	host, port, _ := net.SplitHostPort(address) // it was listened on
+	if host == "127.0.0.1" || host == "localhost" || net.ParseIP(host).IsUnspecified() {
+		return []string{address, "localhost:" + port, "127.0.0.1:" + port}
+	}
+	return []string{address}
+}
+
+// recordedAt returns the first wanted record about an address, or an empty one.
+func recordedAt(address string, wanted func(pageRecord) bool) pageRecord {
 	folders, err := filepath.Glob(filepath.Join(os.TempDir(), pagePrefix+"*"))
 	if err != nil {
-		return "" // the name of the temporary folder is no pattern
+		return pageRecord{} // the name of the temporary folder is no pattern
 	}
 	for _, dir := range folders {
 		if !isPrivateFolder(dir) || removeIfLeft(dir) != nil {
@@ -83,9 +99,9 @@ func recordedAt(address string, text func(pageRecord) string) string {
 		}
 		content, err := os.ReadFile(filepath.Join(dir, pageFile))
 		var page pageRecord
-		if err == nil && json.Unmarshal(content, &page) == nil && slices.Contains(page.Addresses, address) && text(page) != "" {
-			return text(page)
+		if err == nil && json.Unmarshal(content, &page) == nil && slices.Contains(page.Addresses, address) && wanted(page) {
+			return page
 		}
 	}
-	return ""
+	return pageRecord{}
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -91,18 +90,13 @@ func (f *controlFlags) askPage(ctx context.Context, method, path string, body []
 	if err != nil {
 		return nil, err
 	}
-	response, err := sendTo(ctx, f.address, token, method, path, body)
-	var dialling *net.OpError
-	if above := consoleOf(f.address); err != nil && above != "" && !(errors.As(err, &dialling) && dialling.Op == "dial") { // a broker is there, and no page
-		f.address = above
-		response, err = sendTo(ctx, f.address, token, method, path, body)
-	}
+	response, err := f.send(ctx, false, token, method, path, body)
 	var wrong *exitError
 	switch {
 	case errors.As(err, &wrong):
 		return nil, fmt.Errorf("--console: %w", err)
 	case err != nil:
-		return nil, failed(exitUnreachable, "no page at %s: start oncelog dev, or pass the address of its page with -b: %w", f.address, err)
+		return nil, failed(exitUnreachable, "found no page for %s: start oncelog dev, or pass the address of its page with -b: %w", f.address, err)
 	}
 	if response.StatusCode == http.StatusNotFound && !strings.HasPrefix(response.Header.Get("Content-Type"), "application/json") {
 		return nil, errors.Join(response.Body.Close(), failed(exitFailed,

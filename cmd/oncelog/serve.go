@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -19,6 +20,7 @@ import (
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/rig"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
+	"github.com/oncelog/oncelog/internal/pages"
 )
 
 // brokerFlags configure a broker, for dev and serve alike.
@@ -30,6 +32,8 @@ type brokerFlags struct {
 	page     tokenFlag // of serve
 	asImage  bool      // variables are read as the container images of Kafka do
 	registry string    // address of the schema registry; "": there is none
+
+	clusterPage []pages.Page // of the dev --processes that has started this broker, if any
 
 	providers *broker.ConfigProviders // of the placeholders in the properties
 }
@@ -145,8 +149,11 @@ A broker serves once a majority of them is there.`,
 	cmd.Flags().BoolVar(&f.inImage, "container", false, "use the defaults of the container image: data in "+imageLogDirs+", every interface, --http "+imageHTTP)
 	cmd.Flags().StringArrayVar(&f.scram, "add-scram", nil, "create a user if it does not exist, as kafka-storage format does (repeat): 'SCRAM-SHA-512=[name=alice,password=...]'")
 	cmd.Flags().BoolVar(&f.tethered, untilEOF, false, "end when standard input ends")
-	if err := cmd.Flags().MarkHidden(untilEOF); err != nil {
-		panic(err) // the flag is there
+	cmd.Flags().Func(clusterPageFlag, "the page of all brokers, as JSON", func(text string) error {
+		return json.Unmarshal([]byte(text), &f.clusterPage)
+	})
+	if err := errors.Join(cmd.Flags().MarkHidden(untilEOF), cmd.Flags().MarkHidden(clusterPageFlag)); err != nil {
+		panic(err) // the flags are there
 	}
 	cmd.Flags().StringVar(&f.httpAddr, "http", "", "address for /metrics, /healthz, /readyz and, with oncelog.events or oncelog.reset.enable, the console, such as :10092; none if empty")
 	f.page.on(cmd, tokenOfPage)

@@ -184,12 +184,12 @@ func (a *app) expire(ctx context.Context, client *kgo.Client, events *eventFlags
 // expireInside has a broker that takes faults let the transaction time out. It is
 // false when there is none.
 func (a *app) expireInside(ctx context.Context, client *kgo.Client, f *eventFlags, id string) (bool, error) {
-	addresses, err := f.addresses(ctx, client)
+	addresses, _, err := f.addresses(ctx, client)
 	if err != nil {
 		return false, err
 	}
 	for _, address := range addresses {
-		control := controlFlags{address, f.tokenFlag}
+		control := controlFlags{address: address, tokenFlag: f.tokenFlag}
 		asking, cancel := context.WithTimeout(ctx, consoleTime)
 		err := control.ask(asking, http.MethodGet, "/api/faults", nil, new(proxy.Rules))
 		cancel()

@@ -25,6 +25,7 @@ type Control struct {
 	Bootstrap string `json:"bootstrap"`
 	PID       int    `json:"pid"`     // of the process that started the brokers
 	Control   string `json:"control"` // the URL for each Act
+	PageID    string `json:"page_id"` // of the server at Control; earlier releases wrote none
 	Token     string `json:"token"`   // which Control asks for; "": it asks for none
 	Now
 }
@@ -201,7 +202,7 @@ type control struct {
 // folder of its data. If it fails, the next Update tries again.
 func (c *Cluster) Publish(url, token string) error {
 	c.control = &control{cluster: c, path: filepath.Join(c.Dir, ControlFile), turn: make(chan struct{}, 1), file: Control{
-		ClusterID: c.ID, Bootstrap: strings.Join(c.Bootstrap(), ","), PID: os.Getpid(), Control: url, Token: token,
+		ClusterID: c.ID, Bootstrap: strings.Join(c.Bootstrap(), ","), PID: os.Getpid(), Control: url, PageID: c.PageID, Token: token,
 	}}
 	return c.control.write()
 }

@@ -1,0 +1,39 @@
+package proxy
+
+import (
+	"net"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/internal/pages"
+	"github.com/oncelog/oncelog/protocol"
+)
+
+// findsPage reports whether a request comes from a command that looks for the page. Rules must not hit it, because the
+// command may be the one that removes them.
+func findsPage(r protocol.Request) bool {
+	return r.Key == keyApiVersions && r.ClientName() == pages.ClientID
+}
+
+// rewritePages adds the broker's host to the pages in a response, because the client has only the proxy's. For a command
+// that looks for the page, it also adds the proxy's control port.
+func (s *session) rewritePages(r protocol.Request, response *kmsg.ApiVersionsResponse) error {
+	listed, found, err := pages.OfBroker.Read(response)
+	if err != nil {
+		return err
+	}
+	if upstream, ok := s.upstream.RemoteAddr().(*net.TCPAddr); ok && found {
+		for i := range listed {
+			if listed[i].Host == "" {
+				listed[i].Host = upstream.IP.String()
+			}
+		}
+		if err := pages.OfBroker.Write(response, listed); err != nil {
+			return err
+		}
+	}
+	if control := s.p.control.Get(); len(control) > 0 && findsPage(r) {
+		return pages.OfProxy.Write(response, control)
+	}
+	return nil
+}

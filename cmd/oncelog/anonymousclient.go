@@ -1,0 +1,83 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/internal/pages"
+	"github.com/oncelog/oncelog/protocol"
+)
+
+// An anonymousClient sends each request to the broker at this address as the first one of a new connection, with or without TLS.
+// Package kgo cannot do this: it begins with its own ApiVersions, and a broker with logins answers only one.
+type anonymousClient string
+
+// maxAnonymousResponse bounds a response in bytes. The requests name no topics.
+const maxAnonymousResponse = 1 << 20
+
+func (c anonymousClient) Request(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
+	response, err := c.exchange(ctx, request, false)
+	if err == nil || isDialError(err) || ctx.Err() != nil {
+		return response, err
+	}
+	response, errTLS := c.exchange(ctx, request, true)
+	if remote := new(net.OpError); errors.As(errTLS, &remote) && remote.Op == "remote error" {
+		return nil, errTLS // the listener uses TLS
+	}
+	if errTLS != nil {
+		return nil, fmt.Errorf("no response to %s: %w", kmsg.NameForKey(request.Key()), withoutAddress(err))
+	}
+	return response, nil
+}
+
+func (c anonymousClient) exchange(ctx context.Context, request kmsg.Request, secure bool) (kmsg.Response, error) {
+	raw, err := new(net.Dialer).DialContext(ctx, "tcp", string(c))
+	if err != nil {
+		return nil, err
+	}
+	defer raw.Close()
+	defer context.AfterFunc(ctx, func() { _ = raw.Close() })() // the read below reports it
+	conn := raw
+	if secure {
+		// The certificate is not verified: this sends no secret, and the page that it finds is served without TLS.
+		host, _, _ := net.SplitHostPort(string(c))
+		conn = tls.Client(raw, &tls.Config{ServerName: host, InsecureSkipVerify: true})
+	}
+	if _, err := conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID(pages.ClientID)).AppendRequest(nil, request, 1)); err != nil {
+		return nil, err
+	}
+	frame, err := protocol.ReadFrame(bufio.NewReader(conn), maxAnonymousResponse, nil, nil)
+	if err != nil {
+		return nil, errors.Join(ctx.Err(), err)
+	}
+	_, body, err := protocol.ParseResponse(request.Key(), request.GetVersion(), frame)
+	if err != nil {
+		return nil, err
+	}
+	response := request.ResponseKind()
+	return response, protocol.Decode(response, body)
+}
+
+// isDialError reports whether no connection was made.
+func isDialError(err error) bool {
+	var network *net.OpError
+	return errors.As(err, &network) && network.Op == "dial"
+}
+
+// withoutAddress returns the cause of a network error, for messages that name the address themselves.
+func withoutAddress(err error) error {
+	if network := new(net.OpError); errors.As(err, &network) {
+		return network.Err
+	}
+	if request := new(url.Error); errors.As(err, &request) {
+		return request.Err
+	}
+	return err
+}

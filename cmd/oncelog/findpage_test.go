@@ -1,0 +1,343 @@
+//go:build unix
+
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/broker"
+	"github.com/oncelog/oncelog/broker/console"
+	"github.com/oncelog/oncelog/cmd/oncelog/local"
+	"github.com/oncelog/oncelog/internal/pages"
+	"github.com/oncelog/oncelog/log/vfs"
+)
+
+// pageCommands has the arguments of each command that uses a page. In this order, each finds the state that it needs.
+var pageCommands = []struct{ name, args string }{
+	{"group describe", "packers"}, {"txn explain", "pay-1"}, {"txn expire", "pay-1"}, {"why", ""}, {"why", "orders:0@0"},
+	{"wait group", "readers --topic orders --timeout 1s"}, {"demo run", "payments"}, {"monitor", ""},
+	{"fault add", "drop api=Produce"}, {"fault list", ""}, {"fault hits", ""}, {"fault next", "1"}, {"fault remove", "1"},
+	{"fault clear", ""}, {"clock", "+1h"}, {"reset", ""},
+}
+
+// A new command that takes the token of a page must be added to pageCommands.
+func TestPageCommandsAreComplete(t *testing.T) {
+	serving := []string{"serve", "console", "proxy"} // their token is that of their own server
+	var check func(*cobra.Command)
+	check = func(cmd *cobra.Command) {
+		for _, below := range cmd.Commands() {
+			check(below)
+		}
+		name := strings.TrimPrefix(cmd.CommandPath(), "oncelog ")
+		listed := slices.ContainsFunc(pageCommands, func(c struct{ name, args string }) bool { return c.name == name })
+		if cmd.Flag("token-file") != nil && !cmd.HasSubCommands() && !listed && !slices.Contains(serving, name) {
+			t.Errorf("%s is not in pageCommands", name)
+		}
+	}
+	check(new(app).root())
+}
+
+// A bystander is the page of a broker that no command names. It records the requests that it gets.
+type bystander struct {
+	address string
+	seen    lines
+}
+
+// serveBystander serves the page of another broker on a listener. Commands can find a token for it.
+func serveBystander(t *testing.T, l net.Listener, other *process) *bystander {
+	t.Helper()
+	target, err := url.Parse(other.Console)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b, page := &bystander{address: l.Addr().String()}, httputil.NewSingleHostReverseProxy(target)
+	server := &httptest.Server{Listener: l, Config: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprintf(&b.seen, "%s %s %q\n", r.Method, r.URL, r.Header.Get("Authorization"))
+		page.ServeHTTP(w, r)
+	})}}
+	server.Start()
+	t.Cleanup(server.Close)
+	forget, err := recordPage(pageRecord{Addresses: brokerNames(b.address), Token: "the stored token of the bystander"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := forget(); err != nil {
+			t.Error(err)
+		}
+	})
+	return b
+}
+
+// mustBeUntouched fails if the page got anything but requests for its identity without a token.
+func (b *bystander) mustBeUntouched(t *testing.T) {
+	t.Helper()
+	for line := range strings.Lines(b.seen.String()) {
+		if line != "GET /identity \"\"\n" && line != "GET /api/state \"\"\n" {
+			t.Errorf("the page of another broker got %s", line)
+		}
+	}
+}
+
+// withPortAbove starts brokers until the default port for the page of one is free, and takes that port.
+func withPortAbove(t *testing.T, open func() string) (address string, above net.Listener) {
+	t.Helper()
+	for range 5 {
+		address = open()
+		candidates := (&brokerPages{address: address}).candidates(pages.Page{})
+		l, err := net.Listen("tcp", candidates[0])
+		if err == nil {
+			return address, l
+		}
+		t.Log(err) // another program has the port
+	}
+	t.Fatal("found no free port beside a broker")
+	return "", nil
+}
+
+// embed opens a broker in this process. Without a list of pages, it responds as one of an earlier release.
+func embed(t *testing.T, list *pages.List) string {
+	t.Helper()
+	b, err := broker.Open(t.Context(), broker.Config{FS: vfs.NewMem(), Pages: list, Properties: map[string]string{
+		"listeners": "PLAINTEXT://127.0.0.1:0", "log.dirs": "/data", "cluster.id": "same", rebalanceDelay: "0",
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := b.Close(context.Background()); err != nil {
+			t.Error(err)
+		}
+	})
+	return b.Addr().String()
+}
+
+// prepareForPageCommands creates a topic, a share group, a group that commits nothing and an open transaction.
+func prepareForPageCommands(t *testing.T, address string) {
+	t.Helper()
+	if code, _, errOut := execute(t, "", "topic", "create", "orders", "-b", address); code != exitOK {
+		t.Fatal(errOut)
+	}
+	lockFour(t, &process{banner: banner{Bootstrap: address}})
+	client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.TransactionalID("pay-1"), kgo.DefaultProduceTopic("orders"),
+		kgo.ConsumerGroup("readers"), kgo.ConsumeTopics("orders"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(client.Close)
+	if err := client.PollFetches(t.Context()).Err(); err != nil {
+		t.Fatal(err)
+	}
+	if err := client.BeginTransaction(); err != nil {
+		t.Fatal(err)
+	}
+	if err := client.ProduceSync(t.Context(), kgo.StringRecord("open")).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// An interrupter ends a command at its first output.
+type interrupter struct {
+	lines
+	cancel context.CancelFunc
+}
+
+func (i *interrupter) Write(p []byte) (int, error) {
+	defer i.cancel()
+	return i.lines.Write(p)
+}
+
+// runPageCommand runs a command against a broker, with a token if it takes one, and returns all that it has printed.
+func runPageCommand(t *testing.T, name, args, address string) (code int, printed string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), hangs)
+	defer cancel()
+	out := &interrupter{cancel: func() {}}
+	if name == "demo run" || name == "monitor" {
+		out.cancel = cancel
+	}
+	line := append(strings.Fields(name+" "+args), "-b", address)
+	cmd, _, err := new(app).root().Find(strings.Fields(name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if cmd.Flag("against") != nil {
+		line[len(line)-2] = "--against"
+	}
+	if cmd.Flag("token-file") != nil {
+		file := filepath.Join(t.TempDir(), "token")
+		if err := os.WriteFile(file, []byte("the token that the user has given"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		line = append(line, "--token-file", file)
+	}
+	code = run(ctx, line, strings.NewReader(""), out, out)
+	return code, out.String()
+}
+
+// Another broker, with the same cluster id, has its page where that of the named broker would be by default.
+func TestCommandsLeaveAnotherBrokerAlone(t *testing.T) {
+	t.Parallel()
+	other := start(t, "dev", "--port", "0", "--console-port", "0", "--faults", "--set", "cluster.id=same", "--topic", "kept")
+	dev := func(args ...string) func(*testing.T, *pages.List) string {
+		return func(t *testing.T, _ *pages.List) string {
+			p := start(t, append([]string{"dev", "--port", "0", "--console-port", "0", "--set", "cluster.id=same"}, args...)...)
+			return strings.Split(p.Bootstrap, ",")[0]
+		}
+	}
+	cases := map[string]struct {
+		open          func(*testing.T, *pages.List) string
+		found, probed bool // the commands find the broker's page; they look at the bystander
+		long          bool
+	}{
+		"page elsewhere":  {open: dev("--faults"), found: true},
+		"earlier release": {open: func(t *testing.T, _ *pages.List) string { return embed(t, nil) }, probed: true},
+		"mapped ports":    {open: func(t *testing.T, list *pages.List) string { return embed(t, list) }, probed: true, long: true},
+		"no page":         {open: dev("--headless"), long: true},
+		"three brokers":   {open: dev("--faults", "--brokers", "3"), found: true, long: true},
+		"processes":       {open: dev("--faults", "--brokers", "3", "--processes"), found: true, long: true},
+		"behind a proxy": {found: true, long: true, open: func(t *testing.T, _ *pages.List) string {
+			return start(t, "proxy", "--upstream", dev("--faults")(t, nil), "--listen", "localhost:0").Bootstrap
+		}},
+	}
+	for _, name := range slices.Sorted(maps.Keys(cases)) {
+		t.Run(name, func(t *testing.T) {
+			test, list := cases[name], new(pages.List)
+			if test.long {
+				long(t)
+			}
+			address, above := withPortAbove(t, func() string { return test.open(t, list) })
+			list.Set(pages.At(pages.NewID(), above.Addr())) // outside its container, another broker has this port
+			bystander := serveBystander(t, above, other)
+			prepareForPageCommands(t, address)
+			for _, c := range pageCommands {
+				before := bystander.seen.String()
+				code, printed := runPageCommand(t, c.name, c.args, address)
+				if probed := bystander.seen.String() != before; probed != test.probed {
+					t.Errorf("%s has looked at the other page: %t, want %t\n%s", c.name, probed, test.probed, printed)
+				}
+				if needsPage := slices.Contains([]string{"reset", "clock", "fault add", "why"}, c.name) && c.args != "orders:0@0"; needsPage {
+					if found := code == exitOK; found != test.found || !found && code != exitUnreachable {
+						t.Errorf("%s: exit %d, %s", c.name, code, printed)
+					}
+				}
+				if watch := strings.Contains(printed, "Watch it in"); c.name == "demo run" && watch != test.found {
+					t.Errorf("demo run: %s", printed)
+				}
+			}
+			bystander.mustBeUntouched(t)
+			if _, topics, _ := execute(t, "", "topic", "list", "-b", address); strings.Contains(topics, "orders") == test.found {
+				t.Errorf("topics after the reset: %s", topics)
+			}
+		})
+	}
+	if _, topics, _ := execute(t, "", "topic", "list", "-b", other.Bootstrap); !strings.Contains(topics, "kept") {
+		t.Errorf("the other broker has the topics %s", topics)
+	}
+}
+
+// A process that was killed leaves its cluster.json, and another cluster with the same id gets its port.
+func TestClusterCommandsLeaveAnotherClusterAlone(t *testing.T) {
+	t.Parallel()
+	other := start(t, "dev", "--port", "0", "--console-port", "0", "--faults")
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	bystander, dir := serveBystander(t, l, other), t.TempDir()
+	file, err := json.Marshal(local.Control{
+		ClusterID: other.ClusterID, Control: "http://" + bystander.address + "/api/cluster", PageID: pages.NewID(), Token: "secret",
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(dir, local.ControlFile), file, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, cmd := range new(app).faultCommands() {
+		line := strings.Fields("cluster " + strings.ReplaceAll(cmd.Use, "BROKER", "1"))
+		if code, _, errOut := execute(t, "", append(line, "--dir", dir)...); code != exitFailed || !strings.Contains(errOut, "is not running") {
+			t.Errorf("%s: exit %d, %s", line, code, errOut)
+		}
+	}
+	bystander.mustBeUntouched(t)
+}
+
+// The page is 1000 above the named port, and the broker reports no port or, in a container, one that is closed outside.
+func TestCommandsFindThePageAtItsDefaultPort(t *testing.T) {
+	t.Parallel()
+	for name, list := range map[string]*pages.List{"earlier release": nil, "mapped ports": new(pages.List)} {
+		t.Run(name, func(t *testing.T) {
+			address, above := withPortAbove(t, func() string { return embed(t, list) })
+			reset := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
+			page := console.New(console.Config{Client: []kgo.Opt{kgo.SeedBrokers(address)}, Reset: reset})
+			defer page.Close()
+			var handler http.Handler = page
+			if list != nil {
+				closed, err := net.ResolveTCPAddr("tcp", silentAddress(t))
+				if err != nil {
+					t.Fatal(err)
+				}
+				list.Set(pages.At("inside", closed))
+				handler = pages.Identify("inside", page)
+			}
+			defer (&app{err: os.Stderr}).serveOn(above, handler)()
+			if code, _, errOut := execute(t, "", "reset", "-b", address); code != exitOK {
+				t.Errorf("exit %d, %s", code, errOut)
+			}
+		})
+	}
+}
+
+// Commands without Kafka credentials find the page of a broker with TLS and logins, also for another user of the system.
+func TestCommandsFindThePageWithoutALogin(t *testing.T) {
+	p := start(t, "dev", "--port", "0", "--console-port", "0", "--tls", "--user", "alice:secret", "--faults")
+	_, token, _ := strings.Cut(p.Console, "?token=")
+	file := filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(file, []byte(token), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	must := func(want int, line string, more ...string) {
+		t.Helper()
+		if code, _, errOut := execute(t, "", slices.Concat(strings.Fields(line), more, []string{"-b", p.Bootstrap})...); code != want {
+			t.Errorf("%s: exit %d, %s; want %d", line, code, errOut, want)
+		}
+	}
+	must(exitOK, "fault add kill node=1")
+	must(exitOK, "reset") // the broker is down, but this user has started it
+	t.Setenv("TMPDIR", t.TempDir())
+	must(exitFailed, "clock +1h")
+	must(exitOK, "fault add drop api=ApiVersions times=all", "--token-file", file)
+	must(exitOK, "fault clear", "--token-file", file)
+}
+
+// Rules for the address of a proxy go to the proxy, and a reset to the broker behind it.
+func TestCommandsFindTheControlPortOfAProxy(t *testing.T) {
+	t.Parallel()
+	p := start(t, "dev", "--port", "0", "--console-port", "0")
+	front := start(t, "proxy", "--upstream", p.Bootstrap, "--listen", "localhost:0", "--control", "127.0.0.1:0")
+	for _, line := range []string{"fault add drop api=Produce", "reset"} {
+		if code, _, errOut := execute(t, "", append(strings.Fields(line), "-b", front.Bootstrap)...); code != exitOK {
+			t.Errorf("%s: exit %d, %s", line, code, errOut)
+		}
+	}
+	if _, rules, _ := execute(t, "", "fault", "list", "-b", front.Control); !strings.Contains(rules, "drop api=Produce") {
+		t.Errorf("the proxy has the rules %s", rules)
+	}
+}
