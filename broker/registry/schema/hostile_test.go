@@ -46,7 +46,11 @@ func TestLargePairs(t *testing.T) {
 }
 
 func TestLargeExpressions(t *testing.T) {
-	s := parsed(t, JSON, `{"allOf":[`+strings.Repeat(`{"pattern":"(a{0,30}){0,30}"},`, 2000)+`{}]}`)
+	var patterns strings.Builder
+	for i := range 2000 {
+		fmt.Fprintf(&patterns, `{"pattern":"(a{0,30}){0,30}|%d"},`, i)
+	}
+	s := parsed(t, JSON, `{"allOf":[`+patterns.String()+`{}]}`)
 	if _, err := s.Encode([]byte(`"a"`)); err == nil || !strings.Contains(err.Error(), "too large") {
 		t.Errorf("got error %v, want one about the size", err)
 	}

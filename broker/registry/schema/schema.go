@@ -1,7 +1,7 @@
 // Package schema parses Avro schemas, JSON Schemas and Protobuf files, says whether a changed schema is compatible,
 // and converts records to JSON and back. All verdicts and texts are those of Confluent's registry.
 //
-// It is pure: it reads no network, no file and no clock, and does nothing when the program starts.
+// It reads no network and no file, and does nothing when the program starts. Only the time limit of regular expressions uses a clock.
 package schema
 
 import (
@@ -86,7 +86,7 @@ func Parse(kind Kind, text string, references []Named) (*Schema, error) {
 }
 
 // ParseStored reads a schema that a registry has stored. It can have mistakes that older registries accepted:
-// Avro names with special characters, and defaults that do not fit their field.
+// Avro names with special characters, defaults that do not fit their field, and JSON Schema keywords with a wrong value.
 func ParseStored(kind Kind, text string, references []Named) (*Schema, error) {
 	return parse(kind, text, references, false)
 }
@@ -109,7 +109,7 @@ func parse(kind Kind, text string, references []Named, strict bool) (*Schema, er
 	case Avro:
 		parsed, err = avro.Parse(text, texts, strict)
 	case JSON:
-		parsed, err = jsonschema.Parse(text, byName)
+		parsed, err = parseJSON(text, byName, strict)
 	case Protobuf:
 		parsed, err = protobuf.Parse(text, byName)
 	default:
@@ -119,6 +119,14 @@ func parse(kind Kind, text string, references []Named, strict bool) (*Schema, er
 		return nil, err
 	}
 	return &Schema{Kind: kind, language: parsed}, nil
+}
+
+func parseJSON(text string, references map[string]string, strict bool) (*jsonschema.Schema, error) {
+	parsed, err := jsonschema.Parse(text, references)
+	if err == nil && strict {
+		err = parsed.Check()
+	}
+	return parsed, err
 }
 
 // Identity is the same for two schemas that the registry takes for one. For Avro, the order of properties does not count, and a

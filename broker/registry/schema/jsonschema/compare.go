@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 
 	"github.com/oncelog/oncelog/broker/registry/schema/difference"
@@ -34,6 +35,9 @@ type comparison struct {
 	assumed map[pair][]change // what an earlier round found for pairs that contain themselves
 	guessed bool              // a pair was taken for compatible before that was known
 	steps   int
+
+	patterns     patterns
+	backtracking time.Duration
 }
 
 // Backward lists what stops a reader with this schema from accepting what the writer's schema allows.
@@ -91,7 +95,7 @@ func (c *comparison) schemas(old, next *node) []change {
 	}
 	found := c.types(old, next)
 	delete(c.open, both)
-	c.found[both] = found[:min(len(found), maxFound)]
+	c.found[both] = slices.Clone(found[:min(len(found), maxFound)])
 	c.steps += 1 + len(found)
 	return c.found[both]
 }
@@ -101,10 +105,14 @@ func (c *comparison) compatible(old, next *node) bool {
 	return len(c.schemas(old, next)) == 0
 }
 
-// under moves changes below a step of the path.
-func under(step string, changes []change) []change {
+// under moves changes below a step of the path. Long paths count as work.
+func (c *comparison) under(step string, changes []change) []change {
 	moved := make([]change, 0, len(changes))
 	for _, one := range changes {
+		c.steps += (len(step) + len(one.path)) / 64
+		if c.steps >= maxSteps {
+			break
+		}
 		moved = append(moved, change{one.kind, strings.TrimSuffix(step+"/"+one.path, "/")})
 	}
 	return moved

@@ -3,8 +3,6 @@ package jsonschema
 import (
 	"fmt"
 	"maps"
-	"regexp"
-	"regexp/syntax"
 	"slices"
 )
 
@@ -28,7 +26,7 @@ func (c *comparison) objects(old, next *node) (found []change) {
 				found = append(found, change{"REQUIRED_ATTRIBUTE_ADDED", "required/" + name})
 			}
 		}
-		found = append(found, under("properties/"+name, changes)...)
+		found = append(found, c.under("properties/"+name, changes)...)
 	}
 	found = append(found, c.dependencies(old, next)...)
 	found = append(found, c.rest(old.additional, next.additional, "additionalProperties")...)
@@ -85,29 +83,20 @@ func uncovered(changes []change, how string) []change {
 // covering is the schema for a property or item that is not listed, if others are allowed but limited.
 func (c *comparison) covering(of *node, property string) *node {
 	for _, pattern := range slices.Sorted(maps.Keys(of.patterns)) {
-		c.steps += 1 + size(pattern)*(1+len(property))/16
+		expression := c.patterns.compile(pattern)
+		c.steps += 1 + expression.instructions*(1+len(property))/16
 		if c.steps >= maxSteps {
 			return nil
 		}
-		if matches, err := regexp.MatchString(pattern, property); matches && err == nil {
+		matches, err := expression.match(property, &c.backtracking)
+		if err != nil {
+			c.steps = maxSteps // there is no verdict
+		}
+		if matches {
 			return of.patterns[pattern]
 		}
 	}
 	return of.others()
-}
-
-// size is how many instructions a regular expression has: (a{1000}) has a thousand. Java has expressions that Go
-// does not have, such as (?=x). They have none, and match nothing here.
-func size(pattern string) int {
-	parsed, err := syntax.Parse(pattern, syntax.Perl)
-	if err != nil {
-		return 0
-	}
-	program, err := syntax.Compile(parsed.Simplify())
-	if err != nil {
-		return 0
-	}
-	return len(program.Inst)
 }
 
 // dependencies compares what must hold if a property is there.
@@ -129,7 +118,7 @@ func (c *comparison) dependencies(old, next *node) (found []change) {
 		if before := old.implies[name]; before != nil {
 			changes = c.schemas(before, next.implies[name])
 		}
-		found = append(found, under("dependencies/"+name, changes)...)
+		found = append(found, c.under("dependencies/"+name, changes)...)
 	}
 	return found
 }
@@ -144,12 +133,12 @@ func (c *comparison) rest(old, next *node, keyword string) []change {
 	case old == nil || old.free() && !next.free():
 		return []change{{constant(keyword) + "_NARROWED", keyword}}
 	}
-	return under(keyword, c.schemas(old, next))
+	return c.under(keyword, c.schemas(old, next))
 }
 
 // arrays compares the items of arrays.
 func (c *comparison) arrays(old, next *node) []change {
-	found := under("items", c.schemas(old.item, next.item))
+	found := c.under("items", c.schemas(old.item, next.item))
 	for i := range max(len(old.tuple), len(next.tuple)) {
 		var changes []change
 		switch {
@@ -162,7 +151,7 @@ func (c *comparison) arrays(old, next *node) []change {
 		default:
 			changes = c.added(old, next.tuple[i], "", "ITEM")
 		}
-		found = append(found, under(fmt.Sprintf("items/%d", i), changes)...)
+		found = append(found, c.under(fmt.Sprintf("items/%d", i), changes)...)
 	}
 	found = append(found, c.rest(old.additional, next.additional, "additionalItems")...)
 	found = append(found, c.rest(old.unevaluated, next.unevaluated, "unevaluatedItems")...)

@@ -1,7 +1,6 @@
 package jsonschema
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,19 +11,20 @@ import (
 // maxDepth limits how many schemas contain or refer to each other, one after the other.
 const maxDepth = 10_000
 
+// A position is where in a schema its reader is, and the first mistake that it has found.
+type position struct {
+	path  []string
+	depth int
+	err   error
+}
+
 // A loader turns the text of a schema into nodes.
 type loader struct {
-	draft  int                       // 4, 6, 7, 2019 or 2020
-	about  map[string]string         // the type of values that each keyword of the draft limits
-	base   string                    // the id of the schema, or ""
-	root   *ordered.Value            // the document that the loader is in
-	byName map[string]*ordered.Value // documents and parts of them, under their names, ids and anchors
-	loaded map[*ordered.Value]*node  // a schema that refers to itself has one node
-	path   []string                  // where the loader is, for errors
-	depth  int
-	err    error // the first mistake in the schema
-
-	expressions []string // the regular expressions in all documents
+	position
+	index  *index
+	draft  int                      // 4, 6, 7, 2019 or 2020
+	about  map[string]string        // the type of values that each keyword of the draft limits
+	loaded map[*ordered.Value]*node // a schema that refers to itself has one node
 }
 
 // keywords are those that limit one type of values, and the first and last draft that has them.
@@ -47,10 +47,8 @@ var keywords = [...]struct {
 	{"if", 7, 2020, "if then else"},
 }
 
-func newLoader(root *ordered.Value) *loader {
-	l := &loader{root: root, draft: cmp.Or(draftOf(root.At("$schema").Content), 7)}
-	l.byName, l.loaded = map[string]*ordered.Value{}, map[*ordered.Value]*node{}
-	l.about = map[string]string{}
+func newLoader(x *index) *loader {
+	l := &loader{index: x, draft: x.top.draft, about: map[string]string{}, loaded: map[*ordered.Value]*node{}}
 	for _, group := range keywords {
 		for _, name := range strings.Fields(group.names) {
 			if l.draft >= group.first && l.draft <= group.last {
@@ -58,11 +56,6 @@ func newLoader(root *ordered.Value) *loader {
 			}
 		}
 	}
-	l.base = root.At("$id").Content
-	if l.draft == 4 {
-		l.base = root.At("id").Content
-	}
-	l.ids(root, l.base)
 	return l
 }
 
@@ -71,17 +64,17 @@ func (l *loader) modern() bool {
 	return l.draft >= 2019
 }
 
-func (l *loader) fail(format string, values ...any) {
-	if l.err == nil {
-		l.err = fmt.Errorf("#/%s: %w", strings.Join(l.path, "/"), fmt.Errorf(format, values...))
+func (p *position) fail(format string, values ...any) {
+	if p.err == nil {
+		p.err = fmt.Errorf("#/%s: %w", strings.Join(p.path, "/"), fmt.Errorf(format, values...))
 	}
 }
 
 // get reads a keyword. It is null if it is missing.
-func (l *loader) get(value *ordered.Value, keyword string, kind ordered.Kind) *ordered.Value {
+func (p *position) get(value *ordered.Value, keyword string, kind ordered.Kind) *ordered.Value {
 	given := value.Get(keyword)
 	if given != nil && given.Kind != kind {
-		l.fail("%s must be %s", keyword, kind)
+		p.fail("%s must be %s", keyword, kind)
 	}
 	return value.At(keyword)
 }
@@ -131,7 +124,7 @@ func (l *loader) load(value *ordered.Value) *node {
 // parts loads a node for each type of values that the keywords are about.
 func (l *loader) parts(value *ordered.Value) (parts []*node) {
 	if value.Get("$ref") != nil {
-		parts = append(parts, l.node("ref", value, l.reference(l.get(value, "$ref", ordered.String).Content)))
+		parts = append(parts, l.node("ref", value, l.reference(value)))
 		if !l.modern() {
 			return parts
 		}
@@ -155,6 +148,17 @@ func (l *loader) parts(value *ordered.Value) (parts []*node) {
 		parts = append(parts, only)
 	}
 	return append(parts, l.types(value)...)
+}
+
+// reference loads the schema that $ref names.
+func (l *loader) reference(value *ordered.Value) *node {
+	text := l.get(value, "$ref", ordered.String).Content
+	found := l.index.target(value, text)
+	if found == nil {
+		l.fail("$ref %q is in neither the schema nor its references", text)
+		found = &ordered.Value{Kind: ordered.Object}
+	}
+	return l.load(found)
 }
 
 // combine loads the branches of an allOf, anyOf or oneOf.
@@ -186,14 +190,18 @@ func (l *loader) types(value *ordered.Value) (parts []*node) {
 	} else if given != nil {
 		names = given.Items
 	}
+	byName := map[string]*node{} // a name can repeat
 	for _, name := range names {
 		if !slices.Contains([]string{"string", "number", "integer", "boolean", "null", "array", "object"}, name.Content) {
 			l.fail("unknown type %q", name.Content)
+			return nil
 		}
 		kind := strings.Replace(name.Content, "integer", "number", 1)
-		part := l.typed(kind, value)
-		part.integer = name.Content == "integer"
-		parts = append(parts, part)
+		if byName[name.Content] == nil {
+			byName[name.Content] = l.typed(kind, value)
+			byName[name.Content].integer = name.Content == "integer"
+		}
+		parts = append(parts, byName[name.Content])
 		implied[kind] = false
 	}
 	if given != nil && given.Kind == ordered.Array {

@@ -2,99 +2,206 @@ package jsonschema
 
 import (
 	"cmp"
+	"maps"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/oncelog/oncelog/broker/registry/schema/ordered"
 )
 
-// ids finds the parts of a document that have an id or an anchor, and the regular expressions in it.
-func (l *loader) ids(value *ordered.Value, base string) {
-	for _, member := range value.Members {
-		switch {
-		case member.Value.Kind != ordered.String:
-		case member.Key == "$id" || member.Key == "id":
-			base = resolve(base, member.Value.Content)
-			l.byName[strings.TrimSuffix(base, "#")] = value
-		case member.Key == "$anchor":
-			l.byName[resolve(base, "#"+member.Value.Content)] = value
-		case member.Key == "pattern":
-			l.expressions = append(l.expressions, member.Value.Content)
-		}
+// maxURLBytes limits the URLs that ids and references resolve to, together. Each one repeats the id of the schema around it.
+const maxURLBytes = 32 << 20
+
+// An index finds the schema that a reference names. It contains only the schema and its registered references:
+// nothing is ever read from the network or from a file.
+type index struct {
+	top     *resource
+	byName  map[string]*ordered.Value // documents and parts of them, under their names, ids and anchors
+	within  map[*ordered.Value]*resource
+	members map[*ordered.Value]map[string]*ordered.Value // of the objects that pointers have passed through
+	bytes   int                                          // counts towards maxURLBytes
+}
+
+// A resource is a document, or a part of one that has an id of its own.
+type resource struct {
+	root     *ordered.Value
+	document *ordered.Value
+	base     string // the URL, or ""
+	draft    int    // 4, 6, 7, 2019 or 2020
+	anchors  map[string]*ordered.Value
+	dynamic  map[string]*ordered.Value // by $dynamicAnchor; "" is the name of a $recursiveAnchor
+}
+
+func newIndex(root *ordered.Value, references map[string]*ordered.Value) *index {
+	x := &index{
+		byName: map[string]*ordered.Value{}, within: map[*ordered.Value]*resource{},
+		members: map[*ordered.Value]map[string]*ordered.Value{},
 	}
-	for _, member := range value.At("patternProperties").Members {
-		l.expressions = append(l.expressions, member.Key)
+	x.top = x.addDocument(root, "", 7)
+	for _, name := range slices.Sorted(maps.Keys(references)) {
+		address := x.resolve(x.top.base, name)
+		x.byName[name] = references[name]
+		x.byName[address] = references[name]
+		x.addDocument(references[name], address, x.top.draft)
 	}
-	for _, member := range value.Members {
-		if member.Key != "enum" && member.Key != "const" && member.Key != "default" {
-			l.ids(member.Value, base)
-		}
-	}
+	return x
+}
+
+func (x *index) addDocument(root *ordered.Value, base string, draft int) *resource {
+	x.add(root, &resource{root: root, document: root, base: base, draft: cmp.Or(draftOf(root.At("$schema").Content), draft)})
+	return x.within[root]
+}
+
+// add records the ids and anchors in a schema, and the resource that each part of it belongs to.
+func (x *index) add(value *ordered.Value, in *resource) {
 	for _, item := range value.Items {
-		l.ids(item, base)
+		x.add(item, in)
+	}
+	if len(value.Members) == 0 && value != in.root {
+		return
+	}
+	in = x.identify(value, in)
+	x.within[value] = in
+	for _, member := range value.Members {
+		switch member.Key {
+		case "enum", "const", "default", "examples":
+		case "properties", "patternProperties", "definitions", "$defs", "dependencies", "dependentSchemas":
+			for _, named := range member.Value.Members {
+				x.add(named.Value, in)
+			}
+		default:
+			x.add(member.Value, in)
+		}
 	}
 }
 
-// reference loads the schema that $ref names.
-func (l *loader) reference(text string) *node {
-	name, pointer, _ := strings.Cut(text, "#")
-	outer := l.root
-	if name != "" {
-		l.root = l.find(name)
+// identify records the names of one schema, and returns its resource. As in the registry, each draft has both "id" and "$id",
+// but only its own keyword changes the base URL.
+func (x *index) identify(value *ordered.Value, in *resource) *resource {
+	outer := in
+	for _, keyword := range []string{"id", "$id"} {
+		id := value.At(keyword)
+		if id.Kind != ordered.String {
+			continue
+		}
+		name, anchor, _ := strings.Cut(id.Content, "#")
+		if name != "" {
+			address := x.resolve(outer.base, name)
+			x.byName[address] = cmp.Or(x.byName[address], value)
+			ignored := outer.draft < 2019 && value != outer.document && value.Get("$ref") != nil
+			if (keyword == "id") == (outer.draft == 4) && !ignored {
+				in = &resource{root: value, document: outer.document, base: address, draft: outer.draft}
+			}
+		}
+		if anchor != "" {
+			put(&in.anchors, anchor, value)
+		}
 	}
-	found := l.root
-	if pointer != "" {
-		found = cmp.Or(l.byName[resolve(l.base, text)], follow(l.root, pointer))
+	if anchor := value.At("$anchor"); anchor.Kind == ordered.String {
+		put(&in.anchors, anchor.Content, value)
 	}
-	if found == nil {
-		l.fail("$ref %q is in neither the schema nor its references", text)
-		found = &ordered.Value{Kind: ordered.Object}
+	anchor := value.At("$dynamicAnchor")
+	if anchor.Kind == ordered.String || value == in.root && value.At("$recursiveAnchor").Content == "true" {
+		put(&in.anchors, anchor.Content, value)
+		put(&in.dynamic, anchor.Content, value)
 	}
-	loaded := l.load(found)
-	l.root = outer
-	return loaded
+	return in
 }
 
-// find returns the document with a name. The schemas that describe JSON Schema itself allow everything here.
-func (l *loader) find(name string) *ordered.Value {
-	found := cmp.Or(l.byName[name], l.byName[strings.TrimPrefix(name, "./")], l.byName[resolve(l.base, name)])
-	if found == nil && draftOf(name) != 0 {
-		return ordered.Boolean(true)
+// put adds an entry to a map that can be nil.
+func put(names *map[string]*ordered.Value, name string, value *ordered.Value) {
+	if *names == nil {
+		*names = map[string]*ordered.Value{}
 	}
-	return found
+	(*names)[name] = value
 }
 
-// follow finds the part of a document that a JSON pointer names. The registry also finds "definitions" as "$defs".
-func follow(value *ordered.Value, pointer string) *ordered.Value {
-	if unescaped, err := url.PathUnescape(pointer); err == nil {
-		pointer = unescaped
+// resourceOf returns the resource that a schema belongs to.
+func (x *index) resourceOf(value *ordered.Value) *resource {
+	return cmp.Or(x.within[value], x.top)
+}
+
+// target returns the schema that a reference in another schema names, or nil.
+func (x *index) target(from *ordered.Value, reference string) *ordered.Value {
+	in := x.resourceOf(from)
+	name, fragment, _ := strings.Cut(reference, "#")
+	if name == "" { // many schemas have ids in their parts, and yet point from the root of the document
+		return cmp.Or(x.part(in.root, fragment), x.part(in.document, fragment), x.top.anchors[fragment])
 	}
-	steps := strings.Split(pointer, "/")
-	if steps[0] != "" {
+	root := cmp.Or(x.byName[x.resolve(in.base, name)], x.byName[name], x.byName[strings.TrimPrefix(name, "./")])
+	if root == nil {
+		root = x.byName[x.resolve(x.top.base, name)]
+	}
+	if root == nil && (draftOf(name) != 0 || strings.HasPrefix(name, "https://json-schema.org/draft/")) {
+		return ordered.Boolean(true) // the schemas that describe JSON Schema itself allow everything here
+	}
+	if root == nil {
 		return nil
 	}
-	for _, step := range steps[1:] {
-		if value == nil {
-			break
-		}
-		step = strings.NewReplacer("~1", "/", "~0", "~").Replace(step)
-		next := value.Get(step)
+	return x.part(root, fragment)
+}
+
+// part returns the schema that an anchor or a JSON pointer names, or nil. The registry also finds "definitions" as "$defs".
+func (x *index) part(value *ordered.Value, fragment string) *ordered.Value {
+	if fragment == "" {
+		return value
+	}
+	if anchored := x.resourceOf(value).anchors[fragment]; anchored != nil {
+		return anchored
+	}
+	if unescaped, err := url.PathUnescape(fragment); err == nil {
+		fragment = unescaped
+	}
+	pointer, ok := strings.CutPrefix(fragment, "/")
+	if !ok {
+		return nil
+	}
+	for step := range strings.SplitSeq(pointer, "/") {
+		step = strings.ReplaceAll(strings.ReplaceAll(step, "~1", "/"), "~0", "~")
+		next := x.member(value, step)
 		if next == nil && step == "$defs" {
-			next = value.Get("definitions")
+			next = x.member(value, "definitions")
 		}
 		if place, err := strconv.Atoi(step); err == nil && place >= 0 && place < len(value.Items) {
 			next = value.Items[place]
+		}
+		if next == nil {
+			return nil
 		}
 		value = next
 	}
 	return value
 }
 
+// member returns the value of a key, or nil. It takes constant time also in an object with many definitions.
+func (x *index) member(object *ordered.Value, key string) *ordered.Value {
+	if len(object.Members) < 16 {
+		return object.Get(key)
+	}
+	if x.members[object] == nil {
+		x.members[object] = membersOf(object)
+	}
+	return x.members[object][key]
+}
+
+func membersOf(object *ordered.Value) map[string]*ordered.Value {
+	members := make(map[string]*ordered.Value, len(object.Members))
+	for _, member := range object.Members {
+		members[member.Key] = member.Value
+	}
+	return members
+}
+
 // resolve joins a relative URL with its base.
-func resolve(base, relative string) string {
+func (x *index) resolve(base, relative string) string {
+	x.bytes += len(base)
+	if base == "" || x.bytes > maxURLBytes {
+		return relative
+	}
 	from, err := url.Parse(base)
-	if err != nil || base == "" {
+	if err != nil {
 		return relative
 	}
 	to, err := from.Parse(relative)
@@ -104,7 +211,7 @@ func resolve(base, relative string) string {
 	return to.String()
 }
 
-// draftOf says which draft of JSON Schema a URL names, or 0.
+// draftOf returns the draft of JSON Schema that a URL names, or 0.
 func draftOf(text string) int {
 	_, text, _ = strings.Cut(strings.TrimSuffix(text, "#"), "://json-schema.org/")
 	return map[string]int{

@@ -5,54 +5,77 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/url"
-	"strings"
 	"sync"
-
-	"github.com/google/jsonschema-go/jsonschema"
+	"unicode/utf8"
 
 	"github.com/oncelog/oncelog/broker/registry/schema/ordered"
 )
 
-// maxInstructions limits the memory for regular expressions, in which a few characters can stand for a thousand.
-const maxInstructions = 1 << 20
+// maxValues limits the JSON values in a schema and its references. Each can take 500 bytes of memory.
+const maxValues = 100_000
 
 // A Schema is a parsed schema.
 type Schema struct {
-	value     *ordered.Value
-	root      *node
-	validator func() (*jsonschema.Resolved, error)
+	value *ordered.Value
+	root  *node
+	rule  func() (*rule, error) // validates records
+	check func() error
 }
 
 // Parse reads a schema. References are the texts of other schemas, under the names that this one uses for them.
 func Parse(text string, references map[string]string) (*Schema, error) {
+	count := countValues(text)
+	for _, text := range references {
+		count += countValues(text)
+	}
+	if count > maxValues {
+		return nil, fmt.Errorf("the schema has %d JSON values with its references; at most %d are allowed", count, maxValues)
+	}
 	value, err := ordered.Parse(text)
 	if err != nil {
 		return nil, err
 	}
-	l := newLoader(value)
 	others := map[string]*ordered.Value{}
 	for name, text := range references {
 		others[name], err = ordered.Parse(text)
 		if err != nil {
 			return nil, fmt.Errorf("in the reference %q: %w", name, err)
 		}
-		l.byName[name] = others[name]
-		l.byName[resolve(l.base, name)] = others[name]
-		l.ids(others[name], l.base)
 	}
+	x := newIndex(value, others)
+	l := newLoader(x)
 	s := &Schema{value: value, root: l.load(value)}
-	s.validator = sync.OnceValues(func() (*jsonschema.Resolved, error) {
-		instructions := 0
-		for _, one := range l.expressions {
-			instructions += size(one)
-			if instructions > maxInstructions {
-				return nil, errors.New("the regular expressions of the schema are too large to check records with them")
-			}
-		}
-		return validator(value, others)
-	})
+	if x.bytes > maxURLBytes {
+		return nil, fmt.Errorf("the ids and references of the schema expand to more than %d MB of URLs", maxURLBytes>>20)
+	}
+	s.rule = sync.OnceValues(func() (*rule, error) { return compile(newIndex(value, others), new(patterns)) })
+	s.check = func() error {
+		_, err := compile(newIndex(value, others), nil)
+		return err
+	}
 	return s, l.err
+}
+
+// countValues returns how many values a JSON text has, without parsing it. Empty arrays and objects count twice.
+func countValues(text string) int {
+	count, inString := 1, false
+	for i := 0; i < len(text); i++ {
+		switch char := text[i]; {
+		case char == '\\':
+			i++
+		case char == '"':
+			inString = !inString
+		case !inString && (char == ',' || char == '[' || char == '{'):
+			count++
+		}
+	}
+	return count
+}
+
+// Check returns the first mistake that a new schema must not have, but a stored one can: a keyword whose value has the wrong type,
+// or a pattern that is not a regular expression.
+func (s *Schema) Check() error {
+	return s.check()
 }
 
 // Canonical is the text that the registry stores: the schema without spaces.
@@ -80,42 +103,19 @@ func (s *Schema) Decode(payload []byte) ([]byte, error) {
 
 // Encode returns JSON as it is, if the schema allows it.
 func (s *Schema) Encode(value []byte) ([]byte, error) {
-	validator, err := s.validator()
+	top, err := s.rule()
+	if err != nil {
+		return nil, fmt.Errorf("the schema has a mistake: %w", err)
+	}
+	if err := json.Unmarshal(value, new(json.RawMessage)); err != nil {
+		return nil, err
+	}
+	if !utf8.Valid(value) {
+		return nil, errors.New("the record is not valid UTF-8")
+	}
+	record, err := ordered.Parse(string(value))
 	if err != nil {
 		return nil, err
 	}
-	var parsed any
-	if err := json.Unmarshal(value, &parsed); err != nil {
-		return nil, err
-	}
-	return value, validator.Validate(parsed)
-}
-
-// validator builds what checks records. The schema gets a name under which its references can be found.
-func validator(root *ordered.Value, others map[string]*ordered.Value) (*jsonschema.Resolved, error) {
-	const base = "http://schema.invalid/"
-	schema, err := convert(root)
-	if err != nil {
-		return nil, err
-	}
-	return schema.Resolve(&jsonschema.ResolveOptions{BaseURI: base + "root", Loader: func(at *url.URL) (*jsonschema.Schema, error) {
-		for name, other := range others {
-			if at.String() == name || at.String() == resolve(base+"root", name) || strings.HasSuffix(at.Path, "/"+name) {
-				return convert(other)
-			}
-		}
-		return nil, fmt.Errorf("no reference has the name %q", at)
-	}})
-}
-
-// convert reads a schema for the validator, which has two drafts. Without a draft, a schema has the seventh.
-func convert(value *ordered.Value) (*jsonschema.Schema, error) {
-	schema := &jsonschema.Schema{}
-	err := json.Unmarshal([]byte(value.JSON()), schema)
-	if draftOf(schema.Schema) < 2019 {
-		schema.Schema = "http://json-schema.org/draft-07/schema#"
-	} else {
-		schema.Schema = "https://json-schema.org/draft/2020-12/schema"
-	}
-	return schema, err
+	return value, top.validate(record, len(value))
 }

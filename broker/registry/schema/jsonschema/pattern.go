@@ -1,0 +1,197 @@
+package jsonschema
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"regexp/syntax"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf16"
+
+	"github.com/dlclark/regexp2/v2"
+	backtracking "github.com/dlclark/regexp2/v2/syntax"
+)
+
+const (
+	// maxPattern limits one regular expression, in bytes.
+	maxPattern = 32 << 10
+	// maxInstructions limits the memory for the regular expressions of a schema, in which a few characters can stand for a thousand.
+	maxInstructions = 1 << 19
+	// maxBacktracking limits the time that one record or comparison spends in expressions that need backtracking.
+	maxBacktracking = 2 * time.Second
+	// maxStack limits the memory for backtracking, in words.
+	maxStack = 4 << 20
+)
+
+var errLargePatterns = errors.New("the regular expressions of the schema are too large to check records with them")
+
+// A pattern is a regular expression. Go's engine, which takes linear time, runs it if it can. Lookaheads and the like need the other.
+type pattern struct {
+	text         string
+	instructions int
+	linear       *regexp.Regexp
+	backtracking *regexp2.Regexp
+	err          error // why neither engine can run it
+}
+
+// patterns compiles each regular expression once, within maxInstructions.
+type patterns struct {
+	byText       map[string]*pattern
+	instructions int
+}
+
+func (all *patterns) compile(text string) *pattern {
+	if known := all.byText[text]; known != nil {
+		return known
+	}
+	if all.byText == nil {
+		all.byText = map[string]*pattern{}
+	}
+	p := &pattern{text: text, err: errLargePatterns}
+	all.byText[text] = p
+	if len(text) > maxPattern || all.instructions > maxInstructions {
+		return p
+	}
+	text = fromJava(text)
+	parsed, err := syntax.Parse(text, syntax.Perl)
+	p.instructions = 4 * len(text)
+	if err == nil {
+		p.instructions = size(parsed)
+	}
+	all.instructions += 16 + p.instructions
+	switch {
+	case all.instructions > maxInstructions:
+		return p
+	case err == nil:
+		p.linear, p.err = regexp.Compile(text)
+	default:
+		p.backtracking, p.err = regexp2.Compile(text, regexp2.RE2, regexp2.OptionMaxBacktrackingStackSize(maxStack))
+	}
+	if p.err != nil {
+		p.err = fmt.Errorf("the pattern %.200q is not supported: %.200s", p.text, p.err.Error())
+	} else if p.backtracking != nil {
+		p.backtracking.MatchTimeout = maxBacktracking
+	}
+	return p
+}
+
+// size estimates how many instructions a regular expression has: a{1000} has a thousand.
+func size(expression *syntax.Regexp) int {
+	total := 1 + len(expression.Rune)
+	if expression.Op == syntax.OpCharClass {
+		total = 1 + len(expression.Rune)/16
+	}
+	for _, part := range expression.Sub {
+		total += size(part)
+	}
+	if expression.Op == syntax.OpRepeat {
+		total *= max(expression.Min, expression.Max, 1)
+	}
+	return total
+}
+
+// match reports whether the text contains a match. It adds the time of backtracking to spent.
+func (p *pattern) match(text string, spent *time.Duration) (bool, error) {
+	if p.err != nil {
+		return false, p.err
+	}
+	if p.linear != nil {
+		return p.linear.MatchString(text), nil
+	}
+	start := time.Now()
+	found, err := p.backtracking.MatchString(text)
+	*spent += time.Since(start)
+	if errors.Is(err, regexp2.ErrBacktrackingStackLimit) {
+		return false, fmt.Errorf("the pattern %.200q needs too much memory for a string of %d bytes", p.text, len(text))
+	}
+	if err != nil || *spent > maxBacktracking {
+		return false, fmt.Errorf("the pattern %.200q takes more than %v", p.text, maxBacktracking)
+	}
+	return found, nil
+}
+
+// fromJava rewrites Java's names for classes of characters, such as \p{Alpha} and \p{IsLatin}, and escapes such as \u0020.
+func fromJava(text string) string {
+	var out strings.Builder
+	inClass := false
+	for i := 0; i < len(text); i++ {
+		if text[i] != '\\' || i+1 == len(text) {
+			inClass = text[i] == '[' || inClass && text[i] != ']'
+			out.WriteByte(text[i])
+			continue
+		}
+		replacement, length := escapeFromJava(text[i:min(i+32, len(text))], inClass)
+		out.WriteString(replacement)
+		i += length - 1
+	}
+	return out.String()
+}
+
+// escapeFromJava rewrites the escape that a text begins with, and returns how many bytes it had.
+func escapeFromJava(text string, inClass bool) (replacement string, length int) {
+	const posix = " Lower Upper ASCII Alpha Digit Alnum Punct Graph Print Blank Cntrl XDigit Space "
+	if text[1] == 'u' {
+		return unicodeEscape(text)
+	}
+	name, _, closed := strings.Cut(text[2:], "}")
+	name, opened := strings.CutPrefix(name, "{")
+	if text[1] != 'p' && text[1] != 'P' || !opened || !closed {
+		return text[:2], 2
+	}
+	length = len(name) + len(`\p{}`)
+	if !strings.Contains(posix, " "+name+" ") {
+		return text[:3] + strings.TrimPrefix(name, "Is") + "}", length
+	}
+	if text[1] == 'P' {
+		name = "^" + name
+	}
+	replacement = "[:" + strings.ToLower(name) + ":]"
+	if !inClass {
+		replacement = "[" + replacement + "]"
+	}
+	return replacement, length
+}
+
+// unicodeEscape rewrites \uXXXX, or a surrogate pair of two such escapes.
+func unicodeEscape(text string) (replacement string, length int) {
+	unit := func(at int) rune {
+		if len(text) < at+6 || text[at:at+2] != `\u` {
+			return -1
+		}
+		code, err := strconv.ParseUint(text[at+2:at+6], 16, 16)
+		if err != nil {
+			return -1
+		}
+		return rune(code)
+	}
+	if pair := utf16.DecodeRune(unit(0), unit(6)); pair != unicode.ReplacementChar {
+		return fmt.Sprintf(`\x{%x}`, pair), 12
+	}
+	if unit(0) < 0 {
+		return text[:2], 2
+	}
+	return fmt.Sprintf(`\x{%x}`, unit(0)), 6
+}
+
+// mistakeIn returns an error if a text is a regular expression in no dialect. Java has some constructs that the engines here lack,
+// so other errors of the parser do not count.
+func mistakeIn(text string) error {
+	if len(text) > maxPattern {
+		return nil
+	}
+	_, err := backtracking.Parse(fromJava(text), backtracking.ParseOptions{RegexOptions: backtracking.RE2})
+	var found *backtracking.Error
+	if !errors.As(err, &found) {
+		return nil
+	}
+	switch found.Code {
+	case backtracking.ErrMissingParen, backtracking.ErrUnexpectedParen, backtracking.ErrUnterminatedBracket,
+		backtracking.ErrMissingRepeatArgument, backtracking.ErrInvalidRepeatSize, backtracking.ErrReversedCharRange,
+		backtracking.ErrIllegalEndEscape:
+		return fmt.Errorf("%.200q is not a regular expression: %.200s", text, strings.TrimSuffix(found.Error(), " in `"+found.Expr+"`"))
+	}
+	return nil
+}
