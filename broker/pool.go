@@ -95,6 +95,7 @@ const keepLarge = 10 * time.Second
 type largeBuffers struct {
 	mu     sync.Mutex                               // guards the fields below
 	idle   [bufferClasses - largeClass][]idleBuffer // longest idle first
+	wanted [bufferClasses - largeClass]int          // calls of get that no put has followed
 	trim   *time.Timer                              // nil while none is kept
 	freed  int                                      // bytes of this burst
 	closed bool
@@ -108,6 +109,7 @@ type idleBuffer struct {
 func (l *largeBuffers) get(class int) []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.wanted[class]++
 	list := l.idle[class]
 	if len(list) == 0 {
 		return nil
@@ -121,9 +123,11 @@ func (l *largeBuffers) get(class int) []byte {
 func (l *largeBuffers) put(class int, b []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.closed {
+	// A response that outgrows its buffer brings a new one each time. If nobody asks for that size, they would pile up.
+	if l.closed || l.wanted[class] == 0 {
 		return
 	}
+	l.wanted[class]--
 	l.idle[class] = append(l.idle[class], idleBuffer{b, time.Now()})
 	if l.trim == nil {
 		l.trim = time.AfterFunc(keepLarge, l.free)
@@ -184,6 +188,7 @@ func (l *largeBuffers) expired(since time.Time) (gone []idleBuffer, burst int) {
 		return gone, 0
 	}
 	burst, l.freed = l.freed, 0
+	clear(l.wanted[:])
 	return gone, burst
 }
 

@@ -43,3 +43,16 @@ func TestLargeBuffersAreKeptForAWhile(t *testing.T) {
 		}
 	})
 }
+
+// A fetch whose first batch is larger than it asked for returns a buffer that the pool never lent.
+func TestPoolKeepsNoMoreThanWasAskedFor(t *testing.T) {
+	pool := new(bufferPool)
+	defer pool.close()
+	pool.put(pool.take(1 << 20))
+	for range 10 {
+		pool.put(make([]byte, 1<<20))
+	}
+	if pool.get(1<<20) == nil || pool.get(1<<20) != nil {
+		t.Error("the pool must keep exactly one buffer")
+	}
+}
