@@ -59,8 +59,9 @@ func (a *app) report(ctx context.Context, err error) int {
 	if code == exitInterrupted {
 		return code
 	}
-	fmt.Fprintf(a.err, "oncelog: %s\n", explain.PrintableLines(err.Error())) // it may quote what clients have named
-	var said *exitError                                                      // what is not about the brokers of -b says itself what to do
+	// The error may quote names that clients have chosen.
+	fmt.Fprintf(a.err, "oncelog: %s\n", explain.PrintableLines(withPlainArguments(err.Error(), a.args)))
+	var said *exitError // what is not about the brokers of -b says itself what to do
 	hint := accessHint(err)
 	switch {
 	case hint != "":

@@ -54,13 +54,14 @@ func main() {
 type app struct {
 	in       io.Reader
 	out, err io.Writer
+	args     []string // of the command line
 	format   string
 	client   clientFlags
 }
 
 // run executes one command line and returns its exit code.
 func run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer) int {
-	a := &app{in: in, out: forPeople(out), err: errOut}
+	a := &app{in: in, out: forPeople(out), err: errOut, args: args}
 	root := a.rootFor(args)
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)

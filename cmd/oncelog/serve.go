@@ -114,7 +114,7 @@ func (a *app) logger(verbose bool) *slog.Logger {
 	if file, ok := a.err.(*os.File); ok && term.IsTerminal(int(file.Fd())) {
 		return slog.New(slog.NewTextHandler(a.err, options))
 	}
-	return slog.New(slog.NewJSONHandler(a.err, options))
+	return slog.New(slog.NewJSONHandler(escapedJSON{a.err}, options))
 }
 
 // serveFlags are the flags of the serve command.

@@ -6,6 +6,9 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf16"
 	"unicode/utf8"
 
 	"golang.org/x/term"
@@ -62,4 +65,38 @@ func cell(s string) string {
 		return strconv.Quote(s)
 	}
 	return s
+}
+
+// escapedJSON writes lines of JSON with \u escapes for the characters that a terminal would obey, such as U+009B and U+202E.
+// Package slog escapes only those below U+0020. Each Write must contain whole characters.
+type escapedJSON struct{ to io.Writer }
+
+func (e escapedJSON) Write(line []byte) (int, error) {
+	var escaped []byte
+	for _, c := range string(line) {
+		if c == '\n' || unicode.IsGraphic(c) {
+			escaped = utf8.AppendRune(escaped, c)
+			continue
+		}
+		for _, unit := range utf16.AppendRune(nil, c) {
+			escaped = fmt.Appendf(escaped, `\u%04x`, unit)
+		}
+	}
+	if _, err := e.to.Write(escaped); err != nil {
+		return 0, err
+	}
+	return len(line), nil
+}
+
+// withPlainArguments returns the text of an error with escapes for the line breaks and tabs of the arguments that it quotes.
+func withPlainArguments(text string, args []string) string {
+	for _, arg := range args {
+		if _, value, ok := strings.Cut(arg, "="); ok && strings.HasPrefix(arg, "-") {
+			arg = value
+		}
+		if strings.ContainsAny(arg, "\n\t") && strings.TrimSpace(arg) != "" {
+			text = strings.ReplaceAll(text, arg, explain.Printable(arg))
+		}
+	}
+	return text
 }

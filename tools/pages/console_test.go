@@ -264,3 +264,17 @@ func breaks(t *testing.T, b broker, rule string) {
 		t.Fatalf("%s: %s, %v", rule, response.Status, err)
 	}
 }
+
+// Odd names stay text: a topic that begins like Kafka's own keeps its writers, and a name cannot reverse the words after it.
+func TestOddNamesAreShownAsTheyAre(t *testing.T) {
+	t.Parallel()
+	tb, b := watch(t, "--topic", "__proto__:1")
+	send(tb.ctx, t, producer(t, b, "__proto__", kgo.DefaultProduceTopic("__proto__")), "one")
+	send(tb.ctx, t, producer(t, b, "shop\u202e"), "two")
+	const legend = `[...document.querySelectorAll('.legend li')].map(li => li.innerText).join()`
+	tb.until(t, soon, "both writers", legend+`.includes('__proto__ (producer') && `+legend+`.includes('shop\\u202e (producer')`)
+	if eval[bool](t, tb, `document.body.textContent.includes('\u202e')`) {
+		t.Error("the page contains U+202E")
+	}
+	tb.quiet(t)
+}

@@ -1,6 +1,7 @@
 // What one event changes in a State (broker/console/state.go). The next snapshot
 // corrects whatever an event does not tell.
 import { deliver, lagOf } from './deliveries.js'
+import { isInternal } from './words.js'
 
 // windowSize is how many batches of a producer a partition remembers, as Kafka does.
 const windowSize = 5
@@ -148,7 +149,7 @@ function named(list, key, name, fresh) {
 }
 
 function partitionOf(state, e) {
-  const topic = named(state.topics, 'name', e.topic, { internal: e.topic.startsWith('__'), partitions: [] })
+  const topic = named(state.topics, 'name', e.topic, { internal: isInternal(e.topic), partitions: [] })
   return named(topic.partitions, 'partition', e.partition, {
     leader: -1, leader_epoch: -1, replicas: [], isr: [], start: 0, lso: 0, hw: 0, leo: 0, batches: [], producers: [],
   })

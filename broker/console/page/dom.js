@@ -18,7 +18,13 @@ const describe = (space, tag, attributes, children) => ({ space, tag, attributes
 const there = value => value !== null && value !== undefined && value !== false
 
 // textOf is the value of an attribute. Those of ARIA say true in words.
-const textOf = (name, value) => value === true && !name.startsWith('aria-') ? '' : String(value)
+function textOf(name, value) {
+  if (name === 'title' || name === 'aria-label') return inOrder(value)
+  return value === true && !name.startsWith('aria-') ? '' : String(value)
+}
+
+// inOrder spells out the characters that change the direction of the text after them, such as the page's own words after a name.
+const inOrder = text => String(text).replace(/[\u202a-\u202e\u2066-\u2069]/g, c => `\\u${c.charCodeAt(0).toString(16)}`)
 
 // flat lists children without the arrays around them.
 function flat(children, all = []) {
@@ -64,7 +70,7 @@ const alike = (node, next) => next.tag ? node.localName === next.tag : node.node
 
 // make makes what is described.
 export function make(next) {
-  if (!next.tag) return document.createTextNode(next)
+  if (!next.tag) return document.createTextNode(inOrder(next))
   const element = next.space ? document.createElementNS(next.space, next.tag) : document.createElement(next.tag)
   update(element, next)
   return element
@@ -74,7 +80,8 @@ export function make(next) {
 // reader's choice.
 function update(node, next) {
   if (!next.tag) {
-    if (node.data !== String(next)) node.data = next
+    const text = inOrder(next)
+    if (node.data !== text) node.data = text
     return
   }
   const { attributes } = next

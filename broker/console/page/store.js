@@ -1,6 +1,7 @@
 // What the page knows: the cluster as it is, and enough of the past to go back.
 import { apply, complete } from './apply.js'
 import { meet } from './producers.js'
+import { isInternal } from './words.js'
 
 const maxEvents = 6000
 const maxSnapshots = 40
@@ -91,7 +92,7 @@ export class Store {
   // is left to snapshots: there is much of it, and it would bury the rest, as would
   // what the server asks for this page.
   add(event) {
-    if (event.topic?.startsWith('__') || event.client === 'oncelog-console') return false
+    if (isInternal(event.topic) || event.client === 'oncelog-console') return false
     if (event.n <= (this.events.at(-1)?.n ?? 0)) return false
     this.events.push(event)
     meet(event)

@@ -4,6 +4,7 @@ import { makerOf } from '../demotopics.js'
 import { h } from '../dom.js'
 import { brokersUp } from '../failure.js'
 import { bootstrap, command, program, reach } from '../reach.js'
+import { isInternal } from '../words.js'
 
 // status leaves out the event that is looked at while a demo is on the stage: it changes all the time. In the
 // playground, the head of the page says how many brokers run, and nobody can use their addresses.
@@ -22,7 +23,6 @@ export function status(view, staged) {
 
 export function topicChoice(view) {
   const names = view.store.live.topics.map(t => t.name).sort()
-  const isInternal = n => n.startsWith('__')
   const option = n => h('option', { value: n }, n)
   const group = (label, some) => some.length > 0 && h('optgroup', { label }, some.map(option))
   return [
