@@ -17,6 +17,11 @@ const (
 	maxReads = 8
 	// maxRead is how many records one gets, and readTime how long it reads at most.
 	maxRead, readTime = 1000, 30 * time.Minute
+	// readFetchBytes is the size of a reader's fetches. A larger first batch still comes whole. The client decompresses a whole
+	// response at once, and a kilobyte can hold many megabytes.
+	readFetchBytes = 1 << 10
+	// maxReadBatch is the size of the largest batch that a reader decompresses.
+	maxReadBatch = 16 << 20
 	// memberTime is how often a member of a group tells the broker that it is there, and what it has read.
 	memberTime = 300 * time.Millisecond
 )
@@ -59,6 +64,7 @@ func (c *clients) serveRead(w http.ResponseWriter, r *http.Request) {
 	options := []kgo.Opt{
 		kgo.ClientID(cmp.Or(query.Get("client"), consumerID)), kgo.ConsumeTopics(query.Get("topic")), kgo.ConsumeResetOffset(from),
 		kgo.FetchIsolationLevel(isolation), kgo.FetchMaxWait(time.Second), kgo.MetadataMaxAge(time.Second), // it finds a topic that comes later
+		kgo.FetchMaxBytes(readFetchBytes), kgo.MaxDecompressBatchBytes(maxReadBatch),
 	}
 	if group := query.Get("group"); group != "" { // somebody looks on, so it commits and learns of new members at once
 		options = append(options, kgo.ConsumerGroup(group), kgo.HeartbeatInterval(memberTime), kgo.AutoCommitInterval(memberTime))
@@ -95,6 +101,14 @@ func beginStream(w http.ResponseWriter) (tell func(any) error) {
 
 var errReadingEnded = errors.New("this reader has ended: start another")
 
+// readError adds the limit to the error for a batch that is too large.
+func readError(err error) error {
+	if errors.As(err, new(*kgo.ErrDecompressTooLarge)) {
+		return fmt.Errorf("a batch is larger than the page's limit of %d MiB after decompression; use oncelog consume", maxReadBatch>>20)
+	}
+	return err
+}
+
 func readRecordOf(r *kgo.Record, show reader) ReadRecord {
 	return ReadRecord{r.Partition, Record{r.Offset, show(true, r.Key), show(false, r.Value)}}
 }
@@ -106,14 +120,14 @@ func read(ctx context.Context, client *kgo.Client, show reader, tell func(any) e
 		if ctx.Err() != nil {
 			return errReadingEnded
 		}
-		for _, failed := range fetches.Errors() {
-			return failed.Err // what may pass is not among them: the client tries again
-		}
 		for _, r := range fetches.Records() {
 			if err := tell(readRecordOf(r, show)); err != nil {
 				return err
 			}
 			got++
+		}
+		for _, failed := range fetches.Errors() {
+			return readError(failed.Err) // what may pass is not among them: the client tries again
 		}
 	}
 	return fmt.Errorf("this reader ends after %d records: read from the end to see new ones", maxRead)

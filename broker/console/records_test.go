@@ -263,6 +263,24 @@ func TestSendingGoesOnAfterAReset(t *testing.T) {
 	}
 }
 
+func TestAReaderEndsAtABatchThatIsTooLarge(t *testing.T) {
+	d := newDesk(t)
+	d.sends(`{"topic":"orders","value":"first","partition":0}`)
+	client, err := kgo.NewClient(kgo.SeedBrokers(d.broker.Address()), kgo.Dialer(d.broker.Dial), kgo.ProducerBatchMaxBytes(32<<20),
+		kgo.ProducerBatchCompression(kgo.ZstdCompression()), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: make([]byte, 17<<20)}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	next := d.reads("topic=orders")
+	if first, end := next(), next(); first != "0@0 =first" || !strings.Contains(end, "limit of 16 MiB") {
+		t.Errorf("got %q, then %q", first, end)
+	}
+}
+
 func TestAReaderWaitsForItsTopic(t *testing.T) {
 	d := newDesk(t)
 	next := d.reads("topic=orders")

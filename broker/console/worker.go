@@ -65,6 +65,7 @@ func (c *clients) serveWorker(w http.ResponseWriter, r *http.Request) {
 		kgo.ClientID(cmp.Or(query.Get("client"), consumerID)), kgo.ShareGroup(query.Get("share")), kgo.ConsumeTopics(query.Get("topic")),
 		kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict(), kgo.ShareAckCallback(one.note),
 		kgo.FetchMaxWait(time.Second), kgo.MetadataMaxAge(time.Second),
+		kgo.FetchMaxBytes(readFetchBytes), kgo.MaxDecompressBatchBytes(maxReadBatch),
 		kgo.ConnIdleTimeout(holdTime), // a lock ends with its connection
 	)
 	if err != nil {
@@ -131,7 +132,7 @@ func (o *worker) work(ctx context.Context, show reader, tell func(any) error) er
 				return errReadingEnded
 			}
 			if failed := fetches.Errors(); len(failed) > 0 {
-				return failed[0].Err // what may pass is not among them: the client tries again
+				return readError(failed[0].Err) // what may pass is not among them: the client tries again
 			}
 			for _, r := range fetches.Records() {
 				taken = true

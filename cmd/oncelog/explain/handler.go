@@ -18,15 +18,24 @@ const (
 	maxQuestions = 500
 	// answerTime bounds how long the brokers may take for them.
 	answerTime = 3 * time.Second
+	// maxAnswering is how many requests are worked on concurrently. Each holds a copy of the events and a fetch response.
+	maxAnswering = 4
 )
 
 // Handler serves GET /api/why: ?about=orders:0@6&about=event:24 is answered by a JSON array of
 // an Answer each. reach says how the cluster is reached; events may be nil.
 func Handler(reach []kgo.Opt, events *event.Ring) http.Handler {
+	answering := make(chan struct{}, maxAnswering)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		questions, err := questionsOf(r)
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
+		select {
+		case answering <- struct{}{}:
+			defer func() { <-answering }()
+		case <-r.Context().Done():
 			return
 		}
 		client, err := kgo.NewClient(append([]kgo.Opt{
