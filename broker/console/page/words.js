@@ -5,7 +5,7 @@ export const plural = (n, one, many = one + 's') => `${n} ${n === 1 ? one : many
 export const range = (a, b) => a === b || b === undefined ? `${a}` : `${a}–${b}`
 export const partitionName = x => `${x.topic}-${x.partition}`
 // isInternal reports whether a topic is one of Kafka's own. The names of users' topics may begin with two underscores too.
-export const isInternal = topic => ['__consumer_offsets', '__transaction_state', '__share_group_state', '__cluster_metadata'].includes(topic)
+export const isInternal = topic => /^__(consumer_offsets|transaction_state|share_group_state|cluster_metadata)$/.test(topic)
 export const apiName = key => apis[key] ?? `API ${key}`
 export const errorName = code => errors[code]?.[0] ?? `error ${code}`
 export const errorMeaning = code => errors[code]?.[1] ?? ''
