@@ -17,7 +17,7 @@ SOAK     ?= 10m
 RACE     ?= ./log/... ./replication/... ./txn/... ./broker/... ./cmd/oncelog/bench
 KGO      := v1.22.2
 
-.PHONY: help dev build cross test test-all race check golden fuzz examples demos pages sim chaos crash judge members fulldisk baddisk planted verify bench failover group idle idle3 conform matrix interop registry schemas json-schemas clients kgo streams verifiable refused proxied demos-kafka tools tools-golden reassign released rolling record-release govulncheck image packages containers release try frameworks patterns test-patterns lint site soak
+.PHONY: help dev build cross test test-all race check golden fuzz examples demos pages sim chaos crash judge members fulldisk baddisk planted verify bench failover group idle idle3 conform matrix interop registry schemas avro-compare json-schemas clients kgo streams verifiable refused proxied demos-kafka tools tools-golden reassign released rolling record-release govulncheck image packages containers release try frameworks patterns test-patterns lint site soak
 
 # With the flags of make build, these use the packages that it has compiled, also those of a clone in another folder.
 SAME_BUILD := test test-all test-patterns patterns race check golden released sim members planted pages site cross
@@ -270,6 +270,10 @@ schemas: ## compare which schemas are compatible with public answers of Confluen
 
 json-schemas: ## run the official tests of JSON Schema; SUITE is a checkout of json-schema-org/JSON-Schema-Test-Suite
 	$(GO) test -count=1 -run '^TestOfficialSuite$$' -v ./broker/registry/schema/jsonschema -suite $(abspath $(SUITE))
+
+# It needs javac and mvn. SEED=n repeats a run.
+avro-compare: ## compare 2,000 random Avro schemas and their records with Apache Avro's Java library
+	ONCELOG_SEED=$(NEW_SEED) tools/avro/run.sh
 
 tools: build ## compare the output of Kafka's command-line tools with that on Apache Kafka
 	tools/kafka/golden.sh compare

@@ -16,37 +16,98 @@ type pair struct {
 	reader, writer *node
 }
 
-// maxPairs limits the work for large unions, in which each type is compared with each one of the other schema.
-const maxPairs = 1 << 18
-
 // A comparison finds what stops a reader from reading what a writer wrote. The rules are those of
 // Apache Avro's schema resolution, which the registry uses.
 type comparison struct {
-	found map[pair][]difference.Difference // what pairs were found to differ in; empty while one is being compared
+	found    map[pair][]difference.Difference // what pairs were found to differ in; empty while one is being compared
+	steps    int                              // the fields, symbols, branches and aliases that were visited
+	listed   int                              // the size of all lists that compare has returned
+	depth    int
+	exceeded string // the limit that ended the comparison
 }
 
-// Backward lists what stops a reader with this schema from reading what the writer wrote.
+// Backward lists what stops a reader with this schema from reading what the writer wrote. A very long list is cut short.
 func (s *Schema) Backward(writer *Schema) []difference.Difference {
-	c := comparison{found: map[pair][]difference.Difference{}}
+	c := &comparison{found: map[pair][]difference.Difference{}}
 	found := c.compare(s.root, writer.root, "")
-	if len(c.found) > maxPairs {
-		return differ("TOO_COMPLEX", "", fmt.Sprintf("more than %d pairs of types", maxPairs))
+	if c.exceeded != "" {
+		return differ("TOO_COMPLEX", "", c.exceeded)
+	}
+	size := 0
+	for i, one := range found {
+		if size += sizeOf(one); size > maxListBytes {
+			return found[:i+1]
+		}
 	}
 	return found
 }
 
-func (c comparison) compare(reader, writer *node, path string) []difference.Difference {
+func sizeOf(one difference.Difference) int {
+	return len(one.Text) + len(one.Path) + len(one.Detail)
+}
+
+func (c *comparison) compare(reader, writer *node, path string) []difference.Difference {
 	both := pair{reader, writer}
 	found, known := c.found[both]
-	if !known && len(c.found) <= maxPairs {
+	c.steps++
+	if !known && c.admit(both, path) {
 		c.found[both] = nil // a type that contains itself is compatible if nothing else differs
+		c.depth++
 		found = c.types(reader, writer, path)
-		c.found[both] = found
+		c.depth--
+		c.found[both] = c.shorten(found)
+	}
+	if c.depth == 0 {
+		return found
+	}
+	return c.shorten(found)
+}
+
+// shorten counts a list of differences, and returns only its first one after too many were listed. That is enough for the verdict.
+// Each use of a type repeats its differences, so without this limit the lists could double with each level.
+func (c *comparison) shorten(found []difference.Difference) []difference.Difference {
+	if c.listed > 32*maxListBytes {
+		return slices.Clone(found[:min(len(found), 1)])
+	}
+	for _, one := range found {
+		c.listed += sizeOf(one)
 	}
 	return found
 }
 
-func (c comparison) types(reader, writer *node, path string) (found []difference.Difference) {
+// admit counts the work for a new pair, and reports whether it is within the limits.
+func (c *comparison) admit(both pair, path string) bool {
+	if c.exceeded != "" {
+		return false
+	}
+	c.steps += len(path) / 16
+	if both.reader.kind == both.writer.kind {
+		c.steps += both.reader.weight + both.writer.weight
+	}
+	switch {
+	case len(c.found) >= maxPairs:
+		c.exceeded = fmt.Sprintf("more than %d pairs of types", maxPairs)
+	case c.steps > maxCompareSteps:
+		c.exceeded = fmt.Sprintf("more than %d steps", maxCompareSteps)
+	case c.depth > maxDepth:
+		c.exceeded = fmt.Sprintf("types that are nested more than %d deep", maxDepth)
+	}
+	return c.exceeded == ""
+}
+
+// weigh returns the steps that it takes to compare a type with another one, without the types in it.
+func weigh(of *node) int {
+	steps := len(of.branches) + len(of.aliases) + len(of.name.full())/16
+	for _, symbol := range of.symbols {
+		steps += 1 + len(symbol)/16
+	}
+	for _, one := range of.fields {
+		steps += 1 + len(one.name)/16 + len(one.aliases)
+	}
+	return steps
+}
+
+func (c *comparison) types(reader, writer *node, path string) (found []difference.Difference) {
 	switch {
 	case writer.kind == "union":
 		for i, branch := range writer.branches {
@@ -98,7 +159,7 @@ func promotion(reader, writer *node, path string) []difference.Difference {
 }
 
 // fields checks that the writer has each field of the reader, or that the field has a default.
-func (c comparison) fields(reader, writer *node, path string) (found []difference.Difference) {
+func (c *comparison) fields(reader, writer *node, path string) (found []difference.Difference) {
 	written := map[string]*field{}
 	for _, one := range writer.fields {
 		written[one.name] = one
@@ -118,7 +179,7 @@ func (c comparison) fields(reader, writer *node, path string) (found []differenc
 			for match := range same {
 				found = append(found, c.compare(one.of, match.of, at+"/type")...)
 			}
-		case one.source.Get("default") != nil:
+		case one.fallback != nil:
 		case one.of.kind == "enum" && one.of.fallback != "":
 			// Apache Avro compares the enum with the whole record here, which always fails.
 			found = append(found, c.compare(one.of, writer, at+"/type")...)

@@ -3,7 +3,6 @@ package avro
 import (
 	"cmp"
 	"fmt"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -45,6 +44,22 @@ type node struct {
 	item     *node  // of an array or a map
 	branches []*node
 	source   *ordered.Value // the type as it is written
+
+	// index sets the rest.
+	weight           int                    // see weigh
+	logical          string                 // the logical type, if it is valid
+	precision, scale int                    // of a decimal
+	positions        map[string]int         // of the fields, symbols or branches, by each name that input may use
+	byKind           map[ordered.Kind][]int // the branches that accept a kind of JSON value
+}
+
+func (n *node) floating() bool {
+	return n.kind == "float" || n.kind == "double"
+}
+
+// label returns the name of the type as a branch of a union.
+func (n *node) label() string {
+	return cmp.Or(n.name.full(), n.kind)
 }
 
 func (n *node) named() bool {
@@ -52,16 +67,26 @@ func (n *node) named() bool {
 }
 
 type field struct {
-	name    string
-	of      *node
-	aliases []string
-	source  *ordered.Value
+	name     string
+	of       *node
+	aliases  []string
+	fallback *ordered.Value // the default, or nil
+	source   *ordered.Value
 }
 
 // A builder makes nodes from schemas that refer to each other. It finds the mistakes that no registry has ever accepted.
 type builder struct {
-	types map[string]*node // by their full names
-	err   error
+	types     map[string]*node // by their full names
+	nodes     []*node          // all but the primitives without attributes
+	outlines  map[*node]string // of the types that are defined more than once
+	nameBytes int              // the total length of the full names that were used
+	err       error
+}
+
+// add records a new node and returns it.
+func (b *builder) add(n *node) *node {
+	b.nodes = append(b.nodes, n)
+	return n
 }
 
 // unique notes a mistake if a name is there twice.
@@ -75,28 +100,34 @@ func (b *builder) unique(what string, names []string) {
 }
 
 func (b *builder) build(value *ordered.Value, space string) *node {
+	if b.err != nil {
+		return &node{kind: "null", source: value}
+	}
 	switch value.Kind {
 	case ordered.String:
 		return b.find(value.Content, space)
 	case ordered.Array:
-		union := &node{kind: "union", source: value}
+		union := b.add(&node{kind: "union", source: value})
 		var names []string
 		for _, item := range value.Items {
 			branch := b.build(item, space)
 			union.branches = append(union.branches, branch)
-			names = append(names, cmp.Or(branch.name.full(), branch.kind))
+			names = append(names, branch.label())
 		}
 		b.unique("type in a union", names)
 		return union
 	}
 	kind := value.At("type").Content
 	switch {
+	case value.At("type").Kind != ordered.String:
+		b.err = fmt.Errorf(`a type must be a name, an array, or an object with a string as its "type", not %s`, excerpt(value))
+		return &node{kind: "null", source: value}
 	case kind == "array":
-		return &node{kind: kind, item: b.build(value.At("items"), space), source: value}
+		return b.add(&node{kind: kind, item: b.build(value.At("items"), space), source: value})
 	case kind == "map":
-		return &node{kind: kind, item: b.build(value.At("values"), space), source: value}
+		return b.add(&node{kind: kind, item: b.build(value.At("values"), space), source: value})
 	case primitive(kind):
-		return &node{kind: kind, source: value}
+		return b.add(&node{kind: kind, source: value})
 	case kind == "record" || kind == "error" || kind == "enum" || kind == "fixed":
 		return b.define(kind, value, space)
 	}
@@ -109,6 +140,7 @@ func (b *builder) find(text, space string) *node {
 		return &node{kind: text, source: &ordered.Value{}}
 	}
 	full := newName(text, space).full()
+	b.countName(len(full))
 	if known := b.types[full]; known != nil {
 		return known
 	}
@@ -119,46 +151,96 @@ func (b *builder) find(text, space string) *node {
 	return b.types[full]
 }
 
-// define reads a record, enum or fixed.
+// countName adds the length of a full name to the total. Each use of a name repeats its namespace, which can be long.
+func (b *builder) countName(length int) {
+	if b.nameBytes = min(b.nameBytes+length, maxNameBytes+1); b.nameBytes > maxNameBytes && b.err == nil {
+		b.err = fmt.Errorf("with their namespaces, the names in the schema exceed the limit of %d MiB", maxNameBytes>>20)
+	}
+}
+
+// define reads a record, enum or fixed. A type can be defined again if only docs and aliases differ.
 func (b *builder) define(kind string, value *ordered.Value, space string) *node {
-	if own := value.Get("namespace"); own != nil {
+	if own := value.At("namespace"); own.Kind == ordered.String {
 		space = own.Content
 	}
 	of := newName(value.At("name").Content, space)
 	one := b.find(of.full(), "")
-	if one.kind != "" {
-		if !reflect.DeepEqual(one.source.Sorted(), value.Sorted()) {
+	switch {
+	case one.kind == "":
+		b.outlines[one] = "unfinished" // so that a definition inside this one differs from it
+		b.fill(b.add(one), kind, of, value)
+		delete(b.outlines, one)
+	case primitive(one.kind):
+		b.err = fmt.Errorf("the name %q is reserved for a primitive type", one.kind)
+	default:
+		again := &node{}
+		b.fill(again, kind, of, value)
+		if b.outlines[one] == "" {
+			b.outlines[one] = outline(one)
+		}
+		if b.err == nil && outline(again) != b.outlines[one] {
 			b.err = fmt.Errorf("the type %q must have one definition", of.full())
 		}
-		return one
 	}
+	return one
+}
+
+// fill sets the attributes of a named type from its definition.
+func (b *builder) fill(one *node, kind string, of name, value *ordered.Value) {
 	one.kind, one.name = strings.Replace(kind, "error", "record", 1), of
 	one.source = value
 	for _, alias := range texts(value.At("aliases")) {
 		one.aliases = append(one.aliases, newName(alias, of.space))
+		b.countName(len(of.space) + len(alias))
 	}
-	one.symbols = texts(value.At("symbols"))
-	one.size, _ = strconv.Atoi(value.At("size").Content) // only a fixed has a size
-	if kind == "enum" {
-		one.fallback = value.At("default").Content
+	if b.err != nil {
+		return
 	}
-	var names []string
-	for _, item := range value.At("fields").Items {
-		names = append(names, item.At("name").Content)
-		one.fields = append(one.fields, &field{
-			name:    item.At("name").Content,
-			of:      b.build(item.At("type"), of.space),
-			aliases: texts(item.At("aliases")),
-			source:  item,
-		})
-	}
+	one.aliases = distinct(one.aliases)
 	switch one.kind {
-	case "record":
-		b.unique("field", names)
+	case "fixed":
+		one.size, _ = strconv.Atoi(value.At("size").Content) // checkNode reports a size that is not a number
 	case "enum":
+		one.symbols = texts(value.At("symbols"))
 		b.unique("symbol", one.symbols)
+		if fallback := value.At("default"); fallback.Kind == ordered.String {
+			one.fallback = fallback.Content
+		}
+	case "record":
+		var names []string
+		for _, item := range value.At("fields").Items {
+			names = append(names, item.At("name").Content)
+			one.fields = append(one.fields, b.field(item, of.space))
+		}
+		b.unique("field", names)
+	}
+}
+
+func (b *builder) field(value *ordered.Value, space string) *field {
+	one := &field{
+		name:     value.At("name").Content,
+		aliases:  distinct(texts(value.At("aliases"))),
+		fallback: value.Get("default"),
+		source:   value,
+	}
+	if b.err == nil && value.Get("type") == nil {
+		b.err = fmt.Errorf("the field %q has no type", one.name)
+	}
+	one.of = b.build(value.At("type"), space)
+	if one.of.floating() && one.fallback != nil && one.fallback.Kind == ordered.String {
+		one.fallback = floatDefault(one.fallback)
 	}
 	return one
+}
+
+// distinct returns the first of each set of equal items, in their order.
+func distinct[T comparable](items []T) []T {
+	seen := map[T]bool{}
+	return slices.DeleteFunc(items, func(item T) bool {
+		repeated := seen[item]
+		seen[item] = true
+		return repeated
+	})
 }
 
 func texts(list *ordered.Value) (found []string) {

@@ -11,15 +11,26 @@ import (
 type printer struct {
 	known      map[string]bool // the full names of types that were written, or that a reference defines
 	normalized bool            // also sorts what has no order
+	outline    bool            // omits docs and aliases, and writes only the names of other named types
 }
 
 // printed writes a schema. The types with an outside name are not written out.
 func printed(root *node, outside []string, normalized bool) string {
+	return tree(root, outside, normalized).Write(ordered.Double)
+}
+
+// outline returns a text that is equal for two definitions of a named type if Apache Avro considers them equal.
+func outline(of *node) string {
+	return printer{normalized: true, outline: true}.definition(of, "").Write(ordered.Double)
+}
+
+// tree returns the JSON that printed writes.
+func tree(root *node, outside []string, normalized bool) *ordered.Value {
 	p := printer{known: map[string]bool{}, normalized: normalized}
 	for _, one := range outside {
 		p.known[one] = true
 	}
-	return p.value(root, "").Write(ordered.Double)
+	return p.value(root, "")
 }
 
 // value writes a type that stands in a namespace.
@@ -32,8 +43,8 @@ func (p printer) value(of *node, space string) *ordered.Value {
 			union.Items = append(union.Items, p.value(branch, space))
 		}
 		return union
-	case "record", "enum", "fixed":
-		if p.known[of.name.full()] {
+	case "record", "enum", "fixed", "": // only an outline can contain a type that is not defined yet
+		if p.outline || p.known[of.name.full()] {
 			return ordered.Text(reference(of.name, space))
 		}
 		p.known[of.name.full()] = true
@@ -56,7 +67,8 @@ func (p printer) value(of *node, space string) *ordered.Value {
 
 // reference is the name of a type in a namespace. It is short in its own one.
 func reference(to name, space string) string {
-	if to.space == space && !primitive(to.local) {
+	keyword := primitive(to.local) || slices.Contains([]string{"record", "enum", "array", "map", "union", "fixed"}, to.local)
+	if to.space == space && !keyword {
 		return to.local
 	}
 	return to.full()
@@ -70,7 +82,10 @@ func (p printer) definition(of *node, space string) *ordered.Value {
 	if of.name.space != space {
 		object.Add("namespace", ordered.Text(of.name.space))
 	}
-	copyTo(object, of.source, "doc", "size")
+	p.doc(object, of.source)
+	if of.kind == "fixed" {
+		copyTo(object, of.source, "size")
+	}
 	if of.kind == "record" {
 		fields := &ordered.Value{Kind: ordered.Array}
 		for _, one := range of.fields {
@@ -80,7 +95,10 @@ func (p printer) definition(of *node, space string) *ordered.Value {
 	}
 	special := []string{"type", "name", "namespace", "doc", "size", "fields", "symbols", "aliases", "items", "values"}
 	if of.kind == "enum" {
-		copyTo(object, of.source, "symbols", "default")
+		copyTo(object, of.source, "symbols")
+		if of.fallback != "" && !p.outline {
+			object.Add("default", ordered.Text(of.fallback))
+		}
 		special = append(special, "default")
 	}
 	p.rest(object, of.source, special...)
@@ -96,10 +114,10 @@ func (p printer) field(one *field, space string) *ordered.Value {
 	object := &ordered.Value{Kind: ordered.Object}
 	object.Add("name", ordered.Text(one.name))
 	object.Add("type", p.value(one.of, space))
-	copyTo(object, one.source, "doc")
-	if fallback := one.source.Get("default"); fallback != nil {
-		if one.of.kind == "float" || one.of.kind == "double" {
-			fallback = p.float(fallback)
+	p.doc(object, one.source)
+	if fallback := one.fallback; fallback != nil {
+		if p.normalized && one.of.floating() && fallback.Kind == ordered.Number { // 1 becomes 1.0
+			fallback = &ordered.Value{Kind: ordered.Number, Content: ordered.Float(fallback.Content)}
 		}
 		if p.normalized {
 			fallback = fallback.Sorted()
@@ -114,15 +132,17 @@ func (p printer) field(one *field, space string) *ordered.Value {
 	return object
 }
 
-// float writes the default of a float or double, which can be a string. In the normalized text, 1 becomes 1.0.
-func (p printer) float(value *ordered.Value) *ordered.Value {
-	if written := ordered.Float(value.Content); written != value.Content && (p.normalized || value.Kind == ordered.String) {
-		return &ordered.Value{Kind: ordered.Number, Content: written}
+// doc adds the documentation. Apache Avro drops one that is not a string.
+func (p printer) doc(object, source *ordered.Value) {
+	if doc := source.At("doc"); doc.Kind == ordered.String && !p.outline {
+		object.Add("doc", doc)
 	}
-	return value
 }
 
 func (p printer) aliases(object *ordered.Value, aliases []string) {
+	if p.outline {
+		return
+	}
 	if p.normalized {
 		aliases = slices.Sorted(slices.Values(aliases))
 	}
@@ -154,10 +174,8 @@ func (p printer) rest(object, source *ordered.Value, special ...string) {
 	object.Members = append(object.Members, props.Members...)
 }
 
-func copyTo(object, source *ordered.Value, keys ...string) {
-	for _, key := range keys {
-		if value := source.Get(key); value != nil {
-			object.Add(key, value)
-		}
+func copyTo(object, source *ordered.Value, key string) {
+	if value := source.Get(key); value != nil {
+		object.Add(key, value)
 	}
 }

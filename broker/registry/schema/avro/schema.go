@@ -1,13 +1,16 @@
 // Package avro parses and compares Avro schemas, and converts records to JSON and back.
 //
 // The text of a schema is what Apache Avro's Java library writes, because Confluent's registry uses that.
+//
+//   - node.go builds the types of a schema, check.go validates a new one, print.go writes it, and compare.go compares two.
+//   - encode.go and decode.go convert records, with union.go for the choice of a branch and number.go for numbers and decimals.
+//     index.go prepares the types for them.
+//   - limits.go has all limits.
 package avro
 
 import (
 	"fmt"
 	"slices"
-
-	"github.com/twmb/avro"
 
 	"github.com/oncelog/oncelog/broker/registry/schema/ordered"
 )
@@ -16,17 +19,15 @@ import (
 type Schema struct {
 	root    *node
 	outside []string // the full names of the types that references define
-	codec   *avro.Schema
-	err     error // why there is no codec
 }
 
 // Parse reads a schema and the schemas that it refers to, each one after those that it needs itself.
-// If not strict, it can have names and defaults that are not valid, but its records cannot be converted then.
+// If not strict, it can have names, attributes and defaults that are not valid, and any number of fields.
 func Parse(text string, references []string, strict bool) (*Schema, error) {
 	s := &Schema{}
-	b := &builder{types: map[string]*node{}}
+	b := &builder{types: map[string]*node{}, outlines: map[*node]string{}}
 	for _, one := range append(slices.Clone(references), text) {
-		value, err := ordered.Parse(one)
+		value, err := ordered.Commented.Parse(one)
 		if err != nil {
 			return nil, err
 		}
@@ -43,9 +44,11 @@ func Parse(text string, references []string, strict bool) (*Schema, error) {
 			return nil, fmt.Errorf("the type %q must have one definition", full)
 		}
 	}
-	s.codec, s.err = avro.Parse(printed(s.root, nil, false))
-	if strict && s.err != nil {
-		return nil, s.err
+	index(b.nodes)
+	if strict {
+		if err := s.check(b.nodes); err != nil {
+			return nil, err
+		}
 	}
 	return s, nil
 }
@@ -73,30 +76,28 @@ func (s *Schema) Identity() string {
 	return printed(s.root, nil, true)
 }
 
-// Decode converts a record to JSON. The branches of unions have no names.
+// Decode converts a record to JSON, from which Encode makes the same value. The branch of a union is named, as in {"long": 5},
+// only if Encode would not choose it for the value alone.
 func (s *Schema) Decode(payload []byte) ([]byte, error) {
-	if s.err != nil {
-		return nil, s.err
+	d := newDecoder(payload)
+	if err := d.read(s.root); err != nil {
+		return nil, err
 	}
-	var value any
-	rest, err := s.codec.Decode(payload, &value)
+	if len(d.rest) > 0 {
+		return nil, fmt.Errorf("%d bytes are left after the record", len(d.rest))
+	}
+	return d.out, nil
+}
+
+// Encode converts JSON to a record. The branch of a union may be named, as in {"string": "x"}, and must be if the value is ambiguous.
+func (s *Schema) Encode(value []byte) ([]byte, error) {
+	parsed, err := ordered.Record.Parse(string(value))
 	if err != nil {
 		return nil, err
 	}
-	if len(rest) > 0 {
-		return nil, fmt.Errorf("%d bytes are left after the record", len(rest))
-	}
-	return s.codec.EncodeJSON(value)
-}
-
-// Encode converts JSON to a record. The branches of unions may have names, as in {"string": "x"}.
-func (s *Schema) Encode(value []byte) ([]byte, error) {
-	if s.err != nil {
-		return nil, s.err
-	}
-	var parsed any
-	if err := s.codec.DecodeJSON(value, &parsed, avro.RejectUnknownKeys()); err != nil {
+	e := &encoder{out: []byte{}, steps: encodeSteps + stepsPerByte*min(len(value), maxCountedBytes)}
+	if err := e.write(s.root, parsed); err != nil {
 		return nil, err
 	}
-	return s.codec.Encode(parsed)
+	return e.out, nil
 }

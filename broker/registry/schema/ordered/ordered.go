@@ -3,17 +3,11 @@
 package ordered
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strconv"
 	"strings"
 )
-
-// maxDepth limits how deep values can be nested. The registry has the same limit.
-const maxDepth = 1000
 
 // A Kind says what a value is, in words.
 type Kind string
@@ -40,90 +34,6 @@ type Value struct {
 type Member struct {
 	Key   string
 	Value *Value
-}
-
-// Parse reads a text that holds one value.
-func Parse(text string) (*Value, error) {
-	text = strings.TrimPrefix(text, "\ufeff")
-	decoder := json.NewDecoder(strings.NewReader(text))
-	decoder.UseNumber()
-	value, err := read(decoder, 0)
-	if err == nil {
-		_, end := decoder.Token()
-		if end != io.EOF {
-			err = errors.New("the text goes on after the end of the schema")
-		}
-	}
-	if errors.Is(err, io.EOF) {
-		err = io.ErrUnexpectedEOF
-	}
-	if err != nil {
-		before := text[:min(int(decoder.InputOffset()), len(text))]
-		line := strings.Count(before, "\n") + 1
-		column := len(before) - strings.LastIndexByte(before, '\n')
-		return nil, fmt.Errorf("line %d, column %d: %w", line, column, err)
-	}
-	return value, nil
-}
-
-// read reads the next value.
-func read(decoder *json.Decoder, depth int) (*Value, error) {
-	if depth > maxDepth {
-		return nil, fmt.Errorf("values are nested more than %d deep", maxDepth)
-	}
-	token, err := decoder.Token()
-	switch token := token.(type) {
-	case bool:
-		return Boolean(token), err
-	case json.Number:
-		return &Value{Kind: Number, Content: token.String()}, err
-	case string:
-		return Text(token), err
-	case json.Delim:
-		if token == '{' {
-			return readObject(decoder, depth)
-		}
-		return readArray(decoder, depth)
-	}
-	return &Value{}, err
-}
-
-func readArray(decoder *json.Decoder, depth int) (*Value, error) {
-	array := &Value{Kind: Array}
-	for decoder.More() {
-		item, err := read(decoder, depth+1)
-		if err != nil {
-			return nil, err
-		}
-		array.Items = append(array.Items, item)
-	}
-	_, err := decoder.Token()
-	return array, err
-}
-
-// readObject reads an object. The last value of a repeated key counts.
-func readObject(decoder *json.Decoder, depth int) (*Value, error) {
-	object := &Value{Kind: Object}
-	places := map[string]int{}
-	for decoder.More() {
-		key, err := read(decoder, depth)
-		if err != nil {
-			return nil, err
-		}
-		value, err := read(decoder, depth+1)
-		if err != nil {
-			return nil, err
-		}
-		place, repeated := places[key.Content]
-		if repeated {
-			object.Members[place].Value = value
-			continue
-		}
-		places[key.Content] = len(object.Members)
-		object.Add(key.Content, value)
-	}
-	_, err := decoder.Token()
-	return object, err
 }
 
 // Text is a string.

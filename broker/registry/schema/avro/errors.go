@@ -1,0 +1,69 @@
+package avro
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/oncelog/oncelog/broker/registry/schema/ordered"
+)
+
+// A pathError is an error in a part of a record.
+type pathError struct {
+	field string // or
+	item  string // an index or a key
+	err   error
+}
+
+// inField returns an error for a field of a record. An exceeded limit is about the whole record, and gets no path.
+func inField(name string, err error) error {
+	if isLimit(err) {
+		return err
+	}
+	return &pathError{field: name, err: err}
+}
+
+// inItem is like inField, for an index of an array or a key of a map.
+func inItem(key string, err error) error {
+	if isLimit(err) {
+		return err
+	}
+	return &pathError{item: key, err: err}
+}
+
+func isLimit(err error) bool {
+	_, is := err.(limitError)
+	return is
+}
+
+func (e *pathError) Error() string {
+	var path strings.Builder
+	var cause error
+	for at := e; at != nil; at, _ = cause.(*pathError) {
+		cause = at.err
+		switch {
+		case path.Len() > 400:
+		case at.field != "":
+			fmt.Fprintf(&path, ".%.80s", at.field)
+		default:
+			fmt.Fprintf(&path, "[%.80s]", at.item)
+		}
+	}
+	return fmt.Sprintf("field %s: %v", strings.TrimPrefix(path.String(), "."), cause)
+}
+
+// excerpt describes a value briefly.
+func excerpt(value *ordered.Value) string {
+	switch value.Kind {
+	case ordered.Null:
+		return "null"
+	case ordered.String:
+		return fmt.Sprintf("%.60q", value.Content)
+	case ordered.Array, ordered.Object:
+		return string(value.Kind)
+	}
+	return fmt.Sprintf("%.60s", value.Content)
+}
+
+func wrongType(of *node, value *ordered.Value) error {
+	return fmt.Errorf("%s is not a value of the type %.200s", excerpt(value), of.label())
+}
