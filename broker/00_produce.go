@@ -84,12 +84,18 @@ func emptyProduce(r *kmsg.ProduceRequest) {
 //
 //   - One batch of magic 2 for each partition; it is stored as sent.
 //   - acks=1 is answered once the leader has stored it, acks=all once it is committed.
+//   - If a partition is named twice, only its last batch counts, as in Kafka.
 //   - acks=0 is not answered; an error closes the connection.
 //
 // Versions: v3 transactional id; v7 zstd; v8 record errors (KIP-467); v9 flexible; v10 current leader (KIP-951); v11 TRANSACTION_ABORTABLE, v12 implicit adds (KIP-890); v13 topic ids (KIP-516).
 func (b *Broker) produce(ctx context.Context, req *kmsg.ProduceRequest) (protocol.Reply, error) {
 	if req.Version < 3 {
 		return nil, fmt.Errorf("version %d of Produce is not supported, because it has the old message format: %w", req.Version, protocol.ErrClose) // advertised for librdkafka (KAFKA-18659)
+	}
+	if mayRepeat(req.Topics) {
+		req.Topics = lastOfEach(req.Topics, func(t *kmsg.ProduceRequestTopic) (topicKey, *[]kmsg.ProduceRequestTopicPartition) {
+			return topicKey{t.Topic, t.TopicID}, &t.Partitions
+		}, func(p *kmsg.ProduceRequestTopicPartition) int32 { return p.Partition })
 	}
 	r := b.newProduceReply(req)
 	r.prepareEvents(ctx)
@@ -124,6 +130,30 @@ func (b *Broker) produce(ctx context.Context, req *kmsg.ProduceRequest) (protoco
 		return nil, fmt.Errorf("produce with acks=0 failed: %w", protocol.ErrClose)
 	}
 	return nil, nil
+}
+
+// mayRepeat reports whether a request may name a partition twice. It spares ordinary requests the map of lastOfEach.
+func mayRepeat(topics []kmsg.ProduceRequestTopic) bool {
+	const fewTopics, lowPartitions = 64, 1 << 12
+	if len(topics) > fewTopics {
+		return true
+	}
+	for i := range topics {
+		for j := range i {
+			if topics[i].TopicID == topics[j].TopicID && topics[i].Topic == topics[j].Topic {
+				return true
+			}
+		}
+		var seen [lowPartitions / 64]uint64
+		for j := range topics[i].Partitions {
+			n := uint32(topics[i].Partitions[j].Partition) % lowPartitions
+			if seen[n/64]&(1<<(n%64)) != 0 {
+				return true
+			}
+			seen[n/64] |= 1 << (n % 64)
+		}
+	}
+	return false
 }
 
 // checkProduce resolves the partition and validates the batch.

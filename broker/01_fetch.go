@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/internal/budget"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
@@ -124,6 +125,9 @@ func (b *Broker) fetch(ctx context.Context, req *kmsg.FetchRequest) (protocol.Re
 	r.checkPermissions(b.permissionsOf(ctx))
 	r.wait(ctx, time.Duration(req.MaxWaitMillis)*time.Millisecond)
 	r.findLeaders(ctx)
+	if r.maxBytes > largestReply && r.reserve(ctx, r.estimate()) != nil {
+		r.maxBytes = largestReply // the client fetches the rest next time
+	}
 	return r, nil
 }
 
@@ -138,6 +142,14 @@ const (
 	// not read yet.
 	replyBudget = 256 << 20
 )
+
+// reserve counts a buffer against the budget of responses. Buffers up to largestReply are left to replyLimit.
+func (r *fetchReply) reserve(ctx context.Context, size int) error {
+	if size <= largestReply {
+		return nil
+	}
+	return budget.From(ctx).Reserve(int64(size))
+}
 
 // replyLimit is how many bytes of records an answer may hold, when answers with
 // so many bytes wait for their peers. A first batch goes out whole all the same,
@@ -183,7 +195,7 @@ func (r *fetchReply) wait(ctx context.Context, maxWait time.Duration) {
 				waits = false
 			}
 		}
-		if !waits || len(r.moved) == 0 || r.hasMinBytes() {
+		if !waits || len(r.moved) == 0 || r.hasMinBytes(ctx) {
 			return
 		}
 		if timer == nil {
@@ -290,7 +302,7 @@ func (r *fetchReply) checkOffset(item *fetchItem) {
 }
 
 // hasMinBytes says whether MinBytes can be answered.
-func (r *fetchReply) hasMinBytes() bool {
+func (r *fetchReply) hasMinBytes(ctx context.Context) bool {
 	if r.minBytes <= 0 {
 		return true
 	}
@@ -311,6 +323,12 @@ func (r *fetchReply) hasMinBytes() bool {
 	}
 	if r.measured >= 0 && size >= r.sizes && int64(r.measured)+size-r.sizes < int64(r.minBytes) {
 		return false // not even with all that the reader could not see then
+	}
+	if r.minBytes > largestReply {
+		defer budget.From(ctx).Release() // the request may go on waiting
+	}
+	if r.reserve(ctx, r.minBytes) != nil {
+		return true // there is no memory for so much
 	}
 	r.sizes = r.visibleSize()
 	r.measured = r.countBytes()

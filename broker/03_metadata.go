@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -165,7 +166,7 @@ func (b *Broker) topicToDescribe(ctx context.Context, name string, permissions *
 	}
 	if creation.allowed && ctx.Err() == nil {
 		if err := b.autoCreate(ctx, name, creation.tried); err != nil {
-			b.logger.Warn("automatic topic creation failed", "topic", name, "error", err)
+			b.server.logLimited(slog.LevelWarn, "automatic topic creation failed", "topic", name, "error", err)
 		}
 		creation.tried = append(creation.tried, name)
 	}

@@ -44,6 +44,7 @@ func (b *Broker) offsetFetch(ctx context.Context, req *kmsg.OffsetFetchRequest, 
 		g.Topics = slices.DeleteFunc(g.Topics, func(t kmsg.OffsetFetchResponseGroupTopic) bool { return !b.mayDescribe(p, t.Topic, t.TopicID) })
 		if g.ErrorCode == 0 {
 			g.Topics = append(g.Topics, refused[g.Group]...)
+			delete(refused, g.Group) // if the request repeats the group, these are the refusals of all its entries
 		}
 	}
 	return err

@@ -37,7 +37,7 @@ func (b *Broker) createTopics(ctx context.Context, req *kmsg.CreateTopicsRequest
 		answer := protocol.Append(&resp.Topics)
 		answer.Topic, answer.Configs = t.Topic, []kmsg.CreateTopicsResponseTopicConfig{}
 		var made cluster.Topic
-		err := cmp.Or(permissions.create(t.Topic), checkTimeout(req.TimeoutMillis))
+		err := cmp.Or(permissions.create(t.Topic), checkTimeout(req.TimeoutMillis), checkChanges(ctx, len(req.Topics)))
 		switch {
 		case err != nil:
 		case named[t.Topic] > 1:
@@ -158,7 +158,7 @@ func (b *Broker) describeCreated(answer *kmsg.CreateTopicsResponseTopic, made cl
 	answer.NumPartitions = int32(len(made.Partitions))
 	answer.ReplicationFactor = int16(len(made.Partitions[0].Replicas))
 	s := b.settings()
-	for _, c := range describeTopic(made.Configs, s) {
+	for _, c := range describeTopic(made.Configs, s, nil) {
 		one := protocol.Append(&answer.Configs)
 		one.Name, one.Value, one.ReadOnly, one.Source, one.IsSensitive = c.Name, c.Value, c.ReadOnly, int8(c.Source), c.IsSensitive
 		// As in Kafka, whose controller answers here: own values as they were given,

@@ -44,7 +44,7 @@ func (b *Broker) deleteTopics(ctx context.Context, req *kmsg.DeleteTopicsRequest
 		answered[key] = true
 		answer := protocol.Append(&resp.Topics)
 		answer.Topic, answer.TopicID = t.Topic, t.TopicID
-		err := cmp.Or(b.deletionAllowed(req.Version), checkTimeout(req.TimeoutMillis))
+		err := cmp.Or(b.deletionAllowed(req.Version), checkTimeout(req.TimeoutMillis), ctx.Err())
 		switch {
 		case err != nil:
 		case (t.Topic != nil) == (t.TopicID != [16]byte{}):

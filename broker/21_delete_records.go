@@ -22,6 +22,9 @@ func (b *Broker) deleteRecords(ctx context.Context, req *kmsg.DeleteRecordsReque
 	ctx, _, cancel := withTimeout(ctx, req.TimeoutMillis)
 	defer cancel()
 	permissions := b.permissionsOf(ctx)
+	req.Topics = lastOfEach(req.Topics, func(t *kmsg.DeleteRecordsRequestTopic) (topicKey, *[]kmsg.DeleteRecordsRequestTopicPartition) {
+		return topicKey{name: t.Topic}, &t.Partitions
+	}, func(p *kmsg.DeleteRecordsRequestTopicPartition) int32 { return p.Partition })
 	for _, t := range req.Topics {
 		topic := protocol.Append(&resp.Topics)
 		topic.Topic = t.Topic

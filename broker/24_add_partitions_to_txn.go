@@ -27,6 +27,9 @@ func (b *Broker) addPartitionsToTxn(ctx context.Context, req *kmsg.AddPartitions
 	whole := permissions.require(acl.Write, acl.TransactionalID, req.TransactionalID)
 	var all []txn.Participant
 	refused := whole != nil // one of the partitions, and so all of them
+	req.Topics = lastOfEach(req.Topics, func(t *kmsg.AddPartitionsToTxnRequestTopic) (topicKey, *[]int32) {
+		return topicKey{name: t.Topic}, &t.Partitions
+	}, itself)
 	for _, t := range req.Topics {
 		answer := protocol.Append(&resp.Topics)
 		answer.Topic = t.Topic

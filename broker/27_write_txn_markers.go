@@ -1,8 +1,10 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -30,11 +32,14 @@ func (b *Broker) writeTxnMarkers(ctx context.Context, req *kmsg.WriteTxnMarkersR
 	for _, m := range req.Markers {
 		one := protocol.Append(&resp.Markers)
 		one.ProducerID = m.ProducerID
+		m.Topics = lastOfEach(m.Topics, func(t *kmsg.WriteTxnMarkersRequestMarkerTopic) (topicKey, *[]int32) {
+			return topicKey{name: t.Topic}, &t.Partitions
+		}, itself)
 		for _, t := range m.Topics {
 			topic := protocol.Append(&one.Topics)
 			topic.Topic = t.Topic
 			for _, id := range t.Partitions {
-				err := missing
+				err := cmp.Or(missing, checkChanges(ctx, len(req.Markers)))
 				if err == nil {
 					err = b.abortHanging(ctx, t.Topic, id, &m)
 				}
@@ -58,6 +63,7 @@ func (b *Broker) abortHanging(ctx context.Context, topic string, partition int32
 	if err != nil {
 		return err
 	}
-	b.logger.Warn("a client aborts a hanging transaction", "topic", topic, "partition", partition, "producer_id", m.ProducerID, "producer_epoch", m.ProducerEpoch)
+	b.server.logLimited(slog.LevelWarn, "a client aborts a hanging transaction",
+		"topic", topic, "partition", partition, "producer_id", m.ProducerID, "producer_epoch", m.ProducerEpoch)
 	return p.AppendMarker(ctx, log.Marker{ProducerID: m.ProducerID, Epoch: m.ProducerEpoch, CoordinatorEpoch: m.CoordinatorEpoch})
 }

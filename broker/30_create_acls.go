@@ -18,7 +18,7 @@ import (
 //
 // Versions: v1 prefixed patterns (KIP-290); v2 flexible. Source: AclControlManager.
 func (b *Broker) createACLs(ctx context.Context, req *kmsg.CreateACLsRequest, resp *kmsg.CreateACLsResponse) error {
-	whole := b.administersACLs(ctx, acl.Alter)
+	whole := cmp.Or(b.administersACLs(ctx, acl.Alter), checkChanges(ctx, len(req.Creations)))
 	errs := make([]error, len(req.Creations))
 	var add []acl.Rule
 	for i, c := range req.Creations {

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -16,7 +17,7 @@ import (
 //
 // Versions: v1 prefixed patterns (KIP-290); v2 flexible. Source: AclControlManager.
 func (b *Broker) deleteACLs(ctx context.Context, req *kmsg.DeleteACLsRequest, resp *kmsg.DeleteACLsResponse) error {
-	whole := b.administersACLs(ctx, acl.Alter)
+	whole := cmp.Or(b.administersACLs(ctx, acl.Alter), checkChanges(ctx, len(req.Filters)))
 	errs := make([]error, len(req.Filters))
 	var filters []acl.Filter
 	for i, f := range req.Filters {

@@ -7,10 +7,12 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/internal/budget"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/replication/cluster"
@@ -33,32 +35,45 @@ type (
 // (KIP-569); v4 flexible. Source: ConfigHelper.
 func (b *Broker) describeConfigs(ctx context.Context, req *kmsg.DescribeConfigsRequest, resp *kmsg.DescribeConfigsResponse) error {
 	permissions := b.permissionsOf(ctx)
-	for _, asked := range req.Resources {
-		answer := protocol.Append(&resp.Resources)
-		answer.ResourceType, answer.ResourceName = asked.ResourceType, asked.ResourceName
-		var configs []configAnswer
-		err := permissions.configs(acl.DescribeConfigs, asked.ResourceType, asked.ResourceName)
-		if err == nil {
-			configs, err = b.describeResource(asked)
+	resp.Resources = budget.Map(ctx, req.Resources, func(asked kmsg.DescribeConfigsRequestResource) kmsg.DescribeConfigsResponseResource {
+		if err := permissions.configs(acl.DescribeConfigs, asked.ResourceType, asked.ResourceName); err != nil {
+			return resourceResult(asked, err)
 		}
-		answer.ErrorCode, answer.ErrorMessage = protocol.Code(err), protocol.Message(err)
-		for _, c := range configs {
-			if len(asked.ConfigNames) == 0 || slices.Contains(asked.ConfigNames, c.Name) {
-				if !req.IncludeSynonyms {
-					c.ConfigSynonyms = nil
-				}
-				if !req.IncludeDocumentation {
-					c.Documentation = nil
-				}
-				answer.Configs = append(answer.Configs, c)
+		configs, err := b.describeResource(asked)
+		result := resourceResult(asked, err)
+		result.Configs = slices.Clone(configs) // without spare capacity
+		for i := range result.Configs {
+			if !req.IncludeSynonyms {
+				result.Configs[i].ConfigSynonyms = nil
+			}
+			if !req.IncludeDocumentation {
+				result.Configs[i].Documentation = nil
 			}
 		}
-	}
+		return result
+	}, resourceResult)
 	return nil
 }
 
-// describeResource lists all settings of a topic or a broker.
+// resourceResult returns the result for a resource, without its configs.
+func resourceResult(asked kmsg.DescribeConfigsRequestResource, err error) kmsg.DescribeConfigsResponseResource {
+	result := kmsg.NewDescribeConfigsResponseResource()
+	result.ResourceType, result.ResourceName = asked.ResourceType, asked.ResourceName
+	result.ErrorCode, result.ErrorMessage = protocol.Code(err), protocol.Message(err)
+	return result
+}
+
+// A configFilter is the set of configs that a client asks for. An empty one selects all.
+type configFilter map[string]bool
+
+func (f configFilter) selects(name string) bool { return len(f) == 0 || f[name] }
+
+// describeResource lists the settings of a topic, a broker or a group that the client asks for.
 func (b *Broker) describeResource(asked kmsg.DescribeConfigsRequestResource) ([]configAnswer, error) {
+	only := configFilter{}
+	for _, name := range asked.ConfigNames {
+		only[name] = true
+	}
 	switch asked.ResourceType {
 	case kmsg.ConfigResourceTypeTopic:
 		if err := cluster.CheckTopicName(asked.ResourceName); err != nil {
@@ -68,25 +83,25 @@ func (b *Broker) describeResource(asked kmsg.DescribeConfigsRequestResource) ([]
 		if !ok {
 			return nil, errUnknownTopic
 		}
-		all := describeTopic(t.Configs, b.settings())
+		all := describeTopic(t.Configs, b.settings(), only)
 		slices.SortFunc(all, func(a, b configAnswer) int {
-			return cmp.Compare(slices.Index(topicOrder, a.Name), slices.Index(topicOrder, b.Name))
+			return cmp.Compare(topicRanks()[a.Name], topicRanks()[b.Name])
 		})
 		return all, nil
 	case kmsg.ConfigResourceTypeBroker:
 		if asked.ResourceName == "" {
-			return describeAllBrokers(b.settings()), nil
+			return slices.DeleteFunc(describeAllBrokers(b.settings()), func(c configAnswer) bool { return !only.selects(c.Name) }), nil
 		}
 		if err := b.thisNode(asked.ResourceName, "Broker", " or empty string"); err != nil {
 			return nil, err
 		}
-		return describeBroker(b.settings()), nil
+		return describeBroker(b.settings(), only), nil
 	case kmsg.ConfigResourceTypeGroupConfig:
 		if asked.ResourceName == "" {
 			return nil, refuse(kerr.InvalidRequest, "Group name must not be empty")
 		}
 		configs, _ := b.image().Configs(cluster.Resource{Type: cluster.GroupResource, Name: asked.ResourceName})
-		return groupKeys.describe(configs, kmsg.ConfigSourceGroupConfig, b.settings()), nil
+		return groupKeys.describe(configs, kmsg.ConfigSourceGroupConfig, b.settings(), only), nil
 	}
 	return nil, refuse(kerr.InvalidRequest, "Unsupported resource type: %v", asked.ResourceType)
 }
@@ -115,12 +130,21 @@ var topicOrder = []string{
 	"message.timestamp.after.max.ms", "message.timestamp.before.max.ms", "segment.ms", "segment.index.bytes",
 }
 
+// topicRanks returns the position of each name in topicOrder, counted from 1.
+var topicRanks = sync.OnceValue(func() map[string]int {
+	ranks := map[string]int{}
+	for i, name := range topicOrder {
+		ranks[name] = i + 1
+	}
+	return ranks
+})
+
 // describe lists the settings of a topic or a group: its own configs, what the broker's
 // settings give, the defaults.
-func (t keyTable[S]) describe(configs map[string]string, own kmsg.ConfigSource, s *settings) (all []configAnswer) {
+func (t keyTable[S]) describe(configs map[string]string, own kmsg.ConfigSource, s *settings, only configFilter) (all []configAnswer) {
 	for i := range t.keys {
 		k := &t.keys[i]
-		if k.internal {
+		if k.internal || !only.selects(k.name) {
 			continue
 		}
 		found := fallbacks(k.synonyms, s)
@@ -137,8 +161,8 @@ func (t keyTable[S]) describe(configs map[string]string, own kmsg.ConfigSource, 
 
 // describeTopic describes the configs of a topic. A config that the topic does not set has the value that the broker's
 // settings give it.
-func describeTopic(configs map[string]string, s *settings) []configAnswer {
-	all := topicKeys.describe(configs, kmsg.ConfigSourceDynamicTopicConfig, s)
+func describeTopic(configs map[string]string, s *settings, only configFilter) []configAnswer {
+	all := topicKeys.describe(configs, kmsg.ConfigSourceDynamicTopicConfig, s, only)
 	for i := range all {
 		c := &all[i]
 		if _, ok := configs[c.Name]; ok {
@@ -176,18 +200,18 @@ func fallbacks(synonyms []synonym, s *settings) []configSynonym {
 }
 
 // describeBroker lists this broker's settings.
-func describeBroker(s *settings) []configAnswer {
+func describeBroker(s *settings, only configFilter) []configAnswer {
 	var all []configAnswer
 	for i := range brokerKeys.keys {
 		k := &brokerKeys.keys[i]
-		if k.internal {
+		if k.internal || !only.selects(k.name) {
 			continue
 		}
 		all = append(all, describeKey(k, fallbacks(inUnits(k.name), s), !k.dynamic))
 	}
 	for _, layer := range s.layers() {
 		for _, name := range otherNames(layer.values) {
-			if !slices.ContainsFunc(all, func(c configAnswer) bool { return c.Name == name }) {
+			if only.selects(name) && !slices.ContainsFunc(all, func(c configAnswer) bool { return c.Name == name }) {
 				all = append(all, describeOther(name, layer.values[name], layer.source))
 			}
 		}

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -27,7 +28,7 @@ func (b *Broker) alterConfigs(ctx context.Context, req *kmsg.AlterConfigsRequest
 		answer := protocol.Append(&resp.Resources)
 		answer.ResourceType, answer.ResourceName = r.ResourceType, r.ResourceName
 		target, err := b.alterableResource(permissions, r.ResourceType, r.ResourceName, named)
-		if err == nil {
+		if err = cmp.Or(err, checkChanges(ctx, len(req.Resources))); err == nil {
 			err = b.replaceConfigs(ctx, target, r, req.ValidateOnly)
 		}
 		answer.ErrorCode, answer.ErrorMessage = protocol.Code(err), protocol.Message(err)

@@ -21,30 +21,36 @@ import (
 func (b *Broker) alterReplicaLogDirs(ctx context.Context, req *kmsg.AlterReplicaLogDirsRequest, resp *kmsg.AlterReplicaLogDirsResponse) error {
 	set := b.topics.load()
 	missing := b.permissionsOf(ctx).cluster(acl.Alter)
-	at := map[string]int{}
+	own, err := filepath.Abs(set.settings.logDirs[0])
+	if err != nil {
+		own = set.settings.logDirs[0] // the working folder is gone
+	}
+	type move struct {
+		dir string
+		kmsg.AlterReplicaLogDirsRequestDirTopic
+	}
+	var moves []move
 	for _, dir := range req.Dirs {
 		for _, t := range dir.Topics {
-			if _, ok := at[t.Topic]; !ok {
-				at[t.Topic] = len(resp.Topics)
-				answer := protocol.Append(&resp.Topics)
-				answer.Topic = t.Topic
-			}
-			answer := &resp.Topics[at[t.Topic]]
-			for _, i := range t.Partitions {
-				one := protocol.Append(&answer.Partitions)
-				one.Partition, one.ErrorCode = i, protocol.Code(cmp.Or(missing, staysIn(set, dir.Dir, t.Topic, i)))
-			}
+			moves = append(moves, move{dir.Dir, t})
+		}
+	}
+	at := map[string]int{}
+	for _, m := range lastOfEach(moves, func(m *move) (topicKey, *[]int32) { return topicKey{name: m.Topic}, &m.Partitions }, itself) {
+		if _, ok := at[m.Topic]; !ok {
+			at[m.Topic] = len(resp.Topics)
+			protocol.Append(&resp.Topics).Topic = m.Topic
+		}
+		for _, i := range m.Partitions {
+			one := protocol.Append(&resp.Topics[at[m.Topic]].Partitions)
+			one.Partition, one.ErrorCode = i, protocol.Code(cmp.Or(missing, staysIn(set, own, m.dir, m.Topic, i)))
 		}
 	}
 	return nil
 }
 
-// staysIn says whether a replica may be where it is asked to be.
-func staysIn(set *topicSet, dir, name string, partition int32) error {
-	own, err := filepath.Abs(set.settings.logDirs[0])
-	if err != nil {
-		own = set.settings.logDirs[0] // the working folder is gone
-	}
+// staysIn says whether a replica may be where it is asked to be. own is the broker's directory.
+func staysIn(set *topicSet, own, dir, name string, partition int32) error {
 	if dir != own {
 		return refuse(kerr.LogDirNotFound, "Log dir %s is not found in the config.", dir)
 	}

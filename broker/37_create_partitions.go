@@ -30,7 +30,7 @@ func (b *Broker) createPartitions(ctx context.Context, req *kmsg.CreatePartition
 		}
 		answer := protocol.Append(&resp.Topics)
 		answer.Topic = t.Topic
-		err := cmp.Or(permissions.require(acl.Alter, acl.Topic, t.Topic), checkTimeout(req.TimeoutMillis))
+		err := cmp.Or(permissions.require(acl.Alter, acl.Topic, t.Topic), checkTimeout(req.TimeoutMillis), checkChanges(ctx, len(req.Topics)))
 		switch {
 		case err != nil:
 		case named[t.Topic] > 1:

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"math"
 
@@ -20,9 +21,7 @@ import (
 func (b *Broker) alterClientQuotas(ctx context.Context, req *kmsg.AlterClientQuotasRequest, resp *kmsg.AlterClientQuotasResponse) error {
 	asked, err := quotaAlterations(req)
 	errs := make([]error, len(req.Entries))
-	if missing := b.permissionsOf(ctx).cluster(acl.AlterConfigs); missing != nil {
-		err = missing
-	}
+	err = cmp.Or(b.permissionsOf(ctx).cluster(acl.AlterConfigs), checkChanges(ctx, len(req.Entries)), err)
 	if err == nil {
 		errs, err = b.metadata.AlterQuotas(ctx, asked, req.ValidateOnly)
 		b.logUnexpected("quotas were not altered", err)

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -21,7 +22,7 @@ import (
 // Source: org.apache.kafka.controller.ScramControlManager.
 func (b *Broker) alterUserScramCredentials(ctx context.Context, req *kmsg.AlterUserSCRAMCredentialsRequest, resp *kmsg.AlterUserSCRAMCredentialsResponse) error {
 	users, alterations, refused := scramAlterations(req)
-	if err := b.permissionsOf(ctx).cluster(acl.Alter); err != nil {
+	if err := cmp.Or(b.permissionsOf(ctx).cluster(acl.Alter), checkChanges(ctx, len(users))); err != nil {
 		for _, user := range users {
 			refused[user] = err
 		}

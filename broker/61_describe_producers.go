@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/internal/budget"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
@@ -18,23 +19,40 @@ import (
 //     sequence and, where one is open, its transaction's first offset (KIP-664).
 func (b *Broker) describeProducers(ctx context.Context, req *kmsg.DescribeProducersRequest, resp *kmsg.DescribeProducersResponse) error {
 	permissions := b.permissionsOf(ctx)
-	for _, t := range req.Topics {
-		wrong := cmp.Or(permissions.require(acl.Read, acl.Topic, t.Topic), cluster.CheckTopicName(t.Topic))
-		topic := protocol.Append(&resp.Topics)
-		topic.Topic = t.Topic
-		for _, id := range t.Partitions {
-			answer := protocol.Append(&topic.Partitions)
-			answer.Partition = id
-			p, err := b.ledByName(t.Topic, id, -1)
-			if err = cmp.Or(wrong, err); err == nil {
-				for _, known := range p.Log().Producers() {
-					describeProducer(protocol.Append(&answer.ActiveProducers), known)
-				}
-			}
-			answer.ErrorCode, answer.ErrorMessage = protocol.Code(err), protocol.Message(err)
+	resp.Topics = budget.Map(ctx, req.Topics, func(t kmsg.DescribeProducersRequestTopic) kmsg.DescribeProducersResponseTopic {
+		if err := cmp.Or(permissions.require(acl.Read, acl.Topic, t.Topic), cluster.CheckTopicName(t.Topic)); err != nil {
+			return refusedProducers(t, err)
+		}
+		describe := func(id int32) producersOfPartition { return b.producersOf(t.Topic, id) }
+		return kmsg.DescribeProducersResponseTopic{Topic: t.Topic, Partitions: budget.Map(ctx, t.Partitions, describe, producersResult)}
+	}, refusedProducers)
+	return nil
+}
+
+type producersOfPartition = kmsg.DescribeProducersResponseTopicPartition
+
+func (b *Broker) producersOf(topic string, partition int32) producersOfPartition {
+	p, err := b.ledByName(topic, partition, -1)
+	result := producersResult(partition, err)
+	if err == nil {
+		for _, known := range p.Log().Producers() {
+			describeProducer(protocol.Append(&result.ActiveProducers), known)
 		}
 	}
-	return nil
+	return result
+}
+
+// producersResult returns the result for a partition, without its producers.
+func producersResult(partition int32, err error) producersOfPartition {
+	return producersOfPartition{Partition: partition, ErrorCode: protocol.Code(err), ErrorMessage: protocol.Message(err)}
+}
+
+func refusedProducers(t kmsg.DescribeProducersRequestTopic, err error) kmsg.DescribeProducersResponseTopic {
+	topic := kmsg.DescribeProducersResponseTopic{Topic: t.Topic}
+	for _, partition := range t.Partitions {
+		topic.Partitions = append(topic.Partitions, producersResult(partition, err))
+	}
+	return topic
 }
 
 func describeProducer(one *kmsg.DescribeProducersResponseTopicPartitionActiveProducer, known log.ProducerState) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/internal/budget"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/txn"
@@ -17,33 +18,45 @@ import (
 //   - A transaction whose markers are being written still shows its partitions.
 func (b *Broker) describeTransactions(ctx context.Context, req *kmsg.DescribeTransactionsRequest, resp *kmsg.DescribeTransactionsResponse) error {
 	permissions := b.permissionsOf(ctx)
-	for _, id := range req.TransactionalIDs {
-		answer := protocol.Append(&resp.TransactionStates)
-		answer.TransactionalID = id
-		var t txn.Transaction
-		err := permissions.require(acl.Describe, acl.TransactionalID, id)
-		if err == nil {
-			t, err = b.txns.Describe(ctx, id)
-		}
-		b.logUnexpected("transaction not described", err, "transactional_id", id)
-		answer.ErrorCode = protocol.Code(err)
-		if err == nil {
-			answer.State = t.State.String()
-			answer.TimeoutMillis = int32(t.Timeout.Milliseconds())
-			if answer.StartTimestamp = t.StartTime; t.StartTime > 0 { // clients compare it with clocks that nobody moves
-				answer.StartTimestamp -= b.ClockAhead().Milliseconds()
-			}
-			answer.ProducerID, answer.ProducerEpoch = t.ProducerID, t.ProducerEpoch
-			visible := slices.DeleteFunc(t.Participants, func(p txn.Participant) bool { return !permissions.may(acl.Describe, acl.Topic, p.Topic) })
-			for i, p := range visible { // sorted by topic
-				if i == 0 || p.Topic != visible[i-1].Topic {
-					topic := protocol.Append(&answer.Topics)
-					topic.Topic = p.Topic
-				}
-				last := &answer.Topics[len(answer.Topics)-1]
-				last.Partitions = append(last.Partitions, p.Partition)
-			}
-		}
-	}
+	resp.TransactionStates = budget.Map(ctx, req.TransactionalIDs, func(id string) transactionState {
+		return b.describeTransaction(ctx, permissions, id)
+	}, transactionResult)
 	return nil
+}
+
+type transactionState = kmsg.DescribeTransactionsResponseTransactionState
+
+// transactionResult returns the result for a transactional id, without its state.
+func transactionResult(id string, err error) transactionState {
+	result := kmsg.NewDescribeTransactionsResponseTransactionState()
+	result.TransactionalID, result.ErrorCode = id, protocol.Code(err)
+	return result
+}
+
+func (b *Broker) describeTransaction(ctx context.Context, permissions *clientPermissions, id string) transactionState {
+	var t txn.Transaction
+	err := permissions.require(acl.Describe, acl.TransactionalID, id)
+	if err == nil {
+		t, err = b.txns.Describe(ctx, id)
+	}
+	b.logUnexpected("transaction not described", err, "transactional_id", id)
+	result := transactionResult(id, err)
+	if err != nil {
+		return result
+	}
+	result.State = t.State.String()
+	result.TimeoutMillis = int32(t.Timeout.Milliseconds())
+	if result.StartTimestamp = t.StartTime; t.StartTime > 0 { // clients compare it with clocks that nobody moves
+		result.StartTimestamp -= b.ClockAhead().Milliseconds()
+	}
+	result.ProducerID, result.ProducerEpoch = t.ProducerID, t.ProducerEpoch
+	visible := slices.DeleteFunc(t.Participants, func(p txn.Participant) bool { return !permissions.may(acl.Describe, acl.Topic, p.Topic) })
+	for i, p := range visible { // sorted by topic
+		if i == 0 || p.Topic != visible[i-1].Topic {
+			protocol.Append(&result.Topics).Topic = p.Topic
+		}
+		last := &result.Topics[len(result.Topics)-1]
+		last.Partitions = append(last.Partitions, p.Partition)
+	}
+	return result
 }

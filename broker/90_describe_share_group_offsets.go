@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/group/consumer"
+	"github.com/oncelog/oncelog/internal/budget"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/replication"
@@ -29,19 +30,26 @@ func (b *Broker) describeShareGroupOffsets(
 	ctx context.Context, req *kmsg.DescribeShareGroupOffsetsRequest, resp *kmsg.DescribeShareGroupOffsetsResponse,
 ) error {
 	p := b.permissionsOf(ctx)
-	for i := range req.Groups {
-		answer := protocol.Append(&resp.Groups)
-		answer.GroupID = req.Groups[i].GroupID
+	resp.Groups = budget.Map(ctx, req.Groups, func(asked kmsg.DescribeShareGroupOffsetsRequestGroup) shareOffsetsOfGroup {
+		answer := shareOffsetsResult(asked, nil)
 		err := b.requireShareGroups()
 		if err == nil {
-			err = p.require(acl.Describe, acl.Group, answer.GroupID)
+			err = p.require(acl.Describe, acl.Group, asked.GroupID)
 		}
 		if err == nil {
-			err = b.describeShareOffsets(ctx, p, &req.Groups[i], answer)
+			err = b.describeShareOffsets(ctx, p, &asked, &answer)
 		}
-		answer.ErrorCode, answer.ErrorMessage = protocol.Code(err), protocol.Message(err)
-	}
+		if err != nil {
+			return shareOffsetsResult(asked, err)
+		}
+		return answer
+	}, shareOffsetsResult)
 	return nil
+}
+
+// shareOffsetsResult returns the result for a group, without its offsets.
+func shareOffsetsResult(asked kmsg.DescribeShareGroupOffsetsRequestGroup, err error) shareOffsetsOfGroup {
+	return shareOffsetsOfGroup{GroupID: asked.GroupID, ErrorCode: protocol.Code(err), ErrorMessage: protocol.Message(err)}
 }
 
 // describeShareOffsets answers for one group.
@@ -103,6 +111,9 @@ func (b *Broker) findShareOffsets(ctx context.Context, group string, t *topic, p
 	}
 	store := shareStore{b}
 	errs := someAtATime(indexes, func(i int) error {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
 		one := &partitions[i]
 		s, err := store.Summary(ctx, shareKey(group, consumer.Partition{Topic: t.ID, Index: one.Partition}))
 		if err != nil {

@@ -77,7 +77,7 @@ func TestEveryTopicSettingHasItsPlace(t *testing.T) {
 func TestBrokerIDIsToldUnderBothNames(t *testing.T) {
 	for _, name := range []string{"node.id", "broker.id"} {
 		told := map[string]string{}
-		for _, c := range describeBroker(mustSettings(t, map[string]string{name: "7"})) {
+		for _, c := range describeBroker(mustSettings(t, map[string]string{name: "7"}), nil) {
 			if c.Value != nil {
 				told[c.Name] = *c.Value
 			}

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/oncelog/oncelog/broker/auth"
+	"github.com/oncelog/oncelog/internal/budget"
 )
 
 // settings are the broker's settings in force, parsed. A negative duration or
@@ -42,6 +43,7 @@ type settings struct {
 	queuedMaxBytes       int64
 	connectionsMaxIdle   time.Duration
 	firstRequestMax      time.Duration
+	responseMaxBytes     int64
 	foundingWait         time.Duration
 	maxConnections       int32
 	maxConnectionsPerIP  int32
@@ -226,6 +228,9 @@ var brokerKeys = newKeyTable(slices.Concat(securityKeys, shareKeys, shareCoordin
 	{name: "offsets.topic.segment.bytes", typ: typeInt, def: "104857600", check: atLeast(1), bind: func(s *settings) any { return &s.offsetsSegmentBytes }, doc: "segment.bytes of __consumer_offsets."},
 	{name: "oncelog.events", typ: typeInt, def: "0", check: between(0, 1<<20), bind: func(s *settings) any { return &s.eventsKept },
 		doc: "How many recent events the broker keeps for oncelog why and the console; 0 means none. It keeps the same number of frequent events, such as appends, separately. An event needs about 300 bytes."},
+	{name: budget.Setting, typ: typeLong, def: "100663296", check: atLeast(1 << 20),
+		bind: func(s *settings) any { return &s.responseMaxBytes },
+		doc:  "The memory that one response may take while the broker builds it. All responses together may take a quarter more."},
 	{name: "oncelog.first.request.max.ms", typ: typeLong, def: "10000", check: atLeast(1), bind: func(s *settings) any { return &s.firstRequestMax },
 		doc: "The maximum time between the first and the last byte of the first request on a connection. For later requests it is connections.max.idle.ms."},
 	{name: "oncelog.founding.wait.ms", typ: typeLong, def: "3000", internal: true, check: atLeast(0),

@@ -159,7 +159,7 @@ func TestLongStoredValueIsDescribed(t *testing.T) {
 		replicas = append(replicas, fmt.Sprintf("%d:101", i))
 	}
 	long := strings.Join(replicas, ",")
-	for _, c := range describeTopic(map[string]string{"leader.replication.throttled.replicas": long}, mustSettings(t, nil)) {
+	for _, c := range describeTopic(map[string]string{"leader.replication.throttled.replicas": long}, mustSettings(t, nil), nil) {
 		if c.Name == "leader.replication.throttled.replicas" && (len(*c.Value) > math.MaxInt16 || !strings.HasPrefix(long, (*c.Value)[:30_000])) {
 			t.Errorf("%d bytes: %.50q", len(*c.Value), *c.Value)
 		}
@@ -218,7 +218,7 @@ func TestTopicConfigsAreThoseOfKafka(t *testing.T) {
 		t.Fatal(err)
 	}
 	var got strings.Builder
-	for _, c := range describeTopic(nil, mustSettings(t, nil)) {
+	for _, c := range describeTopic(nil, mustSettings(t, nil), nil) {
 		fmt.Fprintf(&got, "%s|%s|%v|%v|", c.Name, *c.Value, c.Source, c.ConfigType)
 		for _, s := range c.ConfigSynonyms {
 			fmt.Fprintf(&got, " %s=%s(%v)", s.Name, *s.Value, s.Source)
@@ -252,7 +252,7 @@ func TestRetentionInHoursIsToldAsByKafka(t *testing.T) {
 		if c.dynamic != nil {
 			s.dynamicDefault = c.dynamic
 		}
-		for _, d := range describeTopic(c.configs, s) {
+		for _, d := range describeTopic(c.configs, s, nil) {
 			if d.Name != "retention.ms" {
 				continue
 			}

@@ -2,15 +2,20 @@ package broker
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"os"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/internal/budget"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -18,6 +23,8 @@ const (
 	// watchAfter is how long a request may take before its connection is read
 	// ahead to see whether the peer is still there.
 	watchAfter = 100 * time.Millisecond
+	// readGrace is how long a request that only reads goes on after its client has stopped sending.
+	readGrace = time.Second
 	// replySize is the first size of a reply buffer.
 	replySize = 4 << 10
 )
@@ -42,12 +49,14 @@ type conn struct {
 	endpoint *endpoint
 	login    *login // nil: the listener has no SASL
 
-	ctx    context.Context
-	cancel context.CancelCauseFunc
+	ctx     context.Context
+	cancel  context.CancelCauseFunc
+	account *budget.Account // counts the response
 
 	began   time.Time // the first byte of this request was there
 	served  time.Time // when the broker began to work on it
 	size    int       // its bytes
+	key     kmsg.Key  // its API key
 	largest int       // bytes of the largest frame that came, 0 before the first
 	holds   bool      // bytes of server.held
 	watch   *time.Timer
@@ -60,6 +69,7 @@ func newConn(s *server, socket net.Conn, info *protocol.Conn, e *endpoint) *conn
 	k := &conn{server: s, socket: socket, net: c, whole: protocol.LargeFrameReader(c), info: info, endpoint: e, watched: make(chan struct{}, 1)}
 	ctx, cancel := context.WithCancelCause(s.ctx)
 	k.cancel = cancel
+	ctx, k.account = s.responses.Open(ctx, k.dropUnread)
 	k.ctx = protocol.WithConn(ctx, info)
 	if usesSASL(e.protocol) {
 		k.login = &login{endpoint: e, conn: info}
@@ -72,6 +82,13 @@ func newConn(s *server, socket net.Conn, info *protocol.Conn, e *endpoint) *conn
 	k.watch = time.AfterFunc(time.Hour, k.watchPeer)
 	k.watch.Stop()
 	return k
+}
+
+// dropUnread closes the connection, because another response needs the memory of the one that this client has not read.
+func (c *conn) dropUnread() {
+	c.server.logLimited(slog.LevelWarn, "closing a connection that has not read its response, to stay within "+budget.Setting,
+		"listener", c.info.Listener, "peer", c.info.Remote.String())
+	_ = c.socket.Close() // its goroutine reports how it ended
 }
 
 // admit decides about each request before it is decoded.
@@ -132,6 +149,8 @@ func ordinary(err error) error {
 func (c *conn) answer(frame []byte) error {
 	began, key := time.Now(), binary.BigEndian.Uint16(frame)
 	c.beginRequest(began, len(frame))
+	c.key = kmsg.Key(key)
+	defer c.account.Release()
 	dst := c.server.buffers.take(replySize)
 	reply, err := c.serve(frame, dst)
 	if err != nil && c.login != nil && c.login.failed != nil {
@@ -142,6 +161,9 @@ func (c *conn) answer(frame []byte) error {
 		return fmt.Errorf("request: %w", err)
 	}
 	c.server.observe(key, time.Since(began))
+	if refused := c.account.Err(); refused != nil { // some responses have no place for a message
+		c.server.logLimited(slog.LevelWarn, "request refused", "request", c.key.Name(), "peer", c.info.Remote.String(), "error", refused)
+	}
 	if reply == nil || cap(reply) != cap(dst) {
 		c.server.buffers.put(dst)
 	}
@@ -153,19 +175,27 @@ func (c *conn) answer(frame []byte) error {
 		failed = c.login.failed
 		c.delayFailure()
 	}
+	return cmp.Or(c.write(reply), failed)
+}
+
+// write sends a response, and returns its buffer to the pool.
+func (c *conn) write(reply []byte) error {
+	c.account.Encoded(len(reply))
 	if idle := c.server.settings().connectionsMaxIdle; idle >= 0 {
 		if err := c.net.SetWriteDeadline(time.Now().Add(idle)); err != nil {
 			return ordinary(err)
 		}
 	}
 	c.server.writing.Add(int64(len(reply)))
-	_, err = c.net.Write(reply)
+	_, err := c.net.Write(reply)
 	c.server.writing.Add(-int64(len(reply)))
-	c.server.buffers.put(reply)
+	if c.key == kmsg.Fetch || c.key == kmsg.ShareFetch || cap(reply) <= budget.Free { // other handlers take no large buffers from the pool
+		c.server.buffers.put(reply)
+	}
 	if err != nil {
 		return fmt.Errorf("write a reply: %w", err)
 	}
-	return failed
+	return nil
 }
 
 // serve has the table answer, while the peer is watched. A panic ends the watch
@@ -198,11 +228,29 @@ func (c *conn) watchPeer() {
 
 // endOfRequests lets a request go on whose peer sends no more: it may have closed
 // its side only, and wait for the answer. A peer that left altogether looks the
-// same, so connections.max.idle.ms bounds the wait.
+// same, so connections.max.idle.ms bounds the wait, or readGrace if the last request only reads.
 func (c *conn) endOfRequests() {
-	if idle := c.server.settings().connectionsMaxIdle; c.ended == nil && idle >= 0 {
-		c.ended = time.AfterFunc(idle, func() { c.cancel(errPeerGone) })
+	wait := c.server.settings().connectionsMaxIdle
+	if c.reader.Buffered() == 0 && onlyReads(c.key) {
+		wait = readGrace
+	} else if c.ended != nil || wait < 0 {
+		return
 	}
+	if c.ended != nil {
+		c.ended.Stop()
+	}
+	c.ended = time.AfterFunc(wait, func() { c.cancel(errPeerGone) })
+}
+
+// onlyReads reports whether a request is of no use once its client has gone.
+func onlyReads(key kmsg.Key) bool {
+	switch key {
+	case kmsg.Fetch:
+		return true
+	case kmsg.Heartbeat, kmsg.ConsumerGroupHeartbeat, kmsg.ShareGroupHeartbeat, kmsg.SASLAuthenticate:
+		return false
+	}
+	return key >= 0 && key < maxKey && !changesState[key]
 }
 
 // endWatch stops the watcher, if it was started, and waits for it.

@@ -120,6 +120,15 @@ func sameTopic(items []*fetchItem) int {
 
 // grow exchanges dst for a pooled buffer that probably holds the whole answer.
 func (r *fetchReply) grow(dst []byte) []byte {
+	size := r.estimate()
+	if size <= cap(dst) {
+		return dst
+	}
+	return append(r.b.buffers.take(size), dst...)
+}
+
+// estimate returns the probable size of the response.
+func (r *fetchReply) estimate() int {
 	size := 1 << 10
 	for i := range r.items {
 		item := &r.items[i]
@@ -131,11 +140,7 @@ func (r *fetchReply) grow(dst []byte) []byte {
 		perOffset := l.Size()/max(1, l.EndOffset()-l.StartOffset()) + 1
 		size += int(min(int64(item.part.asked.PartitionMaxBytes), perOffset*(item.limit-item.part.asked.FetchOffset)*5/4+1<<10))
 	}
-	size = min(size, r.maxBytes+64<<10)
-	if size <= cap(dst) {
-		return dst
-	}
-	return append(r.b.buffers.take(size), dst...)
+	return min(size, r.maxBytes+max(64<<10, 64*len(r.items)))
 }
 
 // encodePart appends one partition's answer and notes what was told.

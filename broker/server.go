@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/auth"
+	"github.com/oncelog/oncelog/internal/budget"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/protocol/sleep"
@@ -32,14 +33,15 @@ type server struct {
 	turns    *turns
 	ended    func(conn int64)
 
-	ctx     context.Context
-	cancel  context.CancelFunc
-	closing atomic.Bool
-	wg      sync.WaitGroup
-	nextID  atomic.Int64
-	writing atomic.Int64 // bytes of answers on their way to peers
-	held    requestMemory
-	refused refusalLog
+	ctx       context.Context
+	cancel    context.CancelFunc
+	closing   atomic.Bool
+	wg        sync.WaitGroup
+	nextID    atomic.Int64
+	writing   atomic.Int64 // bytes of answers on their way to peers
+	held      requestMemory
+	responses *budget.Pool
+	refused   refusalLog
 
 	mu        sync.Mutex // guards the fields below
 	conns     map[*conn]struct{}
@@ -54,7 +56,7 @@ func newServer(table *protocol.Table, current func() *settings, logger *slog.Log
 	return &server{
 		table: table, settings: current, logger: logger, ctx: ctx, cancel: cancel,
 		observe: func(uint16, time.Duration) {}, ended: func(int64) {},
-		turns:   new(turns),
+		turns: new(turns), responses: budget.NewPool(current().responseMaxBytes),
 		buffers: buffers, conns: map[*conn]struct{}{}, perIP: map[string]int{}, held: requestMemory{requests: map[*conn]*requestShare{}},
 		refused: refusalLog{users: map[string]int{}},
 	}

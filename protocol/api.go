@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/internal/budget"
 )
 
 // An API is one row of a Table: a key, the versions that are served, and the
@@ -82,9 +85,21 @@ func On[Q, R any, PQ interface {
 		}
 		response.SetVersion(version)
 		throttle(ctx, response)
-		return Encode(dst, response)
+		return encodeCounted(ctx, dst, response)
 	}
 	return a
+}
+
+// encodeCounted encodes a response if the connection's budget has space for it.
+func encodeCounted(ctx context.Context, dst []byte, response kmsg.Response) ([]byte, error) {
+	size := budget.Measure(response)
+	if size.Total() > budget.Free {
+		if err := budget.From(ctx).Reserve(size.Total()); err != nil {
+			return nil, err
+		}
+		dst = slices.Grow(dst, int(size.Encoded)) // growing by steps would take twice as much
+	}
+	return Encode(dst, response)
 }
 
 // throttle tells a client in its answer how long it must rest, if it must.

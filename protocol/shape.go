@@ -52,6 +52,14 @@ const (
 	unknownTagBytes = 64
 )
 
+// The expanded size of a request estimates the memory that serving it takes. Each element of an array counts elementBytes, and the
+// strings of the structures around it: a handler may copy the names of the group and the topic into a record or an error message for
+// each partition.
+const (
+	elementBytes = 128
+	expandedMax  = 48 << 20
+)
+
 var (
 	errTruncated = errors.New("ends within a field")
 	errLength    = errors.New("length below -1")
@@ -64,13 +72,19 @@ var (
 // that decoding would allocate. Bytes after the last field are ignored, as Kafka
 // ignores them: librdkafka sends three after a Metadata request.
 func (s *shape) check(body []byte) (decoded int, err error) {
+	decoded, _, err = s.measure(body)
+	return decoded, err
+}
+
+// measure is check that also returns the expanded size.
+func (s *shape) measure(body []byte) (decoded int, expanded int64, err error) {
 	room := min(decodedMax, decodedFloor+decodedFactor*len(body))
 	w := walker{rest: body, room: room}
 	w.structure(s)
 	if w.err != nil {
-		return 0, fmt.Errorf("%w: at byte %d of %d", w.err, len(body)-len(w.rest), len(body))
+		return 0, 0, fmt.Errorf("%w: at byte %d of %d", w.err, len(body)-len(w.rest), len(body))
 	}
-	return room - w.room, nil
+	return room - w.room, w.expanded, nil
 }
 
 // A walker keeps the first error; after it all methods do nothing.
@@ -78,6 +92,9 @@ type walker struct {
 	rest []byte
 	room int // bytes of decoded structures that are left
 	err  error
+
+	names    int // bytes of the strings so far in the structures that the walker is in
+	expanded int64
 }
 
 func (w *walker) structure(s *shape) {
@@ -103,6 +120,7 @@ func (w *walker) field(f *field, flexible bool) {
 			return
 		}
 		w.skip(size)
+		w.names += size
 	case kindBytes:
 		w.skip(w.length(4, flexible))
 	case kindArray:
@@ -131,12 +149,15 @@ func (w *walker) array(f *field, flexible bool) {
 		w.fail(errDecoded)
 		return
 	}
+	around := w.names
+	w.expanded += int64(count) * int64(elementBytes+around)
 	if f.elem.kind == kindFixed {
 		w.skip(count * f.elem.size)
 		return
 	}
 	for ; count > 0 && w.err == nil; count-- {
 		w.field(f.elem, flexible)
+		w.names = around
 	}
 }
 

@@ -7,7 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/internal/budget"
 )
 
 // A Table is the set of APIs that one kind of listener serves. The ApiVersions
@@ -26,14 +29,17 @@ type Table struct {
 	Answered func(r *Request, o Outcome, took time.Duration)
 
 	// MaxDecoded bounds the bytes of structures that all requests together are
-	// decoded to, until they are answered; 0 is no limit. A request of less than
-	// 64 KiB of them is not counted.
+	// decoded to, and an estimate of what handlers need for each element, until they
+	// are answered; 0 is no limit. A request of less than 64 KiB of them is not counted.
 	MaxDecoded int64
 	decoded    atomic.Int64
 }
 
 // decodedFree is what a request may be decoded to uncounted, in bytes.
 const decodedFree = 64 << 10
+
+// countedFrom is the expanded size of a request above which any response to it counts against the budget.
+const countedFrom = 1 << 20
 
 // NewTable checks the rows: each key once, versions that kmsg can decode.
 func NewTable(apis ...API) (*Table, error) {
@@ -166,17 +172,25 @@ func (t *Table) handle(ctx *requestContext, a *API, body, dst []byte) ([]byte, e
 			return a.appendFailure(ctx, ctx.request.Version, err, dst)
 		}
 	}
-	decoded, err := a.shapes[ctx.request.Version]().check(body)
+	structures, expanded, err := a.shapes[ctx.request.Version]().measure(body)
 	if err != nil {
 		return nil, fmt.Errorf("%s v%d: %w: %w", a.Name(), ctx.request.Version, err, ErrClose)
 	}
-	if decoded > decodedFree {
-		defer t.decoded.Add(-int64(decoded))
-		if all := t.decoded.Add(int64(decoded)); t.MaxDecoded > 0 && all > t.MaxDecoded {
+	if expanded > expandedMax {
+		return a.appendFailure(ctx, ctx.request.Version, errExpanded(a, expanded), dst)
+	}
+	if decoded := int64(structures) + expanded; decoded > decodedFree {
+		defer t.decoded.Add(-decoded)
+		if all := t.decoded.Add(decoded); t.MaxDecoded > 0 && all > t.MaxDecoded {
 			return nil, fmt.Errorf("%s v%d takes %d bytes decoded, all requests %d, want at most %d: %w", a.Name(), ctx.request.Version, decoded, all, t.MaxDecoded, ErrClose)
 		}
 	}
 	reply, err := a.serve(ctx, ctx.request.Version, body, dst)
+	if err == nil && expanded > countedFrom { // a handler that encodes its own response has counted only the records
+		if err := budget.From(ctx).Reserve(min(int64(len(reply)), expanded)); err != nil {
+			return nil, fmt.Errorf("%w: %w", err, ErrClose)
+		}
+	}
 	if err == nil || errors.Is(err, ErrClose) {
 		return reply, err
 	}
@@ -187,6 +201,11 @@ func (t *Table) handle(ctx *requestContext, a *API, body, dst []byte) ([]byte, e
 		t.Unexpected(ctx, &ctx.request, err)
 	}
 	return a.appendFailure(ctx, ctx.request.Version, err, dst)
+}
+
+func errExpanded(a *API, size int64) error {
+	return fmt.Errorf("the %s request has too many elements: its expanded size is %d bytes, and the limit is %d; send several requests: %w",
+		a.Name(), size, expandedMax, kerr.PolicyViolation)
 }
 
 func (a *API) serves(version int16) bool { return version >= a.min && version <= a.max }

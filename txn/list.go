@@ -50,9 +50,9 @@ type listFilter struct {
 // Errors: InvalidRegularExpression, CoordinatorLoadInProgress while any partition
 // is loading. Source: listTransactionStates of Kafka 4.3.1.
 func (c *Coordinator) List(ctx context.Context, r ListRequest) (ListReply, error) {
-	f := listFilter{ids: r.ProducerIDs, byState: len(r.States) > 0, duration: r.Duration, now: c.now()}
+	f := listFilter{ids: slices.Sorted(slices.Values(r.ProducerIDs)), byState: len(r.States) > 0, duration: r.Duration, now: c.now()}
 	reply := ListReply{UnknownStates: []string{}, Transactions: []Listed{}}
-	for _, name := range r.States {
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(r.States))) { // Kafka makes a set of them
 		if s, ok := ParseState(name); ok {
 			f.states = append(f.states, s)
 		} else {
@@ -84,8 +84,9 @@ func (c *Coordinator) List(ctx context.Context, r ListRequest) (ListReply, error
 // includes compares like Kafka: an id that never had a transaction began at -1,
 // so a duration does not leave it out.
 func (f listFilter) includes(id string, t *Transaction) bool {
+	_, listed := slices.BinarySearch(f.ids, t.ProducerID)
 	switch {
-	case len(f.ids) > 0 && !slices.Contains(f.ids, t.ProducerID):
+	case len(f.ids) > 0 && !listed:
 		return false
 	case f.byState && !slices.Contains(f.states, t.State):
 		return false

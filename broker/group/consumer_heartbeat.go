@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/group/consumer"
+	"github.com/oncelog/oncelog/internal/budget"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/record"
 )
@@ -211,10 +212,16 @@ func (c *Coordinator) viewGroup(ctx context.Context, id, kind string, fn func(*c
 func (c *Coordinator) ConsumerGroupDescribe(
 	ctx context.Context, req *kmsg.ConsumerGroupDescribeRequest, resp *kmsg.ConsumerGroupDescribeResponse,
 ) error {
-	for _, id := range req.Groups {
-		resp.Groups = append(resp.Groups, c.describeConsumer(ctx, id))
-	}
+	describe := func(id string) kmsg.ConsumerGroupDescribeResponseGroup { return c.describeConsumer(ctx, id) }
+	resp.Groups = budget.Map(ctx, req.Groups, describe, refusedConsumerGroup)
 	return ctx.Err()
+}
+
+func refusedConsumerGroup(id string, err error) kmsg.ConsumerGroupDescribeResponseGroup {
+	answer := kmsg.NewConsumerGroupDescribeResponseGroup()
+	answer.Group = id
+	answer.ErrorCode, answer.ErrorMessage = protocol.Code(err), protocol.Message(err)
+	return answer
 }
 
 func (c *Coordinator) describeConsumer(ctx context.Context, id string) kmsg.ConsumerGroupDescribeResponseGroup {
@@ -226,10 +233,8 @@ func (c *Coordinator) describeConsumer(ctx context.Context, id string) kmsg.Cons
 		})
 	}
 	if err != nil {
-		answer = kmsg.NewConsumerGroupDescribeResponseGroup()
-		answer.Group = id
+		answer = refusedConsumerGroup(id, err)
 		answer.ErrorCode = c.clientError(err).Code
-		answer.ErrorMessage = protocol.Message(err)
 	}
 	return answer
 }

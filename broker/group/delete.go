@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -93,7 +94,7 @@ func (c *Coordinator) DeleteGroups(ctx context.Context, req *kmsg.DeleteGroupsRe
 
 func (c *Coordinator) deleteGroup(ctx context.Context, id string) error {
 	s, err := c.partitionOf(id)
-	if err != nil {
+	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return err
 	}
 	if err := s.deleteAllStates(ctx, id); err != nil {

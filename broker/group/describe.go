@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/internal/budget"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -23,9 +24,14 @@ const classicType = "classic"
 //
 // Errors, per group: GroupIDNotFound and those of the shard.
 func (c *Coordinator) DescribeGroups(ctx context.Context, req *kmsg.DescribeGroupsRequest, resp *kmsg.DescribeGroupsResponse) error {
-	for _, id := range req.Groups {
-		resp.Groups = append(resp.Groups, c.describe(ctx, id, req.Version))
-	}
+	resp.Groups = budget.Map(ctx, req.Groups, func(id string) kmsg.DescribeGroupsResponseGroup {
+		return c.describe(ctx, id, req.Version)
+	}, func(id string, err error) kmsg.DescribeGroupsResponseGroup {
+		refused := kmsg.NewDescribeGroupsResponseGroup()
+		refused.Group = id
+		refused.ErrorCode, refused.ErrorMessage = protocol.Code(err), protocol.Message(err)
+		return refused
+	})
 	return ctx.Err()
 }
 
@@ -75,17 +81,24 @@ func (g *group) describe(answer *kmsg.DescribeGroupsResponseGroup) {
 	})
 }
 
+// nameFilter returns a function that reports whether a name is among names, in any case of letters. No names select all.
+func nameFilter(names []string) func(string) bool {
+	set := map[string]bool{}
+	for _, name := range names {
+		set[strings.ToLower(strings.TrimSpace(name))] = true
+	}
+	return func(name string) bool { return len(set) == 0 || set[strings.ToLower(name)] }
+}
+
 // ListGroups lists the groups that this node coordinates, of the states (v4+)
 // and types (v5+) asked for, in any case of letters; none asked for means all.
 //
 // Errors: those of the shard while one of its partitions loads.
 func (c *Coordinator) ListGroups(ctx context.Context, req *kmsg.ListGroupsRequest, resp *kmsg.ListGroupsResponse) error {
-	wanted := func(filter []string, name string) bool {
-		return len(filter) == 0 || slices.ContainsFunc(filter, func(f string) bool { return strings.EqualFold(strings.TrimSpace(f), name) })
-	}
+	wantsType, wantsState := nameFilter(req.TypesFilter), nameFilter(req.StatesFilter)
 	var groups []kmsg.ListGroupsResponseGroup
 	add := func(id, protocolType, state, of string) {
-		if wanted(req.TypesFilter, of) && wanted(req.StatesFilter, state) {
+		if wantsType(of) && wantsState(state) {
 			e := kmsg.NewListGroupsResponseGroup()
 			e.Group = id
 			e.ProtocolType = protocolType

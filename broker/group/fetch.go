@@ -8,6 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/internal/budget"
+	"github.com/oncelog/oncelog/protocol"
 )
 
 // OffsetFetch returns the committed offsets of one group (v1-7) or several (v8+):
@@ -19,9 +22,11 @@ import (
 // RequireStable is set and a transaction is open there (KIP-447), UnknownTopicID (v10).
 func (c *Coordinator) OffsetFetch(ctx context.Context, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) error {
 	if req.Version >= 8 {
-		for _, asked := range req.Groups {
-			resp.Groups = append(resp.Groups, c.fetchGroup(ctx, asked, req.RequireStable, req.Version >= 10))
-		}
+		resp.Groups = budget.Map(ctx, req.Groups, func(asked kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup {
+			return c.fetchGroup(ctx, asked, req.RequireStable, req.Version >= 10)
+		}, func(asked kmsg.OffsetFetchRequestGroup, err error) kmsg.OffsetFetchResponseGroup {
+			return kmsg.OffsetFetchResponseGroup{Group: asked.Group, ErrorCode: protocol.Code(err)}
+		})
 		return ctx.Err()
 	}
 	asked := kmsg.NewOffsetFetchRequestGroup()

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/group/consumer"
+	"github.com/oncelog/oncelog/internal/budget"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -76,15 +77,20 @@ func (v *view) shareGroup(id string, create bool) (*consumer.Group, error) {
 func (c *Coordinator) ShareGroupDescribe(
 	ctx context.Context, req *kmsg.ShareGroupDescribeRequest, resp *kmsg.ShareGroupDescribeResponse,
 ) error {
-	for _, id := range req.GroupIDs {
-		answer := kmsg.NewShareGroupDescribeResponseGroup()
+	resp.Groups = budget.Map(ctx, req.GroupIDs, func(id string) (answer kmsg.ShareGroupDescribeResponseGroup) {
 		err := c.viewGroup(ctx, id, shareType, func(g *consumer.Group) { answer = g.DescribeShare(c.config.Consumer.Topics()) })
 		if err != nil {
-			answer = kmsg.NewShareGroupDescribeResponseGroup()
-			answer.GroupID = id
-			answer.ErrorCode, answer.ErrorMessage = c.clientError(err).Code, protocol.Message(err)
+			answer = refusedShareGroup(id, err)
+			answer.ErrorCode = c.clientError(err).Code
 		}
-		resp.Groups = append(resp.Groups, answer)
-	}
+		return answer
+	}, refusedShareGroup)
 	return ctx.Err()
+}
+
+func refusedShareGroup(id string, err error) kmsg.ShareGroupDescribeResponseGroup {
+	answer := kmsg.NewShareGroupDescribeResponseGroup()
+	answer.GroupID = id
+	answer.ErrorCode, answer.ErrorMessage = protocol.Code(err), protocol.Message(err)
+	return answer
 }

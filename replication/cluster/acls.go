@@ -70,7 +70,7 @@ func (m *Metadata) AddACLs(ctx context.Context, rules []acl.Rule) error {
 // RemoveACLs removes the rules that each filter selects, and returns them in the filters'
 // order. A rule is removed and returned by all filters that select it.
 //
-// Errors: NOT_CONTROLLER.
+// Errors: NOT_CONTROLLER, POLICY_VIOLATION.
 func (m *Metadata) RemoveACLs(ctx context.Context, filters []acl.Filter) ([][]acl.Rule, error) {
 	out, err := m.change(ctx, change{ACLs: &aclChanges{Remove: filters}})
 	if err == nil && len(out.ACLs) != len(filters) {
@@ -82,8 +82,13 @@ func (m *Metadata) RemoveACLs(ctx context.Context, filters []acl.Filter) ([][]ac
 // errNoACLs is for a controller that takes the change for a question.
 var errNoACLs = kafkaError(kerr.UnsupportedVersion, "the controller runs a version without ACLs; upgrade it")
 
+// maxRepeatedACLs is how often the filters of one request may select a rule that an earlier filter has selected.
+const maxRepeatedACLs = 10_000
+
 // decideACLs returns what changes, and the rules that each filter removes, which is not null.
-func decideACLs(img *Image, c aclChanges) (commands []command, removed [][]acl.Rule) {
+//
+// Errors: POLICY_VIOLATION.
+func decideACLs(img *Image, c aclChanges) (commands []command, removed [][]acl.Rule, err error) {
 	removed = [][]acl.Rule{}
 	seen := map[acl.Rule]bool{}
 	for _, r := range c.Add {
@@ -93,6 +98,7 @@ func decideACLs(img *Image, c aclChanges) (commands []command, removed [][]acl.R
 		}
 	}
 	all, _ := img.ACLs()
+	repeated := 0
 	for _, f := range c.Remove {
 		selected := []acl.Rule{}
 		for _, r := range all {
@@ -102,9 +108,11 @@ func decideACLs(img *Image, c aclChanges) (commands []command, removed [][]acl.R
 			if selected = append(selected, r); !seen[r] {
 				seen[r] = true
 				commands = append(commands, command{SetACL: &setACL{Rule: r, Remove: true}})
+			} else if repeated++; repeated > maxRepeatedACLs {
+				return nil, nil, refusal(kerr.PolicyViolation, "The filters of a request may overlap in at most %d ACLs.", maxRepeatedACLs)
 			}
 		}
 		removed = append(removed, selected)
 	}
-	return commands, removed
+	return commands, removed, nil
 }

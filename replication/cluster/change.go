@@ -222,8 +222,8 @@ func (m *Metadata) decide(ctx context.Context, c change) (out outcome, err error
 			commands, out.Refused = decideScram(img, c.Scram)
 			return commands, nil
 		case c.ACLs != nil:
-			commands, out.ACLs = decideACLs(img, *c.ACLs)
-			return commands, nil
+			commands, out.ACLs, err = decideACLs(img, *c.ACLs)
+			return commands, err
 		case c.Register != nil:
 			return decideRegister(img, *c.Register)
 		case c.Unregister != nil:

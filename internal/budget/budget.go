@@ -1,0 +1,216 @@
+// Package budget limits the memory of responses, from the time a handler builds them until the client has read them.
+//
+// A broker has one Pool, and each connection an Account. The dispatcher counts every response before it is encoded.
+// A handler that returns much more for an element of its request than the element's size must use Map, which counts while it builds.
+package budget
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+const (
+	// Setting is the name of the limit, for error messages.
+	Setting = "oncelog.response.max.bytes"
+	// Free is the size up to which a response is not counted, and the step by which an account grows.
+	Free = 64 << 10
+	// maxWait is how long a response waits for other large responses.
+	maxWait = 10 * time.Second
+)
+
+// A Pool is the memory of all responses: the limit of one response, and a quarter more.
+//
+// All responses may grow while they use less than that quarter together. Beyond it, only one grows at a time, and the others
+// wait. That one never waits, so there is no deadlock. If it needs space, it closes the connections whose responses
+// have been unread for the longest time.
+type Pool struct {
+	limit int64
+	large chan struct{} // semaphore: its holder may grow beyond the shared quarter
+
+	mu     sync.Mutex // guards the fields below, and Account.held
+	used   int64
+	unread []*Account // oldest first
+}
+
+// NewPool returns a pool in which one response may take limit bytes.
+func NewPool(limit int64) *Pool {
+	return &Pool{limit: limit, large: make(chan struct{}, 1)}
+}
+
+// An Account counts the current response of one connection. Only the goroutine of the connection may use it.
+// A nil Account has no limit.
+type Account struct {
+	pool *Pool
+	ctx  context.Context
+	drop func()
+
+	size     int64 // of what Map has built
+	reserved int64 // the size up to which the response may grow without asking the pool
+	isLarge  bool  // it holds Pool.large
+	err      error // why Map stopped
+	held     int64 // its part of Pool.used; 0 after the pool dropped the response
+}
+
+type accountKey struct{}
+
+// Open returns an account for a connection, and a context from which From returns it. Work for the account ends when ctx does.
+// The pool calls drop, from any goroutine, to close the connection.
+func (p *Pool) Open(ctx context.Context, drop func()) (context.Context, *Account) {
+	a := &Account{pool: p, ctx: ctx, drop: drop}
+	return context.WithValue(ctx, accountKey{}, a), a
+}
+
+// From returns the account of the connection that ctx belongs to, or nil.
+func From(ctx context.Context) *Account {
+	a, _ := ctx.Value(accountKey{}).(*Account)
+	return a
+}
+
+// Reserve makes sure that the response may take size bytes in all. It may wait for other responses.
+//
+// Errors: POLICY_VIOLATION above the limit, REQUEST_TIMED_OUT if others keep the memory for too long, and that of the context.
+func (a *Account) Reserve(size int64) error {
+	if a == nil || size <= max(Free, a.reserved) {
+		return nil
+	}
+	p := a.pool
+	if size > p.limit {
+		return fmt.Errorf("the response needs more than %s=%d; ask for less in one request: %w", Setting, p.limit, kerr.PolicyViolation)
+	}
+	size = min(size+Free, p.limit)
+	if !a.isLarge && !p.growShared(a, size) {
+		if err := a.awaitLarge(); err != nil {
+			return err
+		}
+	}
+	if a.isLarge {
+		for _, victim := range p.growLarge(a, size) {
+			victim.drop()
+		}
+	}
+	a.reserved = size
+	return nil
+}
+
+// growShared counts size bytes for a, if the shared quarter has space, and reports whether it did.
+func (p *Pool) growShared(a *Account, size int64) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.used-a.held+size > p.limit/4 {
+		return false
+	}
+	p.setLocked(a, size)
+	return true
+}
+
+func (a *Account) awaitLarge() error {
+	timer := time.NewTimer(maxWait)
+	defer timer.Stop()
+	select {
+	case a.pool.large <- struct{}{}:
+		a.isLarge = true
+		return nil
+	case <-timer.C:
+		return fmt.Errorf("other responses have used the memory of %s=%d for %v: %w", Setting, a.pool.limit, maxWait, kerr.RequestTimedOut)
+	case <-a.ctx.Done():
+		return a.ctx.Err()
+	}
+}
+
+// growLarge counts size bytes for a, and returns the accounts whose unread responses must be dropped for that.
+func (p *Pool) growLarge(a *Account, size int64) (victims []*Account) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.setLocked(a, size)
+	for p.used-p.limit > p.limit/4 && len(p.unread) > 0 {
+		victims = append(victims, p.unread[0])
+		p.setLocked(p.unread[0], 0)
+		p.unread = slices.Delete(p.unread, 0, 1)
+	}
+	return victims
+}
+
+func (p *Pool) setLocked(a *Account, size int64) {
+	p.used += size - a.held
+	a.held = size
+}
+
+// Encoded reports that the response is complete, and that only its size bytes on the wire remain until Release.
+func (a *Account) Encoded(size int) {
+	if a.reserved == 0 {
+		return
+	}
+	a.pool.mu.Lock()
+	a.pool.setLocked(a, min(a.held, int64(size)))
+	a.pool.unread = append(a.pool.unread, a)
+	a.pool.mu.Unlock()
+	a.leaveLarge()
+}
+
+// Release returns all memory of the account to the pool. The account can then count another response.
+func (a *Account) Release() {
+	if a == nil {
+		return
+	}
+	if a.reserved > 0 {
+		a.pool.mu.Lock()
+		a.pool.setLocked(a, 0)
+		a.pool.unread = slices.DeleteFunc(a.pool.unread, func(other *Account) bool { return other == a })
+		a.pool.mu.Unlock()
+		a.leaveLarge()
+	}
+	a.size, a.reserved = 0, 0
+	a.err = nil
+}
+
+func (a *Account) leaveLarge() {
+	if a.isLarge {
+		a.isLarge = false
+		<-a.pool.large
+	}
+}
+
+// Err returns why Map refused the elements of the current request, or nil.
+func (a *Account) Err() error { return a.err }
+
+// Map returns the result of build for each element of a request, and counts the results against the budget. Calls may be nested.
+//
+// If the budget is used up, or the connection's context ends during a large response, Map discards all results. It then returns
+// the result of refuse for each element, which must be small.
+func Map[Q, R any](ctx context.Context, asked []Q, build func(Q) R, refuse func(Q, error) R) []R {
+	a := From(ctx)
+	results := make([]R, len(asked))
+	if a == nil {
+		for i, one := range asked {
+			results[i] = build(one)
+		}
+		return results
+	}
+	for i := 0; i < len(asked) && a.err == nil; i++ {
+		before := a.size // a nested call counts parts of this result
+		results[i] = build(asked[i])
+		a.grow(before + Measure(&results[i]).Total())
+	}
+	if a.err != nil {
+		for i, one := range asked {
+			results[i] = refuse(one, a.err)
+		}
+	}
+	return results
+}
+
+// grow sets the size of what Map has built, or notes why Map must stop.
+func (a *Account) grow(size int64) {
+	a.size = size
+	if a.err == nil && size > Free {
+		a.err = a.ctx.Err()
+	}
+	if a.err == nil {
+		a.err = a.Reserve(size)
+	}
+}
