@@ -12,7 +12,7 @@ import (
 )
 
 // check validates a new schema as Apache Avro's parser does with strict names and with validation of defaults.
-func (s *Schema) check(nodes []*node) error {
+func check(nodes []*node) error {
 	counts := map[*node]int{}
 	for _, one := range nodes {
 		if countFields(one, counts) > maxFields {
@@ -21,10 +21,6 @@ func (s *Schema) check(nodes []*node) error {
 		if err := checkNode(one); err != nil {
 			return fmt.Errorf("the type %q: %w", one.label(), err)
 		}
-	}
-	// A type is written where it is first used, so the stored text can be deeper than the one that was sent.
-	if depthOf(tree(s.root, nil, false)) > maxDepth {
-		return fmt.Errorf("with each type defined at its first use, values are nested more than %d deep", maxDepth)
 	}
 	d := &defaults{known: map[attempt]bool{}}
 	for _, record := range nodes {
@@ -54,16 +50,6 @@ func countFields(of *node, counts map[*node]int) int {
 	}
 	counts[of] = count
 	return count
-}
-
-func depthOf(value *ordered.Value) (depth int) {
-	for _, item := range value.Items {
-		depth = max(depth, 1+depthOf(item))
-	}
-	for _, member := range value.Members {
-		depth = max(depth, 1+depthOf(member.Value))
-	}
-	return depth
 }
 
 func checkNode(of *node) error {

@@ -74,6 +74,8 @@ func TestLimitsOfSchemas(t *testing.T) {
 		_, err := Parse(text, nil, true)
 		wantError(t, err, want)
 	}
+	_, err := Parse(chain(400), nil, false) // its stored text could not be parsed
+	wantError(t, err, "nested more than 1000 deep")
 	parsed(t, doubling(18, `"int","default":0`, `%s,"default":{}`))
 	parsed(t, doubling(80, `"int"`, `["null",%s],"default":null`)) // its records can be small
 }
@@ -101,8 +103,12 @@ func TestLimitsOfComparisons(t *testing.T) {
 	if found := stored(t, doubling(5, `"string"`, "%s")).Backward(stored(t, doubling(5, `"int"`, "%s"))); len(found) != 32 {
 		t.Errorf("got %d differences, want all 32", len(found))
 	}
-	deep := stored(t, chain(5000))
-	if found := deep.Backward(deep); len(found) != 1 || found[0].Type != "TOO_COMPLEX" {
+	// The other schema lacks the field that defines the records, so the comparison begins at the end of their chain.
+	records := union(record("R0", ""), list(5000, record("R%[2]d", `{"name":"a","type":"R%[1]d"}`)))
+	deep := func(field string) *Schema {
+		return stored(t, record("Top", `{"name":"`+field+`","type":`+records+`,"default":{}},{"name":"last","type":"R5000"}`))
+	}
+	if found := deep("a").Backward(deep("b")); len(found) != 1 || found[0].Type != "TOO_COMPLEX" {
 		t.Errorf("got %.300v, want TOO_COMPLEX", found)
 	}
 }

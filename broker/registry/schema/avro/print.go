@@ -179,3 +179,14 @@ func copyTo(object, source *ordered.Value, key string) {
 		object.Add(key, value)
 	}
 }
+
+// depthOf returns how deep the values in a value are nested.
+func depthOf(value *ordered.Value) (depth int) {
+	for _, item := range value.Items {
+		depth = max(depth, 1+depthOf(item))
+	}
+	for _, member := range value.Members {
+		depth = max(depth, 1+depthOf(member.Value))
+	}
+	return depth
+}

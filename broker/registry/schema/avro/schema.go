@@ -44,9 +44,13 @@ func Parse(text string, references []string, strict bool) (*Schema, error) {
 			return nil, fmt.Errorf("the type %q must have one definition", full)
 		}
 	}
+	// A type is written where it is first used, so the stored text can be deeper than the one that was sent.
+	if depthOf(tree(s.root, s.outside, false)) > maxDepth {
+		return nil, fmt.Errorf("with each type defined at its first use, values are nested more than %d deep", maxDepth)
+	}
 	index(b.nodes)
 	if strict {
-		if err := s.check(b.nodes); err != nil {
+		if err := check(b.nodes); err != nil {
 			return nil, err
 		}
 	}
