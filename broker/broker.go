@@ -204,6 +204,7 @@ func (b *Broker) start(ctx context.Context, s *settings) error {
 		b.tasks.Go(func() { b.gate.run(background) })
 	}
 	b.tasks.Go(func() { (&controller{b: b}).run(background) })
+	b.tasks.Go(func() { b.keepSchemas(background) })
 	if slices.ContainsFunc(b.endpoints, func(e *endpoint) bool { return usesTLS(e.protocol) }) {
 		b.tasks.Go(func() { b.watchCertificates(background) })
 	}

@@ -3,11 +3,14 @@ package broker
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	registrystore "github.com/oncelog/oncelog/broker/registry/store"
+	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/protocol/sleep"
+	"github.com/oncelog/oncelog/replication/cluster"
 )
 
 // ExchangeSchemas gives a schema registry in this process the records of the topic _schemas, and stores its own. It finds the
@@ -57,4 +60,30 @@ func (b *Broker) exchangeSchemasOnce(ctx context.Context, r registrystore.Reques
 func (b *Broker) answerSchemas(ctx context.Context, r registrystore.Request) schemasAnswer {
 	answer, err := b.schemas.Do(ctx, r)
 	return schemasAnswer{answer, peerErrorOf(err)}
+}
+
+// canExpire reports whether a log deletes records because of their age or its size.
+func canExpire(c log.Config) bool {
+	return c.CleanupDelete && (c.Retention != log.Unlimited || c.RetentionBytes != log.Unlimited)
+}
+
+// keepSchemas sets cleanup.policy=compact whenever the settings of _schemas would let schemas expire, until ctx ends. Every broker
+// does so, because a registry can be in any process, and does nothing between requests.
+func (b *Broker) keepSchemas(ctx context.Context) {
+	expires := func(set *topicSet) bool {
+		t, ok := set.names[registrystore.Topic]
+		return ok && t.schemasExpire
+	}
+	topic := cluster.Resource{Type: cluster.TopicResource, Name: registrystore.Topic}
+	compact := []cluster.ConfigOp{{Name: "cleanup.policy", Kind: cluster.OpSet, Value: new("compact")}}
+	for b.topics.wait(ctx, expires) == nil {
+		if err := b.metadata.AlterConfigs(ctx, topic, compact, false); err != nil {
+			b.logger.Debug("could not set cleanup.policy=compact; trying again", "topic", topic.Name, "error", err)
+		} else {
+			b.logger.Warn("set cleanup.policy=compact, because the topic's settings would let schemas expire", "topic", topic.Name)
+		}
+		if !sleep.For(ctx, time.Second) { // the set of topics shows the change a little later
+			return
+		}
+	}
 }

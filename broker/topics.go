@@ -24,6 +24,8 @@ type topic struct {
 	partitions []*replication.Partition
 	counters   topicCounters
 	begin      *topicStart // shared with later states; nil if it was there at the start
+
+	schemasExpire bool // it is _schemas, and its settings would delete records; see keepSchemas
 }
 
 // firstLeaders is how long the first leaders of a new topic may take. Until they are

@@ -41,6 +41,10 @@ func (t *topics) openTopic(ctx context.Context, tasks *errgroup.Group, was *topi
 		}
 	}
 	config := next.settings.logConfig(s)
+	if one.Name == registrystore.Topic && canExpire(config) {
+		next.schemasExpire = true
+		config.Retention, config.RetentionBytes = log.Unlimited, log.Unlimited // until keepSchemas has changed the policy
+	}
 	for i := range one.Partitions {
 		if !next.isHere(i, s.nodeID) {
 			continue // others hold it

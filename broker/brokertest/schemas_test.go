@@ -11,6 +11,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -188,6 +189,75 @@ func TestTopicOfSchemasIsCompacted(t *testing.T) {
 			if one.Key == "cleanup.policy" && one.MaybeValue() != "compact" {
 				t.Errorf("cleanup.policy is %s", one.MaybeValue())
 			}
+		}
+	})
+}
+
+// Schemas outlive the retention time, whether the topic had a policy that deletes them from the start or gets one later.
+func TestSchemasNeverExpire(t *testing.T) {
+	onOneAndThree(t, func(t *testing.T, c *brokertest.Cluster) {
+		admin := kadm.NewClient(clusterClient(t, c))
+		if _, err := admin.CreateTopic(t.Context(), 1, int16(len(c.Servers)), nil, "_schemas"); err != nil {
+			t.Fatal(err)
+		}
+		register(t, schemasAt(c, 1), "a")
+		for _, later := range []string{"", "delete", "compact,delete"} {
+			if later != "" {
+				change := []kadm.AlterConfig{{Name: "cleanup.policy", Value: &later}}
+				if altered, err := admin.AlterTopicConfigs(t.Context(), change, "_schemas"); err != nil || altered[0].Err != nil {
+					t.Fatal(altered, err)
+				}
+			}
+			passTime(t, c, 8*day)
+			time.Sleep(2 * time.Second)
+			if got := subjects(schemasAt(c, 1)); got != `["a"]` {
+				t.Fatalf("after the policy %q, a new registry has %s", later, got)
+			}
+			described, err := admin.DescribeTopicConfigs(t.Context(), "_schemas")
+			if err != nil {
+				t.Fatal(err)
+			}
+			compacts := func(c kadm.Config) bool { return c.Key == "cleanup.policy" && c.MaybeValue() == "compact" }
+			if !slices.ContainsFunc(described[0].Configs, compacts) {
+				t.Errorf("after the policy %q, the topic does not have cleanup.policy=compact", later)
+			}
+		}
+	})
+}
+
+// After compaction has removed a schema and its tombstone, an idle registry forgets the schema, and no registry gives its id again.
+func TestSchemasAfterCompaction(t *testing.T) {
+	onOneAndThree(t, func(t *testing.T, c *brokertest.Cluster) {
+		client := clusterClient(t, c)
+		configs := map[string]*string{
+			"cleanup.policy": new("compact"), "segment.ms": new("500"), "delete.retention.ms": new("500"), "max.compaction.lag.ms": new("500"),
+		}
+		if _, err := kadm.NewClient(client).CreateTopic(t.Context(), 1, int16(len(c.Servers)), configs, "_schemas"); err != nil {
+			t.Fatal(err)
+		}
+		busy, idle := schemasAt(c, 1), schemasAt(c, int32(len(c.Servers)))
+		ask := func(schemas http.Handler, method, path, body string, want int) {
+			t.Helper()
+			recorder := httptest.NewRecorder()
+			schemas.ServeHTTP(recorder, httptest.NewRequest(method, path, strings.NewReader(body)))
+			if recorder.Code != want {
+				t.Errorf("%s %s: %d %s, want %d", method, path, recorder.Code, recorder.Body, want)
+			}
+		}
+		register(t, busy, "kept")
+		register(t, idle, "gone")
+		ask(busy, http.MethodDelete, "/subjects/gone", "", http.StatusOK)
+		ask(busy, http.MethodDelete, "/subjects/gone?permanent=true", "", http.StatusOK)
+		for range 5 { // new records close the segments
+			time.Sleep(time.Minute)
+			ask(busy, http.MethodPut, "/config", `{"compatibility":"FULL"}`, http.StatusOK)
+		}
+		if id := register(t, schemasAt(c, 1), "new"); id != 3 {
+			t.Errorf("a registry that starts after the compaction gives the id %d, want 3", id)
+		}
+		ask(idle, http.MethodGet, "/schemas/ids/2", "", http.StatusNotFound)
+		if got := subjects(idle); got != `["kept","new"]` {
+			t.Errorf("the idle registry has %s", got)
 		}
 	})
 }

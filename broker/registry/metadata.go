@@ -95,6 +95,9 @@ func (m *metadata) appendTo(b []byte) []byte {
 type hash [md5.Size]byte
 
 func (v *version) hash() hash {
+	if v.sum != nil {
+		return *v.sum
+	}
 	if known, err := base64.StdEncoding.DecodeString(v.MD5); err == nil && len(known) == md5.Size {
 		return hash(known)
 	}

@@ -14,7 +14,13 @@ import (
 // and cannot refer to deleted versions. References to the latest version get its number. Source:
 // AbstractSchemaProvider.resolveReferences.
 func (v *view) parse(of *version, isNew bool) (*schema.Schema, error) {
-	found := resolver{view: v, deleted: !isNew, known: map[string]bool{}}
+	if err := v.ended(); err != nil {
+		return nil, err
+	}
+	found := resolver{view: v, deleted: !isNew, known: map[string]bool{}, added: map[*version]bool{}}
+	if v.version(of.Subject, of.Version, true) != of {
+		found.sent = of
+	}
 	err := found.add(of)
 	if err != nil {
 		return nil, fail(42201, "Invalid schema of type %s, details: %v", of.Kind, err)
@@ -35,10 +41,16 @@ type resolver struct {
 	view    *view
 	deleted bool
 	known   map[string]bool // by the names in references
+	added   map[*version]bool
+	sent    *version // the schema that is parsed, unless the view stores it
 	schemas []schema.Named
 }
 
 func (r *resolver) add(of *version) error {
+	if r.added[of] {
+		return nil
+	}
+	r.added[of] = true
 	for i := range of.References {
 		reference := &of.References[i]
 		if reference.Name == "" || reference.Subject == "" || reference.Version == 0 {
@@ -49,7 +61,9 @@ func (r *resolver) add(of *version) error {
 		if found == nil {
 			return fail(42201, `No schema reference found for subject "%s" and version %d`, from, reference.Version)
 		}
-		reference.Version = schema.Number(found.Version)
+		if of == r.sent { // a stored version never changes: responses that are being sent share its references
+			reference.Version = schema.Number(found.Version)
+		}
 		if r.known[reference.Name] {
 			continue
 		}
@@ -108,6 +122,8 @@ func (v *view) identityOf(old *version) hash {
 		text := old.Text
 		if parsed, err := v.parse(old, false); err == nil {
 			text = parsed.Identity()
+		} else if v.ended() != nil {
+			return hash{}
 		}
 		old.identity = new(hash(md5.Sum([]byte(text))))
 	}
@@ -124,15 +140,17 @@ func (v *view) check(c *candidate, with *config, earlier []*version) ([]string, 
 	if !strings.HasSuffix(string(level), "_TRANSITIVE") && len(earlier) > 1 {
 		earlier = earlier[len(earlier)-1:]
 	}
-	var versions []schema.Version
-	if level != schema.None {
-		for _, one := range earlier {
-			parsed, err := v.parse(one, false)
-			if err != nil {
-				return nil, err
-			}
-			versions = append(versions, schema.Version{Number: one.Version, Schema: parsed})
+	if level == schema.None {
+		return nil, nil
+	}
+	for _, one := range slices.Backward(earlier) { // one at a time: parsed, a schema can take fifty times the memory of its text
+		parsed, err := v.parse(one, false)
+		if err != nil {
+			return nil, err
+		}
+		if messages := schema.Check(level, c.parsed, []schema.Version{{Number: one.Version, Schema: parsed}}); len(messages) > 0 {
+			return messages, nil
 		}
 	}
-	return schema.Check(level, c.parsed, versions), nil
+	return nil, nil
 }

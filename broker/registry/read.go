@@ -76,20 +76,46 @@ func listSubjects(v *view, r *request) (any, []change, error) {
 	return answerPage(r, names, 0)
 }
 
+// A listedVersion is an element of the list of all schemas.
+type listedVersion struct {
+	*version
+	Aliases []string `json:"aliases,omitempty"`
+}
+
+// listSchemas lists the versions of the subjects with a prefix. With aliases=true, it also lists the subjects that have an alias
+// with this prefix, and names these aliases. Source: allVersionsIncludingAliasesWithSubjectPrefix.
 func listSchemas(v *view, r *request) (any, []change, error) {
-	var all []*version
-	for _, name := range v.names(wanted(r.query.Get("subjectPrefix")), true) {
+	hasPrefix := wanted(r.query.Get("subjectPrefix"))
+	var aliases map[string][]string
+	if r.is("aliases") {
+		aliases = v.aliases(hasPrefix)
+	}
+	var all []listedVersion
+	for _, name := range v.names(func(s subject) bool { return hasPrefix(s) || aliases[s.String()] != nil }, true) {
 		some := slices.DeleteFunc(slices.Clone(v.subjects[name]), func(one *version) bool { return one.isDeleted() && !r.is("deleted") })
 		if r.is("latestOnly") && len(some) > 0 {
 			some = some[len(some)-1:]
 		}
-		all = append(all, some...)
+		for _, one := range some {
+			all = append(all, listedVersion{one, aliases[name]})
+		}
 	}
 	part, err := page(r, all, maxSchemas)
 	for i := range part {
-		part[i] = part[i].described()
+		part[i].version = part[i].described()
 	}
 	return part, nil, err
+}
+
+// aliases returns the wanted aliases of each subject, in order.
+func (v *view) aliases(wanted func(subject) bool) map[string][]string {
+	all := map[string][]string{}
+	for _, name := range slices.Sorted(maps.Keys(v.configs)) {
+		if target := v.withoutAlias(name); target != name && wanted(parseSubject(name)) {
+			all[target] = append(all[target], name)
+		}
+	}
+	return all
 }
 
 func listVersions(v *view, r *request) (any, []change, error) {

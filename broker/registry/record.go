@@ -18,9 +18,8 @@ const (
 	contextKey       = "CONTEXT"
 	deleteSubjectKey = "DELETE_SUBJECT" // deletes all versions up to one, softly
 	clearSubjectKey  = "CLEAR_SUBJECT"  // forgets the versions that were deleted softly
+	noopKey          = "NOOP"           // Confluent's registry writes it without a value, to find the end of the topic; see highestIDs
 )
-
-// Confluent's registry also writes the key NOOP, to find the end of the topic. It says nothing.
 
 // schemaMagic is the version of the keys of schemas; that of all others is 0.
 const schemaMagic = 1
@@ -55,6 +54,7 @@ type version struct {
 	Deleted    *bool              `json:"deleted,omitempty"`
 
 	identity *hash // nil: nobody has asked for it; see identityOf
+	sum      *hash // of a stored version, so that lists need not read each text
 }
 
 func (v *version) isDeleted() bool { return v.Deleted != nil && *v.Deleted }

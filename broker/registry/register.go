@@ -3,6 +3,8 @@ package registry
 import (
 	"cmp"
 	"encoding/base64"
+	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -14,12 +16,29 @@ const maxStored = 1 << 20
 
 // A sentSchema is the body of requests about a schema.
 type sentSchema struct {
-	Version    schema.Number      `json:"version"` // 0: any, -1: the latest
-	ID         *schema.Number     `json:"id"`      // only in the modes IMPORT and FORWARD
-	Kind       schema.Kind        `json:"schemaType"`
-	References []schema.Reference `json:"references"`
-	Metadata   *metadata          `json:"metadata"`
-	Text       string             `json:"schema"`
+	Version    schema.Number  `json:"version"` // 0: any, -1: the latest
+	ID         *schema.Number `json:"id"`      // only in the modes IMPORT and FORWARD
+	Kind       schema.Kind    `json:"schemaType"`
+	References referenceList  `json:"references"`
+	Metadata   *metadata      `json:"metadata"`
+	Text       string         `json:"schema"`
+}
+
+// maxReferences limits the references in a request. More than these do not fit into maxStored.
+const maxReferences = 30_000
+
+// A referenceList is counted before it is decoded, because an element can take twenty times the memory of its JSON.
+type referenceList []schema.Reference
+
+func (l *referenceList) UnmarshalJSON(text []byte) error {
+	var counted []struct{}
+	if err := json.Unmarshal(text, &counted); err != nil {
+		return err
+	}
+	if len(counted) > maxReferences {
+		return fmt.Errorf("it has %d references; at most %d are allowed", len(counted), maxReferences)
+	}
+	return json.Unmarshal(text, (*[]schema.Reference)(l))
 }
 
 // id is the one that the client asks for, 0 for any.
@@ -183,7 +202,7 @@ func (v *view) find(c *candidate, deleted, onlyLatest bool) *version {
 		if c.is(old, v) {
 			return old
 		}
-		if onlyLatest {
+		if onlyLatest || v.ended() != nil {
 			return nil
 		}
 	}
@@ -226,7 +245,7 @@ func lookUpSchema(v *view, r *request) (any, []change, error) {
 		return nil, nil, err
 	}
 	for _, s := range v.everywhere(r.subject()) {
-		if sent.isEmpty() {
+		if sent.isEmpty() || v.ended() != nil {
 			break
 		}
 		c, err := v.newCandidate(sent.version(s), normalize, false)

@@ -9,14 +9,16 @@
 //	delete.go    deletions
 //	config.go    settings of subjects and contexts; mode.go has the modes
 //
+// large.go limits the memory for bodies and responses. highest_ids.go keeps the ids of deleted schemas from being given again.
+//
 // Package schema knows Avro, JSON Schema and Protobuf. Package store shares the topic among registries.
 package registry
 
 import (
 	"context"
 	"errors"
-	"io"
 	"log/slog"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -40,11 +42,15 @@ type Registry struct {
 	logger *slog.Logger
 	turn   chan struct{} // full while somebody has it
 	view   *view         // belongs to who has the turn
+	large  chan struct{} // the semaphore of the slots
 }
 
 // New makes a registry, which reads nothing before the first request. broker returns one that runs, or nil.
 func New(broker func() Broker, logger *slog.Logger) *Registry {
-	return &Registry{broker: broker, logger: logger, turn: make(chan struct{}, 1), view: newView([16]byte{})}
+	return &Registry{
+		broker: broker, logger: logger, view: newView([16]byte{}),
+		turn: make(chan struct{}, 1), large: make(chan struct{}, slots),
+	}
 }
 
 const (
@@ -65,7 +71,9 @@ func (g *Registry) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	kind := acceptedType(r.Header.Get("Accept"))
 	w.Header().Set("Content-Type", kind)
 	w.Header().Set("X-Content-Type-Options", "nosniff")
-	answer, err := g.serve(r, kind != "")
+	place := &slot{semaphore: g.large}
+	defer place.release()
+	answer, err := g.serve(w, r, kind != "", place)
 	if err != nil {
 		told := errorOf(err)
 		if told.status() == http.StatusUnauthorized {
@@ -75,17 +83,20 @@ func (g *Registry) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Type", mediaTypes[2])
 		}
 		w.WriteHeader(told.status())
-		answer, _ = compact(told) // a number and a text
+		answer = new(response)
+		answer.body, _ = compact(told) // a number and a text
 	}
-	if answer == nil {
+	if answer.body == nil {
 		w.WriteHeader(http.StatusNoContent)
 		return
 	}
-	_, _ = w.Write(answer) // the client has gone if this fails
+	if err := answer.send(r.Context(), w); err != nil {
+		g.logger.Debug("a response of the schema registry was not sent whole", "error", err)
+	}
 }
 
-// serve returns the body of the answer, nil if it has none.
-func (g *Registry) serve(r *http.Request, acceptable bool) ([]byte, error) {
+// serve reads a request and returns its response. If either is large, it acquires the slot.
+func (g *Registry) serve(w http.ResponseWriter, r *http.Request, acceptable bool, place *slot) (*response, error) {
 	method := r.Method
 	if method == http.MethodHead {
 		method = http.MethodGet
@@ -111,16 +122,20 @@ func (g *Registry) serve(r *http.Request, acceptable bool) ([]byte, error) {
 	if err := broker.AdmitToSchemas(r, to.changes()); err != nil {
 		return nil, err
 	}
-	if asked.body, err = io.ReadAll(io.LimitReader(r.Body, maxBody+1)); err != nil {
-		return nil, fail(http.StatusBadRequest, "the body did not arrive whole: %v", err)
-	}
-	if len(asked.body) > maxBody {
-		return nil, errTooLarge
-	}
-	asked.cluster = broker.ClusterID()
 	ctx, cancel := context.WithTimeout(r.Context(), patience)
 	defer cancel()
-	return g.answer(ctx, broker, to, asked)
+	if asked.body, err = readBody(ctx, w, r, place); err != nil {
+		return nil, err
+	}
+	asked.cluster = broker.ClusterID()
+	answer, err := g.answer(ctx, broker, to, asked, place)
+	if !errors.Is(err, errNeedsSlot) {
+		return answer, err
+	}
+	if err := place.acquire(ctx); err != nil {
+		return nil, err
+	}
+	return g.answer(ctx, broker, to, asked, place)
 }
 
 // acceptedType chooses the type of the answer, "" if the client accepts none.
@@ -137,7 +152,7 @@ func acceptedType(accept string) string {
 }
 
 // answer decides an answer, and stores the changes. If another registry has stored something meanwhile, it decides again.
-func (g *Registry) answer(ctx context.Context, broker Broker, to *route, asked *request) ([]byte, error) {
+func (g *Registry) answer(ctx context.Context, broker Broker, to *route, asked *request, place *slot) (*response, error) {
 	select {
 	case g.turn <- struct{}{}:
 		defer func() { <-g.turn }()
@@ -147,30 +162,42 @@ func (g *Registry) answer(ctx context.Context, broker Broker, to *route, asked *
 	if err := g.exchange(ctx, broker, nil); err != nil {
 		return nil, err
 	}
-	if strings.Contains(to.path, "subjects/{subject}") {
-		asked.path["subject"] = g.view.withoutAlias(asked.path["subject"])
-	} else if strings.HasPrefix(to.path, "schemas/ids/") {
-		asked.query.Set("subject", g.view.withoutAlias(asked.query.Get("subject")))
-	}
 	for {
-		said, changes, err := to.answer(g.view, asked)
-		if err != nil {
-			return nil, err
+		answer, records, err := g.view.decide(ctx, to, asked)
+		if err != nil && len(err.Error()) > maxSmall && !place.try() || err == nil && answer.isLarge() && !place.try() {
+			return nil, errNeedsSlot
 		}
-		told, err := encodeAnswer(said)
-		if err != nil || len(changes) == 0 {
-			return told, err
-		}
-		records := make([]store.Record, len(changes))
-		for i, one := range changes {
-			if records[i], err = one.encode(); err != nil {
-				return nil, err
-			}
+		if err != nil || len(records) == 0 {
+			return &answer, err
 		}
 		if err := g.exchange(ctx, broker, records); !errors.Is(err, errOutdated) {
-			return told, err
+			return &answer, err
 		}
 	}
+}
+
+// decide returns the response to a request, and the records to store before it is sent. It stops early if ctx ends.
+func (v *view) decide(ctx context.Context, to *route, asked *request) (answer response, records []store.Record, err error) {
+	if ctx.Err() != nil {
+		return answer, nil, ctx.Err()
+	}
+	v.ended = ctx.Err
+	said, changes, err := to.answer(v, v.withoutAliases(to, *asked))
+	if ctx.Err() != nil {
+		return answer, nil, ctx.Err() // a search may have stopped before it found its result
+	}
+	if err != nil {
+		return answer, nil, err
+	}
+	for _, one := range v.withHighestIDs(changes) {
+		record, err := one.encode()
+		if err != nil {
+			return answer, nil, err
+		}
+		records = append(records, record)
+	}
+	answer, err = encodeResponse(said)
+	return answer, records, err
 }
 
 // errOutdated says that the registry had not read all records, and has stored nothing.
@@ -180,16 +207,20 @@ var errOutdated = errors.New("another registry was faster")
 func (g *Registry) exchange(ctx context.Context, broker Broker, records []store.Record) error {
 	answer, err := broker.ExchangeSchemas(ctx, store.Request{After: g.view.at, Append: records})
 	appended := answer.Appended
+	resumed := g.view.at.Offset > 0
 	for err == nil {
 		if answer.End.Topic != g.view.at.Topic {
-			given := g.view.maxIDs             // programs that run on remember these ids, so no other schema may get them
-			g.view = newView(answer.End.Topic) // the topic was deleted, and nothing else of it may come back
-			g.view.maxIDs = given
+			g.view = g.view.renewed(answer.End.Topic) // the topic was deleted, and nothing else of it may come back
+			resumed = false
 		}
-		if err = g.view.read(answer, g.logger); err != nil {
+		var gaps bool
+		if gaps, err = g.view.read(answer, g.logger); err != nil {
 			break
 		}
-		if g.view.at.Offset >= answer.End.Offset { // it can be higher if compaction removed the last records
+		if gaps && resumed { // compaction has removed records since the last request, perhaps those that delete something
+			g.view = g.view.renewed(answer.End.Topic)
+			resumed = false
+		} else if g.view.at.Offset >= answer.End.Offset { // it can be higher if compaction removed the last records
 			g.view.at = answer.End
 			break
 		}
@@ -201,15 +232,16 @@ func (g *Registry) exchange(ctx context.Context, broker Broker, records []store.
 	return err
 }
 
-// encodeAnswer writes JSON, or the text of a schema as it is.
-func encodeAnswer(answer any) ([]byte, error) {
-	switch answer := answer.(type) {
-	case nil:
-		return nil, nil
-	case plainText:
-		return []byte(answer), nil
+// withoutAliases returns a copy of a request that names the subject itself in place of its alias.
+func (v *view) withoutAliases(to *route, r request) *request {
+	if strings.Contains(to.path, "subjects/{subject}") {
+		r.path = maps.Clone(r.path)
+		r.path["subject"] = v.withoutAlias(r.path["subject"])
+	} else if strings.HasPrefix(to.path, "schemas/ids/") {
+		r.query = maps.Clone(r.query)
+		r.query.Set("subject", v.withoutAlias(r.query.Get("subject")))
 	}
-	return compact(answer)
+	return &r
 }
 
 // withoutAlias is the subject that the config of another one names, if it does. Source: AliasFilter.

@@ -24,7 +24,7 @@ import (
 var golden = flag.Bool("golden", false, "overwrite the responses, which were recorded from Confluent's registry; make golden does not")
 
 // TestScenarios plays testdata/*.txt: requests, the answers to them, and the records that were stored. The answers are those of
-// Confluent's registry 8.3.1, unless a comment says otherwise.
+// Confluent's registry 8.3.1, unless a comment says otherwise. Only oncelog stores a value with the key NOOP.
 //
 // A body can be written as a kind, references (name=subject:version) and a schema: avro com.Address=address:1 {"type": ...}.
 func TestScenarios(t *testing.T) {

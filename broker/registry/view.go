@@ -24,6 +24,11 @@ type view struct {
 	configs  map[string]*config
 	modes    map[string]string
 	contexts map[string]bool // without the default one
+
+	storedMaxIDs map[string]int              // by context, in the last record with highestIDs
+	referring    map[place]map[*version]bool // the versions that refer to each one
+
+	ended func() error // returns an error when the request that is being decided has ended; long searches then stop
 }
 
 // Ids are given anew in each context.
@@ -42,28 +47,37 @@ func newView(topic [16]byte) *view {
 	return &view{
 		at: store.Position{Topic: topic}, subjects: map[string][]*version{}, ids: map[idIn]map[string]int{}, hashes: map[hashIn]int{},
 		maxIDs: map[string]int{}, configs: map[string]*config{}, modes: map[string]string{}, contexts: map[string]bool{},
+		referring: map[place]map[*version]bool{},
 	}
 }
 
-// read applies the records of an answer that the view does not have yet.
+// renewed returns an empty view that knows only the highest ids. Running programs remember them, so no other schema may get them.
+func (v *view) renewed(topic [16]byte) *view {
+	next := newView(topic)
+	next.maxIDs = v.maxIDs
+	return next
+}
+
+// read applies the records of an answer that the view does not have yet. It reports whether records are missing among them.
 //
 // Errors: ErrCorrupt of package record.
-func (v *view) read(a store.Answer, logger *slog.Logger) error {
-	raw := a.Batches
-	for len(raw) > 0 {
+func (v *view) read(a store.Answer, logger *slog.Logger) (gaps bool, err error) {
+	expected := v.at.Offset
+	for raw := a.Batches; len(raw) > 0; {
 		batch, err := record.Peek(raw)
 		if err != nil {
-			return err
+			return false, err
 		}
 		raw = raw[batch.Size():]
-		if batch.IsControl() {
-			continue
-		}
 		for r, err := range batch.Records(nil) {
 			if err != nil {
-				return err
+				return false, err
 			}
 			if r.Offset < v.at.Offset {
+				continue
+			}
+			expected++
+			if batch.IsControl() {
 				continue
 			}
 			if err := v.apply(r); err != nil { // Confluent's registry goes on, too
@@ -75,7 +89,7 @@ func (v *view) read(a store.Answer, logger *slog.Logger) error {
 	if len(a.Batches) == 0 { // compaction has removed what was there
 		v.at.Offset = a.End.Offset
 	}
-	return nil
+	return v.at.Offset != expected, nil
 }
 
 // apply takes one record.
@@ -89,6 +103,8 @@ func (v *view) apply(r record.Record) error {
 		return v.applyVersion(k, r)
 	case configKey:
 		return applySetting(v.configs, k.Subject, r.Value, new(config))
+	case noopKey:
+		return v.applyHighestIDs(r.Value)
 	}
 	var value mark
 	if r.Value != nil {
@@ -127,6 +143,20 @@ func applySetting[T any](settings map[string]*T, name string, text []byte, value
 	return json.Unmarshal(text, value)
 }
 
+func (v *view) applyHighestIDs(text []byte) error {
+	v.storedMaxIDs = nil
+	if text == nil {
+		return nil
+	}
+	var value highestIDs
+	err := json.Unmarshal(text, &value)
+	v.storedMaxIDs = value.ByContext
+	for context, id := range value.ByContext {
+		v.maxIDs[context] = max(v.maxIDs[context], id)
+	}
+	return err
+}
+
 func (v *view) applyVersion(k key, r record.Record) error {
 	if r.Value == nil {
 		v.remove(k.Subject, k.Version)
@@ -140,8 +170,10 @@ func (v *view) applyVersion(k key, r record.Record) error {
 	one.Version = k.Version
 	one.Time = r.Timestamp
 	context := one.in().context
-	if other := v.byID(context, one.ID); other != nil && other.Text != one.Text {
+	if other := v.anyWithID(context, one.ID); other != nil && other.Text != one.Text {
 		return fail(50001, "the id %d belongs to another schema", one.ID)
+	} else if other != nil {
+		one.Text = other.Text // one copy for all subjects
 	}
 	v.remove(k.Subject, k.Version)
 	at, _ := slices.BinarySearchFunc(v.subjects[k.Subject], k.Version, compareVersion)
@@ -151,8 +183,15 @@ func (v *view) applyVersion(k key, r record.Record) error {
 		v.ids[id] = map[string]int{}
 	}
 	v.ids[id][k.Subject] = k.Version
+	one.sum = new(one.hash())
 	v.hashes[hashIn{context, one.hash()}] = one.ID
 	v.maxIDs[context] = max(v.maxIDs[context], one.ID)
+	for _, to := range one.referred() {
+		if v.referring[to] == nil {
+			v.referring[to] = map[*version]bool{}
+		}
+		v.referring[to][one] = true
+	}
 	return nil
 }
 
@@ -171,6 +210,12 @@ func (v *view) remove(name string, number int) {
 	}
 	if len(v.ids[id]) == 0 {
 		delete(v.ids, id)
+	}
+	for _, to := range all[at].referred() {
+		delete(v.referring[to], all[at])
+		if len(v.referring[to]) == 0 {
+			delete(v.referring, to)
+		}
 	}
 	v.subjects[name] = slices.Delete(all, at, at+1)
 	if len(v.subjects[name]) == 0 {
@@ -231,11 +276,20 @@ func (v *view) version(name string, number int, deleted bool) *version {
 	return all[at]
 }
 
-// byID finds a version with an id, nil if there is none. Several subjects can have it.
+// byID finds a version with an id, nil if there is none. Of several subjects that have it, the first in alphabetical order counts.
 func (v *view) byID(context string, id int) *version {
 	with := v.ids[idIn{context, id}]
-	for _, name := range slices.Sorted(maps.Keys(with)) {
-		return v.version(name, with[name], true)
+	if len(with) == 0 {
+		return nil
+	}
+	name := slices.Min(slices.Collect(maps.Keys(with)))
+	return v.version(name, with[name], true)
+}
+
+// anyWithID is like byID, but returns the version of any subject, in constant time.
+func (v *view) anyWithID(context string, id int) *version {
+	for name, number := range v.ids[idIn{context, id}] {
+		return v.version(name, number, true)
 	}
 	return nil
 }
@@ -251,17 +305,20 @@ func (v *view) everywhere(s subject) []subject {
 	return all
 }
 
-// referrers lists the versions that refer to one, in the order of their subjects.
+// referrers lists the versions that refer to one, in any order.
 func (v *view) referrers(to *version, deleted bool) (all []*version) {
-	for _, name := range slices.Sorted(maps.Keys(v.subjects)) {
-		for _, one := range v.subjects[name] {
-			refers := slices.ContainsFunc(one.References, func(r schema.Reference) bool {
-				return int(r.Version) == to.Version && one.in().within(r.Subject).String() == to.Subject
-			})
-			if refers && (deleted || !one.isDeleted()) {
-				all = append(all, one)
-			}
+	for one := range v.referring[place{to.Subject, to.Version}] {
+		if deleted || !one.isDeleted() {
+			all = append(all, one)
 		}
+	}
+	return all
+}
+
+// referred lists the versions that this one refers to.
+func (v *version) referred() (all []place) {
+	for _, r := range v.References {
+		all = append(all, place{v.in().within(r.Subject).String(), int(r.Version)})
 	}
 	return all
 }

@@ -1,0 +1,38 @@
+package registry
+
+import "maps"
+
+// highestIDs is the value of the record that outlives schemas that were deleted permanently. Without it, a registry that reads the
+// topic after compaction would give their ids to other schemas. Confluent's registry skips records with its key, NOOP.
+type highestIDs struct {
+	ByContext map[string]int `json:"maxIds"`
+}
+
+// withHighestIDs puts that record before changes that delete the schema with the highest id.
+func (v *view) withHighestIDs(changes []change) []change {
+	raised := map[string]int{}
+	for _, one := range changes {
+		if one.key.Type != schemaKey {
+			continue
+		}
+		context := parseSubject(one.key.Subject).context
+		highest := v.maxIDs[context]
+		if stored, ok := one.value.(*version); ok && stored.ID >= highest {
+			delete(raised, context)
+		}
+		old := v.version(one.key.Subject, one.key.Version, true)
+		if one.value != nil || old == nil || old.ID <= v.storedMaxIDs[context] {
+			continue
+		}
+		if old.ID == highest || len(v.ids[idIn{context, highest}]) == 0 {
+			raised[context] = highest
+		}
+	}
+	if len(raised) == 0 {
+		return changes
+	}
+	all := map[string]int{}
+	maps.Copy(all, v.storedMaxIDs)
+	maps.Copy(all, raised)
+	return append([]change{{key{Type: noopKey}, highestIDs{all}}}, changes...)
+}

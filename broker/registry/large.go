@@ -1,0 +1,128 @@
+package registry
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"time"
+)
+
+const (
+	// maxSmall is the size of the largest request body or response that needs no slot, in bytes.
+	maxSmall = 64 << 10
+	// slots is how many requests with a large body or response are in memory concurrently. The others wait.
+	slots = 8
+)
+
+// A slot is one request's claim on the semaphore for large requests. Slow clients can hold all slots, but small requests need none.
+type slot struct {
+	semaphore chan struct{}
+	held      bool
+}
+
+// errNeedsSlot reports that a response is large and no slot is free. Nothing was stored.
+var errNeedsSlot = errors.New("the response needs a slot")
+
+func (s *slot) acquire(ctx context.Context) error {
+	select {
+	case s.semaphore <- struct{}{}:
+		s.held = true
+		return nil
+	case <-ctx.Done():
+		return fail(50002, "The registry is busy with %d other large requests: %v", slots, ctx.Err())
+	}
+}
+
+// try reports whether the request holds a slot now. It does not wait.
+func (s *slot) try() bool {
+	if !s.held {
+		select {
+		case s.semaphore <- struct{}{}:
+			s.held = true
+		default:
+		}
+	}
+	return s.held
+}
+
+func (s *slot) release() {
+	if s.held {
+		<-s.semaphore
+		s.held = false
+	}
+}
+
+// readBody reads a request's body. For more than maxSmall bytes, it first acquires the slot.
+func readBody(ctx context.Context, w http.ResponseWriter, r *http.Request, s *slot) ([]byte, error) {
+	if r.Body == nil || r.Body == http.NoBody {
+		return nil, nil
+	}
+	// Only a writer without a connection does not support deadlines.
+	connection := http.NewResponseController(w)
+	_ = connection.SetReadDeadline(time.Now().Add(patience))
+	body, err := io.ReadAll(io.LimitReader(r.Body, maxSmall+1))
+	if err == nil && len(body) > maxSmall {
+		if err := s.acquire(ctx); err != nil {
+			return nil, err
+		}
+		var rest []byte
+		rest, err = io.ReadAll(io.LimitReader(r.Body, maxBody-maxSmall))
+		body = append(body, rest...)
+	}
+	if err != nil {
+		return nil, fail(http.StatusBadRequest, "the body did not arrive whole: %v", err)
+	}
+	if len(body) > maxBody {
+		return nil, errTooLarge
+	}
+	_ = connection.SetReadDeadline(time.Time{})
+	return body, nil
+}
+
+// A response is an encoded body, or a list of schemas. A list can have a gigabyte, so it is encoded while it is sent.
+type response struct {
+	body []byte // nil: there is no content
+	list []listedVersion
+}
+
+// encodeResponse writes JSON, or the text of a schema as it is.
+func encodeResponse(answer any) (r response, err error) {
+	switch answer := answer.(type) {
+	case nil:
+	case plainText:
+		r.body = []byte(answer)
+	case []listedVersion:
+		r = response{body: []byte("[]"), list: answer}
+	default:
+		r.body, err = compact(answer)
+	}
+	return r, err
+}
+
+func (r *response) isLarge() bool { return len(r.body) > maxSmall || len(r.list) > 0 }
+
+// send writes the body. It stops if the client has gone, or does not read for too long.
+func (r *response) send(ctx context.Context, w http.ResponseWriter) error {
+	connection := http.NewResponseController(w)
+	write := func(part []byte) error {
+		_ = connection.SetWriteDeadline(time.Now().Add(patience)) // see readBody; the server clears it after the request
+		_, err := w.Write(part)
+		return err
+	}
+	if len(r.list) == 0 {
+		return write(r.body)
+	}
+	separator := "["
+	for _, one := range r.list {
+		text, err := compact(one)
+		if err == nil {
+			err = errors.Join(write([]byte(separator)), write(text), ctx.Err())
+		}
+		if err != nil {
+			return err
+		}
+		separator = ","
+	}
+	return write([]byte("]"))
+}

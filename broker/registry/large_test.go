@@ -1,0 +1,264 @@
+package registry
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/oncelog/oncelog/protocol/record"
+)
+
+// repeated joins copies of a text, in which N stands for the number of the copy, until they have about the given size in bytes.
+func repeated(text string, size int) string {
+	if !strings.Contains(text, "N") {
+		return strings.Repeat(text, size/len(text))
+	}
+	var all strings.Builder
+	for i := 0; all.Len() < size-2*len(text); i++ {
+		all.WriteString(strings.ReplaceAll(text, "N", fmt.Sprint(i)))
+	}
+	return all.String()
+}
+
+// largeBodies are close to the limits, and take much memory for their size.
+func largeBodies(t *testing.T) map[string]string {
+	const most = maxBody - 1000
+	return map[string]string{
+		"references": `{"schema":"\"int\"","references":[` + repeated(`{},`, most) + `{}]}`,
+		"metadata":   `{"schema":"\"int\"","metadata":{"tags":{` + repeated(`"N":[""],`, most) + `"":[]}}}`,
+		"settings":   `{"defaultMetadata":{"sensitive":[` + repeated(`"",`, most/2) + `""]},` + repeated(`"N":0,`, most/2) + `"":0}`,
+		"values":     bodyOf(t, `json {"allOf":[`+repeated(`{},`, most)+`{}]}`),
+		"objects":    bodyOf(t, `json {"allOf":[`+strings.Repeat(`{"minProperties":1,"minItems":1,"minLength":1},`, 24_000)+`{}]}`),
+		"patterns":   bodyOf(t, `json {"patternProperties":{`+repeated(`"N`+strings.Repeat(`\\pL{999}`, 2000)+`":{},`, most/2)+`"":{}}}`),
+	}
+}
+
+// A discarder is a ResponseWriter that counts the bytes of the body. With a channel, it is a client that reads nothing until then.
+type discarder struct {
+	httptest.ResponseRecorder
+	size  int
+	until chan struct{}
+}
+
+func (d *discarder) Write(part []byte) (int, error) {
+	if d.until != nil {
+		<-d.until
+	}
+	d.size += len(part)
+	return len(part), nil
+}
+
+// addressOf fills in the names in the path of a route.
+func addressOf(to route) string {
+	return "/" + strings.NewReplacer("{subject}", "a", "{version}", "1", "{id}", "1", "{", "", "}", "").Replace(to.path)
+}
+
+// Each route gets concurrent requests with the largest body, and each that reads a body gets those that are expensive to decode.
+func TestMemoryOfAllRoutes(t *testing.T) {
+	const limit = 300 << 20
+	bodies, concurrent := largeBodies(t), slots+2
+	if testing.Short() {
+		bodies, concurrent = map[string]string{"references": bodies["references"]}, 2
+	}
+	padded := `{"schema":"` + strings.Repeat("a", maxBody-13) + `"}`
+	var memory runtime.MemStats
+	for _, to := range routes {
+		w := newWorld(t)
+		w.run(`POST /subjects/a/versions json {"properties":{"a":{}},"additionalProperties":false}`)
+		send := func(body string) {
+			response := new(discarder)
+			w.registry.ServeHTTP(response, httptest.NewRequest(to.method, addressOf(to), strings.NewReader(body)))
+			if response.Code >= http.StatusInternalServerError {
+				t.Errorf("%s %s: status %d", to.method, to.path, response.Code)
+			}
+		}
+		var requests sync.WaitGroup
+		for range concurrent {
+			requests.Go(func() { send(padded) })
+		}
+		for _, body := range bodies {
+			requests.Go(func() { send(body) })
+		}
+		requests.Wait()
+		runtime.ReadMemStats(&memory)
+		if memory.Sys > limit { // it never shrinks
+			t.Fatalf("after %s %s, the process has taken %d MB", to.method, to.path, memory.Sys>>20)
+		}
+	}
+	t.Logf("the process has taken %d MB", memory.Sys>>20)
+}
+
+// A heapWatcher is a ResponseWriter that records the most live memory while a body is written.
+type heapWatcher struct {
+	discarder
+	writes int
+	most   uint64
+}
+
+func (h *heapWatcher) Write(part []byte) (int, error) {
+	if h.writes%100 == 0 {
+		runtime.GC()
+		var memory runtime.MemStats
+		runtime.ReadMemStats(&memory)
+		h.most = max(h.most, memory.HeapAlloc)
+	}
+	h.writes++
+	return h.discarder.Write(part)
+}
+
+func TestTheListOfSchemasIsStreamed(t *testing.T) {
+	w := newWorld(t)
+	w.run(`POST /subjects/a/versions json {"title":"` + strings.Repeat("a", maxStored-1000) + `"}`)
+	for i := range 100 {
+		w.registry.view.subjects[fmt.Sprint(i)] = w.registry.view.subjects["a"]
+	}
+	response := new(heapWatcher)
+	w.registry.ServeHTTP(response, httptest.NewRequest(http.MethodGet, "/schemas", nil))
+	if response.size < 100e6 || response.most > 50e6 {
+		t.Errorf("a response of %d bytes took %d bytes of memory", response.size, response.most)
+	}
+}
+
+// Clients that send or read slowly hold only the slots. Further large requests wait for them, and small ones do not.
+func TestSlowClientsHoldOnlyTheSlots(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.run(`POST /subjects/a/versions json {"title":"` + strings.Repeat("a", maxSmall) + `"}`)
+		resume := make(chan struct{})
+		for range slots {
+			go w.registry.ServeHTTP(&discarder{until: resume}, httptest.NewRequest(http.MethodGet, "/schemas/ids/1", nil))
+		}
+		synctest.Wait()
+		if got := w.run("GET /subjects"); got != `200 ["a"]` {
+			t.Errorf("a small request gets %s", got)
+		}
+		if got := w.run("GET /schemas/ids/1"); !strings.Contains(got, "busy with 8 other large requests") {
+			t.Errorf("a large response: %.200s", got)
+		}
+		body := strings.NewReader(strings.Repeat(" ", 10*maxSmall) + `{}`)
+		response := httptest.NewRecorder()
+		var waiting sync.WaitGroup
+		waiting.Go(func() {
+			w.registry.ServeHTTP(response, httptest.NewRequest(http.MethodPut, "/config", io.NopCloser(body)))
+		})
+		synctest.Wait()
+		if body.Len() < 8*maxSmall {
+			t.Errorf("without a slot, the registry has read all but %d bytes", body.Len())
+		}
+		close(resume)
+		waiting.Wait()
+		if response.Code != http.StatusOK {
+			t.Errorf("with a free slot: %d %s", response.Code, response.Body)
+		}
+	})
+}
+
+// An endingContext is canceled after it was asked a number of times whether it is.
+type endingContext struct {
+	context.Context
+	left int
+}
+
+func (c *endingContext) Err() error {
+	c.left--
+	if c.left < 0 {
+		return context.Canceled
+	}
+	return nil
+}
+
+// A request that searches all versions of a subject stops when its client has gone, and leaves no wrong result behind.
+func TestWorkEndsWithItsClient(t *testing.T) {
+	const versions = 50
+	w := newWorld(t)
+	w.run(`PUT /config {"compatibility":"FULL_TRANSITIVE"}`)
+	for i := range versions {
+		w.run(fmt.Sprintf(`POST /subjects/a/versions avro {"type":"int","a":%d,"b":0}`, i))
+	}
+	oldest := bodyOf(t, `avro {"type":"int","b":0,"a":0}`)
+	for _, path := range []string{"/subjects/a", "/subjects/a/versions", "/compatibility/subjects/a/versions"} {
+		w.restart()
+		w.run("GET /subjects")
+		to, asked, err := find(http.MethodPost, httptest.NewRequest(http.MethodPost, path, nil).URL)
+		if err != nil {
+			t.Fatal(err)
+		}
+		asked.body = []byte(oldest)
+		ctx := &endingContext{Context: t.Context(), left: 10}
+		_, records, err := w.registry.view.decide(ctx, to, asked)
+		if err == nil || len(records) > 0 || ctx.left < -10 {
+			t.Errorf("%s: error %v and %d records, %d steps after the client had gone", path, err, len(records), -ctx.left)
+		}
+		for i := range versions {
+			got := w.run(fmt.Sprintf(`POST /subjects/a avro {"type":"int","b":0,"a":%d}`, i))
+			if !strings.Contains(got, fmt.Sprintf(`"version":%d,`, i+1)) {
+				t.Fatalf("after %s, the lookup of version %d gets %s", path, i+1, got)
+			}
+		}
+	}
+}
+
+// loadSubjects applies the records of subjects that all have one schema.
+func loadSubjects(t testing.TB, count int) {
+	v := newView([16]byte{})
+	for i := range count {
+		one, err := putVersion(&version{Subject: fmt.Sprint(i), Version: 1, ID: 1, Text: `"string"`}).encode()
+		if err == nil {
+			err = v.apply(record.Record{Key: one.Key, Value: one.Value})
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if found := v.byID(defaultContext, 1); found.Subject != "0" || len(v.subjects) != count {
+		t.Fatalf("%d subjects; the id belongs to %+v", len(v.subjects), found)
+	}
+}
+
+// Allocated bytes stand for time here, because they do not depend on the load of the machine.
+func TestLoadingGrowsInProportion(t *testing.T) {
+	allocated := func(count int) uint64 {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		start := time.Now()
+		loadSubjects(t, count)
+		t.Logf("%d subjects took %v", count, time.Since(start))
+		runtime.ReadMemStats(&after)
+		return after.TotalAlloc - before.TotalAlloc
+	}
+	if few, many := allocated(2000), allocated(8000); many > 6*few {
+		t.Errorf("2,000 subjects allocate %d bytes, and 8,000 allocate %d", few, many)
+	}
+}
+
+// The registry refuses these JSON Schemas as new ones, and serves them if an earlier release stored them.
+func TestStoredMistakesStayReadable(t *testing.T) {
+	for _, text := range []string{`{"pattern":"("}`, `{"minLength":"1"}`} {
+		w := newWorld(t)
+		if got := w.run("POST /subjects/a/versions json " + text); !strings.HasPrefix(got, "422") {
+			t.Errorf("%s as a new schema: %s", text, got)
+		}
+		quoted, err := json.Marshal(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.run(`store {"keytype":"SCHEMA","subject":"a","version":1,"magic":1} {"id":1,"schemaType":"JSON","schema":` + string(quoted) + `}`)
+		for _, command := range []string{
+			"GET /schemas/ids/1?format=any", "POST /subjects/a json " + text, "POST /subjects/a/versions json " + text,
+			"POST /subjects/a/versions json {}",
+		} {
+			if got := w.run(command); !strings.HasPrefix(got, "200") {
+				t.Errorf("%s: %s", command, got)
+			}
+		}
+	}
+}
