@@ -143,7 +143,10 @@ func (b *Broker) loadLogins(e *endpoint, s *settings) error {
 	if err != nil {
 		return fmt.Errorf("listener %s: %w", e.name, err)
 	}
-	e.sasl.Store(logins)
+	before := e.sasl.Swap(logins)
+	if logins.AcceptsAnyIssuer() && (before == nil || !before.AcceptsAnyIssuer()) {
+		b.logger.Warn("a listener accepts tokens of any issuer that uses its keys; set sasl.oauthbearer.expected.issuer", "listener", e.name)
+	}
 	return nil
 }
 

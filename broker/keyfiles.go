@@ -50,7 +50,7 @@ func (b *Broker) fetchKeys(ctx context.Context, from *url.URL, secure *tls.Confi
 		return nil, err
 	}
 	transport := &http.Transport{DialContext: b.cfg.Dial, TLSClientConfig: secure, DisableKeepAlives: true}
-	answer, err := transport.RoundTrip(request)
+	answer, err := (&http.Client{Transport: transport, CheckRedirect: checkKeyRedirect}).Do(request)
 	if err != nil {
 		return nil, err
 	}
@@ -59,4 +59,16 @@ func (b *Broker) fetchKeys(ctx context.Context, from *url.URL, secure *tls.Confi
 		return nil, fmt.Errorf("the server answers %s", answer.Status)
 	}
 	return io.ReadAll(io.LimitReader(answer.Body, maxFile))
+}
+
+// checkKeyRedirect allows a few redirects, but none from https to http, where anybody on the way could replace the keys.
+func checkKeyRedirect(next *http.Request, earlier []*http.Request) error {
+	const most = 10
+	if len(earlier) > most {
+		return fmt.Errorf("the server redirects more than %d times", most)
+	}
+	if earlier[len(earlier)-1].URL.Scheme == "https" && next.URL.Scheme != "https" {
+		return errors.New("the server redirects from https to an address without TLS")
+	}
+	return nil
 }

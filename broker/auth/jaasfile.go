@@ -39,7 +39,7 @@ func ReadJAASFile(text, listener string) (map[string]string, error) {
 	for mechanism, class := range loginModules {
 		m := jaasModule{class, optionsOf(modules, class)}
 		for option, value := range m.options {
-			if strings.Contains(value, "${") { // Java replaces it by a system property
+			if _, rest, _ := strings.Cut(value, "${"); strings.Contains(rest, "}") { // Java replaces it by a system property
 				return nil, fmt.Errorf("option %s contains ${...}, which is not supported in this file; use config.providers and sasl.jaas.config", option)
 			}
 		}

@@ -15,6 +15,7 @@ KafkaServer {
    org.apache.kafka.common.security.scram.ScramLoginModule required;
 };
 outside.KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required user_eve="e"; };
+brace.KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required user_eve="}a${b"; };
 Client { org.apache.zookeeper.server.auth.DigestLoginModule required username="${user.name}"; };
 twice.KafkaServer {
    org.apache.kafka.common.security.plain.PlainLoginModule required user_eve=a*b;
@@ -24,6 +25,7 @@ twice.KafkaServer {
 	for listener, want := range map[string]map[string]string{
 		"INSIDE":  {Plain: plain + ` "password"="a\"b;}" "user_admin"="a\"b;}" "username"="admin";`, ScramSHA256: scram, ScramSHA512: scram},
 		"OUTSIDE": {Plain: plain + ` "user_eve"="e";`},
+		"BRACE":   {Plain: plain + ` "user_eve"="}a${b";`},
 		"TWICE":   {Plain: plain + ` "user_bob"="b" "user_eve"="a*b";`},
 	} {
 		got, err := ReadJAASFile(file, listener)

@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -166,19 +167,64 @@ func (k *keySet) load(ctx context.Context) (keys *jose.JSONWebKeySet, ignored, e
 	}
 	keys = new(jose.JSONWebKeySet)
 	for i, text := range document.Keys {
-		var key jose.JSONWebKey
-		err := key.UnmarshalJSON(text)
-		if public := key.Public(); err == nil && !public.Valid() {
-			err = errors.New("it is a secret, not a public key")
-		} else if err == nil && key.Use != "enc" {
-			keys.Keys = append(keys.Keys, public)
-		}
+		key, err := verificationKey(text)
 		if err != nil {
 			ignored = fmt.Errorf("its key %d was ignored: %w", i+1, err)
+		} else if key != nil {
+			keys.Keys = append(keys.Keys, *key)
 		}
 	}
 	if len(keys.Keys) == 0 {
 		return nil, nil, errors.Join(fmt.Errorf("%s has no keys that sign", k.from.Redacted()), ignored)
 	}
 	return keys, ignored, nil
+}
+
+// minRSABits is the size of the smallest RSA key that may sign tokens (RFC 7518, 3.3).
+const minRSABits = 2048
+
+// verificationKey returns the public part of a key, or nil if the key is not meant to verify signatures (RFC 7517, 4.2 and 4.3).
+func verificationKey(text json.RawMessage) (*jose.JSONWebKey, error) {
+	var purpose struct {
+		Use        string   `json:"use"`
+		Operations []string `json:"key_ops"`
+	}
+	if err := json.Unmarshal(text, &purpose); err != nil {
+		return nil, err
+	}
+	if purpose.Use != "" && purpose.Use != "sig" || purpose.Operations != nil && !slices.Contains(purpose.Operations, "verify") {
+		return nil, nil
+	}
+	text, err := regularKey(text)
+	if err != nil {
+		return nil, err
+	}
+	var key jose.JSONWebKey
+	if err := key.UnmarshalJSON(text); err != nil {
+		return nil, err
+	}
+	public := key.Public()
+	if !public.Valid() {
+		return nil, errors.New("it is a secret, not a public key")
+	}
+	if key, ok := public.Key.(*rsa.PublicKey); ok && key.N.BitLen() < minRSABits {
+		return nil, fmt.Errorf("it is an RSA key of %d bits; at least %d are required", key.N.BitLen(), minRSABits)
+	}
+	return &public, nil
+}
+
+// regularKey rewrites what some issuers publish and Kafka accepts: numbers in standard or padded base64, and malformed thumbprints.
+func regularKey(text json.RawMessage) (json.RawMessage, error) {
+	var members map[string]any
+	if err := json.Unmarshal(text, &members); err != nil {
+		return nil, err
+	}
+	delete(members, "x5t")
+	delete(members, "x5t#S256")
+	for _, name := range []string{"n", "e", "x", "y", "d", "p", "q", "dp", "dq", "qi"} {
+		if number, ok := members[name].(string); ok {
+			members[name] = strings.NewReplacer("=", "", "+", "-", "/", "_").Replace(number)
+		}
+	}
+	return json.Marshal(members)
 }

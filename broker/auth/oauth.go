@@ -51,6 +51,12 @@ func tokenCheck(s Settings, read ReadFile, fetch Fetch) (func(context.Context, s
 	return newSigned(s, keys, func(ctx context.Context, from *url.URL) ([]byte, error) { return fetch(ctx, from, secure) })
 }
 
+// acceptsAnyIssuer reports whether signed tokens are checked, but not who issued them.
+func acceptsAnyIssuer(s Settings) bool {
+	signed := shortClass(s.forMechanism(OAuthBearer, handlerClass)) != unsignedTokens
+	return signed && s.forMechanism(OAuthBearer, "sasl.oauthbearer.expected.issuer") == ""
+}
+
 // keyServerTLS is how the keys that sign tokens are fetched: with the settings for TLS among the options
 // of the login module. Source: JaasOptionsUtils.
 func keyServerTLS(s Settings, read ReadFile) (*tls.Config, error) {
@@ -146,6 +152,9 @@ func newSigned(s Settings, location string, fetch fetchKeys) (func(context.Conte
 		if err := checkScopes(all[scope]); err != nil {
 			return nil, fmt.Errorf("claim %s: %w", scope, err)
 		}
+		if name, ok := all[subject].(string); ok { // as Java's String.trim; Kafka does not trim the names in unsigned tokens
+			all[subject] = strings.TrimFunc(name, func(r rune) bool { return r <= ' ' })
+		}
 		return identity(all, subject)
 	}, nil
 }
@@ -189,10 +198,11 @@ func identity(claims map[string]any, subject string) (*Identity, error) {
 		return nil, fmt.Errorf("the token has no claim %q with a name", subject)
 	}
 	expires, ok := claims["exp"].(float64)
-	if !ok || expires <= 0 || expires > math.MaxInt32*100 {
+	if !ok || expires <= 0 {
 		return nil, errors.New("the token does not say when it expires (exp)")
 	}
-	return &Identity{Name: name, Expires: time.UnixMilli(int64(expires * 1000))}, nil
+	const never = 1e15 // in seconds; as milliseconds, it still fits into 64 bits
+	return &Identity{Name: name, Expires: time.UnixMilli(int64(min(expires, never) * 1000))}, nil
 }
 
 // parseMilliseconds reads a time of 0 or more; nothing is 0.

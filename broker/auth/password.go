@@ -50,7 +50,7 @@ func (s *SASL) CheckToken(ctx context.Context, token string) (*Identity, error) 
 	}
 	_, who, err := exchange.Step(ctx, []byte("n,,\x01auth=Bearer "+token+"\x01\x01"))
 	if err == nil && who == nil {
-		err = errors.New("the token is not valid")
+		_, _, err = exchange.Step(ctx, []byte{1}) // a client acknowledges the refusal, and only then is the cause returned
 	}
 	return who, err
 }

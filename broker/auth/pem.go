@@ -101,7 +101,16 @@ func blocks(content []byte) (all []*pem.Block, err error) {
 			}
 			block.Type, block.Bytes = "CERTIFICATE", certificate.FullBytes
 		}
+		if block.Type == "CERTIFICATE" {
+			if _, err := asn1.Unmarshal(block.Bytes, new(asn1.RawValue)); err != nil {
+				return nil, fmt.Errorf("a PEM certificate is damaged: %w", err)
+			}
+		}
 		all = append(all, block)
+	}
+	// pem.Decode skips what it cannot read.
+	if marked := max(bytes.Count(text, []byte("-----BEGIN ")), bytes.Count(text, []byte("-----END "))); marked > len(all) {
+		return nil, fmt.Errorf("%d of %d PEM blocks are damaged: a character or a line is missing or wrong", marked-len(all), marked)
 	}
 	return all, nil
 }

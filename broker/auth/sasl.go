@@ -47,6 +47,7 @@ type SASL struct {
 	begin      map[string]func() Exchange
 	lifetimes  map[string]time.Duration
 	users      Users
+	anyIssuer  bool
 }
 
 // Users finds the SCRAM credentials of users. Of one who does not exist, it may give made-up ones.
@@ -77,6 +78,7 @@ func NewSASL(s Settings, enabled []string, users Users, read ReadFile, fetch Fet
 			offered.Mechanisms = append(offered.Mechanisms, name)
 		}
 		offered.begin[name] = begin
+		offered.anyIssuer = offered.anyIssuer || name == OAuthBearer && acceptsAnyIssuer(s)
 		lifetime, err := parseMilliseconds(s.forMechanism(name, "connections.max.reauth.ms"))
 		if err != nil {
 			all = append(all, fmt.Errorf("connections.max.reauth.ms: %w", err))
@@ -104,6 +106,9 @@ func newMechanism(s Settings, name string, users Users, read ReadFile, fetch Fet
 	}
 	return newOAuthBearer(s, read, fetch)
 }
+
+// AcceptsAnyIssuer reports whether the listener accepts signed tokens without checking their issuer.
+func (s *SASL) AcceptsAnyIssuer() bool { return s.anyIssuer }
 
 // Begin begins a login; false if the mechanism is not offered.
 func (s *SASL) Begin(mechanism string) (Exchange, bool) {
