@@ -1,15 +1,22 @@
 package logread
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/protocol/record"
 )
 
 // Records calls each for the committed records of a partition, from an offset on and up to the
 // first open transaction, where read_committed consumers stop, too. An error of each ends the
-// reading.
+// reading. It decompresses one batch at a time; a record that the caller keeps holds the memory of its batch or response.
 func Records(
 	ctx context.Context, client *kgo.Client, topic kadm.TopicDetail, partition int32, from int64, each func(*kgo.Record) error,
 ) (Ends, error) {
@@ -17,33 +24,107 @@ func Records(
 	if err != nil {
 		return Ends{}, err
 	}
-	options := kgo.ProcessFetchPartitionOpts{
-		Offset: from, IsolationLevel: kgo.ReadCommitted(), Topic: topic.Topic, Partition: partition,
-	}
+	r := reader{topic: topic.Topic, partition: partition, next: from, each: each}
 	empty := false
 	for {
-		answer, err := fetch(ctx, client, topic.ID, p, options.Offset, readCommitted)
+		asked := r.next
+		answer, err := fetch(ctx, client, topic.ID, p, asked, readCommitted)
 		if err != nil {
 			return Ends{}, err
 		}
-		found, next := kgo.ProcessFetchPartition(options, answer, kgo.DefaultDecompressor(), nil)
-		if found.Err != nil {
-			return Ends{}, found.Err
+		err = r.readResponse(ctx, answer)
+		ends := Ends{answer.LogStartOffset, answer.LastStableOffset, answer.HighWatermark, r.next}
+		if err != nil || r.next >= ends.LastStable {
+			return ends, err
 		}
-		ends := Ends{answer.LogStartOffset, answer.LastStableOffset, answer.HighWatermark, next}
-		for _, r := range found.Records {
-			if err := each(r); err != nil {
-				ends.Read = r.Offset
-				return ends, err
-			}
-		}
-		if next >= ends.LastStable {
-			return ends, nil
-		}
-		if next == options.Offset && empty { // compaction has left nothing up to the end
+		if r.next == asked && empty { // compaction has left nothing up to the end
 			ends.Read = ends.LastStable
 			return ends, nil
 		}
-		empty, options.Offset = next == options.Offset, next
+		empty = r.next == asked
 	}
+}
+
+// A reader passes the committed records of one partition to each.
+type reader struct {
+	topic     string
+	partition int32
+	next      int64 // the records before it were passed
+	each      func(*kgo.Record) error
+}
+
+// readResponse does not use kgo.ProcessFetchPartition for current batches, because that decompresses the whole response at once.
+func (r *reader) readResponse(ctx context.Context, response *kmsg.FetchResponseTopicPartition) error {
+	aborted := response.AbortedTransactions
+	slices.SortFunc(aborted, func(a, b kmsg.FetchResponseTopicPartitionAbortedTransaction) int {
+		return cmp.Compare(a.FirstOffset, b.FirstOffset)
+	})
+	hidden := map[int64]bool{} // producers whose current transaction was aborted
+	for len(response.RecordBatches) > 0 && ctx.Err() == nil {
+		b, err := record.Peek(response.RecordBatches)
+		if err != nil {
+			return r.readRest(response)
+		}
+		if b.CRC() != b.Checksum() {
+			return fmt.Errorf("%s-%d: the batch at offset %d has a wrong checksum", r.topic, r.partition, b.BaseOffset())
+		}
+		for ; len(aborted) > 0 && aborted[0].FirstOffset <= b.LastOffset(); aborted = aborted[1:] {
+			hidden[aborted[0].ProducerID] = true
+		}
+		if b.IsControl() {
+			delete(hidden, b.ProducerID())
+		} else if !b.IsTransactional() || !hidden[b.ProducerID()] {
+			if err := r.readBatch(b); err != nil {
+				return err
+			}
+		}
+		r.next = max(r.next, b.NextOffset())
+		response.RecordBatches = response.RecordBatches[b.Size():]
+	}
+	return ctx.Err()
+}
+
+// readRest reads what is no whole batch: the cut end of a response, or messages in the formats before Kafka 0.11.
+func (r *reader) readRest(response *kmsg.FetchResponseTopicPartition) error {
+	options := kgo.ProcessFetchPartitionOpts{Offset: r.next, IsolationLevel: kgo.ReadCommitted(), Topic: r.topic, Partition: r.partition}
+	found, next := kgo.ProcessFetchPartition(options, response, kgo.DefaultDecompressor(), nil)
+	if found.Err != nil {
+		return found.Err
+	}
+	for _, one := range found.Records {
+		r.next = one.Offset
+		if err := r.each(one); err != nil {
+			return err
+		}
+	}
+	r.next = next
+	return nil
+}
+
+func (r *reader) readBatch(b record.Batch) error {
+	attrs := kgo.RecordAttrsOpts{Codec: kgo.CompressionCodecType(b.Codec()), Transactional: b.IsTransactional()}
+	if b.LogAppendTime() {
+		attrs.TimestampType = 1
+	}
+	for one, err := range b.Records(nil) {
+		if err != nil {
+			return fmt.Errorf("%s-%d: the batch at offset %d: %w", r.topic, r.partition, b.BaseOffset(), err)
+		}
+		if one.Offset < r.next {
+			continue
+		}
+		converted := &kgo.Record{
+			Topic: r.topic, Partition: r.partition, Offset: one.Offset, Timestamp: time.UnixMilli(one.Timestamp),
+			Key: one.Key, Value: one.Value, Attrs: kgo.NewRecordAttrs(attrs),
+			ProducerID: b.ProducerID(), ProducerEpoch: b.ProducerEpoch(), LeaderEpoch: b.LeaderEpoch(),
+		}
+		for _, h := range one.Headers {
+			converted.Headers = append(converted.Headers, kgo.RecordHeader(h))
+		}
+		r.next = one.Offset
+		if err := r.each(converted); err != nil {
+			return err
+		}
+	}
+	return nil
 }
