@@ -25,6 +25,7 @@ type fetchItem struct {
 	topic     *topic // nil: unknown here
 	partition *replication.Partition
 	missing   error // the client may not read the topic
+	held      bool  // the client receives nothing yet; see track
 	err       error
 
 	leader               currentLeader // where err may tell of it
@@ -168,14 +169,14 @@ func (r *fetchReply) refuseAll(err error) {
 func (r *fetchReply) wait(ctx context.Context, maxWait time.Duration) {
 	var timer *time.Timer
 	began := time.Now()
-	for {
+	for first := true; ; first = false {
 		set := r.b.topics.load()
 		r.moved = r.moved[:0]
 		waits := maxWait > 0
 		for i, part := range r.plan.parts {
 			item := &r.items[i]
 			was := item.partition != nil
-			*item = fetchItem{part: part, missing: item.missing}
+			*item = fetchItem{part: part, missing: item.missing, held: item.held}
 			if item.err = item.missing; item.err != nil {
 				continue
 			}
@@ -194,6 +195,9 @@ func (r *fetchReply) wait(ctx context.Context, maxWait time.Duration) {
 			if item.err != nil || item.diverging {
 				waits = false
 			}
+		}
+		if first && r.track(ctx, maxWait) {
+			continue
 		}
 		if !waits || len(r.moved) == 0 || r.hasMinBytes(ctx) {
 			return
@@ -270,7 +274,7 @@ func (r *fetchReply) checkItem(item *fetchItem) {
 	if r.committed {
 		item.limit = item.lastStable
 	}
-	if !l.Ready && !l.Stranded {
+	if item.held || !l.Ready && !l.Stranded {
 		item.limit = -1 // nothing yet
 		return
 	}

@@ -20,6 +20,7 @@ func (b *Broker) joinGroup(ctx context.Context, req *kmsg.JoinGroupRequest, resp
 	if err := b.permissionsOf(ctx).require(acl.Read, acl.Group, req.Group); err != nil {
 		return err
 	}
+	b.noteMemberChange(ctx)
 	return b.groups.JoinGroup(ctx, memberClient(ctx), req, resp)
 }
 

@@ -15,5 +15,6 @@ func (b *Broker) leaveGroup(ctx context.Context, req *kmsg.LeaveGroupRequest, re
 	if err := b.permissionsOf(ctx).require(acl.Read, acl.Group, req.Group); err != nil {
 		return err
 	}
+	b.noteMemberChange(ctx)
 	return b.groups.LeaveGroup(ctx, req, resp)
 }

@@ -17,5 +17,7 @@ func (b *Broker) syncGroup(ctx context.Context, req *kmsg.SyncGroupRequest, resp
 	if err := b.permissionsOf(ctx).require(acl.Read, acl.Group, req.Group); err != nil {
 		return err
 	}
+	b.noteMemberChange(ctx)
+	defer b.noteMemberChange(ctx)
 	return b.groups.SyncGroup(ctx, req, resp)
 }

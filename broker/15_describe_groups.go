@@ -27,6 +27,7 @@ func (b *Broker) describeGroups(ctx context.Context, req *kmsg.DescribeGroupsReq
 			g.AuthorizedOperations = p.operations(acl.Group, g.Group)
 		}
 	}
+	b.reportFetchers(ctx, req, resp)
 	resp.Groups = append(resp.Groups, refused...)
 	return err
 }

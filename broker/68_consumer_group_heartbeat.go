@@ -29,5 +29,12 @@ func (b *Broker) consumerGroupHeartbeat(ctx context.Context, req *kmsg.ConsumerG
 			return err
 		}
 	}
-	return b.groups.ConsumerGroupHeartbeat(ctx, memberClient(ctx), req, resp)
+	if req.MemberEpoch <= 0 || req.Topics != nil {
+		b.noteMemberChange(ctx)
+	}
+	err := b.groups.ConsumerGroupHeartbeat(ctx, memberClient(ctx), req, resp)
+	if resp.Assignment != nil {
+		b.noteMemberChange(ctx)
+	}
+	return err
 }

@@ -108,6 +108,7 @@ func (b *Broker) shareFetch(ctx context.Context, req *kmsg.ShareFetchRequest) (p
 		b.shares.CloseSession(group, member)
 	} else if !req.IsRenewAck { // renewed locks must not end while the client waits for records
 		r.list(session, permissions)
+		r.track(group, member)
 	}
 	err = r.wait(waiting, group, maxWait)
 	awaitStored(ctx, acks)

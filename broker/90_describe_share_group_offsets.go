@@ -7,6 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/group/consumer"
+	"github.com/oncelog/oncelog/broker/internal/fetching"
+	"github.com/oncelog/oncelog/broker/share/delivery"
+	sharestore "github.com/oncelog/oncelog/broker/share/store"
 	"github.com/oncelog/oncelog/internal/budget"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
@@ -78,7 +81,7 @@ func (b *Broker) describeShareOffsets(
 		}
 		if known := set.names[t.Topic]; known != nil && refused == nil {
 			topic.TopicID = known.ID
-			b.findShareOffsets(ctx, asked.GroupID, known, topic.Partitions)
+			b.findShareOffsets(ctx, asked.GroupID, known, topic.Partitions, fetching.IsAsked(&asked.UnknownTags))
 		}
 	}
 	return nil
@@ -103,8 +106,8 @@ func (b *Broker) describableTopics(
 }
 
 // findShareOffsets fills in the start offset and the lag of partitions. If the share coordinator does not answer, the start offset
-// stays -1, as in Kafka.
-func (b *Broker) findShareOffsets(ctx context.Context, group string, t *topic, partitions []shareOffsetsOfPartition) {
+// stays -1, as in Kafka. withDone adds the offsets behind the start that are done, for package await.
+func (b *Broker) findShareOffsets(ctx context.Context, group string, t *topic, partitions []shareOffsetsOfPartition, withDone bool) {
 	indexes := make([]int, len(partitions))
 	for i := range partitions {
 		indexes[i] = i
@@ -115,7 +118,8 @@ func (b *Broker) findShareOffsets(ctx context.Context, group string, t *topic, p
 			return err
 		}
 		one := &partitions[i]
-		s, err := store.Summary(ctx, shareKey(group, consumer.Partition{Topic: t.ID, Index: one.Partition}))
+		key := shareKey(group, consumer.Partition{Topic: t.ID, Index: one.Partition})
+		s, err := store.ask(ctx, sharestore.Request{Kind: sharestore.Summary, Key: key, WithBatches: withDone})
 		if err != nil {
 			b.logger.Debug("a share coordinator did not tell where a group is",
 				"group", group, "topic", t.Name, "partition", one.Partition, "error", err)
@@ -124,6 +128,9 @@ func (b *Broker) findShareOffsets(ctx context.Context, group string, t *topic, p
 		one.StartOffset, one.LeaderEpoch = s.Start, s.LeaderEpoch
 		if s.Start < 0 || s.Complete < 0 {
 			return nil
+		}
+		if withDone {
+			fetching.Respond(&one.UnknownTags, doneRanges(s.Batches))
 		}
 		end, err := b.endOffset(ctx, t, one.Partition)
 		one.Lag = end - s.Start - int64(s.Complete)
@@ -135,6 +142,15 @@ func (b *Broker) findShareOffsets(ctx context.Context, group string, t *topic, p
 			partitions[i].ErrorCode, partitions[i].ErrorMessage = protocol.Code(err), protocol.Message(err)
 		}
 	}
+}
+
+func doneRanges(batches []delivery.Batch) (done []fetching.Range) {
+	for _, b := range batches {
+		if b.State == delivery.Acknowledged || b.State == delivery.Archived {
+			done = append(done, fetching.Range{First: b.First, Last: b.Last})
+		}
+	}
+	return done
 }
 
 // endOffset asks the leader of a partition for the high watermark.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/auth"
 	"github.com/oncelog/oncelog/broker/group"
+	"github.com/oncelog/oncelog/broker/internal/fetching"
 	registrystore "github.com/oncelog/oncelog/broker/registry/store"
 	"github.com/oncelog/oncelog/broker/share"
 	sharestore "github.com/oncelog/oncelog/broker/share/store"
@@ -70,6 +71,7 @@ type Broker struct {
 	turns         turns
 	buffers       *bufferPool
 	sessions      *sessionCache
+	fetchers      fetching.Tracker
 	authorizer    *authorizer // nil: everybody may do everything
 	quotas        *quotas
 	decompressing *record.Budget
@@ -226,7 +228,7 @@ func (b *Broker) listen(ctx context.Context, s *settings) error {
 	if b.cfg.ClientsWait {
 		b.turns.follow(turnRequest{Client: rand.Text()}, nil)
 	}
-	b.server.ended = b.shares.EndConnection
+	b.server.ended, b.server.silent = b.shares.EndConnection, b.fetchers.Forget
 	var opened []net.Listener
 	closeAll := func() {
 		for _, l := range opened {

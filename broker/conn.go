@@ -230,6 +230,7 @@ func (c *conn) watchPeer() {
 // its side only, and wait for the answer. A peer that left altogether looks the
 // same, so connections.max.idle.ms bounds the wait, or readGrace if the last request only reads.
 func (c *conn) endOfRequests() {
+	c.server.silent(c.info.ID)
 	wait := c.server.settings().connectionsMaxIdle
 	if c.reader.Buffered() == 0 && onlyReads(c.key) {
 		wait = readGrace

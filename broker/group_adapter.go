@@ -24,6 +24,7 @@ func (b *Broker) newGroups(s *settings) (*group.Coordinator, error) {
 		Share:      group.ShareConfig{Settings: b.shareMemberSettings, States: groupStates{b, shareStore{b}}},
 		Partitions: func() int32 { return b.partitionsOf(offsetsTopic, s.offsetsPartitions) }, Topics: groupTopics{b}, Verify: b.verifyOffsets,
 		Ahead:             b.ClockAhead,
+		WasReset:          b.fetchers.WasReset,
 		SessionTimeoutMin: s.groupMinSession, SessionTimeoutMax: s.groupMaxSession, InitialRebalanceDelay: delay, MaxSize: int(s.groupMaxSize),
 		OffsetMetadataMaxSize: int(s.offsetMetadataMaxBytes), OffsetsRetention: time.Duration(s.offsetsRetentionMinutes) * time.Minute,
 		OffsetsRetentionCheckInterval: s.offsetsRetentionCheck, OffsetCommitTimeout: s.offsetsTimeout, Logger: b.logger, Events: b.events,

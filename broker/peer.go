@@ -41,6 +41,7 @@ const (
 	peerTurn                   // to let clients wait while one goes first, of anyone
 	peerTimeout                // when the last of its open transactions times out, of anyone
 	peerGoesFirst              // whether a client still goes first, of the broker that began its turn
+	peerFetchers               // which connections and members have some client ids, of anyone
 )
 
 // A peerError is an error as it travels between brokers.
@@ -138,6 +139,11 @@ func (b *Broker) servePeer(ctx context.Context, from int32, body []byte) ([]byte
 		})
 	case peerGoesFirst:
 		return answerPeer(body, b.turns.goesFirst)
+	case peerFetchers:
+		return answerPeer(body, func(r fetchersRequest) fetchersResponse {
+			view, err := b.localFetchers(ctx, r)
+			return fetchersResponse{view, peerErrorOf(err)}
+		})
 	default:
 		return nil, fmt.Errorf("node %d sent request type %d, which this version does not support: upgrade this broker", from, what)
 	}

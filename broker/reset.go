@@ -17,7 +17,7 @@ func (b *Broker) ResetAllowed() bool { return b.settings().resetEnabled }
 // and transaction.version are as they were at the first start.
 //
 // Producer ids are not given out again, so no old producer is taken for a new one. Clients
-// get the errors that Kafka gives when a topic or a group is gone.
+// get the errors that Kafka gives when a topic is gone, and members of groups get UNKNOWN_MEMBER_ID.
 //
 // It returns once no broker that runs serves what was there. Files are removed afterwards.
 //

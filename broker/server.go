@@ -32,6 +32,7 @@ type server struct {
 	quotas   *quotas // nil: nothing is limited
 	turns    *turns
 	ended    func(conn int64)
+	silent   func(conn int64) // called, possibly twice, once the peer sends no more requests
 
 	ctx       context.Context
 	cancel    context.CancelFunc
@@ -55,7 +56,7 @@ func newServer(table *protocol.Table, current func() *settings, logger *slog.Log
 	ctx, cancel := context.WithCancel(context.Background())
 	return &server{
 		table: table, settings: current, logger: logger, ctx: ctx, cancel: cancel,
-		observe: func(uint16, time.Duration) {}, ended: func(int64) {},
+		observe: func(uint16, time.Duration) {}, ended: func(int64) {}, silent: func(int64) {},
 		turns: new(turns), responses: budget.NewPool(current().responseMaxBytes),
 		buffers: buffers, conns: map[*conn]struct{}{}, perIP: map[string]int{}, held: requestMemory{requests: map[*conn]*requestShare{}},
 		refused: refusalLog{users: map[string]int{}},
@@ -115,6 +116,7 @@ func (s *server) acceptConn(c net.Conn, e *endpoint) {
 	}
 	s.wg.Go(func() {
 		err := k.run()
+		s.silent(k.info.ID)
 		s.ended(k.info.ID)
 		s.uncountConn(k, ip)
 		if half, ok := k.net.(interface{ CloseWrite() error }); ok && err != nil {

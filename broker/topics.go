@@ -138,6 +138,7 @@ func (t *topics) reconcile(ctx context.Context, image *cluster.Image) {
 	if t.atStart == nil {
 		t.atStart = image
 	}
+	t.b.noteReset(old, image)
 	t.resignDeletedCoordinators(old, image)
 	t.soon.Store(false)
 	next := &topicSet{image: image, settings: t.settingsOf(old, image), names: map[string]*topic{}, ids: map[cluster.UUID]*topic{}}

@@ -1,9 +1,9 @@
 // Package await waits until something is true of a cluster, and says what is missing if the time is
 // over first. It asks as a client does, so it works with any broker.
 //
-//	group.go        a group has read topics; unread.go finds out which records count
-//	members.go      a group is stable, with a number of members
-//	records.go      a topic has a number of committed records
+//	group.go        a group has read topics; unread.go finds out which records count, share.go what a share group has done
+//	members.go      a group has a number of members, which fetch their partitions; describe.go asks for groups of all types
+//	records.go      a topic has a number of committed records; oldest.go chooses among them
 //	transaction.go  a transaction has ended
 //	reasons.go      says why a group or a reader does not get on
 //	handler.go      serves all of this by HTTP
@@ -15,7 +15,10 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strconv"
+	"strings"
 	"time"
+	"unicode"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -32,7 +35,16 @@ type Cluster struct {
 	// Events are what the brokers have reported, oldest first, to say why something is missing.
 	// nil: they are not known.
 	Events func(context.Context) []event.Event
+	// Note receives what a wait that succeeds could not confirm, such as a member that does not fetch. nil discards it.
+	Note func(text string)
+
+	// reserve is told how many bytes of records Records holds, and can refuse them. nil: there is no limit.
+	reserve func(bytes int64) error
 }
+
+// ClientID is the client id that Cluster.Client should have. A wait fetches, too, and with the client id of a member it could be
+// taken for that member.
+const ClientID = "oncelog-wait"
 
 // DefaultTimeout is how long is waited where nothing else is said.
 const DefaultTimeout = 30 * time.Second
@@ -40,7 +52,26 @@ const DefaultTimeout = 30 * time.Second
 // A MissingError says what was not there when the time was over, and why.
 type MissingError struct{ text string }
 
-func (e *MissingError) Error() string { return e.text }
+func (e *MissingError) Error() string { return oneLine(e.text) }
+
+// A oneLineError shows an error in one line.
+type oneLineError struct{ error }
+
+func (e oneLineError) Error() string { return oneLine(e.error.Error()) }
+func (e oneLineError) Unwrap() error { return e.error }
+
+// oneLine escapes line breaks and other control characters, which the names of groups, clients and transactions may contain.
+func oneLine(text string) string {
+	var line strings.Builder
+	for _, c := range text {
+		if unicode.IsGraphic(c) {
+			line.WriteRune(c)
+		} else {
+			line.WriteString(strings.Trim(strconv.QuoteRune(c), "'"))
+		}
+	}
+	return line.String()
+}
 
 // until asks again and again until something is done. Shortly before the time is over, it asks
 // what is missing.
@@ -68,8 +99,11 @@ func until(ctx context.Context, ask func(context.Context) (done bool, err error)
 			}
 			break
 		}
+		if missing := new(MissingError); errors.As(err, &missing) {
+			return missing
+		}
 		if err != nil && !passes(err) {
-			return err
+			return oneLineError{err}
 		}
 		unanswered, answered = err, answered || err == nil
 		if !sleep.For(asking, pause(time.Since(began))) {
@@ -80,7 +114,7 @@ func until(ctx context.Context, ask func(context.Context) (done bool, err error)
 		return ctx.Err()
 	}
 	if unanswered != nil {
-		return fmt.Errorf("the cluster did not answer in time: %w", unanswered)
+		return fmt.Errorf("the cluster did not answer in time: %w", oneLineError{unanswered})
 	}
 	return &MissingError{missing(ctx)}
 }

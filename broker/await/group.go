@@ -1,6 +1,7 @@
 package await
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/oncelog/oncelog/broker/internal/fetching"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -22,6 +24,12 @@ type place struct {
 	partition int32
 }
 
+func (p place) String() string { return fmt.Sprintf("%s-%d", p.topic, p.partition) }
+
+func (p place) compare(o place) int {
+	return cmp.Or(cmp.Compare(p.topic, o.topic), cmp.Compare(p.partition, o.partition))
+}
+
 // A reading is how far a group has read some topics.
 type reading struct {
 	*Cluster
@@ -30,17 +38,19 @@ type reading struct {
 	topics []string
 	began  time.Time
 
-	ids   map[string]kadm.TopicID // of the topics that are waited for
-	gone  string                  // a topic that was deleted meanwhile; "": none
-	ends  map[place]int64         // of the logs, at the first question
-	needs map[place]int64         // where the group has read all that counts; found out once it has not reached the end
-	at    map[place]int64         // what the group has committed
-	moved time.Time               // when that changed last
+	ids      map[string]kadm.TopicID    // of the topics that are waited for
+	gone     string                     // a topic that was deleted meanwhile; "": none
+	ends     map[place]int64            // of the logs, at the first question
+	needs    map[place]int64            // where the group has read all that counts; found out once it has not reached the end
+	at       map[place]int64            // what the group has committed
+	stale    map[place]int64            // committed offsets that were beyond the end of the log, and so do not count
+	finished map[place][]fetching.Range // what a share group has acknowledged behind its stored start
+	moved    time.Time                  // when that changed last
 }
 
 // Group waits until a group has read topics: no committed record that was there at the call lies
 // behind the offset that the group has committed. Markers, aborted records and the gaps that
-// compaction leaves do not count, and neither do records of open transactions.
+// compaction leaves do not count, and neither do records of open transactions. An offset beyond the end of the log is ignored.
 //
 // Consumer groups of both protocols and share groups are alike here. A share group has read a record
 // once it is acknowledged or given up.
@@ -48,7 +58,7 @@ func (c *Cluster) Group(ctx context.Context, group string, topics ...string) err
 	now := time.Now()
 	r := &reading{
 		Cluster: c, admin: kadm.NewClient(c.Client), group: group, topics: topics, began: now, moved: now,
-		ids: map[string]kadm.TopicID{}, needs: map[place]int64{},
+		ids: map[string]kadm.TopicID{}, needs: map[place]int64{}, stale: map[place]int64{},
 	}
 	if len(topics) == 0 {
 		return errors.New("name a topic that the group reads")
@@ -113,6 +123,7 @@ func (r *reading) followTopics(ctx context.Context) error {
 			r.ids[t.Topic] = t.ID
 			r.ends, r.began = nil, time.Now()
 			clear(r.needs)
+			clear(r.stale)
 		}
 	}
 	return nil
@@ -164,6 +175,7 @@ func (r *reading) findEnds(ctx context.Context) error {
 // committed asks how far the group has come. Share groups are asked in another way.
 func (r *reading) committed(ctx context.Context) (map[place]int64, error) {
 	at := map[place]int64{}
+	r.finished = map[place][]fetching.Range{}
 	fetched, err := r.admin.FetchOffsets(ctx, r.group)
 	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 		return nil, err
@@ -174,33 +186,40 @@ func (r *reading) committed(ctx context.Context) (map[place]int64, error) {
 		}
 	}
 	if len(at) > 0 {
-		return at, nil
+		return at, r.dropStale(ctx, at)
 	}
 	return r.acknowledged(ctx)
 }
 
-// acknowledged is how far a share group has come. Where nothing is left to do, that is the end of the
-// log: the offset that its coordinator has stored may be an older one.
-func (r *reading) acknowledged(ctx context.Context) (map[place]int64, error) {
-	at := map[place]int64{}
-	ends, err := r.admin.ListEndOffsets(ctx, r.topics...) // first: what comes later counts as not acknowledged
-	if err != nil {
-		return nil, err
-	}
-	shared, err := r.admin.DescribeShareGroupOffsets(ctx, r.group)
-	if err != nil {
-		return at, nil // the broker has no share groups, and answers about others all the same
-	}
-	for _, o := range shared[r.group].Offsets.Sorted() {
-		if o.Err != nil || o.StartOffset < 0 {
+// dropStale removes committed offsets beyond the present end of the log. They cannot come from reading it: a consumer that
+// outlives a reset commits its position in the deleted topic. Such an offset does not count later either, when the log has grown.
+func (r *reading) dropStale(ctx context.Context, at map[place]int64) (err error) {
+	var now kadm.ListedOffsets
+	for p, end := range r.ends {
+		offset := at[p]
+		if stale, known := r.stale[p]; known && stale == offset {
+			delete(at, p)
 			continue
 		}
-		at[place{o.Topic, o.Partition}] = o.StartOffset
-		if end, known := ends.Lookup(o.Topic, o.Partition); known && o.Lag == 0 {
-			at[place{o.Topic, o.Partition}] = end.Offset
+		delete(r.stale, p)
+		if offset <= end {
+			continue
+		}
+		if now == nil {
+			if now, err = r.admin.ListEndOffsets(ctx, r.topics...); err != nil {
+				return err
+			}
+		}
+		present, found := now.Lookup(p.topic, p.partition)
+		if !found || present.Err != nil {
+			return cmp.Or[error](present.Err, kerr.UnknownTopicOrPartition)
+		}
+		if offset > present.Offset {
+			r.stale[p] = offset
+			delete(at, p)
 		}
 	}
-	return at, nil
+	return nil
 }
 
 // missing says how many records the group has not read, and why.

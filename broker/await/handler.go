@@ -1,18 +1,24 @@
 package await
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
+	"slices"
 	"strconv"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/fixture"
 	"github.com/oncelog/oncelog/broker/logread"
+	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -23,6 +29,10 @@ const (
 	maxCount = 1_000_000
 	// maxMembers is more than any group has.
 	maxMembers = 100_000
+	// maxResponseBytes bounds the records that one request holds, as sizeOf counts them, and maxHeldBytes those of all requests.
+	maxResponseBytes, maxHeldBytes = 32 << 20, 64 << 20
+	// noteHeader has what a wait that succeeded could not confirm. The status stays 204, which has no body.
+	noteHeader = "Oncelog-Note"
 )
 
 // An Ended transaction is what /api/wait/transaction answers.
@@ -35,18 +45,20 @@ type handler struct {
 	reach  []kgo.Opt
 	events *event.Ring
 	room   chan struct{} // one element for each request that waits
+	held   atomic.Int64  // bytes of records
 }
 
 // Handler serves these requests. Each takes ?timeout=30s, which is also the default. reach says how
 // the cluster is reached; events may be nil.
 //
 //	GET /api/wait/group?group=billing&topic=orders    answers 204 once the group has read the topic; repeat topic= for several
-//	GET /api/wait/group?group=billing&members=2       answers 204 once the group is stable with so many members
+//	GET /api/wait/group?group=billing&members=2       answers 204 once the group has so many members, and they fetch
 //	GET /api/wait/records?topic=receipts&count=3      answers the oldest committed records: a JSON array of a fixture.Record each;
 //	                                                  without a count, all that are there now
 //	GET /api/wait/transaction?id=pay-1                answers an Ended
 //
-// If the time is over first, the answer is 504, and its error says what is missing and why.
+// If the time is over first, the answer is 504, and its error says what is missing and why. The header Oncelog-Note
+// has the texts of Cluster.Note.
 func Handler(reach []kgo.Opt, events *event.Ring) http.Handler {
 	h := &handler{reach: reach, events: events, room: make(chan struct{}, maxWaits)}
 	mux := http.NewServeMux()
@@ -64,8 +76,20 @@ func wrong(format string, args ...any) error { return wrongRequest{fmt.Errorf(fo
 // serve answers what wait returns as JSON; nothing for nil.
 func (h *handler) serve(wait func(context.Context, *Cluster, *http.Request) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		answer, err := h.wait(r, wait)
+		held := int64(0)
+		defer func() { h.held.Add(-held) }()
+		c := &Cluster{
+			Events: func(context.Context) []event.Event { return h.events.Kept() },
+			Note:   func(text string) { w.Header().Add(noteHeader, headerText(text)) },
+			reserve: func(bytes int64) error {
+				more := bytes - held
+				held = bytes
+				return checkHeld(bytes, h.held.Add(more), more > 0)
+			},
+		}
+		answer, err := h.wait(r, c, wait)
 		w.Header().Set("Content-Type", "application/json")
+		records, isRecords := answer.([]*kgo.Record)
 		switch {
 		case err != nil:
 			w.WriteHeader(codeOf(err))
@@ -73,9 +97,51 @@ func (h *handler) serve(wait func(context.Context, *Cluster, *http.Request) (any
 		case answer == nil:
 			w.WriteHeader(http.StatusNoContent)
 			return
+		case isRecords:
+			_ = writeRecords(w, records) // the caller has gone if this fails
+			return
 		}
 		_ = json.NewEncoder(w).Encode(answer) // the caller has gone if this fails
 	}
+}
+
+// checkHeld checks the bytes of records that one request holds, and that all hold.
+func checkHeld(own, all int64, grows bool) error {
+	switch {
+	case own > maxResponseBytes:
+		return wrong("the records take more than %d MiB: ask for a lower count, or read them with a consumer", maxResponseBytes>>20)
+	case all > maxHeldBytes && grows:
+		return errNoMemory
+	}
+	return nil
+}
+
+// headerText shortens a text, and escapes what is not ASCII.
+func headerText(text string) string {
+	const longest = 1000
+	quoted := strconv.QuoteToASCII(protocol.Shorten(text, longest))
+	return strings.NewReplacer(`\\`, `\`, `\"`, `"`).Replace(quoted[1 : len(quoted)-1])
+}
+
+// writeRecords writes a JSON array one record at a time, because the text can be several times larger than the records.
+func writeRecords(w io.Writer, records []*kgo.Record) error {
+	out := bufio.NewWriter(w)
+	out.WriteByte('[') // a bufio.Writer keeps its first error
+	for i, one := range records {
+		one.Timestamp = one.Timestamp.UTC()
+		line, err := json.Marshal(fixture.RecordOf(one))
+		if err != nil {
+			return err
+		}
+		if i > 0 {
+			out.WriteByte(',')
+		}
+		if _, err := out.Write(line); err != nil {
+			return err
+		}
+	}
+	out.WriteString("]\n")
+	return out.Flush()
 }
 
 func codeOf(err error) int {
@@ -86,15 +152,18 @@ func codeOf(err error) int {
 		return http.StatusGatewayTimeout
 	case errors.As(err, &asked):
 		return http.StatusBadRequest
-	case errors.Is(err, errNoRoom):
+	case errors.Is(err, errNoRoom), errors.Is(err, errNoMemory):
 		return http.StatusTooManyRequests
 	}
 	return http.StatusBadGateway
 }
 
-var errNoRoom = fmt.Errorf("%d requests wait already: wait for their end", maxWaits)
+var (
+	errNoRoom   = fmt.Errorf("%d requests wait already: wait for their end", maxWaits)
+	errNoMemory = fmt.Errorf("the requests that wait hold %d MiB of records: wait for their end", maxHeldBytes>>20)
+)
 
-func (h *handler) wait(r *http.Request, wait func(context.Context, *Cluster, *http.Request) (any, error)) (any, error) {
+func (h *handler) wait(r *http.Request, c *Cluster, wait func(context.Context, *Cluster, *http.Request) (any, error)) (any, error) {
 	timeout := DefaultTimeout
 	if text := r.FormValue("timeout"); text != "" {
 		var err error
@@ -108,14 +177,15 @@ func (h *handler) wait(r *http.Request, wait func(context.Context, *Cluster, *ht
 	default:
 		return nil, errNoRoom
 	}
-	client, err := kgo.NewClient(append(logread.ClientOptions(), h.reach...)...)
+	client, err := kgo.NewClient(slices.Concat(logread.ClientOptions(), h.reach, []kgo.Opt{kgo.ClientID(ClientID)})...)
 	if err != nil {
 		return nil, err
 	}
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(r.Context(), timeout)
 	defer cancel()
-	return wait(ctx, &Cluster{client, func(context.Context) []event.Event { return h.events.Kept() }}, r)
+	c.Client = client
+	return wait(ctx, c, r)
 }
 
 func waitForGroup(ctx context.Context, c *Cluster, r *http.Request) (any, error) {
@@ -150,13 +220,7 @@ func waitForRecords(ctx context.Context, c *Cluster, r *http.Request) (any, erro
 			return nil, err
 		}
 	}
-	found, err := c.Records(ctx, topic, count)
-	lines := make([]fixture.Record, 0, len(found))
-	for _, one := range found {
-		one.Timestamp = one.Timestamp.UTC()
-		lines = append(lines, fixture.RecordOf(one))
-	}
-	return lines, err
+	return c.Records(ctx, topic, count)
 }
 
 func waitForTransaction(ctx context.Context, c *Cluster, r *http.Request) (any, error) {

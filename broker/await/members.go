@@ -2,113 +2,236 @@ package await
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"reflect"
+	"regexp"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/fetching"
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// The states of groups that are asked about, by Kafka's names.
 const (
-	stable = "Stable"
-	dead   = "Dead" // also that of a group that does not exist
+	// fetchPatience is how long the members of a stable group may take to fetch. A paused consumer never does.
+	fetchPatience = 5 * time.Second
+	// pollPatience replaces it while a member may be in a long poll, or waits for its next heartbeat.
+	pollPatience = 12 * time.Second
+	// maxNamed is how many members or partitions a message names.
+	maxNamed = 5
 )
 
-// Members waits until a group is stable and has so many members. 0 waits until all have left.
+// Members waits until a group has so many members, all partitions are assigned, and each member fetches its partitions. A record
+// that is written next then reaches the group, even with auto.offset.reset=latest. 0 waits until all members have left.
+//
+// If a member has not fetched 5 s after the assignment, Members succeeds and passes the member's name to Note. Only oncelog
+// reports fetches: with another broker, Members succeeds once the partitions are assigned, and calls Note as well.
 func (c *Cluster) Members(ctx context.Context, group string, members int) error {
-	var now groupState
-	return until(ctx, func(ctx context.Context) (done bool, err error) {
-		told, err := c.describe(ctx, group)
-		if err != nil {
-			return false, err
+	j := &joining{Cluster: c, group: group, want: members}
+	if err := until(ctx, j.done, j.missing); err != nil {
+		return err
+	}
+	for _, d := range j.doubts {
+		if c.Note != nil {
+			c.Note(oneLine(d.text))
 		}
-		now = told
-		return len(now.clients) == members && (now.state == stable || members == 0), nil
-	}, func(ctx context.Context) string {
-		if now.state == dead {
-			return c.noSuchGroup(ctx, group)
-		}
-		if len(now.clients) == members {
-			has := protocol.Count(members, "member")
-			return fmt.Sprintf("%s has %s, but its partitions are still being assigned (state %s)", group, has, now.state)
-		}
-		text := fmt.Sprintf("%s has %s instead of %d", group, protocol.Count(len(now.clients), "member"), members)
-		if len(now.clients) > 0 {
-			text += ": " + strings.Join(now.clients, ", ")
-		}
-		return text
-	})
+	}
+	return nil
 }
 
-// A groupState is what a group's coordinator tells of it.
-type groupState struct {
-	state   string
-	clients []string // the client ids of the members
+// A joining is a wait for the members of a group.
+type joining struct {
+	*Cluster
+	group string
+	want  int
+
+	now    groupState
+	since  time.Time // when the group became as it is now
+	doubts []doubt
 }
 
-// describe asks for a group of any type: each type has a request of its own.
-func (c *Cluster) describe(ctx context.Context, group string) (groupState, error) {
-	admin := kadm.NewClient(c.Client)
-	classic, err := admin.DescribeGroups(ctx, group)
-	if err != nil {
-		return groupState{}, err
-	}
-	one, told := classic[group]
-	if !told {
-		return groupState{}, errNotTold
-	}
-	if one.Err == nil && one.State != dead {
-		g := groupState{state: one.State}
-		for _, m := range one.Members {
-			g.clients = append(g.clients, m.ClientID)
-		}
-		return g, nil
-	}
-	if one.Err != nil && !errors.Is(one.Err, kerr.GroupIDNotFound) {
-		return groupState{}, one.Err
-	}
-	consumers, err := admin.DescribeConsumerGroups(ctx, group)
-	_, told = consumers[group]
-	if exists, err := isThere(ctx, told, err, consumers[group].Err); err != nil {
-		return groupState{}, err
-	} else if exists {
-		g := groupState{state: consumers[group].State}
-		for _, m := range consumers[group].Members {
-			g.clients = append(g.clients, m.ClientID)
-		}
-		return g, nil
-	}
-	sharing, err := admin.DescribeShareGroups(ctx, group)
-	_, told = sharing[group]
-	if exists, err := isThere(ctx, told, err, sharing[group].Err); err != nil {
-		return groupState{}, err
-	} else if exists {
-		g := groupState{state: sharing[group].GroupState}
-		for _, m := range sharing[group].Members {
-			g.clients = append(g.clients, m.ClientID)
-		}
-		return g, nil
-	}
-	return groupState{state: dead}, nil
+// A doubt is a reason why the next record may not reach the group.
+type doubt struct {
+	text     string
+	patience time.Duration // after this time, the wait succeeds with text as a note; negative: never
 }
 
-// errNotTold is that of an answer without the group.
-var errNotTold = fmt.Errorf("the answer lacks the group: %w", kerr.CoordinatorNotAvailable)
-
-// isThere says whether a group has the type that was asked about. Brokers refuse the question for groups of other types, and older
-// ones for all. A question without an answer says nothing about the group.
-func isThere(ctx context.Context, told bool, unanswered, refused error) (bool, error) {
-	switch err := errors.Join(unanswered, refused); {
-	case err != nil && (ctx.Err() != nil || passes(err)):
+func (j *joining) done(ctx context.Context) (bool, error) {
+	if _, err := j.refresh(ctx); err != nil || len(j.now.members) != j.want {
 		return false, err
-	case err != nil:
-		return false, nil
-	case !told:
-		return false, errNotTold
 	}
+	if j.want == 0 || j.now.state != stable {
+		return j.want == 0, nil
+	}
+	unassigned, err := j.unassigned(ctx)
+	if err != nil {
+		return false, err
+	}
+	lagging, err := j.lagging(ctx)
+	if err != nil {
+		return false, err
+	}
+	j.doubts = append(unassigned, lagging...)
+	if slices.ContainsFunc(j.doubts, func(d doubt) bool { return d.patience < 0 || time.Since(j.since) < d.patience }) {
+		return false, nil
+	}
+	changed, err := j.refresh(ctx) // the broker's report must be about this assignment
+	return !changed, err
+}
+
+// refresh describes the group, and reports whether it has changed.
+func (j *joining) refresh(ctx context.Context) (changed bool, err error) {
+	now, err := j.describe(ctx, j.group)
+	if err != nil || reflect.DeepEqual(now, j.now) {
+		return false, err
+	}
+	j.now, j.since = now, time.Now()
+	j.doubts = nil
 	return true, nil
+}
+
+// unassigned finds the subscribed partitions that no member has. A group is stable without them until it learns of a new topic.
+func (j *joining) unassigned(ctx context.Context) (doubts []doubt, err error) {
+	var names []string
+	var patterns []*regexp.Regexp
+	for _, m := range j.now.members {
+		names = append(names, m.topics...)
+		if pattern, err := regexp.Compile("^(?:" + m.pattern + ")$"); m.pattern != "" && err == nil { // else the broker has refused it
+			patterns = append(patterns, pattern)
+		}
+	}
+	if len(names) == 0 && len(patterns) == 0 {
+		return nil, nil
+	}
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	asked := names
+	if len(patterns) > 0 {
+		asked = nil // all topics
+	}
+	topics, err := kadm.NewClient(j.Client).ListTopicsWithInternal(ctx, asked...)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		if len(topics[name].Partitions) == 0 {
+			text := fmt.Sprintf("%s subscribes to topic %s, which does not exist; with latest, it misses the first records", j.group, name)
+			doubts = append(doubts, doubt{text, fetchPatience})
+		}
+	}
+	for _, t := range topics.Sorted() {
+		named := slices.Contains(names, t.Topic)
+		if named || !t.IsInternal && slices.ContainsFunc(patterns, func(p *regexp.Regexp) bool { return p.MatchString(t.Topic) }) {
+			doubts = append(doubts, j.unassignedOf(t, named)...)
+		}
+	}
+	return doubts, nil
+}
+
+func (j *joining) unassignedOf(t kadm.TopicDetail, named bool) []doubt {
+	var free []fetching.Partition
+	for _, p := range t.Partitions.Sorted() {
+		if !slices.ContainsFunc(j.now.members, func(m member) bool { return m.assigned.Lookup(t.Topic, p.Partition) }) {
+			free = append(free, fetching.Partition{Topic: t.Topic, Index: p.Partition})
+		}
+	}
+	if len(free) == 0 {
+		return nil
+	}
+	d := doubt{fmt.Sprintf("no member of %s is assigned %s", j.group, partitionsText(free)), -1}
+	switch {
+	case j.now.kind == classicGroup: // the assignor of a client may leave partitions out
+		d.patience = fetchPatience
+	case !named: // the member may not be allowed to see the topic
+		d.patience = pollPatience
+	}
+	return []doubt{d}
+}
+
+// lagging asks the coordinator which members do not fetch.
+func (j *joining) lagging(ctx context.Context) (doubts []doubt, err error) {
+	if !slices.ContainsFunc(j.now.members, func(m member) bool { return len(m.assigned) > 0 }) {
+		return nil, nil
+	}
+	request := kmsg.NewPtrDescribeGroupsRequest()
+	request.Groups = []string{j.group}
+	fetching.Ask(&request.UnknownTags)
+	response, err := request.RequestWith(ctx, j.Client.Broker(int(j.now.coordinator)))
+	if err != nil && ctx.Err() != nil {
+		return nil, err
+	}
+	const unchecked = "could not check that the members of %s fetch: %v; a consumer that uses latest may miss the next records"
+	if err != nil { // the next description finds another coordinator
+		return []doubt{{fmt.Sprintf(unchecked, j.group, err), pollPatience}}, nil
+	}
+	report, ok := fetching.Response[fetching.Report](&response.UnknownTags)
+	switch {
+	case !ok:
+		return []doubt{{fmt.Sprintf(unchecked, j.group, "this broker does not report fetches"), 0}}, nil
+	case report.Error != "":
+		return []doubt{{fmt.Sprintf(unchecked, j.group, report.Error), fetchPatience}}, nil
+	}
+	for i, m := range report.Members {
+		d := j.doubtOf(m)
+		if i < maxNamed {
+			doubts = append(doubts, d)
+			continue
+		}
+		more := fmt.Sprintf("the same holds for %s of %s", protocol.Count(i+1-maxNamed, "more member"), j.group)
+		if i > maxNamed {
+			d.patience = max(d.patience, doubts[maxNamed].patience)
+		}
+		doubts = append(doubts[:maxNamed], doubt{more, d.patience})
+	}
+	return doubts, nil
+}
+
+func (j *joining) doubtOf(m fetching.Lagging) doubt {
+	who := fmt.Sprintf("member %s of %s (client id %s)", m.Member, j.group, m.Client)
+	what, waited := partitionsText(m.Partitions), spanText(time.Since(j.since))
+	if m.Verdict == fetching.Unclear {
+		const unclear = "could not check in %s that %s fetches %s: the fetches may be those of another consumer with this client id"
+		return doubt{fmt.Sprintf(unclear, waited, who, what), fetchPatience}
+	}
+	d := doubt{fmt.Sprintf("%s has not fetched %s in %s; it may be paused", who, what, waited), fetchPatience}
+	if m.Verdict == fetching.Polling {
+		d.patience = pollPatience
+	}
+	return d
+}
+
+func partitionsText(partitions []fetching.Partition) string {
+	var names []string
+	for _, p := range partitions[:min(len(partitions), maxNamed)] {
+		names = append(names, fmt.Sprintf("%s-%d", p.Topic, p.Index))
+	}
+	switch more := len(partitions) - len(names); {
+	case len(names) == 0:
+		return "its partitions"
+	case more > 0:
+		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), more)
+	}
+	return strings.Join(names, ", ")
+}
+
+func (j *joining) missing(ctx context.Context) string {
+	has := fmt.Sprintf("%s has %s", j.group, protocol.Count(len(j.now.members), "member"))
+	switch {
+	case j.now.state == dead:
+		return j.noSuchGroup(ctx, j.group)
+	case len(j.now.members) == 0:
+		return fmt.Sprintf("%s instead of %d", has, j.want)
+	case len(j.now.members) != j.want:
+		return fmt.Sprintf("%s instead of %d: %s", has, j.want, strings.Join(j.now.clients(), ", "))
+	case len(j.doubts) == 0:
+		return fmt.Sprintf("%s, but its partitions are still being assigned (state %s)", has, j.now.state)
+	}
+	var texts []string
+	for _, d := range j.doubts {
+		texts = append(texts, d.text)
+	}
+	return has + ", but " + strings.Join(texts, "; ")
 }

@@ -3,6 +3,7 @@ package await
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -15,13 +16,18 @@ import (
 
 // reason says why a group does not get on, as far as anybody can tell.
 func (r *reading) reason(ctx context.Context) string {
+	if len(r.stale) > 0 {
+		p := slices.MinFunc(slices.Collect(maps.Keys(r.stale)), place.compare)
+		return fmt.Sprintf("its offset %d was beyond the end of %s, so it stems from a deleted topic or was set by hand", r.stale[p], p)
+	}
 	group, err := r.describe(ctx, r.group)
+	clients := group.clients()
 	switch {
 	case err != nil:
 		return "" // what is missing is known all the same
 	case group.state == dead:
 		return r.noSuchGroup(ctx, r.group)
-	case len(group.clients) == 0:
+	case len(clients) == 0:
 		return "it has no members"
 	case group.state != stable:
 		return fmt.Sprintf("its partitions are still being assigned (state %s)", group.state)
@@ -31,11 +37,14 @@ func (r *reading) reason(ctx context.Context) string {
 			return openText(open)
 		}
 	}
-	who := "its only member, " + group.clients[0] + ","
-	if len(group.clients) > 1 {
-		who = fmt.Sprintf("its %d members", len(group.clients))
+	if reason := r.skipped(ctx, group.kind); reason != "" {
+		return reason
 	}
-	fetched, committed := r.lastSeen(ctx, group.clients)
+	who := "its only member, " + clients[0] + ","
+	if len(clients) > 1 {
+		who = fmt.Sprintf("its %d members", len(clients))
+	}
+	fetched, committed := r.lastSeen(ctx, clients)
 	switch now := time.Now(); {
 	case !fetched.IsZero() && now.Sub(fetched) > time.Second:
 		return fmt.Sprintf("%s last fetched records %s ago", who, spanText(now.Sub(fetched)))
@@ -45,6 +54,20 @@ func (r *reading) reason(ctx context.Context) string {
 		return fmt.Sprintf("%s last committed offsets %s ago", who, spanText(now.Sub(committed)))
 	}
 	return fmt.Sprintf("%s has committed nothing new for %s", r.group, spanText(time.Since(r.moved)))
+}
+
+// skipped explains a partition with records in which the group has no offset, if the group may have begun at its end.
+func (r *reading) skipped(ctx context.Context, kind groupType) string {
+	for _, p := range slices.SortedFunc(maps.Keys(r.needs), place.compare) {
+		switch _, started := r.at[p]; {
+		case started || r.needs[p] == 0:
+		case kind == shareGroup:
+			return r.beginsAtTheEnd(ctx, p)
+		case len(r.at) > 0: // it does commit
+			return fmt.Sprintf("it has committed no offset for %s; with auto.offset.reset=latest, it skips the records from before it joined", p)
+		}
+	}
+	return ""
 }
 
 // spanText is a time as people say it.

@@ -1,11 +1,9 @@
 package await
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -17,21 +15,21 @@ import (
 )
 
 // Records waits until a topic has so many committed records, and returns the oldest ones in the order
-// of their partitions and offsets. If the time is over first, it returns those that are there. A count
-// of 0 returns all that are there now.
+// of their partitions and offsets. Timestamps decide between partitions, and offsets within one. If the time is over first,
+// it returns those that are there. A count of 0 returns all that are there now.
 func (c *Cluster) Records(ctx context.Context, topic string, count int) ([]*kgo.Record, error) {
-	r := &records{Cluster: c, admin: kadm.NewClient(c.Client), topic: topic, next: map[int32]int64{}}
+	r := &records{Cluster: c, admin: kadm.NewClient(c.Client), topic: topic, at: map[int32]cursor{}, found: oldest{count: max(count, 0)}}
 	err := until(ctx, func(ctx context.Context) (bool, error) {
 		err := r.read(ctx)
-		return len(r.found) >= count, err
+		return r.found.Len() >= count, err
 	}, func(ctx context.Context) string { return r.missing(ctx, count) })
-	slices.SortFunc(r.found, func(a, b *kgo.Record) int {
-		return cmp.Or(cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Offset, b.Offset))
-	})
-	if count == 0 {
-		return r.found, err
-	}
-	return r.found[:min(count, len(r.found))], err
+	return r.found.sorted(), err
+}
+
+// A cursor is how far a partition is read.
+type cursor struct {
+	next int64 // the records before it were offered
+	time int64 // their latest timestamp
 }
 
 // The records of a topic, as far as they are read.
@@ -41,8 +39,8 @@ type records struct {
 	topic string
 	known bool // the topic exists
 	id    kadm.TopicID
-	next  map[int32]int64 // what was read of a partition lies before
-	found []*kgo.Record
+	at    map[int32]cursor
+	found oldest
 }
 
 // read reads what has come since the last time. A topic that was created again begins anew.
@@ -58,8 +56,8 @@ func (r *records) read(ctx context.Context) error {
 		return detail.Err
 	}
 	if detail.ID != r.id {
-		r.id, r.found = detail.ID, nil
-		clear(r.next)
+		r.id, r.found = detail.ID, oldest{count: r.found.count}
+		clear(r.at)
 	}
 	r.known = true
 	starts, err := r.admin.ListStartOffsets(ctx, r.topic)
@@ -73,23 +71,38 @@ func (r *records) read(ctx context.Context) error {
 	for _, p := range detail.Partitions.Sorted() {
 		start, _ := starts.Lookup(r.topic, p.Partition)
 		end, _ := ends.Lookup(r.topic, p.Partition)
-		next := max(r.next[p.Partition], start.Offset)
 		if err := errors.Join(start.Err, end.Err); err != nil {
 			return err
 		}
-		if next >= end.Offset {
-			continue
-		}
-		read, err := logread.Records(ctx, r.Client, detail, p.Partition, next, func(one *kgo.Record) error {
-			r.found = append(r.found, one)
-			r.next[p.Partition] = one.Offset + 1
-			return nil
-		})
-		if err != nil {
+		if err := r.readPartition(ctx, detail, p.Partition, start.Offset, end.Offset); err != nil {
 			return err
 		}
-		r.next[p.Partition] = read.Read
 	}
+	return nil
+}
+
+// readPartition reads up to the end, or up to the first record that is not among the oldest.
+func (r *records) readPartition(ctx context.Context, topic kadm.TopicDetail, partition int32, start, end int64) error {
+	at := r.at[partition]
+	defer func() { r.at[partition] = at }()
+	if at.next = max(at.next, start); at.next >= end {
+		return nil
+	}
+	read, err := logread.Records(ctx, r.Client, topic, partition, at.next, func(one *kgo.Record) error {
+		time := max(at.time, one.Timestamp.UnixMilli())
+		if one.Offset >= end || !r.found.offer(aged{one, time}) {
+			return errEnough
+		}
+		at = cursor{one.Offset + 1, time}
+		if r.reserve == nil {
+			return nil
+		}
+		return r.reserve(r.found.bytes)
+	})
+	if err != nil && !errors.Is(err, errEnough) {
+		return err
+	}
+	at.next = read.Read
 	return nil
 }
 
@@ -97,7 +110,7 @@ func (r *records) missing(ctx context.Context, count int) string {
 	if !r.known {
 		return r.noSuchTopic(ctx, r.topic)
 	}
-	text := fmt.Sprintf("%s has %s instead of %d", r.topic, protocol.Count(len(r.found), "committed record"), count)
+	text := fmt.Sprintf("%s has %s instead of %d", r.topic, protocol.Count(r.found.Len(), "committed record"), count)
 	if open := r.openTransactions(ctx, r.topic); len(open) > 0 {
 		text += "; " + openText(open)
 	}

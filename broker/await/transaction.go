@@ -7,33 +7,189 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/broker/logread"
+	"github.com/oncelog/oncelog/protocol/record"
+	"github.com/oncelog/oncelog/replication/shard"
+	"github.com/oncelog/oncelog/txn"
 )
 
+// stateTopic has the history of transactions; DescribeTransactions shows only the present.
+const stateTopic = "__transaction_state"
+
 // Transaction waits until the newest transaction of a transactional id has ended, with a marker in
-// each partition that it has written to. It says whether the transaction was committed.
+// each partition that it has written to. It reports whether the transaction was committed.
+//
+// The newest transaction is the last one that the broker knows at the call, or else the first one that begins. A broker learns of
+// a transaction with its first record, so the caller must flush the producer first.
 func (c *Cluster) Transaction(ctx context.Context, id string) (committed bool, err error) {
-	admin := kadm.NewClient(c.Client)
-	var now kadm.DescribedTransaction
-	err = until(ctx, func(ctx context.Context) (bool, error) {
-		described, err := admin.DescribeTransactions(ctx, id)
-		if err != nil {
+	e := &ending{Cluster: c, admin: kadm.NewClient(c.Client), id: id, called: -1}
+	err = until(ctx, e.done, e.missing)
+	return err == nil && e.outcome == txn.CompleteCommit, err
+}
+
+// An ending is a wait for the end of a transaction.
+type ending struct {
+	*Cluster
+	admin *kadm.Client
+	id    string
+
+	now, first kadm.DescribedTransaction
+	outcome    txn.State // CompleteCommit or CompleteAbort once it is known
+
+	topic      kadm.TopicID // of stateTopic
+	called     int64        // the end of the id's partition in it at the call; -1 before that is known
+	next       int64        // the history before it is read
+	unreadable error        // why the history cannot be read
+}
+
+func (e *ending) done(ctx context.Context) (bool, error) {
+	if e.called < 0 {
+		if err := e.noteUnreadable(ctx, e.findHistoryEnd(ctx)); err != nil {
 			return false, err
 		}
-		now = described[id]
-		if now.Err != nil && !errors.Is(now.Err, kerr.TransactionalIDNotFound) {
-			return false, now.Err
+		e.called = max(e.called, 0)
+	}
+	described, err := e.admin.DescribeTransactions(ctx, e.id)
+	if err != nil {
+		return false, err
+	}
+	now := described[e.id]
+	if now.Err != nil && !errors.Is(now.Err, kerr.TransactionalIDNotFound) {
+		return false, now.Err
+	}
+	e.now = now
+	if e.first.TxnID == "" {
+		e.first = now
+	}
+	state, _ := txn.ParseState(now.State)
+	same := now.ProducerID == e.first.ProducerID && now.StartTimestamp == e.first.StartTimestamp
+	if same && isComplete(state) {
+		e.outcome = state
+		return true, nil
+	}
+	if same && state == txn.Ongoing && e.first.State == now.State && now.ProducerEpoch == e.first.ProducerEpoch {
+		return false, nil
+	}
+	if e.unreadable == nil {
+		if err := e.noteUnreadable(ctx, e.readHistory(ctx)); err != nil {
+			return false, err
 		}
-		return now.State == "CompleteCommit" || now.State == "CompleteAbort", nil
-	}, func(context.Context) string {
-		switch now.State {
-		case "Ongoing":
-			return fmt.Sprintf("transaction %s is open: its producer has neither committed nor aborted it", id)
-		case "PrepareCommit", "PrepareAbort":
-			return fmt.Sprintf("transaction %s is decided (state %s), but some of its partitions have no marker yet", id, now.State)
-		case "Empty":
-			return fmt.Sprintf("the producer of %s has started, but has begun no transaction", id)
+	}
+	if e.unreadable != nil {
+		return e.doneWithoutHistory(state)
+	}
+	return isComplete(e.outcome), nil
+}
+
+func isComplete(s txn.State) bool { return s == txn.CompleteCommit || s == txn.CompleteAbort }
+
+// doneWithoutHistory decides from the first and the present state alone.
+func (e *ending) doneWithoutHistory(state txn.State) (bool, error) {
+	switch first, _ := txn.ParseState(e.first.State); {
+	case first != txn.Ongoing && first != txn.PrepareCommit && first != txn.PrepareAbort: // it waits for any transaction
+		e.outcome = state
+		return isComplete(state), nil
+	case state == txn.PrepareCommit || state == txn.PrepareAbort || state == txn.PrepareEpochFence:
+		return false, nil
+	case first == txn.PrepareCommit:
+		e.outcome = txn.CompleteCommit
+	case first == txn.PrepareAbort:
+		e.outcome = txn.CompleteAbort
+	default:
+		return false, fmt.Errorf("transaction %s is over, but its outcome is unknown: cannot read %s: %v", e.id, stateTopic, e.unreadable)
+	}
+	return true, nil
+}
+
+// noteUnreadable returns an error that passes, and remembers another one: not every user may read the history.
+func (e *ending) noteUnreadable(ctx context.Context, err error) error {
+	if err != nil && (ctx.Err() != nil || passes(err)) {
+		return err
+	}
+	e.unreadable = err
+	return nil
+}
+
+// historyPartition finds the id's partition of stateTopic. The topic has no partitions before the first transaction.
+func (e *ending) historyPartition(ctx context.Context) (topic kadm.TopicDetail, partition int32, err error) {
+	topics, err := e.admin.ListTopicsWithInternal(ctx, stateTopic)
+	topic = topics[stateTopic]
+	if err != nil || len(topic.Partitions) == 0 {
+		return topic, 0, err
+	}
+	return topic, shard.PartitionFor(e.id, int32(len(topic.Partitions))), nil
+}
+
+func (e *ending) findHistoryEnd(ctx context.Context) error {
+	topic, partition, err := e.historyPartition(ctx)
+	if err != nil || len(topic.Partitions) == 0 {
+		return err
+	}
+	ends, err := e.admin.ListEndOffsets(ctx, stateTopic)
+	end, found := ends.Lookup(stateTopic, partition)
+	switch {
+	case !found:
+		return errors.Join(err, kerr.LeaderNotAvailable)
+	case end.Err == nil:
+		e.topic, e.called = topic.ID, end.Offset
+	}
+	return end.Err
+}
+
+// readHistory sets the outcome: that of the last transaction before the call, or of the first one that ends after it, if
+// that one was open or there was none.
+func (e *ending) readHistory(ctx context.Context) error {
+	topic, partition, err := e.historyPartition(ctx)
+	if err != nil || len(topic.Partitions) == 0 {
+		return err
+	}
+	if topic.ID != e.topic { // created since the call, as after a reset
+		e.topic, e.outcome = topic.ID, txn.Empty
+		e.called, e.next = 0, 0
+	}
+	buffers := new(record.Buffers)
+	_, err = logread.Batches(ctx, e.Client, topic, partition, e.next, func(b record.Batch) error {
+		for r, err := range b.Records(buffers) {
+			if err != nil {
+				return err
+			}
+			if r.Offset >= e.called && isComplete(e.outcome) {
+				return errEnough
+			}
+			if err := e.follow(r); err != nil {
+				return err
+			}
 		}
-		return fmt.Sprintf("no producer has used the transactional id %s", id)
+		e.next = b.NextOffset()
+		return nil
 	})
-	return now.State == "CompleteCommit", err
+	if errors.Is(err, errEnough) {
+		return nil
+	}
+	return err
+}
+
+// follow applies one record of the history. The start of a new producer and the expiry of the id keep the outcome.
+func (e *ending) follow(r record.Record) error {
+	id, t, err := txn.Decode(r)
+	if err != nil {
+		return fmt.Errorf("record at offset %d: %w", r.Offset, err)
+	}
+	if id == e.id && t != nil && t.State != txn.Empty && t.State != txn.Dead {
+		e.outcome = t.State
+	}
+	return nil
+}
+
+func (e *ending) missing(context.Context) string {
+	switch e.now.State {
+	case "Ongoing":
+		return fmt.Sprintf("transaction %s is open: its producer has neither committed nor aborted it", e.id)
+	case "PrepareCommit", "PrepareAbort":
+		return fmt.Sprintf("transaction %s is decided (state %s), but some of its partitions have no marker yet", e.id, e.now.State)
+	case "Empty":
+		return fmt.Sprintf("the producer of %s has started, but has begun no transaction", e.id)
+	}
+	return fmt.Sprintf("no producer has used the transactional id %s", e.id)
 }

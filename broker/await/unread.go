@@ -1,9 +1,11 @@
 package await
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -33,7 +35,7 @@ func (r *reading) needOf(ctx context.Context, p place, end int64) (need int64, k
 	}
 	for before := int64(stretch); ; before *= 8 {
 		from := max(end-before, start)
-		t := tally{end: end}
+		t := tally{end: end, onlyLast: true}
 		if err := t.read(ctx, r.Cluster, topic, p, from); err != nil {
 			return 0, false, err
 		}
@@ -82,6 +84,7 @@ type span struct{ first, last, count int64 }
 // A tally finds the committed records before an end.
 type tally struct {
 	end       int64
+	onlyLast  bool // it keeps only the last span of each list, so that a long log takes no memory
 	committed []span
 	open      map[int64][]span // by the producer of a transaction without a marker
 }
@@ -108,7 +111,7 @@ func (t *tally) read(ctx context.Context, c *Cluster, topic kadm.TopicDetail, p 
 func (t *tally) add(b record.Batch) {
 	if b.IsControl() {
 		if control, ok, err := b.Control(); ok && err == nil && control.Commit {
-			t.committed = append(t.committed, t.open[b.ProducerID()]...)
+			t.committed = t.extend(t.committed, t.open[b.ProducerID()]...)
 		}
 		delete(t.open, b.ProducerID())
 		return
@@ -117,10 +120,18 @@ func (t *tally) add(b record.Batch) {
 	switch {
 	case !ok || b.BaseOffset() >= t.end:
 	case b.IsTransactional():
-		t.open[b.ProducerID()] = append(t.open[b.ProducerID()], held)
+		t.open[b.ProducerID()] = t.extend(t.open[b.ProducerID()], held)
 	default:
-		t.committed = append(t.committed, held)
+		t.committed = t.extend(t.committed, held)
 	}
+}
+
+func (t *tally) extend(spans []span, more ...span) []span {
+	spans = append(spans, more...)
+	if t.onlyLast && len(spans) > 1 {
+		return append(spans[:0], slices.MaxFunc(spans, func(a, b span) int { return cmp.Compare(a.last, b.last) }))
+	}
+	return spans
 }
 
 // spanOf says which records a batch holds; false for none. Compaction leaves the first and the last
@@ -189,6 +200,9 @@ func (r *reading) count(ctx context.Context, topic string) (read, all int64, exa
 		deleted := t.before(start) // a log can begin within a batch
 		all += max(t.before(end)-deleted, 0)
 		read += max(t.before(r.at[p])-deleted, 0)
+		for _, done := range r.finished[p] {
+			read += max(t.before(done.Last+1)-t.before(max(done.First, r.at[p], start)), 0)
+		}
 	}
 	return read, all, exact
 }

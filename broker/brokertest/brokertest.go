@@ -62,6 +62,7 @@ type Server struct {
 	Network *memnet.Network
 
 	properties map[string]string
+	note       func(text string) // receives what a wait could not confirm
 }
 
 // properties are the defaults of tests.
@@ -87,6 +88,7 @@ func Start(t testing.TB, options Options) *Server {
 	if err != nil {
 		t.Fatal(err)
 	}
+	s.note = func(text string) { t.Log("note: " + text) }
 	t.Cleanup(func() {
 		if err := s.Stop(); err != nil {
 			t.Error(err)
@@ -98,6 +100,7 @@ func Start(t testing.TB, options Options) *Server {
 // Open starts a broker outside of a test. The caller stops it.
 func Open(ctx context.Context, options Options) (*Server, error) {
 	s := &Server{FS: cmp.Or[vfs.FS](options.FS, vfs.NewMem()), Network: cmp.Or(options.Network, memnet.New())}
+	s.note = func(text string) { cmp.Or(options.Logger, slog.Default()).Warn(text) }
 	all := maps.Clone(properties)
 	maps.Copy(all, options.Properties)
 	host := s.Network.Host(options.Host)

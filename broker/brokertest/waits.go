@@ -21,7 +21,8 @@ func (s *Server) WaitFor(ctx context.Context, group string, topics ...string) er
 	return s.await(func(c *await.Cluster) error { return c.Group(ctx, group, topics...) })
 }
 
-// WaitForMembers waits until a group has so many members, and all partitions are assigned.
+// WaitForMembers waits until a group has so many members, all partitions are assigned, and the members fetch them.
+// If a member has not fetched after 5 s, it succeeds, and names the member in the log of the test.
 func (s *Server) WaitForMembers(ctx context.Context, group string, members int) error {
 	return s.await(func(c *await.Cluster) error { return c.Members(ctx, group, members) })
 }
@@ -78,10 +79,10 @@ func (s *Server) reach() []kgo.Opt {
 }
 
 func (s *Server) await(wait func(*await.Cluster) error) error {
-	client, err := kgo.NewClient(append(logread.ClientOptions(), s.reach()...)...)
+	client, err := kgo.NewClient(append(logread.ClientOptions(), append(s.reach(), kgo.ClientID(await.ClientID))...)...)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	return wait(&await.Cluster{Client: client, Events: func(context.Context) []event.Event { return s.Events().Kept() }})
+	return wait(&await.Cluster{Client: client, Note: s.note, Events: func(context.Context) []event.Event { return s.Events().Kept() }})
 }

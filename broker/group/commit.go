@@ -107,7 +107,7 @@ func (c *Coordinator) OffsetCommit(ctx context.Context, req *kmsg.OffsetCommitRe
 		g := v.groups[req.Group]
 		if g == nil {
 			if err := unknownGroup(req.Generation, req.Version >= 9); err != nil {
-				return shard.Write{}, err
+				return shard.Write{}, c.afterReset(err)
 			}
 			return b.encode(req.Group, now)
 		}
@@ -275,7 +275,7 @@ func (c *Coordinator) verifiedCommit(ctx context.Context, req *kmsg.TxnOffsetCom
 			}
 		case g == nil:
 			if err := unknownGroup(req.Generation, req.Version >= 6); err != nil {
-				return shard.Write{}, err
+				return shard.Write{}, c.afterReset(err)
 			}
 		default:
 			if err := g.checkCommit(req.MemberID, req.InstanceID, req.Generation, true); err != nil {

@@ -30,6 +30,8 @@ type Config struct {
 	// Ahead is how far the clock of the cluster is ahead of this machine's, which tests can change; FollowClock must be called
 	// then. nil: not at all.
 	Ahead func() time.Duration
+	// WasReset reports whether a reset has deleted all groups since the broker started. nil: never.
+	WasReset func() bool
 
 	SessionTimeoutMin     time.Duration // 0: 6 s (group.min.session.timeout.ms)
 	SessionTimeoutMax     time.Duration // 0: 30 min (group.max.session.timeout.ms)
@@ -147,6 +149,9 @@ func (c Config) withDefaults() (Config, error) {
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	if c.Ahead == nil {
 		c.Ahead = func() time.Duration { return 0 }
+	}
+	if c.WasReset == nil {
+		c.WasReset = func() bool { return false }
 	}
 	if c.Partitions == nil {
 		c.Partitions = func() int32 { return 50 }

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/oncelog/oncelog/broker/group/consumer"
+	"github.com/oncelog/oncelog/broker/internal/fetching"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
@@ -121,6 +122,9 @@ func (g *consumerGroup) applied(r consumer.Record, settings consumer.Config, now
 		g.deadlines.Delete(r.Name)
 	case g.deadlines.Get(m.ID) == nil:
 		g.renewSession(m, settings, now)
+		if m.Classic == nil { // a classic member may have joined before its group was converted
+			g.of(m.ID).joined = fetching.Now()
+		}
 	}
 	if m != nil && r.Kind == consumer.KindCurrent {
 		g.setRevocation(m, now)

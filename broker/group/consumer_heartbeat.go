@@ -87,6 +87,9 @@ func (s *servedPartition) serveHeartbeat(ctx context.Context, h memberHeartbeat)
 	err := s.changeConsumer(ctx, h.group, func(v *view, g *consumerGroup, env consumer.Env) ([]record.Record, consumer.Outcome, error) {
 		env.Config = s.c.config.settings(h.group, h.share)
 		base, before, err := v.groupFor(h, g, env)
+		if h.epoch != 0 {
+			err = s.c.afterReset(err)
+		}
 		if err != nil {
 			return nil, consumer.Outcome{}, err
 		}
@@ -98,6 +101,15 @@ func (s *servedPartition) serveHeartbeat(ctx context.Context, h memberHeartbeat)
 	})
 	if err == nil && h.epoch >= 0 {
 		s.renewConsumerSession(ctx, h.group, h.member)
+	}
+	return err
+}
+
+// afterReset replaces GroupIDNotFound in the response to a member by UnknownMemberID, once the cluster was reset. Kafka never
+// deletes a group that has members, so clients treat the first error as fatal. After the second, they join again.
+func (c *Coordinator) afterReset(err error) error {
+	if errors.Is(err, kerr.GroupIDNotFound) && c.config.WasReset() {
+		return fmt.Errorf("a reset has deleted the group; the member must join again: %w", kerr.UnknownMemberID)
 	}
 	return err
 }

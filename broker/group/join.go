@@ -6,6 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/internal/fetching"
 )
 
 // maxPendingJoin bounds the member ids that a group has given out and not seen again.
@@ -100,6 +102,7 @@ func (t transition) joinKnown(req *kmsg.JoinGroupRequest, client ClientInfo, wai
 // addMember takes a new member in.
 func (t transition) addMember(id string, req *kmsg.JoinGroupRequest, client ClientInfo, wait chan<- kmsg.JoinGroupResponse) *pendingRecord {
 	m := &member{
+		pulse:            pulse{joined: fetching.Now()},
 		id:               id,
 		instanceID:       req.InstanceID,
 		clientID:         client.ID,

@@ -3,6 +3,8 @@ package group
 import (
 	"context"
 	"time"
+
+	"github.com/oncelog/oncelog/broker/internal/fetching"
 )
 
 // usualPause is between two heartbeats of a client that is not told otherwise (heartbeat.interval.ms).
@@ -11,6 +13,8 @@ const usualPause = 3 * time.Second
 // A pulse tells whether a member's client is still there when a test moves the clock: then an hour has passed, in which a client
 // that is alive would have sent heartbeats. The view lock guards it.
 type pulse struct {
+	joined fetching.Stamp // zero if the member joined under an earlier coordinator
+
 	gone  <-chan struct{} // closed when the connection has ended on which the member was last heard; nil if that is not known
 	heard time.Time       // its last heartbeat; zero before the first
 	pause time.Duration   // the longest between two heartbeats

@@ -37,10 +37,13 @@ func (a *app) waitGroup() *cobra.Command {
 		Use: "group GROUP", Short: "Wait until a group has read a topic, or has a number of members",
 		Long: `With --topic, wait until the group has read all records that are in the topic now. It has read
 a record if it has committed an offset behind it. Records of open and aborted transactions do
-not count.
+not count, and neither does an offset beyond the end of the log.
 
-With --members, wait until the group has this number of members, and all partitions are
-assigned. --members 0 waits until all members have left.`,
+With --members, wait until the group has this number of members, all partitions are assigned,
+and each member fetches its partitions. A record that you write next then reaches the group,
+even with auto.offset.reset=latest. If a member has not fetched after 5 s, such as a paused
+one, the command succeeds and names it. Only oncelog reports fetches: with another broker, the
+command prints what it could not check. --members 0 waits until all members have left.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			counts := cmd.Flags().Changed("members")
 			if len(topics) == 0 && !counts {
@@ -69,7 +72,8 @@ func (a *app) waitRecords() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "records TOPIC", Short: "Wait until a topic has committed records, and print them",
 		Long: `Wait until the topic has --count committed records, and print the oldest ones as consume --json
-does. If the time is over first, the records that are there are printed.`,
+does, by partition and offset. Timestamps decide between partitions. If the time is over first,
+the records that are there are printed.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if count < 1 {
 				return usage("--count must be 1 or higher")
@@ -92,7 +96,10 @@ func (a *app) waitTransaction() *cobra.Command {
 	return &cobra.Command{
 		Use: "transaction ID", Short: "Wait until the newest transaction of a transactional id has ended",
 		Long: `Wait until the newest transaction of the transactional id is committed or aborted, and all
-partitions have its marker, so that consumers can read on. The command prints which.`,
+partitions have its marker, so that consumers can read on. The command prints which.
+
+The broker learns of a transaction with its first record. Flush the producer before you wait,
+or the command reports the previous transaction.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.await(cmd.Context(), func(ctx context.Context, c *await.Cluster) error {
 				committed, err := c.Transaction(ctx, args[0])
@@ -114,16 +121,19 @@ partitions have its marker, so that consumers can read on. The command prints wh
 func (a *app) await(ctx context.Context, wait func(context.Context, *await.Cluster) error) error {
 	within, cancel := context.WithTimeout(ctx, a.client.timeout)
 	defer cancel()
+	// This client sends no records, and would refuse a short timeout for them.
+	options := append(logread.ClientOptions(), kgo.RecordDeliveryTimeout(0), kgo.ClientID(await.ClientID))
 	err := a.connected(within, func(ctx context.Context, client *kgo.Client) error {
 		var events eventFlags // of the pages where they are by default
-		return wait(ctx, &await.Cluster{Client: client, Events: func(ctx context.Context) []event.Event {
+		note := func(text string) { fmt.Fprintln(a.err, "note: "+text) }
+		return wait(ctx, &await.Cluster{Client: client, Note: note, Events: func(ctx context.Context) []event.Event {
 			told, err := events.read(ctx, client, url.Values{"kind": {event.Request.String() + "," + event.Commit.String()}})
 			if err != nil {
 				return nil // they only tell the reasons
 			}
 			return told.events
 		}})
-	}, append(logread.ClientOptions(), kgo.RecordDeliveryTimeout(0))...) // this client sends none, and would refuse a short timeout
+	}, options...)
 	var missing *await.MissingError
 	if errors.As(err, &missing) {
 		return failed(exitFailed, "%w", err)

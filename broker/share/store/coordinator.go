@@ -64,6 +64,8 @@ type Request struct {
 	Kind Kind
 	Key  delivery.Key
 	delivery.Update
+	// WithBatches makes a Summary include the batches.
+	WithBatches bool `json:",omitempty"`
 }
 
 // A Coordinator serves the partitions in share groups whose __share_group_state partition this node leads. All methods may be
@@ -159,7 +161,12 @@ func (c *Coordinator) Do(ctx context.Context, r Request) (delivery.Snapshot, err
 		return p.update(ctx, name, r)
 	}
 	var answer delivery.Snapshot
-	err = p.shard.Answer(ctx, func(v *view) { answer = v.summary(r.Key) })
+	err = p.shard.Answer(ctx, func(v *view) {
+		answer = v.summary(r.Key)
+		if e := v.entries[r.Key]; e != nil && r.WithBatches {
+			answer.Batches = e.copied().Batches
+		}
+	})
 	return answer, err
 }
 

@@ -23,6 +23,7 @@ export async function ask(console: string, method: string, path: string, query: 
   asking.end(body)
   const [response] = await once(asking, 'response') as [IncomingMessage]
   const answer = await text(response)
+  for (const note of response.headersDistinct['oncelog-note'] ?? []) process.emitWarning(note, 'OncelogWarning')
   if ((response.statusCode ?? 500) < 300) return answer
   const isJSON = response.headers['content-type'] === 'application/json'
   throw new Error(isJSON ? (JSON.parse(answer) as { error: string }).error : answer.trim())

@@ -32,7 +32,10 @@ export interface Broker {
   readonly pid: number
   /** What it has logged. It is printed if this process exits with an error, as with `node --test` after a failed test. */
   log(): string
-  /** Waits until a consumer group has read all records that are in a topic now, or has a number of members. */
+  /**
+   * Waits until a consumer group has read all records that are in a topic now, or has a number of members. The members then fetch
+   * their partitions, so they receive the next record. If one has not fetched after 5 s, it resolves, and a process warning names it.
+   */
   waitFor(group: string, until: { topic?: string, members?: number } & Patience): Promise<void>
   /** Waits until the newest transaction has ended and consumers can read on. Returns whether it was committed. */
   waitForTransaction(transactionalId: string, patience?: Patience): Promise<boolean>

@@ -34,7 +34,11 @@ class Broker:
     def wait_for(
         self, group: str, *, topic: str | None = None, members: int | None = None, timeout: float = 30
     ) -> None:
-        """Wait until a consumer group has read all records that are in a topic now, or has a number of members."""
+        """Wait until a consumer group has read all records that are in a topic now, or has a number of members.
+
+        The members then fetch their partitions, so they receive the next record. If one has not fetched after 5 s,
+        the method returns, and a RuntimeWarning names the member.
+        """
         ask(self.console, "GET", "/api/wait/group", timeout=timeout, group=group, topic=topic, members=members)
 
     def wait_for_transaction(self, transactional_id: str, *, timeout: float = 30) -> bool:

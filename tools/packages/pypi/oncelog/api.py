@@ -1,6 +1,7 @@
 """Requests to the broker's HTTP API, which docs/api.md describes."""
 
 import json
+import warnings
 from base64 import b64decode
 from dataclasses import dataclass
 from datetime import datetime, timedelta, timezone
@@ -38,6 +39,8 @@ def ask(console: str, method: str, path: str, body: bytes = b"", *, timeout: flo
         answer = response.read()
     finally:
         connection.close()
+    for note in response.headers.get_all("Oncelog-Note", []):
+        warnings.warn(f"oncelog: {note}", RuntimeWarning, stacklevel=3)  # at the line of the test
     if response.status < 300:
         return answer
     reason = answer.decode().strip()

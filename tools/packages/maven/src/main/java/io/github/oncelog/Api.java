@@ -43,6 +43,9 @@ final class Api {
 
     private String send(HttpRequest.Builder request) throws IOException, InterruptedException {
         HttpResponse<String> response = client.send(request.build(), HttpResponse.BodyHandlers.ofString());
+        for (String note : response.headers().allValues("Oncelog-Note")) {
+            System.getLogger(Broker.class.getName()).log(System.Logger.Level.WARNING, note);
+        }
         if (response.statusCode() < 300) {
             return response.body();
         }

@@ -84,7 +84,10 @@ public final class Broker {
         api.get("/api/wait/group", "group", group, "topic", topic);
     }
 
-    /** Waits until a consumer group has a number of members, and all partitions are assigned. */
+    /**
+     * Waits until a consumer group has a number of members, and they fetch their partitions, so that they receive the next record.
+     * If one has not fetched after 5 s, it returns, and logs a warning that names the member.
+     */
     public void waitForMembers(String group, int members) throws IOException, InterruptedException {
         api.get("/api/wait/group", "group", group, "members", String.valueOf(members));
     }

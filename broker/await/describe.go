@@ -1,0 +1,146 @@
+package await
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// The states of groups that are asked about, by Kafka's names.
+const (
+	stable      = "Stable"
+	reconciling = "Reconciling"
+	dead        = "Dead" // also that of a group that does not exist
+)
+
+// A groupType is the protocol of a group.
+type groupType int
+
+const (
+	classicGroup groupType = iota
+	consumerGroup
+	shareGroup
+)
+
+// A groupState is what a group's coordinator reports about it.
+type groupState struct {
+	kind        groupType
+	state       string
+	coordinator int32
+	members     []member // sorted by id
+}
+
+// A member of a group. One that is no consumer, such as a worker of Kafka Connect, has neither topics nor partitions.
+type member struct {
+	id, client string
+	topics     []string
+	pattern    string         // the regular expression to which it subscribes
+	assigned   kadm.TopicsSet // nil if it has none
+}
+
+// clients returns the client ids of the members.
+func (g groupState) clients() (ids []string) {
+	for _, m := range g.members {
+		ids = append(ids, m.client)
+	}
+	return ids
+}
+
+// describe asks for a group of any type: each type has a request of its own.
+func (c *Cluster) describe(ctx context.Context, group string) (groupState, error) {
+	admin := kadm.NewClient(c.Client)
+	for _, ofType := range []func(context.Context, *kadm.Client, string) (groupState, bool, error){
+		describeClassic, describeConsumers, describeShare,
+	} {
+		if g, exists, err := ofType(ctx, admin, group); err != nil || exists {
+			slices.SortFunc(g.members, func(a, b member) int { return strings.Compare(a.id, b.id) })
+			return g, err
+		}
+	}
+	return groupState{state: dead}, nil
+}
+
+func describeClassic(ctx context.Context, admin *kadm.Client, group string) (g groupState, exists bool, err error) {
+	all, err := admin.DescribeGroups(ctx, group)
+	one, told := all[group]
+	switch {
+	case err != nil:
+		return g, false, err
+	case !told:
+		return g, false, errNotTold
+	case errors.Is(one.Err, kerr.GroupIDNotFound):
+		return g, false, nil
+	case one.Err != nil || one.State == dead:
+		return g, false, one.Err
+	}
+	g = groupState{kind: classicGroup, state: one.State, coordinator: one.Coordinator.NodeID}
+	for _, m := range one.Members {
+		next := member{id: m.MemberID, client: m.ClientID}
+		if subscription, ok := m.Join.AsConsumer(); ok {
+			next.topics = subscription.Topics
+		}
+		if assignment, ok := m.Assigned.AsConsumer(); ok {
+			for _, t := range assignment.Topics {
+				next.assigned.Add(t.Topic, t.Partitions...)
+			}
+		}
+		g.members = append(g.members, next)
+	}
+	return g, true, nil
+}
+
+func describeConsumers(ctx context.Context, admin *kadm.Client, group string) (g groupState, exists bool, err error) {
+	all, err := admin.DescribeConsumerGroups(ctx, group)
+	one, told := all[group]
+	if exists, err := isThere(ctx, told, err, one.Err); !exists {
+		return g, false, err
+	}
+	g = groupState{kind: consumerGroup, state: one.State, coordinator: one.Coordinator.NodeID}
+	for _, m := range one.Members {
+		next := member{id: m.MemberID, client: m.ClientID, topics: m.SubscribedTopics, assigned: m.Assignment}
+		if m.SubscribedTopicRegex != nil {
+			next.pattern = *m.SubscribedTopicRegex
+		}
+		g.members = append(g.members, next)
+	}
+	return g, true, nil
+}
+
+// describeShare compares the epochs, because brokers call a share group stable as soon as it has a member.
+func describeShare(ctx context.Context, admin *kadm.Client, group string) (g groupState, exists bool, err error) {
+	all, err := admin.DescribeShareGroups(ctx, group)
+	one, told := all[group]
+	if exists, err := isThere(ctx, told, err, one.Err); !exists {
+		return g, false, err
+	}
+	g = groupState{kind: shareGroup, state: one.GroupState, coordinator: one.Coordinator.NodeID}
+	for _, m := range one.Members {
+		g.members = append(g.members, member{id: m.MemberID, client: m.ClientID, topics: m.SubscribedTopicNames, assigned: m.Assignment})
+		if m.MemberEpoch != one.GroupEpoch || one.AssignmentEpoch != one.GroupEpoch {
+			g.state = reconciling
+		}
+	}
+	return g, true, nil
+}
+
+// errNotTold is that of an answer without the group.
+var errNotTold = fmt.Errorf("the answer lacks the group: %w", kerr.CoordinatorNotAvailable)
+
+// isThere says whether a group has the type that was asked about. Brokers refuse the question for groups of other types, and older
+// ones for all. A question without an answer says nothing about the group.
+func isThere(ctx context.Context, told bool, unanswered, refused error) (bool, error) {
+	switch err := errors.Join(unanswered, refused); {
+	case err != nil && (ctx.Err() != nil || passes(err)):
+		return false, err
+	case err != nil:
+		return false, nil
+	case !told:
+		return false, errNotTold
+	}
+	return true, nil
+}

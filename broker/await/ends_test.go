@@ -1,0 +1,202 @@
+package await_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func TestAnOffsetBeyondTheEndDoesNotCount(t *testing.T) {
+	onStage(t, func(s stage) {
+		producer := s.client()
+		s.produce(producer, 2)
+		s.commit("billing", 5)
+		const want = "billing has read 0 of 2 records of orders; its offset 5 was beyond the end of orders-0"
+		if missing := s.hasRead("billing"); !strings.HasPrefix(missing, want) {
+			s.Errorf("%q, want %q", missing, want)
+		}
+		time.AfterFunc(100*time.Millisecond, func() { s.produce(producer, 4) })
+		if missing := s.hasRead("billing"); !strings.HasPrefix(missing, want) {
+			s.Errorf("while the log grows: %q, want %q", missing, want)
+		}
+		time.AfterFunc(100*time.Millisecond, func() {
+			s.produce(producer, 1)
+			s.commit("billing", 7)
+		})
+		if missing := s.hasRead("billing"); missing != "" {
+			s.Errorf("an offset behind records that came during the wait: %s", missing)
+		}
+	})
+}
+
+// worker starts a member of the share group workers, which reads committed records from the start.
+func (s stage) worker() *kgo.Client {
+	request := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	request.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "workers",
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{
+			{Name: "share.auto.offset.reset", Value: kmsg.StringPtr("earliest")},
+			{Name: "share.isolation.level", Value: kmsg.StringPtr("read_committed")},
+		},
+	}}
+	if _, err := request.RequestWith(s.Context(), s.client()); err != nil {
+		s.Fatal(err)
+	}
+	return s.member("share", "workers")
+}
+
+func TestAShareGroupHasReadWhatItHasAcknowledged(t *testing.T) {
+	for name, write := range map[string]func(s stage){
+		"an open transaction follows": func(s stage) { s.produce(s.client(), 3) },
+		"an aborted transaction lies between": func(s stage) {
+			s.produce(s.client(), 2)
+			s.end(s.transaction("refund", 2), kgo.TryAbort)
+			s.produce(s.client(), 1)
+		},
+	} {
+		for last := range 3 {
+			t.Run(name, func(t *testing.T) {
+				onStage(t, func(s stage) {
+					write(s)
+					s.transaction("pay", 1)
+					time.Sleep(time.Second) // for the marker
+					worker := s.worker()
+					records := worker.PollFetches(s.Context()).Records()
+					if len(records) != 3 {
+						s.Fatalf("%d records, want 3", len(records))
+					}
+					accept := func(some ...*kgo.Record) string {
+						worker.MarkAcks(kgo.AckAccept, some...)
+						if err := worker.FlushAcks(s.Context()); err != nil {
+							s.Fatal(err)
+						}
+						return s.hasRead("workers")
+					}
+					if missing := accept(records[(last+1)%3], records[(last+2)%3]); !strings.Contains(missing, "has read 2 of 3") {
+						s.Errorf("record %d is not acknowledged: %q", last, missing)
+					}
+					if missing := accept(records[last]); missing != "" {
+						s.Error(missing)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestAShareGroupThatBeginsAtTheEndIsExplained(t *testing.T) {
+	onStage(t, func(s stage) {
+		s.produce(s.client(), 4)
+		s.member("share", "workers")
+		const want = "workers has read 0 of 4 records of orders; it has acknowledged nothing of orders-0, and with share.auto.offset.reset=latest"
+		if missing := s.hasRead("workers"); !strings.HasPrefix(missing, want) {
+			s.Errorf("%q, want %q", missing, want)
+		}
+	})
+}
+
+// outcome waits for the transaction pay, and returns "committed", "aborted" or what is missing.
+func (s stage) outcome() string {
+	s.Helper()
+	committed := false
+	missing := s.within(func(ctx context.Context) (err error) {
+		committed, err = s.server.WaitForTransaction(ctx, "pay")
+		return err
+	})
+	switch {
+	case missing != "":
+		return missing
+	case committed:
+		return "committed"
+	}
+	return "aborted"
+}
+
+func (s stage) begin(producer *kgo.Client) {
+	if err := producer.BeginTransaction(); err != nil {
+		s.Fatal(err)
+	}
+	s.produce(producer, 1)
+}
+
+func TestTheEndOfATransactionIsNotMissed(t *testing.T) {
+	restart := func(s stage) {
+		if _, _, err := s.client(kgo.TransactionalID("pay")).ProducerID(s.Context()); err != nil {
+			s.Fatal(err)
+		}
+	}
+	soon := func(do func()) { time.AfterFunc(501*time.Millisecond, do) }
+	for _, test := range []struct {
+		name string
+		do   func(s stage, open *kgo.Client)
+		want string
+	}{
+		{"the next one begins at once", func(s stage, open *kgo.Client) {
+			soon(func() {
+				s.end(open, kgo.TryCommit)
+				s.begin(open)
+			})
+		}, "committed"},
+		{"the next one ends in another way", func(s stage, open *kgo.Client) {
+			soon(func() {
+				s.end(open, kgo.TryAbort)
+				s.begin(open)
+				s.end(open, kgo.TryCommit)
+			})
+		}, "aborted"},
+		{"a new producer has aborted it", func(s stage, _ *kgo.Client) { restart(s) }, "aborted"},
+		{"its id has expired", func(s stage, _ *kgo.Client) {
+			if err := s.server.Clock(s.Context(), 8*24*time.Hour); err != nil {
+				s.Fatal(err)
+			}
+		}, "aborted"},
+		{"an earlier one has ended", func(s stage, open *kgo.Client) {
+			s.end(open, kgo.TryCommit)
+			s.begin(open)
+			soon(func() { // this changes the start time that the broker reports
+				if err := s.server.Clock(s.Context(), time.Second); err != nil {
+					s.Error(err)
+				}
+			})
+		}, "transaction pay is open: its producer has neither committed nor aborted it"},
+		{"a reset has deleted it", func(s stage, open *kgo.Client) {
+			s.end(open, kgo.TryCommit)
+			if err := s.server.Reset(s.Context()); err != nil {
+				s.Fatal(err)
+			}
+			restart(s)
+		}, "the producer of pay has started, but has begun no transaction"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			onStage(t, func(s stage) {
+				test.do(s, s.transaction("pay", 1))
+				if got := s.outcome(); got != test.want {
+					s.Errorf("%q, want %q", got, test.want)
+				}
+			})
+		})
+	}
+}
+
+func TestNamesDoNotBreakLines(t *testing.T) {
+	onStage(t, func(s stage) {
+		s.produce(s.client(), 1)
+		s.transaction("pay\nforged", 1)
+		for want, wait := range map[string]func(ctx context.Context) error{
+			`group a\nb does not`:        func(ctx context.Context) error { return s.server.WaitFor(ctx, "a\nb", "orders") },
+			`group a\r\u202eb does not`:  func(ctx context.Context) error { return s.server.WaitForMembers(ctx, "a\r\u202eb", 1) },
+			`transaction pay\nforged is`: func(ctx context.Context) error { return second(s.server.Records(ctx, "orders", 2)) },
+			`transactional id a\nb`:      func(ctx context.Context) error { return second(s.server.WaitForTransaction(ctx, "a\nb")) },
+		} {
+			if missing := s.within(wait); !strings.Contains(missing, want) || strings.ContainsAny(missing, "\r\n") {
+				s.Errorf("%q, want %q in one line", missing, want)
+			}
+		}
+	})
+}
+
+func second[T any](_ T, err error) error { return err }

@@ -1,0 +1,107 @@
+package await
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/internal/fetching"
+	"github.com/oncelog/oncelog/protocol"
+)
+
+// acknowledged returns how far a share group has come. The start offset that its coordinator has stored is the one from before
+// the last acknowledgement, as in Kafka. A lag of 0 corrects that on any broker; oncelog also lists what is done behind the start.
+func (r *reading) acknowledged(ctx context.Context) (map[place]int64, error) {
+	at := map[place]int64{}
+	ends, err := r.admin.ListEndOffsets(ctx, r.topics...) // first: what comes later counts as not acknowledged
+	if err != nil {
+		return nil, err
+	}
+	group := kmsg.NewDescribeShareGroupOffsetsRequestGroup()
+	group.GroupID = r.group
+	fetching.Ask(&group.UnknownTags)
+	request := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
+	request.Groups = append(request.Groups, group)
+	response, err := request.RequestWith(ctx, r.Client)
+	if err != nil || len(response.Groups) == 0 {
+		return at, ctx.Err() // the broker has no share groups, and answers about others all the same
+	}
+	for _, t := range response.Groups[0].Topics {
+		for _, o := range t.Partitions {
+			p := place{t.Topic, o.Partition}
+			end, wanted := ends.Lookup(p.topic, p.partition)
+			if !wanted || o.ErrorCode != 0 || o.StartOffset < 0 {
+				continue
+			}
+			if o.Lag == 0 && end.Err == nil {
+				at[p] = end.Offset
+				continue
+			}
+			done, _ := fetching.Response[[]fetching.Range](&o.UnknownTags) // other brokers list nothing
+			r.finished[p] = done
+			if at[p], err = r.firstUnread(ctx, p, o.StartOffset, done); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return at, nil
+}
+
+// firstUnread moves a start offset past the ranges that are done. A gap between them is unread, unless it has no record that
+// counts: brokers do not store that they have skipped aborted or compacted batches.
+func (r *reading) firstUnread(ctx context.Context, p place, start int64, done []fetching.Range) (int64, error) {
+	start = skipDone(start, done)
+	need, known := r.needs[p]
+	if !known || start >= need || len(done) == 0 || done[len(done)-1].Last+1 < need {
+		return start, nil // the gaps cannot decide the wait
+	}
+	topic, logStart, err := r.log(ctx, p)
+	if err != nil {
+		return 0, err
+	}
+	start = max(start, logStart)
+	t := tally{end: need}
+	if err := t.read(ctx, r.Cluster, topic, p, start); err != nil {
+		return 0, err
+	}
+	first := need
+	for _, s := range t.committed {
+		if unread := skipDone(max(s.first, start), done); unread <= s.last {
+			first = min(first, unread)
+		}
+	}
+	return first, nil
+}
+
+// skipDone returns the first offset from one on that is in none of the ranges.
+func skipDone(offset int64, done []fetching.Range) int64 {
+	for _, d := range done {
+		if d.First <= offset && offset <= d.Last {
+			offset = d.Last + 1
+		}
+	}
+	return offset
+}
+
+// beginsAtTheEnd explains why a share group has acknowledged nothing of a partition; "" if its start is not the cause.
+func (r *reading) beginsAtTheEnd(ctx context.Context, p place) string {
+	const setting = "share.auto.offset.reset"
+	request := kmsg.NewPtrDescribeConfigsRequest()
+	resource := protocol.Append(&request.Resources)
+	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeGroupConfig, r.group
+	resource.ConfigNames = []string{setting}
+	response, err := request.RequestWith(ctx, r.Client)
+	if err != nil || len(response.Resources) == 0 || kerr.ErrorForCode(response.Resources[0].ErrorCode) != nil {
+		return "" // the other reasons remain
+	}
+	if !slices.ContainsFunc(response.Resources[0].Configs, func(c kmsg.DescribeConfigsResponseResourceConfig) bool {
+		return c.Name == setting && protocol.ValueOr(c.Value, "") == "latest"
+	}) {
+		return ""
+	}
+	return fmt.Sprintf("it has acknowledged nothing of %s, and with %s=latest it skips the records from before its first fetch: "+
+		"set it to earliest before the group starts, or wait for its members before you write", p, setting)
+}

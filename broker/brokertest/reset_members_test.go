@@ -1,0 +1,171 @@
+package brokertest_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/protocol"
+)
+
+// A liveConsumer sends the requests of a consumer of the topic orders, on connections that outlive a reset.
+type liveConsumer struct {
+	*testing.T
+	client *kgo.Client
+}
+
+func newLiveConsumer(t *testing.T, s *brokertest.Server, id string) liveConsumer {
+	client, err := kgo.NewClient(kgo.SeedBrokers(s.Address()), kgo.Dialer(s.Dial), kgo.ClientID(id), kgo.MetadataMinAge(10*time.Millisecond))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(client.Close)
+	return liveConsumer{t, client}
+}
+
+func (c liveConsumer) request(r kmsg.Request) kmsg.Response {
+	c.Helper()
+	response, err := c.client.Request(c.Context(), r)
+	if err != nil {
+		c.Fatal(err)
+	}
+	return response
+}
+
+func (c liveConsumer) topic() kadm.TopicDetail {
+	time.Sleep(20 * time.Millisecond) // the client's metadata expires
+	topics, err := kadm.NewClient(c.client).ListTopics(c.Context(), "orders")
+	if err != nil {
+		c.Fatal(err)
+	}
+	return topics["orders"]
+}
+
+func (c liveConsumer) heartbeat(group string, epoch int32) error {
+	r := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+	r.Group, r.MemberID = group, "member"
+	r.MemberEpoch = epoch
+	if epoch == 0 {
+		r.RebalanceTimeoutMillis, r.SubscribedTopicNames = 60_000, []string{"orders"}
+		r.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+	}
+	c.request(&kmsg.DescribeGroupsRequest{Groups: []string{group}}) // this finds a coordinator that has moved; a heartbeat does not
+	return kerr.ErrorForCode(c.request(r).(*kmsg.ConsumerGroupHeartbeatResponse).ErrorCode)
+}
+
+func (c liveConsumer) shareHeartbeat(group string) error {
+	r := kmsg.NewPtrShareGroupHeartbeatRequest()
+	r.GroupID, r.MemberID = group, "member"
+	r.MemberEpoch = 2
+	return kerr.ErrorForCode(c.request(r).(*kmsg.ShareGroupHeartbeatResponse).ErrorCode)
+}
+
+func (c liveConsumer) commit(group string) error {
+	r := kmsg.NewPtrOffsetCommitRequest()
+	r.Group, r.MemberID = group, "member"
+	r.Generation = 2
+	topic := protocol.Append(&r.Topics)
+	topic.Topic, topic.TopicID = "orders", c.topic().ID
+	protocol.Append(&topic.Partitions).Offset = 1
+	return kerr.ErrorForCode(c.request(r).(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode)
+}
+
+// receives reports whether a fetch returns records or an error.
+func (c liveConsumer) receives(offset int64) bool {
+	c.Helper()
+	detail := c.topic()
+	r := kmsg.NewPtrFetchRequest()
+	r.MaxWaitMillis, r.MinBytes = 100, 1
+	topic := protocol.Append(&r.Topics)
+	topic.Topic, topic.TopicID = "orders", detail.ID
+	partition := protocol.Append(&topic.Partitions)
+	partition.FetchOffset, partition.PartitionMaxBytes = offset, 1<<20
+	response, err := r.RequestWith(c.Context(), c.client.Broker(int(detail.Partitions[0].Leader)))
+	if err != nil {
+		c.Fatal(err)
+	}
+	got := response.Topics[0].Partitions[0]
+	return len(got.RecordBatches) > 0 || got.ErrorCode != 0
+}
+
+// resetToOrders resets to two records, and an offset of the group stored.
+func resetToOrders(t *testing.T, s *brokertest.Server) {
+	file := filepath.Join(t.TempDir(), "orders.jsonl")
+	const text = `{"topic": "orders", "value": "a"}
+{"topic": "orders", "value": "b"}
+{"group": "stored", "topic": "orders"}`
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.ResetTo(t.Context(), file); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Clients treat GROUP_ID_NOT_FOUND as fatal, and join again after UNKNOWN_MEMBER_ID.
+func TestMembersAreToldToRejoinAfterAReset(t *testing.T) {
+	for _, brokers := range []int{1, 3} {
+		t.Run(fmt.Sprint(brokers), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := brokertest.StartCluster(t, brokers, brokertest.Options{}).Servers[0]
+				if err := s.EnsureTopic(t.Context(), "orders", 1); err != nil {
+					t.Fatal(err)
+				}
+				c := newLiveConsumer(t, s, "service")
+				expect := func(group string, want error) {
+					for i, got := range []error{c.heartbeat(group, 2), c.heartbeat(group, -1), c.shareHeartbeat(group), c.commit(group)} {
+						if got != want {
+							t.Errorf("request %d for group %s: %v, want %v", i, group, got, want)
+						}
+					}
+				}
+				expect("billing", kerr.GroupIDNotFound)
+				resetToOrders(t, s)
+				expect("billing", kerr.UnknownMemberID)
+				expect("stored", kerr.UnknownMemberID)
+				if err := c.heartbeat("stored", 0); err != nil {
+					t.Errorf("joining again: %v", err)
+				}
+			})
+		})
+	}
+}
+
+func TestAFormerMemberReceivesNothingUntilItRejoins(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := brokertest.Start(t, brokertest.Options{})
+		resetToOrders(t, s)
+		rejoining, hanging := newLiveConsumer(t, s, "a"), newLiveConsumer(t, s, "b")
+		standalone := newLiveConsumer(t, s, "c")
+		if rejoining.heartbeat("billing", 0) != nil || hanging.heartbeat("audit", 0) != nil {
+			t.Fatal("cannot join")
+		}
+		if !rejoining.receives(0) || !hanging.receives(0) || !standalone.receives(0) {
+			t.Fatal("no records before the reset")
+		}
+		resetToOrders(t, s)
+		if rejoining.receives(1) || rejoining.receives(50) || hanging.receives(1) {
+			t.Error("a former member continues at its old offset")
+		}
+		if !standalone.receives(1) || !newLiveConsumer(t, s, "a").receives(1) {
+			t.Error("a consumer that was no member is held")
+		}
+		time.Sleep(2 * time.Second) // until the second connection with the id a counts as idle
+		if rejoining.heartbeat("billing", 0) != nil || !rejoining.receives(0) || hanging.receives(1) {
+			t.Error("joining again must end the hold of this member, and of no other")
+		}
+		time.Sleep(6 * time.Second)
+		if !hanging.receives(1) {
+			t.Error("the hold does not end")
+		}
+	})
+}

@@ -1,0 +1,217 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/internal/fetching"
+	"github.com/oncelog/oncelog/broker/share/delivery"
+	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/acl"
+	"github.com/oncelog/oncelog/replication/cluster"
+)
+
+// This file connects requests to package fetching, which finds out whether the members of a group fetch.
+
+// track records the partitions of a Fetch once they have been checked. It reports whether it holds some of them: after a reset,
+// a former member would otherwise read the new topic from its old offset, and then again once it has rejoined.
+func (r *fetchReply) track(ctx context.Context, maxWait time.Duration) (holds bool) {
+	if r.conn == nil {
+		return false
+	}
+	f := r.b.fetchers.Begin(r.conn.ID, r.request.ClientName(), maxWait)
+	defer f.End(len(r.items))
+	for i := range r.items {
+		if item := &r.items[i]; item.partition != nil {
+			item.held = f.Add(item.name(), item.topic.ID, item.isValid())
+			holds = holds || item.held
+		}
+	}
+	return holds && r.releaseRejoined(ctx, &f)
+}
+
+// releaseRejoined ends the holds of partitions whose consumer has joined again, and reports whether others remain.
+func (r *fetchReply) releaseRejoined(ctx context.Context, f *fetching.Fetch) (holds bool) {
+	evidence, err := r.b.fetchEvidence(ctx, map[string]bool{f.Client: true})
+	if err != nil {
+		r.b.logger.Debug("cannot find out whether a consumer has rejoined since the reset", "client", f.Client, "error", err)
+		return true // the next fetch asks again
+	}
+	for i := range r.items {
+		item := &r.items[i]
+		if item.held && evidence.MayRelease(f.Client, item.name()) {
+			f.Release(item.name(), item.isValid())
+			item.held = false
+		}
+		holds = holds || item.held
+	}
+	return holds
+}
+
+func (i *fetchItem) name() fetching.Partition {
+	return fetching.Partition{Topic: i.topic.Name, Index: i.part.key.partition}
+}
+
+// isValid reports whether the client can keep its position.
+func (i *fetchItem) isValid() bool { return i.err == nil && !i.diverging }
+
+// track records the partitions of a ShareFetch.
+func (r *shareFetchReply) track(group, member string) {
+	if r.request.Conn == nil {
+		return
+	}
+	f := r.b.fetchers.Begin(r.request.Conn.ID, r.request.ClientName(), 0)
+	f.Group, f.Member = group, member
+	set := r.b.topics.load()
+	for i := range r.items {
+		item := &r.items[i]
+		if t := set.ids[item.part.Topic]; t != nil && t.has(item.part.Partition) && item.missing == nil {
+			f.Add(fetching.Partition{Topic: t.Name, Index: item.part.Partition}, t.ID, true)
+		}
+	}
+	f.End(len(r.items))
+}
+
+// noteMemberChange records that the client of a request joins or leaves a group, or that its partitions change.
+func (b *Broker) noteMemberChange(ctx context.Context) {
+	b.fetchers.NoteChange(protocol.RequestFrom(ctx).ClientName())
+}
+
+// noteReset records a reset, which is the one change that deletes __consumer_offsets while clients are connected. It is called
+// before requests see the new image.
+func (b *Broker) noteReset(old *topicSet, image *cluster.Image) {
+	if !old.settings.resetEnabled {
+		return
+	}
+	deleted := false
+	if was := old.names[offsetsTopic]; was != nil {
+		_, exists := image.TopicByID(was.ID)
+		deleted = !exists
+	} else if old.image.ClusterID == "" { // this broker was down during the reset
+		deleted = slices.ContainsFunc(image.DeadTopics(), func(t cluster.DeadTopic) bool { return t.Name == offsetsTopic })
+	}
+	if deleted {
+		b.fetchers.NoteReset()
+	}
+}
+
+// reportFetchers adds to a DescribeGroups response which members do not fetch, if the request asks for that.
+func (b *Broker) reportFetchers(ctx context.Context, req *kmsg.DescribeGroupsRequest, resp *kmsg.DescribeGroupsResponse) {
+	if len(req.Groups) != 1 || !fetching.IsAsked(&req.UnknownTags) {
+		return
+	}
+	lagging, err := b.laggingMembers(ctx, req.Groups[0])
+	report := fetching.Report{Members: lagging}
+	if err != nil {
+		report.Error = err.Error()
+	}
+	fetching.Respond(&resp.UnknownTags, report)
+}
+
+func (b *Broker) laggingMembers(ctx context.Context, group string) (lagging []fetching.Lagging, err error) {
+	members, err := b.groups.ClaimsOfGroup(ctx, group)
+	if err != nil {
+		return nil, err
+	}
+	clients := map[string]bool{}
+	for _, m := range members {
+		clients[m.Client] = true
+	}
+	evidence, err := b.fetchEvidence(ctx, clients)
+	if err != nil {
+		return nil, err
+	}
+	permissions := b.permissionsOf(ctx)
+	for _, m := range members {
+		one := fetching.Lagging{Member: m.Member, Client: m.Client}
+		for _, p := range m.Partitions {
+			verdict := evidence.Judge(m, p)
+			if verdict == fetching.Fetches {
+				continue
+			}
+			if one.Verdict != fetching.Polling {
+				one.Verdict = verdict
+			}
+			if permissions.may(acl.Describe, acl.Topic, p.Topic) {
+				one.Partitions = append(one.Partitions, p)
+			}
+		}
+		if one.Verdict != "" {
+			lagging = append(lagging, one)
+		}
+	}
+	return lagging, nil
+}
+
+// A fetchersRequest asks a broker for the streams of some client ids, or else for their claims and changes.
+type fetchersRequest struct {
+	Clients map[string]bool `json:"clients"`
+	Streams bool            `json:"streams,omitempty"`
+}
+
+type fetchersResponse struct {
+	View  fetching.View `json:"view"`
+	Error peerError     `json:"error"`
+}
+
+// fetchEvidence collects what all running brokers know about some client ids. It asks for the streams first, so that the member
+// behind each stream is among the claims, or its departure among the changes.
+func (b *Broker) fetchEvidence(ctx context.Context, clients map[string]bool) (*fetching.Evidence, error) {
+	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
+	defer cancel()
+	type result struct {
+		view            fetching.View
+		asked, received fetching.Stamp
+		err             error
+	}
+	all := fetching.View{Now: fetching.Now()}
+	for _, request := range []fetchersRequest{{clients, true}, {clients, false}} {
+		results := gather(slices.Values(append(b.heardPeers(), b.nodeID())), func(node int32) (result, bool) {
+			asked := fetching.Now()
+			view, err := b.fetchersOf(ctx, node, request)
+			return result{view, asked, fetching.Now(), err}, true
+		})
+		for _, node := range slices.Sorted(maps.Keys(results)) {
+			r := results[node]
+			if r.err != nil {
+				return nil, fmt.Errorf("broker %d: %w", node, r.err)
+			}
+			all.Merge(r.view, r.asked, r.received)
+		}
+	}
+	return fetching.NewEvidence(all), nil
+}
+
+func (b *Broker) fetchersOf(ctx context.Context, node int32, r fetchersRequest) (fetching.View, error) {
+	if node == b.nodeID() {
+		return b.localFetchers(ctx, r)
+	}
+	response, err := askPeer[fetchersRequest, fetchersResponse](ctx, b, node, peerFetchers, r)
+	return response.View, errors.Join(err, response.Error.err(node))
+}
+
+func (b *Broker) localFetchers(ctx context.Context, r fetchersRequest) (view fetching.View, err error) {
+	view.Now = fetching.Now()
+	if r.Streams {
+		view.Streams = slices.DeleteFunc(b.fetchers.Streams(r.Clients), func(s fetching.Stream) bool { return !b.servesStream(s) })
+		return view, nil
+	}
+	view.Claims, err = b.groups.ClaimsOfClients(ctx, r.Clients)
+	view.Changed = b.fetchers.Changes(r.Clients)
+	return view, err
+}
+
+// servesStream reports whether the topic of a stream still exists. For a share group, the start offset must be chosen, too.
+func (b *Broker) servesStream(s fetching.Stream) bool {
+	if _, exists := b.image().TopicByID(s.TopicID); !exists || s.Group == "" {
+		return exists
+	}
+	_, _, started := b.shares.Records(delivery.Key{Group: s.Group, Topic: s.TopicID, Partition: s.Index})
+	return started
+}

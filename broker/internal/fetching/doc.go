@@ -1,0 +1,8 @@
+// Package fetching finds out whether the members of a group fetch the partitions that they are assigned. A consumer that
+// fetches has a position, so it receives the next record. Decision 0606 explains the design.
+//
+//	tracker.go  records which connection fetches which partition, on each broker
+//	view.go     what a broker reports about connections and members, and how reports are merged
+//	judge.go    attributes connections to members
+//	tag.go      the tagged fields in which package await asks, and the broker responds
+package fetching

@@ -1,0 +1,125 @@
+package fetching
+
+import (
+	"slices"
+	"time"
+)
+
+// A Verdict states whether a member fetches a partition.
+type Verdict string
+
+// The verdicts.
+const (
+	Fetches Verdict = "fetches"
+	Silent  Verdict = "silent"  // no connection with its client id has fetched the partition since the assignment
+	Unclear Verdict = "unclear" // the connections that fetch the partition may belong to other consumers with its client id
+	Polling Verdict = "polling" // a long poll that began before the assignment may still wait; the next fetch decides
+)
+
+const (
+	// closeTime is longer than the broker needs to notice that a connection was closed during a long poll. Until then, a client
+	// that has reconnected has two streams.
+	closeTime = 250 * time.Millisecond
+	// pauseTime is longer than the pause between two fetches of a consumer that receives nothing.
+	pauseTime = time.Second
+)
+
+// Evidence is a View, indexed by client id and partition.
+type Evidence struct {
+	now     Stamp
+	changed map[string]Stamp
+	streams map[evidenceKey][]Stream
+	claims  map[evidenceKey][]*Claim // of consumer groups, and only of members that are connected
+}
+
+type evidenceKey struct {
+	client string
+	Partition
+}
+
+// NewEvidence indexes the view of a whole cluster.
+func NewEvidence(v View) *Evidence {
+	e := &Evidence{v.Now, v.Changed, map[evidenceKey][]Stream{}, map[evidenceKey][]*Claim{}}
+	for _, s := range v.Streams {
+		key := evidenceKey{s.Client, s.Partition}
+		e.streams[key] = append(e.streams[key], s)
+	}
+	for i := range v.Claims {
+		c := &v.Claims[i]
+		if c.Share || c.Gone {
+			continue
+		}
+		for _, p := range c.Partitions {
+			key := evidenceKey{c.Client, p}
+			e.claims[key] = append(e.claims[key], c)
+		}
+	}
+	return e
+}
+
+// Judge decides whether a member fetches a partition.
+//
+// A Fetch request names no member, only a client id, which many consumers share. So a member fetches only if the other
+// members with its client id, in all groups, cannot account for all connections that fetch the partition.
+func (e *Evidence) Judge(member Claim, p Partition) Verdict {
+	streams := e.streams[evidenceKey{member.Client, p}]
+	if member.Share {
+		if slices.ContainsFunc(streams, func(s Stream) bool { return s.Group == member.Group && s.Member == member.Member }) {
+			return Fetches
+		}
+		return Silent
+	}
+	var rivals, began []Stamp
+	rebalancing := e.claims[evidenceKey{member.Client, Partition{p.Topic, AnyIndex}}]
+	for _, c := range slices.Concat(e.claims[evidenceKey{member.Client, p}], rebalancing) {
+		if c.Group != member.Group || c.Member != member.Member {
+			rivals = append(rivals, c.Joined)
+		}
+	}
+	polling := false
+	for _, s := range streams {
+		switch {
+		case s.Group != "":
+		case !s.Last.after(e.changed[member.Client]):
+			polling = polling || s.Until.after(e.now)
+		case len(rivals) == 0 || e.now.At-s.Began.At >= int64(closeTime):
+			began = append(began, s.Began)
+		}
+	}
+	switch {
+	case len(began) > len(rivals) && matches(append(slices.Clone(rivals), member.Joined), began) > matches(rivals, began):
+		return Fetches
+	case polling:
+		return Polling
+	case len(began) > 0:
+		return Unclear
+	}
+	return Silent
+}
+
+// matches returns how many members can each have a stream of their own, one that began after they joined. It sorts its arguments.
+func matches(joined, began []Stamp) (count int) {
+	slices.SortFunc(joined, Stamp.compare)
+	slices.SortFunc(began, Stamp.compare)
+	for _, at := range began {
+		if count < len(joined) && at.after(joined[count]) {
+			count++
+		}
+	}
+	return count
+}
+
+// MayRelease reports whether a held partition may be served: the client id never belonged to a member, or the partition is
+// assigned to as many members with this id as there are connections that fetch it.
+func (e *Evidence) MayRelease(client string, p Partition) bool {
+	if e.changed[client] == (Stamp{}) {
+		return true
+	}
+	active := 0
+	for _, s := range e.streams[evidenceKey{client, p}] {
+		if s.Group == "" && s.Until.shifted(int64(pauseTime)).after(e.now) {
+			active++
+		}
+	}
+	return len(e.claims[evidenceKey{client, p}]) >= max(active, 1)
+}

@@ -1,0 +1,190 @@
+package fetching
+
+import (
+	"hash/maphash"
+	"maps"
+	"sync"
+	"time"
+)
+
+const (
+	// HoldTime is how long after a reset a former member receives no records, unless it has joined again. By default, clients
+	// notice a reset with their next heartbeat, after 3 or 5 s.
+	HoldTime = 8 * time.Second
+	// maxClients bounds the client ids whose last change is remembered.
+	maxClients = 10_000
+	// spareStreams is how many partitions a connection remembers that it does not fetch any more.
+	spareStreams = 1000
+)
+
+// A Tracker records the fetches that one broker serves. The zero value is ready. Its methods may be called concurrently.
+type Tracker struct {
+	mu          sync.Mutex // guards the fields below
+	connections map[int64]*Connection
+	changed     map[uint64]Stamp // by the hash of the client id
+	overflowed  Stamp            // when changed was last emptied
+	reset       Stamp            // zero if the cluster was never reset
+}
+
+var seed = maphash.MakeSeed()
+
+// A Connection is the fetches of one connection.
+type Connection struct {
+	first Stamp // its first fetch
+
+	mu      sync.Mutex // guards streams
+	streams map[streamKey]*stream
+}
+
+type streamKey struct {
+	Partition
+	group string
+}
+
+type stream struct {
+	Stream
+	held bool
+}
+
+// A Fetch is a Fetch or ShareFetch request that has arrived.
+type Fetch struct {
+	Client, Group, Member string
+
+	connection *Connection
+	at, until  Stamp
+	holds      bool // the connection fetched before a reset that was less than HoldTime ago
+}
+
+// Begin starts to record a request that waits at most maxWait. Only the first request of a connection allocates memory.
+func (t *Tracker) Begin(connection int64, client string, maxWait time.Duration) Fetch {
+	now := Now()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	c := t.connections[connection]
+	if c == nil {
+		if t.connections == nil {
+			t.connections = map[int64]*Connection{}
+		}
+		c = &Connection{first: now, streams: map[streamKey]*stream{}}
+		t.connections[connection] = c
+	}
+	holds := t.reset.after(c.first) && now.At-t.reset.At < int64(HoldTime)
+	return Fetch{Client: client, connection: c, at: now, until: now.shifted(int64(maxWait)), holds: holds}
+}
+
+// Add records one partition of the request; valid is whether its offset lies in the log. Only the first fetch of a partition
+// on a connection allocates memory.
+//
+// It reports whether the partition is held: the offset may stem from a topic that a reset has deleted. A held partition does not
+// count as fetched until the caller calls Release, or HoldTime has passed.
+func (f *Fetch) Add(p Partition, topicID [16]byte, valid bool) (held bool) {
+	c, key := f.connection, streamKey{p, f.Group}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := c.streams[key]
+	if s == nil || s.TopicID != topicID {
+		s = &stream{Stream{Partition: p, TopicID: topicID, Group: f.Group}, f.Group == ""}
+		c.streams[key] = s
+	}
+	s.Client, s.Member = f.Client, f.Member
+	s.Until = f.until
+	s.held = s.held && f.holds
+	s.record(f.at, valid && !s.held)
+	return s.held
+}
+
+func (s *stream) record(at Stamp, valid bool) {
+	if !valid {
+		s.Last = Stamp{}
+		return
+	}
+	if s.Last = at; s.Began == (Stamp{}) {
+		s.Began = at
+	}
+}
+
+// Release ends the hold of a partition for which Add has returned true.
+func (f *Fetch) Release(p Partition, valid bool) {
+	f.connection.mu.Lock()
+	defer f.connection.mu.Unlock()
+	s := f.connection.streams[streamKey{p, f.Group}]
+	s.held = false
+	s.record(f.at, valid)
+}
+
+// End finishes a request with so many partitions. It bounds the memory of a connection that reads ever new topics.
+func (f *Fetch) End(partitions int) {
+	c := f.connection
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.streams) > 2*partitions+spareStreams {
+		maps.DeleteFunc(c.streams, func(_ streamKey, s *stream) bool { return s.Until != f.until })
+	}
+}
+
+// Forget removes a connection that the client has closed.
+func (t *Tracker) Forget(connection int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.connections, connection)
+}
+
+// NoteChange records that a member with this client id joins, leaves, or gains or loses partitions.
+func (t *Tracker) NoteChange(client string) {
+	now := Now()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.changed) >= maxClients {
+		t.changed, t.overflowed = nil, now
+	}
+	if t.changed == nil {
+		t.changed = map[uint64]Stamp{}
+	}
+	t.changed[maphash.String(seed, client)] = now
+}
+
+// NoteReset records that a reset has deleted all groups.
+func (t *Tracker) NoteReset() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.reset = Now()
+}
+
+// WasReset reports whether NoteReset was called.
+func (t *Tracker) WasReset() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.reset != Stamp{}
+}
+
+// Streams returns the streams of some client ids.
+func (t *Tracker) Streams(clients map[string]bool) (streams []Stream) {
+	t.mu.Lock()
+	connections := maps.Clone(t.connections)
+	t.mu.Unlock()
+	for _, c := range connections {
+		c.mu.Lock()
+		for _, s := range c.streams {
+			if clients[s.Client] {
+				streams = append(streams, s.Stream)
+			}
+		}
+		c.mu.Unlock()
+	}
+	return streams
+}
+
+// Changes returns when NoteChange was last called for some client ids, or a later time.
+func (t *Tracker) Changes(clients map[string]bool) map[string]Stamp {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	changes := map[string]Stamp{}
+	for client := range clients {
+		at, known := t.changed[maphash.String(seed, client)]
+		if !known {
+			at = t.overflowed
+		}
+		changes[client] = at
+	}
+	return changes
+}

@@ -1,0 +1,93 @@
+package fetching
+
+import (
+	"cmp"
+	"sync/atomic"
+	"time"
+)
+
+// A Stamp is a point in time. The zero value is earlier than all others.
+type Stamp struct {
+	At       int64 // Unix time in nanoseconds
+	Sequence int64 // orders equal times, which coarse and virtual clocks produce
+}
+
+var sequence atomic.Int64
+
+// Now returns the current time.
+func Now() Stamp { return Stamp{time.Now().UnixNano(), sequence.Add(1)} }
+
+func (s Stamp) compare(o Stamp) int {
+	return cmp.Or(cmp.Compare(s.At, o.At), cmp.Compare(s.Sequence, o.Sequence))
+}
+
+func (s Stamp) after(o Stamp) bool { return s.compare(o) > 0 }
+
+func (s Stamp) shifted(by int64) Stamp {
+	if s.At != 0 {
+		s.At += by
+	}
+	return s
+}
+
+// A Partition names one partition.
+type Partition struct {
+	Topic string
+	Index int32
+}
+
+// AnyIndex in a Claim stands for all partitions of the topic: the group is rebalancing, and the member may fetch any of them.
+const AnyIndex = -1
+
+// A Claim is a member of a group, with the partitions that it may fetch.
+type Claim struct {
+	Group, Member, Client string
+	Share                 bool  // of a share group
+	Gone                  bool  // its connection to the coordinator is closed
+	Joined                Stamp // zero if it joined under an earlier coordinator
+	Partitions            []Partition
+}
+
+// A Stream is the fetches of one partition on one connection.
+type Stream struct {
+	Partition
+	TopicID       [16]byte
+	Client        string
+	Group, Member string // only ShareFetch names them
+	Began, Last   Stamp  // its first and its latest fetch from a valid offset; Last is zero if the latest fetch failed
+	Until         Stamp  // when the long poll of the latest fetch ends at the latest
+}
+
+// A View is what one broker, or the whole cluster, knows about some client ids.
+type View struct {
+	Now     Stamp
+	Streams []Stream
+	Claims  []Claim
+	Changed map[string]Stamp // when a member with this client id last joined, left, or gained or lost partitions
+}
+
+// Merge adds the view of a broker that was requested at asked, and received at received. If that broker's clock differs from
+// the local one by more than this round trip, its times are converted.
+func (v *View) Merge(other View, asked, received Stamp) {
+	by := int64(0)
+	if other.Now.At < asked.At || other.Now.At > received.At {
+		by = asked.At + (received.At-asked.At)/2 - other.Now.At
+	}
+	for _, s := range other.Streams {
+		s.Began, s.Last = s.Began.shifted(by), s.Last.shifted(by)
+		s.Until = s.Until.shifted(by)
+		v.Streams = append(v.Streams, s)
+	}
+	for _, c := range other.Claims {
+		c.Joined = c.Joined.shifted(by)
+		v.Claims = append(v.Claims, c)
+	}
+	if v.Changed == nil {
+		v.Changed = map[string]Stamp{}
+	}
+	for client, at := range other.Changed {
+		if at = at.shifted(by); at.after(v.Changed[client]) {
+			v.Changed[client] = at
+		}
+	}
+}
