@@ -17,7 +17,7 @@ SOAK     ?= 10m
 RACE     ?= ./log/... ./replication/... ./txn/... ./broker/... ./cmd/oncelog/bench
 KGO      := v1.22.2
 
-.PHONY: help dev build cross test test-all race check golden fuzz examples demos pages sim chaos crash judge members fulldisk baddisk planted verify bench failover group idle idle3 conform matrix interop registry schemas avro-compare json-schemas clients kgo streams verifiable refused proxied demos-kafka tools tools-golden reassign released rolling record-release govulncheck image packages containers release try frameworks patterns test-patterns lint site soak
+.PHONY: help dev build cross test test-all race check golden fuzz examples demos pages sim chaos crash judge members fulldisk baddisk planted verify bench failover group idle idle3 conform matrix interop registry schemas avro-compare json-schemas clients kgo streams verifiable refused proxied demos-kafka tools tools-golden reassign released rolling record-release govulncheck image packages containers release try waits frameworks patterns test-patterns lint site soak
 
 # With the flags of make build, these use the packages that it has compiled, also those of a clone in another folder.
 SAME_BUILD := test test-all test-patterns patterns race check golden released sim members planted pages site cross
@@ -125,6 +125,10 @@ pages: build site ## open the web pages in headless Chromium; check errors, link
 # Each of them three times, with other failures. ONLY=acks-0 takes one of tools/try/samples.txt; AGAIN=10 also repeats each run that failed.
 try: build ## check what oncelog try says about programs in Go, Python, JavaScript and Java
 	tools/try/run.sh -seeds 3 $(if $(ONLY),-run TestSamples/$(ONLY)) $(if $(AGAIN),-again $(AGAIN))
+
+# It takes about four minutes. WAITS="--brokers 3 --kinds java-share" passes flags to tools/waits/waits.py.
+waits: build ## check with real clients that oncelog wait is never early, and that consumers survive resets
+	tools/waits/run.sh $(WAITS)
 
 # It judges what has no verdict yet, for one or two minutes each. AGAIN=kafkajs,aiokafka judges these anew, AGAIN=all every one.
 frameworks: build ## have oncelog try judge the programs of examples/frameworks, and write docs/frameworks.md
