@@ -13,16 +13,17 @@ import (
 // readers may look into sentences, for the reason beside them: other libraries do not tell
 // these errors apart in another way, and earlier releases told some facts only in words.
 var readers = map[string]string{
-	"broker/auth/stores.go":               "crypto/x509 and pkcs12",
-	"broker/console/send.go":              "franz-go",
-	"broker/identify.go":                  "crypto/tls has no type for the alerts of the other side",
-	"cmd/oncelog/exit.go":                 "cobra",
-	"cmd/oncelog/topic.go":                "franz-go repeats the message of a broker",
-	"cmd/oncelog/try/released.go":         "runs that earlier releases stored",
-	"conformance/verify/check_records.go": "stored histories have Kafka's error codes only in the text of an error",
-	"protocol/event/older.go":             "events of earlier releases",
-	"protocol/record/zstd.go":             "klauspost/compress",
-	"protocol/textfile/json.go":           "encoding/json",
+	"broker/auth/stores.go":                     "crypto/x509 and pkcs12",
+	"broker/console/send.go":                    "franz-go",
+	"broker/identify.go":                        "crypto/tls has no type for the alerts of the other side",
+	"broker/registry/schema/protobuf/source.go": "bufbuild/protocompile",
+	"cmd/oncelog/exit.go":                       "cobra",
+	"cmd/oncelog/topic.go":                      "franz-go repeats the message of a broker",
+	"cmd/oncelog/try/released.go":               "runs that earlier releases stored",
+	"conformance/verify/check_records.go":       "stored histories have Kafka's error codes only in the text of an error",
+	"protocol/event/older.go":                   "events of earlier releases",
+	"protocol/record/zstd.go":                   "klauspost/compress",
+	"protocol/textfile/json.go":                 "encoding/json",
 }
 
 // said are the fields and methods that hold sentences for people.

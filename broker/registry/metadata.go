@@ -122,6 +122,7 @@ func (v *version) described() *version {
 	told := *v
 	told.GUID = v.hash().guid()
 	told.MD5 = ""
+	told.OptionsKept = false
 	told.Kind = cmp.Or(told.Kind, avro)
 	return &told
 }

@@ -80,6 +80,9 @@ func (r *resolver) add(of *version) error {
 type candidate struct {
 	version
 	parsed *schema.Schema
+	// For Protobuf; see isOtherFormOf.
+	legacyText     string
+	fromDescriptor bool
 }
 
 // newCandidate parses a schema and gives it the text that the registry stores.
@@ -89,7 +92,9 @@ func (v *view) newCandidate(sent version, normalize, isNew bool) (*candidate, er
 	if err != nil {
 		return nil, err
 	}
-	c := &candidate{sent, parsed}
+	c := &candidate{version: sent, parsed: parsed, legacyText: parsed.LegacyText(normalize)}
+	c.fromDescriptor = isDescriptor(sent.Kind, sent.Text)
+	c.OptionsKept = parsed.ResemblesLegacy()
 	c.identity = new(hash(md5.Sum([]byte(parsed.Identity()))))
 	c.Text = parsed.Canonical()
 	if normalize {
@@ -112,7 +117,10 @@ func (c *candidate) is(old *version, v *view) bool {
 		return false
 	}
 	// Avro's clients send one schema that has all others in it.
-	return (len(c.References) == 0 || slices.Equal(c.References, old.References)) && *c.identity == v.identityOf(old)
+	if len(c.References) > 0 && !slices.Equal(c.References, old.References) {
+		return false
+	}
+	return *c.identity == v.identityOf(old) || c.Kind == schema.Protobuf && c.isOtherFormOf(old, v)
 }
 
 // identityOf is the same for two versions with the same schema, also if their texts differ. An older registry may have stored another

@@ -52,9 +52,12 @@ type version struct {
 	MaxID      int                `json:"maxId,omitempty"`
 	Time       int64              `json:"ts,omitempty"` // of the record, in ms
 	Deleted    *bool              `json:"deleted,omitempty"`
+	// OptionsKept is only in records, and only for a Protobuf text that looks as if an earlier release had dropped its custom options.
+	OptionsKept bool `json:"oncelogOptionsKept,omitempty"`
 
-	identity *hash // nil: nobody has asked for it; see identityOf
-	sum      *hash // of a stored version, so that lists need not read each text
+	identity           *hash // nil: nobody has asked for it; see identityOf
+	descriptorIdentity *hash // the same for descriptorIdentityOf
+	sum                *hash // of a stored version, so that lists need not read each text
 }
 
 func (v *version) isDeleted() bool { return v.Deleted != nil && *v.Deleted }

@@ -2,7 +2,6 @@ package registry
 
 import (
 	"cmp"
-	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -51,12 +50,6 @@ func (s *sentSchema) id() int {
 
 // isEmpty says that the client sends no schema, but perhaps new metadata for the latest one.
 func (s *sentSchema) isEmpty() bool { return strings.TrimSpace(s.Text) == "" }
-
-// isDescriptor says that the client sends a Protobuf file in base64, not its text.
-func (s *sentSchema) isDescriptor() bool {
-	_, err := base64.StdEncoding.DecodeString(strings.TrimSpace(s.Text))
-	return s.Kind == schema.Protobuf && !s.isEmpty() && err == nil
-}
 
 func (s *sentSchema) version(of subject) version {
 	return version{Subject: of.String(), Kind: cmp.Or(s.Kind, avro), References: s.References, Metadata: s.Metadata, Text: s.Text}
@@ -133,7 +126,7 @@ func (r *request) registered(v *view, sent *sentSchema, one *version, changes []
 	told.Subject = ""
 	told.Time = 0
 	told.Deleted = nil
-	if sent.isDescriptor() && r.query.Get("format") == "" {
+	if isDescriptor(sent.Kind, sent.Text) && r.query.Get("format") == "" {
 		told.Text = "" // the client for Python remembers it, and then takes it for a serialized file
 	}
 	return told, changes, nil
@@ -234,6 +227,9 @@ func (v *view) store(next *candidate, s subject) (changes []change, err error) {
 	one := putVersion(&stored)
 	if record, err := one.encode(); err != nil || len(record.Value) > maxStored {
 		return nil, cmp.Or[error](err, errTooLarge)
+	}
+	if err := next.parsed.CheckStored(next.Text); err != nil {
+		return nil, fail(42201, "Invalid schema of type %s, details: %v", next.Kind, err)
 	}
 	return append(changes, one), nil
 }

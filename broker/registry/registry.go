@@ -6,6 +6,7 @@
 //	route.go     the addresses, and what a request says
 //	read.go      schemas, by subject, id and guid
 //	register.go  new versions, lookups and compatibility checks; parse.go reads schemas and compares them
+//	protobuf.go  Protobuf files that are the same although their texts differ
 //	delete.go    deletions
 //	config.go    settings of subjects and contexts; mode.go has the modes
 //

@@ -28,7 +28,7 @@ type produceFlags struct {
 	abort, hang       bool
 	plain             bool
 	codec             string
-	schema            string
+	schema, message   string
 	registry          registryFlags
 	encode            func(value []byte) ([]byte, error) // nil: values stay as they are
 }
@@ -46,7 +46,8 @@ kept.
 
 With --schema, values are JSON, and are written as Avro, Protobuf or JSON with the schema
 of a file, which is registered as TOPIC-value. Instead of a file, it can be the id of a
-schema, or latest.
+schema, or latest. The imports of a .proto file are found in its directory or in one
+above it, and are registered too. --schema-message chooses another message than the first.
 
 With --txn, all records are one transaction. It is committed at the end of the input,
 aborted with --abort, or left open with --hang, as by an application that crashes.`,
@@ -74,6 +75,7 @@ aborted with --abort, or left open with --hang, as by an application that crashe
 	flags.BoolVar(&f.plain, "no-idempotence", false, "write without a producer id")
 	flags.StringVarP(&f.codec, "compression", "z", "none", "none, gzip, snappy, lz4 or zstd")
 	flags.StringVar(&f.schema, "schema", "", "write values with this schema: a file (.avsc, .json or .proto), an id, or latest")
+	schemaMessageFlag(flags, &f.message)
 	f.registry.on(flags)
 	a.formatFlag(cmd)
 	return cmd
@@ -89,6 +91,8 @@ func (f *produceFlags) check() error {
 		return usage("--txn needs --acks all and idempotence")
 	case f.input != "text" && f.input != "json":
 		return usage("--input must be text or json, not %q", f.input)
+	case f.message != "" && f.schema == "":
+		return errMessageWithoutSchema
 	case f.delimiter == "":
 		return usage("--delimiter cannot be empty")
 	}
@@ -130,7 +134,7 @@ func (a *app) produce(ctx context.Context, topic string, f *produceFlags) error 
 	}
 	defer client.Close()
 	if f.schema != "" {
-		if f.encode, err = a.encoder(ctx, &f.registry, topic, f.schema); err != nil {
+		if f.encode, err = a.encoder(ctx, &f.registry, topic, f.schema, f.message); err != nil {
 			return err
 		}
 	}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
@@ -12,20 +11,16 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"path/filepath"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/auth"
-	"github.com/oncelog/oncelog/broker/registry/schema"
 	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
 	"github.com/oncelog/oncelog/protocol"
-	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
 const (
@@ -206,73 +201,4 @@ func (d *deserializer) json(r *kgo.Record, part string, b []byte) json.RawMessag
 			explain.Printable(err.Error()))
 	}
 	return nil
-}
-
-// kinds are the schemas that files with these endings have.
-var kinds = map[string]schema.Kind{".avsc": schema.Avro, ".json": schema.JSON, ".proto": schema.Protobuf}
-
-// maxSchemaFile limits a file with a schema, in bytes.
-const maxSchemaFile = 1 << 20
-
-// encoder returns what converts the values of a topic from JSON. with is a file with a schema, which is registered for the
-// topic; or the id of a schema; or "latest" for the newest one of the topic.
-func (a *app) encoder(ctx context.Context, f *registryFlags, topic, with string) (func([]byte) ([]byte, error), error) {
-	c, err := a.schemas(f)
-	if err != nil {
-		return nil, err
-	}
-	if c == nil {
-		return nil, usage("--schema needs a schema registry: start oncelog dev --schema-registry, or pass --schema-registry http://%s",
-			defaultRegistry)
-	}
-	return encoderOf(ctx, c, topic, with)
-}
-
-// encoderOf is encoder for a given registry.
-func encoderOf(ctx context.Context, c *serde.Client, topic, with string) (func([]byte) ([]byte, error), error) {
-	values := serde.Place{Topic: topic}
-	id, err := strconv.Atoi(with)
-	kind, isFile := kinds[strings.ToLower(filepath.Ext(with))]
-	switch {
-	case err == nil:
-	case with == "latest":
-		if id, err = c.Latest(ctx, values.Subject()); err != nil {
-			return nil, err
-		}
-	case !isFile:
-		return nil, usage("--schema must be a file that ends in .avsc, .json or .proto, the id of a schema, or latest, not %q", with)
-	default:
-		text, err := readSchema(with)
-		if err != nil {
-			return nil, usage("--schema: %w", err)
-		}
-		if id, err = c.Register(ctx, values.Subject(), kind, text); err != nil {
-			return nil, err
-		}
-	}
-	if _, err := c.Schema(ctx, values, id); err != nil {
-		return nil, err
-	}
-	return func(value []byte) ([]byte, error) {
-		if !json.Valid(value) {
-			return nil, errors.New("with --schema, a value must be JSON")
-		}
-		return c.Encode(ctx, values, id, value)
-	}, nil
-}
-
-func readSchema(name string) (string, error) {
-	info, err := os.Stat(name)
-	if err != nil {
-		return "", err
-	}
-	if info.Size() > maxSchemaFile {
-		return "", fmt.Errorf("%s has %d bytes; at most %d are allowed", name, info.Size(), maxSchemaFile)
-	}
-	content, err := os.ReadFile(name)
-	if err != nil {
-		return "", err
-	}
-	text, err := textfile.Clean(content)
-	return string(text), err
 }

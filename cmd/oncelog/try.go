@@ -96,6 +96,7 @@ func (f *tryFlags) on(cmd *cobra.Command) {
 	flags.StringArrayVar(&f.topics, "topic", nil, "create a topic, NAME or NAME:PARTITIONS (repeat)")
 	flags.StringVar(&f.Schema, "schema", "",
 		"write the input with this schema: a file (.avsc, .json or .proto), or latest if --before registers one")
+	schemaMessageFlag(flags, &f.SchemaMessage)
 	flags.StringVar(&f.KeyField, "key-field", "", "field with the key, if --data has a JSON value in each line; or the key's column in CSV")
 	flags.StringVar(&f.Match, "match", "", "where an effect names its input record: a JSON field, or a regular expression with a group (default: the key, anywhere)")
 	flags.IntVar(&f.Records, "records", 24, "how many records to generate")
@@ -163,6 +164,8 @@ func (f *tryFlags) checkServices() error {
 	switch {
 	case f.KeyField != "" && f.Data == "":
 		return usage("--key-field needs --data")
+	case f.SchemaMessage != "" && f.Schema == "":
+		return errMessageWithoutSchema
 	case f.Schema != "" && len(f.Inputs) == 0:
 		return usage("--schema needs --input")
 	case (f.response != "" || f.CallsStatus != 0) && len(f.Calls) == 0:

@@ -28,7 +28,7 @@ const (
 func tryOptions(s *try.Settings) (try.Options, error) {
 	input, err := readInput(s)
 	encoder := func(ctx context.Context, registry *serde.Client, topic string) (func([]byte) ([]byte, error), error) {
-		return encoderOf(ctx, registry, topic, s.Schema)
+		return encoderOf(ctx, registry, topic, s.Schema, s.SchemaMessage)
 	}
 	return try.Options{Settings: *s, Input: input, Encoder: encoder, Store: tries()}, err
 }

@@ -54,6 +54,7 @@ type Named struct {
 type Schema struct {
 	Kind Kind
 	language
+	references []Named
 }
 
 // language is what the package of each kind provides.
@@ -86,7 +87,8 @@ func Parse(kind Kind, text string, references []Named) (*Schema, error) {
 }
 
 // ParseStored reads a schema that a registry has stored. It can have mistakes that older registries accepted:
-// Avro names with special characters, defaults that do not fit their field, and JSON Schema keywords with a wrong value.
+// Avro names with special characters, defaults that do not fit their field, JSON Schema keywords with a wrong value, and unknown
+// Protobuf types.
 func ParseStored(kind Kind, text string, references []Named) (*Schema, error) {
 	return parse(kind, text, references, false)
 }
@@ -111,14 +113,61 @@ func parse(kind Kind, text string, references []Named, strict bool) (*Schema, er
 	case JSON:
 		parsed, err = parseJSON(text, byName, strict)
 	case Protobuf:
-		parsed, err = protobuf.Parse(text, byName)
+		if strict {
+			parsed, err = protobuf.Parse(text, byName)
+		} else {
+			parsed, err = protobuf.ParseStored(text, byName)
+		}
 	default:
 		err = fmt.Errorf("schemas of type %q are not supported; use AVRO, JSON or PROTOBUF", kind)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &Schema{Kind: kind, language: parsed}, nil
+	return &Schema{Kind: kind, language: parsed, references: references}, nil
+}
+
+// CheckStored returns an error if a registry could not use the text, which is the canonical or the normalized one, after storing it.
+func (s *Schema) CheckStored(text string) error {
+	again, err := ParseStored(s.Kind, text, s.references)
+	if err != nil {
+		return fmt.Errorf("the text that the registry would store cannot be parsed: %w", err)
+	}
+	if file, ok := again.language.(*protobuf.Schema); ok {
+		return file.CheckSyntax()
+	}
+	return nil
+}
+
+// LegacyText returns the text that earlier releases stored for the same Protobuf input. It returns "" for other kinds.
+func (s *Schema) LegacyText(normalize bool) string {
+	if file, ok := s.language.(*protobuf.Schema); ok {
+		return file.LegacyText(normalize)
+	}
+	return ""
+}
+
+// ResemblesLegacy reports whether the schema can be mistaken for the LegacyText of another one.
+func (s *Schema) ResemblesLegacy() bool {
+	file, ok := s.language.(*protobuf.Schema)
+	return ok && file.ResemblesLegacy()
+}
+
+// WithMessage returns a schema whose Encode writes the named message of a Protobuf file. With "", it is the first message, and the
+// schema can be of any kind.
+func (s *Schema) WithMessage(name string) (*Schema, error) {
+	file, ok := s.language.(*protobuf.Schema)
+	switch {
+	case !ok && name == "":
+		return s, nil
+	case !ok:
+		return nil, fmt.Errorf("only Protobuf schemas have messages, and this one is of type %s", s.Kind)
+	}
+	chosen, err := file.WithMessage(name)
+	if err != nil {
+		return nil, err
+	}
+	return &Schema{Kind: s.Kind, language: chosen, references: s.references}, nil
 }
 
 func parseJSON(text string, references map[string]string, strict bool) (*jsonschema.Schema, error) {

@@ -46,6 +46,13 @@ func TestBackward(t *testing.T) {
 			"FIELD_SCALAR_KIND_CHANGED", "FIELD_SCALAR_KIND_CHANGED"},
 		{"protobuf: a oneof gets a field", Protobuf, message("oneof by { int32 id = 1; }"),
 			message("oneof by { int32 id = 1; string name = 2; }"), "", "ONEOF_FIELD_REMOVED"},
+		{"protobuf: a field leaves its oneof", Protobuf, message("oneof o { int32 a = 1; int32 b = 2; }"),
+			message("int32 a = 1; oneof o { int32 b = 2; }"), "ONEOF_FIELD_REMOVED", "FIELD_MOVED_TO_EXISTING_ONEOF"},
+		{"protobuf: a field moves to a new oneof", Protobuf, message("oneof o { int32 a = 1; int32 b = 2; }"),
+			message("oneof p { int32 a = 1; } oneof o { int32 b = 2; }"), "ONEOF_FIELD_REMOVED", "FIELD_MOVED_TO_EXISTING_ONEOF"},
+		{"protobuf: a oneof is dissolved", Protobuf, message("oneof o { int32 a = 1; int32 b = 2; }"),
+			message("int32 a = 1; int32 b = 2;"), "", "MULTIPLE_FIELDS_MOVED_TO_ONEOF"},
+		{"protobuf: a oneof is renamed", Protobuf, message("oneof o { int32 a = 1; }"), message("oneof p { int32 a = 1; }"), "", ""},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -165,6 +172,18 @@ func TestAvroNamesThatRepeatAreAlwaysRefused(t *testing.T) {
 	} {
 		if _, err := ParseStored(Avro, text, nil); err != nil {
 			t.Errorf("%s: %v", what, err)
+		}
+	}
+}
+
+func TestCheckStored(t *testing.T) {
+	for kind, text := range map[Kind]string{Avro: record(``), JSON: `{"type":"object"}`, Protobuf: message("int32 id = 1;")} {
+		s := parsed(t, kind, text)
+		if err := s.CheckStored(s.Normalized()); err != nil {
+			t.Errorf("%s: %v", kind, err)
+		}
+		if cut := s.Canonical()[:len(s.Canonical())-3]; s.CheckStored(cut) == nil {
+			t.Errorf("%s: %s can be stored", kind, cut)
 		}
 	}
 }

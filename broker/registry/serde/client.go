@@ -196,8 +196,12 @@ func (c *Client) collect(ctx context.Context, of *stored, known map[string]bool,
 
 // Register stores a schema in a subject, if it is not there, and returns its id.
 func (c *Client) Register(ctx context.Context, subject string, kind schema.Kind, text string) (id int, err error) {
+	return c.register(ctx, subject, stored{Kind: kind, Text: text})
+}
+
+func (c *Client) register(ctx context.Context, subject string, request stored) (id int, err error) {
 	var one stored
-	err = c.ask(ctx, http.MethodPost, "/subjects/"+url.PathEscape(subject)+"/versions", stored{Kind: kind, Text: text}, &one)
+	err = c.ask(ctx, http.MethodPost, "/subjects/"+url.PathEscape(subject)+"/versions", request, &one)
 	return one.ID, err
 }
 

@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"net/url"
 	"time"
+
+	"github.com/oncelog/oncelog/broker/registry/schema"
 )
 
 // header is how many bytes stand before the payload: a 0, and the id of the schema.
@@ -55,6 +57,11 @@ func (c *Client) Encode(ctx context.Context, at Place, id int, json []byte) ([]b
 	if err != nil {
 		return nil, err
 	}
+	return Encode(known, id, json)
+}
+
+// Encode converts JSON to a value with a schema, which has the id.
+func Encode(known *schema.Schema, id int, json []byte) ([]byte, error) {
 	payload, err := known.Encode(json)
 	if err != nil {
 		return nil, err

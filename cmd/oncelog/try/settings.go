@@ -34,11 +34,12 @@ type Settings struct {
 	OwnFolder   bool     `json:"own_folder,omitempty"`
 	login.Setup          // how the program connects; the zero value is without TLS and without a login
 
-	EffectsNames []string         `json:"effects_names,omitempty"` // of the first Effects
-	Ignore       []string         `json:"ignore,omitempty"`        // patterns for the parts of a result that are not compared
-	KeyField     string           `json:"key_field,omitempty"`     // Data has plain JSON, and this field is the key
-	Schema       string           `json:"schema,omitempty"`        // of the input's values, as for produce --schema
-	Topics       map[string]int32 `json:"topics,omitempty"`        // more topics to create, with their partitions; 0: Partitions
+	EffectsNames  []string         `json:"effects_names,omitempty"`  // of the first Effects
+	Ignore        []string         `json:"ignore,omitempty"`         // patterns for the parts of a result that are not compared
+	KeyField      string           `json:"key_field,omitempty"`      // Data has plain JSON, and this field is the key
+	Schema        string           `json:"schema,omitempty"`         // of the input's values, as for produce --schema
+	SchemaMessage string           `json:"schema_message,omitempty"` // of a Protobuf Schema; "": the first one
+	Topics        map[string]int32 `json:"topics,omitempty"`         // more topics to create, with their partitions; 0: Partitions
 
 	Uses          []string `json:"uses,omitempty"`           // variables with the address of a service; the program gets a relay's
 	Calls         []string `json:"calls,omitempty"`          // variables that get the URL of an HTTP service of oncelog

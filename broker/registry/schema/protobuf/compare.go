@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/descriptorpb"
 
 	"github.com/oncelog/oncelog/broker/registry/schema/difference"
 )
@@ -14,9 +14,22 @@ import (
 // maxFound limits how many differences of a message are kept. Others can contain the same message in many ways.
 const maxFound = 100
 
+// A message is one in a file of a schema.
+type message struct {
+	*descriptorpb.DescriptorProto
+	file  *source
+	files *fileSet
+}
+
+// A field is one of a message.
+type field struct {
+	*descriptorpb.FieldDescriptorProto
+	in message
+}
+
 // A pair is a message in the old and in the next schema.
 type pair struct {
-	old, next protoreflect.FullName
+	old, next *symbol
 }
 
 // A comparison finds what stops a reader with the next schema from reading what a writer with the old one wrote.
@@ -26,21 +39,26 @@ type comparison struct {
 
 // Backward lists what stops a reader with this schema from reading what the writer wrote.
 func (s *Schema) Backward(writer *Schema) (found []difference.Difference) {
-	if writer.file.Package() != s.file.Package() {
+	if writer.files.root.FileDescriptorProto().GetPackage() != s.files.root.FileDescriptorProto().GetPackage() {
 		found = append(found, changed("PACKAGE_CHANGED", "/"))
 	}
 	c := comparison{found: map[pair][]difference.Difference{}}
-	return append(found, c.types(writer.file.Messages(), s.file.Messages(), "")...)
+	return append(found, c.types(writer.files.outermost(), s.files.outermost(), "")...)
 }
 
-// types compares the messages that a file or a message defines. Enums can change in any way.
-func (c comparison) types(old, next protoreflect.MessageDescriptors, path string) (found []difference.Difference) {
-	before, others := byName(old), byName(next)
+// outermost returns a message that contains those of the root.
+func (s *fileSet) outermost() message {
+	return message{&descriptorpb.DescriptorProto{NestedType: s.root.FileDescriptorProto().MessageType}, s.root, s}
+}
+
+// types compares the messages that two messages define. Enums can change in any way.
+func (c comparison) types(old, next message, path string) (found []difference.Difference) {
+	before, others := old.nested(), next.nested()
 	for _, name := range slices.Sorted(maps.Keys(before)) {
-		after := others[name]
+		after, exists := others[name]
 		switch {
-		case before[name].IsMapEntry():
-		case after == nil:
+		case before[name].GetOptions().GetMapEntry():
+		case !exists:
 			found = append(found, changed("MESSAGE_REMOVED", path+"/"+name))
 		default:
 			found = append(found, c.messages(before[name], after, path+"/"+name)...)
@@ -49,155 +67,167 @@ func (c comparison) types(old, next protoreflect.MessageDescriptors, path string
 	return found
 }
 
-// byName finds messages faster than the library, which looks through all of them for each name.
-func byName(messages protoreflect.MessageDescriptors) map[string]protoreflect.MessageDescriptor {
-	found := map[string]protoreflect.MessageDescriptor{}
-	for i := range messages.Len() {
-		found[string(messages.Get(i).Name())] = messages.Get(i)
+func (m message) nested() map[string]message {
+	found := map[string]message{}
+	for _, one := range m.NestedType {
+		found[one.GetName()] = message{one, m.file, m.files}
 	}
 	return found
 }
 
 // numbered are the fields of a message by number.
-type numbered map[int]protoreflect.FieldDescriptor
+type numbered map[int]*field
 
-// fields finds the fields of a message. The registry ignores groups.
-func fields(of protoreflect.MessageDescriptor) numbered {
+// fields returns the fields of a message. The registry ignores groups.
+func (m message) fields() numbered {
 	found := numbered{}
-	for i := range of.Fields().Len() {
-		if one := of.Fields().Get(i); one.Kind() != protoreflect.GroupKind {
-			found[int(one.Number())] = one
+	for _, one := range m.Field {
+		if !isGroup(one) {
+			found[int(one.GetNumber())] = &field{one, m}
 		}
 	}
 	return found
 }
 
-// oneof is the name of the oneof that a field is in, or "".
-func oneof(f protoreflect.FieldDescriptor) string {
-	if of := f.ContainingOneof(); of != nil && !of.IsSynthetic() {
-		return string(of.Name())
+// oneof returns the name of the oneof that a field is in, or "".
+func (f *field) oneof() string {
+	if f == nil || f.OneofIndex == nil || f.GetProto3Optional() {
+		return ""
 	}
-	return ""
+	return f.in.OneofDecl[f.GetOneofIndex()].GetName()
 }
 
-func (c comparison) messages(old, next protoreflect.MessageDescriptor, path string) []difference.Difference {
-	before, after := fields(old), fields(next)
-	found := exclusive(next, before, path)
+func (f *field) isRequired() bool {
+	return f.GetLabel() == descriptorpb.FieldDescriptorProto_LABEL_REQUIRED
+}
+
+func (c comparison) messages(old, next message, path string) []difference.Difference {
+	before, after := old.fields(), next.fields()
+	found := exclusive(before, after, path)
+	// A oneof can be removed only as a whole. While its name exists, no field can leave it. Source: OneOfDiff.
+	keepsName, keepsField := map[string]bool{}, map[string]bool{}
+	for number, is := range after {
+		keepsName[is.oneof()] = true
+		keepsField[before[number].oneof()] = true
+	}
 	for _, number := range slices.Sorted(maps.Keys(before)) {
 		was, is := before[number], after[number]
-		at := path + "/" + strconv.Itoa(number)
-		switch {
-		case is != nil && oneof(is) != "":
-			found = append(found, c.field(was, is, path+"/"+oneof(is)+"/"+strconv.Itoa(number))...)
-		case is != nil:
-			found = append(found, c.field(was, is, at)...)
-		case oneof(was) != "" && survives(was.ContainingOneof(), next):
-			found = append(found, changed("ONEOF_FIELD_REMOVED", path+"/"+oneof(was)+"/"+strconv.Itoa(number)))
-		case was.Cardinality() == protoreflect.Required:
-			found = append(found, changed("REQUIRED_FIELD_REMOVED", at))
+		at := func(oneof string) string { return strings.TrimSuffix(path+"/"+oneof, "/") + "/" + strconv.Itoa(number) }
+		if from := was.oneof(); from != "" && from != is.oneof() && (keepsName[from] || is == nil && keepsField[from]) {
+			found = append(found, changed("ONEOF_FIELD_REMOVED", at(from)))
+		}
+		if is != nil {
+			found = append(found, c.field(was, is, at(is.oneof()))...)
+		} else if was.isRequired() {
+			found = append(found, changed("REQUIRED_FIELD_REMOVED", at("")))
 		}
 	}
 	for _, number := range slices.Sorted(maps.Keys(after)) {
-		if before[number] == nil && after[number].Cardinality() == protoreflect.Required {
+		if before[number] == nil && after[number].isRequired() {
 			found = append(found, changed("REQUIRED_FIELD_ADDED", path+"/"+strconv.Itoa(number)))
 		}
 	}
-	return append(found, c.types(old.Messages(), next.Messages(), path)...)
-}
-
-// survives says whether a oneof is still there, under its name or with one of its fields. It can be removed only as a whole.
-func survives(old protoreflect.OneofDescriptor, next protoreflect.MessageDescriptor) bool {
-	for i := range old.Fields().Len() {
-		if next.Fields().ByNumber(old.Fields().Get(i).Number()) != nil {
-			return true
-		}
-	}
-	return next.Oneofs().ByName(old.Name()) != nil
+	return append(found, c.types(old, next, path)...)
 }
 
 // exclusive finds fields that could be set together before, and are in one oneof now.
-func exclusive(next protoreflect.MessageDescriptor, before numbered, path string) (found []difference.Difference) {
-	for i := range next.Oneofs().Len() {
-		group := next.Oneofs().Get(i)
-		origins := map[string]bool{}
-		moved := 0
-		for j := range group.Fields().Len() {
-			was := before[int(group.Fields().Get(j).Number())]
-			switch {
-			case was == nil:
-			case oneof(was) != "":
-				origins[oneof(was)] = true
-			default:
-				origins["/"+string(was.Name())] = true
-				moved++
-			}
+func exclusive(before, after numbered, path string) (found []difference.Difference) {
+	origins := map[string]map[string]bool{} // for each oneof, the oneofs and single fields that its fields come from
+	moved := map[string]int{}
+	for number, is := range after {
+		was, name := before[number], is.oneof()
+		if was == nil || name == "" {
+			continue
 		}
+		origin := was.oneof()
+		if origin == "" {
+			origin = strconv.Itoa(number)
+			moved[name]++
+		}
+		if origins[name] == nil {
+			origins[name] = map[string]bool{}
+		}
+		origins[name][origin] = true
+	}
+	for _, name := range slices.Sorted(maps.Keys(origins)) {
 		switch {
-		case len(origins) < 2:
-		case moved > 1:
-			found = append(found, changed("MULTIPLE_FIELDS_MOVED_TO_ONEOF", path+"/"+string(group.Name())))
+		case len(origins[name]) < 2:
+		case moved[name] > 1:
+			found = append(found, changed("MULTIPLE_FIELDS_MOVED_TO_ONEOF", path+"/"+name))
 		default:
-			found = append(found, changed("FIELD_MOVED_TO_EXISTING_ONEOF", path+"/"+string(group.Name())))
+			found = append(found, changed("FIELD_MOVED_TO_EXISTING_ONEOF", path+"/"+name))
 		}
 	}
 	return found
 }
 
-func (c comparison) field(old, next protoreflect.FieldDescriptor, path string) []difference.Difference {
-	before, after := encoding(old.Kind()), encoding(next.Kind())
+// entry returns the key and the value of a map, or nil for another field.
+func (f *field) entry() (key, value *field) {
+	of := f.in.files.types[f.GetTypeName()]
+	if of == nil || !of.message.GetOptions().GetMapEntry() || !isRepeated(f.FieldDescriptorProto) {
+		return nil, nil
+	}
+	in := message{of.message, of.file, f.in.files}
+	return &field{in.Field[0], in}, &field{in.Field[1], in}
+}
+
+func (c comparison) field(old, next *field, path string) []difference.Difference {
+	before, after := old.encoding(), next.encoding()
+	oldKey, oldValue := old.entry()
+	nextKey, nextValue := next.entry()
 	switch {
-	case old.IsMap() != next.IsMap() || (old.Message() == nil) != (next.Message() == nil):
+	case (oldKey == nil) != (nextKey == nil) || (before == "message") != (after == "message"):
 		return []difference.Difference{changed("FIELD_KIND_CHANGED", path)}
-	case old.IsMap():
-		return append(c.field(old.MapKey(), next.MapKey(), path), c.field(old.MapValue(), next.MapValue(), path)...)
-	case old.Message() != nil:
-		return c.named(old.Message(), next.Message(), path)
+	case oldKey != nil:
+		return append(c.field(oldKey, nextKey, path), c.field(oldValue, nextValue, path)...)
+	case before == "message":
+		return c.named(old, next, path)
 	case before != after:
 		return []difference.Difference{changed("FIELD_SCALAR_KIND_CHANGED", path)}
-	case before != "text" && label(old) != "" && label(next) != "" && label(old) != label(next):
+	case before != "text" && old.label() != "" && next.label() != "" && old.label() != next.label():
 		return []difference.Difference{changed("FIELD_NUMERIC_LABEL_CHANGED", path)}
 	}
 	return nil
 }
 
-// encoding is how a scalar is written. Those that are written in the same way can replace each other.
-func encoding(kind protoreflect.Kind) string {
-	switch kind {
-	case protoreflect.StringKind, protoreflect.BytesKind:
+// encoding returns how a field is written. Scalars that are written in the same way can replace each other.
+func (f *field) encoding() string {
+	switch kind := strings.ToLower(strings.TrimPrefix(f.GetType().String(), "TYPE_")); kind {
+	case "string", "bytes":
 		return "text"
-	case protoreflect.Sint32Kind, protoreflect.Sint64Kind:
+	case "sint32", "sint64":
 		return "signed"
-	case protoreflect.FloatKind, protoreflect.DoubleKind, protoreflect.Fixed32Kind, protoreflect.Fixed64Kind:
-		return kind.String()
-	case protoreflect.Sfixed32Kind, protoreflect.Sfixed64Kind:
-		return strings.TrimPrefix(kind.String(), "s")
+	case "message", "float", "double", "fixed32", "fixed64", "sfixed32", "sfixed64":
+		return strings.TrimPrefix(kind, "s")
 	}
 	return "number"
 }
 
-// label is what a field begins with in the text, or "".
-func label(f protoreflect.FieldDescriptor) string {
-	plain := f.Cardinality() == protoreflect.Optional && !f.HasOptionalKeyword()
-	if plain || f.ContainingMessage().IsMapEntry() {
+// label returns the word that a field begins with in the text, or "".
+func (f *field) label() string {
+	optional := f.GetLabel() == descriptorpb.FieldDescriptorProto_LABEL_OPTIONAL
+	implied := f.OneofIndex != nil || f.in.file.FileDescriptorProto().GetSyntax() == "proto3"
+	if optional && implied && !f.GetProto3Optional() || f.in.GetOptions().GetMapEntry() {
 		return ""
 	}
-	return f.Cardinality().String()
+	return f.GetLabel().String()
 }
 
-// named compares the messages that a field has. Those of the files themselves are compared anyway.
-func (c comparison) named(old, next protoreflect.MessageDescriptor, path string) []difference.Difference {
-	name := local(old)
-	if name != local(next) {
+// named compares the messages that a field has. Those of the files themselves are compared anyway, and unknown ones by name.
+func (c comparison) named(old, next *field, path string) []difference.Difference {
+	both := pair{old.in.files.types[old.GetTypeName()], next.in.files.types[next.GetTypeName()]}
+	unknown := both.old == nil || both.next == nil
+	if unknown && old.GetTypeName() != next.GetTypeName() || !unknown && both.old.localName() != both.next.localName() {
 		return []difference.Difference{changed("FIELD_NAMED_TYPE_CHANGED", path)}
 	}
-	if old.ParentFile().Path() == root && next.ParentFile().Path() == root {
+	if unknown || both.old.file == old.in.files.root && both.next.file == next.in.files.root {
 		return nil
 	}
-	both := pair{old.FullName(), next.FullName()}
 	found, known := c.found[both]
 	if !known {
 		c.found[both] = nil
-		found = c.messages(old, next, "/"+strings.ReplaceAll(name, ".", "/"))
+		before, after := message{both.old.message, both.old.file, old.in.files}, message{both.next.message, both.next.file, next.in.files}
+		found = c.messages(before, after, "/"+strings.ReplaceAll(both.old.localName(), ".", "/"))
 		found = found[:min(len(found), maxFound)]
 		c.found[both] = found
 	}
@@ -207,9 +237,9 @@ func (c comparison) named(old, next protoreflect.MessageDescriptor, path string)
 	return append(slices.Clone(found), changed("FIELD_NAMED_TYPE_CHANGED", path))
 }
 
-// local is the full name without the package.
-func local(m protoreflect.MessageDescriptor) string {
-	return strings.TrimPrefix(strings.TrimPrefix(string(m.FullName()), string(m.ParentFile().Package())), ".")
+// localName returns the full name without the package.
+func (s *symbol) localName() string {
+	return strings.TrimPrefix(strings.TrimPrefix(s.name[1:], s.file.FileDescriptorProto().GetPackage()), ".")
 }
 
 // messages are the registry's answers.

@@ -17,7 +17,9 @@ const maxNumber = 1<<29 - 1
 // A printer writes a file in the form that the registry stores: without comments, and with a fixed order of statements.
 type printer struct {
 	parser.Result
-	normalized bool // also sorts what has no order
+	normalized bool     // also sorts what has no order
+	legacy     bool     // writes options as earlier releases did; see Schema.LegacyText
+	files      *fileSet // only if normalized
 }
 
 func (p printer) file() string {
@@ -50,10 +52,11 @@ func (p printer) file() string {
 
 func (p printer) imports(f *descriptorpb.FileDescriptorProto) []string {
 	var private, public []string
+	isPublic, isWeak := setOf(f.PublicDependency), setOf(f.WeakDependency)
 	for i, path := range f.Dependency {
-		if slices.Contains(f.PublicDependency, int32(i)) {
+		if isPublic[int32(i)] {
 			public = append(public, fmt.Sprintf("import public %q;", path))
-		} else if !slices.Contains(f.WeakDependency, int32(i)) {
+		} else if !isWeak[int32(i)] { // Confluent's registry drops weak imports, and finds their types in the references
 			private = append(private, fmt.Sprintf("import %q;", path))
 		}
 	}
@@ -62,6 +65,14 @@ func (p printer) imports(f *descriptorpb.FileDescriptorProto) []string {
 		slices.Sort(public)
 	}
 	return append(private, public...)
+}
+
+func setOf(indexes []int32) map[int32]bool {
+	set := map[int32]bool{}
+	for _, i := range indexes {
+		set[i] = true
+	}
+	return set
 }
 
 // block writes a definition in braces. There is an empty line between its sections.
@@ -83,10 +94,10 @@ func block(head string, sections ...[]string) []string {
 
 // types writes messages, then enums. Those without a definition of their own are left out: groups, and entries of maps.
 func (p printer) types(
-	messages []*descriptorpb.DescriptorProto, enums []*descriptorpb.EnumDescriptorProto, hidden []string,
+	messages []*descriptorpb.DescriptorProto, enums []*descriptorpb.EnumDescriptorProto, hidden map[string]bool,
 ) (lines []string) {
 	for _, one := range messages {
-		if !slices.Contains(hidden, one.GetName()) {
+		if !hidden[one.GetName()] {
 			lines = append(lines, p.message("message "+one.GetName(), one)...)
 		}
 	}
@@ -112,21 +123,28 @@ func (p printer) types(
 }
 
 func (p printer) message(head string, m *descriptorpb.DescriptorProto) []string {
-	var fields, oneofs, groups, extensions, hidden []string
+	var fields, oneofs, groups, extensions []string
+	hidden := map[string]bool{}
+	byName := map[string]*descriptorpb.DescriptorProto{}
+	for _, one := range m.NestedType {
+		byName[one.GetName()] = one
+	}
 	inside := make([][]string, len(m.OneofDecl))
 	var order []int32 // of the oneofs
 	for _, one := range p.byNumber(m.Field) {
-		nested := p.nested(m, one)
+		nested := p.nested(byName, one)
 		if nested != nil {
-			hidden = append(hidden, nested.GetName())
+			hidden[nested.GetName()] = true
 		}
 		lines := p.field(one, nested)
 		at := one.GetOneofIndex()
 		switch {
 		case one.OneofIndex != nil && !one.GetProto3Optional():
+			if inside[at] == nil {
+				order = append(order, at)
+			}
 			inside[at] = append(inside[at], lines...)
-			order = append(order, at)
-		case one.GetType() == descriptorpb.FieldDescriptorProto_TYPE_GROUP:
+		case isGroup(one):
 			groups = append(groups, lines...)
 		default:
 			fields = append(fields, lines...)
@@ -135,11 +153,9 @@ func (p printer) message(head string, m *descriptorpb.DescriptorProto) []string 
 	if !p.normalized {
 		slices.Sort(order)
 	}
-	for i, at := range order {
-		if !slices.Contains(order[:i], at) {
-			one := m.OneofDecl[at]
-			oneofs = append(oneofs, block("oneof "+one.GetName(), p.options(one.GetOptions()), inside[at])...)
-		}
+	for _, at := range order {
+		one := m.OneofDecl[at]
+		oneofs = append(oneofs, block("oneof "+one.GetName(), p.options(one.GetOptions()), inside[at])...)
 	}
 	for _, one := range m.ExtensionRange {
 		text := "extensions " + span{one.GetStart(), one.GetEnd() - 1}.text() + p.bracketed(one.GetOptions()) + ";"
@@ -164,13 +180,19 @@ func (p printer) byNumber(fields []*descriptorpb.FieldDescriptorProto) []*descri
 
 // nested is the message that a group or a map defines in its place, or nil. A descriptor has entries of maps as
 // messages of their own, and the registry keeps them.
-func (p printer) nested(m *descriptorpb.DescriptorProto, f *descriptorpb.FieldDescriptorProto) *descriptorpb.DescriptorProto {
-	for _, one := range m.NestedType {
-		named := strings.HasSuffix("."+f.GetTypeName(), "."+one.GetName())
-		entry := one.GetOptions().GetMapEntry() && (p.AST() != nil || p.normalized)
-		if named && (entry || f.GetType() == descriptorpb.FieldDescriptorProto_TYPE_GROUP) {
-			return one
-		}
+func (p printer) nested(
+	byName map[string]*descriptorpb.DescriptorProto, f *descriptorpb.FieldDescriptorProto,
+) *descriptorpb.DescriptorProto {
+	name := f.GetTypeName()
+	found := byName[name[strings.LastIndexByte(name, '.')+1:]]
+	switch {
+	case isGroup(f):
+		delete(byName, found.GetName()) // a wrong descriptor can have it in many fields, which would multiply the text
+		return found
+	case p.AST() == nil || !found.GetOptions().GetMapEntry() || !isRepeated(f):
+		return nil
+	case name == found.GetName() || p.normalized && p.files.types[name] != nil && p.files.types[name].message == found:
+		return found
 	}
 	return nil
 }
@@ -189,7 +211,7 @@ func (p printer) field(f *descriptorpb.FieldDescriptorProto, nested *descriptorp
 		label = ""
 	}
 	of := typeOf(f)
-	if nested.GetOptions().GetMapEntry() {
+	if nested != nil && !isGroup(f) {
 		label = ""
 		of = fmt.Sprintf("map<%s, %s>", typeOf(nested.Field[0]), typeOf(nested.Field[1]))
 	} else if nested != nil {
@@ -247,18 +269,21 @@ func (p printer) reserved(of ast.Node, spans []span, names []string) (lines []st
 
 // extends writes extensions. Those of the same message stand together.
 func (p printer) extends(fields []*descriptorpb.FieldDescriptorProto) (lines []string) {
-	for i, first := range fields {
-		same := func(one *descriptorpb.FieldDescriptorProto) bool { return one.GetExtendee() == first.GetExtendee() }
-		if slices.ContainsFunc(fields[:i], same) {
-			continue
+	var extended []string
+	byMessage := map[string][]*descriptorpb.FieldDescriptorProto{}
+	for _, one := range fields {
+		name := one.GetExtendee()
+		if byMessage[name] == nil {
+			extended = append(extended, name)
 		}
+		byMessage[name] = append(byMessage[name], one)
+	}
+	for _, name := range extended {
 		var body []string
-		for _, one := range p.byNumber(fields[i:]) {
-			if same(one) {
-				body = append(body, p.field(one, nil)...)
-			}
+		for _, one := range p.byNumber(byMessage[name]) {
+			body = append(body, p.field(one, nil)...)
 		}
-		lines = append(lines, block("extend "+first.GetExtendee(), body)...)
+		lines = append(lines, block("extend "+name, body)...)
 	}
 	return lines
 }

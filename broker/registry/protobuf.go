@@ -1,0 +1,44 @@
+package registry
+
+import (
+	"crypto/md5"
+	"encoding/base64"
+	"strings"
+
+	"github.com/oncelog/oncelog/broker/registry/schema"
+)
+
+// isDescriptor reports whether a text is a Protobuf file in base64.
+func isDescriptor(kind schema.Kind, text string) bool {
+	text = strings.TrimSpace(text)
+	if kind != schema.Protobuf || text == "" {
+		return false
+	}
+	_, err := base64.StdEncoding.DecodeString(text)
+	return err == nil
+}
+
+// isOtherFormOf reports whether a Protobuf candidate is a stored version although their texts differ: an earlier release has stored
+// that text for the same input, or the candidate is the version's descriptor, which has full names and a message for each map.
+func (c *candidate) isOtherFormOf(old *version, v *view) bool {
+	if c.legacyText == old.Text && !old.OptionsKept {
+		return true
+	}
+	return c.fromDescriptor && *c.identity == v.descriptorIdentityOf(old)
+}
+
+// descriptorIdentityOf returns the identity that the response to format=serialized has as a candidate.
+func (v *view) descriptorIdentityOf(old *version) hash {
+	if old.descriptorIdentity == nil {
+		serialized := *old
+		if parsed, err := v.parse(old, false); err == nil {
+			serialized.Text = parsed.Formatted("serialized")
+		}
+		text := old.Text // as in identityOf, a version that cannot be parsed is only the same as its text
+		if parsed, err := v.parse(&serialized, false); err == nil {
+			text = parsed.Identity()
+		}
+		old.descriptorIdentity = new(hash(md5.Sum([]byte(text))))
+	}
+	return *old.descriptorIdentity
+}

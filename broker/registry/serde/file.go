@@ -1,0 +1,51 @@
+package serde
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+
+	"github.com/oncelog/oncelog/broker/registry/schema"
+)
+
+// A File is a Protobuf file with those that it imports. Files must not import each other.
+type File struct {
+	Path    string // by which others import it
+	Text    string
+	Imports []*File
+}
+
+// RegisterFile is Register for a Protobuf file. It first registers each import, with its path as the subject, as Confluent's
+// serializers do. Source: DefaultReferenceSubjectNameStrategy.
+func (c *Client) RegisterFile(ctx context.Context, subject string, file *File) (id int, err error) {
+	request, err := c.registerImports(ctx, file, map[*File]schema.Number{})
+	if err != nil {
+		return 0, err
+	}
+	return c.register(ctx, subject, request)
+}
+
+// registerImports registers the imports that have no version yet, and returns the request that registers the file itself.
+func (c *Client) registerImports(ctx context.Context, file *File, versions map[*File]schema.Number) (stored, error) {
+	request := stored{Kind: schema.Protobuf, Text: file.Text}
+	for _, imported := range file.Imports {
+		if versions[imported] == 0 {
+			inner, err := c.registerImports(ctx, imported, versions)
+			if err != nil {
+				return request, err
+			}
+			var found struct{ Version schema.Number } // older registries respond to the registration with the id alone
+			if _, err = c.register(ctx, imported.Path, inner); err == nil {
+				err = c.ask(ctx, http.MethodPost, "/subjects/"+url.PathEscape(imported.Path), inner, &found)
+			}
+			if err != nil {
+				return request, fmt.Errorf("register the import %s: %w", imported.Path, err)
+			}
+			versions[imported] = found.Version
+		}
+		reference := schema.Reference{Name: imported.Path, Subject: imported.Path, Version: versions[imported]}
+		request.References = append(request.References, reference)
+	}
+	return request, nil
+}
