@@ -23,7 +23,7 @@ import (
 type Access struct {
 	Server *tls.Config // accepts clients as the listener does; nil: without TLS
 	// Client connects and logs in as the broker itself would: with username= and password= of
-	// the listener's login module for PLAIN.
+	// the listener's login module for PLAIN or SCRAM. User is empty if no module has them.
 	Client auth.Client
 }
 
@@ -40,10 +40,25 @@ func (b *Broker) Access() Access {
 		a.Server, a.Client.TLS = e.tls.Server(), e.tls.OwnClient()
 	}
 	if usesSASL(e.protocol) {
-		a.Client.Mechanism = auth.Plain
-		a.Client.User, a.Client.Password = auth.OwnLogin(auth.ForListener(s.values, e.name), auth.Plain)
+		own := auth.ForListener(s.values, e.name)
+		a.Client.Mechanism, a.Client.User, a.Client.Password = ownLogin(own, e.sasl.Load().Mechanisms)
 	}
 	return a
+}
+
+// ownLogin finds the first offered mechanism whose login module has a user and a password. If there is none, it returns only the
+// mechanism for which they should be set.
+func ownLogin(s auth.Settings, offered []string) (mechanism, user, password string) {
+	for _, name := range []string{auth.Plain, auth.ScramSHA512, auth.ScramSHA256} {
+		if !slices.Contains(offered, name) {
+			continue
+		}
+		if user, password = auth.OwnLogin(s, name); user != "" && password != "" {
+			return name, user, password
+		}
+		mechanism = cmp.Or(mechanism, name)
+	}
+	return cmp.Or(mechanism, offered[0]), "", ""
 }
 
 // A NewTopic is a topic to create.

@@ -105,11 +105,23 @@ func (b *Broker) unopened() (count int) {
 //
 // Errors: POLICY_VIOLATION.
 func (b *Broker) checkFiles(ctx context.Context, partitions, replicas int) error {
+	return checkFileRooms(b.fileRooms(ctx), partitions, replicas)
+}
+
+// fileRooms returns those of all brokers that run, or nil if there is no limit.
+func (b *Broker) fileRooms(ctx context.Context) []fileRoom {
 	here := b.localFileRoom()
 	if here.Free == math.MaxInt32 {
 		return nil
 	}
-	rooms := append(b.remoteFileRooms(ctx), here)
+	return append(b.remoteFileRooms(ctx), here)
+}
+
+// checkFileRooms is checkFiles for the given rooms.
+func checkFileRooms(rooms []fileRoom, partitions, replicas int) error {
+	if len(rooms) == 0 {
+		return nil
+	}
 	share := (replicas + len(rooms) - 1) / len(rooms) * filesPerReplica
 	need, wanted := map[string]int{}, map[string]int{}
 	for _, room := range rooms {

@@ -1,11 +1,15 @@
 package broker
 
 import (
+	"fmt"
+	"math"
+	"unicode/utf16"
+
 	"github.com/oncelog/oncelog/protocol/record"
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// TopicRules say what a broker accepts in its topics, without asking it.
+// TopicRules say what a broker accepts in its topics and groups, without asking it.
 type TopicRules struct{ settings *settings }
 
 // TopicRulesOf are those of a broker with these properties, as it is after a Reset.
@@ -14,8 +18,38 @@ func TopicRulesOf(properties map[string]string) (TopicRules, error) {
 	return TopicRules{s}, err
 }
 
-// IsTopicConfig says whether Kafka has a topic config of this name.
+// IsTopicConfig reports whether the broker has a topic config of this name.
 func IsTopicConfig(name string) bool { return topicKeys.byName[name] != nil }
+
+// IsGroupConfig reports whether the broker has a group config of this name.
+func IsGroupConfig(name string) bool { return groupKeys.byName[name] != nil }
+
+// MaxRequest returns the size of the largest request that the broker accepts, in bytes.
+func (r TopicRules) MaxRequest() int {
+	if queued := r.settings.queuedMaxBytes; queued >= 0 { // smaller requests do not count for it
+		return int(min(int64(r.settings.requestMaxBytes), max(queued, readerSize)))
+	}
+	return int(r.settings.requestMaxBytes)
+}
+
+// CheckGroup returns an error if a group could not have this name or these configs.
+func (r TopicRules) CheckGroup(name string, configs map[string]string) error {
+	if len(name) > math.MaxInt16 {
+		return fmt.Errorf("the name of the group has %d bytes, but the limit is %d", len(name), math.MaxInt16)
+	}
+	return checkGroupConfigs(configs, r.settings)
+}
+
+// CheckOffsetMetadata returns an error if a group could not commit an offset with this metadata.
+func (r TopicRules) CheckOffsetMetadata(metadata string) error {
+	if len(metadata) > math.MaxInt16 {
+		return fmt.Errorf("metadata has %d bytes, but offset.metadata.max.bytes can allow at most %d", len(metadata), math.MaxInt16)
+	}
+	if length, limit := len(utf16.Encode([]rune(metadata))), int(r.settings.offsetMetadataMaxBytes); length > limit {
+		return fmt.Errorf("metadata has %d characters, but offset.metadata.max.bytes is %d", length, limit)
+	}
+	return nil
+}
 
 // Limits are those of record batches that arrive at now, in ms. It fails if the topic could not be
 // created.

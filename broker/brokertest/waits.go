@@ -66,12 +66,7 @@ func (s *Server) ResetTo(ctx context.Context, file string) error {
 	if err != nil {
 		return err
 	}
-	return s.WhileClientsWait(ctx, func(ctx context.Context, clientID string) error {
-		if err := s.Reset(ctx); err != nil {
-			return err
-		}
-		return ready.Load(ctx, append(s.reach(), kgo.ClientID(clientID))...)
-	})
+	return ready.Replace(ctx, s.Broker, s.reach()...)
 }
 
 func (s *Server) reach() []kgo.Opt {

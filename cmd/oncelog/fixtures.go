@@ -1,10 +1,14 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"path/filepath"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/fixture"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
@@ -29,6 +33,7 @@ func prepareFixtures(what string, files []string, properties map[string]string) 
 	if len(files) == 0 {
 		return nil, nil
 	}
+	defer local.CollectOften()()
 	f, err := fixture.ReadFiles(files...)
 	if err != nil {
 		return nil, usage("%s: %w", what, err)
@@ -40,11 +45,30 @@ func prepareFixtures(what string, files []string, properties map[string]string) 
 	return data, nil
 }
 
+// decodeRecord fills a record from a line of JSON. If the caller encodes values with a schema, value_json wins over the bytes
+// beside it, which can have the schema id of another registry.
+func decodeRecord(record *kgo.Record, line []byte, withSchema bool) error {
+	if err := fixture.DecodeRecord(record, line); err != nil || !withSchema {
+		return err
+	}
+	var decoded struct {
+		Value *json.RawMessage `json:"value_json"`
+	}
+	if err := json.Unmarshal(bytes.TrimPrefix(line, []byte("\uFEFF")), &decoded); err != nil {
+		return err
+	}
+	if decoded.Value != nil {
+		record.Value = *decoded.Value
+	}
+	return nil
+}
+
 // load has brokers that are new start from fixtures.
 func (s *localBrokers) load(ctx context.Context, data *fixture.Prepared) error {
 	if data == nil {
 		return nil
 	}
+	defer local.CollectOften()()
 	loaded, err := s.cluster.StartFrom(ctx, data)
 	if err == nil && !loaded {
 		fmt.Fprintln(s.app.err, "the broker has topics already, so the fixture was not loaded; oncelog reset --fixture starts from it anew")

@@ -17,12 +17,13 @@ func (a *app) saveCommand() *cobra.Command {
 	cmd := a.clientFlagsOn(&cobra.Command{
 		Use:   "save",
 		Short: "Write topics, records and offsets of groups as a fixture for tests",
-		Long: `Write topics with their settings, their committed records and the offsets of groups to
-standard output. A broker can start from such a file, a fixture: oncelog dev --fixture FILE,
-or oncelog reset --fixture FILE between two tests.
+		Long: `Write topics with their settings, their committed records, and the offsets and settings of
+groups to standard output. A broker can start from such a file, a fixture: oncelog dev
+--fixture FILE, or oncelog reset --fixture FILE between two tests.
 
 By default, everything is written. With --topic or --group, it is only what they name, and
-for --group alone also the topics that the group has read.`,
+for --group alone also the topics that the group has read. If records have schemas, the
+topic _schemas is written too.`,
 		Example: "  oncelog save >shop.jsonl\n  oncelog save -b kafka-1:9092 --topic orders --group billing --since 10m >shop.jsonl",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if what.Count < 0 || what.Since < 0 {

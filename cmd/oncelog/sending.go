@@ -16,7 +16,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/fixture"
 	"github.com/oncelog/oncelog/cmd/oncelog/clients"
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
@@ -307,7 +306,7 @@ func (f *produceFlags) record(topic string, line []byte) (*kgo.Record, error) {
 		record.Key = []byte(f.key)
 	}
 	if f.input == "json" {
-		return record, fixture.DecodeRecord(record, line)
+		return record, decodeRecord(record, line, f.schema != "")
 	}
 	record.Value = append([]byte{}, line...) // empty is not null
 	if !f.exactly {

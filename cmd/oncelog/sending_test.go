@@ -62,7 +62,7 @@ func TestProduceSaysWhatItStored(t *testing.T) {
 	}{
 		"a broken object":          {many + "{\"value\":\n", "--input json", exitUsage, 20_000, "line 20001: the JSON object does not end on its line; write each object on one line; the 20000 records before it are stored"},
 		"two objects on a line":    {"{\"value\":\"1\"}{\"value\":\"2\"}\n", "--input json", exitUsage, 0, `line 1: "{\"value\":\"2\"}" follows the JSON object; write each object on a line of its own; nothing is stored`},
-		"a number in place":        {"{\"value\":\"1\"}\n\n{\"value\":2}", "--input json", exitUsage, 1, "line 3: value is a number, want text; the record before it is stored"},
+		"a number in place":        {"{\"value\":\"1\"}\n\n{\"topic\":2}", "--input json", exitUsage, 1, "line 3: topic is a number, want text; the record before it is stored"},
 		"Latin-1":                  {"{\"value\":\"1\"}\n{\"value\":\"M\xfcller\"}", "--input json", exitUsage, 1, "line 2: not UTF-8, save the file as UTF-8; the record before it is stored"},
 		"UTF-16":                   {"\xff\xfea\x00\n\x00b", "", exitUsage, 1, "line 2: half a character of UTF-16"},
 		"no such partition":        {"a\nb\n", "-p 7", exitFailed, 0, "line 1: topic no-such-partition does not exist, and a new one has no partition 7 (it has only 0); create it: oncelog topic create no-such-partition --partitions 8; nothing is stored"},

@@ -13,7 +13,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/fixture"
 	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/cmd/oncelog/try"
 	"github.com/oncelog/oncelog/protocol/textfile"
@@ -106,14 +105,11 @@ func decodeInput(line []byte, s *try.Settings) (*kgo.Record, error) {
 		return &kgo.Record{Key: []byte(key), Value: bytes.Clone(line)}, nil
 	}
 	record := new(kgo.Record)
-	if err := fixture.DecodeRecord(record, line); err != nil {
+	if err := decodeRecord(record, line, s.Schema != ""); err != nil {
 		if isObject && fields["value"] == nil {
 			err = fmt.Errorf("%w. If each line is a value, name the field with its key: --key-field NAME", err)
 		}
 		return nil, err
-	}
-	if decoded := fields["value_json"]; decoded != nil && s.Schema != "" { // the bytes have the schema id of another registry
-		record.Value = decoded
 	}
 	return record, nil
 }

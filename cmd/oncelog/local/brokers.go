@@ -2,7 +2,6 @@ package local
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"net/http"
 	"os"
@@ -82,15 +81,7 @@ func (h Here) Reset(ctx context.Context) error {
 
 func (h Here) ResetTo(ctx context.Context, s Start) error {
 	for _, b := range h.Brokers() {
-		return b.WhileClientsWait(ctx, func(ctx context.Context, clientID string) error {
-			if err := b.Reset(ctx); err != nil {
-				return err
-			}
-			if err := s.load(ctx, clientID); err != nil {
-				return fmt.Errorf("the old data is deleted, and the new data is not complete: %w", err)
-			}
-			return nil
-		})
+		return s.replace(ctx, b)
 	}
 	return ErrNoneRuns
 }

@@ -2,13 +2,19 @@ package local
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
+	"errors"
+	"fmt"
 	"net"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/oncelog/oncelog/broker/auth"
 	"github.com/oncelog/oncelog/broker/await"
@@ -74,10 +80,32 @@ func AccessFor(as auth.Client) (access demo.Access) {
 	if as.TLS != nil {
 		access.Dial = (&tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTime}, Config: as.TLS}).DialContext
 	}
-	if as.Mechanism != "" {
+	switch {
+	case as.Mechanism == "":
+	case as.User == "":
+		access.Login = missingLogin(as.Mechanism)
+	case as.Mechanism == auth.ScramSHA256:
+		access.Login = scram.Auth{User: as.User, Pass: as.Password}.AsSha256Mechanism()
+	case as.Mechanism == auth.ScramSHA512:
+		access.Login = scram.Auth{User: as.User, Pass: as.Password}.AsSha512Mechanism()
+	default:
 		access.Login = plain.Auth{User: as.User, Pass: as.Password}.AsMechanism()
 	}
 	return access
+}
+
+// A missingLogin is a mechanism for which the broker has no user of its own. Its error names the setting.
+type missingLogin string
+
+func (m missingLogin) Name() string { return string(m) }
+
+func (m missingLogin) Authenticate(context.Context, string) (sasl.Session, []byte, error) {
+	const problem = "the broker has no user with which it can log in to its first listener"
+	if m == auth.OAuthBearer {
+		return nil, nil, errors.New(problem + ": enable PLAIN or SCRAM there too, with username= and password= in its sasl.jaas.config")
+	}
+	return nil, nil, fmt.Errorf("%s: add username= and password= of one of its users to listener.name.NAME.%s.sasl.jaas.config",
+		problem, strings.ToLower(string(m)))
 }
 
 const dialTime = 10 * time.Second

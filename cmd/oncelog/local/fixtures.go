@@ -1,6 +1,7 @@
 package local
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -10,8 +11,10 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -19,6 +22,7 @@ import (
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/fixture"
 	"github.com/oncelog/oncelog/broker/logread"
+	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
 // This file has brokers start from fixtures: when they are started, and after a reset.
@@ -56,8 +60,11 @@ func (c *Cluster) StartFrom(ctx context.Context, p *fixture.Prepared) (loaded bo
 		}
 		defer client.Close()
 		topics, err := kadm.NewClient(client).ListTopics(ctx)
-		if err != nil || len(topics) > 0 {
-			return err
+		if err != nil {
+			return fmt.Errorf("load the fixture: %w", err)
+		}
+		if len(topics) > 0 {
+			return nil
 		}
 		loaded = true
 		return p.Load(ctx, c.reachAs(clientID)...)
@@ -72,109 +79,156 @@ func (c *Cluster) StartFrom(ctx context.Context, p *fixture.Prepared) (loaded bo
 
 // A Start is a fixture from which brokers start after a reset.
 type Start struct {
-	File      string // "": it was sent
-	Text      []byte
+	Text      []byte // only for brokers in other processes
 	KeepTimes bool
 
-	load func(ctx context.Context, clientID string) error // stores it, as a client with this id
-}
-
-func (s *Start) prepare(properties map[string]string) (*fixture.Prepared, error) {
-	f, err := fixture.Read(bytes.NewReader(s.Text))
-	if err != nil {
-		return nil, err
-	}
-	return Prepare(f, properties, s.KeepTimes)
-}
-
-// ResetTo is a Reset, after which the brokers start from a fixture. One that they would not accept
-// changes nothing.
-func (c *Cluster) ResetTo(ctx context.Context, s Start) error {
-	ready, err := s.prepare(c.Nodes[0].Properties)
-	if err != nil && s.File != "" {
-		err = fmt.Errorf("%s: %w", s.File, err)
-	}
-	if err != nil {
-		return wrongFixture{err}
-	}
-	if err := c.rules.End(ctx); err != nil {
-		return err
-	}
-	s.load = func(ctx context.Context, clientID string) error { return ready.Load(ctx, c.reachAs(clientID)...) }
-	return c.Brokers.ResetTo(ctx, s)
+	replace func(context.Context, *broker.Broker) error // resets the cluster of a broker in this process, and loads it
 }
 
 // A wrongFixture says what to change in a file.
 type wrongFixture struct{ error }
 
-// resets serves POST /api/reset, one after the other: two tests may ask at the same time.
+// resets serves POST /api/reset, one after the other: two tests may ask at the same time. A request that waits has not read its
+// body, so only one fixture is in memory.
 func (c *Cluster) resets() http.HandlerFunc {
-	turn := make(chan struct{}, 1)
+	running := make(chan struct{}, 1)
 	return func(w http.ResponseWriter, r *http.Request) {
-		ctx, cancel := context.WithTimeout(r.Context(), ResetTime)
-		defer cancel()
-		start, err := c.startOf(r)
+		err := checkReset(r)
 		if err == nil {
-			err = c.resetInTurn(ctx, turn, start)
+			err = c.resetAlone(running, w, r)
 		}
-		var wrong wrongFixture
-		switch {
-		case errors.As(err, &wrong):
-			http.Error(w, "the fixture was not loaded, and nothing was deleted: "+err.Error(), http.StatusBadRequest)
-		case err != nil:
-			http.Error(w, err.Error(), http.StatusServiceUnavailable)
-		default:
+		if err == nil {
 			w.WriteHeader(http.StatusNoContent)
+			return
+		}
+		limitReading(w)
+		_, _ = io.CopyN(io.Discard, r.Body, 4*fixture.MaxSize) // many clients read no response before they have sent the whole body
+		var line *textfile.LineError
+		switch {
+		case errors.As(err, new(wrongFixture)):
+			http.Error(w, "the fixture was not loaded, and nothing was deleted: "+err.Error(), http.StatusBadRequest)
+		case errors.As(err, &line):
+			http.Error(w, err.Error(), http.StatusBadRequest)
+		default:
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		}
 	}
 }
 
-func (c *Cluster) resetInTurn(ctx context.Context, turn chan struct{}, start *Start) error {
+// resetAlone resets when it has the semaphore.
+func (c *Cluster) resetAlone(running chan struct{}, w http.ResponseWriter, r *http.Request) error {
+	waiting, cancel := context.WithTimeout(r.Context(), ResetTime)
+	defer cancel()
 	select {
-	case turn <- struct{}{}:
-		defer func() { <-turn }()
-	case <-ctx.Done():
-		return fmt.Errorf("another reset has not ended: %w", ctx.Err())
+	case running <- struct{}{}:
+		defer func() { <-running }()
+	case <-waiting.Done():
+		return fmt.Errorf("nothing was deleted, because another reset has not ended: %w", waiting.Err())
 	}
+	limitReading(w)
+	if r.ContentLength < 0 || r.ContentLength > largeFixture || r.URL.Query().Has("fixture") {
+		defer CollectOften()()
+	}
+	return c.reset(r)
+}
+
+// largeFixture is the size in bytes from which a fixture is most of what the process has in memory.
+const largeFixture = 8 << 20
+
+// CollectOften makes Go collect garbage sooner, until restore is called. By default, the heap grows to twice the size of a fixture.
+func CollectOften() (restore func()) {
+	const percent = 40
+	was := debug.SetGCPercent(percent)
+	return func() { debug.SetGCPercent(was) }
+}
+
+// limitReading bounds the time for the body of a request, so that a client that stalls does not block other resets.
+func limitReading(w http.ResponseWriter) {
+	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(ResetTime)) // it fails only where there is no connection
+}
+
+// checkReset checks what a request says before its body.
+func checkReset(r *http.Request) error {
+	for name := range r.URL.Query() {
+		if name != "fixture" && name != "keep_times" && name != "token" {
+			return wrongFixture{fmt.Errorf("the parameter %q is not known: a reset takes fixture and keep_times", name)}
+		}
+	}
+	if r.ContentLength > fixture.MaxSize {
+		return wrongFixture{fixture.ErrTooLarge}
+	}
+	return nil
+}
+
+// reset ends the faults and deletes the data. The brokers then start from a fixture, if the request has one. One that they would
+// not accept deletes nothing.
+func (c *Cluster) reset(r *http.Request) error {
+	start, err := c.startOf(r)
+	if err != nil {
+		return wrongFixture{err}
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), ResetTime)
+	defer cancel()
 	if start == nil {
 		return c.Reset(ctx)
 	}
-	return c.ResetTo(ctx, *start)
+	if err := c.rules.End(ctx); err != nil {
+		return err
+	}
+	return c.Brokers.ResetTo(ctx, *start)
 }
 
-// startOf is the fixture that a reset names, or has as its body; nil for none. Some programs send
-// an empty object as the body of each request. Who says something about the times has a fixture: an
-// empty file must not delete everything.
+// startOf reads the fixture that a reset names, or has as its body; nil for none. Some programs send an empty object as the body
+// of each request. A request with keep_times has a fixture: an empty file must not delete everything.
 func (c *Cluster) startOf(r *http.Request) (*Start, error) {
 	query := r.URL.Query()
-	for name := range query {
-		if name != "fixture" && name != "keep_times" && name != "token" {
-			return nil, wrongFixture{fmt.Errorf("the parameter %q is not known: a reset takes fixture and keep_times", name)}
+	keepTimes := query.Get("keep_times") == "true"
+	if !query.Has("fixture") {
+		body := bufio.NewReader(r.Body)
+		first, err := body.Peek(body.Size())
+		if err != nil && !errors.Is(err, io.EOF) {
+			return nil, err
 		}
-	}
-	s, from := &Start{KeepTimes: query.Get("keep_times") == "true"}, io.Reader(r.Body)
-	if query.Has("fixture") {
-		name := query.Get("fixture")
-		path, known := c.Fixtures[name]
-		if !known {
-			return nil, wrongFixture{noSuchFixture(name, slices.Sorted(maps.Keys(c.Fixtures)))}
+		if text := string(bytes.TrimSpace(first)); err != nil && !query.Has("keep_times") && (text == "" || text == "{}") {
+			return nil, nil
 		}
-		file, err := os.Open(path)
-		if err != nil {
-			return nil, wrongFixture{err}
-		}
-		defer file.Close()
-		s.File, from = path, file
+		return c.readStart(body, keepTimes)
 	}
-	var err error
-	if s.Text, err = io.ReadAll(io.LimitReader(from, fixture.MaxSize+1)); err != nil { // Read refuses one that is larger
-		return nil, wrongFixture{err}
+	path, known := c.Fixtures[query.Get("fixture")]
+	if !known {
+		return nil, noSuchFixture(query.Get("fixture"), slices.Sorted(maps.Keys(c.Fixtures)))
 	}
-	text, meant := bytes.TrimSpace(s.Text), query.Has("fixture") || query.Has("keep_times")
-	if !meant && (len(text) == 0 || string(text) == "{}") {
-		return nil, nil
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
 	}
-	return s, nil
+	defer file.Close()
+	start, err := c.readStart(file, keepTimes)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return start, nil
+}
+
+func (c *Cluster) readStart(from io.Reader, keepTimes bool) (*Start, error) {
+	var text bytes.Buffer
+	_, here := c.Brokers.(Here)
+	if !here {
+		from = io.TeeReader(from, &text)
+	}
+	f, err := fixture.Read(from)
+	if err != nil {
+		return nil, err
+	}
+	ready, err := Prepare(f, c.Nodes[0].Properties, keepTimes)
+	if err != nil {
+		return nil, err
+	}
+	start := &Start{Text: text.Bytes(), KeepTimes: keepTimes}
+	if here {
+		start.replace = func(ctx context.Context, b *broker.Broker) error { return ready.Replace(ctx, b, c.reach()...) }
+	}
+	return start, nil
 }
 
 func noSuchFixture(name string, known []string) error {

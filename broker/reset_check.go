@@ -1,0 +1,127 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/sleep"
+	"github.com/oncelog/oncelog/replication/cluster"
+)
+
+// loadFiles is how many open files are set aside for the connections that write the topics after a reset.
+const loadFiles = 8
+
+// CheckAfterReset returns an error if the broker's own client (see Access) could not create these topics after a Reset, or could not
+// write to them. Topics of coordinators are given by their names alone. index is that of the topic that the error is about, or -1.
+func (b *Broker) CheckAfterReset(ctx context.Context, rules TopicRules, topics []NewTopic) (index int, err error) {
+	if !b.ResetAllowed() {
+		return -1, ErrResetDisabled
+	}
+	if err := b.checkOwnPermissions(); err != nil {
+		return -1, err
+	}
+	brokers, rooms := len(b.image().Brokers()), b.fileRoomsAfterReset(ctx)
+	partitions, replicas := 0, 0
+	for i, t := range topics {
+		spec, err := b.specAfterReset(rules.settings, t, brokers)
+		if err == nil {
+			err = b.checkReplicas(ctx, rules.settings, spec, brokers)
+		}
+		if err == nil {
+			partitions += int(spec.Partitions)
+			replicas += int(spec.Partitions) * int(spec.ReplicationFactor)
+			err = checkFileRooms(rooms, partitions, replicas)
+		}
+		if err != nil {
+			return i, err
+		}
+	}
+	return -1, nil
+}
+
+// checkOwnPermissions checks that the broker's own client needs no ACLs, because a reset deletes them.
+func (b *Broker) checkOwnPermissions() error {
+	if b.authorizer == nil || b.authorizer.ifNone {
+		return nil
+	}
+	e, own := b.endpoints[0], b.Access().Client
+	principal := protocol.Anonymous
+	if usesSASL(e.protocol) {
+		principal = "User:" + own.User
+	} else if own.TLS != nil && e.tls.Server().ClientAuth != tls.NoClientCert {
+		leaf, err := x509.ParseCertificate(own.TLS.Certificates[0].Certificate[0])
+		if err == nil {
+			principal, err = e.tls.Principal(tls.ConnectionState{PeerCertificates: []*x509.Certificate{leaf}})
+		}
+		if err != nil {
+			return fmt.Errorf("find the principal of the broker's certificate: %w", err)
+		}
+	}
+	if !slices.Contains(b.authorizer.superUsers, principal) {
+		return fmt.Errorf("the broker writes the data as %s, and a reset deletes all ACLs: add this principal to super.users", principal)
+	}
+	return nil
+}
+
+// specAfterReset returns how a topic would be created with these settings.
+func (b *Broker) specAfterReset(s *settings, t NewTopic, brokers int) (cluster.TopicSpec, error) {
+	if !cluster.IsInternal(t.Name) {
+		return cluster.TopicSpec{
+			Name: t.Name, Configs: t.Configs,
+			Partitions: cmp.Or(t.Partitions, s.numPartitions), ReplicationFactor: cmp.Or(t.Replicas, s.replicationFactor),
+		}, nil
+	}
+	if t.Name == shareTopic && b.requireShareGroups() != nil {
+		return cluster.TopicSpec{}, fmt.Errorf("share groups are turned off: the feature %s must be 1", cluster.ShareVersion)
+	}
+	spec, err := internalSpec(t.Name, s)
+	if err != nil {
+		return spec, err
+	}
+	spec.ReplicationFactor = min(spec.ReplicationFactor, int16(brokers))
+	if err := checkTopicConfigs(spec.Configs, s); err != nil {
+		return spec, fmt.Errorf("the broker's settings do not allow to create %s: %w", t.Name, err)
+	}
+	return spec, nil
+}
+
+// checkReplicas checks that enough brokers exist for a topic, and that enough of them run to write to it.
+func (b *Broker) checkReplicas(ctx context.Context, s *settings, spec cluster.TopicSpec, brokers int) error {
+	if spec.ReplicationFactor < 1 || int(spec.ReplicationFactor) > brokers {
+		return fmt.Errorf("topic %s would have %d replicas (default.replication.factor), but the cluster has %s",
+			spec.Name, spec.ReplicationFactor, protocol.Count(brokers, "broker"))
+	}
+	resolved, err := resolveTopic(spec.Configs, s)
+	if err != nil {
+		return err
+	}
+	needed := int(min(resolved.minInSyncReplicas, spec.ReplicationFactor))
+	for began := time.Now(); 1+len(b.heardPeers()) < needed; { // a broker that a fault has stopped may just be returning
+		if time.Since(began) > peerWaitTime || !sleep.For(ctx, coordinatorRetry) {
+			return fmt.Errorf("topic %s needs %d running brokers (min.insync.replicas), but the cluster has %d",
+				spec.Name, needed, 1+len(b.heardPeers()))
+		}
+	}
+	return nil
+}
+
+// fileRoomsAfterReset is fileRooms with the files that the present topics give back.
+func (b *Broker) fileRoomsAfterReset(ctx context.Context) []fileRoom {
+	rooms, replicas := b.fileRooms(ctx), 0
+	for _, t := range b.image().Topics() {
+		for _, p := range t.Partitions {
+			replicas += len(p.Replicas)
+		}
+	}
+	for i, room := range rooms {
+		rooms[i].Free = max(0, room.Free-loadFiles)
+		rooms[i].Wanted -= replicas / len(rooms) * filesPerReplica
+	}
+	return rooms
+}
