@@ -13,6 +13,8 @@ import (
 
 	"github.com/dlclark/regexp2/v2"
 	backtracking "github.com/dlclark/regexp2/v2/syntax"
+
+	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
 const (
@@ -24,6 +26,13 @@ const (
 	maxBacktracking = 2 * time.Second
 	// maxStack limits the memory for backtracking, in words.
 	maxStack = 4 << 20
+	// wideRangeCost is how many instructions a range beyond ASCII, or a class such as \W, counts for, if case is ignored.
+	wideRangeCost = 1 << 13
+)
+
+var (
+	ignoresCase = lazy.Regexp(`\(\?[a-zA-Z+-]*[iI]`)
+	wideRange   = lazy.Regexp(`-\\?[^\x00-\x7f]|-\\x\{[[:xdigit:]]{3}|\\[WDSP]|\[:\^`)
 )
 
 var errLargePatterns = errors.New("the regular expressions of the schema are too large to check records with them")
@@ -52,10 +61,16 @@ func (all *patterns) compile(text string) *pattern {
 	}
 	p := &pattern{text: text, err: errLargePatterns}
 	all.byText[text] = p
-	if len(text) > maxPattern || all.instructions > maxInstructions {
+	if len(text) > maxPattern {
 		return p
 	}
 	text = fromJava(text)
+	if ignoresCase().MatchString(text) { // the parsers visit each character of a range, which takes milliseconds for a wide one
+		all.instructions += len(text) + wideRangeCost*len(wideRange().FindAllStringIndex(text, -1))
+	}
+	if all.instructions > maxInstructions {
+		return p
+	}
 	parsed, err := syntax.Parse(text, syntax.Perl)
 	p.instructions = 4 * len(text)
 	if err == nil {
@@ -177,9 +192,9 @@ func unicodeEscape(text string) (replacement string, length int) {
 }
 
 // mistakeIn returns an error if a text is a regular expression in no dialect. Java has some constructs that the engines here lack,
-// so other errors of the parser do not count.
+// so other errors of the parser do not count. Expressions that can be slow to parse are not examined.
 func mistakeIn(text string) error {
-	if len(text) > maxPattern {
+	if len(text) > maxPattern || ignoresCase().MatchString(text) {
 		return nil
 	}
 	_, err := backtracking.Parse(fromJava(text), backtracking.ParseOptions{RegexOptions: backtracking.RE2})

@@ -1,6 +1,7 @@
 package jsonschema
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -212,4 +213,23 @@ func TestLimitsOfSchemas(t *testing.T) {
 			t.Errorf("%.50s: got %.200v, want %q", text, err, want)
 		}
 	}
+}
+
+// Parsing these expressions would take minutes.
+func TestWideRangesWithoutCase(t *testing.T) {
+	var wide strings.Builder
+	for i := range 20 {
+		fmt.Fprintf(&wide, `"(?i)%d%s":{},`, i, strings.Repeat(`[a-\\x{1e000}]`, 1500))
+	}
+	s := mustParse(t, `{"patternProperties":{`+wide.String()+`"z":{}}}`, nil)
+	if _, err := s.Encode([]byte(`{"a":1}`)); err == nil || !strings.Contains(err.Error(), "too large") {
+		t.Errorf("got %v, want an error about the size", err)
+	}
+	if found := mustParse(t, `{"properties":{"a":{}}}`, nil).Backward(s); len(found) != 1 || found[0].Type != "TOO_COMPLEX" {
+		t.Errorf("the comparison finds %v", found)
+	}
+	if err := new(patterns).compile("(?i)(?=a)" + strings.Repeat(`[\W]`, 2000)).err; !errors.Is(err, errLargePatterns) {
+		t.Errorf("negated classes: %v", err)
+	}
+	expect(t, mustParse(t, `{"pattern":"(?i)^[a-zа-я]+$"}`, nil), `"AЯ"`, `"1"`, "must match")
 }
