@@ -15,8 +15,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// maxFetchBytes bounds one answer.
-const maxFetchBytes = 8 << 20
+// maxFetchBytes bounds one response, as Kafka's consumers do for a partition. Dozens of readers may run in a broker's process.
+const maxFetchBytes = 1 << 20
 
 // The isolation levels of a Fetch request.
 const (
