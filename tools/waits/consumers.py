@@ -67,7 +67,8 @@ def kafka_python(group: str, bootstrap: str, start: str) -> None:
     )
     with closing(consumer):
         while group in running:
-            for records in consumer.poll(100).values():
+            # Version 3.0 loses its assignment if a poll times out during SyncGroup.
+            for records in consumer.poll(3000).values():
                 for record in records:
                     report(group, "record", record.value.decode())
 

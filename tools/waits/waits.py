@@ -32,6 +32,7 @@ KINDS = [
     "kafka-python-classic",
 ]
 TIMEOUT = 30  # seconds for each wait
+FIRST_TIMEOUT = 180  # a JVM on a busy machine is slow to start its first consumer
 PIPE_DELAY = 3  # seconds until a line that a consumer has printed must have arrived
 PARTITIONS = 2
 TOPIC = {"topic": "orders", "partitions": PARTITIONS}
@@ -115,7 +116,7 @@ class Trial:
     page: str
 
     def request(self, path: str, body: str | None = None) -> None:
-        connection = HTTPConnection(self.page, timeout=2 * TIMEOUT)
+        connection = HTTPConnection(self.page, timeout=2 * FIRST_TIMEOUT)
         try:
             connection.request("GET" if body is None else "POST", path, body)
             response = connection.getresponse()
@@ -125,27 +126,28 @@ class Trial:
         finally:
             connection.close()
 
-    def wait(self, group: str, name: str, value: str, by_command: bool) -> None:
-        if not by_command:
-            query = f"group={group}&{name}={value}&timeout={TIMEOUT}s"
+    def wait(self, group: str, name: str, value: str, number: int) -> None:
+        """Wait by HTTP in even rounds, and with the command in odd ones."""
+        timeout = FIRST_TIMEOUT if (name, number) == ("members", 0) else TIMEOUT
+        if number % 2 == 0:
+            query = f"group={group}&{name}={value}&timeout={timeout}s"
             self.request(f"/api/wait/group?{query}")
             return
         command = [self.program, "wait", "group", group, f"--{name}={value}"]
-        command += ["-b", self.bootstrap, f"--timeout={TIMEOUT}s"]
+        command += ["-b", self.bootstrap, f"--timeout={timeout}s"]
         result = subprocess.run(command, capture_output=True, text=True)
         if result.returncode != 0 or result.stderr:
             raise Failure(result.stderr.strip())
 
     def deliver(self, group: str, number: int, stored: list[str]) -> None:
         """Wait for the member, write to each partition, and wait for the group."""
-        by_command = number % 2 == 1
         written = [f"written-{number}-{partition}" for partition in range(PARTITIONS)]
         try:
-            self.wait(group, "members", "1", by_command)
+            self.wait(group, "members", "1", number)
             for partition, value in enumerate(written):
                 record = {"topic": "orders", "partition": partition, "value": value}
                 self.request("/api/records", json.dumps(record))
-            self.wait(group, "topic", "orders", by_command)
+            self.wait(group, "topic", "orders", number)
             self.consumers.expect(group, stored + written)
         finally:
             if group in self.consumers.deaths:
