@@ -3,6 +3,7 @@ package registry
 import (
 	"crypto/md5"
 	"encoding/base64"
+	"slices"
 	"strings"
 
 	"github.com/oncelog/oncelog/broker/registry/schema"
@@ -31,12 +32,15 @@ func (c *candidate) isOtherFormOf(old *version, v *view) bool {
 func (v *view) descriptorIdentityOf(old *version) hash {
 	if old.descriptorIdentity == nil {
 		serialized := *old
+		serialized.References = slices.Clone(old.References)
 		if parsed, err := v.parse(old, false); err == nil {
 			serialized.Text = parsed.Formatted("serialized")
 		}
 		text := old.Text // as in identityOf, a version that cannot be parsed is only the same as its text
 		if parsed, err := v.parse(&serialized, false); err == nil {
 			text = parsed.Identity()
+		} else if v.ended() != nil {
+			return hash{}
 		}
 		old.descriptorIdentity = new(hash(md5.Sum([]byte(text))))
 	}

@@ -39,9 +39,9 @@ func (p printer) file() string {
 	for _, one := range f.Service {
 		services = append(services, p.service(one)...)
 	}
-	sections := [][]string{
-		p.imports(f), p.options(f.GetOptions()), p.types(f.MessageType, f.EnumType, nil), p.extends(f.Extension), services,
-	}
+	hidden := map[string]bool{}
+	extends := p.extends(f.Extension, messagesByName(f.MessageType), hidden)
+	sections := [][]string{p.imports(f), p.options(f.GetOptions()), p.types(f.MessageType, f.EnumType, hidden), extends, services}
 	for _, section := range sections {
 		if len(section) > 0 {
 			lines = append(append(lines, ""), section...)
@@ -125,10 +125,7 @@ func (p printer) types(
 func (p printer) message(head string, m *descriptorpb.DescriptorProto) []string {
 	var fields, oneofs, groups, extensions []string
 	hidden := map[string]bool{}
-	byName := map[string]*descriptorpb.DescriptorProto{}
-	for _, one := range m.NestedType {
-		byName[one.GetName()] = one
-	}
+	byName := messagesByName(m.NestedType)
 	inside := make([][]string, len(m.OneofDecl))
 	var order []int32 // of the oneofs
 	for _, one := range p.byNumber(m.Field) {
@@ -165,8 +162,17 @@ func (p printer) message(head string, m *descriptorpb.DescriptorProto) []string 
 	for _, one := range m.ReservedRange {
 		spans = append(spans, span{one.GetStart(), one.GetEnd() - 1})
 	}
+	extends := p.extends(m.Extension, byName, hidden)
 	return block(head, p.reserved(p.MessageNode(m), spans, m.ReservedName), p.options(m.GetOptions()), fields,
-		oneofs, groups, extensions, p.extends(m.Extension), p.types(m.NestedType, m.EnumType, hidden))
+		oneofs, groups, extensions, extends, p.types(m.NestedType, m.EnumType, hidden))
+}
+
+func messagesByName(messages []*descriptorpb.DescriptorProto) map[string]*descriptorpb.DescriptorProto {
+	byName := map[string]*descriptorpb.DescriptorProto{}
+	for _, one := range messages {
+		byName[one.GetName()] = one
+	}
+	return byName
 }
 
 func (p printer) byNumber(fields []*descriptorpb.FieldDescriptorProto) []*descriptorpb.FieldDescriptorProto {
@@ -267,8 +273,10 @@ func (p printer) reserved(of ast.Node, spans []span, names []string) (lines []st
 	return lines
 }
 
-// extends writes extensions. Those of the same message stand together.
-func (p printer) extends(fields []*descriptorpb.FieldDescriptorProto) (lines []string) {
+// extends writes extensions. Those of the same message stand together. It adds the messages of groups to hidden.
+func (p printer) extends(
+	fields []*descriptorpb.FieldDescriptorProto, byName map[string]*descriptorpb.DescriptorProto, hidden map[string]bool,
+) (lines []string) {
 	var extended []string
 	byMessage := map[string][]*descriptorpb.FieldDescriptorProto{}
 	for _, one := range fields {
@@ -281,7 +289,12 @@ func (p printer) extends(fields []*descriptorpb.FieldDescriptorProto) (lines []s
 	for _, name := range extended {
 		var body []string
 		for _, one := range p.byNumber(byMessage[name]) {
-			body = append(body, p.field(one, nil)...)
+			var group *descriptorpb.DescriptorProto
+			if isGroup(one) && !p.legacy {
+				group = p.nested(byName, one)
+				hidden[group.GetName()] = true
+			}
+			body = append(body, p.field(one, group)...)
 		}
 		lines = append(lines, block("extend "+name, body)...)
 	}

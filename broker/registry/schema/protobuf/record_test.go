@@ -71,6 +71,15 @@ func TestNormalizedEnumWithNegativeValue(t *testing.T) {
 	}
 }
 
+func TestExtensionStaysAGroup(t *testing.T) {
+	s := mustParse(t, "extend M { optional group G = 1 { optional int32 n = 1; } } message M { extensions 1; }", nil)
+	for _, text := range []string{s.Canonical(), s.Normalized(), s.Formatted("serialized")} {
+		if got, err := mustParse(t, text, nil).Encode([]byte(`{"[g]":{"n":5}}`)); err != nil || string(got) != "\x00\x0b\x08\x05\x0c" {
+			t.Errorf("%s: got %q, %v", text, got, err)
+		}
+	}
+}
+
 func TestAnyOfAnIndirectImport(t *testing.T) {
 	s := mustParse(t, proto3+`import "a.proto"; import "google/protobuf/any.proto"; message M { google.protobuf.Any any = 1; }`,
 		references{"a.proto": `import "b.proto";`, "b.proto": proto3 + "message B { int32 n = 1; }"})

@@ -122,7 +122,7 @@ func (s *fileSet) add(file *source) error {
 	if longestName(descriptor.MessageType)+len(descriptor.GetPackage()) > maxName {
 		return errLongName
 	}
-	arrange(descriptor.MessageType)
+	descriptor.MessageType = arrange(descriptor.MessageType, descriptor.Extension)
 	s.all = append(s.all, file)
 	define := func(table map[string]*symbol, one symbol) {
 		if table[one.name] == nil {

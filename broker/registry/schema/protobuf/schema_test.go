@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"strings"
 	"testing"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/descriptorpb"
@@ -229,17 +230,23 @@ func TestDescriptorHasOnlyWrittenJSONNames(t *testing.T) {
 	}
 }
 
-func TestManyElements(t *testing.T) {
-	var text strings.Builder
-	for i := 1; i <= 8000; i++ {
-		fmt.Fprintf(&text, "map<string, M> m%d = %d;\n", i, i)
+// Printing once searched all entries for each map, so its time grew with the square of their number.
+func TestManyMaps(t *testing.T) {
+	duration := func(format string) time.Duration {
+		var text strings.Builder
+		for i := 1; i <= 6000; i++ {
+			fmt.Fprintf(&text, format, i)
+		}
+		began := time.Now()
+		if got := strings.Count(mustParse(t, proto3+"message M {\n"+text.String()+"}", nil).Normalized(), " m"); got < 6000 {
+			t.Errorf("got %d fields", got)
+		}
+		return time.Since(began)
 	}
-	s := mustParse(t, proto3+"message M {\n"+text.String()+"}", nil)
-	// Searching all entries for each map made two allocations for each pair of them, or took seconds.
-	if allocations := testing.AllocsPerRun(1, func() { s.Normalized() }); allocations > 8000*50 {
-		t.Errorf("printing took %.0f allocations", allocations)
+	for range 3 { // other processes can delay one attempt
+		if duration("map<string, M> m%d = %[1]d;\n") < 5*duration("message E%d { string k = 1; M v = 2; } M m%[1]d = %[1]d;\n") {
+			return
+		}
 	}
-	if got := strings.Count(s.Normalized(), "map<string, .M>"); got != 8000 {
-		t.Errorf("got %d maps", got)
-	}
+	t.Error("maps take much longer than messages")
 }

@@ -106,30 +106,28 @@ func tooDeep(text string) bool {
 	return false
 }
 
-// arrange gives nested messages the indexes by which records name them, and marks the entries of maps.
+// arrange marks the entries of maps, and returns the messages of a scope in the order of the indexes by which records name them.
 // Source: ProtobufSchema.toMessageIndexes, which counts only what is declared with the keyword "message".
-func arrange(messages []*descriptorpb.DescriptorProto) {
+func arrange(messages []*descriptorpb.DescriptorProto, fields []*descriptorpb.FieldDescriptorProto) []*descriptorpb.DescriptorProto {
+	groups := map[string]bool{}
+	for _, f := range fields {
+		if isGroup(f) {
+			groups[f.GetTypeName()] = true
+		}
+	}
+	var declared, implied []*descriptorpb.DescriptorProto
 	for _, m := range messages {
-		groups := map[string]bool{}
-		for _, f := range m.Field {
-			if isGroup(f) {
-				groups[f.GetTypeName()] = true
-			}
+		if m.GetOptions().GetMapEntry() || groups[m.GetName()] {
+			implied = append(implied, m)
+		} else {
+			declared = append(declared, m)
 		}
-		var declared, implied []*descriptorpb.DescriptorProto
-		for _, nested := range m.NestedType {
-			if nested.GetOptions().GetMapEntry() || groups[nested.GetName()] {
-				implied = append(implied, nested)
-			} else {
-				declared = append(declared, nested)
-			}
-		}
-		m.NestedType = append(declared, implied...)
-		arrange(m.NestedType)
+		m.NestedType = arrange(m.NestedType, slices.Concat(m.Field, m.Extension))
 		if removeOptions(m, func(o *descriptorpb.UninterpretedOption) bool { return o.Name[0].GetNamePart() == "map_entry" }) {
 			m.Options.MapEntry = proto.Bool(hasKeyAndValue(m))
 		}
 	}
+	return append(declared, implied...)
 }
 
 // zeroFirst moves the default of a proto3 enum to the beginning, where compilers require it.
