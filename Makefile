@@ -17,7 +17,7 @@ SOAK     ?= 10m
 RACE     ?= ./log/... ./replication/... ./txn/... ./broker/... ./cmd/oncelog/bench
 KGO      := v1.22.2
 
-.PHONY: help dev build cross test test-all race check golden fuzz examples demos pages sim chaos crash judge members fulldisk baddisk planted verify bench failover group idle idle3 conform matrix interop registry schemas avro-compare json-schemas clients kgo streams verifiable refused proxied demos-kafka tools tools-golden reassign released rolling record-release govulncheck image packages containers release try waits frameworks patterns test-patterns lint site soak
+.PHONY: help dev build cross test test-all race check golden fuzz examples demos pages sim chaos crash judge members fulldisk baddisk planted verify bench failover group idle idle3 conform matrix interop registry schemas avro-compare protobuf-compare json-schemas clients kgo streams verifiable refused proxied demos-kafka tools tools-golden reassign released rolling record-release govulncheck image packages containers release try waits frameworks patterns test-patterns lint site soak
 
 # With the flags of make build, these use the packages that it has compiled, also those of a clone in another folder.
 SAME_BUILD := test test-all test-patterns patterns race check golden released sim members planted pages site cross
@@ -278,6 +278,10 @@ json-schemas: ## run the official tests of JSON Schema; SUITE is a checkout of j
 # It needs javac and mvn. SEED=n repeats a run.
 avro-compare: ## compare 2,000 random Avro schemas and their records with Apache Avro's Java library
 	ONCELOG_SEED=$(NEW_SEED) tools/avro/run.sh
+
+# It needs python3. SEED=n repeats a run.
+protobuf-compare: ## compare 2,000 random Protobuf files and their records with protoc and Google's library for Python
+	tools/protobuf/run.sh --seed $(NEW_SEED)
 
 tools: build ## compare the output of Kafka's command-line tools with that on Apache Kafka
 	tools/kafka/golden.sh compare
