@@ -44,7 +44,7 @@ var layers = map[string][]string{
 	"broker/registry/store":  {"protocol/record", "replication/shard"},
 	"broker/registry/schema": {"protocol/lazy", "broker/registry/schema"},
 	"broker/fault":           {"protocol"},
-	"broker/console":         {"protocol", "broker/fault", "broker/console", "broker/brokertest", "conformance/wire", "conformance/sharegroup"}, // it stands beside any broker, as a client; brokertest is for tests
+	"broker/console":         {"protocol", "broker/fault", "broker/console", "internal", "broker/brokertest", "conformance/wire", "conformance/sharegroup"}, // it stands beside any broker, as a client; brokertest is for tests
 	"broker/proxy":           {"protocol", "broker/fault", "broker/proxy", "conformance/wire", "internal"},
 	"broker/brokertest/sim":  {"protocol", "log", "replication", "broker", "conformance/verify"}, // tests only
 	"conformance":            {"protocol/freeport", "protocol/lazy", "protocol/textfile", "protocol/sleep", "conformance"},

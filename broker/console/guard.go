@@ -1,13 +1,11 @@
 package console
 
 import (
-	"crypto/subtle"
+	"errors"
 	"net"
 	"net/http"
-	"slices"
-	"strings"
 
-	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/internal/httpaccess"
 )
 
 // protect keeps browsers from taking an answer for anything but what it is. The page
@@ -21,52 +19,36 @@ func protect(h http.Header) {
 	h.Set("Cache-Control", "no-cache") // asked again each time; an ETag makes that cheap
 }
 
-// tokenCookie begins the name of the cookie that holds the token in a browser that came with
-// ?token=. The port follows: browsers send the cookies of a host to all its ports.
-const tokenCookie = "oncelog_token"
-
-// crossOrigin refuses what a page of another origin sends. Programs, which send
-// neither Origin nor Sec-Fetch-Site, may do all.
-var crossOrigin = http.NewCrossOriginProtection()
-
-// guard says whether a request may be served, and answers it if not.
+// guard reports whether a request may be served, and responds to it if not.
 func (s *Server) guard(w http.ResponseWriter, r *http.Request) bool {
-	if s.cfg.Token == "" && !protocol.IsLocal(r.Host) { // with a token it does not matter: a browser keeps it for our name alone
-		fail(w, http.StatusMisdirectedRequest, "this server does not accept the host name "+r.Host+": use localhost or its IP address")
-		return false
-	}
-	asked := r.Clone(r.Context())
-	if strings.HasPrefix(r.URL.Path, "/api/") {
-		asked.Method = http.MethodPost // what only reads is not for other origins either
-	}
-	if err := crossOrigin.Check(asked); err != nil {
-		fail(w, http.StatusForbidden, "web pages of another origin cannot use this API: "+err.Error())
-		return false
-	}
-	return s.cfg.Token == "" || s.admit(w, r)
-}
-
-// admit looks for the token. A browser that brings it in the address keeps it in a
-// cookie, and is sent to the address without it.
-func (s *Server) admit(w http.ResponseWriter, r *http.Request) bool {
-	if given := r.URL.Query().Get("token"); s.is(given) && r.Method == http.MethodGet && r.URL.Path == "/" {
-		name := tokenCookie
-		if _, port, err := net.SplitHostPort(r.Host); err == nil {
-			name += "_" + port
-		}
-		http.SetCookie(w, &http.Cookie{Name: name, Value: given, Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode})
-		http.Redirect(w, r, "/", http.StatusSeeOther)
-		return false
-	}
-	given, _ := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	if s.is(given) || slices.ContainsFunc(r.Cookies(), func(c *http.Cookie) bool { return strings.HasPrefix(c.Name, tokenCookie) && s.is(c.Value) }) {
+	err := httpaccess.Check(r, s.cfg.Token)
+	switch {
+	case errors.Is(err, httpaccess.ErrHost):
+		fail(w, http.StatusMisdirectedRequest, err.Error())
+	case errors.Is(err, httpaccess.ErrOrigin):
+		fail(w, http.StatusForbidden, err.Error())
+	case s.hasTokenInAddress(r):
+		keepToken(w, r, s.cfg.Token)
+	case err != nil:
+		w.Header().Set("WWW-Authenticate", "Bearer")
+		fail(w, http.StatusUnauthorized, err.Error()+": open /?token=TOKEN, or send the header Authorization: Bearer TOKEN")
+	default:
 		return true
 	}
-	w.Header().Set("WWW-Authenticate", "Bearer")
-	fail(w, http.StatusUnauthorized, "this request needs the token that the server printed when it started: open /?token=TOKEN, or send the header Authorization: Bearer TOKEN")
 	return false
 }
 
-func (s *Server) is(token string) bool {
-	return subtle.ConstantTimeCompare([]byte(token), []byte(s.cfg.Token)) == 1
+// hasTokenInAddress reports whether a browser opens the address that the server has printed.
+func (s *Server) hasTokenInAddress(r *http.Request) bool {
+	return s.cfg.Token != "" && r.Method == http.MethodGet && r.URL.Path == "/" && httpaccess.Equal(r.URL.Query().Get("token"), s.cfg.Token)
+}
+
+// keepToken makes a browser store the token in a cookie, and redirects it to the address without the token.
+func keepToken(w http.ResponseWriter, r *http.Request, token string) {
+	name := httpaccess.Cookie
+	if _, port, err := net.SplitHostPort(r.Host); err == nil {
+		name += "_" + port
+	}
+	http.SetCookie(w, &http.Cookie{Name: name, Value: token, Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode})
+	http.Redirect(w, r, "/", http.StatusSeeOther)
 }

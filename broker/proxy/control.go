@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"crypto/subtle"
 	"errors"
 	"fmt"
 	"net"
@@ -9,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/oncelog/oncelog/internal/httpaccess"
 	"github.com/oncelog/oncelog/internal/pages"
 	"github.com/oncelog/oncelog/protocol"
 )
@@ -73,14 +73,11 @@ func loopback(host string) bool {
 // browser says its origin, and one that was led here by its name server says another host.
 func Guard(token string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		host, _, err := net.SplitHostPort(r.Host)
-		if err != nil {
-			host = r.Host
-		}
-		switch {
-		case token != "" && subtle.ConstantTimeCompare([]byte(r.Header.Get("Authorization")), []byte("Bearer "+token)) != 1:
+		switch err := httpaccess.Check(r, token); {
+		case errors.Is(err, httpaccess.ErrToken):
+			w.Header().Set("WWW-Authenticate", "Bearer")
 			http.Error(w, "this request needs the proxy's token: send the header Authorization: Bearer TOKEN", http.StatusUnauthorized)
-		case r.Header.Get("Origin") != "" || token == "" && !loopback(host):
+		case err != nil || r.Header.Get("Origin") != "":
 			http.Error(w, "web pages cannot use this API", http.StatusForbidden)
 		default:
 			next.ServeHTTP(w, r)

@@ -1,9 +1,7 @@
 package main
 
 import (
-	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"net"
@@ -27,7 +25,7 @@ type consoleFlags struct {
 	tokenFlag
 }
 
-const tokenOfPage = "that the page needs beyond this machine, or if clients log in (default: a new one at each start)"
+const tokenOfPage = "that the page needs beyond this machine, or with TLS, logins or permissions (default: a new one at each start)"
 
 func (a *app) consoleCommand() *cobra.Command {
 	var f consoleFlags
@@ -38,7 +36,8 @@ func (a *app) consoleCommand() *cobra.Command {
 of any Kafka-compatible cluster. The page only reads, and sends requests only while it
 is open in a browser. oncelog dev already serves this page, with more detail.
 
-From other machines the page needs a token. The printed address contains it.`,
+The page needs a token if other machines can reach it, if it has a login or a certificate,
+or if the cluster has permissions. The printed address contains the token.`,
 		Example: "  oncelog console -b localhost:9092\n  oncelog console -b kafka-1:9092 --listen :10092",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.runConsole(cmd.Context(), &f) },
 	}
@@ -49,7 +48,7 @@ From other machines the page needs a token. The printed address contains it.`,
 }
 
 // runConsole serves the page until ctx ends. A wrong address is told at once.
-func (a *app) runConsole(ctx context.Context, f *consoleFlags) error {
+func (a *app) runConsole(ctx context.Context, f *consoleFlags) (err error) {
 	options, err := a.client.options()
 	if err != nil {
 		return err
@@ -59,18 +58,21 @@ func (a *app) runConsole(ctx context.Context, f *consoleFlags) error {
 		return err
 	}
 	client.Close()
+	server, err := a.client.beforeBrokers(ctx)
+	if err != nil {
+		return err
+	}
 	l, err := protocol.Listen(net.Listen, f.listen)
 	if err != nil {
 		return usage("--listen: %w", err)
 	}
-	_, login, err := a.client.access()
+	server.Address = l.Addr()
+	token, err := f.tokenFor(server)
 	if err != nil {
 		return errors.Join(err, l.Close())
 	}
-	token, err := f.tokenFor(l.Addr(), login != nil)
-	if err != nil {
-		return errors.Join(err, l.Close())
-	}
+	forget := shareToken(a.logger(false), f.listen, l.Addr().String(), token)
+	defer func() { err = errors.Join(err, forget()) }()
 	config := console.Config{
 		Client: options, Command: typed(os.Args[0]), Why: explain.Handler(options, nil), Wait: await.Handler(options, nil), Token: token,
 	}
@@ -88,16 +90,6 @@ func (a *app) runConsole(ctx context.Context, f *consoleFlags) error {
 		<-ctx.Done()
 	}
 	return err
-}
-
-// tokenFor is the token of a page that others than this machine can reach, or whose brokers ask
-// their clients to log in: the one of the file, or a new one. Otherwise there is none.
-func (f *tokenFlag) tokenFor(at net.Addr, login bool) (string, error) {
-	if tcp, ok := at.(*net.TCPAddr); ok && tcp.IP.IsLoopback() && !login {
-		return "", nil
-	}
-	given, err := f.token()
-	return cmp.Or(given, rand.Text()), err
 }
 
 // pageAt is the address to open, with the token if there is one.

@@ -42,7 +42,7 @@ func (a *app) runProcesses(
 	if err := f.setCommon(properties, dir); err != nil {
 		return err
 	}
-	if len(f.security.Users) > 0 && !f.headless {
+	if !f.headless { // the pages of all brokers have the same token, if they need one
 		f.page.file = filepath.Join(dir, "page.token")
 		if err := os.WriteFile(f.page.file, []byte(rand.Text()), 0o600); err != nil {
 			return fmt.Errorf("write the token of the pages: %w", err)
@@ -79,7 +79,7 @@ func (a *app) runProcesses(
 	}
 	brokers.Events = s.cluster.Events
 	defer func() { err = errors.Join(err, s.close(), brokers.Close()) }()
-	if err := s.listenForProcesses(f, brokers); err != nil {
+	if err := s.listenForProcesses(f, brokers, properties); err != nil {
 		return err
 	}
 	if err := brokers.StartAll(ctx, nodes); err != nil {
@@ -101,11 +101,11 @@ func (a *app) runProcesses(
 }
 
 // listenForProcesses takes the port of the page for all brokers, before they start.
-func (s *localBrokers) listenForProcesses(f *devFlags, brokers *processes.Brokers) error {
+func (s *localBrokers) listenForProcesses(f *devFlags, brokers *processes.Brokers, properties map[string]string) error {
 	if f.headless {
 		return nil
 	}
-	if _, err := s.listen(fmt.Sprintf("localhost:%d", f.httpPort), nil, &f.page, len(f.security.Users) > 0); err != nil {
+	if _, err := s.listen(fmt.Sprintf("localhost:%d", f.httpPort), nil, &f.page, besideBrokers(properties, f.security.Own())); err != nil {
 		return err
 	}
 	page, err := json.Marshal(s.pages.Get())
@@ -136,14 +136,14 @@ func (s *localBrokers) openProcesses(f *devFlags, brokers *processes.Brokers) er
 		config.Consoles = map[int32]string{}
 		for _, n := range s.cluster.Nodes {
 			config.Consoles[n.ID] = n.URL()
-			own = append(own, pageAt(n.URL(), brokers.Token))
+			own = append(own, n.URL()) // without the token, which Save would write: the browser has it in a cookie
 		}
 		config.Notes = []string{"Each broker is a process of its own: what it alone knows of its replicas is on its own page, " + strings.Join(own, ", ")}
 	}
 	if err := s.serve(config, true, true); err != nil {
 		return err
 	}
-	if err := s.serveRegistry(f.registry, secure); err != nil {
+	if err := s.serveRegistry(f.registry, secure, len(f.security.Users) > 0); err != nil {
 		return err
 	}
 	brokers.OnChange(s.cluster.Update)

@@ -266,7 +266,7 @@ func refusalIn(response *http.Response) error {
 	}
 	defer response.Body.Close()
 	if response.StatusCode == http.StatusUnauthorized && response.Header.Get("WWW-Authenticate") == "Bearer" {
-		return failed(exitFailed, "the page at %s needs the token that the broker printed when it started: write it to a file, and pass --token-file FILE", response.Request.URL.Host)
+		return failed(exitFailed, "the server at %s needs the token that it printed when it started: write it to a file, and pass --token-file FILE", response.Request.URL.Host)
 	}
 	why, err := io.ReadAll(io.LimitReader(response.Body, 64<<10))
 	if err != nil {

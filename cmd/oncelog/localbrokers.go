@@ -19,6 +19,7 @@ import (
 	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/broker/rig"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
+	"github.com/oncelog/oncelog/internal/httpaccess"
 	"github.com/oncelog/oncelog/internal/pages"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
@@ -117,18 +118,20 @@ func (s *localBrokers) open(ctx context.Context, f *brokerFlags, r *rig.Rig, wit
 			return startError(err)
 		}
 	}
+	page := besideBrokers(nodes[0].Properties, access.Client)
+	page.Restricted = page.Restricted || brokers[0].AsksLogin()
 	for _, n := range nodes {
 		if n.HTTP == "" {
 			continue
 		}
-		if n.HTTP, err = s.listen(n.HTTP, r.Handler(n.ID), &f.page, brokers[0].AsksLogin()); err != nil {
+		if n.HTTP, err = s.listen(n.HTTP, r.Handler(n.ID), &f.page, page); err != nil {
 			return err
 		}
 	}
 	if err := s.serve(console.Config{Software: title(), Command: typed(os.Args[0])}, withConsole, faults); err != nil {
 		return err
 	}
-	return s.serveRegistry(f.registry, access.Server)
+	return s.serveRegistry(f.registry, access.Server, access.Client.Mechanism != "")
 }
 
 // configs are those of the brokers, which keep their events together.
@@ -159,7 +162,7 @@ func (s *localBrokers) configs(f *brokerFlags) (all []broker.Config, err error) 
 
 // listen takes the port of a server, and chooses the token of the page. It returns the
 // address.
-func (s *localBrokers) listen(address string, own http.Handler, page *tokenFlag, login bool) (string, error) {
+func (s *localBrokers) listen(address string, own http.Handler, flag *tokenFlag, page httpaccess.Server) (string, error) {
 	l, err := protocol.Listen(net.Listen, address)
 	if err != nil {
 		return "", usage("serve the page: %w; choose another port (--console-port or --http), or 0 for a free one", err)
@@ -170,7 +173,8 @@ func (s *localBrokers) listen(address string, own http.Handler, page *tokenFlag,
 		s.pages.Set(append(slices.Clone(s.pages.Get()), pages.At(s.cluster.PageID, l.Addr()))...)
 	}
 	if s.token == "" {
-		if s.token, err = page.tokenFor(l.Addr(), login); err != nil {
+		page.Address = l.Addr()
+		if s.token, err = flag.tokenFor(page); err != nil {
 			return "", err
 		}
 	}
@@ -202,7 +206,7 @@ func (s *localBrokers) serve(config console.Config, demos, breakable bool) error
 			handler = besidePage(one.own, s.console)
 		}
 		one.stop = s.app.serveOn(one.listener, pages.Identify(s.cluster.PageID, handler))
-		names = append(names, namesOf(one.address, one.listener.Addr())...)
+		names = append(names, namesOf(one.address, one.listener.Addr().String())...)
 	}
 	if s.console != nil && (breakable || s.token != "") {
 		s.recordPages(names)

@@ -51,10 +51,10 @@ func recordPage(page pageRecord) (remove func() error, err error) {
 }
 
 // namesOf are the addresses by which this machine reaches a page, and nothing but that page.
-func namesOf(asked string, at net.Addr) []string {
-	names := []string{at.String()}
+func namesOf(asked, at string) []string {
+	names := []string{at}
 	host, _, _ := net.SplitHostPort(asked) // it was listened on
-	if _, port, err := net.SplitHostPort(at.String()); err == nil && (host == "" || host == "localhost" || host == "::") {
+	if _, port, err := net.SplitHostPort(at); err == nil && (host == "" || host == "localhost" || host == "::") {
 		for _, name := range []string{"localhost", "127.0.0.1", "::1"} {
 			names = append(names, net.JoinHostPort(name, port))
 		}

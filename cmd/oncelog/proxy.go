@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/broker/proxy"
@@ -97,18 +98,14 @@ same rules hit the same requests when the clients repeat their work.
 	}
 	a.client.secureOn(cmd.PersistentFlags())
 	f.on(cmd)
-	cmd.Flags().StringVar(&control.address, "control", "", "serve oncelog fault and oncelog monitor here, such as "+defaultControl+"; an address that other machines reach needs --token-file (default: not served)")
-	control.tokenFlag.on(cmd, tokenOfControl)
+	cmd.Flags().StringVar(&control.address, "control", "", "serve oncelog fault and oncelog monitor here, such as "+defaultControl+" (default: not served)")
+	control.tokenFlag.on(cmd, tokenOfControl+" (default: a new one, where the page would need one)")
 	a.formatFlag(cmd)
 	return cmd
 }
 
 // proxy serves until it is interrupted.
 func (a *app) proxy(ctx context.Context, f *proxyFlags, control *controlFlags) (err error) {
-	token, err := control.token()
-	if err != nil {
-		return err
-	}
 	p, err := a.openProxy(f)
 	if err != nil {
 		return err
@@ -117,13 +114,22 @@ func (a *app) proxy(ctx context.Context, f *proxyFlags, control *controlFlags) (
 	banner := map[string]any{"version": version, "bootstrap": p.Address(), "upstream": f.upstream, "pid": os.Getpid()}
 	told := fmt.Sprintf("%s · proxy\n  Kafka      %s (before %s)\n", title(), p.Address(), strings.Join(f.upstream, ","))
 	if control.address != "" {
-		c, failed := proxy.Serve(p, control.address, token)
-		if failed != nil {
-			return usage("--control: %w", failed)
+		token, printed, failure := a.controlToken(ctx, f, control)
+		if failure != nil {
+			return failure
 		}
-		defer func() { err = errors.Join(err, c.Close()) }()
+		c, failure := proxy.Serve(p, control.address, token)
+		if failure != nil {
+			return usage("--control: %w", failure)
+		}
+		forget := shareToken(a.logger(f.verbose), control.address, c.Address(), token)
+		defer func() { err = errors.Join(err, forget(), c.Close()) }()
 		banner["control"] = c.Address()
 		told += fmt.Sprintf("  Control    %s (oncelog fault, oncelog monitor)\n", c.Address())
+		if printed {
+			banner["token"] = token
+			told += fmt.Sprintf("  Token      %s (oncelog's commands find it by themselves)\n", token)
+		}
 	}
 	if a.format == "json" {
 		err = a.printJSON(banner)
@@ -134,6 +140,27 @@ func (a *app) proxy(ctx context.Context, f *proxyFlags, control *controlFlags) (
 		<-ctx.Done()
 	}
 	return err
+}
+
+// controlToken returns the token of the control port, and whether it is a new one, which the user does not know yet.
+// A token in --token-file is always required.
+func (a *app) controlToken(ctx context.Context, f *proxyFlags, control *controlFlags) (token string, isNew bool, err error) {
+	if control.file != "" {
+		token, err = control.token()
+		return token, false, err
+	}
+	upstream := a.client
+	upstream.timeout = findTime
+	server, err := upstream.beforeBrokers(ctx, kgo.SeedBrokers(f.upstream...))
+	if err != nil {
+		return "", false, err
+	}
+	server.Credentials = server.Credentials || f.cert != ""
+	if server.Address, err = net.ResolveTCPAddr("tcp", control.address); err != nil {
+		return "", false, usage("--control must be host:port: %w", err)
+	}
+	token, err = control.tokenFor(server)
+	return token, token != "", err
 }
 
 // openProxy opens a proxy with the rules that the flags have.

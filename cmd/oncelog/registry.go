@@ -20,6 +20,7 @@ import (
 	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
+	"github.com/oncelog/oncelog/internal/httpaccess"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -32,8 +33,8 @@ const (
 	registryVariable = "SCHEMA_REGISTRY_URL"
 )
 
-// serveRegistry serves the schema registry, with TLS if the brokers use it.
-func (s *localBrokers) serveRegistry(address string, secure *tls.Config) error {
+// serveRegistry serves the schema registry, with TLS if the brokers use it. login reports whether the first listener has SASL.
+func (s *localBrokers) serveRegistry(address string, secure *tls.Config, login bool) error {
 	switch address {
 	case "":
 		return nil
@@ -45,10 +46,7 @@ func (s *localBrokers) serveRegistry(address string, secure *tls.Config) error {
 		return usage("run the schema registry: %w; choose another port, such as --schema-registry=localhost:0 for a free one", err)
 	}
 	s.registry = "http://" + local.Localhost(l.Addr().String())
-	handler := s.cluster.Registry()
-	if tcp, ok := l.Addr().(*net.TCPAddr); ok && tcp.IP.IsLoopback() && secure == nil { // a certificate is for a name
-		handler = local.OnlyLocal(handler)
-	}
+	handler := s.guardRegistry(s.cluster.Registry(), l.Addr(), secure, login)
 	if secure != nil {
 		s.registry = "https" + strings.TrimPrefix(s.registry, "http")
 		l = tls.NewListener(l, secure)
@@ -58,6 +56,22 @@ func (s *localBrokers) serveRegistry(address string, secure *tls.Config) error {
 		s.logger.Info("oncelog consume needs --schema-registry", "error", err)
 	}
 	return nil
+}
+
+// guardRegistry protects a registry that listens at an address from web pages, and warns if it is open to other machines.
+func (s *localBrokers) guardRegistry(registry http.Handler, at net.Addr, secure *tls.Config, login bool) http.Handler {
+	loopback := httpaccess.IsLoopback(at)
+	if !loopback && !login && (secure == nil || secure.ClientAuth != tls.RequireAndVerifyClientCert) {
+		s.logger.Warn("the schema registry is open to the network without authentication. It has the logins of the first listener: "+
+			"put one with SASL first in listeners, or serve the registry on localhost", "address", at.String())
+	}
+	switch {
+	case secure != nil: // a certificate is for a name
+		return registry
+	case loopback:
+		return local.OnlyLocal(registry)
+	}
+	return local.NotRebound(registry)
 }
 
 // registryFlags say where the schemas of records are.

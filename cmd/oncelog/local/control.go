@@ -2,7 +2,6 @@ package local
 
 import (
 	"context"
-	"crypto/subtle"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/fault"
+	"github.com/oncelog/oncelog/internal/httpaccess"
 )
 
 // ControlFile is where a Cluster says how oncelog cluster reaches it, in the folder of the data.
@@ -182,7 +182,7 @@ func (c *Cluster) Commands() http.Handler {
 // WithToken serves only requests that bring the token.
 func WithToken(token string, h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if subtle.ConstantTimeCompare([]byte(r.Header.Get("Authorization")), []byte("Bearer "+token)) != 1 {
+		if httpaccess.Check(r, token) != nil {
 			http.Error(w, "this needs the token in "+ControlFile, http.StatusUnauthorized)
 			return
 		}

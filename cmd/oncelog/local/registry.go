@@ -6,6 +6,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/proxy"
+	"github.com/oncelog/oncelog/internal/httpaccess"
 	"github.com/oncelog/oncelog/protocol"
 )
 
@@ -25,8 +26,17 @@ func (c *Cluster) Registry() http.Handler { return proxy.BeforeRegistry(&c.rules
 // OnlyLocal guards a registry that only programs on this machine can reach. A web page whose name an attacker's name server
 // points here could otherwise read and change the schemas.
 func OnlyLocal(registry http.Handler) http.Handler {
+	return refuseHosts(registry, func(r *http.Request) bool { return !protocol.IsLocal(r.Host) })
+}
+
+// NotRebound guards a registry that programs reach by any host name, such as that of a container, against the same web pages.
+func NotRebound(registry http.Handler) http.Handler {
+	return refuseHosts(registry, httpaccess.MayBeRebound)
+}
+
+func refuseHosts(registry http.Handler, refused func(*http.Request) bool) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if protocol.IsLocal(r.Host) {
+		if !refused(r) {
 			registry.ServeHTTP(w, r)
 			return
 		}

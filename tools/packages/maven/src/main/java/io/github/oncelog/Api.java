@@ -38,7 +38,12 @@ final class Api {
     }
 
     private HttpRequest.Builder request(String target) {
-        return HttpRequest.newBuilder(console.resolve(target)).timeout(Duration.ofMinutes(1));
+        HttpRequest.Builder request = HttpRequest.newBuilder(console.resolve(target)).timeout(Duration.ofMinutes(1));
+        String query = console.getQuery(); // a broker with logins, TLS or permissions prints a token
+        if (query != null && query.startsWith("token=")) {
+            request.header("Authorization", "Bearer " + query.substring("token=".length()));
+        }
+        return request;
     }
 
     private String send(HttpRequest.Builder request) throws IOException, InterruptedException {

@@ -1,0 +1,93 @@
+// Package httpaccess decides who may use the page, the HTTP API and the control port of a proxy.
+//
+// Server.NeedsToken decides at the start whether a server has a token, and Check decides about each request.
+// /metrics, /healthz, /readyz and the identity of a page are open, and the schema registry has the logins of the broker.
+package httpaccess
+
+import (
+	"crypto/subtle"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/oncelog/oncelog/protocol"
+)
+
+// A Server describes an HTTP server and the brokers behind it.
+type Server struct {
+	Address net.Addr // where it listens
+	// Credentials reports whether the server holds a password or a certificate. Its users act with them.
+	Credentials bool
+	// Restricted reports whether the brokers have an authorizer or require a login or a certificate, or may do so.
+	Restricted bool
+}
+
+// NeedsToken reports whether requests must carry a token. They need none only if every program that reaches
+// the server could do the same by Kafka's protocol.
+func (s Server) NeedsToken() bool {
+	return !IsLoopback(s.Address) || s.Credentials || s.Restricted
+}
+
+// IsLoopback reports whether only this machine reaches a listener's address.
+func IsLoopback(address net.Addr) bool {
+	tcp, ok := address.(*net.TCPAddr)
+	return ok && tcp.IP.IsLoopback()
+}
+
+// Errors of Check.
+var (
+	ErrHost   = errors.New("this server does not accept the host name")
+	ErrOrigin = errors.New("web pages of another origin cannot use this API")
+	ErrToken  = errors.New("this request needs the token that the server printed when it started")
+)
+
+// Cookie begins the name of the cookie that holds the token in a browser. The port follows: browsers send the
+// cookies of a host to all its ports.
+const Cookie = "oncelog_token"
+
+// crossOrigin refuses what a page of another origin sends. Programs send neither Origin nor Sec-Fetch-Site.
+var crossOrigin = http.NewCrossOriginProtection()
+
+// Check returns why a request must be refused, or nil. token is empty if the server needs none.
+func Check(r *http.Request, token string) error {
+	if token == "" && !protocol.IsLocal(r.Host) { // with a token it does not matter: a browser keeps it for our name alone
+		return fmt.Errorf("%w %s: use localhost or its IP address", ErrHost, r.Host)
+	}
+	checked := *r
+	if strings.HasPrefix(r.URL.Path, "/api/") {
+		checked.Method = http.MethodPost // other origins must not read either
+	}
+	if err := crossOrigin.Check(&checked); err != nil {
+		return fmt.Errorf("%w: %w", ErrOrigin, err)
+	}
+	bearer, _ := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
+	hasToken := func(c *http.Cookie) bool { return strings.HasPrefix(c.Name, Cookie) && Equal(c.Value, token) }
+	if token == "" || Equal(bearer, token) || slices.ContainsFunc(r.Cookies(), hasToken) {
+		return nil
+	}
+	return ErrToken
+}
+
+// Equal compares two tokens in constant time.
+func Equal(given, token string) bool {
+	return subtle.ConstantTimeCompare([]byte(given), []byte(token)) == 1
+}
+
+// MayBeRebound reports whether a request may come from a web page whose name server has pointed its own name
+// at this machine (DNS rebinding). It is for servers that must accept any host name from programs.
+//
+// Such a page is served without TLS, so the browser sends no Sec-Fetch-Site. It always sends Origin with a change,
+// and Referer with other requests unless the page turns that off.
+func MayBeRebound(r *http.Request) bool {
+	if protocol.IsLocal(r.Host) || r.Header.Get("Sec-Fetch-Site") != "" {
+		return false
+	}
+	return r.Header.Get("Origin") == "null" || slices.ContainsFunc([]string{"Origin", "Referer"}, func(name string) bool {
+		page, err := url.Parse(r.Header.Get(name))
+		return err == nil && strings.EqualFold(page.Host, r.Host)
+	})
+}
