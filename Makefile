@@ -17,7 +17,7 @@ SOAK     ?= 10m
 RACE     ?= ./log/... ./replication/... ./txn/... ./broker/... ./cmd/oncelog/bench
 KGO      := v1.22.2
 
-.PHONY: help dev build cross test test-all race check golden fuzz examples demos pages sim chaos crash judge members fulldisk baddisk planted verify bench failover group idle idle3 conform matrix interop registry schemas avro-compare protobuf-compare json-schemas clients kgo streams verifiable refused proxied demos-kafka tools tools-golden reassign released rolling record-release govulncheck image packages containers release try waits frameworks patterns test-patterns lint site soak
+.PHONY: help dev build cross test test-all race check golden fuzz examples demos pages sim chaos crash judge members fulldisk baddisk planted verify bench failover group idle idle3 conform matrix interop registry schemas avro-compare protobuf-compare json-schemas clients kgo streams verifiable refused proxied demos-kafka tools tools-golden reassign released listeners rolling record-release govulncheck image packages containers release try waits frameworks patterns test-patterns lint site soak
 
 # With the flags of make build, these use the packages that it has compiled, also those of a clone in another folder.
 SAME_BUILD := test test-all test-patterns patterns race check golden released sim members planted pages site cross
@@ -300,6 +300,9 @@ release: ## make all that a release publishes in dist, install it in clean place
 
 released: build ## serve data directories that earlier releases wrote, and check them
 	$(GO) test -count=1 -timeout 5m ./broker/brokertest/released -program $(CURDIR)/bin/oncelog
+
+listeners: ## try every mix of security protocols for the three listeners of a broker
+	$(GO) test -count=1 -run '^TestNoListenerIsMoreOpenThanItsSettings$$' -timeout 30m ./cmd/oncelog -listeners
 
 rolling: build ## upgrade and downgrade three brokers under load; OLD=program is the earlier release
 	tools/rolling.sh $(OLD)

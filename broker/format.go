@@ -30,6 +30,9 @@ type format struct {
 	// PermissionRequired says that other nodes need the permission ClusterAction. It is absent
 	// in folders that a release up to 2a4c054 made or used last; see nodeGate.
 	PermissionRequired bool `json:"permission.required,omitempty"`
+	// BothListenersRequired says that other nodes must meet the requirements of the controller listener and of the
+	// listener between brokers. It is absent in folders that a release up to 4ee7413 made or used last.
+	BothListenersRequired bool `json:"both.listeners.required,omitempty"`
 
 	// grown says that a broker that was alone, and founded the cluster so, takes
 	// others from now on.
@@ -49,7 +52,8 @@ func checkFormat(files vfs.FS, dir string, want format) (f format, mark func() e
 	}
 	switch {
 	case !found, f.NodeID == want.NodeID && f.ClusterID == "" && want.grown:
-		want.Version, want.Nodes, want.PermissionRequired = formatVersion, f.Nodes, want.ClusterID != ""
+		want.Version, want.Nodes = formatVersion, f.Nodes
+		want.PermissionRequired, want.BothListenersRequired = want.ClusterID != "", want.ClusterID != ""
 		return want, func() error { return writeFormat(files, dir, want) }, nil
 	case f.NodeID == want.NodeID && f.ClusterID == want.ClusterID && f.Version < formatVersion:
 		f.Version = formatVersion // what is written from now on older programs do not know
@@ -83,13 +87,13 @@ func rememberNodes(files vfs.FS, dir string, nodes map[int32]string) error {
 	return writeFormat(files, dir, f)
 }
 
-// rememberPermission writes down that other nodes need a permission.
-func rememberPermission(files vfs.FS, dir string) error {
+// rememberRequirement writes down a requirement for other nodes, which store sets.
+func rememberRequirement(files vfs.FS, dir string, store func(*format)) error {
 	f, found, err := readFormat(files, dir)
 	if err != nil || !found {
 		return err
 	}
-	f.PermissionRequired = true
+	store(&f)
 	return writeFormat(files, dir, f)
 }
 

@@ -121,12 +121,12 @@ func (p listenerPlan) voterAddresses() map[int32]string {
 }
 
 // openMesh opens the listener of the nodes and says how to reach the others.
-// It returns nil when this node is alone for ever. lenient is that of nodeGate.
-func (b *Broker) openMesh(s *settings, lenient bool) (*transport.Config, error) {
+// It returns nil when this node is alone for ever. folder says what other nodes must meet.
+func (b *Broker) openMesh(s *settings, folder format) (*transport.Config, error) {
 	if !b.plan.joins {
 		return nil, nil
 	}
-	e, login, err := b.newNodesEndpoint(s)
+	gate, err := b.newNodeGate(s, folder)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
 	}
@@ -134,17 +134,22 @@ func (b *Broker) openMesh(s *settings, lenient bool) (*transport.Config, error) 
 	if err != nil {
 		return nil, fmt.Errorf("listeners: %s: %w", b.plan.controller.name, err)
 	}
+	e := gate.endpoint
 	b.endpoints = append(b.endpoints, e)
 	b.address = b.plan.nodeAddress(s.nodeID, listener.Addr())
-	b.warnOfOpenNodes(e, login, listener.Addr())
+	gate.warnIfOpen(listener.Addr())
 	config := &transport.Config{
-		ClusterID: s.clusterID, Secret: login.secret, Listener: nodeListener{listener, e, b.authorizer != nil}, Address: b.address, Call: b.servePeer,
-		Dial: func(ctx context.Context, address string) (net.Conn, error) { return b.dialNode(ctx, e, address) },
+		ClusterID: s.clusterID, Secret: gate.login.secret, Second: gate.secondConfig(), Address: b.address, Call: b.servePeer,
+		Listener: nodeListener{listener, e, b.authorizer != nil || gate.second != nil},
+		Dial:     func(ctx context.Context, address string) (net.Conn, error) { return b.dialNode(ctx, e, address) },
 	}
 	b.guard = newFoundingGuard(b)
 	config.Introducer = b.guard
-	if b.gate = b.newNodeGate(e, login.user, lenient); b.gate != nil {
-		config.Admit = b.gate.admit
+	if gate.permission != nil {
+		config.Admit = gate.admit
+	}
+	if gate.permission != nil || gate.second != nil {
+		b.gate = gate
 	}
 	return config, nil
 }

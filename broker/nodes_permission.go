@@ -4,83 +4,130 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/tls"
 	"fmt"
 	"net"
-	"sync"
 
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/replication/transport"
 )
 
-// A nodeGate decides which nodes may connect as brokers. There is one where the broker has an
-// authorizer, and connections between nodes say who they are from.
+// A nodeGate decides which nodes may connect as brokers, beyond TLS and the password of their connection. It has two requirements:
 //
-// As in Kafka, a node needs the permission ClusterAction on the cluster, or is a super user.
-// Releases up to 2a4c054 did not ask for it. In a folder that one of them created, nodes without
-// the permission are let in if they are brokers beyond doubt, until all brokers are super users.
-// An ACL does not count for that: after a power failure, brokers must connect before they know it.
+//   - As in Kafka, a node needs the permission ClusterAction on the cluster, or is a super user. Releases up to 2a4c054 did not
+//     ask for it.
+//   - A node meets the requirements of the second listener between brokers. Releases up to 4ee7413 did not ask for that.
+//
+// In a folder that such a release created, nodes are let in without if they are brokers beyond doubt, until all brokers meet the
+// requirement. An ACL does not count for that: after a power failure, brokers must connect before they know it.
 type nodeGate struct {
 	b        *Broker
 	endpoint *endpoint
-	user     string          // whom all nodes log in as; empty without SASL
-	settings *acl.Authorizer // knows super.users alone
+	login    nodeLogin
+	second   *secondListener // nil: it requires nothing more
+	settings *acl.Authorizer // knows super.users alone; nil without an authorizer
 	opened   chan struct{}   // closed when the metadata is open, which has the ACLs
 
-	mu      sync.Mutex // guards the fields below
-	lenient bool
-	super   map[int32]bool // the nodes that connected, and whether they are super users
+	permission *nodeRequirement // nil without an authorizer, or if connections do not say who they are from
+	both       *nodeRequirement // nil if second is
 }
 
-// newNodeGate is nil where everybody who can connect to the nodes' listener may.
-func (b *Broker) newNodeGate(e *endpoint, user string, lenient bool) *nodeGate {
-	if b.authorizer == nil || user == "" && !usesTLS(e.protocol) {
-		return nil
+// newNodeGate reads how the nodes of a cluster protect their connections.
+func (b *Broker) newNodeGate(s *settings, folder format) (*nodeGate, error) {
+	first, second, err := b.nodeListeners(s)
+	if err != nil {
+		return nil, err
 	}
-	return &nodeGate{b: b, endpoint: e, user: user, settings: acl.New(nil, b.authorizer.superUsers, false), opened: make(chan struct{}), lenient: lenient, super: map[int32]bool{}}
+	g := &nodeGate{b: b, endpoint: &endpoint{name: first.name, protocol: plaintext}, opened: make(chan struct{})}
+	if usesTLS(first.protocol) {
+		g.endpoint.protocol = ssl
+	}
+	if g.login, err = first.login(s); err != nil {
+		return nil, err
+	}
+	if err := b.loadCertificates(g.endpoint, s); err != nil {
+		return nil, err
+	}
+	if b.authorizer != nil {
+		g.settings = acl.New(nil, b.authorizer.superUsers, false)
+	}
+	if b.authorizer != nil && first.protocol != plaintext && first.protocol != "" {
+		g.permission = b.newNodeRequirement("permission", folder.PermissionRequired, func(f *format) { f.PermissionRequired = true })
+	}
+	switch g.second, err = b.newSecondListener(s, second, g.login); {
+	case err != nil && folder.BothListenersRequired:
+		return nil, err
+	case err != nil:
+		b.logger.Warn("the requirements of a listener do not apply between brokers, because its settings cannot be used. "+
+			"This broker starts only because an earlier release created the cluster", "error", err)
+	case g.second != nil:
+		g.both = b.newNodeRequirement("both listeners", folder.BothListenersRequired, func(f *format) { f.BothListenersRequired = true })
+	}
+	return g, nil
 }
 
-// admit says why a node may not connect as a broker.
+// admit returns why a node does not have the permission of brokers.
 //
 // Errors: transport.ErrUnreachable if it may be allowed to later.
 func (g *nodeGate) admit(ctx context.Context, from int32, c net.Conn) error {
-	who, certificate, err := g.identify(c)
+	who, refusal := g.identify(c)
 	super := isNode(g.settings, who)
-	if err == nil && !super {
-		err = fmt.Errorf("%s may not connect as a broker: add it to super.users of every broker", who.Principal)
-	}
 	if !super {
-		if err := g.admitOther(ctx, from, who, certificate, err); err != nil {
+		refusal = cmp.Or(refusal, errNoPermission(who))
+		permitted, err := g.hasACL(ctx, who)
+		if err == nil && !permitted {
+			err = g.admitEarlier(ctx, g.permission, from, c, refusal)
+		}
+		if err != nil {
 			return err
 		}
 	}
-	if g.note(from, super) && !super {
-		g.b.logger.Warn("a broker is let in that is not in super.users, because an earlier release created this cluster. When all brokers are, it will be required", "peer", from, "error", err)
+	if g.permission.note(from, super) && !super {
+		g.b.logger.Warn("a broker is let in that is not in super.users, because an earlier release created this cluster. "+
+			"When all brokers are, it will be required", "peer", from, "error", refusal)
 	}
 	return nil
 }
 
-// admitOther decides about a node that is no super user; refusal says what is wrong with that.
-func (g *nodeGate) admitOther(ctx context.Context, from int32, who acl.Subject, certificate []byte, refusal error) error {
+func errNoPermission(who acl.Subject) error {
+	return fmt.Errorf("%s may not connect as a broker: add it to super.users of every broker", who.Principal)
+}
+
+// awaitMetadata waits until the metadata is open.
+func (g *nodeGate) awaitMetadata(ctx context.Context) error {
 	select {
 	case <-g.opened:
+		return nil
 	case <-ctx.Done():
 		return fmt.Errorf("this broker is starting: %w", transport.ErrUnreachable)
 	}
-	if g.b.ClusterID() != "" && isNode(g.b.aclIndex(), who) {
-		return nil
+}
+
+// hasACL reports whether the ACLs give somebody the permission of brokers.
+func (g *nodeGate) hasACL(ctx context.Context, who acl.Subject) (bool, error) {
+	if err := g.awaitMetadata(ctx); err != nil {
+		return false, err
 	}
-	g.mu.Lock()
-	lenient := g.lenient
-	g.mu.Unlock()
-	if !lenient {
+	return g.b.ClusterID() != "" && isNode(g.b.aclIndex(), who), nil
+}
+
+// admitEarlier decides about a node that does not meet a requirement; refusal says why not. It returns nil
+// only while the requirement is lenient, and the node is a broker beyond doubt.
+func (g *nodeGate) admitEarlier(ctx context.Context, r *nodeRequirement, from int32, c net.Conn, refusal error) error {
+	if !r.isLenient() {
 		return refusal
 	}
-	if g.user != "" {
+	if g.login.user != "" {
 		return nil // it has proved that it knows the brokers' password
 	}
-	same, err := g.isCertificateOf(ctx, from, certificate)
+	if err := g.awaitMetadata(ctx); err != nil {
+		return err
+	}
+	shown := tlsState(c).PeerCertificates
+	if len(shown) == 0 {
+		return refusal
+	}
+	same, err := g.isCertificateOf(ctx, from, shown[0].Raw)
 	if err == nil && !same {
 		err = refusal
 	}
@@ -92,24 +139,23 @@ func isNode(rules *acl.Authorizer, who acl.Subject) bool {
 	return who.Principal != "" && rules.Allowed(who, acl.ClusterAction, acl.Cluster, acl.ClusterName)
 }
 
+// subjectAt returns a principal at the remote address of a connection.
+func subjectAt(c net.Conn, principal string) acl.Subject {
+	host, _ := splitHostPort(c.RemoteAddr().String())
+	return acl.Subject{Principal: principal, Host: acl.PlainHost(host)}
+}
+
 // identify finds out who a node is: the user that all nodes log in as, or the subject of its
 // certificate. After an error it is nobody.
-func (g *nodeGate) identify(c net.Conn) (who acl.Subject, certificate []byte, err error) {
-	host, _ := splitHostPort(c.RemoteAddr().String())
-	who.Host = acl.PlainHost(host)
-	if g.user != "" {
-		who.Principal = "User:" + g.user
-		return who, nil, nil
+func (g *nodeGate) identify(c net.Conn) (acl.Subject, error) {
+	if g.login.user != "" {
+		return subjectAt(c, "User:"+g.login.user), nil
 	}
-	state := c.(interface{ ConnectionState() tls.ConnectionState }).ConnectionState()
-	if len(state.PeerCertificates) > 0 {
-		certificate = state.PeerCertificates[0].Raw
+	principal, err := g.endpoint.tls.NodePrincipal(tlsState(c))
+	if err != nil {
+		return acl.Subject{}, err
 	}
-	principal, err := g.endpoint.tls.NodePrincipal(state)
-	if err == nil {
-		who.Principal = cmp.Or(principal, protocol.Anonymous)
-	}
-	return who, certificate, err
+	return subjectAt(c, cmp.Or(principal, protocol.Anonymous)), nil
 }
 
 // isCertificateOf says whether a registered broker has this certificate: it shows the same one
@@ -117,7 +163,7 @@ func (g *nodeGate) identify(c net.Conn) (who acl.Subject, certificate []byte, er
 // for, and neither does that of a broker under another node id.
 func (g *nodeGate) isCertificateOf(ctx context.Context, node int32, certificate []byte) (bool, error) {
 	address, known := g.b.knownNodes()[node]
-	if !known || certificate == nil {
+	if !known {
 		return false, nil
 	}
 	c, err := g.b.dialNode(ctx, g.endpoint, address)
@@ -128,47 +174,12 @@ func (g *nodeGate) isCertificateOf(ctx context.Context, node int32, certificate 
 	return bytes.Equal(c.(nodeConn).ConnectionState().PeerCertificates[0].Raw, certificate), nil
 }
 
-// note records whether a node is a super user. It says whether that is news while it matters.
-func (g *nodeGate) note(node int32, super bool) (news bool) {
-	g.mu.Lock()
-	was, noted := g.super[node]
-	g.super[node] = super
-	news = g.lenient && (!noted || was != super)
-	g.mu.Unlock()
-	g.requireIfAllAreSuper()
-	return news
-}
-
-// requireIfAllAreSuper ends the lenience of a cluster from an earlier release, for good, when
-// all other brokers have connected as super users.
-func (g *nodeGate) requireIfAllAreSuper() {
-	if !g.b.following.Load() {
-		return // it may not know all brokers yet
-	}
-	known := g.b.addressesIn(g.b.image())
-	g.mu.Lock()
-	ends := g.lenient
-	for node := range known {
-		ends = ends && (node == g.b.nodeID() || g.super[node])
-	}
-	g.lenient = g.lenient && !ends
-	g.mu.Unlock()
-	if !ends {
-		return
-	}
-	g.b.logger.Info("all brokers may connect as brokers; others are refused from now on")
-	g.b.meeting.Lock()
-	defer g.b.meeting.Unlock()
-	if err := rememberPermission(g.b.cfg.FS, g.b.dir); err != nil {
-		g.b.logger.Warn("could not store that brokers need a permission; it is required until the next start only", "error", err)
-	}
-}
-
 // run checks the connections of other nodes again when ACLs have changed, until ctx ends.
 func (g *nodeGate) run(ctx context.Context) {
 	for checked := int64(0); ; {
 		changed := g.b.metadata.Changed()
-		g.requireIfAllAreSuper()
+		g.permission.requireIfAllMeet()
+		g.both.requireIfAllMeet()
 		if version := g.b.image().ACLVersion(); version != checked {
 			checked = version
 			g.b.node.Mesh().Readmit(ctx)

@@ -7,8 +7,11 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 
 	"github.com/oncelog/oncelog/broker/auth"
+	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/acl"
 )
 
 // A nodeLogin is what all nodes of a cluster log in with. It is empty without SASL.
@@ -17,43 +20,71 @@ type nodeLogin struct {
 	secret []byte
 }
 
-// newNodesEndpoint reads how the nodes of a cluster protect their connections. Kafka's
-// brokers use two listeners among themselves, and here there is one: so the safer of both
-// counts.
-func (b *Broker) newNodesEndpoint(s *settings) (e *endpoint, login nodeLogin, err error) {
-	name, protocol, mechanism := b.plan.controller.name, s.protocolOf(b.plan.controller.name), s.values["sasl.mechanism.controller.protocol"]
-	other := cmp.Or(s.interBrokerListener, s.interBrokerProtocol)
-	if s.protocolOf(other) == "" && other != plaintext {
-		return nil, login, fmt.Errorf("brokers are to use the listener %s (inter.broker.listener.name, security.inter.broker.protocol), but listener.security.protocol.map does not have it", other)
-	}
-	if safety(s.protocolOf(other)) > safety(protocol) {
-		name, protocol, mechanism = other, s.protocolOf(other), ""
-	}
-	e = &endpoint{name: name, protocol: plaintext}
-	if usesTLS(protocol) {
-		e.protocol = ssl
-	}
-	if usesSASL(protocol) {
-		own := auth.ForListener(s.values, name)
-		mechanism = cmp.Or(mechanism, own.Get("sasl.mechanism.inter.broker.protocol"))
-		if login.secret, err = auth.NodeSecret(own, mechanism); err != nil {
-			return nil, login, fmt.Errorf("listener %s: %w", name, err)
-		}
-		login.user, _ = auth.OwnLogin(own, mechanism)
-	}
-	return e, login, b.loadCertificates(e, s)
+// nodeListenerSettings name one of the two listeners that Kafka's brokers use among themselves.
+type nodeListenerSettings struct {
+	name, protocol string
+	mechanism      string // "": that of sasl.mechanism.inter.broker.protocol
 }
 
-// warnOfOpenNodes warns if everybody who reaches the nodes' listener can be a broker, although
+// nodeListeners returns the controller listener and the listener between brokers, the safer one first. Here brokers have one
+// connection, which has the protocol of the first.
+func (b *Broker) nodeListeners(s *settings) (first, second nodeListenerSettings, err error) {
+	name, other := b.plan.controller.name, cmp.Or(s.interBrokerListener, s.interBrokerProtocol)
+	first = nodeListenerSettings{name, s.protocolOf(name), s.values["sasl.mechanism.controller.protocol"]}
+	second = nodeListenerSettings{name: other, protocol: s.protocolOf(other)}
+	switch {
+	case second.protocol == "" && other != plaintext:
+		err = fmt.Errorf("brokers are to use the listener %s (inter.broker.listener.name, security.inter.broker.protocol), "+
+			"but listener.security.protocol.map does not have it", other)
+	case other == name:
+		second = nodeListenerSettings{}
+	case safety(second.protocol) > safety(first.protocol):
+		first, second = second, first
+	}
+	return first, second, err
+}
+
+// login returns what brokers log in with at the listener.
+func (l nodeListenerSettings) login(s *settings) (login nodeLogin, err error) {
+	if !usesSASL(l.protocol) {
+		return login, nil
+	}
+	own := auth.ForListener(s.values, l.name)
+	mechanism := cmp.Or(l.mechanism, own.Get("sasl.mechanism.inter.broker.protocol"))
+	if login.secret, err = auth.NodeSecret(own, mechanism); err != nil {
+		return login, fmt.Errorf("listener %s: %w", l.name, err)
+	}
+	login.user, _ = auth.OwnLogin(own, mechanism)
+	return login, nil
+}
+
+// requiresCertificate reports whether ssl.client.auth is required. With SASL, only the listener's own setting counts (KIP-684).
+func (l nodeListenerSettings) requiresCertificate(s *settings) bool {
+	const key = "ssl.client.auth"
+	value := auth.ForListener(s.values, l.name).Get(key)
+	if usesSASL(l.protocol) {
+		value = strings.TrimSpace(s.values[auth.ListenerPrefix+strings.ToLower(l.name)+"."+key])
+	}
+	return strings.EqualFold(value, "required")
+}
+
+// warnIfOpen warns if everybody who reaches the nodes' listener can be a broker, although
 // it is open to the network, or clients must say who they are.
-func (b *Broker) warnOfOpenNodes(e *endpoint, login nodeLogin, at net.Addr) {
-	protected := login.user != "" || usesTLS(e.protocol) && (e.tls.NeedsCertificate() || b.authorizer != nil && !b.authorizer.ifNone)
+func (g *nodeGate) warnIfOpen(at net.Addr) {
+	b, e := g.b, g.endpoint
+	refusesAnonymous := b.authorizer != nil && !b.authorizer.ifNone && !isNode(g.settings, acl.Subject{Principal: protocol.Anonymous})
+	protected := g.login.user != "" || usesTLS(e.protocol) && (e.tls.NeedsCertificate() || refusesAnonymous)
+	if second := g.second; second != nil {
+		protected = protected || second.login.user != "" || second.certificate.tls.NeedsCertificate()
+	}
 	ip := net.ParseIP(hostOf(at))
 	guarded := b.authorizer != nil || slices.ContainsFunc(b.endpoints, (*endpoint).identifies)
 	if protected || !guarded && (ip == nil || ip.IsLoopback()) {
 		return
 	}
-	b.logger.Warn("everybody who reaches the listener between brokers can join the cluster as a broker, and then read, change and delete everything, whatever logins and permissions clients need. Set its protocol to SASL_SSL (listener.security.protocol.map)", "listener", b.plan.controller.name, "address", at.String())
+	b.logger.Warn("everybody who reaches the listener between brokers can join the cluster as a broker, and then read, change and delete "+
+		"everything, whatever logins and permissions clients need. Set its protocol to SASL_SSL (listener.security.protocol.map)",
+		"listener", b.plan.controller.name, "address", at.String())
 }
 
 // safety orders the security protocols.

@@ -33,7 +33,7 @@ func (b *Broker) openStorage(ctx context.Context, s *settings) error {
 		return fmt.Errorf("log.dirs: %w", err)
 	}
 	b.releaseReserve()
-	mesh, err := b.openMesh(s, !folder.PermissionRequired)
+	mesh, err := b.openMesh(s, folder)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,8 @@
 #!/bin/bash
 # rolling.sh OLD: three brokers of an earlier release's program OLD are replaced by today's one after another, and back, while clients work; all that those were told is judged.
 # Environment: PORT (27090); the six ports above it must be free. SECURITY (PLAINTEXT), SSL or SASL_SSL: how brokers connect to each other.
+# SECURITY is that of the controller listener, and BETWEEN (PLAINTEXT) that of inter.broker.listener.name. CLIENT_AUTH (none): the controller listener's
+# ssl.client.auth. ONLY_UP=1: the brokers do not go back, as they cannot if the listeners have different passwords (docs/operating.md).
 # UNPERMITTED=1: the brokers are no super users, which only releases up to 2a4c054 allow. Needs bin/oncelog (make build), and openssl for SSL.
 set -euo pipefail
 old=$(realpath "${1:?name the program of an earlier release: make rolling OLD=/path/to/oncelog}"); cd "$(dirname "$0")/.."
@@ -13,7 +15,10 @@ at() { echo "127.0.0.1:$((port + $1))"; }
 # The properties of a broker, NODE, beside those that it gets as arguments.
 properties() {
   cat <<END
-listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:${SECURITY:-PLAINTEXT}
+listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:${SECURITY:-PLAINTEXT},BETWEEN:${BETWEEN:-PLAINTEXT}
+inter.broker.listener.name=BETWEEN
+listener.name.controller.ssl.client.auth=${CLIENT_AUTH:-none}
+listener.name.between.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="broker" password="other";
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 super.users=User:ANONYMOUS$brokers
 sasl.mechanism.inter.broker.protocol=PLAIN
@@ -27,10 +32,10 @@ END
 certificate() { # FILE NAME [OPTION...]
   openssl req -x509 -newkey rsa:2048 -nodes -days 1 -subj "/CN=$2" -keyout "$scratch/$1.key" -out "$scratch/$1.pem" "${@:3}" 2>/dev/null
 }
-if [[ ${SECURITY:-} = *SSL ]]; then certificate ca ca; fi
+if [[ ${SECURITY:-}${BETWEEN:-} = *SSL* ]]; then certificate ca ca; fi
 for node in 1 2 3; do
   properties $node >"$scratch/$node.properties"
-  if [[ ${SECURITY:-} = *SSL ]]; then
+  if [[ ${SECURITY:-}${BETWEEN:-} = *SSL* ]]; then
     certificate $node "broker$node" -CA "$scratch/ca.pem" -CAkey "$scratch/ca.key" -addext basicConstraints=critical,CA:false -addext subjectAltName=IP:127.0.0.1
     cat "$scratch/$node.key" >>"$scratch/$node.pem"
   fi
@@ -51,12 +56,15 @@ serves() { # NODE: waits for the line that it prints then
 for node in 1 2 3; do start $node "$old"; done
 for node in 1 2 3; do serves $node; done
 "$new" verify run -b "$(at 1),$(at 2),$(at 3)" --duration 50s & pids[0]=$!
-for program in "$new" "$old"; do
+programs=("$new" "$old")
+if [[ -n ${ONLY_UP:-} ]]; then programs=("$new"); fi
+for program in "${programs[@]}"; do
   for node in 1 2 3; do
     sleep 5 # of load on this mix of programs
     kill "${pids[$node]}"; wait "${pids[$node]}"
     rm "$scratch/$node.out"; start $node "$program"; serves $node
     echo "broker $node runs $program"
   done
+  cat "$scratch"/?/oncelog.json
 done
 wait "${pids[0]}"; unset 'pids[0]'

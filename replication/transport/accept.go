@@ -70,6 +70,7 @@ func (m *Mesh) serve(raw net.Conn) {
 		return
 	}
 	c := newConn(raw, r, h.class)
+	c.dialer = h
 	if h.class == singleCall {
 		c.close(m.readRequests(h, c))
 		return
@@ -226,10 +227,7 @@ func (m *Mesh) Readmit(ctx context.Context) {
 	inbound := maps.Clone(m.inbound)
 	m.mu.Unlock()
 	for key, c := range inbound {
-		limited, cancel := context.WithTimeout(ctx, helloTimeout)
-		err := m.cfg.Admit(limited, key.from, c.Conn)
-		cancel()
-		if err != nil && ctx.Err() == nil {
+		if err := m.askAdmit(ctx, c.dialer, c.Conn); err != nil && ctx.Err() == nil {
 			m.cfg.Logger.Warn("the connection of a node was closed", "peer", key.from, "error", err)
 			c.close(err)
 		}

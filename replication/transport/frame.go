@@ -83,9 +83,10 @@ func groupOf(b []byte) (g Group) {
 // take the turn, so a frame is never torn by another.
 type conn struct {
 	net.Conn
-	class class
-	r     *bufio.Reader
-	turn  chan struct{} // holds one token: the right to write
+	class  class
+	dialer hello // its greeting, if this node has accepted the connection
+	r      *bufio.Reader
+	turn   chan struct{} // holds one token: the right to write
 
 	once sync.Once
 	done chan struct{} // closed with the connection

@@ -24,7 +24,8 @@ import (
 //	dialer:   proof 32
 //	acceptor: 0 | proof 32      or      1 | why it refuses
 //
-// In the open version, the acceptor's proof follows its nonce. Texts are 1 byte length and
+// In the open version, the acceptor's proof follows its nonce. In the second version, a credential
+// follows the dialer's proof. Texts are 1 byte length and
 // that many bytes.
 const (
 	magic     = "oncelog"
@@ -37,6 +38,8 @@ const (
 	openVersion = 3
 	// secretVersion is that of nodes with a secret.
 	secretVersion = 4
+	// secondVersion is that of nodes that also prove Config.Second.
+	secondVersion = 5
 
 	// keyIterations is what it costs to test a guess of the secret: some 20 ms.
 	keyIterations = 10_000
@@ -62,6 +65,7 @@ type hello struct {
 	cluster     string
 	address     string
 	nonce       [nonceSize]byte
+	credential  []byte // of secondVersion; it comes after the proof
 }
 
 func (h hello) put(b []byte) []byte {
@@ -99,7 +103,7 @@ func readHello(r *bufio.Reader) (h hello, err error) {
 		return h, err
 	}
 	h.version = fixed[len(magic)]
-	if string(fixed[:len(magic)]) != magic || h.version != openVersion && h.version != secretVersion {
+	if string(fixed[:len(magic)]) != magic || h.version < openVersion || h.version > secondVersion {
 		return h, fmt.Errorf("connection begins with %q, want a node's %q: is this a Kafka client? It belongs on the client listener",
 			fixed[:len(magic)+1], magic)
 	}
@@ -124,12 +128,15 @@ func readHello(r *bufio.Reader) (h hello, err error) {
 // proof is what a side that knows the secret can say; side keeps one from
 // repeating the other's.
 func (m *Mesh) proof(side string, h hello, acceptor []byte) []byte {
-	if m.cfg.Secret == nil {
-		return make([]byte, proofSize)
-	}
 	key := m.cfg.Secret
-	if h.version == secretVersion {
+	switch h.version {
+	case secretVersion:
 		key = m.key
+	case secondVersion:
+		key = m.secondKey
+	}
+	if key == nil {
+		return make([]byte, proofSize)
 	}
 	mac := hmac.New(sha256.New, key)
 	mac.Write([]byte(side))
@@ -176,6 +183,7 @@ var (
 	errProof = errors.New("the nodes have no shared secret: username and password in sasl.jaas.config, and cluster.id, " +
 		"must be the same on all brokers")
 	errNoAnswer = errors.New("the node closed the connection without an answer; its log says why")
+	errNoSecond = errors.New("it proves the password or certificate of a second listener, which this broker does not require")
 	errEarlier  = errors.New("it did not prove that it knows the password in sasl.jaas.config: it has none, or it runs an " +
 		"earlier release and this broker has not reached it yet")
 )
@@ -189,6 +197,13 @@ func (e dialError) Unwrap() error { return e.error }
 // greeting that it does not know, and is greeted again in its own version. That tells it
 // nothing, because there the acceptor proves first.
 func (m *Mesh) connect(ctx context.Context, address string, to int32, class class) (c net.Conn, r *bufio.Reader, earlier bool, err error) {
+	if second := m.cfg.Second; second != nil {
+		if with, without := second.Greetings(); with {
+			if c, r, err = m.greet(ctx, address, to, class, secondVersion); !without || !errors.Is(err, errNoAnswer) {
+				return c, r, false, err
+			}
+		}
+	}
 	if m.cfg.Secret == nil {
 		c, r, err = m.greet(ctx, address, to, class, openVersion)
 		return c, r, false, err
@@ -257,18 +272,30 @@ func (m *Mesh) dialHandshake(c net.Conn, r *bufio.Reader, h hello) error {
 			return err
 		}
 	}
-	if _, err := c.Write(m.proof("dial", h, nonce[:])); err != nil {
+	if err := m.sendProof(c, h, nonce[:]); err != nil {
 		return err
 	}
 	if err := readHandshakeResult(r, nil); err != nil {
 		return err
 	}
-	if h.version == secretVersion {
+	if h.version != openVersion {
 		if err := checkProof(); err != nil {
 			return err
 		}
 	}
 	return c.SetDeadline(time.Time{})
+}
+
+// sendProof sends the dialer's proof, and its credential if the version has one.
+func (m *Mesh) sendProof(c net.Conn, h hello, nonce []byte) (err error) {
+	b := m.proof("dial", h, nonce)
+	if h.version == secondVersion {
+		if b, err = m.cfg.Second.appendCredential(b, c); err != nil {
+			return err
+		}
+	}
+	_, err = c.Write(b)
+	return err
 }
 
 // readHandshakeResult reads why the acceptor refuses, or what follows if it does not.
@@ -286,78 +313,4 @@ func readHandshakeResult(r *bufio.Reader, then []byte) error {
 		return err
 	}
 	return fmt.Errorf("%w: %s", ErrRefused, why)
-}
-
-// acceptHandshake is the acceptor's side of the handshake.
-func (m *Mesh) acceptHandshake(ctx context.Context, c net.Conn, r *bufio.Reader) (hello, error) {
-	if err := c.SetDeadline(time.Now().Add(helloTimeout)); err != nil {
-		return hello{}, err
-	}
-	h, err := readHello(r)
-	if err != nil {
-		return h, err
-	}
-	if m.cfg.Secret != nil && h.version == openVersion {
-		if !m.isEarlier(h.from) {
-			return h, errEarlier // and not told: a broker of an earlier release that is refused while it starts ends
-		}
-		if err := m.checkHello(h); err != nil { // whoever relays a proof for another node could stand in for that node
-			return h, refuseHandshake(c, err)
-		}
-	}
-	var nonce [nonceSize]byte
-	if _, err := rand.Read(nonce[:]); err != nil {
-		return h, err
-	}
-	answer, welcome := append([]byte{0}, nonce[:]...), []byte{0}
-	if own := m.proof("accept", h, nonce[:]); h.version == openVersion {
-		answer = append(answer, own...)
-	} else {
-		welcome = append(welcome, own...)
-	}
-	if _, err := c.Write(answer); err != nil {
-		return h, err
-	}
-	var proof [proofSize]byte
-	if _, err := io.ReadFull(r, proof[:]); err != nil {
-		return h, err
-	}
-	if !hmac.Equal(proof[:], m.proof("dial", h, nonce[:])) {
-		select {
-		case <-time.After(wrongProofDelay):
-		case <-ctx.Done():
-			return h, ctx.Err() // an answer would come too early
-		}
-		return h, refuseHandshake(c, errProof)
-	}
-	if err := m.admit(ctx, h, c); errors.Is(err, ErrUnreachable) {
-		return h, err // it tries again
-	} else if err != nil {
-		return h, refuseHandshake(c, err)
-	}
-	if _, err := c.Write(welcome); err != nil {
-		return h, err
-	}
-	return h, c.SetDeadline(time.Time{})
-}
-
-// admit says why a dialer that knows the secret is not welcome.
-func (m *Mesh) admit(ctx context.Context, h hello, c net.Conn) error {
-	if m.cfg.Admit != nil {
-		ctx, cancel := context.WithTimeout(ctx, helloTimeout)
-		defer cancel()
-		if err := m.cfg.Admit(ctx, h.from, c); err != nil {
-			return err
-		}
-	}
-	return m.checkHello(h)
-}
-
-// refuseHandshake tells the dialer why it was refused, since only its operator can fix
-// that.
-func refuseHandshake(c net.Conn, why error) error {
-	if _, err := c.Write(putText([]byte{1}, why.Error())); err != nil {
-		return errors.Join(why, err)
-	}
-	return why
 }

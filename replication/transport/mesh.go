@@ -51,6 +51,9 @@ type Config struct {
 	Connected func(node int32) // a new connection for appends to the node is ready; may be nil
 	Logger    *slog.Logger     // nil: silent
 
+	// Second holds further requirements. If it is nil, there are none.
+	Second *Second
+
 	// Introducer decides about each connection after the greeting. If it is nil, all are accepted.
 	Introducer Introducer
 
@@ -88,6 +91,7 @@ type Mesh struct {
 	began       time.Time
 	incarnation incarnation // of this node
 	key         []byte      // made of Config.Secret; nil without one
+	secondKey   []byte      // made of key and the secret of Config.Second; nil without both
 	ctx         context.Context
 	cancel      context.CancelFunc
 	tasks       sync.WaitGroup
@@ -156,12 +160,9 @@ func Open(cfg Config) (*Mesh, error) {
 		cancel()
 		return nil, fmt.Errorf("transport: %w", err)
 	}
-	if cfg.Secret != nil {
-		var err error
-		if m.key, err = pbkdf2.Key(sha256.New, string(cfg.Secret), []byte(cfg.ClusterID), keyIterations, sha256.Size); err != nil {
-			cancel()
-			return nil, fmt.Errorf("transport: %w", err)
-		}
+	if err := m.makeKeys(); err != nil {
+		cancel()
+		return nil, fmt.Errorf("transport: %w", err)
 	}
 	if cfg.Listener != nil {
 		m.tasks.Go(m.accept)
@@ -232,5 +233,21 @@ func (m *Mesh) Close() error {
 	if errors.Is(err, net.ErrClosed) {
 		err = nil
 	}
+	return err
+}
+
+// makeKeys derives the keys of the proofs from the secrets.
+func (m *Mesh) makeKeys() (err error) {
+	derive := func(secret []byte) ([]byte, error) {
+		if secret == nil {
+			return nil, nil
+		}
+		return pbkdf2.Key(sha256.New, string(secret), []byte(m.cfg.ClusterID), keyIterations, sha256.Size)
+	}
+	if m.key, err = derive(m.cfg.Secret); err != nil || m.cfg.Second == nil {
+		return err
+	}
+	second, err := derive(m.cfg.Second.Secret)
+	m.secondKey = joinKeys(m.key, second)
 	return err
 }

@@ -1,0 +1,168 @@
+package brokertest_test
+
+import (
+	"context"
+	"crypto/x509/pkix"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/oncelog/oncelog/broker"
+	"github.com/oncelog/oncelog/broker/brokertest"
+)
+
+const (
+	controllerLogin = "listener.name.controller.plain.sasl.jaas.config"
+	nodeLogin       = `org.apache.kafka.common.security.plain.PlainLoginModule required username="node" password="node-secret";`
+)
+
+// passwordAndTLS has the password on the controller listener, and TLS on the listener between brokers.
+var passwordAndTLS = map[string]string{
+	"listener.security.protocol.map": "SASL_PLAINTEXT:SASL_PLAINTEXT,CL:SSL,CONTROLLER:SASL_PLAINTEXT", "inter.broker.listener.name": "CL",
+	"sasl.mechanism.controller.protocol": "PLAIN", controllerLogin: nodeLogin, "authorizer.class.name": "",
+}
+
+// asOf4ee7413 gives the disks the format file of that release.
+func (g *guardedCluster) asOf4ee7413(t *testing.T) {
+	t.Helper()
+	for i, disk := range g.disks {
+		if err := disk.MkdirAll("data", 0o700); err != nil {
+			t.Fatal(err)
+		}
+		f, err := disk.OpenFile("data/oncelog.json", os.O_RDWR|os.O_CREATE, 0o600)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text := fmt.Appendf(nil, `{"version":2,"node.id":%d,"cluster.id":"guarded","permission.required":true}`, i+1)
+		if _, err := f.WriteAt(text, 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// restart starts one broker again with other settings.
+func (g *guardedCluster) restart(t *testing.T, node int, more map[string]string) (err error) {
+	t.Helper()
+	if s := g.servers[node-1]; s != nil {
+		if err := s.Stop(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	voters := map[string]string{"controller.quorum.voters": "1@127.0.0.1:9190,2@127.0.0.1:9191,3@127.0.0.1:9192"}
+	g.servers[node-1], err = brokertest.Open(ctx, brokertest.Options{
+		FS: g.disks[node-1], Network: g.network, Logger: g.log.logger(),
+		Properties: merge(g.nodeSettings(node, fmt.Sprint("broker", node)), more, voters),
+	})
+	return err
+}
+
+// Without the password in its settings, a broker of an upgraded cluster greets as release 4ee7413 does.
+func TestUpgradedClusterRequiresBothListenersWhenAllBrokersMeetThem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGuardedCluster(t)
+		g.asOf4ee7413(t)
+		earlier := merge(passwordAndTLS, map[string]string{controllerLogin: ""})
+		if err := g.start(t.Context(), "", earlier); err != nil {
+			t.Fatal(err)
+		}
+		defer g.stop()
+		if lines := g.log.take(); !strings.Contains(lines, "do not apply between brokers") {
+			t.Errorf("the log has %q", lines)
+		}
+		for node := 1; node <= 3; node++ {
+			if err := g.restart(t, node, passwordAndTLS); err != nil {
+				t.Fatalf("broker %d: %v", node, err)
+			}
+			time.Sleep(10 * time.Second)
+			if lines := g.log.take(); node < 3 && !strings.Contains(lines, "meets the requirements of only one") {
+				t.Errorf("after broker %d, the log has %q", node, lines)
+			}
+			for _, name := range []string{"", "alice"} {
+				for _, as := range []int32{3, 9} {
+					err := g.visit(t, as, "guarded", g.ca.client(pkix.Name{CommonName: name}))
+					if err == nil || !strings.Contains(err.Error(), "password") {
+						t.Errorf("after broker %d, the certificate %q as node %d: %v", node, name, as, err)
+					}
+				}
+			}
+		}
+		for node := 1; node <= 3; node++ { // each has stored the requirement
+			if err := g.restart(t, node, earlier); !errors.Is(err, broker.ErrConfig) || !strings.Contains(err.Error(), controllerLogin) {
+				t.Errorf("broker %d without the password: %v", node, err)
+			}
+		}
+	})
+}
+
+// The controller listener has its own CA, and the connection has the certificates of the other listener.
+func TestBrokersShowTheCertificatesOfBothListeners(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGuardedCluster(t)
+		of := func(authority ca) map[string]string {
+			settings := map[string]string{
+				"listener.security.protocol.map": "SASL_PLAINTEXT:SASL_PLAINTEXT,CL:SASL_SSL,CONTROLLER:SSL", "inter.broker.listener.name": "CL",
+				"sasl.mechanism.inter.broker.protocol": "PLAIN", "listener.name.cl.plain.sasl.jaas.config": nodeLogin,
+				"listener.name.controller.ssl.client.auth": "required", "super.users": "User:node;User:CN=broker",
+			}
+			for name, value := range authority.server(year) {
+				settings["listener.name.controller."+name] = value
+			}
+			return settings
+		}
+		settings := of(newCA(t))
+		if err := g.start(t.Context(), settings["super.users"], settings); err != nil {
+			t.Fatal(err)
+		}
+		defer g.stop()
+		if err := g.restart(t, 3, of(g.ca)); err == nil || !strings.Contains(err.Error(), "unknown authority") {
+			t.Errorf("a broker with a certificate of the other listener's CA: %v", err)
+		}
+		if err := g.restart(t, 3, settings); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// A broker that requires the second password sends nothing to one that cannot prove it.
+func TestNewBrokerDoesNotFallBackToOneListener(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGuardedCluster(t)
+		onlyTLS := merge(passwordAndTLS, map[string]string{
+			"listener.security.protocol.map": "SASL_PLAINTEXT:SASL_PLAINTEXT,CL:SSL,CONTROLLER:PLAINTEXT",
+		})
+		if err := g.start(t.Context(), "", onlyTLS); err != nil {
+			t.Fatal(err)
+		}
+		defer g.stop()
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		defer cancel()
+		joins := map[string]string{"controller.quorum.bootstrap.servers": "127.0.0.1:9190"}
+		settings := merge(g.nodeSettings(4, "broker4"), passwordAndTLS, joins)
+		s, err := brokertest.Open(ctx, brokertest.Options{Network: g.network, Properties: settings})
+		if err == nil {
+			t.Errorf("it has joined; stopped: %v", s.Stop())
+		}
+		if lines := g.log.take(); !strings.Contains(lines, "which this broker does not require") || strings.Contains(lines, "peer=4") {
+			t.Errorf("the log has %q", lines)
+		}
+	})
+}
+
+func TestWarningWhereAnonymousIsASuperUser(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGuardedCluster(t)
+		if err := g.start(t.Context(), superNodes+";User:ANONYMOUS", nil); err != nil {
+			t.Fatal(err)
+		}
+		defer g.stop()
+		if lines := g.log.take(); !strings.Contains(lines, "can join the cluster as a broker") {
+			t.Errorf("the log has %q", lines)
+		}
+	})
+}

@@ -1,0 +1,62 @@
+package broker
+
+import "sync"
+
+// A nodeRequirement is something that brokers must meet to connect, and that earlier releases did not require. In a
+// data directory of such a release it is lenient, until all other brokers have connected and met it. Then it is stored
+// in the directory, and applies for good.
+type nodeRequirement struct {
+	b     *Broker
+	name  string        // for the log
+	store func(*format) // marks it as required
+
+	mu      sync.Mutex // guards the fields below
+	lenient bool
+	met     map[int32]bool // the nodes that connected, and whether they met it the last time
+}
+
+func (b *Broker) newNodeRequirement(name string, required bool, store func(*format)) *nodeRequirement {
+	return &nodeRequirement{b: b, name: name, store: store, lenient: !required, met: map[int32]bool{}}
+}
+
+func (r *nodeRequirement) isLenient() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.lenient
+}
+
+// note records whether a node meets the requirement. It reports whether that has changed while the requirement is lenient.
+func (r *nodeRequirement) note(node int32, met bool) (changed bool) {
+	r.mu.Lock()
+	was, noted := r.met[node]
+	r.met[node] = met
+	changed = r.lenient && (!noted || was != met)
+	r.mu.Unlock()
+	r.requireIfAllMeet()
+	return changed
+}
+
+// requireIfAllMeet ends the lenience when all other brokers have met the requirement. r may be nil.
+func (r *nodeRequirement) requireIfAllMeet() {
+	if r == nil || !r.b.following.Load() { // it may not know all brokers yet
+		return
+	}
+	b := r.b
+	known := b.addressesIn(b.image())
+	r.mu.Lock()
+	ends := r.lenient
+	for node := range known {
+		ends = ends && (node == b.nodeID() || r.met[node])
+	}
+	r.lenient = r.lenient && !ends
+	r.mu.Unlock()
+	if !ends {
+		return
+	}
+	b.logger.Info("all brokers meet a requirement between brokers; others are refused from now on", "requirement", r.name)
+	b.meeting.Lock()
+	defer b.meeting.Unlock()
+	if err := rememberRequirement(b.cfg.FS, b.dir, r.store); err != nil {
+		b.logger.Warn("could not store a requirement between brokers; it applies until the next start only", "requirement", r.name, "error", err)
+	}
+}

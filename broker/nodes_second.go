@@ -1,0 +1,164 @@
+package broker
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+
+	"github.com/oncelog/oncelog/broker/internal/certproof"
+	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/acl"
+	"github.com/oncelog/oncelog/replication/transport"
+)
+
+// A secondListener holds what the less safe of the two listeners between brokers requires. The connection has the
+// protocol of the other one, and a nodeGate checks these requirements on it.
+type secondListener struct {
+	name        string
+	login       nodeLogin // empty without SASL, or if both listeners have the same login
+	certificate *endpoint // nil if the listener needs no certificate
+	byName      bool      // the subject of the certificate needs the permission of brokers
+}
+
+// newSecondListener reads the requirements of a listener. It returns nil if the first listener's login covers them.
+func (b *Broker) newSecondListener(s *settings, l nodeListenerSettings, first nodeLogin) (*secondListener, error) {
+	login, err := l.login(s)
+	if err != nil {
+		return nil, err
+	}
+	second := &secondListener{name: l.name, byName: l.protocol == ssl && b.authorizer != nil}
+	if !bytes.Equal(login.secret, first.secret) {
+		second.login = login
+	}
+	if usesTLS(l.protocol) && (second.byName || l.requiresCertificate(s)) {
+		if at := slices.IndexFunc(b.endpoints, func(e *endpoint) bool { return e.name == l.name }); at >= 0 {
+			second.certificate = b.endpoints[at]
+		} else {
+			second.certificate = &endpoint{name: l.name, protocol: ssl}
+			if err := b.loadCertificates(second.certificate, s); err != nil {
+				return nil, err
+			}
+			b.endpoints = append(b.endpoints, second.certificate)
+		}
+	}
+	if second.login.secret == nil && second.certificate == nil {
+		return nil, nil
+	}
+	return second, nil
+}
+
+// secondConfig returns the requirements of the second listener for package transport, or nil.
+func (g *nodeGate) secondConfig() *transport.Second {
+	if g.second == nil {
+		return nil
+	}
+	return &transport.Second{Secret: g.second.login.secret, Greetings: g.greetings, Credential: g.credential, Admit: g.admitSecond}
+}
+
+// greetings implements transport.Second. Once the second password is required, the acceptor must prove it too.
+func (g *nodeGate) greetings() (with, without bool) {
+	password := g.second.login.secret != nil
+	return password || g.hasTwoCertificates(), !password || g.both.isLenient()
+}
+
+// hasTwoCertificates reports whether this broker must show another certificate than the one that it shows in TLS.
+func (g *nodeGate) hasTwoCertificates() bool {
+	e := g.second.certificate
+	return e != nil && !e.tls.Client().Certificates[0].Leaf.Equal(g.endpoint.tls.Client().Certificates[0].Leaf)
+}
+
+// credential implements transport.Second.
+func (g *nodeGate) credential(c net.Conn) ([]byte, error) {
+	if !g.hasTwoCertificates() {
+		return nil, nil
+	}
+	return certproof.Make(tlsState(c), g.second.certificate.tls.Client().Certificates[0])
+}
+
+// admitSecond implements transport.Second.
+func (g *nodeGate) admitSecond(ctx context.Context, from int32, c net.Conn, proved bool, credential []byte) error {
+	needed, refusal := g.checkSecond(c, proved, credential)
+	met := refusal == nil && len(needed) == 0
+	for _, who := range needed {
+		permitted, err := g.hasACL(ctx, who)
+		if err != nil {
+			return err
+		}
+		if !permitted {
+			refusal = errNoPermission(who)
+		}
+	}
+	if refusal != nil {
+		refusal = fmt.Errorf("the requirements of the listener %s apply between brokers too: %w", g.second.name, refusal)
+		if err := g.admitEarlier(ctx, g.both, from, c, refusal); err != nil {
+			return err
+		}
+	}
+	if g.both.note(from, met) && refusal != nil {
+		g.b.logger.Warn("a broker is let in that meets the requirements of only one of the two listeners between brokers, because an "+
+			"earlier release created this cluster. When all brokers meet both, both will be required", "peer", from, "error", refusal)
+	}
+	return nil
+}
+
+// checkSecond returns why a dialer does not meet the requirements of the second listener, or else those of its
+// principals that are no super users and need an ACL.
+func (g *nodeGate) checkSecond(c net.Conn, proved bool, credential []byte) (needed []acl.Subject, err error) {
+	var principals []string
+	if g.second.login.secret != nil {
+		if !proved {
+			return nil, errors.New("it did not prove the password in sasl.jaas.config")
+		}
+		principals = append(principals, "User:"+g.second.login.user)
+	}
+	if g.second.certificate != nil {
+		principal, err := g.secondPrincipal(c, credential)
+		if err != nil {
+			return nil, err
+		}
+		if g.second.byName {
+			principals = append(principals, principal)
+		}
+	}
+	for _, principal := range principals {
+		if who := subjectAt(c, principal); g.b.authorizer != nil && !isNode(g.settings, who) {
+			needed = append(needed, who)
+		}
+	}
+	return needed, nil
+}
+
+// secondPrincipal verifies a dialer's certificate for the second listener: the one in its credential, or else the one that
+// it has shown in TLS. Where the listener requires none and anonymous users may be brokers, any dialer is one, as in Kafka.
+func (g *nodeGate) secondPrincipal(c net.Conn, credential []byte) (principal string, err error) {
+	settings, state := &g.second.certificate.tls, tlsState(c)
+	required := settings.NeedsCertificate()
+	if !required && g.b.authorizer != nil && isNode(g.settings, subjectAt(c, protocol.Anonymous)) {
+		return protocol.Anonymous, nil
+	}
+	if len(credential) > 0 {
+		if state.PeerCertificates, err = certproof.Verify(state, credential); err != nil {
+			return "", err
+		}
+	}
+	if required {
+		if err := certproof.VerifyClient(state.PeerCertificates, settings.Server().ClientCAs); err != nil {
+			return "", err
+		}
+	}
+	principal, err = settings.NodePrincipal(state)
+	return cmp.Or(principal, protocol.Anonymous), err
+}
+
+// tlsState returns the state of a connection between nodes, which is empty without TLS.
+func tlsState(c net.Conn) tls.ConnectionState {
+	if secure, ok := c.(nodeConn); ok {
+		return secure.ConnectionState()
+	}
+	return tls.ConnectionState{}
+}

@@ -1,0 +1,346 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/oncelog/oncelog/broker/auth"
+	"github.com/oncelog/oncelog/protocol/freeport"
+	"github.com/oncelog/oncelog/replication/transport"
+)
+
+var allListeners = flag.Bool("listeners", false, "TestNoListenerIsMoreOpenThanItsSettings tries every combination")
+
+// A listenerKind is a security protocol with a value of ssl.client.auth.
+type listenerKind struct{ protocol, clientAuth string }
+
+var listenerKinds = []listenerKind{
+	{"PLAINTEXT", "none"}, {"SSL", "none"}, {"SSL", "requested"}, {"SSL", "required"},
+	{"SASL_PLAINTEXT", "none"}, {"SASL_SSL", "none"}, {"SASL_SSL", "required"},
+}
+
+func (k listenerKind) encrypts() bool         { return strings.HasSuffix(k.protocol, "SSL") }
+func (k listenerKind) needsPassword() bool    { return strings.HasPrefix(k.protocol, "SASL") }
+func (k listenerKind) needsCertificate() bool { return k.clientAuth == "required" }
+
+// The three listeners of a broker. Each has another password.
+const (
+	clientListener     = "client"
+	betweenListener    = "between"
+	controllerListener = "controller"
+)
+
+// A listenerMix is the settings of one broker. With an authorizer, only brokers have permissions.
+type listenerMix struct {
+	kinds      map[string]listenerKind
+	authorizer bool
+}
+
+func (m listenerMix) String() string {
+	return fmt.Sprint(m.kinds[clientListener], m.kinds[betweenListener], m.kinds[controllerListener], " authorizer=", m.authorizer)
+}
+
+// A visitor is somebody who tries to get in.
+type visitor struct {
+	name        string
+	certificate string   // its common name; "": it has none
+	passwords   []string // the listeners whose password it knows. That of the client listener is alice's
+	token       bool     // of the page
+}
+
+var visitors = []visitor{
+	{name: "a stranger"},
+	{name: "a client's certificate", certificate: "alice"},
+	{name: "a client's password", passwords: []string{clientListener}},
+	{name: "a client with both", certificate: "alice", passwords: []string{clientListener}},
+	{name: "the brokers' passwords", passwords: []string{betweenListener, controllerListener}},
+	{name: "their passwords and a client's certificate", certificate: "alice", passwords: []string{betweenListener, controllerListener}},
+	{name: "their certificate and one password", certificate: "broker", passwords: []string{betweenListener}},
+	{name: "their certificate and the other password", certificate: "broker", passwords: []string{controllerListener}},
+	{name: "a broker", certificate: "broker", passwords: []string{betweenListener, controllerListener}, token: true},
+}
+
+// passes is the rule: a listener admits whoever has all that it requires and, with an authorizer, is known to it as a broker.
+func (m listenerMix) passes(v visitor, listener string) bool {
+	kind := m.kinds[listener]
+	if kind.needsPassword() && !slices.Contains(v.passwords, listener) || kind.needsCertificate() && v.certificate == "" {
+		return false
+	}
+	switch {
+	case !m.authorizer:
+		return true
+	case listener == clientListener:
+		return kind.protocol == "SSL" && kind.clientAuth != "none" && v.certificate == "broker"
+	default: // brokers always show their certificate, and PLAINTEXT cannot tell who they are
+		return kind.protocol != "SSL" || v.certificate == "broker"
+	}
+}
+
+// admits applies the rule. Between brokers, both listeners apply; the registry is the client listener's.
+// The page needs its token if it has credentials, or if a stranger or a client is refused at a port for clients.
+func (m listenerMix) admits(v visitor) (between, registry, page bool) {
+	stranger := visitors[0]
+	open := !m.kinds[clientListener].encrypts() && m.passes(stranger, clientListener) && m.passes(stranger, betweenListener) &&
+		!m.kinds[controllerListener].needsCertificate()
+	return m.passes(v, betweenListener) && m.passes(v, controllerListener), m.passes(v, clientListener), open || v.token
+}
+
+// listenerMixes returns every combination, or a part of them.
+func listenerMixes() (mixes []listenerMix) {
+	n, every := len(listenerKinds), 29
+	switch {
+	case *allListeners:
+		every = 1
+	case testing.Short():
+		every = 101
+	}
+	for i := range 2 * n * n * n {
+		controller, between := listenerKinds[i%n], listenerKinds[i/n%n]
+		client := listenerKinds[i/(n*n)%n]
+		differ := controller.needsPassword() && !controller.encrypts() && between == listenerKind{"SSL", "required"} ||
+			controller == listenerKind{"SSL", "required"} && between == listenerKind{"SASL_SSL", "none"}
+		if i%every == 0 || differ && i < n*n { // each has a requirement that the other lacks
+			kinds := map[string]listenerKind{controllerListener: controller, betweenListener: between, clientListener: client}
+			mixes = append(mixes, listenerMix{kinds: kinds, authorizer: i >= n*n*n})
+		}
+	}
+	return mixes
+}
+
+// A testAuthority has issued the certificates of "broker" and "alice".
+type testAuthority struct {
+	pem          string
+	chains, keys map[string][]byte
+}
+
+func newTestAuthority(t *testing.T) *testAuthority {
+	t.Helper()
+	ca, err := auth.NewAuthority("test CA", time.Hour)
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := &testAuthority{pem: string(ca.PEM), chains: map[string][]byte{}, keys: map[string][]byte{}}
+	for _, name := range []string{"broker", "alice"} {
+		if a.chains[name], a.keys[name], err = ca.Issue(pkix.Name{CommonName: name}, time.Hour, "127.0.0.1"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return a
+}
+
+// settings are the broker's stores, as arguments.
+func (a *testAuthority) settings() []string {
+	return asSettings("ssl.keystore.type=PEM", "ssl.keystore.certificate.chain="+string(a.chains["broker"]),
+		"ssl.keystore.key="+string(a.keys["broker"]), "ssl.truststore.type=PEM", "ssl.truststore.certificates="+a.pem)
+}
+
+func asSettings(pairs ...string) (args []string) {
+	for _, pair := range pairs {
+		args = append(args, "--set", pair)
+	}
+	return args
+}
+
+// client trusts the authority, and shows the named certificate, if any.
+func (a *testAuthority) client(t *testing.T, name string) *tls.Config {
+	config := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "127.0.0.1"}
+	config.RootCAs.AppendCertsFromPEM([]byte(a.pem))
+	if name != "" {
+		pair, err := tls.X509KeyPair(a.chains[name], a.keys[name])
+		if err != nil {
+			t.Error(err)
+		}
+		config.Certificates = []tls.Certificate{pair}
+	}
+	return config
+}
+
+const withAuthorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+
+// arguments are those of a broker that is a cluster of its own.
+func (m listenerMix) arguments(dir, controller string) []string {
+	var protocols []string
+	settings := []string{
+		"log.dirs=" + dir, "node.id=1", "cluster.id=mix", "controller.quorum.voters=1@" + controller, "controller.listener.names=CONTROLLER",
+		"listeners=CLIENT://127.0.0.1:0,BETWEEN://127.0.0.1:0,CONTROLLER://" + controller, "inter.broker.listener.name=BETWEEN",
+		"sasl.enabled.mechanisms=PLAIN", "sasl.mechanism.inter.broker.protocol=PLAIN", "sasl.mechanism.controller.protocol=PLAIN",
+		"connection.failed.authentication.delay.ms=0", eventsKept + "=16", foundingWait + "=0",
+	}
+	for name, kind := range m.kinds {
+		protocols = append(protocols, strings.ToUpper(name)+":"+kind.protocol)
+		settings = append(settings, fmt.Sprintf("listener.name.%s.ssl.client.auth=%s", name, kind.clientAuth), fmt.Sprintf(
+			`listener.name.%s.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required `+
+				`username="broker" password="%[1]s" user_broker="%[1]s" user_alice="client";`, name))
+	}
+	if m.authorizer {
+		settings = append(settings, withAuthorizer, "super.users=User:broker;User:CN=broker")
+	}
+	settings = append(settings, "listener.security.protocol.map="+strings.Join(protocols, ","))
+	return append([]string{"serve", "--http", "127.0.0.1:0", "--schema-registry=127.0.0.1:0"}, asSettings(settings...)...)
+}
+
+// serveHere runs a command that serves in the test's process, until the test ends. It returns the first line of its output.
+func serveHere(t *testing.T, args ...string) (said []byte, log *lines) {
+	t.Helper()
+	printed, out := io.Pipe()
+	log = new(lines)
+	var running sync.WaitGroup
+	running.Go(func() {
+		defer out.Close()
+		run(t.Context(), append(args, "-o", "json"), strings.NewReader(""), out, log)
+	})
+	t.Cleanup(running.Wait)
+	said, err := bufio.NewReader(printed).ReadBytes('\n')
+	if err != nil {
+		t.Fatalf("%s: %v: %s", args[0], err, log)
+	}
+	return said, log
+}
+
+// bannerIn decodes the first line of a broker's output.
+func bannerIn(t *testing.T, said []byte) (b banner) {
+	t.Helper()
+	if err := json.Unmarshal(said, &b); err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+// joins reports whether any greeting of a visitor is accepted on the listener between brokers.
+func (m listenerMix) joins(t *testing.T, v visitor, secure *tls.Config, address string) bool {
+	var known [][]byte
+	for _, listener := range []string{betweenListener, controllerListener} {
+		if m.kinds[listener].needsPassword() && slices.Contains(v.passwords, listener) {
+			known = append(known, []byte("broker\x00"+listener))
+		}
+	}
+	tries := [][][]byte{append(known, nil, nil)}
+	if slices.Contains(v.passwords, clientListener) {
+		tries = append(tries, [][]byte{[]byte("alice\x00client"), nil})
+	}
+	if !m.kinds[betweenListener].encrypts() && !m.kinds[controllerListener].encrypts() {
+		secure = nil
+	}
+	var admitted atomic.Bool
+	var trying sync.WaitGroup // concurrently, because the broker delays each refusal
+	for _, secrets := range tries {
+		second := &transport.Second{
+			Secret: secrets[1], Greetings: func() (bool, bool) { return true, false },
+			Credential: func(net.Conn) ([]byte, error) { return nil, nil },
+		}
+		for _, second := range []*transport.Second{nil, second} {
+			trying.Go(func() {
+				if greet(t, transport.Config{Secret: secrets[0], Second: second}, secure, address) == nil {
+					admitted.Store(true)
+				}
+			})
+		}
+	}
+	trying.Wait()
+	return admitted.Load()
+}
+
+// greet makes one call to a broker, as another broker does.
+func greet(t *testing.T, config transport.Config, secure *tls.Config, address string) error {
+	config.NodeID, config.ClusterID = 9, "mix"
+	config.Receive = func(int32, transport.Group, any) transport.Wait { return nil }
+	config.Call = func(context.Context, int32, []byte) ([]byte, error) { return nil, nil }
+	if secure != nil {
+		config.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+			return (&tls.Dialer{Config: secure}).DialContext(ctx, "tcp", address)
+		}
+	}
+	mesh, err := transport.Open(config)
+	if err != nil {
+		t.Error(err)
+		return err
+	}
+	defer mesh.Close()
+	_, err = mesh.CallAddress(t.Context(), address, []byte{1, 7, '{', '}'})
+	return err
+}
+
+// reads reports whether a visitor gets a URL. It shows its token if that is not empty, or else its password.
+func reads(t *testing.T, v visitor, secure *tls.Config, url, token string) bool {
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, strings.Replace(url, "localhost", "127.0.0.1", 1), nil)
+	if err != nil {
+		t.Error(err)
+		return false
+	}
+	if v.token && token != "" {
+		request.Header.Set("Authorization", "Bearer "+token)
+	} else if slices.Contains(v.passwords, clientListener) {
+		request.SetBasicAuth("alice", "client")
+	}
+	response, err := (&http.Transport{TLSClientConfig: secure, DisableKeepAlives: true}).RoundTrip(request)
+	if err != nil {
+		return false // TLS has refused it
+	}
+	defer response.Body.Close()
+	return response.StatusCode == http.StatusOK
+}
+
+// Each visitor tries the listener between brokers, the registry and the page of brokers with each mix of listeners.
+func TestNoListenerIsMoreOpenThanItsSettings(t *testing.T) {
+	t.Parallel()
+	authority := newTestAuthority(t)
+	var brokers sync.WaitGroup
+	running := make(chan struct{}, 3) // a broker also waits, before each refusal
+	for _, m := range listenerMixes() {
+		running <- struct{}{}
+		brokers.Go(func() {
+			defer func() { <-running }()
+			t.Run(m.String(), func(t *testing.T) { m.try(t, authority) })
+		})
+	}
+	brokers.Wait()
+}
+
+func (m listenerMix) try(t *testing.T, authority *testAuthority) {
+	controller, err := freeport.Address()
+	if err != nil {
+		t.Fatal(err)
+	}
+	said, log := serveHere(t, append(m.arguments(t.TempDir(), controller), authority.settings()...)...)
+	b := bannerIn(t, said)
+	page, token, _ := strings.Cut(b.Console, "/?token=")
+	var visits sync.WaitGroup
+	for _, v := range visitors {
+		visits.Go(func() {
+			secure := authority.client(t, v.certificate)
+			between, registry, console := m.admits(v)
+			for place, result := range map[string][2]bool{
+				"between brokers": {m.joins(t, v, secure, controller), between},
+				"the registry":    {reads(t, v, secure, b.SchemaRegistry+"/subjects", ""), registry},
+				"the page":        {reads(t, v, nil, page+"/api/events?follow=false", token), console},
+				"the metrics":     {reads(t, v, nil, page+"/metrics", ""), true},
+			} {
+				if result[0] != result[1] {
+					t.Errorf("%s, %s: admitted %t, want %t", v.name, place, result[0], result[1])
+				}
+			}
+		})
+	}
+	visits.Wait()
+	stranger := visitors[0]
+	joins, _, _ := m.admits(stranger)
+	guarded := m.authorizer || !m.passes(stranger, clientListener)
+	if warns := strings.Contains(log.String(), "can join the cluster as a broker"); warns != (joins && guarded) {
+		t.Errorf("the broker warns of an open listener between brokers: %t", warns)
+	}
+}
