@@ -29,7 +29,7 @@ func (c anonymousClient) Request(ctx context.Context, request kmsg.Request) (kms
 	}
 	response, errTLS := c.exchange(ctx, request, true)
 	if remote := new(net.OpError); errors.As(errTLS, &remote) && remote.Op == "remote error" {
-		return nil, errTLS // the listener uses TLS
+		return nil, fmt.Errorf("it refuses a client without a certificate (%w)", remote.Err) // these commands have no flag for one
 	}
 	if errTLS != nil {
 		return nil, fmt.Errorf("no response to %s: %w", kmsg.NameForKey(request.Key()), withoutAddress(err))

@@ -327,6 +327,19 @@ func TestCommandsFindThePageWithoutALogin(t *testing.T) {
 	must(exitOK, "fault clear", "--token-file", file)
 }
 
+// A broker that requires a certificate cannot be asked, so only the user who runs it can name it.
+func TestCommandsWithoutACertificate(t *testing.T) {
+	p := start(t, "dev", "--port", "0", "--console-port", "0", "--tls", "--set", "ssl.client.auth=required")
+	if code, _, errOut := execute(t, "", "reset", "-b", p.Bootstrap); code != exitOK {
+		t.Errorf("exit %d, %s", code, errOut)
+	}
+	t.Setenv("TMPDIR", t.TempDir())
+	code, _, errOut := execute(t, "", "reset", "-b", p.Bootstrap)
+	if code != exitUnreachable || !strings.Contains(errOut, "address of its page") || strings.Contains(errOut, "--tls-cert") {
+		t.Errorf("another user: exit %d, %s", code, errOut)
+	}
+}
+
 // Rules for the address of a proxy go to the proxy, and a reset to the broker behind it.
 func TestCommandsFindTheControlPortOfAProxy(t *testing.T) {
 	t.Parallel()
