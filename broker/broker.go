@@ -88,6 +88,7 @@ type Broker struct {
 	dismissed atomic.Bool // it was said that this broker was taken off the cluster
 
 	openFiles      func() (open, limit int, err error)
+	fileCounter    fileCounter
 	markerSessions *txn.Sessions
 	serving        chan struct{}      // closed when other nodes may ask
 	following      atomic.Bool        // new topics are opened as the metadata brings them
@@ -105,7 +106,8 @@ type Broker struct {
 // Errors: of the settings, all of them together; of the folder, when another
 // process has it or a newer program wrote it; of the listeners.
 func Open(ctx context.Context, cfg Config) (*Broker, error) {
-	b := &Broker{cfg: cfg.WithDefaults(), closed: make(chan struct{}), serving: make(chan struct{}), clockTurn: make(chan struct{}, 1), openFiles: new(fileCounter).count, markerSessions: new(txn.Sessions), buffers: new(bufferPool), sessions: newSessionCache()}
+	b := &Broker{cfg: cfg.WithDefaults(), closed: make(chan struct{}), serving: make(chan struct{}), clockTurn: make(chan struct{}, 1), markerSessions: new(txn.Sessions), buffers: new(bufferPool), sessions: newSessionCache()}
+	b.openFiles = b.fileCounter.count
 	b.logger = b.cfg.Logger
 	b.decompressing = record.NewBudget(decompressBudget)
 	if b.cfg.Providers == nil {

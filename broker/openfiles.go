@@ -51,12 +51,20 @@ func (c *fileCounter) count() (open, limit int, err error) {
 	return c.open, c.limit, err
 }
 
+// forget makes the next call of count count again.
+func (c *fileCounter) forget() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.until = time.Time{}
+}
+
 // A fileRoom says how many open files a broker's process has left for partitions.
 type fileRoom struct {
 	Process string `json:"process"`
 	Free    int    `json:"free"`
 	Limit   int    `json:"limit"`
-	Wanted  int    `json:"wanted"` // by replicas that this broker is about to open
+	Wanted  int    `json:"wanted"`           // by replicas that this broker is about to open
+	Excess  int    `json:"excess,omitempty"` // how many of the files that are kept free are open; Free is 0 then
 }
 
 // localFileRoom is how many more files this broker can open. If that is unknown, or the
@@ -72,7 +80,8 @@ func (b *Broker) localFileRoom() fileRoom {
 		return room
 	}
 	room.Limit = limit
-	room.Free = max(0, limit-open-min(max(limit/8, leastKeptFiles), mostKeptFiles))
+	free := limit - open - min(max(limit/8, leastKeptFiles), mostKeptFiles)
+	room.Free, room.Excess = max(0, free), max(0, -free)
 	room.Wanted = b.unopened() * filesPerReplica
 	return room
 }

@@ -113,15 +113,23 @@ func (b *Broker) checkReplicas(ctx context.Context, s *settings, spec cluster.To
 
 // fileRoomsAfterReset is fileRooms with the files that the present topics give back.
 func (b *Broker) fileRoomsAfterReset(ctx context.Context) []fileRoom {
+	b.fileCounter.forget() // a count from before the present topics were opened does not have their files
+	defer b.fileCounter.forget()
 	rooms, replicas := b.fileRooms(ctx), 0
-	for _, t := range b.image().Topics() {
-		for _, p := range t.Partitions {
-			replicas += len(p.Replicas)
+	for _, t := range b.topics.load().names {
+		for i, p := range t.Partitions {
+			// A partition with one replica has no files before its first record.
+			if len(p.Replicas) > 1 || t.has(int32(i)) && t.partitions[i] != nil && t.partitions[i].HighWatermark() > 0 {
+				replicas += len(p.Replicas)
+			}
 		}
 	}
-	for i, room := range rooms {
-		rooms[i].Free = max(0, room.Free-loadFiles)
-		rooms[i].Wanted -= replicas / len(rooms) * filesPerReplica
+	sharing := map[string]int{} // brokers by process
+	for _, room := range rooms {
+		sharing[room.Process]++
+	}
+	for i, room := range rooms { // checkFileRooms adds up Wanted for each process, and takes it from Free
+		rooms[i].Wanted += loadFiles + (room.Excess+sharing[room.Process]-1)/sharing[room.Process] - replicas/len(rooms)*filesPerReplica
 	}
 	return rooms
 }
