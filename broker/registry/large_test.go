@@ -97,6 +97,31 @@ func TestMemoryOfAllRoutes(t *testing.T) {
 	t.Logf("the process has taken %d MB", memory.Sys>>20)
 }
 
+// Schemas of all types that are expensive for their size are stored and compared, or refused, within the same memory.
+func TestMemoryOfLargeSchemas(t *testing.T) {
+	if testing.Short() {
+		t.Skip("parses megabytes of schemas")
+	}
+	for name, shape := range map[string][3]string{
+		"Avro values":       {`avro {"type":"int","x":[`, `0,`, `0]}`},
+		"Avro fields":       {`avro {"type":"record","name":"R","fields":[`, `{"name":"fN","type":"int"},`, `{"name":"z","type":"int"}]}`},
+		"Protobuf messages": {`protobuf syntax="proto3";`, `message MN{}`, ``},
+		"Protobuf options":  {`protobuf syntax="proto3"; option (o)={a:[`, `0,`, `0]}; message M{}`},
+		"Protobuf values":   {`protobuf syntax="proto3"; enum E{`, `VN=N;`, `}`},
+	} {
+		for _, size := range []int{maxStored * 7 / 10, maxBody * 8 / 10} {
+			w := newWorld(t)
+			w.run("POST /subjects/a/versions " + shape[0] + repeated(shape[1], maxStored*7/10) + shape[2])
+			got := w.run("POST /compatibility/subjects/a/versions " + shape[0] + repeated(shape[1], size-100) + shape[2])
+			var memory runtime.MemStats
+			if runtime.ReadMemStats(&memory); memory.Sys > 300<<20 || strings.HasPrefix(got, "5") {
+				t.Fatalf("%s, %d bytes: the process has taken %d MB, and the response is %.200s", name, size, memory.Sys>>20, got)
+			}
+			t.Logf("%s, %d bytes: %d MB, %.90s", name, size, memory.Sys>>20, got)
+		}
+	}
+}
+
 // A heapWatcher is a ResponseWriter that records the most live memory while a body is written.
 type heapWatcher struct {
 	discarder

@@ -2,6 +2,7 @@ package avro
 
 // The limits of a schema. docs/limits.md lists all limits in this file.
 const (
+	maxValues       = 200_000   // JSON values of a schema and its references
 	maxFields       = 1_000_000 // of a record, with those of the records that it always contains
 	maxNameBytes    = 32 << 20  // of all uses of names, each with its namespace
 	maxDefaultSteps = 1 << 20   // to validate all defaults

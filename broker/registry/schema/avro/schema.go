@@ -11,6 +11,7 @@ package avro
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/oncelog/oncelog/broker/registry/schema/ordered"
 )
@@ -26,7 +27,13 @@ type Schema struct {
 func Parse(text string, references []string, strict bool) (*Schema, error) {
 	s := &Schema{}
 	b := &builder{types: map[string]*node{}, outlines: map[*node]string{}}
+	values := 0
 	for _, one := range append(slices.Clone(references), text) {
+		// This also counts the characters in strings and comments, which are few.
+		values += strings.Count(one, ",") + strings.Count(one, "[") + strings.Count(one, "{")
+		if values > maxValues {
+			return nil, fmt.Errorf("the schema has more than %d JSON values with its references", maxValues)
+		}
 		value, err := ordered.Commented.Parse(one)
 		if err != nil {
 			return nil, err

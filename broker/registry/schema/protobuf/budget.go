@@ -13,7 +13,7 @@ import (
 // The cost of a record estimates the bytes of memory that its conversion takes. It can be far above the size of the record:
 // an empty message has two bytes, but its JSON has all fields with their defaults.
 const (
-	maxCost     = 256 << 20
+	maxCost     = 128 << 20
 	messageCost = 400 // of a message in memory, without its fields
 	valueCost   = 64  // of a field or of an element of a list
 	textCost    = 4   // of a byte of JSON, which is copied as its buffer grows

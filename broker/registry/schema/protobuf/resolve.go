@@ -54,6 +54,7 @@ type fileSet struct {
 	all        []*source
 	types      map[string]*symbol
 	extensions map[string]*symbol
+	symbols    int  // of all files
 	hasBuiltIn bool // all built-in files are loaded
 }
 
@@ -92,6 +93,8 @@ func (s *fileSet) load(path string) error {
 			return err
 		}
 		text = string(content)
+	case s.symbols > maxSymbols:
+		return errTooManySymbols
 	}
 	file, err := parseImport(path, text)
 	if err == nil {
@@ -118,6 +121,9 @@ func parseImport(path, text string) (*source, error) {
 
 // add records the symbols of a file, and loads its imports. The first definition of a name counts.
 func (s *fileSet) add(file *source) error {
+	if s.symbols += file.symbols; s.symbols > maxSymbols {
+		return errTooManySymbols
+	}
 	descriptor := file.FileDescriptorProto()
 	if longestName(descriptor.MessageType)+len(descriptor.GetPackage()) > maxName {
 		return errLongName

@@ -19,6 +19,11 @@ import (
 // maxMistakes limits the mistakes that a file may have.
 const maxMistakes = 1000
 
+// maxSymbols limits the size of a file with its imports, as measure counts it. A symbol can take a kilobyte of memory.
+const maxSymbols = 150_000
+
+var errTooManySymbols = fmt.Errorf("the file and its imports have more than %d punctuation marks, strings and comments", maxSymbols)
+
 var errEdition = errors.New(`editions are not supported; use syntax = "proto3" or "proto2"`)
 
 // A source is one parsed file.
@@ -27,6 +32,7 @@ type source struct {
 	mistake     error     // the first reason why a compiler refuses the file
 	refusal     error     // the first reason why the registry refuses it as a new schema
 	needs       []*source // the files that define its types and options
+	symbols     int       // see measure
 	usesOptions bool      // custom ones that have a definition
 }
 
@@ -40,8 +46,12 @@ var (
 
 // parseSource parses the text of a file.
 func parseSource(name, text string) (*source, error) {
-	if tooDeep(text) {
+	symbols, depth := measure(text)
+	if depth > maxDepth {
 		return nil, fmt.Errorf("braces are nested more than %d deep", maxDepth)
+	}
+	if symbols > maxSymbols {
+		return nil, errTooManySymbols
 	}
 	text = strings.TrimPrefix(text, "\ufeff")
 	text = strings.ReplaceAll(text, "\x00", `\000`) // Confluent's registry stores this character of a string without an escape
@@ -49,7 +59,7 @@ func parseSource(name, text string) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, count := &source{}, 0
+	s, count := &source{symbols: symbols}, 0
 	classify := func(found reporter.ErrorWithPos) error {
 		cause := found.Unwrap()
 		// The text for a descriptor with a map has that option, and a normalized enum begins with its lowest value: see zeroFirst.
@@ -89,21 +99,23 @@ func (s *source) path() string { return s.FileDescriptorProto().GetName() }
 
 var commentsAndStrings = lazy.Regexp(`(?s)//[^\n]*|/\*.*?\*/|"(\\.|[^"\\])*"|'(\\.|[^'\\])*'`)
 
-// tooDeep reports whether values are nested too deep; the parser has no limit. Braces in comments and strings do not count.
-func tooDeep(text string) bool {
+// measure returns how many punctuation marks, strings and comments a text has, and how deep its values are nested.
+// The parser limits neither.
+func measure(text string) (symbols, deepest int) {
 	depth := 0
-	for _, char := range commentsAndStrings().ReplaceAllLiteralString(text, "") {
+	for _, char := range commentsAndStrings().ReplaceAllLiteralString(text, `"`) {
 		switch char {
 		case '{', '[', '<':
 			depth++
 		case '}', ']', '>':
 			depth--
 		}
-		if depth > maxDepth {
-			return true
+		deepest = max(deepest, depth)
+		if strings.ContainsRune(`{}[]<>();,.:="`, char) {
+			symbols++
 		}
 	}
-	return false
+	return symbols, deepest
 }
 
 // arrange marks the entries of maps, and returns the messages of a scope in the order of the indexes by which records name them.
