@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sync/semaphore"
 )
 
 // What the brokers call the clients by which the page sends and reads, and the
@@ -40,6 +41,8 @@ type clients struct {
 	reading chan struct{}
 	running sync.WaitGroup // requests, and producers that are being closed
 
+	sendingBytes *semaphore.Weighted // of the records of these requests
+
 	mu        sync.Mutex // guards the fields below, and the end of ctx
 	producers map[producerKind]*producer
 	workers   map[string]*worker // by their numbers
@@ -65,7 +68,7 @@ type producer struct {
 func newClients(options []kgo.Opt, text Text) *clients {
 	c := &clients{
 		options: options, text: text, sending: make(chan struct{}, maxSends), reading: make(chan struct{}, maxReads),
-		producers: map[producerKind]*producer{}, workers: map[string]*worker{},
+		producers: map[producerKind]*producer{}, workers: map[string]*worker{}, sendingBytes: semaphore.NewWeighted(maxSendingBytes),
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c

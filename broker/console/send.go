@@ -20,6 +20,8 @@ const (
 	maxSend, maxCount = 64 << 10, 100
 	// maxSends is how many POSTs may wait for brokers at the same time.
 	maxSends = 16
+	// maxSendingBytes is the size of their records together. Further requests wait.
+	maxSendingBytes = 16 << 20
 	// deliveryTime is how long a record may take, as in Kafka's producer (delivery.timeout.ms).
 	deliveryTime = 2 * time.Minute
 )
@@ -111,6 +113,15 @@ func (c *clients) serveSend(w http.ResponseWriter, r *http.Request) {
 // send sends the records that are asked for. A producer that remembers a topic that was
 // deleted makes room for another.
 func (c *clients) send(ctx context.Context, asked *Send) (Sent, error) {
+	size := int64(asked.Count * len(asked.Value))
+	if asked.Key != nil {
+		size += int64(asked.Count * len(*asked.Key))
+	}
+	size = min(size, maxSendingBytes)
+	if err := c.sendingBytes.Acquire(ctx, size); err != nil {
+		return Sent{}, fmt.Errorf("wait for other large requests: %w", err)
+	}
+	defer c.sendingBytes.Release(size)
 	records := asked.records(func() uint64 { return c.sent.Add(1) })
 	for again := false; ; again = true {
 		p, err := c.producer(producerKind{asked.Acks, asked.Idempotent, asked.Transaction != ""})
