@@ -15,7 +15,7 @@ import (
 
 const (
 	// stretch is how many offsets before the end are looked at first for a committed record.
-	stretch = 1000
+	stretch = 16
 	// countedAtMost bounds the offsets of a partition whose records are counted one by one.
 	countedAtMost = 10_000
 	// maxUnpacked bounds what is unpacked of a batch that compaction has changed.
