@@ -126,7 +126,7 @@ pages: build site ## open the web pages in headless Chromium; check errors, link
 try: build ## check what oncelog try says about programs in Go, Python, JavaScript and Java
 	tools/try/run.sh -seeds 3 $(if $(ONLY),-run TestSamples/$(ONLY)) $(if $(AGAIN),-again $(AGAIN))
 
-# It takes about four minutes. WAITS="--brokers 3 --kinds java-share" passes flags to tools/waits/waits.py.
+# It takes about five minutes. WAITS="--brokers 3 --kinds java-share" passes flags to tools/waits/waits.py.
 waits: build ## check with real clients that oncelog wait is never early, and that consumers survive resets
 	tools/waits/run.sh $(WAITS)
 

@@ -38,14 +38,19 @@ func (r *fetchReply) track(ctx context.Context, maxWait time.Duration) (holds bo
 
 // releaseRejoined ends the holds of partitions whose consumer has joined again, and reports whether others remain.
 func (r *fetchReply) releaseRejoined(ctx context.Context, f *fetching.Fetch) (holds bool) {
-	evidence, err := r.b.fetchEvidence(ctx, map[string]bool{f.Client: true})
-	if err != nil {
-		r.b.logger.Debug("cannot find out whether a consumer has rejoined since the reset", "client", f.Client, "error", err)
-		return true // the next fetch asks again
+	var evidence *fetching.Evidence     // nil: all partitions are released
+	if !f.New || len(r.b.peers()) > 0 { // with a single broker, a consumer keeps its connection
+		var err error
+		if evidence, err = r.b.fetchEvidence(ctx, map[string]bool{f.Client: true}); err != nil {
+			r.b.logger.Debug("cannot find out whether a consumer has rejoined since the reset", "client", f.Client, "error", err)
+			if !f.New {
+				return true // the next fetch asks again
+			}
+		}
 	}
 	for i := range r.items {
 		item := &r.items[i]
-		if item.held && evidence.MayRelease(f.Client, item.name()) {
+		if item.held && (evidence == nil || evidence.MayRelease(f, item.name())) {
 			f.Release(item.name(), item.isValid())
 			item.held = false
 		}
@@ -199,7 +204,11 @@ func (b *Broker) fetchersOf(ctx context.Context, node int32, r fetchersRequest) 
 func (b *Broker) localFetchers(ctx context.Context, r fetchersRequest) (view fetching.View, err error) {
 	view.Now = fetching.Now()
 	if r.Streams {
-		view.Streams = slices.DeleteFunc(b.fetchers.Streams(r.Clients), func(s fetching.Stream) bool { return !b.servesStream(s) })
+		view.Streams = slices.DeleteFunc(b.fetchers.Streams(r.Clients), b.awaitsShareStart)
+		for i, s := range view.Streams {
+			_, exists := b.image().TopicByID(s.TopicID)
+			view.Streams[i].Deleted = !exists
+		}
 		return view, nil
 	}
 	view.Claims, err = b.groups.ClaimsOfClients(ctx, r.Clients)
@@ -207,11 +216,11 @@ func (b *Broker) localFetchers(ctx context.Context, r fetchersRequest) (view fet
 	return view, err
 }
 
-// servesStream reports whether the topic of a stream still exists. For a share group, the start offset must be chosen, too.
-func (b *Broker) servesStream(s fetching.Stream) bool {
-	if _, exists := b.image().TopicByID(s.TopicID); !exists || s.Group == "" {
-		return exists
+// awaitsShareStart reports whether a stream belongs to a share group whose start offset is not chosen yet.
+func (b *Broker) awaitsShareStart(s fetching.Stream) bool {
+	if s.Group == "" {
+		return false
 	}
 	_, _, started := b.shares.Records(delivery.Key{Group: s.Group, Topic: s.TopicID, Partition: s.Index})
-	return started
+	return !started
 }

@@ -169,3 +169,32 @@ func TestAFormerMemberReceivesNothingUntilItRejoins(t *testing.T) {
 		}
 	})
 }
+
+// The leader of the new topic is often a broker to which the consumer has no connection yet.
+func TestAFormerMemberIsHeldByANewLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := brokertest.StartCluster(t, 3, brokertest.Options{}).Servers[0]
+		resetToOrders(t, s)
+		for moved, tries := 0, 0; moved < 2; tries++ {
+			if tries == 50 {
+				t.Fatal("the new topic always has the same leader")
+			}
+			c := newLiveConsumer(t, s, "service")
+			if c.heartbeat("billing", 0) != nil || !c.receives(0) {
+				t.Fatal("no records before the reset")
+			}
+			leader := c.topic().Partitions[0].Leader
+			resetToOrders(t, s)
+			if c.topic().Partitions[0].Leader != leader {
+				moved++
+			}
+			if c.receives(1) {
+				t.Fatal("a former member continues at its old offset")
+			}
+			if !newLiveConsumer(t, s, "other").receives(1) {
+				t.Fatal("a new consumer is held")
+			}
+			c.client.Close()
+		}
+	})
+}

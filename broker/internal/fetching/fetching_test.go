@@ -85,15 +85,15 @@ func TestAFetchAllocatesNothing(t *testing.T) {
 	}
 }
 
-func TestOnlyOldConnectionsAreHeldAndNotForEver(t *testing.T) {
+func TestPartitionsAreHeldOnlyShortlyAfterAReset(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var tracker Tracker
 		if fetch(&tracker, 1, orders, 1) || fetch(&tracker, 1, orders, 2) {
 			t.Error("held without a reset")
 		}
 		tracker.NoteReset()
-		if old, fresh := fetch(&tracker, 1, orders, 3), fetch(&tracker, 2, orders, 3); !old || fresh {
-			t.Errorf("the old connection is held: %v; the new one: %v", old, fresh)
+		if !fetch(&tracker, 1, orders, 3) {
+			t.Error("not held after a reset")
 		}
 		time.Sleep(HoldTime)
 		if fetch(&tracker, 1, orders, 3) {

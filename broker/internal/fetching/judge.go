@@ -30,6 +30,7 @@ type Evidence struct {
 	changed map[string]Stamp
 	streams map[evidenceKey][]Stream
 	claims  map[evidenceKey][]*Claim // of consumer groups, and only of members that are connected
+	former  map[evidenceKey]bool     // an open connection has fetched a deleted partition of this name
 }
 
 type evidenceKey struct {
@@ -39,10 +40,14 @@ type evidenceKey struct {
 
 // NewEvidence indexes the view of a whole cluster.
 func NewEvidence(v View) *Evidence {
-	e := &Evidence{v.Now, v.Changed, map[evidenceKey][]Stream{}, map[evidenceKey][]*Claim{}}
+	e := &Evidence{v.Now, v.Changed, map[evidenceKey][]Stream{}, map[evidenceKey][]*Claim{}, map[evidenceKey]bool{}}
 	for _, s := range v.Streams {
 		key := evidenceKey{s.Client, s.Partition}
-		e.streams[key] = append(e.streams[key], s)
+		if s.Deleted {
+			e.former[key] = true
+		} else {
+			e.streams[key] = append(e.streams[key], s)
+		}
 	}
 	for i := range v.Claims {
 		c := &v.Claims[i]
@@ -110,9 +115,11 @@ func matches(joined, began []Stamp) (count int) {
 }
 
 // MayRelease reports whether a held partition may be served: the client id never belonged to a member, or the partition is
-// assigned to as many members with this id as there are connections that fetch it.
-func (e *Evidence) MayRelease(client string, p Partition) bool {
-	if e.changed[client] == (Stamp{}) {
+// assigned to as many members with this id as there are connections that fetch it. A new connection is held only if
+// another one with this id has fetched the deleted partition: its client may have followed the partition to a new leader.
+func (e *Evidence) MayRelease(f *Fetch, p Partition) bool {
+	client := f.Client
+	if e.changed[client] == (Stamp{}) || f.New && !e.former[evidenceKey{client, p}] {
 		return true
 	}
 	active := 0

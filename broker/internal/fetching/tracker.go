@@ -49,10 +49,12 @@ type stream struct {
 // A Fetch is a Fetch or ShareFetch request that has arrived.
 type Fetch struct {
 	Client, Group, Member string
+	// New reports whether the connection sent its first fetch after the last reset.
+	New bool
 
 	connection *Connection
 	at, until  Stamp
-	holds      bool // the connection fetched before a reset that was less than HoldTime ago
+	holds      bool // the last reset was less than HoldTime ago
 }
 
 // Begin starts to record a request that waits at most maxWait. Only the first request of a connection allocates memory.
@@ -68,8 +70,8 @@ func (t *Tracker) Begin(connection int64, client string, maxWait time.Duration) 
 		c = &Connection{first: now, streams: map[streamKey]*stream{}}
 		t.connections[connection] = c
 	}
-	holds := t.reset.after(c.first) && now.At-t.reset.At < int64(HoldTime)
-	return Fetch{Client: client, connection: c, at: now, until: now.shifted(int64(maxWait)), holds: holds}
+	holds := t.reset != Stamp{} && now.At-t.reset.At < int64(HoldTime)
+	return Fetch{Client: client, New: c.first.after(t.reset), connection: c, at: now, until: now.shifted(int64(maxWait)), holds: holds}
 }
 
 // Add records one partition of the request; valid is whether its offset lies in the log. Only the first fetch of a partition

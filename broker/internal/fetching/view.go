@@ -56,6 +56,7 @@ type Stream struct {
 	Group, Member string // only ShareFetch names them
 	Began, Last   Stamp  // its first and its latest fetch from a valid offset; Last is zero if the latest fetch failed
 	Until         Stamp  // when the long poll of the latest fetch ends at the latest
+	Deleted       bool   // its topic no longer exists
 }
 
 // A View is what one broker, or the whole cluster, knows about some client ids.
