@@ -93,6 +93,7 @@ func TestUnionsKeepTheirBranch(t *testing.T) {
 		{`["null","string"]`, `{"null":null}`, "00", `null`},
 		{union(`"null"`, textMap), `{"map":"x"}`, "0202066d6170027800", `{"map":"x"}`},
 		{union(`"null"`, record("id", id)), `{"id":{"id":1}}`, "0202", `{"id":1}`},
+		{record("R", `{"name":"v","type":["int","null"]}`), `{}`, "02", `{"v":null}`},
 		{`["int","long"]`, `{"int":5}`, "000a", `5`},
 		{`["int","long"]`, `{"long":5}`, "020a", `{"long":5}`},
 		{`["double","long"]`, `9007199254740993`, "028280808080808020", `9007199254740993`},

@@ -178,11 +178,13 @@ func (e *encoder) record(of *node, value *ordered.Value) error {
 
 var errMissing = errors.New("it is missing, and has no default")
 
-// field writes the value of a field, or its default if the value is nil.
+// field writes the value of a field, or its default if the value is nil. Without a default, a union with null gets null.
 func (e *encoder) field(one *field, value *ordered.Value) error {
 	switch {
 	case value != nil:
 		return e.write(one.of, value)
+	case one.fallback == nil && !e.inDefault && len(one.of.byKind[ordered.Null]) > 0:
+		return e.write(one.of, &ordered.Value{Kind: ordered.Null})
 	case one.fallback == nil:
 		return errMissing
 	case e.trying:

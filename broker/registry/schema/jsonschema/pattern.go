@@ -31,8 +31,10 @@ const (
 )
 
 var (
-	ignoresCase = lazy.Regexp(`\(\?[a-zA-Z+-]*[iI]`)
-	wideRange   = lazy.Regexp(`-\\?[^\x00-\x7f]|-\\x\{[[:xdigit:]]{3}|\\[WDSP]|\[:\^`)
+	ignoresCase   = lazy.Regexp(`\(\?[a-zA-Z+-]*[iI]`)
+	intersection  = lazy.Regexp(`(?:^|[^\\])\[(?:\\.|[^]\\])*&&\[`)
+	dotMatchesAll = lazy.Regexp(`\(\?[a-zA-Z]*s`)
+	wideRange     = lazy.Regexp(`-\\?[^\x00-\x7f]|-\\x\{[[:xdigit:]]{3}|\\[WDSP]|\[:\^`)
 )
 
 var errLargePatterns = errors.New("the regular expressions of the schema are too large to check records with them")
@@ -62,6 +64,10 @@ func (all *patterns) compile(text string) *pattern {
 	p := &pattern{text: text, err: errLargePatterns}
 	all.byText[text] = p
 	if len(text) > maxPattern {
+		return p
+	}
+	if intersection().MatchString(text) { // both engines would read it as a list of characters
+		p.err = fmt.Errorf("the pattern %.200q is not supported: it has && in a class of characters", text)
 		return p
 	}
 	text = fromJava(text)
@@ -131,8 +137,12 @@ func (p *pattern) match(text string, spent *time.Duration) (bool, error) {
 // fromJava rewrites Java's names for classes of characters, such as \p{Alpha} and \p{IsLatin}, and escapes such as \u0020.
 func fromJava(text string) string {
 	var out strings.Builder
-	inClass := false
+	inClass, plainDot := false, !dotMatchesAll().MatchString(text) && !strings.Contains(text, `\Q`)
 	for i := 0; i < len(text); i++ {
+		if text[i] == '.' && !inClass && plainDot {
+			out.WriteString(`[^\n\r\x{2028}\x{2029}]`) // in Go, it matches all but the first of these
+			continue
+		}
 		if text[i] != '\\' || i+1 == len(text) {
 			inClass = text[i] == '[' || inClass && text[i] != ']'
 			out.WriteByte(text[i])
@@ -148,8 +158,18 @@ func fromJava(text string) string {
 // escapeFromJava rewrites the escape that a text begins with, and returns how many bytes it had.
 func escapeFromJava(text string, inClass bool) (replacement string, length int) {
 	const posix = " Lower Upper ASCII Alpha Digit Alnum Punct Graph Print Blank Cntrl XDigit Space "
-	if text[1] == 'u' {
+	const horizontal = ` \t\xa0\x{1680}\x{180e}\x{2000}-\x{200a}\x{202f}\x{205f}\x{3000}`
+	switch {
+	case text[1] == 'u':
 		return unicodeEscape(text)
+	case text[1] == 's': // Go's lacks the vertical tab
+		return classOf(`[:space:]`, inClass), 2
+	case text[1] == 'S':
+		return classOf(`[:^space:]`, inClass), 2
+	case text[1] == 'h':
+		return classOf(horizontal, inClass), 2
+	case text[1] == 'H' && !inClass:
+		return "[^" + horizontal + "]", 2
 	}
 	name, _, closed := strings.Cut(text[2:], "}")
 	name, opened := strings.CutPrefix(name, "{")
@@ -163,11 +183,15 @@ func escapeFromJava(text string, inClass bool) (replacement string, length int) 
 	if text[1] == 'P' {
 		name = "^" + name
 	}
-	replacement = "[:" + strings.ToLower(name) + ":]"
-	if !inClass {
-		replacement = "[" + replacement + "]"
+	return classOf("[:"+strings.ToLower(name)+":]", inClass), length
+}
+
+// classOf returns the members of a class of characters, in brackets unless they already stand in a class.
+func classOf(members string, inClass bool) string {
+	if inClass {
+		return members
 	}
-	return replacement, length
+	return "[" + members + "]"
 }
 
 // unicodeEscape rewrites \uXXXX, or a surrogate pair of two such escapes.
