@@ -38,19 +38,16 @@ func (r *fetchReply) track(ctx context.Context, maxWait time.Duration) (holds bo
 
 // releaseRejoined ends the holds of partitions whose consumer has joined again, and reports whether others remain.
 func (r *fetchReply) releaseRejoined(ctx context.Context, f *fetching.Fetch) (holds bool) {
-	var evidence *fetching.Evidence     // nil: all partitions are released
+	evidence, err := new(fetching.Evidence), error(nil)
 	if !f.New || len(r.b.peers()) > 0 { // with a single broker, a consumer keeps its connection
-		var err error
-		if evidence, err = r.b.fetchEvidence(ctx, map[string]bool{f.Client: true}); err != nil {
-			r.b.logger.Debug("cannot find out whether a consumer has rejoined since the reset", "client", f.Client, "error", err)
-			if !f.New {
-				return true // the next fetch asks again
-			}
-		}
+		evidence, err = r.b.fetchEvidence(ctx, map[string]bool{f.Client: true})
+	}
+	if err != nil { // usually the coordinators are still loading; the next fetch asks again
+		r.b.logger.Debug("cannot find out whether a consumer has rejoined since the reset", "client", f.Client, "error", err)
 	}
 	for i := range r.items {
 		item := &r.items[i]
-		if item.held && (evidence == nil || evidence.MayRelease(f, item.name())) {
+		if item.held && (evidence.IsNewReader(f, item.name()) || err == nil && evidence.MayRelease(f.Client, item.name())) {
 			f.Release(item.name(), item.isValid())
 			item.held = false
 		}
@@ -166,7 +163,7 @@ type fetchersResponse struct {
 }
 
 // fetchEvidence collects what all running brokers know about some client ids. It asks for the streams first, so that the member
-// behind each stream is among the claims, or its departure among the changes.
+// behind each stream is among the claims, or its departure among the changes. With an error, it returns what it has collected.
 func (b *Broker) fetchEvidence(ctx context.Context, clients map[string]bool) (*fetching.Evidence, error) {
 	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
@@ -185,7 +182,7 @@ func (b *Broker) fetchEvidence(ctx context.Context, clients map[string]bool) (*f
 		for _, node := range slices.Sorted(maps.Keys(results)) {
 			r := results[node]
 			if r.err != nil {
-				return nil, fmt.Errorf("broker %d: %w", node, r.err)
+				return fetching.NewEvidence(all), fmt.Errorf("broker %d: %w", node, r.err)
 			}
 			all.Merge(r.view, r.asked, r.received)
 		}

@@ -114,12 +114,16 @@ func matches(joined, began []Stamp) (count int) {
 	return count
 }
 
+// IsNewReader reports whether a fetch cannot continue from a deleted partition: its connection is new, and no other one with its
+// client id has fetched that partition. A client that follows a partition to a new leader keeps its old connection.
+func (e *Evidence) IsNewReader(f *Fetch, p Partition) bool {
+	return f.New && !e.former[evidenceKey{f.Client, p}]
+}
+
 // MayRelease reports whether a held partition may be served: the client id never belonged to a member, or the partition is
-// assigned to as many members with this id as there are connections that fetch it. A new connection is held only if
-// another one with this id has fetched the deleted partition: its client may have followed the partition to a new leader.
-func (e *Evidence) MayRelease(f *Fetch, p Partition) bool {
-	client := f.Client
-	if e.changed[client] == (Stamp{}) || f.New && !e.former[evidenceKey{client, p}] {
+// assigned to as many members with this id as there are connections that fetch it.
+func (e *Evidence) MayRelease(client string, p Partition) bool {
+	if e.changed[client] == (Stamp{}) {
 		return true
 	}
 	active := 0
