@@ -155,6 +155,7 @@ func Open(ctx context.Context, cfg Config) (*Broker, error) {
 	if err := b.start(ctx, s); err != nil {
 		return nil, errors.Join(err, b.Close(context.WithoutCancel(ctx)))
 	}
+	b.warnOfMovedClock()
 	b.emitBrokerState("started")
 	return b, nil
 }

@@ -25,6 +25,13 @@ const (
 // ClockAhead is how far PassTime has moved the clock of the cluster ahead.
 func (b *Broker) ClockAhead() time.Duration { return b.image().Ahead() }
 
+// warnOfMovedClock logs at the start that the data directory has a clock that a test has moved.
+func (b *Broker) warnOfMovedClock() {
+	if ahead := b.ClockAhead(); ahead > 0 {
+		b.logger.Warn("the clock of this cluster was moved ahead, and stays so until a reset; LogAppendTime uses it", "ahead", ahead.String())
+	}
+}
+
 // PassTime lets so much time go by at once for the whole cluster, and returns when all brokers that run have done what is due
 // then: records, offsets, transactions, transactional ids and producer ids expire as if the time had passed. Members of
 // groups that are alive stay. Records that clients write afterwards are new. Reset sets the clock back.

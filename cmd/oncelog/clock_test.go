@@ -48,3 +48,21 @@ func TestClock(t *testing.T) {
 		})
 	}
 }
+
+func TestServeWarnsOfAMovedClock(t *testing.T) {
+	const warning = "the clock of this cluster was moved ahead"
+	dir := t.TempDir()
+	dev := start(t, "dev", "--port", "0", "--console-port", "0", "--log-dirs", dir)
+	if code, _, errOut := execute(t, "", "clock", "+4h", "-b", dev.Bootstrap); code != exitOK {
+		t.Fatalf("exit %d, %s", code, errOut)
+	}
+	dev.end()
+	served := start(t, "serve", "--set", "log.dirs="+dir, "--set", "listeners=PLAINTEXT://127.0.0.1:0")
+	served.end()
+	if got := served.errs.String(); !strings.Contains(got, warning) || !strings.Contains(got, "4h0m0s") {
+		t.Errorf("the log is %q", got)
+	}
+	if strings.Contains(dev.errs.String(), warning) {
+		t.Errorf("a new broker logs %q", dev.errs)
+	}
+}
