@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/fetching"
 	"github.com/oncelog/oncelog/internal/budget"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/protocol"
@@ -73,6 +74,7 @@ type fetchReply struct {
 	plan      fetchPlan
 	items     []fetchItem
 	failure   error // of the whole request
+	tracked   fetching.Fetch
 
 	chosen  []*fetchItem      // those that are answered
 	moved   []<-chan struct{} // what wait waits for
@@ -197,6 +199,7 @@ func (r *fetchReply) wait(ctx context.Context, maxWait time.Duration) {
 			}
 		}
 		if first && r.track(ctx, maxWait) {
+			maxWait = min(maxWait, fetching.HeldPoll)
 			continue
 		}
 		if !waits || len(r.moved) == 0 || r.hasMinBytes(ctx) {
@@ -205,6 +208,7 @@ func (r *fetchReply) wait(ctx context.Context, maxWait time.Duration) {
 		if timer == nil {
 			timer = time.NewTimer(maxWait)
 			defer timer.Stop()
+			r.tracked.Poll(timer)
 		}
 		since := beginWait(ctx)
 		woken := waitAny(ctx, timer, r.moved)

@@ -20,19 +20,27 @@ func (b *Broker) offsetCommit(ctx context.Context, req *kmsg.OffsetCommitRequest
 	p := b.permissionsOf(ctx)
 	group := p.require(acl.Read, acl.Group, req.Group)
 	var refused []kmsg.OffsetCommitResponseTopic
-	req.Topics = permitted(p, req.Topics, func(t *kmsg.OffsetCommitRequestTopic) error {
-		if group != nil {
-			return group
-		}
-		return p.requireTopic(acl.Read, t.Topic, t.TopicID, req.Version >= 10)
-	}, func(t *kmsg.OffsetCommitRequestTopic, err error) {
+	refuse := func(t *kmsg.OffsetCommitRequestTopic, err error) {
 		topic := protocol.Append(&refused)
 		topic.Topic, topic.TopicID = t.Topic, t.TopicID
 		for _, asked := range t.Partitions {
 			one := protocol.Append(&topic.Partitions)
 			one.Partition, one.ErrorCode = asked.Partition, protocol.Code(err)
 		}
-	})
+	}
+	req.Topics = permitted(p, req.Topics, func(t *kmsg.OffsetCommitRequestTopic) error {
+		if group != nil {
+			return group
+		}
+		return p.requireTopic(acl.Read, t.Topic, t.TopicID, req.Version >= 10)
+	}, refuse)
+	if group == nil {
+		if group = b.checkCommitter(ctx, req); group != nil {
+			for i := range req.Topics {
+				refuse(&req.Topics[i], group)
+			}
+		}
+	}
 	var err error
 	if group == nil && (len(req.Topics) > 0 || len(refused) == 0) {
 		err = b.groups.OffsetCommit(ctx, req, resp)

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/group"
+	"github.com/oncelog/oncelog/broker/internal/fetching"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 )
@@ -21,7 +22,12 @@ func (b *Broker) joinGroup(ctx context.Context, req *kmsg.JoinGroupRequest, resp
 		return err
 	}
 	b.noteMemberChange(ctx)
-	return b.groups.JoinGroup(ctx, memberClient(ctx), req, resp)
+	arrived := fetching.Now()
+	err := b.groups.JoinGroup(ctx, memberClient(ctx), req, resp)
+	if err == nil && resp.ErrorCode == 0 {
+		b.noteMember(ctx, req.Group, resp.MemberID, arrived)
+	}
+	return err
 }
 
 // memberClient is what a group remembers of the client.

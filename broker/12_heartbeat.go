@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/fetching"
 	"github.com/oncelog/oncelog/protocol/acl"
 )
 
@@ -18,5 +19,6 @@ func (b *Broker) heartbeat(ctx context.Context, req *kmsg.HeartbeatRequest, resp
 	if err := b.permissionsOf(ctx).require(acl.Read, acl.Group, req.Group); err != nil {
 		return err
 	}
+	b.noteMember(ctx, req.Group, req.MemberID, fetching.Stamp{})
 	return b.groups.Heartbeat(ctx, req, resp)
 }

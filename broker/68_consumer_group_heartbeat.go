@@ -6,6 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/fetching"
+	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 	"github.com/oncelog/oncelog/replication/cluster"
 )
@@ -32,9 +34,18 @@ func (b *Broker) consumerGroupHeartbeat(ctx context.Context, req *kmsg.ConsumerG
 	if req.MemberEpoch <= 0 || req.Topics != nil {
 		b.noteMemberChange(ctx)
 	}
+	arrived := fetching.Now()
 	err := b.groups.ConsumerGroupHeartbeat(ctx, memberClient(ctx), req, resp)
 	if resp.Assignment != nil {
 		b.noteMemberChange(ctx)
+	}
+	switch {
+	case req.MemberEpoch < 0:
+		b.fetchers.NoteLeave(req.Group, req.MemberID)
+	case req.MemberEpoch > 0:
+		b.noteMember(ctx, req.Group, req.MemberID, fetching.Stamp{})
+	case err == nil && resp.ErrorCode == 0:
+		b.noteMember(ctx, req.Group, protocol.ValueOr(resp.MemberID, req.MemberID), arrived)
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/fetching"
@@ -25,7 +26,8 @@ func (r *fetchReply) track(ctx context.Context, maxWait time.Duration) (holds bo
 	if r.conn == nil {
 		return false
 	}
-	f := r.b.fetchers.Begin(r.conn.ID, r.request.ClientName(), maxWait)
+	r.tracked = r.b.fetchers.Begin(r.conn.ID, r.request.ClientName(), maxWait)
+	f := &r.tracked
 	defer f.End(len(r.items))
 	for i := range r.items {
 		if item := &r.items[i]; item.partition != nil {
@@ -33,7 +35,7 @@ func (r *fetchReply) track(ctx context.Context, maxWait time.Duration) (holds bo
 			holds = holds || item.held
 		}
 	}
-	return holds && r.releaseRejoined(ctx, &f)
+	return holds && r.releaseRejoined(ctx, f)
 }
 
 // releaseRejoined ends the holds of partitions whose consumer has joined again, and reports whether others remain.
@@ -83,6 +85,25 @@ func (r *shareFetchReply) track(group, member string) {
 // noteMemberChange records that the client of a request joins or leaves a group, or that its partitions change.
 func (b *Broker) noteMemberChange(ctx context.Context) {
 	b.fetchers.NoteChange(protocol.RequestFrom(ctx).ClientName())
+}
+
+// noteMember records that the connection of a request acts as a member of a consumer group. joined is when the request arrived if
+// it has joined the group, and else zero.
+func (b *Broker) noteMember(ctx context.Context, group, member string, joined fetching.Stamp) {
+	if r := protocol.RequestFrom(ctx); r.Conn != nil && b.ResetAllowed() {
+		b.fetchers.NoteMember(r.Conn.ID, r.ClientName(), group, member, joined)
+	}
+}
+
+// checkCommitter refuses a commit without a generation from a member that has not joined again since a reset. Its positions
+// stem from deleted topics, and the coordinator would take it for a consumer with assign().
+func (b *Broker) checkCommitter(ctx context.Context, req *kmsg.OffsetCommitRequest) error {
+	if req.Generation >= 0 {
+		b.noteMember(ctx, req.Group, req.MemberID, fetching.Stamp{})
+	} else if conn := protocol.RequestFrom(ctx).Conn; conn != nil && b.fetchers.IsFormerMember(conn.ID, req.Group) {
+		return kerr.UnknownMemberID
+	}
+	return nil
 }
 
 // noteReset records a reset, which is the one change that deletes __consumer_offsets while clients are connected. It is called
@@ -148,13 +169,34 @@ func (b *Broker) laggingMembers(ctx context.Context, group string) (lagging []fe
 			lagging = append(lagging, one)
 		}
 	}
-	return lagging, nil
+	return lagging, b.endPolls(ctx, lagging)
 }
 
-// A fetchersRequest asks a broker for the streams of some client ids, or else for their claims and changes.
+// endPolls ends the long polls that delay a verdict, on all running brokers.
+func (b *Broker) endPolls(ctx context.Context, lagging []fetching.Lagging) error {
+	request := fetchersRequest{Clients: map[string]bool{}, EndPolls: true}
+	for _, m := range lagging {
+		if m.Verdict == fetching.Polling {
+			request.Clients[m.Client] = true
+		}
+	}
+	if len(request.Clients) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
+	defer cancel()
+	errs := gather(slices.Values(append(b.heardPeers(), b.nodeID())), func(node int32) (error, bool) {
+		_, err := b.fetchersOf(ctx, node, request)
+		return err, err != nil
+	})
+	return errors.Join(slices.Collect(maps.Values(errs))...)
+}
+
+// A fetchersRequest asks a broker to end the long polls of some client ids, or for their streams, or else for their claims and changes.
 type fetchersRequest struct {
-	Clients map[string]bool `json:"clients"`
-	Streams bool            `json:"streams,omitempty"`
+	Clients  map[string]bool `json:"clients"`
+	Streams  bool            `json:"streams,omitempty"`
+	EndPolls bool            `json:"endPolls,omitempty"`
 }
 
 type fetchersResponse struct {
@@ -173,7 +215,7 @@ func (b *Broker) fetchEvidence(ctx context.Context, clients map[string]bool) (*f
 		err             error
 	}
 	all := fetching.View{Now: fetching.Now()}
-	for _, request := range []fetchersRequest{{clients, true}, {clients, false}} {
+	for _, request := range []fetchersRequest{{Clients: clients, Streams: true}, {Clients: clients}} {
 		results := gather(slices.Values(append(b.heardPeers(), b.nodeID())), func(node int32) (result, bool) {
 			asked := fetching.Now()
 			view, err := b.fetchersOf(ctx, node, request)
@@ -200,6 +242,10 @@ func (b *Broker) fetchersOf(ctx context.Context, node int32, r fetchersRequest) 
 
 func (b *Broker) localFetchers(ctx context.Context, r fetchersRequest) (view fetching.View, err error) {
 	view.Now = fetching.Now()
+	if r.EndPolls {
+		b.fetchers.EndPolls(r.Clients)
+		return view, nil
+	}
 	if r.Streams {
 		view.Streams = slices.DeleteFunc(b.fetchers.Streams(r.Clients), b.awaitsShareStart)
 		for i, s := range view.Streams {
@@ -209,7 +255,7 @@ func (b *Broker) localFetchers(ctx context.Context, r fetchersRequest) (view fet
 		return view, nil
 	}
 	view.Claims, err = b.groups.ClaimsOfClients(ctx, r.Clients)
-	view.Changed = b.fetchers.Changes(r.Clients)
+	view.Changed, view.Survivors = b.fetchers.Changes(r.Clients), b.fetchers.Survivors(r.Clients)
 	return view, err
 }
 

@@ -5,6 +5,7 @@
 //	members.go      a group has a number of members, which fetch their partitions; describe.go asks for groups of all types
 //	records.go      a topic has a number of committed records; oldest.go chooses among them
 //	transaction.go  a transaction has ended
+//	failover.go     follows coordinators and leaders that fail
 //	reasons.go      says why a group or a reader does not get on
 //	handler.go      serves all of this by HTTP
 package await
@@ -17,6 +18,7 @@ import (
 	"net"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 	"unicode"
 
@@ -49,6 +51,9 @@ const ClientID = "oncelog-wait"
 // DefaultTimeout is how long is waited where nothing else is said.
 const DefaultTimeout = 30 * time.Second
 
+// staleTime is the age from which a message says how old its facts are.
+const staleTime = 3 * time.Second
+
 // A MissingError says what was not there when the time was over, and why.
 type MissingError struct{ text string }
 
@@ -75,7 +80,7 @@ func oneLine(text string) string {
 
 // until asks again and again until something is done. Shortly before the time is over, it asks
 // what is missing.
-func until(ctx context.Context, ask func(context.Context) (done bool, err error), missing func(context.Context) string) error {
+func (c *Cluster) until(ctx context.Context, ask func(context.Context) (done bool, err error), missing func(context.Context) string) error {
 	if _, bounded := ctx.Deadline(); !bounded {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, DefaultTimeout)
@@ -85,16 +90,20 @@ func until(ctx context.Context, ask func(context.Context) (done bool, err error)
 	deadline, _ := ctx.Deadline()
 	const longest = 500 * time.Millisecond // for the reasons
 	asking, cancel := context.WithDeadline(ctx, deadline.Add(-min(deadline.Sub(began)/10, longest)))
+	progress := make(chan struct{}, 1)
+	var follower sync.WaitGroup
+	follower.Go(func() { c.followBrokers(asking, progress) })
+	defer follower.Wait()
 	defer cancel()
 	var unanswered error
-	answered := false
+	var answered time.Time
 	for {
 		done, err := ask(asking)
 		if done && err == nil {
 			return nil
 		}
 		if asking.Err() != nil {
-			if !answered {
+			if answered.IsZero() {
 				unanswered = err
 			}
 			break
@@ -105,7 +114,13 @@ func until(ctx context.Context, ask func(context.Context) (done bool, err error)
 		if err != nil && !passes(err) {
 			return oneLineError{err}
 		}
-		unanswered, answered = err, answered || err == nil
+		if unanswered = err; err == nil {
+			answered = time.Now()
+			select {
+			case progress <- struct{}{}:
+			default:
+			}
+		}
 		if !sleep.For(asking, pause(time.Since(began))) {
 			break
 		}
@@ -115,6 +130,9 @@ func until(ctx context.Context, ask func(context.Context) (done bool, err error)
 	}
 	if unanswered != nil {
 		return fmt.Errorf("the cluster did not answer in time: %w", oneLineError{unanswered})
+	}
+	if silent := time.Since(answered); !answered.IsZero() && silent > staleTime {
+		return &MissingError{fmt.Sprintf("%s; that was %s ago, and a request has been waiting since", missing(ctx), spanText(silent))}
 	}
 	return &MissingError{missing(ctx)}
 }
@@ -136,5 +154,6 @@ func passes(err error) bool {
 	case errors.As(err, &code):
 		return code.Retriable
 	}
-	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, io.EOF) || errors.As(err, &network) || errors.As(err, &ended)
+	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, io.EOF) || errors.As(err, &network) || errors.As(err, &ended) ||
+		isBrokerGone(err)
 }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/await"
 )
 
 func TestAnOffsetBeyondTheEndDoesNotCount(t *testing.T) {
@@ -88,6 +90,25 @@ func TestAShareGroupHasReadWhatItHasAcknowledged(t *testing.T) {
 	}
 }
 
+func TestAnotherBrokerGivesALowerBoundForAShareGroup(t *testing.T) {
+	onStage(t, func(s stage) {
+		s.produce(s.client(), 3)
+		worker := s.worker()
+		records := worker.PollFetches(s.Context()).Records()
+		worker.MarkAcks(kgo.AckAccept, records[0], records[2])
+		if err := worker.FlushAcks(s.Context()); err != nil {
+			s.Fatal(err)
+		}
+		other := await.Cluster{Client: s.client(s.otherTag())}
+		missing := s.within(func(ctx context.Context) error { return other.Group(ctx, "workers", "orders") })
+		const want = "workers has read at least 0 of 3 records of orders; could not check which records from offset 0 of orders-0 on " +
+			"it has acknowledged: this broker reports only a lag of 1"
+		if !strings.HasPrefix(missing, want) {
+			s.Errorf("%q, want %q", missing, want)
+		}
+	})
+}
+
 func TestAShareGroupThatBeginsAtTheEndIsExplained(t *testing.T) {
 	onStage(t, func(s stage) {
 		s.produce(s.client(), 4)
@@ -163,6 +184,24 @@ func TestTheEndOfATransactionIsNotMissed(t *testing.T) {
 				}
 			})
 		}, "transaction pay is open: its producer has neither committed nor aborted it"},
+		{"a reset deletes it during the wait", func(s stage, _ *kgo.Client) {
+			soon(func() {
+				if err := s.server.Reset(s.Context()); err != nil {
+					s.Error(err)
+				}
+			})
+		}, "a reset has deleted transaction pay; its last known state is Ongoing"},
+		{"another one with its id follows that reset", func(s stage, _ *kgo.Client) {
+			soon(func() {
+				if err := s.server.Reset(s.Context()); err != nil {
+					s.Error(err)
+				}
+				if err := s.server.EnsureTopic(s.Context(), "orders", 1); err != nil {
+					s.Error(err)
+				}
+				s.end(s.transaction("pay", 1), kgo.TryCommit)
+			})
+		}, "a reset has deleted transaction pay; its last known state is Ongoing"},
 		{"a reset has deleted it", func(s stage, open *kgo.Client) {
 			s.end(open, kgo.TryCommit)
 			if err := s.server.Reset(s.Context()); err != nil {
@@ -177,6 +216,7 @@ func TestTheEndOfATransactionIsNotMissed(t *testing.T) {
 				if got := s.outcome(); got != test.want {
 					s.Errorf("%q, want %q", got, test.want)
 				}
+				time.Sleep(time.Second) // for the rest of test.do
 			})
 		})
 	}

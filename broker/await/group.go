@@ -45,6 +45,7 @@ type reading struct {
 	at       map[place]int64            // what the group has committed
 	stale    map[place]int64            // committed offsets that were beyond the end of the log, and so do not count
 	finished map[place][]fetching.Range // what a share group has acknowledged behind its stored start
+	lags     map[place]int64            // of a share group, where the broker does not report what it has acknowledged
 	moved    time.Time                  // when that changed last
 }
 
@@ -63,7 +64,7 @@ func (c *Cluster) Group(ctx context.Context, group string, topics ...string) err
 	if len(topics) == 0 {
 		return errors.New("name a topic that the group reads")
 	}
-	return until(ctx, r.done, r.missing)
+	return c.until(ctx, r.done, r.missing)
 }
 
 func (r *reading) done(ctx context.Context) (bool, error) {
@@ -175,7 +176,7 @@ func (r *reading) findEnds(ctx context.Context) error {
 // committed asks how far the group has come. Share groups are asked in another way.
 func (r *reading) committed(ctx context.Context) (map[place]int64, error) {
 	at := map[place]int64{}
-	r.finished = map[place][]fetching.Range{}
+	r.finished, r.lags = map[place][]fetching.Range{}, map[place]int64{}
 	fetched, err := r.admin.FetchOffsets(ctx, r.group)
 	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 		return nil, err
@@ -230,7 +231,7 @@ func (r *reading) missing(ctx context.Context) string {
 	if r.gone != "" {
 		return fmt.Sprintf("topic %s was deleted before %s had read it", r.gone, r.group)
 	}
-	var parts []string
+	var parts, unchecked []string
 	for _, topic := range r.topics {
 		read, all, exact := r.count(ctx, topic)
 		if read == all && exact {
@@ -240,14 +241,18 @@ func (r *reading) missing(ctx context.Context) string {
 		if !exact {
 			about = "about "
 		}
+		if text := r.uncheckedText(topic); text != "" {
+			about, unchecked = cmp.Or(about, "at least "), []string{text}
+		}
 		parts = append(parts, fmt.Sprintf("%s%d of %s of %s", about, read, protocol.Count(int(all), "record"), topic))
 	}
 	if len(parts) == 0 {
 		return r.group + " has read everything, but only when the time was over"
 	}
 	text := fmt.Sprintf("%s has read %s", r.group, strings.Join(parts, ", and "))
+	sentences := append([]string{text}, unchecked...)
 	if reason := r.reason(ctx); reason != "" {
-		text += "; " + reason
+		sentences = append(sentences, reason)
 	}
-	return text
+	return strings.Join(sentences, "; ")
 }

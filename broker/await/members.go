@@ -21,6 +21,8 @@ const (
 	fetchPatience = 5 * time.Second
 	// pollPatience replaces it while a member may be in a long poll, or waits for its next heartbeat.
 	pollPatience = 12 * time.Second
+	// pollPause is longer than a consumer needs from the end of a long poll to its next fetch.
+	pollPause = time.Second
 	// maxNamed is how many members or partitions a message names.
 	maxNamed = 5
 )
@@ -32,7 +34,7 @@ const (
 // reports fetches: with another broker, Members succeeds once the partitions are assigned, and calls Note as well.
 func (c *Cluster) Members(ctx context.Context, group string, members int) error {
 	j := &joining{Cluster: c, group: group, want: members}
-	if err := until(ctx, j.done, j.missing); err != nil {
+	if err := c.until(ctx, j.done, j.missing); err != nil {
 		return err
 	}
 	for _, d := range j.doubts {
@@ -51,6 +53,7 @@ type joining struct {
 
 	now    groupState
 	since  time.Time // when the group became as it is now
+	polled time.Time // when a verdict last depended on a long poll
 	doubts []doubt
 }
 
@@ -174,33 +177,32 @@ func (j *joining) lagging(ctx context.Context) (doubts []doubt, err error) {
 	case report.Error != "":
 		return []doubt{{fmt.Sprintf(unchecked, j.group, report.Error), fetchPatience}}, nil
 	}
+	if slices.ContainsFunc(report.Members, func(m fetching.Lagging) bool { return m.Verdict == fetching.Polling }) {
+		j.polled = time.Now()
+	}
 	for i, m := range report.Members {
-		d := j.doubtOf(m)
+		d := doubt{j.laggingText(m), fetchPatience}
+		if time.Since(j.polled) < pollPause {
+			d.patience = pollPatience
+		}
 		if i < maxNamed {
 			doubts = append(doubts, d)
 			continue
 		}
 		more := fmt.Sprintf("the same holds for %s of %s", protocol.Count(i+1-maxNamed, "more member"), j.group)
-		if i > maxNamed {
-			d.patience = max(d.patience, doubts[maxNamed].patience)
-		}
 		doubts = append(doubts[:maxNamed], doubt{more, d.patience})
 	}
 	return doubts, nil
 }
 
-func (j *joining) doubtOf(m fetching.Lagging) doubt {
+func (j *joining) laggingText(m fetching.Lagging) string {
 	who := fmt.Sprintf("member %s of %s (client id %s)", m.Member, j.group, m.Client)
 	what, waited := partitionsText(m.Partitions), spanText(time.Since(j.since))
 	if m.Verdict == fetching.Unclear {
 		const unclear = "could not check in %s that %s fetches %s: the fetches may be those of another consumer with this client id"
-		return doubt{fmt.Sprintf(unclear, waited, who, what), fetchPatience}
+		return fmt.Sprintf(unclear, waited, who, what)
 	}
-	d := doubt{fmt.Sprintf("%s has not fetched %s in %s; it may be paused", who, what, waited), fetchPatience}
-	if m.Verdict == fetching.Polling {
-		d.patience = pollPatience
-	}
-	return d
+	return fmt.Sprintf("%s has not fetched %s in %s; it may be paused", who, what, waited)
 }
 
 func partitionsText(partitions []fetching.Partition) string {

@@ -197,14 +197,17 @@ func (s stage) get(ctx context.Context, target string) *httptest.ResponseRecorde
 	return response
 }
 
-// A broker that does not know the tagged field ignores it, as oncelog does with another number.
+// otherTag makes oncelog ignore the tagged field, as other brokers do.
+func (s stage) otherTag() kgo.Opt {
+	return s.writing(func(request []byte) []byte {
+		return bytes.Replace(request, []byte{0xce, 0x9e, 0x01, 0}, []byte{0xcf, 0x9e, 0x01, 0}, 1)
+	})
+}
+
 func TestAnotherBrokerIsNotChecked(t *testing.T) {
 	onStage(t, func(s stage) {
 		s.member("classic", "billing")
-		otherTag := s.writing(func(request []byte) []byte {
-			return bytes.Replace(request, []byte{0xce, 0x9e, 0x01, 0}, []byte{0xcf, 0x9e, 0x01, 0}, 1)
-		})
-		notes, took := s.members("billing", 1, otherTag)
+		notes, took := s.members("billing", 1, s.otherTag())
 		if !strings.Contains(notes, "could not check that the members of billing fetch: this broker does not") || took > time.Second {
 			s.Errorf("after %v: %q", took, notes)
 		}
@@ -264,4 +267,28 @@ func TestAMissingTopicIsNoted(t *testing.T) {
 			s.Errorf("%q", notes)
 		}
 	})
+}
+
+// KafkaJS polls for 5 s, and all its consumers have the same client id.
+func TestTheLongPollsOfOthersDoNotDelayAWait(t *testing.T) {
+	for _, delay := range []time.Duration{0, 2 * time.Second} {
+		t.Run(delay.String(), func(t *testing.T) {
+			onStage(t, func(s stage) {
+				start := func(group string, options ...kgo.Opt) *kgo.Client {
+					return s.client(append(options, kgo.ConsumerGroup(group), kgo.ConsumeTopics("orders"), kgo.FetchMaxWait(20*time.Second),
+						kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))...)
+				}
+				start("audit")
+				s.members("audit", 1)
+				consumer := start("billing", s.late(delay))
+				if notes, took := s.members("billing", 1); notes != "" || took < delay || took > delay+time.Second {
+					s.Errorf("after %v: %q; want no note, and the end soon after %v", took, notes, delay)
+				}
+				if notes, took := s.members("audit", 1); notes != "" || took > time.Second {
+					s.Errorf("the first group, after %v: %q", took, notes)
+				}
+				s.receivesNext(consumer, 1)
+			})
+		})
+	}
 }

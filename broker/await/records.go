@@ -19,7 +19,7 @@ import (
 // it returns those that are there. A count of 0 returns all that are there now.
 func (c *Cluster) Records(ctx context.Context, topic string, count int) ([]*kgo.Record, error) {
 	r := &records{Cluster: c, admin: kadm.NewClient(c.Client), topic: topic, at: map[int32]cursor{}, found: oldest{count: max(count, 0)}}
-	err := until(ctx, func(ctx context.Context) (bool, error) {
+	err := c.until(ctx, func(ctx context.Context) (bool, error) {
 		err := r.read(ctx)
 		return r.found.Len() >= count, err
 	}, func(ctx context.Context) string { return r.missing(ctx, count) })

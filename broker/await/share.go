@@ -3,6 +3,7 @@ package await
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -40,7 +41,10 @@ func (r *reading) acknowledged(ctx context.Context) (map[place]int64, error) {
 				at[p] = end.Offset
 				continue
 			}
-			done, _ := fetching.Response[[]fetching.Range](&o.UnknownTags) // other brokers list nothing
+			done, listed := fetching.Response[[]fetching.Range](&o.UnknownTags)
+			if !listed {
+				r.lags[p] = o.Lag
+			}
 			r.finished[p] = done
 			if at[p], err = r.firstUnread(ctx, p, o.StartOffset, done); err != nil {
 				return nil, err
@@ -48,6 +52,21 @@ func (r *reading) acknowledged(ctx context.Context) (map[place]int64, error) {
 		}
 	}
 	return at, nil
+}
+
+// uncheckedText states what a broker does not report about a share group in a topic; "" if that does not matter.
+func (r *reading) uncheckedText(topic string) string {
+	for _, p := range slices.SortedFunc(maps.Keys(r.lags), place.compare) {
+		if p.topic != topic || r.at[p] >= r.needs[p] {
+			continue
+		}
+		text := fmt.Sprintf("could not check which records from offset %d of %s on it has acknowledged: this broker reports", r.at[p], p)
+		if r.lags[p] < 0 {
+			return text + " only that offset"
+		}
+		return fmt.Sprintf("%s only a lag of %d, which can include markers and open transactions", text, r.lags[p])
+	}
+	return ""
 }
 
 // firstUnread moves a start offset past the ranges that are done. A gap between them is unread, unless it has no record that

@@ -24,7 +24,7 @@ const stateTopic = "__transaction_state"
 // a transaction with its first record, so the caller must flush the producer first.
 func (c *Cluster) Transaction(ctx context.Context, id string) (committed bool, err error) {
 	e := &ending{Cluster: c, admin: kadm.NewClient(c.Client), id: id, called: -1}
-	err = until(ctx, e.done, e.missing)
+	err = c.until(ctx, e.done, e.missing)
 	return err == nil && e.outcome == txn.CompleteCommit, err
 }
 
@@ -84,10 +84,14 @@ func (e *ending) done(ctx context.Context) (bool, error) {
 
 func isComplete(s txn.State) bool { return s == txn.CompleteCommit || s == txn.CompleteAbort }
 
+func isInProgress(s txn.State) bool {
+	return s == txn.Ongoing || s == txn.PrepareCommit || s == txn.PrepareAbort
+}
+
 // doneWithoutHistory decides from the first and the present state alone.
 func (e *ending) doneWithoutHistory(state txn.State) (bool, error) {
 	switch first, _ := txn.ParseState(e.first.State); {
-	case first != txn.Ongoing && first != txn.PrepareCommit && first != txn.PrepareAbort: // it waits for any transaction
+	case !isInProgress(first): // it waits for any transaction
 		e.outcome = state
 		return isComplete(state), nil
 	case state == txn.PrepareCommit || state == txn.PrepareAbort || state == txn.PrepareEpochFence:
@@ -102,9 +106,9 @@ func (e *ending) doneWithoutHistory(state txn.State) (bool, error) {
 	return true, nil
 }
 
-// noteUnreadable returns an error that passes, and remembers another one: not every user may read the history.
+// noteUnreadable returns a MissingError or an error that passes, and remembers another one: not every user may read the history.
 func (e *ending) noteUnreadable(ctx context.Context, err error) error {
-	if err != nil && (ctx.Err() != nil || passes(err)) {
+	if missing := new(MissingError); err != nil && (ctx.Err() != nil || passes(err) || errors.As(err, &missing)) {
 		return err
 	}
 	e.unreadable = err
@@ -141,6 +145,9 @@ func (e *ending) findHistoryEnd(ctx context.Context) error {
 // that one was open or there was none.
 func (e *ending) readHistory(ctx context.Context) error {
 	topic, partition, err := e.historyPartition(ctx)
+	if err == nil && e.isDeleted(topic) {
+		return &MissingError{fmt.Sprintf("a reset has deleted transaction %s; its last known state is %s", e.id, e.first.State)}
+	}
 	if err != nil || len(topic.Partitions) == 0 {
 		return err
 	}
@@ -168,6 +175,14 @@ func (e *ending) readHistory(ctx context.Context) error {
 		return nil
 	}
 	return err
+}
+
+// isDeleted reports whether the transaction was in progress at the call, and its history is gone: stateTopic is missing, or is
+// another topic now. A later transaction with the same id must not be taken for it.
+func (e *ending) isDeleted(history kadm.TopicDetail) bool {
+	first, _ := txn.ParseState(e.first.State)
+	replaced := errors.Is(history.Err, kerr.UnknownTopicOrPartition) || len(history.Partitions) > 0 && history.ID != e.topic
+	return isInProgress(first) && e.topic != kadm.TopicID{} && replaced
 }
 
 // follow applies one record of the history. The start of a new producer and the expiry of the id keep the outcome.

@@ -69,10 +69,12 @@ func (c liveConsumer) shareHeartbeat(group string) error {
 	return kerr.ErrorForCode(c.request(r).(*kmsg.ShareGroupHeartbeatResponse).ErrorCode)
 }
 
-func (c liveConsumer) commit(group string) error {
+func (c liveConsumer) commit(group string) error { return c.commitAs(group, "member", 2) }
+
+func (c liveConsumer) commitAs(group, member string, generation int32) error {
 	r := kmsg.NewPtrOffsetCommitRequest()
-	r.Group, r.MemberID = group, "member"
-	r.Generation = 2
+	r.Group, r.MemberID = group, member
+	r.Generation = generation
 	topic := protocol.Append(&r.Topics)
 	topic.Topic, topic.TopicID = "orders", c.topic().ID
 	protocol.Append(&topic.Partitions).Offset = 1
@@ -197,4 +199,88 @@ func TestAFormerMemberIsHeldByANewLeader(t *testing.T) {
 			c.client.Close()
 		}
 	})
+}
+
+// join joins a classic group, and returns the member id.
+func (c liveConsumer) join(group string) string {
+	c.Helper()
+	r := kmsg.NewPtrJoinGroupRequest()
+	r.Group, r.ProtocolType = group, "consumer"
+	r.SessionTimeoutMillis, r.RebalanceTimeoutMillis = 10_000, 10_000
+	r.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "range"}}
+	r.MemberID = c.request(r).(*kmsg.JoinGroupResponse).MemberID
+	if code := c.request(r).(*kmsg.JoinGroupResponse).ErrorCode; code != 0 {
+		c.Fatal(kerr.ErrorForCode(code))
+	}
+	c.request(&kmsg.HeartbeatRequest{Group: group, MemberID: r.MemberID, Generation: 1}) // on the connection for commits
+	return r.MemberID
+}
+
+func (c liveConsumer) leave(group, member string) {
+	c.request(&kmsg.LeaveGroupRequest{Group: group, Members: []kmsg.LeaveGroupRequestMember{{MemberID: member}}})
+}
+
+// aiokafka forgets its generation after UNKNOWN_MEMBER_ID, and commits once more before it joins again.
+func TestAFormerMemberCannotCommitItsOldPositions(t *testing.T) {
+	for _, brokers := range []int{1, 3} {
+		for _, group := range []string{"billing", "stored"} {
+			t.Run(fmt.Sprint(group, brokers), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					s := brokertest.StartCluster(t, brokers, brokertest.Options{}).Servers[0]
+					resetToOrders(t, s)
+					expect := func(who string, c liveConsumer, group string, want error) {
+						if err := c.commitAs(group, "", -1); err != want {
+							t.Errorf("%s commits without a generation: %v, want %v", who, err, want)
+						}
+					}
+					former, reconnected := newLiveConsumer(t, s, "service"), newLiveConsumer(t, s, "service")
+					member := former.join(group)
+					resetToOrders(t, s)
+					if brokers == 1 { // else the coordinator may have moved, and learns of the member with its heartbeat
+						expect("a former member", former, group, kerr.UnknownMemberID)
+					}
+					for _, c := range []liveConsumer{former, reconnected} {
+						c.request(&kmsg.HeartbeatRequest{Group: group, MemberID: member, Generation: 1})
+						expect("a former member that has noticed the reset", c, group, kerr.UnknownMemberID)
+					}
+					expect("a former member of another group", former, "audit", nil)
+					expect("a consumer that was no member", newLiveConsumer(t, s, "service"), group, nil)
+					reconnected.leave(group, member)
+					expect("a former member that has left", reconnected, group, nil)
+					former.join(group)
+					time.Sleep(15 * time.Second) // its session ends
+					expect("a member that had joined again", former, group, nil)
+				})
+			})
+		}
+	}
+}
+
+func TestOnlyTheClientIDsOfFormerMembersAreHeld(t *testing.T) {
+	for name, leavesFirst := range map[string]bool{"the member leaves before the reset": true, "the member leaves after it": false} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := brokertest.Start(t, brokertest.Options{})
+				resetToOrders(t, s)
+				subscribed, assigned := newLiveConsumer(t, s, "rdkafka"), newLiveConsumer(t, s, "rdkafka")
+				member := subscribed.join("billing")
+				if !assigned.receives(0) {
+					t.Fatal("no records before the reset")
+				}
+				if leavesFirst {
+					subscribed.leave("billing", member)
+				}
+				resetToOrders(t, s)
+				if !leavesFirst {
+					if assigned.receives(0) {
+						t.Error("the fetch may be that of the former member, and is not held")
+					}
+					subscribed.leave("billing", member)
+				}
+				if !assigned.receives(0) {
+					t.Error("a consumer with assign() is held on behalf of a member that has left")
+				}
+			})
+		})
+	}
 }

@@ -2,6 +2,7 @@
 // fetches has a position, so it receives the next record. Decision 0606 explains the design.
 //
 //	tracker.go  records which connection fetches which partition, on each broker
+//	members.go  records which connections act as members, to recognize them after a reset
 //	view.go     what a broker reports about connections and members, and how reports are merged
 //	judge.go    attributes connections to members
 //	tag.go      the tagged fields in which package await asks, and the broker responds

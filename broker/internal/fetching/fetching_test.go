@@ -54,7 +54,7 @@ func TestJudge(t *testing.T) {
 		{"the member of another group was killed", []Stream{streamOf(12, 19)}, gone, Fetches},
 	} {
 		member := claimOf("billing", 10, orders)
-		e := NewEvidence(View{at(20), test.streams, append(test.rivals, member), map[string]Stamp{"c": at(11)}})
+		e := NewEvidence(View{Now: at(20), Streams: test.streams, Claims: append(test.rivals, member), Changed: map[string]Stamp{"c": at(11)}})
 		if got := e.Judge(member, orders); got != test.want {
 			t.Errorf("%s: %s, want %s", test.name, got, test.want)
 		}
@@ -110,6 +110,10 @@ func TestMemoryIsBounded(t *testing.T) {
 	for i := range 2 * maxClients {
 		tracker.NoteChange(fmt.Sprint(i))
 		fetch(&tracker, 1, Partition{"orders", int32(i)}, 1)
+		tracker.NoteMember(1, "c", fmt.Sprint(i), "m", Stamp{})
+	}
+	if groups := len(tracker.members); groups > maxMemberships+1 {
+		t.Errorf("%d groups of one connection", groups)
 	}
 	if streams := len(tracker.Streams(clients)); streams > spareStreams+2 || len(tracker.changed) > maxClients {
 		t.Errorf("%d streams, %d client ids", streams, len(tracker.changed))
@@ -117,7 +121,7 @@ func TestMemoryIsBounded(t *testing.T) {
 	if changed.after(tracker.Changes(clients)["c"]) {
 		t.Error("a forgotten change lets older fetches count")
 	}
-	if tracker.Forget(1); len(tracker.Streams(clients)) > 0 {
-		t.Error("a closed connection has streams")
+	if tracker.Forget(1); len(tracker.Streams(clients)) > 0 || len(tracker.memberships)+len(tracker.members) > 0 {
+		t.Error("a closed connection has streams or groups")
 	}
 }

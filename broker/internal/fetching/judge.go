@@ -31,6 +31,8 @@ type Evidence struct {
 	streams map[evidenceKey][]Stream
 	claims  map[evidenceKey][]*Claim // of consumer groups, and only of members that are connected
 	former  map[evidenceKey]bool     // an open connection has fetched a deleted partition of this name
+
+	survivors []string
 }
 
 type evidenceKey struct {
@@ -40,7 +42,7 @@ type evidenceKey struct {
 
 // NewEvidence indexes the view of a whole cluster.
 func NewEvidence(v View) *Evidence {
-	e := &Evidence{v.Now, v.Changed, map[evidenceKey][]Stream{}, map[evidenceKey][]*Claim{}, map[evidenceKey]bool{}}
+	e := &Evidence{v.Now, v.Changed, map[evidenceKey][]Stream{}, map[evidenceKey][]*Claim{}, map[evidenceKey]bool{}, v.Survivors}
 	for _, s := range v.Streams {
 		key := evidenceKey{s.Client, s.Partition}
 		if s.Deleted {
@@ -120,10 +122,10 @@ func (e *Evidence) IsNewReader(f *Fetch, p Partition) bool {
 	return f.New && !e.former[evidenceKey{f.Client, p}]
 }
 
-// MayRelease reports whether a held partition may be served: the client id never belonged to a member, or the partition is
+// MayRelease reports whether a held partition may be served: no member with the client id has outlived the reset, or the partition is
 // assigned to as many members with this id as there are connections that fetch it.
 func (e *Evidence) MayRelease(client string, p Partition) bool {
-	if e.changed[client] == (Stamp{}) {
+	if !slices.Contains(e.survivors, client) {
 		return true
 	}
 	active := 0

@@ -11,6 +11,11 @@ const (
 	// HoldTime is how long after a reset a former member receives no records, unless it has joined again. By default, clients
 	// notice a reset with their next heartbeat, after 3 or 5 s.
 	HoldTime = 8 * time.Second
+	// HeldPoll is the longest wait of a fetch with a held partition. Only the next fetch can release it, and KafkaJS sends no
+	// heartbeat in the meantime.
+	HeldPoll = 500 * time.Millisecond
+	// shortestPoll is how long a fetch waits in spite of EndPolls, so that its client does not spin.
+	shortestPoll = 200 * time.Millisecond
 	// maxClients bounds the client ids whose last change is remembered.
 	maxClients = 10_000
 	// spareStreams is how many partitions a connection remembers that it does not fetch any more.
@@ -24,6 +29,10 @@ type Tracker struct {
 	changed     map[uint64]Stamp // by the hash of the client id
 	overflowed  Stamp            // when changed was last emptied
 	reset       Stamp            // zero if the cluster was never reset
+
+	members     map[uint64]*membership           // those with an open connection, by their key
+	memberships map[int64]map[uint64]*membership // by connection, and by the hash of the group
+	atReset     map[uint64][]*membership         // those at the last reset, by the hash of the client id
 }
 
 var seed = maphash.MakeSeed()
@@ -32,8 +41,16 @@ var seed = maphash.MakeSeed()
 type Connection struct {
 	first Stamp // its first fetch
 
-	mu      sync.Mutex // guards streams
+	mu      sync.Mutex // guards the fields below
 	streams map[streamKey]*stream
+	poll    poll // the latest
+}
+
+// A poll is a fetch that waits for records.
+type poll struct {
+	client string
+	began  Stamp
+	timer  *time.Timer // ends the wait
 }
 
 type streamKey struct {
@@ -124,11 +141,37 @@ func (f *Fetch) End(partitions int) {
 	}
 }
 
+// Poll records that the request waits until timer fires. The caller must not reuse timer. On the zero Fetch, Poll does nothing.
+func (f *Fetch) Poll(timer *time.Timer) {
+	if c := f.connection; c != nil {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.poll = poll{f.Client, f.at, timer}
+	}
+}
+
+// EndPolls ends the long polls of some client ids. Consumers then fetch again, which shows which of them are still there.
+func (t *Tracker) EndPolls(clients map[string]bool) {
+	now := Now()
+	t.mu.Lock()
+	connections := maps.Clone(t.connections)
+	t.mu.Unlock()
+	for _, c := range connections {
+		c.mu.Lock()
+		if p := c.poll; p.timer != nil && clients[p.client] && now.At-p.began.At >= int64(shortestPoll) {
+			p.timer.Reset(0)
+			c.poll = poll{}
+		}
+		c.mu.Unlock()
+	}
+}
+
 // Forget removes a connection that the client has closed.
 func (t *Tracker) Forget(connection int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.connections, connection)
+	t.forgetMemberships(connection)
 }
 
 // NoteChange records that a member with this client id joins, leaves, or gains or loses partitions.
@@ -143,20 +186,6 @@ func (t *Tracker) NoteChange(client string) {
 		t.changed = map[uint64]Stamp{}
 	}
 	t.changed[maphash.String(seed, client)] = now
-}
-
-// NoteReset records that a reset has deleted all groups.
-func (t *Tracker) NoteReset() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.reset = Now()
-}
-
-// WasReset reports whether NoteReset was called.
-func (t *Tracker) WasReset() bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.reset != Stamp{}
 }
 
 // Streams returns the streams of some client ids.

@@ -65,6 +65,8 @@ type View struct {
 	Streams []Stream
 	Claims  []Claim
 	Changed map[string]Stamp // when a member with this client id last joined, left, or gained or lost partitions
+
+	Survivors []string // the client ids of the members from before the last reset that have not left
 }
 
 // Merge adds the view of a broker that was requested at asked, and received at received. If that broker's clock differs from
@@ -83,6 +85,7 @@ func (v *View) Merge(other View, asked, received Stamp) {
 		c.Joined = c.Joined.shifted(by)
 		v.Claims = append(v.Claims, c)
 	}
+	v.Survivors = append(v.Survivors, other.Survivors...)
 	if v.Changed == nil {
 		v.Changed = map[string]Stamp{}
 	}

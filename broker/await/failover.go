@@ -1,0 +1,51 @@
+package await
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
+)
+
+const (
+	// stallTime is how long a wait may get no response before it looks for brokers that have failed.
+	stallTime = 500 * time.Millisecond
+	// maxProbes bounds the Metadata requests that hang at paused brokers.
+	maxProbes = 32
+)
+
+// followBrokers refreshes the client's list of brokers whenever nothing has arrived on progress for stallTime, until ctx ends.
+// The client keeps a coordinator for as long as that list contains it, even if it refuses connections or never responds.
+func (c *Cluster) followBrokers(ctx context.Context, progress <-chan struct{}) {
+	var probes errgroup.Group
+	probes.SetLimit(maxProbes)
+	for ctx.Err() == nil {
+		select {
+		case <-ctx.Done():
+		case <-progress:
+		case <-time.After(stallTime):
+			probes.TryGo(func() error { // concurrently, because the client may choose the paused broker
+				request := kmsg.NewPtrMetadataRequest()
+				request.Topics = []kmsg.MetadataRequestTopic{}
+				_, err := request.RequestWith(ctx, c.Client)
+				return err
+			})
+		}
+	}
+	_ = probes.Wait() // the requests of the wait itself report a cluster that does not respond
+}
+
+// isBrokerGone reports whether a request was meant for a broker that has left the client's list. kgo exports none of these errors.
+func isBrokerGone(err error) bool {
+	var shards *kadm.ShardErrors
+	if errors.As(err, &shards) && len(shards.Errs) > 0 {
+		err = shards.Errs[0].Err
+	}
+	text := err.Error()
+	return strings.HasSuffix(text, "did not reply with that broker in the broker list") || strings.HasSuffix(text, "unknown broker") ||
+		strings.Contains(text, "the broker connection has died")
+}

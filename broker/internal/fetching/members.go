@@ -1,0 +1,111 @@
+package fetching
+
+import (
+	"hash/maphash"
+	"slices"
+)
+
+// maxMemberships bounds the groups that are remembered of one connection. A consumer has one.
+const maxMemberships = 100
+
+// A membership is a member of a consumer group, as its requests show it. Unlike the group, it outlives a reset.
+type membership struct {
+	key, client uint64 // the hashes of group and member id, and of the client id
+	joined      Stamp  // zero if the member joined on a connection that is closed, or at another broker
+	left        bool
+	connections int // franz-go joins on one, and sends heartbeats on another
+}
+
+func memberKey(group, member string) uint64 {
+	return maphash.Comparable(seed, [2]string{group, member})
+}
+
+// NoteMember records that a connection sends a request as a member of a group. joined is when that request arrived if it has
+// joined the group, and else zero.
+func (t *Tracker) NoteMember(connection int64, client, group, member string, joined Stamp) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.members == nil {
+		t.members, t.memberships = map[uint64]*membership{}, map[int64]map[uint64]*membership{}
+	}
+	if count := len(t.memberships[connection]); count == 0 || count > maxMemberships {
+		t.forgetMemberships(connection)
+		t.memberships[connection] = map[uint64]*membership{}
+	}
+	key := memberKey(group, member)
+	if t.members[key] == nil {
+		t.members[key] = &membership{key: key, client: maphash.String(seed, client)}
+	}
+	m := t.members[key]
+	if joined.after(m.joined) {
+		m.joined, m.left = joined, false
+	}
+	groups, groupKey := t.memberships[connection], maphash.String(seed, group)
+	m.connections++
+	if before := groups[groupKey]; before != nil {
+		t.detach(before)
+	}
+	groups[groupKey] = m
+}
+
+func (t *Tracker) detach(m *membership) {
+	if m.connections--; m.connections == 0 {
+		delete(t.members, m.key)
+	}
+}
+
+func (t *Tracker) forgetMemberships(connection int64) {
+	for _, m := range t.memberships[connection] {
+		t.detach(m)
+	}
+	delete(t.memberships, connection)
+}
+
+// NoteLeave records that a member leaves its group.
+func (t *Tracker) NoteLeave(group, member string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if m := t.members[memberKey(group, member)]; m != nil {
+		m.left = true
+	}
+}
+
+// IsFormerMember reports whether a connection acts as a member of a group that it has not joined since the last reset.
+func (t *Tracker) IsFormerMember(connection int64, group string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	m := t.memberships[connection][maphash.String(seed, group)]
+	return m != nil && !m.left && t.reset.after(m.joined)
+}
+
+// NoteReset records that a reset has deleted all groups.
+func (t *Tracker) NoteReset() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.reset, t.atReset = Now(), map[uint64][]*membership{}
+	for _, m := range t.members {
+		if !m.left {
+			t.atReset[m.client] = append(t.atReset[m.client], m)
+		}
+	}
+}
+
+// WasReset reports whether NoteReset was called.
+func (t *Tracker) WasReset() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.reset != Stamp{}
+}
+
+// Survivors returns those of some client ids that had a member at the last reset, which has not left since. A connection that
+// closes after the reset is no sign of that: Java's client closes it to find the new coordinator.
+func (t *Tracker) Survivors(clients map[string]bool) (survivors []string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for client := range clients {
+		if slices.ContainsFunc(t.atReset[maphash.String(seed, client)], func(m *membership) bool { return !m.left }) {
+			survivors = append(survivors, client)
+		}
+	}
+	return survivors
+}
