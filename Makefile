@@ -17,7 +17,7 @@ SOAK     ?= 10m
 RACE     ?= ./log/... ./replication/... ./txn/... ./broker/... ./cmd/oncelog/bench
 KGO      := v1.22.2
 
-.PHONY: help dev build cross test test-all race check golden fuzz examples demos pages sim chaos crash judge members fulldisk baddisk planted verify bench failover group idle idle3 conform matrix interop registry schemas avro-compare protobuf-compare json-schemas clients kgo streams verifiable refused proxied demos-kafka tools tools-golden reassign released listeners rolling record-release govulncheck image packages containers release try waits frameworks patterns test-patterns lint site soak
+.PHONY: help dev build cross test test-all race check golden fuzz examples demos pages sim chaos crash judge members fulldisk baddisk planted verify bench failover flood group idle idle3 conform matrix interop registry schemas avro-compare protobuf-compare json-schemas clients kgo streams verifiable refused proxied demos-kafka tools tools-golden reassign released listeners rolling record-release govulncheck image packages containers release try waits frameworks patterns test-patterns lint site soak
 
 # With the flags of make build, these use the packages that it has compiled, also those of a clone in another folder.
 SAME_BUILD := test test-all test-patterns patterns race check golden released sim members planted pages site cross
@@ -196,6 +196,10 @@ else
 	$(GO) test -count=1 -overlay bin/planted/overlay.json -tags planted,synctests -timeout 15m -v \
 		-run '^(TestRulesFindPlantedBugs|TestPlantedBugsAreFound)$$' ./cmd/oncelog ./broker/brokertest/sim ./replication
 endif
+
+# It takes about ten minutes; make test-all runs a short form. PROGRAM=path tests another build, and ONLY=regexp selects cases.
+flood: ## send each array of each request with 100,000 elements to a broker that has 1 GiB (Linux)
+	$(GO) test -count=1 -run '^TestFloods$$' -v -timeout 120m ./cmd/oncelog -flood -flood-program '$(abspath $(PROGRAM))' -flood-only '$(ONLY)'
 
 verify: build ## kill and disconnect clients of BROKERS for MINUTE
 	bin/oncelog verify run --brokers $(BROKERS) --duration $(MINUTE)

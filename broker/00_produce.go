@@ -35,7 +35,7 @@ type producePartition struct {
 	fromLog   bool // in Kafka, the partition's log would return err
 	done      replication.Appended
 	leader    currentLeader // set if the answer to err names the leader
-	event     *event.Event  // one of the reply's events; nil: events are not recorded
+	event     *event.Event  // one of the reply's events; nil: it has none
 }
 
 // A produceReply is a Produce with what became of each partition, in the order
@@ -45,7 +45,7 @@ type produceReply struct {
 	req    *kmsg.ProduceRequest
 	conn   *protocol.Conn
 	all    []producePartition
-	events []event.Event // one of each partition, while somebody listens
+	events []event.Event // one for each batch that is appended, if events are recorded
 
 	throttle time.Duration // how long the client must rest
 }
@@ -57,6 +57,11 @@ var produceReplies = sync.Pool{New: func() any { return new(produceReply) }}
 func (b *Broker) newProduceReply(req *kmsg.ProduceRequest) *produceReply {
 	r := produceReplies.Get().(*produceReply)
 	r.b, r.req = b, req
+	count := 0
+	for i := range req.Topics {
+		count += len(req.Topics[i].Partitions)
+	}
+	r.all = slices.Grow(r.all, count)
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		for j := range t.Partitions {
@@ -98,7 +103,6 @@ func (b *Broker) produce(ctx context.Context, req *kmsg.ProduceRequest) (protoco
 		}, func(p *kmsg.ProduceRequestTopicPartition) int32 { return p.Partition })
 	}
 	r := b.newProduceReply(req)
-	r.prepareEvents(ctx)
 	set, permissions := b.topics.load(), b.permissionsOf(ctx)
 	permissions.checkProduce(set, req, r.all)
 	for i := range r.all {
@@ -107,8 +111,9 @@ func (b *Broker) produce(ctx context.Context, req *kmsg.ProduceRequest) (protoco
 		}
 	}
 	b.verifyProduce(ctx, req, r.all)
+	r.prepareEvents(ctx)
 	b.append(ctx, req, r.all)
-	r.emitRefused()
+	r.emitRefused(ctx)
 	request := protocol.RequestFrom(ctx)
 	if request.Conn != nil && request.Conn.Throttle != nil {
 		r.throttle = request.Conn.Throttle(request, 0)

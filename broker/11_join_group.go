@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/group"
@@ -10,6 +11,9 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
 )
+
+// maxProtocols limits the protocols of a member, because the coordinator compares each with those of all other members.
+const maxProtocols = 100
 
 // joinGroup: v0-9
 //
@@ -20,6 +24,9 @@ import (
 func (b *Broker) joinGroup(ctx context.Context, req *kmsg.JoinGroupRequest, resp *kmsg.JoinGroupResponse) error {
 	if err := b.permissionsOf(ctx).require(acl.Read, acl.Group, req.Group); err != nil {
 		return err
+	}
+	if len(req.Protocols) > maxProtocols {
+		return refuse(kerr.PolicyViolation, "a member may have at most %d protocols, not %d", maxProtocols, len(req.Protocols))
 	}
 	b.noteMemberChange(ctx)
 	arrived := fetching.Now()

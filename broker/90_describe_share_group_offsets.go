@@ -40,14 +40,22 @@ func (b *Broker) describeShareGroupOffsets(
 			err = p.require(acl.Describe, acl.Group, asked.GroupID)
 		}
 		if err == nil {
-			err = b.describeShareOffsets(ctx, p, &asked, &answer)
+			err = b.listSharePartitions(ctx, p, &asked, &answer)
 		}
 		if err != nil {
 			return shareOffsetsResult(asked, err)
 		}
 		return answer
 	}, shareOffsetsResult)
-	return nil
+	set := b.topics.load()
+	for i, group := range resp.Groups { // only now, because this is slow and the budget may refuse the response
+		for _, topic := range group.Topics {
+			if known := set.ids[topic.TopicID]; known != nil && ctx.Err() == nil {
+				b.findShareOffsets(ctx, group.GroupID, known, topic.Partitions, fetching.IsAsked(&req.Groups[i].UnknownTags))
+			}
+		}
+	}
+	return ctx.Err()
 }
 
 // shareOffsetsResult returns the result for a group, without its offsets.
@@ -55,10 +63,10 @@ func shareOffsetsResult(asked kmsg.DescribeShareGroupOffsetsRequestGroup, err er
 	return shareOffsetsOfGroup{GroupID: asked.GroupID, ErrorCode: protocol.Code(err), ErrorMessage: protocol.Message(err)}
 }
 
-// describeShareOffsets answers for one group.
+// listSharePartitions lists the partitions of one group, without their offsets. It sets the ids of the topics that the client may describe.
 //
 // Errors: those of SharePartitions.
-func (b *Broker) describeShareOffsets(
+func (b *Broker) listSharePartitions(
 	ctx context.Context, p *clientPermissions, asked *kmsg.DescribeShareGroupOffsetsRequestGroup, answer *shareOffsetsOfGroup,
 ) error {
 	topics := asked.Topics
@@ -81,7 +89,6 @@ func (b *Broker) describeShareOffsets(
 		}
 		if known := set.names[t.Topic]; known != nil && refused == nil {
 			topic.TopicID = known.ID
-			b.findShareOffsets(ctx, asked.GroupID, known, topic.Partitions, fetching.IsAsked(&asked.UnknownTags))
 		}
 	}
 	return nil
@@ -114,10 +121,10 @@ func (b *Broker) findShareOffsets(ctx context.Context, group string, t *topic, p
 	}
 	store := shareStore{b}
 	errs := someAtATime(indexes, func(i int) error {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
 		one := &partitions[i]
+		if ctx.Err() != nil {
+			return nil // the caller sends no response
+		}
 		key := shareKey(group, consumer.Partition{Topic: t.ID, Index: one.Partition})
 		s, err := store.ask(ctx, sharestore.Request{Kind: sharestore.Summary, Key: key, WithBatches: withDone})
 		if err != nil {

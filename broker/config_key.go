@@ -131,8 +131,10 @@ func (k *key[S]) plain(value string) string {
 		return strconv.FormatFloat(v, 'f', -1, 64)
 	case []string:
 		var once []string
+		seen := map[string]bool{}
 		for _, element := range v {
-			if !slices.Contains(once, element) {
+			if !seen[element] {
+				seen[element] = true
 				once = append(once, element)
 			}
 		}
@@ -273,10 +275,12 @@ func someOf(words ...string) func(any) error {
 		if len(list) == 0 {
 			return refuse(kerr.InvalidConfig, "Configuration must not be empty. Valid values include: %s", strings.Join(words, ", "))
 		}
-		for i, word := range list {
-			if slices.Contains(list[:i], word) {
+		seen := map[string]bool{}
+		for _, word := range list {
+			if seen[word] {
 				return refuse(kerr.InvalidConfig, "%s is named twice", word)
 			}
+			seen[word] = true
 		}
 		return all(v)
 	}

@@ -111,6 +111,7 @@ func (c *conn) run() (err error) {
 		}
 	}()
 	defer c.release()
+	defer c.account.Release()
 	defer func() {
 		if bug := panicError(recover()); bug != nil {
 			err = bug
@@ -126,6 +127,7 @@ func (c *conn) run() (err error) {
 		}
 		err = c.answer(frame)
 		c.release()
+		c.releaseResponse()
 		c.pause()
 		if err == nil && c.login != nil && c.login.bare {
 			err = c.readBareTokens()
@@ -135,6 +137,15 @@ func (c *conn) run() (err error) {
 		}
 	}
 	return nil
+}
+
+// releaseResponse returns the memory of the last response to the budget. Go lets the heap grow to twice what was in use
+// at its last collection, so after a very large response it must collect again.
+func (c *conn) releaseResponse() {
+	if size := c.account.Reserved(); size >= largeBurst {
+		collect(int(size))
+	}
+	c.account.Release()
 }
 
 // ordinary turns the ways in which a connection may well end into nil.
@@ -150,7 +161,6 @@ func (c *conn) answer(frame []byte) error {
 	began, key := time.Now(), binary.BigEndian.Uint16(frame)
 	c.beginRequest(began, len(frame))
 	c.key = kmsg.Key(key)
-	defer c.account.Release()
 	dst := c.server.buffers.take(replySize)
 	reply, err := c.serve(frame, dst)
 	if err != nil && c.login != nil && c.login.failed != nil {

@@ -3,7 +3,6 @@ package broker
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -84,30 +83,47 @@ func (r *fetchReply) Outcome() protocol.Outcome {
 	return o
 }
 
-// prepareEvents gives each partition of the request an event that describes the client, if
-// events are recorded.
+// clientEvent returns an event that describes the client of the request.
+func (r *produceReply) clientEvent(ctx context.Context) event.Event {
+	e := protocol.RequestFrom(ctx).Event(event.Append)
+	e.TransactionalID = protocol.ValueOr(r.req.TransactionID, "")
+	return e
+}
+
+// prepareEvents gives each batch that will be appended an event, if events are recorded.
 func (r *produceReply) prepareEvents(ctx context.Context) {
 	if !r.b.events.On() {
 		return
 	}
-	e := protocol.RequestFrom(ctx).Event(event.Append)
-	e.TransactionalID = protocol.ValueOr(r.req.TransactionID, "")
-	r.events = slices.Grow(r.events, len(r.all))
+	e := r.clientEvent(ctx)
 	for i := range r.all {
-		r.events = append(r.events, e)
-		r.all[i].event = &r.events[i]
+		if r.all[i].err == nil {
+			r.events = append(r.events, e)
+		}
+	}
+	rest := r.events
+	for i := range r.all {
+		if r.all[i].err == nil {
+			r.all[i].event, rest = &rest[0], rest[1:]
+		}
 	}
 }
 
 // emitRefused reports why batches were refused. A batch that was stored although its acks
 // are missing has its offsets.
-func (r *produceReply) emitRefused() {
-	for i := range r.events {
+func (r *produceReply) emitRefused(ctx context.Context) {
+	if !r.b.events.On() {
+		return
+	}
+	for i := range r.all {
 		p := &r.all[i]
 		if p.err == nil {
 			continue
 		}
 		e := p.event
+		if e == nil {
+			e = new(r.clientEvent(ctx))
+		}
 		e.Topic, e.Partition = p.name, p.number
 		if p.topic != nil {
 			e.Topic = p.topic.Name

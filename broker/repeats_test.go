@@ -92,7 +92,7 @@ func TestUnreadResponsesLoseTheirConnection(t *testing.T) {
 			c := dial(t, network)
 			defer c.Close()
 			send(t, c, 1, new(kmsg.ListGroupsRequest))
-			synctest.Wait()
+			time.Sleep(3 * time.Second)
 		}
 		if open := s.connections(); open != 1 {
 			t.Errorf("%d connections hold a response of 9 MB each", open)
@@ -159,6 +159,14 @@ func TestTooManyChangesAreRefused(t *testing.T) {
 	got := ask(t, b, r, new(kmsg.CreateTopicsResponse)).Topics[0]
 	if got.ErrorCode != kerr.PolicyViolation.Code || !strings.Contains(*got.ErrorMessage, "10000") || len(b.image().Topics()) > 0 {
 		t.Errorf("error code %d, and %d topics exist", got.ErrorCode, len(b.image().Topics()))
+	}
+}
+
+func TestTooManyProtocolsAreRefused(t *testing.T) {
+	b, _ := open(t, nil)
+	r := &kmsg.JoinGroupRequest{Version: 5, Group: "g", Protocols: make([]kmsg.JoinGroupRequestProtocol, maxProtocols+1)}
+	if got := ask(t, b, r, new(kmsg.JoinGroupResponse)); got.ErrorCode != kerr.PolicyViolation.Code {
+		t.Errorf("error code %d", got.ErrorCode)
 	}
 }
 

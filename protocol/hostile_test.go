@@ -90,8 +90,8 @@ func TestDecodedRequestsHaveABound(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	table.MaxDecoded = 9_000_000 // one takes 10 000 elements of less than 250 bytes
-	for range 2 {                // the second finds nothing left behind
+	table.MaxDecoded = 24_000_000 // one takes 10 000 elements of less than 600 bytes
+	for range 2 {                 // the second finds nothing left behind
 		nested, refused = 0, 0
 		if _, err := table.Serve(t.Context(), requestFrame(many, 9), nil); err != nil {
 			t.Fatal(err)

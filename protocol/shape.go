@@ -52,12 +52,12 @@ const (
 	unknownTagBytes = 64
 )
 
-// The expanded size of a request estimates the memory that serving it takes. Each element of an array counts elementBytes, and the
-// strings of the structures around it: a handler may copy the names of the group and the topic into a record or an error message for
-// each partition.
+// The expanded size of a request estimates the memory that serving it takes. Each element of an array counts elementBytes, and twice
+// the strings of the structures around it: a handler may copy the names of the group and the topic into a record or an error message
+// for each partition, and then into a batch or the response.
 const (
-	elementBytes = 128
-	expandedMax  = 48 << 20
+	elementBytes = 512
+	expandedMax  = 128 << 20
 )
 
 var (
@@ -150,7 +150,7 @@ func (w *walker) array(f *field, flexible bool) {
 		return
 	}
 	around := w.names
-	w.expanded += int64(count) * int64(elementBytes+around)
+	w.expanded += int64(count) * int64(elementBytes+2*around)
 	if f.elem.kind == kindFixed {
 		w.skip(count * f.elem.size)
 		return

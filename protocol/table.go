@@ -39,7 +39,7 @@ type Table struct {
 const decodedFree = 64 << 10
 
 // countedFrom is the expanded size of a request above which any response to it counts against the budget.
-const countedFrom = 1 << 20
+const countedFrom = 4 << 20
 
 // NewTable checks the rows: each key once, versions that kmsg can decode.
 func NewTable(apis ...API) (*Table, error) {
@@ -187,7 +187,7 @@ func (t *Table) handle(ctx *requestContext, a *API, body, dst []byte) ([]byte, e
 	}
 	reply, err := a.serve(ctx, ctx.request.Version, body, dst)
 	if err == nil && expanded > countedFrom { // a handler that encodes its own response has counted only the records
-		if err := budget.From(ctx).Reserve(min(int64(len(reply)), expanded)); err != nil {
+		if err := budget.From(ctx).Reserve(min(int64(len(reply)), expanded/4)); err != nil {
 			return nil, fmt.Errorf("%w: %w", err, ErrClose)
 		}
 	}

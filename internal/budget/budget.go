@@ -21,25 +21,28 @@ const (
 	Free = 64 << 10
 	// maxWait is how long a response waits for other large responses.
 	maxWait = 10 * time.Second
+	// readTime is how long a client may take to read its response while another response needs the memory.
+	readTime = 2 * time.Second
 )
 
 // A Pool is the memory of all responses: the limit of one response, and a quarter more.
 //
 // All responses may grow while they use less than that quarter together. Beyond it, only one grows at a time, and the others
-// wait. That one never waits, so there is no deadlock. If it needs space, it closes the connections whose responses
-// have been unread for the longest time.
+// wait. That one waits for none of them, so there is no deadlock. If it needs space, it closes the connections whose responses
+// have been unread for the longest time, after readTime.
 type Pool struct {
 	limit int64
 	large chan struct{} // semaphore: its holder may grow beyond the shared quarter
+	freed chan struct{} // wakes that holder when an account was released
 
-	mu     sync.Mutex // guards the fields below, and Account.held
+	mu     sync.Mutex // guards the fields below, Account.held and Account.encoded
 	used   int64
 	unread []*Account // oldest first
 }
 
 // NewPool returns a pool in which one response may take limit bytes.
 func NewPool(limit int64) *Pool {
-	return &Pool{limit: limit, large: make(chan struct{}, 1)}
+	return &Pool{limit: limit, large: make(chan struct{}, 1), freed: make(chan struct{}, 1)}
 }
 
 // An Account counts the current response of one connection. Only the goroutine of the connection may use it.
@@ -49,11 +52,12 @@ type Account struct {
 	ctx  context.Context
 	drop func()
 
-	size     int64 // of what Map has built
-	reserved int64 // the size up to which the response may grow without asking the pool
-	isLarge  bool  // it holds Pool.large
-	err      error // why Map stopped
-	held     int64 // its part of Pool.used; 0 after the pool dropped the response
+	size     int64     // of what Map has built
+	reserved int64     // the size up to which the response may grow without asking the pool
+	isLarge  bool      // it holds Pool.large
+	err      error     // why Map stopped
+	held     int64     // its part of Pool.used; 0 after the pool dropped the response
+	encoded  time.Time // when the response was complete
 }
 
 type accountKey struct{}
@@ -88,12 +92,22 @@ func (a *Account) Reserve(size int64) error {
 			return err
 		}
 	}
-	if a.isLarge {
-		for _, victim := range p.growLarge(a, size) {
+	a.reserved = size
+	for a.isLarge {
+		victims, wait := p.growLarge(a, size)
+		for _, victim := range victims {
 			victim.drop()
 		}
+		if wait <= 0 {
+			break
+		}
+		select {
+		case <-p.freed:
+		case <-time.After(wait):
+		case <-a.ctx.Done():
+			return a.ctx.Err()
+		}
 	}
-	a.reserved = size
 	return nil
 }
 
@@ -122,17 +136,21 @@ func (a *Account) awaitLarge() error {
 	}
 }
 
-// growLarge counts size bytes for a, and returns the accounts whose unread responses must be dropped for that.
-func (p *Pool) growLarge(a *Account, size int64) (victims []*Account) {
+// growLarge counts size bytes for a, and returns the accounts whose unread responses must be dropped for that. If that is not
+// enough, it also returns how long the next client may still read.
+func (p *Pool) growLarge(a *Account, size int64) (victims []*Account, wait time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.setLocked(a, size)
 	for p.used-p.limit > p.limit/4 && len(p.unread) > 0 {
+		if wait = readTime - time.Since(p.unread[0].encoded); wait > 0 {
+			break
+		}
 		victims = append(victims, p.unread[0])
 		p.setLocked(p.unread[0], 0)
 		p.unread = slices.Delete(p.unread, 0, 1)
 	}
-	return victims
+	return victims, wait
 }
 
 func (p *Pool) setLocked(a *Account, size int64) {
@@ -147,6 +165,7 @@ func (a *Account) Encoded(size int) {
 	}
 	a.pool.mu.Lock()
 	a.pool.setLocked(a, min(a.held, int64(size)))
+	a.encoded = time.Now()
 	a.pool.unread = append(a.pool.unread, a)
 	a.pool.mu.Unlock()
 	a.leaveLarge()
@@ -163,6 +182,10 @@ func (a *Account) Release() {
 		a.pool.unread = slices.DeleteFunc(a.pool.unread, func(other *Account) bool { return other == a })
 		a.pool.mu.Unlock()
 		a.leaveLarge()
+		select {
+		case a.pool.freed <- struct{}{}:
+		default:
+		}
 	}
 	a.size, a.reserved = 0, 0
 	a.err = nil
@@ -174,6 +197,9 @@ func (a *Account) leaveLarge() {
 		<-a.pool.large
 	}
 }
+
+// Reserved returns the most memory that the current response was allowed to take.
+func (a *Account) Reserved() int64 { return a.reserved }
 
 // Err returns why Map refused the elements of the current request, or nil.
 func (a *Account) Err() error { return a.err }

@@ -133,21 +133,23 @@ func TestWaitForMemoryIsBounded(t *testing.T) {
 }
 
 func TestOldestUnreadResponseMakesSpace(t *testing.T) {
-	pool := NewPool(limit)
-	var dropped []int
-	for i := range 7 {
-		_, account := pool.Open(t.Context(), func() { dropped = append(dropped, i) })
-		if err := account.Reserve(1 << 20); err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		pool, began := NewPool(limit), time.Now()
+		var dropped []int
+		for i := range 7 {
+			_, account := pool.Open(t.Context(), func() { dropped = append(dropped, i) })
+			if err := account.Reserve(1 << 20); err != nil {
+				t.Fatal(err)
+			}
+			account.Encoded(1 << 20)
+			if i == 0 {
+				time.AfterFunc(readTime/2, account.Release) // this client reads
+			}
 		}
-		account.Encoded(1 << 20)
-		if i == 1 {
-			account.Release() // this client reads
+		if !slices.Equal(dropped, []int{1, 2}) || time.Since(began) != readTime {
+			t.Errorf("the connections %v were closed after %v, want 1 and 2 after %v", dropped, time.Since(began), readTime)
 		}
-	}
-	if !slices.Equal(dropped, []int{0, 2}) {
-		t.Errorf("the connections %v were closed, want 0 and 2", dropped)
-	}
+	})
 }
 
 func TestMeasureIsCloseToTheEncoding(t *testing.T) {

@@ -169,14 +169,22 @@ func notAList(r Resource, op ConfigOp) error {
 
 // editList adds the elements of change that list lacks, or removes those it has.
 func editList(list, change string, add bool) string {
-	elements := splitList(list)
+	elements, count := splitList(list), map[string]int{}
+	if !add {
+		for _, e := range splitList(change) {
+			count[e]++
+		}
+		return strings.Join(slices.DeleteFunc(elements, func(e string) bool {
+			count[e]--
+			return count[e] >= 0
+		}), ",")
+	}
+	for _, e := range elements {
+		count[e]++
+	}
 	for _, e := range splitList(change) {
-		at := slices.Index(elements, e)
-		switch {
-		case add && at < 0:
+		if count[e]++; count[e] == 1 {
 			elements = append(elements, e)
-		case !add && at >= 0:
-			elements = slices.Delete(elements, at, at+1)
 		}
 	}
 	return strings.Join(elements, ",")
