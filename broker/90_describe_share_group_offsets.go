@@ -1,7 +1,9 @@
 package broker
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -47,15 +49,32 @@ func (b *Broker) describeShareGroupOffsets(
 		}
 		return answer
 	}, shareOffsetsResult)
-	set := b.topics.load()
-	for i, group := range resp.Groups { // only now, because this is slow and the budget may refuse the response
+	return b.fillShareOffsets(ctx, req, resp)
+}
+
+// fillShareOffsets asks for the offsets of all partitions of a response. That is slow, so the budget must have accepted the list first.
+func (b *Broker) fillShareOffsets(
+	ctx context.Context, req *kmsg.DescribeShareGroupOffsetsRequest, resp *kmsg.DescribeShareGroupOffsetsResponse,
+) error {
+	const step = 1000 // partitions
+	set, size := b.topics.load(), budget.Measure(resp).Total()
+	for i, group := range resp.Groups {
 		for _, topic := range group.Topics {
-			if known := set.ids[topic.TopicID]; known != nil && ctx.Err() == nil {
-				b.findShareOffsets(ctx, group.GroupID, known, topic.Partitions, fetching.IsAsked(&req.Groups[i].UnknownTags))
+			known := set.ids[topic.TopicID]
+			if known == nil {
+				continue
+			}
+			for some := range slices.Chunk(topic.Partitions, step) {
+				size -= budget.Measure(&some).Total()
+				b.findShareOffsets(ctx, group.GroupID, known, some, fetching.IsAsked(&req.Groups[i].UnknownTags))
+				size += budget.Measure(&some).Total()
+				if err := cmp.Or(ctx.Err(), budget.From(ctx).Reserve(size)); err != nil {
+					return err
+				}
 			}
 		}
 	}
-	return ctx.Err()
+	return nil
 }
 
 // shareOffsetsResult returns the result for a group, without its offsets.
@@ -122,9 +141,6 @@ func (b *Broker) findShareOffsets(ctx context.Context, group string, t *topic, p
 	store := shareStore{b}
 	errs := someAtATime(indexes, func(i int) error {
 		one := &partitions[i]
-		if ctx.Err() != nil {
-			return nil // the caller sends no response
-		}
 		key := shareKey(group, consumer.Partition{Topic: t.ID, Index: one.Partition})
 		s, err := store.ask(ctx, sharestore.Request{Kind: sharestore.Summary, Key: key, WithBatches: withDone})
 		if err != nil {

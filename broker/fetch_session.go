@@ -14,6 +14,14 @@ import (
 // take its place (min.incremental.fetch.session.eviction.ms).
 const minSessionEvictionIdle = 2 * time.Minute
 
+// Sessions also remember partitions that do not exist, so their memory needs limits. A client without a session names all its
+// partitions in each Fetch.
+const (
+	sessionPartitionBytes = 256 // besides the name of its topic
+	maxSessionBytes       = 8 << 20
+	maxAllSessionsBytes   = 64 << 20
+)
+
 // A fetchKey names a partition within a session: by topic name up to v12, by
 // topic id from v13 on.
 type fetchKey struct {
@@ -44,6 +52,7 @@ type fetchSession struct {
 	byID  bool  // v13+: the parts are named by topic id
 	used  time.Time
 	busy  bool
+	bytes int               // the estimated memory of parts
 	parts []*fetchPartition // in the order in which they are served
 	index map[fetchKey]*fetchPartition
 }
@@ -52,6 +61,7 @@ type fetchSession struct {
 type sessionCache struct {
 	mu       sync.Mutex // guards the fields below
 	sessions map[int32]*fetchSession
+	bytes    int // of all sessions
 }
 
 func newSessionCache() *sessionCache { return &sessionCache{sessions: map[int32]*fetchSession{}} }
@@ -97,10 +107,16 @@ func (c *sessionCache) useSession(req *kmsg.FetchRequest, slots int32) (fetchPla
 	}
 	s.epoch = nextEpoch(s.epoch)
 	s.used, s.busy = time.Now(), true
+	c.bytes -= s.bytes
 	s.removePartitions(req)
 	s.addPartitions(req)
+	c.bytes += s.bytes
+	if s.bytes > maxSessionBytes || c.bytes > maxAllSessionsBytes {
+		c.removeLocked(s.id)
+		return fetchPlan{}, kerr.FetchSessionIDNotFound
+	}
 	if len(s.parts) == 0 { // nothing is left to remember
-		delete(c.sessions, s.id)
+		c.removeLocked(s.id)
 		return fetchPlan{}, nil
 	}
 	return fetchPlan{session: s, id: s.id, incremental: true, parts: s.parts}, nil
@@ -128,6 +144,7 @@ func (s *fetchSession) addPartitions(req *kmsg.FetchRequest) {
 			part := &fetchPartition{key: key, asked: asked}
 			s.index[key] = part
 			s.parts = append(s.parts, part)
+			s.bytes += sessionPartitionBytes + len(key.name)
 		}
 	}
 }
@@ -149,17 +166,24 @@ func (s *fetchSession) removePartitions(req *kmsg.FetchRequest) {
 	for _, part := range s.parts {
 		if s.index[part.key] == part {
 			kept = append(kept, part)
+		} else {
+			s.bytes -= sessionPartitionBytes + len(part.key.name)
 		}
 	}
 	s.parts = kept
 }
 
-// addSession keeps a new session, unless all slots are in use.
+// addSession keeps a new session, unless it is too large, or all slots or all memory are in use.
 func (c *sessionCache) addSession(s *fetchSession, slots int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.sessions) >= slots && !c.evictLocked() {
+	if s.bytes > maxSessionBytes {
 		return false
+	}
+	for len(c.sessions) >= slots || c.bytes+s.bytes > maxAllSessionsBytes {
+		if !c.evictLocked() {
+			return false
+		}
 	}
 	for s.id == 0 || c.sessions[s.id] != nil {
 		s.id = rand.Int32N(1<<31-1) + 1
@@ -167,6 +191,7 @@ func (c *sessionCache) addSession(s *fetchSession, slots int) bool {
 	s.epoch = 1
 	s.used, s.busy = time.Now(), true
 	c.sessions[s.id] = s
+	c.bytes += s.bytes
 	return true
 }
 
@@ -181,14 +206,21 @@ func (c *sessionCache) evictLocked() bool {
 	if oldest == nil || time.Since(oldest.used) < minSessionEvictionIdle {
 		return false
 	}
-	delete(c.sessions, oldest.id)
+	c.removeLocked(oldest.id)
 	return true
 }
 
 func (c *sessionCache) removeSession(id int32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	delete(c.sessions, id)
+	c.removeLocked(id)
+}
+
+func (c *sessionCache) removeLocked(id int32) {
+	if s := c.sessions[id]; s != nil {
+		c.bytes -= s.bytes
+		delete(c.sessions, id)
+	}
 }
 
 // returnSession makes the session available to the next request. Partitions that sent

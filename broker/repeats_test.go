@@ -170,6 +170,33 @@ func TestTooManyProtocolsAreRefused(t *testing.T) {
 	}
 }
 
+func TestFetchSessionsHaveAMemoryLimit(t *testing.T) {
+	cache := newSessionCache()
+	use := func(id, epoch, first, count int32) (int32, error) {
+		r := &kmsg.FetchRequest{Version: 13, SessionID: id, SessionEpoch: epoch, Topics: make([]kmsg.FetchRequestTopic, 1)}
+		for i := range count {
+			r.Topics[0].Partitions = append(r.Topics[0].Partitions, kmsg.FetchRequestTopicPartition{Partition: first + i})
+		}
+		plan, err := cache.useSession(r, 1000)
+		cache.returnSession(plan, func(int) bool { return false })
+		return plan.id, err
+	}
+	const most = maxSessionBytes / sessionPartitionBytes
+	if id, err := use(0, 0, 0, most+1); id != 0 || err != nil {
+		t.Errorf("too many partitions got the session %d and the error %v", id, err)
+	}
+	id, _ := use(0, 0, 0, most)
+	if _, err := use(id, 1, most, 1); id == 0 || !errors.Is(err, kerr.FetchSessionIDNotFound) || cache.bytes != 0 {
+		t.Errorf("session %d grew beyond the limit: %v, and %d bytes are counted", id, err, cache.bytes)
+	}
+	for range 9 {
+		id, _ = use(0, 0, 0, most)
+	}
+	if id != 0 || cache.count() != 8 {
+		t.Errorf("%d sessions of the largest size are kept", cache.count())
+	}
+}
+
 func TestLastRepeatOfAPartitionCounts(t *testing.T) {
 	b, _ := open(t, nil)
 	topic := withTopic(t, b, "t", 2)

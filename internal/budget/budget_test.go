@@ -156,8 +156,9 @@ func TestMeasureIsCloseToTheEncoding(t *testing.T) {
 	member := kmsg.DescribeGroupsResponseGroupMember{MemberID: "member", InstanceID: new("instance"), ProtocolMetadata: kibibyte}
 	group := kmsg.DescribeGroupsResponseGroup{Group: "group", Members: slices.Repeat([]kmsg.DescribeGroupsResponseGroupMember{member}, 50)}
 	response := &kmsg.DescribeGroupsResponse{Version: 6, Groups: []kmsg.DescribeGroupsResponseGroup{group, group}}
+	response.UnknownTags.Set(7, make([]byte, 3000))
 	size, encoded := Measure(response), int64(len(response.AppendTo(nil)))
-	if size.Encoded < encoded || size.Encoded > encoded*102/100 || size.Structures < 100*100 || size.Structures > 100*150 {
+	if size.Encoded < encoded || size.Encoded > encoded*102/100 || size.Structures < 100*100 || size.Structures > 100*180 {
 		t.Errorf("measured %+v for 100 members that are encoded in %d bytes", size, encoded)
 	}
 }

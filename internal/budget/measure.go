@@ -23,6 +23,9 @@ func Measure(pointer any) Size {
 // lengthBytes is about what the length of a string or a list takes on the wire.
 const lengthBytes = 2
 
+// tagBytes is about the memory of a map with one tagged field.
+const tagBytes = 320
+
 // A layout is what Measure needs to know of a type.
 type layout struct {
 	kind   reflect.Kind
@@ -60,8 +63,8 @@ func layoutOf(t reflect.Type) *layout {
 			}
 		}
 		l.varies = len(l.fields) > 0
-	case reflect.Map: // unknown tags, of which a response has none
-		l.fixed = 1
+	case reflect.Map: // kmsg.Tags
+		l.fixed, l.varies = 1, true
 	default:
 		l.fixed = l.memory
 	}
@@ -89,6 +92,12 @@ func (l *layout) measure(v reflect.Value) (s Size) {
 		}
 		for i := 0; l.elem.varies && i < v.Len(); i++ {
 			s.add(l.elem.measure(v.Index(i)))
+		}
+	case reflect.Map:
+		if v.Len() > 0 {
+			for _, tag := range v.Seq2() {
+				s.add(Size{tagBytes + int64(tag.Len()), lengthBytes + int64(tag.Len())})
+			}
 		}
 	case reflect.Struct:
 		for _, field := range l.fields {
