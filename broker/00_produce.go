@@ -73,6 +73,9 @@ func (b *Broker) newProduceReply(req *kmsg.ProduceRequest) *produceReply {
 
 // release gives the reply back to its pool after its last use.
 func (r *produceReply) release() {
+	if cap(r.all) > maxPooledPartitions {
+		return
+	}
 	clear(r.all)
 	clear(r.events)
 	*r = produceReply{all: r.all[:0], events: r.events[:0]}

@@ -87,6 +87,9 @@ func (r *fetchReply) encodeThrottled(e encoder, rest time.Duration) ([]byte, err
 // release gives the session and the reply back.
 func (r *fetchReply) release() {
 	r.b.sessions.returnSession(r.plan, func(i int) bool { return r.items[i].sent > 0 })
+	if cap(r.items) > maxPooledPartitions {
+		return
+	}
 	clear(r.items)
 	clear(r.chosen)
 	clear(r.moved)

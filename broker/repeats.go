@@ -9,6 +9,9 @@ import (
 
 // This file has what handlers need for requests with many, or repeated, elements.
 
+// maxPooledPartitions is the longest list of partitions that a pool keeps for the next request.
+const maxPooledPartitions = 16 << 10
+
 // maxChanges is how many entries a request may have that changes the cluster's metadata. Source: QuorumController.MAX_RECORDS_PER_USER_OP.
 const maxChanges = 10_000
 
@@ -31,7 +34,7 @@ func lastOfEach[T, P any](topics []T, open func(*T) (topicKey, *[]P), number fun
 		topic     topicKey
 		partition int32
 	}
-	seen := map[place]bool{}
+	seen := make(map[place]bool, len(topics))
 	first := len(topics)
 	for i := range slices.Backward(topics) {
 		key, partitions := open(&topics[i])

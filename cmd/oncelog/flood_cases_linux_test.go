@@ -99,6 +99,9 @@ func (c floodCase) variants(w *floodWorld, key kmsg.ApiVersionsResponseApiKey) (
 
 // versions returns the versions that have the array, newest first. In these, another element makes the request longer.
 func (c floodCase) versions(w *floodWorld, key kmsg.ApiVersionsResponseApiKey) (all []int16) {
+	if kmsg.Key(c.key) == kmsg.Produce {
+		key.MinVersion = max(key.MinVersion, 3) // older ones are advertised, but close the connection
+	}
 	for c.version = key.MaxVersion; c.version >= key.MinVersion; c.version-- {
 		if len(c.encode(w, 2)) > len(c.encode(w, 1)) {
 			all = append(all, c.version)

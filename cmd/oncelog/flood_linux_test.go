@@ -91,8 +91,8 @@ type floodResult struct {
 	failed   bool
 }
 
-// judge runs a case with all elements, and with a tenth of them. Other load only adds CPU time, so a case that grows too much
-// is measured again.
+// judge runs a case with all elements, and with a tenth of them. A case that grows too much is measured again: other load adds
+// CPU time, and only the mean of ten small requests contains their share of the garbage collection.
 func (f *flood) judge(c floodCase) floodResult {
 	count := c.fit(f.world, f.count)
 	large := f.run(c, count)
@@ -103,9 +103,12 @@ func (f *flood) judge(c floodCase) floodResult {
 	grows := func() bool {
 		return !large.failed && large.cpu >= floodSmallCPU && large.cpu > floodMaxGrowth*small.cpu
 	}
-	for again := 0; again < 3 && grows(); again++ {
+	for again := 0; again < 2 && grows(); again++ {
 		large.cpu = min(large.cpu, f.run(c, count).cpu)
-		small = f.run(c, count/10)
+		small.cpu = 0
+		for range 10 {
+			small.cpu += f.run(c, count/10).cpu / 10
+		}
 	}
 	if grows() {
 		f.t.Errorf("%v: %d elements take %v of CPU time, and %d take %v", c, count/10, small.cpu, count, large.cpu)

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"math"
@@ -75,7 +74,11 @@ type setQuotas struct {
 
 // Quotas are all there are, in one order.
 func (i *Image) Quotas() []*Quota {
-	return slices.SortedFunc(maps.Values(i.quotas), func(a, b *Quota) int { return cmp.Compare(a.Entity.key(), b.Entity.key()) })
+	var all []*Quota
+	for _, key := range slices.Sorted(maps.Keys(i.quotas)) {
+		all = append(all, i.quotas[key])
+	}
+	return all
 }
 
 // QuotaVersion changes with each change of the quotas.
