@@ -25,6 +25,8 @@ const (
 	watchAfter = 100 * time.Millisecond
 	// readGrace is how long a request that only reads goes on after its client has stopped sending.
 	readGrace = time.Second
+	// lastWriteTime is how long a client may take to read its response when the broker stops.
+	lastWriteTime = 5 * time.Second
 	// replySize is the first size of a reply buffer.
 	replySize = 4 << 10
 )
@@ -188,6 +190,11 @@ func (c *conn) answer(frame []byte) error {
 	return cmp.Or(c.write(reply), failed)
 }
 
+// limitLastWrite keeps a client that does not read its response from delaying the stop of the broker.
+func (c *conn) limitLastWrite() {
+	_ = c.net.SetWriteDeadline(time.Now().Add(lastWriteTime)) // it fails only if the connection is closed
+}
+
 // write sends a response, and returns its buffer to the pool.
 func (c *conn) write(reply []byte) error {
 	c.account.Encoded(len(reply))
@@ -195,6 +202,9 @@ func (c *conn) write(reply []byte) error {
 		if err := c.net.SetWriteDeadline(time.Now().Add(idle)); err != nil {
 			return ordinary(err)
 		}
+	}
+	if c.server.closing.Load() {
+		c.limitLastWrite()
 	}
 	c.server.writing.Add(int64(len(reply)))
 	_, err := c.net.Write(reply)

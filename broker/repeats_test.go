@@ -100,7 +100,14 @@ func TestUnreadResponsesLoseTheirConnection(t *testing.T) {
 		if got := askOver(t, network, new(kmsg.ListGroupsRequest), new(kmsg.ListGroupsResponse)); len(got.Groups) != 300 {
 			t.Errorf("a client that reads got the error code %d", got.ErrorCode)
 		}
-		stop(t, s)
+		last := dial(t, network)
+		defer last.Close()
+		send(t, last, 1, new(kmsg.ListGroupsRequest))
+		synctest.Wait()
+		began := time.Now()
+		if stop(t, s); time.Since(began) != lastWriteTime {
+			t.Errorf("a client that does not read delayed the stop by %v", time.Since(began))
+		}
 	})
 }
 

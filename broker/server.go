@@ -246,6 +246,7 @@ func (s *server) disconnect() error {
 func (s *server) stop(ctx context.Context, abandon func()) error {
 	err := s.stopAccepting()
 	s.each(func(k *conn) { _ = k.net.SetReadDeadline(time.Unix(1, 0)) }) // a conn that reads now is idle
+	s.each((*conn).limitLastWrite)
 	done := make(chan struct{})
 	go func() {
 		s.wg.Wait()
