@@ -2,14 +2,17 @@ package await_test
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/await"
+	"github.com/oncelog/oncelog/protocol"
 )
 
 func TestAnOffsetBeyondTheEndDoesNotCount(t *testing.T) {
@@ -37,6 +40,11 @@ func TestAnOffsetBeyondTheEndDoesNotCount(t *testing.T) {
 
 // worker starts a member of the share group workers, which reads committed records from the start.
 func (s stage) worker() *kgo.Client {
+	s.configureWorkers()
+	return s.member("share", "workers")
+}
+
+func (s stage) configureWorkers() {
 	request := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	request.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "workers",
@@ -48,7 +56,6 @@ func (s stage) worker() *kgo.Client {
 	if _, err := request.RequestWith(s.Context(), s.client()); err != nil {
 		s.Fatal(err)
 	}
-	return s.member("share", "workers")
 }
 
 func TestAShareGroupHasReadWhatItHasAcknowledged(t *testing.T) {
@@ -88,6 +95,65 @@ func TestAShareGroupHasReadWhatItHasAcknowledged(t *testing.T) {
 			})
 		}
 	}
+}
+
+// compactOrders leaves the offsets 0, 2 and 3 of orders, and a hole within the first batch.
+func (s stage) compactOrders() {
+	producer := s.client(kgo.ProducerLinger(time.Second))
+	_, err := kadm.NewClient(producer).AlterTopicConfigs(s.Context(), []kadm.AlterConfig{
+		{Name: "cleanup.policy", Value: new("compact")}, {Name: "segment.ms", Value: new("1000")},
+	}, "orders")
+	for _, keys := range [][]string{{"a", "b", "b"}, {"z"}} {
+		var batch []*kgo.Record
+		for _, key := range keys {
+			batch = append(batch, &kgo.Record{Topic: "orders", Key: []byte(key), Value: []byte("v")})
+		}
+		err = errors.Join(err, producer.ProduceSync(s.Context(), batch...).FirstErr())
+		time.Sleep(time.Minute)
+	}
+	if err != nil {
+		s.Fatal(err)
+	}
+}
+
+// Java's client can leave a hole unacknowledged. franz-go does not, so this test sends its own requests.
+func TestAShareGroupNeedNotAcknowledgeCompactedRecords(t *testing.T) {
+	onStage(t, func(s stage) {
+		s.compactOrders()
+		s.configureWorkers()
+		client := s.client()
+		topics, err := kadm.NewClient(client).ListTopics(s.Context(), "orders")
+		if err != nil {
+			s.Fatal(err)
+		}
+		fetch := kmsg.NewPtrShareFetchRequest()
+		fetch.GroupID, fetch.MemberID = new("workers"), new("AAAAAAAAAAAAAAAAAAAAAg")
+		fetch.MaxWaitMillis, fetch.MinBytes = 1000, 1
+		fetch.MaxRecords, fetch.BatchSize = 10, 10
+		topic := protocol.Append(&fetch.Topics)
+		topic.TopicID = topics["orders"].ID
+		partition := protocol.Append(&topic.Partitions)
+		send := func(r kmsg.Request) {
+			if _, err := client.Broker(1).Request(s.Context(), r); err != nil {
+				s.Fatal(err)
+			}
+		}
+		s.commit("audit", 0) // the coordinator is ready then
+		send(&kmsg.ShareGroupHeartbeatRequest{GroupID: "workers", MemberID: *fetch.MemberID, SubscribedTopicNames: []string{"orders"}})
+		time.Sleep(time.Second)
+		send(fetch)
+		for i, offset := range []int64{0, 3, 2} {
+			want := []string{"workers has read 1 of 3", "workers has read 2 of 3", ""}[i]
+			fetch.ShareSessionEpoch++
+			partition.AcknowledgementBatches = []kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch{
+				{FirstOffset: offset, LastOffset: offset, AcknowledgeTypes: []int8{1}},
+			}
+			send(fetch)
+			if missing := s.hasRead("workers"); !strings.HasPrefix(missing, want) || want == "" && missing != "" {
+				s.Errorf("after offset %d: %q, want %q", offset, missing, want)
+			}
+		}
+	})
 }
 
 func TestAnotherBrokerGivesALowerBoundForAShareGroup(t *testing.T) {

@@ -199,7 +199,8 @@ func (j *joining) laggingText(m fetching.Lagging) string {
 	who := fmt.Sprintf("member %s of %s (client id %s)", m.Member, j.group, m.Client)
 	what, waited := partitionsText(m.Partitions), spanText(time.Since(j.since))
 	if m.Verdict == fetching.Unclear {
-		const unclear = "could not check in %s that %s fetches %s: the fetches may be those of another consumer with this client id"
+		const unclear = "could not check in %s that %s fetches %s: the fetches may be those of another consumer with this client id, " +
+			"or have begun before this member joined"
 		return fmt.Sprintf(unclear, waited, who, what)
 	}
 	return fmt.Sprintf("%s has not fetched %s in %s; it may be paused", who, what, waited)

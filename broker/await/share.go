@@ -64,7 +64,7 @@ func (r *reading) uncheckedText(topic string) string {
 		if r.lags[p] < 0 {
 			return text + " only that offset"
 		}
-		return fmt.Sprintf("%s only a lag of %d, which can include markers and open transactions", text, r.lags[p])
+		return fmt.Sprintf("%s only a lag of %d, which can include markers, compacted records and open transactions", text, r.lags[p])
 	}
 	return ""
 }

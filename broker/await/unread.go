@@ -78,7 +78,7 @@ func (r *reading) endingTransactions(ctx context.Context) (map[int64]bool, error
 	return ending, nil
 }
 
-// A span is what a batch holds: so many records from first to last.
+// A span is a part of a batch: so many records from first to last.
 type span struct{ first, last, count int64 }
 
 // A tally finds the committed records before an end.
@@ -116,13 +116,13 @@ func (t *tally) add(b record.Batch) {
 		delete(t.open, b.ProducerID())
 		return
 	}
-	held, ok := spanOf(b)
+	held := spansOf(b)
 	switch {
-	case !ok || b.BaseOffset() >= t.end:
+	case len(held) == 0 || b.BaseOffset() >= t.end:
 	case b.IsTransactional():
-		t.open[b.ProducerID()] = t.extend(t.open[b.ProducerID()], held)
+		t.open[b.ProducerID()] = t.extend(t.open[b.ProducerID()], held...)
 	default:
-		t.committed = t.extend(t.committed, held)
+		t.committed = t.extend(t.committed, held...)
 	}
 }
 
@@ -134,25 +134,25 @@ func (t *tally) extend(spans []span, more ...span) []span {
 	return spans
 }
 
-// spanOf says which records a batch holds; false for none. Compaction leaves the first and the last
-// offset of a batch as they were.
-func spanOf(b record.Batch) (s span, ok bool) {
-	s = span{b.BaseOffset(), b.LastOffset(), int64(b.Count())}
-	if s.count > s.last-s.first {
-		return s, true
+// spansOf returns the runs of offsets at which a batch has records. Compaction leaves the first and the last offset of a batch as
+// they were.
+func spansOf(b record.Batch) (spans []span) {
+	whole := span{b.BaseOffset(), b.LastOffset(), int64(b.Count())}
+	if whole.count > whole.last-whole.first {
+		return []span{whole}
 	}
-	s.count = 0
 	for r, err := range b.Records(&record.Buffers{MaxBytes: maxUnpacked}) {
 		if err != nil {
-			return span{b.BaseOffset(), b.LastOffset(), int64(b.Count())}, true // which of them are left is not known
+			return []span{whole} // which of them are left is not known
 		}
-		if s.count == 0 {
-			s.first = r.Offset
+		if len(spans) == 0 || spans[len(spans)-1].last+1 != r.Offset {
+			spans = append(spans, span{first: r.Offset})
 		}
-		s.last = r.Offset
-		s.count++
+		run := &spans[len(spans)-1]
+		run.last = r.Offset
+		run.count++
 	}
-	return s, s.count > 0
+	return spans
 }
 
 // last is the newest committed record, -1 if there is none.
