@@ -73,6 +73,7 @@ type fetchReply struct {
 	maxBytes  int
 	plan      fetchPlan
 	items     []fetchItem
+	postponed bool  // there is no memory for its first batch, so it gets no records
 	failure   error // of the whole request
 	tracked   fetching.Fetch
 
@@ -128,9 +129,7 @@ func (b *Broker) fetch(ctx context.Context, req *kmsg.FetchRequest) (protocol.Re
 	r.checkPermissions(b.permissionsOf(ctx))
 	r.wait(ctx, time.Duration(req.MaxWaitMillis)*time.Millisecond)
 	r.findLeaders(ctx)
-	if r.maxBytes > largestReply && r.reserve(ctx, r.estimate()) != nil {
-		r.maxBytes = largestReply // the client fetches the rest next time
-	}
+	r.reserveResponse(ctx)
 	return r, nil
 }
 
@@ -145,14 +144,6 @@ const (
 	// not read yet.
 	replyBudget = 256 << 20
 )
-
-// reserve counts a buffer against the budget of responses. Buffers up to largestReply are left to replyLimit.
-func (r *fetchReply) reserve(ctx context.Context, size int) error {
-	if size <= largestReply {
-		return nil
-	}
-	return budget.From(ctx).Reserve(int64(size))
-}
 
 // replyLimit is how many bytes of records an answer may hold, when answers with
 // so many bytes wait for their peers. A first batch goes out whole all the same,
@@ -332,10 +323,13 @@ func (r *fetchReply) hasMinBytes(ctx context.Context) bool {
 	if r.measured >= 0 && size >= r.sizes && int64(r.measured)+size-r.sizes < int64(r.minBytes) {
 		return false // not even with all that the reader could not see then
 	}
+	if r.largeFirstBatch() > 0 {
+		return true // it is not read twice
+	}
 	if r.minBytes > largestReply {
 		defer budget.From(ctx).Release() // the request may go on waiting
 	}
-	if r.reserve(ctx, r.minBytes) != nil {
+	if r.b.reserveRecords(ctx, r.minBytes) != nil {
 		return true // there is no memory for so much
 	}
 	r.sizes = r.visibleSize()

@@ -250,10 +250,10 @@ func (r *shareFetchReply) attachAcks() {
 func (r *shareFetchReply) wait(ctx context.Context, group string, maxWait time.Duration) error {
 	if !r.look(ctx, group, false) || r.records <= 0 || r.maxBytes <= 0 || maxWait <= 0 {
 		r.minBytes = 0
-		r.acquire()
+		r.acquire(ctx)
 		return nil
 	}
-	if r.acquire() {
+	if r.acquire(ctx) {
 		return nil
 	}
 	timer := time.NewTimer(maxWait)
@@ -261,7 +261,7 @@ func (r *shareFetchReply) wait(ctx context.Context, group string, maxWait time.D
 	for {
 		// What to wait for is asked first: nothing can come unseen between the look and the wait.
 		waits := r.look(ctx, group, true)
-		if r.acquire() || !waits {
+		if r.acquire(ctx) || !waits {
 			return nil
 		}
 		since := beginWait(ctx)
@@ -273,7 +273,7 @@ func (r *shareFetchReply) wait(ctx context.Context, group string, maxWait time.D
 				r.records = 0 // nobody is there to get them
 			}
 			r.minBytes = 0
-			r.acquire()
+			r.acquire(ctx)
 			return gone
 		}
 	}

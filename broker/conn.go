@@ -207,7 +207,7 @@ func (c *conn) write(reply []byte) error {
 		c.limitLastWrite()
 	}
 	c.server.writing.Add(int64(len(reply)))
-	_, err := c.net.Write(reply)
+	err := c.account.Write(c.net, reply)
 	c.server.writing.Add(-int64(len(reply)))
 	if c.key == kmsg.Fetch || c.key == kmsg.ShareFetch || cap(reply) <= budget.Free { // other handlers take no large buffers from the pool
 		c.server.buffers.put(reply)

@@ -43,7 +43,7 @@ func (r *fetchReply) AppendTo(dst []byte) ([]byte, error) {
 		}
 		e.count(len(group))
 		for _, item := range group {
-			r.encodePart(&e, item, left, total == 0)
+			r.encodePart(&e, item, left, total == 0 && !r.postponed)
 			left = max(0, left-item.sent)
 			total += item.sent
 		}

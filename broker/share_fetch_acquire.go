@@ -1,18 +1,20 @@
 package broker
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/oncelog/oncelog/internal/budget"
 	"github.com/oncelog/oncelog/log"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
 // acquire locks available records for the member and reads their batches into r.batches. It reports whether the response should be
 // sent now, which is always the case if it has acquired records. Otherwise the caller may wait and call it again.
-func (r *shareFetchReply) acquire() (ready bool) {
+func (r *shareFetchReply) acquire(ctx context.Context) (ready bool) {
 	r.fetch.Records, r.fetch.MaxBytes = r.records, r.maxBytes
 	r.fetch.First = true
 	if r.minBytes > 1 && r.available() < r.minBytes {
@@ -21,16 +23,26 @@ func (r *shareFetchReply) acquire() (ready bool) {
 	for i := range r.items {
 		item := &r.items[i]
 		if item.err == nil && item.shared != nil && r.fetch.Records > 0 {
-			r.acquireFrom(item)
+			r.acquireFrom(ctx, item)
 		}
 		// A lasting error is reported when the wait is over. Otherwise the client would ask again without a pause.
 		ready = ready || item.sent > 0 || item.err != nil && item.shared != nil && !errors.Is(item.err, kerr.UnknownServerError)
+	}
+	if !ready {
+		budget.From(ctx).Release() // the request may go on waiting
 	}
 	return ready
 }
 
 // acquireFrom acquires records of one partition.
-func (r *shareFetchReply) acquireFrom(item *shareItem) {
+func (r *shareFetchReply) acquireFrom(ctx context.Context, item *shareItem) {
+	if r.fetch.First && item.topic.takesLargeBatches() { // the first batch is sent whole, and is held twice while it is encoded
+		most := min(item.partition.Log().Size(), int64(item.topic.settings.log.MaxMessageBytes))
+		if most > largestReply && r.b.reserveRecords(ctx, 2*int(most)) != nil {
+			budget.From(ctx).Release()
+			return
+		}
+	}
 	item.start = len(r.batches)
 	r.batches, item.acquired, item.err = item.shared.Read(r.batches, &r.fetch)
 	item.sent = len(r.batches) - item.start

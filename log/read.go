@@ -113,6 +113,25 @@ func (l *Log) readSegment(
 	return next, position+int64(got) >= s.size, nil
 }
 
+// batchSize returns the size of the first batch of a segment that reaches an offset, or 0 if there is none.
+func (l *Log) batchSize(v *view, s *segment, from int64) (int, error) {
+	file, err := l.handles.acquire(s.files.log)
+	if err != nil {
+		return 0, err
+	}
+	defer l.handles.release(file)
+	chain, position, err := l.validateFrom(v, s, file, from)
+	defer l.releaseValidator(&chain)
+	if err != nil || position >= s.size {
+		return 0, err
+	}
+	var header []byte
+	if err := readMore(&header, file, position, record.HeaderSize); err != nil {
+		return 0, fmt.Errorf("%s at %d: %w", s.files.log, position, eofIsCorrupt(err))
+	}
+	return record.Batch(header).Size(), nil
+}
+
 // readFirst fetches the rest of a first batch that is larger than was asked for.
 func (l *Log) readFirst(s *segment, dst *[]byte, file io.ReaderAt, begin int, position, from, upTo int64) (got int, next int64, err error) {
 	header := record.Batch((*dst)[begin:])

@@ -62,6 +62,18 @@ func (v *View) Read(dst []byte, from, upTo int64, maxBytes int, minOne bool) (re
 	return read, err
 }
 
+// BatchSize returns the size in bytes of the batch that a Read from an offset begins with, or 0 if there is none.
+func (v *View) BatchSize(from int64) (size int, err error) {
+	err = v.log.retryRead(func() (err error) {
+		v.refresh()
+		for n := v.v.find(from); size == 0 && err == nil && v.v.at(n) != nil; n++ {
+			size, err = v.log.batchSize(v.v, v.v.at(n), from)
+		}
+		return err
+	})
+	return size, err
+}
+
 // ReadCommitted is Read for a read_committed consumer. It stops at the last stable offset, and also appends to aborted
 // the aborted transactions that overlap the batches. After an error it has appended nothing.
 func (v *View) ReadCommitted(

@@ -7,6 +7,7 @@ package budget
 import (
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"sync"
 	"time"
@@ -21,15 +22,15 @@ const (
 	Free = 64 << 10
 	// maxWait is how long a response waits for other large responses.
 	maxWait = 10 * time.Second
-	// readTime is how long a client may take to read its response while another response needs the memory.
+	// readTime is how long a client may read nothing of its response while another response needs the memory.
 	readTime = 2 * time.Second
 )
 
 // A Pool is the memory of all responses: the limit of one response, and a quarter more.
 //
 // All responses may grow while they use less than that quarter together. Beyond it, only one grows at a time, and the others
-// wait. That one waits for none of them, so there is no deadlock. If it needs space, it closes the connections whose responses
-// have been unread for the longest time, after readTime.
+// wait. That one waits for none of them, so there is no deadlock. If it needs space, it waits for clients that read, and closes
+// the connections of those that have read nothing for readTime.
 type Pool struct {
 	limit int64
 	large chan struct{} // semaphore: its holder may grow beyond the shared quarter
@@ -37,7 +38,7 @@ type Pool struct {
 
 	mu     sync.Mutex // guards the fields below, Account.held and Account.encoded
 	used   int64
-	unread []*Account // oldest first
+	unread []*Account // by Account.encoded, oldest first
 }
 
 // NewPool returns a pool in which one response may take limit bytes.
@@ -57,7 +58,7 @@ type Account struct {
 	isLarge  bool      // it holds Pool.large
 	err      error     // why Map stopped
 	held     int64     // its part of Pool.used; 0 after the pool dropped the response
-	encoded  time.Time // when the response was complete
+	encoded  time.Time // when the response was complete, or its client last read a part
 }
 
 type accountKey struct{}
@@ -93,22 +94,35 @@ func (a *Account) Reserve(size int64) error {
 		}
 	}
 	a.reserved = size
-	for a.isLarge {
-		victims, wait := p.growLarge(a, size)
+	if a.isLarge {
+		return a.awaitSpace(size)
+	}
+	return nil
+}
+
+// awaitSpace waits until unread responses leave space for size bytes. The caller must hold Pool.large.
+func (a *Account) awaitSpace(size int64) error {
+	for deadline := time.Now().Add(maxWait); time.Now().Before(deadline); {
+		victims, wait := a.pool.growLarge(a, size)
 		for _, victim := range victims {
 			victim.drop()
 		}
 		if wait <= 0 {
-			break
+			return nil
 		}
 		select {
-		case <-p.freed:
-		case <-time.After(wait):
+		case <-a.pool.freed:
+		case <-time.After(min(wait, time.Until(deadline))):
 		case <-a.ctx.Done():
 			return a.ctx.Err()
 		}
 	}
-	return nil
+	a.reserved = min(a.reserved, Free) // the next call must wait again
+	return a.pool.errBusy()
+}
+
+func (p *Pool) errBusy() error {
+	return fmt.Errorf("other responses have used the memory of %s=%d for %v: %w", Setting, p.limit, maxWait, kerr.RequestTimedOut)
 }
 
 // growShared counts size bytes for a, if the shared quarter has space, and reports whether it did.
@@ -130,7 +144,7 @@ func (a *Account) awaitLarge() error {
 		a.isLarge = true
 		return nil
 	case <-timer.C:
-		return fmt.Errorf("other responses have used the memory of %s=%d for %v: %w", Setting, a.pool.limit, maxWait, kerr.RequestTimedOut)
+		return a.pool.errBusy()
 	case <-a.ctx.Done():
 		return a.ctx.Err()
 	}
@@ -169,6 +183,30 @@ func (a *Account) Encoded(size int) {
 	a.pool.unread = append(a.pool.unread, a)
 	a.pool.mu.Unlock()
 	a.leaveLarge()
+}
+
+// Write writes the encoded response. If the response is counted, it notes the progress of the client, which keeps its connection open.
+func (a *Account) Write(w io.Writer, response []byte) error {
+	const step = 256 << 10
+	for a.reserved > 0 && len(response) > step {
+		if _, err := w.Write(response[:step]); err != nil {
+			return err
+		}
+		response = response[step:]
+		a.noteProgress()
+	}
+	_, err := w.Write(response)
+	return err
+}
+
+func (a *Account) noteProgress() {
+	p := a.pool
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if i := slices.Index(p.unread, a); i >= 0 {
+		a.encoded = time.Now()
+		p.unread = append(slices.Delete(p.unread, i, i+1), a)
+	}
 }
 
 // Release returns all memory of the account to the pool. The account can then count another response.
