@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/oncelog/oncelog/internal/pages"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/pages"
 	"github.com/oncelog/oncelog/replication/cluster"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/auth"
-	"github.com/oncelog/oncelog/internal/pages"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/protocol/pages"
 	"github.com/oncelog/oncelog/protocol/spelling"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/oncelog/oncelog/broker/auth"
-	"github.com/oncelog/oncelog/internal/budget"
+	"github.com/oncelog/oncelog/protocol/budget"
 )
 
 // settings are the broker's settings in force, parsed. A negative duration or

@@ -3,7 +3,7 @@ package broker
 import (
 	"context"
 
-	"github.com/oncelog/oncelog/internal/budget"
+	"github.com/oncelog/oncelog/protocol/budget"
 )
 
 // reserveRecords counts a buffer for records against the budget of responses, and may wait for it. Buffers up to largestReply are

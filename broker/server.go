@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/auth"
-	"github.com/oncelog/oncelog/internal/budget"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/acl"
+	"github.com/oncelog/oncelog/protocol/budget"
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 

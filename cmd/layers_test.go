@@ -24,31 +24,30 @@ var layers = map[string][]string{
 	"protocol/textfile":      {},
 	"protocol/lazy":          {},
 	"protocol/acl":           {},
-	"internal":               {"protocol", "internal"},
-	"internal/budget":        {},
-	"protocol":               {"internal/budget", "protocol"},
+	"protocol/budget":        {},
+	"protocol":               {"protocol"},
 	"log":                    {"protocol/record", "protocol/event", "protocol/lazy", "log"},
 	"replication":            {"protocol/record", "protocol/event", "protocol/lease", "protocol/memnet", "log", "replication"},
 	"replication/transport":  {"protocol", "replication/transport"},
 	"replication/shard":      {"protocol/record", "protocol/event", "log", "replication", "replication/shard"},
 	"replication/cluster":    {"protocol/record", "protocol/acl", "log", "replication", "replication/shard", "replication/cluster"},
 	"txn":                    {"protocol", "log", "replication", "txn"},
-	"broker/group":           {"internal/budget", "protocol", "log", "replication", "broker/group", "broker/internal/fetching"},
+	"broker/group":           {"protocol", "log", "replication", "broker/group", "broker/internal/fetching"},
 	"broker/internal":        {},
 	"broker/group/consumer":  {},
 	"broker/share/delivery":  {},
-	"broker":                 {"protocol", "log", "replication", "txn", "broker", "internal"},
+	"broker":                 {"protocol", "log", "replication", "txn", "broker"},
 	"broker/share/store":     {"protocol", "replication/shard", "broker/share"},
 	"broker/auth":            {"protocol/lazy", "protocol/textfile"},
 	"broker/registry":        {"protocol/record", "broker/registry"},
 	"broker/registry/store":  {"protocol/record", "replication/shard"},
 	"broker/registry/schema": {"protocol/lazy", "broker/registry/schema"},
 	"broker/fault":           {"protocol"},
-	"broker/console":         {"protocol", "broker/fault", "broker/console", "internal", "broker/brokertest", "conformance/wire", "conformance/sharegroup"}, // it stands beside any broker, as a client; brokertest is for tests
-	"broker/proxy":           {"protocol", "broker/fault", "broker/proxy", "conformance/wire", "internal"},
+	"broker/console":         {"protocol", "broker/fault", "broker/console", "broker/brokertest", "conformance/wire", "conformance/sharegroup"}, // it stands beside any broker, as a client; brokertest is for tests
+	"broker/proxy":           {"protocol", "broker/fault", "broker/proxy", "conformance/wire"},
 	"broker/brokertest/sim":  {"protocol", "log", "replication", "broker", "conformance/verify"}, // tests only
 	"conformance":            {"protocol/freeport", "protocol/lazy", "protocol/textfile", "protocol/sleep", "conformance"},
-	"cmd":                    {"protocol", "log", "replication", "txn", "broker", "conformance", "cmd", "internal"},
+	"cmd":                    {"protocol", "log", "replication", "txn", "broker", "conformance", "cmd"},
 	"examples":               {"broker"},
 }
 
@@ -210,6 +209,22 @@ func TestRules(t *testing.T) {
 			}
 			if !ok {
 				t.Errorf("%s imports %s; only %v may", i.file, i.path, may)
+			}
+		}
+	}
+}
+
+// The top level is fixed, so that a new package goes into one of the layers.
+func TestTopLevelHasNoOtherPackages(t *testing.T) {
+	for _, pattern := range []string{"../*/*.go", "../*/*/*.go"} {
+		files, err := filepath.Glob(pattern)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, file := range files {
+			top := strings.Split(filepath.ToSlash(file), "/")[1]
+			if _, isLayer := layers[top]; !isLayer && !slices.Contains([]string{"tools", "bin", "out", "dist"}, top) {
+				t.Errorf("%s is in no layer", file)
 			}
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/oncelog/oncelog/internal/budget"
+	"github.com/oncelog/oncelog/protocol/budget"
 )
 
 // An API is one row of a Table: a key, the versions that are served, and the

@@ -5,7 +5,7 @@ import (
 	"net"
 	"net/http"
 
-	"github.com/oncelog/oncelog/internal/httpaccess"
+	"github.com/oncelog/oncelog/protocol/httpaccess"
 )
 
 // protect keeps browsers from taking an answer for anything but what it is. The page

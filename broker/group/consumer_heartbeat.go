@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/group/consumer"
-	"github.com/oncelog/oncelog/internal/budget"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/budget"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 

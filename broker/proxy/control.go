@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/oncelog/oncelog/internal/httpaccess"
-	"github.com/oncelog/oncelog/internal/pages"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/httpaccess"
+	"github.com/oncelog/oncelog/protocol/pages"
 )
 
 // A Control serves a proxy's Handler at an address of its own. Without a token it

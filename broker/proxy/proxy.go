@@ -17,8 +17,8 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/internal/pages"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/pages"
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 

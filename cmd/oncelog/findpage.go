@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/console"
-	"github.com/oncelog/oncelog/internal/pages"
+	"github.com/oncelog/oncelog/protocol/pages"
 )
 
 // This file finds the page of a broker. An address that the user has not named gets a token or a change only after

@@ -24,8 +24,8 @@ import (
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
-	"github.com/oncelog/oncelog/internal/pages"
 	"github.com/oncelog/oncelog/log/vfs"
+	"github.com/oncelog/oncelog/protocol/pages"
 )
 
 // pageCommands has the arguments of each command that uses a page. In this order, each finds the state that it needs.

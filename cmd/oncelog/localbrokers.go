@@ -19,10 +19,10 @@ import (
 	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/broker/rig"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
-	"github.com/oncelog/oncelog/internal/httpaccess"
-	"github.com/oncelog/oncelog/internal/pages"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/protocol/httpaccess"
+	"github.com/oncelog/oncelog/protocol/pages"
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/auth"
-	"github.com/oncelog/oncelog/internal/httpaccess"
+	"github.com/oncelog/oncelog/protocol/httpaccess"
 )
 
 // This file collects the facts by which package httpaccess decides whether a server needs a token.

@@ -20,8 +20,8 @@ import (
 	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
-	"github.com/oncelog/oncelog/internal/httpaccess"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/httpaccess"
 )
 
 const (

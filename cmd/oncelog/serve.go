@@ -20,7 +20,7 @@ import (
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/rig"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
-	"github.com/oncelog/oncelog/internal/pages"
+	"github.com/oncelog/oncelog/protocol/pages"
 )
 
 // brokerFlags configure a broker, for dev and serve alike.

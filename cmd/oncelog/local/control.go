@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/fault"
-	"github.com/oncelog/oncelog/internal/httpaccess"
+	"github.com/oncelog/oncelog/protocol/httpaccess"
 )
 
 // ControlFile is where a Cluster says how oncelog cluster reaches it, in the folder of the data.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/proxy"
-	"github.com/oncelog/oncelog/internal/httpaccess"
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/httpaccess"
 )
 
 // Healthy is a broker that runs, rather one that no fault keeps from the others. nil: none runs.
