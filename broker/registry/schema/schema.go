@@ -54,7 +54,7 @@ type Named struct {
 type Schema struct {
 	Kind Kind
 	language
-	references []Named
+	references *[]Named // a pointer, so that Schema stays comparable
 }
 
 // language is what the package of each kind provides.
@@ -124,12 +124,12 @@ func parse(kind Kind, text string, references []Named, strict bool) (*Schema, er
 	if err != nil {
 		return nil, err
 	}
-	return &Schema{Kind: kind, language: parsed, references: references}, nil
+	return &Schema{Kind: kind, language: parsed, references: &references}, nil
 }
 
 // CheckStored returns an error if a registry could not use the text, which is the canonical or the normalized one, after storing it.
 func (s *Schema) CheckStored(text string) error {
-	again, err := ParseStored(s.Kind, text, s.references)
+	again, err := ParseStored(s.Kind, text, *s.references)
 	if err != nil {
 		return fmt.Errorf("the text that the registry would store cannot be parsed: %w", err)
 	}

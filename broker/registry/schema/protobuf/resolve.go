@@ -54,8 +54,9 @@ type fileSet struct {
 	all        []*source
 	types      map[string]*symbol
 	extensions map[string]*symbol
-	symbols    int  // of all files
-	hasBuiltIn bool // all built-in files are loaded
+	symbols    int                         // of all files
+	linked     func() (*linkedFile, error) // linkForRecords, once
+	hasBuiltIn bool                        // all built-in files are loaded
 }
 
 // newFileSet loads the other files, and replaces the names of types and options in all of them with full names.

@@ -22,8 +22,7 @@ const root = "default.proto"
 type Schema struct {
 	files      *fileSet
 	canonical  string
-	descriptor *postedDescriptor // nil if the schema was parsed from text
-	linked     func() (*linkedFile, error)
+	descriptor *postedDescriptor              // nil if the schema was parsed from text
 	message    protoreflect.MessageDescriptor // that Encode writes; nil for the first one
 }
 
@@ -61,8 +60,13 @@ func parseText(text string, references map[string]string) (*Schema, error) {
 	if s.files, err = newFileSet(file, references); err != nil {
 		return nil, err
 	}
-	s.linked = sync.OnceValues(s.files.linkForRecords)
+	s.files.linked = sync.OnceValues(s.files.linkForRecords)
 	return s, nil
+}
+
+// linked returns the file as the conversion of records requires it. The first call links it.
+func (s *Schema) linked() (*linkedFile, error) {
+	return s.files.linked()
 }
 
 // Imports returns the paths that a file imports, without those of built-in files. Errors begin with the name.
