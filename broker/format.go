@@ -33,6 +33,8 @@ type format struct {
 	// BothListenersRequired says that other nodes must meet the requirements of the controller listener and of the
 	// listener between brokers. It is absent in folders that a release up to 4ee7413 made or used last.
 	BothListenersRequired bool `json:"both.listeners.required,omitempty"`
+	// SecondPermissionRequired is PermissionRequired for the less safe of these listeners. It is absent in the same folders.
+	SecondPermissionRequired bool `json:"second.permission.required,omitempty"`
 
 	// grown says that a broker that was alone, and founded the cluster so, takes
 	// others from now on.
@@ -53,7 +55,9 @@ func checkFormat(files vfs.FS, dir string, want format) (f format, mark func() e
 	switch {
 	case !found, f.NodeID == want.NodeID && f.ClusterID == "" && want.grown:
 		want.Version, want.Nodes = formatVersion, f.Nodes
-		want.PermissionRequired, want.BothListenersRequired = want.ClusterID != "", want.ClusterID != ""
+		joins := want.ClusterID != ""
+		want.PermissionRequired = joins
+		want.BothListenersRequired, want.SecondPermissionRequired = joins, joins
 		return want, func() error { return writeFormat(files, dir, want) }, nil
 	case f.NodeID == want.NodeID && f.ClusterID == want.ClusterID && f.Version < formatVersion:
 		f.Version = formatVersion // what is written from now on older programs do not know
@@ -62,6 +66,16 @@ func checkFormat(files vfs.FS, dir string, want format) (f format, mark func() e
 		return f, func() error { return nil }, nil
 	}
 	return f, nil, f.notOf(dir, want)
+}
+
+// hasOtherNodes reports whether this node last knew another one.
+func (f format) hasOtherNodes() bool {
+	for node := range f.Nodes {
+		if node != f.NodeID {
+			return true
+		}
+	}
+	return false
 }
 
 // notOf says why a folder is not the one that is wanted.

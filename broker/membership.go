@@ -145,7 +145,7 @@ func (b *Broker) openMesh(s *settings, folder format) (*transport.Config, error)
 	}
 	b.guard = newFoundingGuard(b)
 	config.Introducer = b.guard
-	if gate.permission != nil {
+	if gate.permission != nil || gate.closed {
 		config.Admit = gate.admit
 	}
 	if gate.permission != nil || gate.second != nil {

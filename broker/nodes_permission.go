@@ -17,6 +17,7 @@ import (
 //   - As in Kafka, a node needs the permission ClusterAction on the cluster, or is a super user. Releases up to 2a4c054 did not
 //     ask for it.
 //   - A node meets the requirements of the second listener between brokers. Releases up to 4ee7413 did not ask for that.
+//     Its password and certificate are one requirement, and its permission is another.
 //
 // In a folder that such a release created, nodes are let in without if they are brokers beyond doubt, until all brokers meet the
 // requirement. An ACL does not count for that: after a power failure, brokers must connect before they know it.
@@ -27,9 +28,11 @@ type nodeGate struct {
 	second   *secondListener // nil: it requires nothing more
 	settings *acl.Authorizer // knows super.users alone; nil without an authorizer
 	opened   chan struct{}   // closed when the metadata is open, which has the ACLs
+	closed   bool            // no node is admitted, because the second listener's settings cannot be used
 
-	permission *nodeRequirement // nil without an authorizer, or if connections do not say who they are from
-	both       *nodeRequirement // nil if second is
+	permission       *nodeRequirement // nil without an authorizer, or if connections do not say who they are from
+	both             *nodeRequirement // nil if second is
+	secondPermission *nodeRequirement // nil if second is, or without an authorizer
 }
 
 // newNodeGate reads how the nodes of a cluster protect their connections.
@@ -54,39 +57,63 @@ func (b *Broker) newNodeGate(s *settings, folder format) (*nodeGate, error) {
 	if b.authorizer != nil && first.protocol != plaintext && first.protocol != "" {
 		g.permission = b.newNodeRequirement("permission", folder.PermissionRequired, func(f *format) { f.PermissionRequired = true })
 	}
-	switch g.second, err = b.newSecondListener(s, second, g.login); {
+	return g, g.readSecond(s, second, folder)
+}
+
+// readSecond sets the requirements of the second listener.
+func (g *nodeGate) readSecond(s *settings, l nodeListenerSettings, folder format) (err error) {
+	b := g.b
+	switch g.second, err = b.newSecondListener(s, l, g.login); {
+	case err != nil && b.plan.format(s).grown && !folder.hasOtherNodes():
+		g.closed = true
+		b.logger.Warn("this broker admits no other broker, because the settings of a listener between brokers cannot be used", "error", err)
 	case err != nil && folder.BothListenersRequired:
-		return nil, err
+		return err
 	case err != nil:
 		b.logger.Warn("the requirements of a listener do not apply between brokers, because its settings cannot be used. "+
 			"This broker starts only because an earlier release created the cluster", "error", err)
 	case g.second != nil:
 		g.both = b.newNodeRequirement("both listeners", folder.BothListenersRequired, func(f *format) { f.BothListenersRequired = true })
+		if b.authorizer != nil {
+			store := func(f *format) { f.SecondPermissionRequired = true }
+			g.secondPermission = b.newNodeRequirement("permission on the listener "+l.name, folder.SecondPermissionRequired, store)
+		}
 	}
-	return g, nil
+	return nil
 }
 
-// admit returns why a node does not have the permission of brokers.
+// admit returns why a node may not connect: the gate is closed, or the node does not have the permission of brokers.
 //
 // Errors: transport.ErrUnreachable if it may be allowed to later.
 func (g *nodeGate) admit(ctx context.Context, from int32, c net.Conn) error {
+	if g.closed {
+		return fmt.Errorf("broker %d admits no other broker; the warning at its start names the setting to correct", g.b.nodeID())
+	}
 	who, refusal := g.identify(c)
-	super := isNode(g.settings, who)
-	if !super {
+	if !isNode(g.settings, who) {
 		refusal = cmp.Or(refusal, errNoPermission(who))
-		permitted, err := g.hasACL(ctx, who)
-		if err == nil && !permitted {
-			err = g.admitEarlier(ctx, g.permission, from, c, refusal)
-		}
-		if err != nil {
+		if err := g.permit(ctx, g.permission, from, c, who, refusal); err != nil {
 			return err
 		}
 	}
-	if g.permission.note(from, super) && !super {
+	g.notePermission(g.permission, from, refusal)
+	return nil
+}
+
+// permit decides about a node that is no super user. It returns nil if the ACLs allow it, or admitEarlier does.
+func (g *nodeGate) permit(ctx context.Context, r *nodeRequirement, from int32, c net.Conn, who acl.Subject, refusal error) error {
+	if permitted, err := g.hasACL(ctx, who); permitted || err != nil {
+		return err
+	}
+	return g.admitEarlier(ctx, r, from, c, refusal)
+}
+
+// notePermission records that a node was admitted. refusal is nil if it is a super user.
+func (g *nodeGate) notePermission(r *nodeRequirement, from int32, refusal error) {
+	if r.note(from, refusal == nil) && refusal != nil {
 		g.b.logger.Warn("a broker is let in that is not in super.users, because an earlier release created this cluster. "+
 			"When all brokers are, it will be required", "peer", from, "error", refusal)
 	}
-	return nil
 }
 
 func errNoPermission(who acl.Subject) error {
@@ -180,6 +207,7 @@ func (g *nodeGate) run(ctx context.Context) {
 		changed := g.b.metadata.Changed()
 		g.permission.requireIfAllMeet()
 		g.both.requireIfAllMeet()
+		g.secondPermission.requireIfAllMeet()
 		if version := g.b.image().ACLVersion(); version != checked {
 			checked = version
 			g.b.node.Mesh().Readmit(ctx)

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -57,7 +56,10 @@ func (g *nodeGate) secondConfig() *transport.Second {
 	if g.second == nil {
 		return nil
 	}
-	return &transport.Second{Secret: g.second.login.secret, Greetings: g.greetings, Credential: g.credential, Admit: g.admitSecond}
+	return &transport.Second{
+		Secret: g.second.login.secret, Source: fmt.Sprintf("%s (listener %s)", g.second.login.setting, g.second.name),
+		Greetings: g.greetings, Credential: g.credential, Admit: g.admitSecond,
+	}
 }
 
 // greetings implements transport.Second. Once the second password is required, the acceptor must prove it too.
@@ -83,27 +85,41 @@ func (g *nodeGate) credential(c net.Conn) ([]byte, error) {
 // admitSecond implements transport.Second.
 func (g *nodeGate) admitSecond(ctx context.Context, from int32, c net.Conn, proved bool, credential []byte) error {
 	needed, refusal := g.checkSecond(c, proved, credential)
-	met := refusal == nil && len(needed) == 0
-	for _, who := range needed {
-		permitted, err := g.hasACL(ctx, who)
-		if err != nil {
-			return err
-		}
-		if !permitted {
-			refusal = errNoPermission(who)
-		}
-	}
 	if refusal != nil {
-		refusal = fmt.Errorf("the requirements of the listener %s apply between brokers too: %w", g.second.name, refusal)
+		refusal = g.second.refusal(refusal)
 		if err := g.admitEarlier(ctx, g.both, from, c, refusal); err != nil {
 			return err
 		}
+	} else if err := g.permitSecond(ctx, from, c, needed); err != nil {
+		return err
 	}
-	if g.both.note(from, met) && refusal != nil {
+	if g.both.note(from, refusal == nil) && refusal != nil {
 		g.b.logger.Warn("a broker is let in that meets the requirements of only one of the two listeners between brokers, because an "+
 			"earlier release created this cluster. When all brokers meet both, both will be required", "peer", from, "error", refusal)
 	}
 	return nil
+}
+
+// permitSecond returns why a dialer does not have the permission of brokers on the second listener. needed are its
+// principals there that are no super users.
+func (g *nodeGate) permitSecond(ctx context.Context, from int32, c net.Conn, needed []acl.Subject) error {
+	if g.secondPermission == nil {
+		return nil
+	}
+	var refusal error
+	for _, who := range needed {
+		refusal = g.second.refusal(errNoPermission(who))
+		if err := g.permit(ctx, g.secondPermission, from, c, who, refusal); err != nil {
+			return err
+		}
+	}
+	g.notePermission(g.secondPermission, from, refusal)
+	return nil
+}
+
+// refusal adds the name of the listener to the reason why a dialer does not meet its requirements.
+func (l *secondListener) refusal(reason error) error {
+	return fmt.Errorf("the requirements of the listener %s apply between brokers too: %w", l.name, reason)
 }
 
 // checkSecond returns why a dialer does not meet the requirements of the second listener, or else those of its
@@ -112,7 +128,7 @@ func (g *nodeGate) checkSecond(c net.Conn, proved bool, credential []byte) (need
 	var principals []string
 	if g.second.login.secret != nil {
 		if !proved {
-			return nil, errors.New("it did not prove the password in sasl.jaas.config")
+			return nil, fmt.Errorf("it did not prove the password in %s; all brokers must have the same login", g.second.login.setting)
 		}
 		principals = append(principals, "User:"+g.second.login.user)
 	}

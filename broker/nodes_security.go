@@ -16,8 +16,9 @@ import (
 
 // A nodeLogin is what all nodes of a cluster log in with. It is empty without SASL.
 type nodeLogin struct {
-	user   string
-	secret []byte
+	user    string
+	secret  []byte
+	setting string // the most specific one that can contain it
 }
 
 // nodeListenerSettings name one of the two listeners that Kafka's brokers use among themselves.
@@ -55,6 +56,7 @@ func (l nodeListenerSettings) login(s *settings) (login nodeLogin, err error) {
 		return login, fmt.Errorf("listener %s: %w", l.name, err)
 	}
 	login.user, _ = auth.OwnLogin(own, mechanism)
+	login.setting = strings.ToLower(auth.ListenerPrefix + l.name + "." + mechanism + ".sasl.jaas.config")
 	return login, nil
 }
 
@@ -73,7 +75,7 @@ func (l nodeListenerSettings) requiresCertificate(s *settings) bool {
 func (g *nodeGate) warnIfOpen(at net.Addr) {
 	b, e := g.b, g.endpoint
 	refusesAnonymous := b.authorizer != nil && !b.authorizer.ifNone && !isNode(g.settings, acl.Subject{Principal: protocol.Anonymous})
-	protected := g.login.user != "" || usesTLS(e.protocol) && (e.tls.NeedsCertificate() || refusesAnonymous)
+	protected := g.closed || g.login.user != "" || usesTLS(e.protocol) && (e.tls.NeedsCertificate() || refusesAnonymous)
 	if second := g.second; second != nil {
 		protected = protected || second.login.user != "" || second.certificate.tls.NeedsCertificate()
 	}

@@ -84,8 +84,14 @@ const superNodes = "User:admin;User:CN=broker1;User:CN=broker2;User:CN=broker3"
 // connect connects to broker 1 as another broker does.
 func (g *guardedCluster) connect(t *testing.T, as int32, cluster string, config *tls.Config) *transport.Mesh {
 	t.Helper()
+	return g.connectWith(t, as, cluster, config, nil)
+}
+
+// connectWith is connect with the brokers' secret.
+func (g *guardedCluster) connectWith(t *testing.T, as int32, cluster string, config *tls.Config, secret []byte) *transport.Mesh {
+	t.Helper()
 	mesh, err := transport.Open(transport.Config{
-		NodeID: as, ClusterID: cluster, Address: "127.0.0.1:1",
+		NodeID: as, ClusterID: cluster, Address: "127.0.0.1:1", Secret: secret,
 		Receive: func(int32, transport.Group, any) transport.Wait { return nil },
 		Call:    func(context.Context, int32, []byte) ([]byte, error) { return nil, nil },
 		Dial: func(ctx context.Context, address string) (net.Conn, error) {

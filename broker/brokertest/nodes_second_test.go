@@ -13,6 +13,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/replication/transport"
 )
 
 const (
@@ -165,4 +166,129 @@ func TestWarningWhereAnonymousIsASuperUser(t *testing.T) {
 			t.Errorf("the log has %q", lines)
 		}
 	})
+}
+
+// ownLogin gives a broker its own user on the controller listener.
+func ownLogin(node int) map[string]string {
+	return merge(passwordAndTLS, map[string]string{controllerLogin: fmt.Sprintf(
+		`org.apache.kafka.common.security.plain.PlainLoginModule required username="k%d" password="p%[1]d";`, node)})
+}
+
+func TestUpgradedClusterRunsWithDifferentLoginsOnTheSecondListener(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGuardedCluster(t)
+		g.asOf4ee7413(t)
+		if err := g.start(t.Context(), "", merge(passwordAndTLS, map[string]string{controllerLogin: ""})); err != nil {
+			t.Fatal(err)
+		}
+		defer g.stop()
+		for _, node := range []int{1, 2, 3, 1} {
+			g.log.take()
+			if err := g.restart(t, node, ownLogin(node)); err != nil {
+				t.Fatalf("broker %d: %v", node, err)
+			}
+			time.Sleep(10 * time.Second)
+			if lines := g.log.take(); !strings.Contains(lines, "only one of the two listeners") || !strings.Contains(lines, controllerLogin) {
+				t.Errorf("after broker %d, the log has %q", node, lines)
+			}
+		}
+		if err := g.visit(t, 9, "guarded", g.ca.client(pkix.Name{CommonName: "alice"})); err == nil {
+			t.Error("a client's certificate is admitted")
+		}
+	})
+}
+
+func TestNewClusterNamesTheLoginThatDiffers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGuardedCluster(t)
+		if err := g.start(t.Context(), "", passwordAndTLS); err != nil {
+			t.Fatal(err)
+		}
+		defer g.stop()
+		err := g.restart(t, 3, ownLogin(3))
+		if err == nil || !strings.Contains(err.Error(), "listener CONTROLLER") || !strings.Contains(err.Error(), controllerLogin) {
+			t.Errorf("a broker with another login: %v", err)
+		}
+	})
+}
+
+// The brokers' certificates have the permission of the second listener only because the cluster has no ACLs.
+func TestUpgradedClusterRequiresCertificatesOfBrokersThatAreNoSuperUsers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGuardedCluster(t)
+		g.asOf4ee7413(t)
+		settings := map[string]string{
+			"listener.security.protocol.map": "SASL_PLAINTEXT:SASL_PLAINTEXT,CL:SASL_SSL,CONTROLLER:SSL", "inter.broker.listener.name": "CL",
+			"sasl.mechanism.inter.broker.protocol": "PLAIN", "listener.name.cl.plain.sasl.jaas.config": nodeLogin,
+			"listener.name.controller.ssl.client.auth": "required", "allow.everyone.if.no.acl.found": "true",
+		}
+		admits := func(name string) bool {
+			mesh := g.connectWith(t, 9, "guarded", g.ca.client(pkix.Name{CommonName: name}), []byte("node\x00node-secret"))
+			defer mesh.Close()
+			_, err := mesh.CallAddress(t.Context(), "127.0.0.1:9190", []byte{1, 7, '{', '}'})
+			return err == nil
+		}
+		for _, start := range []struct {
+			super string
+			warns bool
+		}{
+			{"User:node", true},
+			{"User:node", true}, // all brokers start without the ACLs, and the certificate is already required
+			{"User:node;" + superNodes, false},
+		} {
+			g.log.take()
+			if err := g.start(t.Context(), start.super, settings); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(10 * time.Second)
+			if lines := g.log.take(); strings.Contains(lines, "User:CN=broker2 may not connect") != start.warns {
+				t.Errorf("with %s, the log has %q", start.super, lines)
+			}
+			if without, with := admits(""), admits("alice"); without || !with {
+				t.Errorf("with %s, the password is admitted without a certificate: %t, with one: %t", start.super, without, with)
+			}
+			g.stop()
+		}
+		settings["allow.everyone.if.no.acl.found"] = "false"
+		if err := g.start(t.Context(), "User:node;"+superNodes, settings); err != nil {
+			t.Fatal(err)
+		}
+		defer g.stop()
+		if admits("alice") {
+			t.Error("a certificate without the permission is admitted after all brokers were super users")
+		}
+	})
+}
+
+func TestSingleBrokerWithoutALoginAdmitsNoOtherBroker(t *testing.T) {
+	for _, upgraded := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			g := newGuardedCluster(t)
+			if upgraded {
+				g.asOf4ee7413(t)
+			}
+			for _, login := range []string{"", "", nodeLogin} {
+				settings := merge(g.nodeSettings(1, "broker1"), passwordAndTLS, map[string]string{
+					controllerLogin: login, "controller.quorum.voters": "1@127.0.0.1:9190",
+				})
+				s, err := brokertest.Open(t.Context(), brokertest.Options{
+					FS: g.disks[0], Network: g.network, Logger: g.log.logger(), Properties: settings,
+				})
+				if err != nil {
+					t.Fatalf("upgraded %t: %v", upgraded, err)
+				}
+				lines := g.log.take()
+				if closed := strings.Contains(lines, "admits no other broker") && strings.Contains(lines, controllerLogin); closed != (login == "") {
+					t.Errorf("upgraded %t, login %q: the log has %q", upgraded, login, lines)
+				}
+				if err := g.visit(t, 9, "guarded", g.ca.client(pkix.Name{CommonName: "broker2"})); !errors.Is(err, transport.ErrRefused) {
+					t.Errorf("upgraded %t, login %q: a visit without the password: %v", upgraded, login, err)
+				}
+				if err := s.Stop(); err != nil {
+					t.Fatal(err)
+				}
+				g.log.take()
+			}
+		})
+	}
 }

@@ -195,12 +195,14 @@ func (e dialError) Unwrap() error { return e.error }
 
 // connect dials a node and greets it. A node of an earlier release closes the connection at a
 // greeting that it does not know, and is greeted again in its own version. That tells it
-// nothing, because there the acceptor proves first.
+// nothing, because there the acceptor proves first. A node with another second secret is
+// greeted again too, if Second.Greetings allows it.
 func (m *Mesh) connect(ctx context.Context, address string, to int32, class class) (c net.Conn, r *bufio.Reader, earlier bool, err error) {
 	if second := m.cfg.Second; second != nil {
 		if with, without := second.Greetings(); with {
-			if c, r, err = m.greet(ctx, address, to, class, secondVersion); !without || !errors.Is(err, errNoAnswer) {
-				return c, r, false, err
+			c, r, err = m.greet(ctx, address, to, class, secondVersion)
+			if retry := errors.Is(err, errNoAnswer) || errors.Is(err, errProof); !without || !retry {
+				return c, r, false, second.explain(err)
 			}
 		}
 	}
@@ -311,6 +313,9 @@ func readHandshakeResult(r *bufio.Reader, then []byte) error {
 	why, err := readText(r)
 	if err != nil {
 		return err
+	}
+	if why == errProof.Error() {
+		return fmt.Errorf("%w: %w", ErrRefused, errProof)
 	}
 	return fmt.Errorf("%w: %s", ErrRefused, why)
 }

@@ -59,7 +59,11 @@ func (m *Mesh) acceptHandshake(ctx context.Context, c net.Conn, r *bufio.Reader)
 		case <-ctx.Done():
 			return h, ctx.Err() // an answer would come too early
 		}
-		return h, refuseHandshake(c, errProof)
+		err := refuseHandshake(c, errProof)
+		if h.version == secondVersion {
+			err = m.cfg.Second.explain(err) // only for the log
+		}
+		return h, err
 	}
 	if err := m.admit(ctx, h, c); errors.Is(err, ErrUnreachable) {
 		return h, err // it tries again

@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -19,6 +20,8 @@ import (
 type Second struct {
 	// Secret is a second shared secret, or nil. Both sides prove it.
 	Secret []byte
+	// Source names the setting that contains Secret, for errors.
+	Source string
 	// Greetings reports which greetings this node tries when it dials, in this order: the one with the second
 	// requirements, and those without them. At least one must be true.
 	Greetings func() (with, without bool)
@@ -27,6 +30,14 @@ type Second struct {
 	// Admit is called after Config.Admit, with the same meaning. proved reports whether the dialer has used the
 	// greeting with the second requirements. If so, it knows Secret, and credential is what it has sent.
 	Admit func(ctx context.Context, from int32, c net.Conn, proved bool, credential []byte) error
+}
+
+// explain adds the source of the second secret to the error of a wrong proof. It returns other errors, and nil, unchanged.
+func (s *Second) explain(err error) error {
+	if s.Secret == nil || !errors.Is(err, errProof) {
+		return err
+	}
+	return fmt.Errorf("%w, also in %s", err, s.Source)
 }
 
 // joinKeys returns a key that depends on all given ones, in any order. It is nil if they all are.
