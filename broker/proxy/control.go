@@ -31,6 +31,11 @@ func Serve(p *Proxy, address, token string) (*Control, error) {
 	if token == "" && !loopback(host) {
 		return nil, fmt.Errorf("other machines can reach the control address %q: use 127.0.0.1, or set a token", address)
 	}
+	return ServeBehind(p, address, func(next http.Handler) http.Handler { return Guard(token, next) })
+}
+
+// ServeBehind is Serve for a caller that decides about each request itself, with the handler that guard returns.
+func ServeBehind(p *Proxy, address string, guard func(next http.Handler) http.Handler) (*Control, error) {
 	l, err := protocol.Listen(net.Listen, address)
 	if err != nil {
 		return nil, err
@@ -38,7 +43,7 @@ func Serve(p *Proxy, address, token string) (*Control, error) {
 	c := &Control{listener: l, served: make(chan struct{})}
 	page := pages.At(pages.NewID(), l.Addr())
 	p.control.Set(page)
-	guarded := pages.Identify(page.ID, Guard(token, p.Handler()))
+	guarded := pages.Identify(page.ID, guard(p.Handler()))
 	c.server = &http.Server{ReadHeaderTimeout: 10 * time.Second, MaxHeaderBytes: 64 << 10, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c.requests.Add(1)
 		defer c.requests.Done()

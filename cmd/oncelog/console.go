@@ -58,7 +58,7 @@ func (a *app) runConsole(ctx context.Context, f *consoleFlags) (err error) {
 		return err
 	}
 	client.Close()
-	server, err := a.client.beforeBrokers(ctx)
+	server, _, err := a.client.beforeBrokers(ctx)
 	if err != nil {
 		return err
 	}

@@ -110,7 +110,8 @@ into a client: for Java, librdkafka, franz-go, kafkajs and the command-line tool
 	flags.StringArrayVar(&f.security.users, "user", nil, "accept only clients that log in; a user as NAME:PASSWORD (repeat)")
 	flags.BoolVar(&f.security.acl, "acl", false, "ask clients for permissions; the first --user may do everything, the others nothing yet")
 	flags.IntVar(&f.port, "port", 9092, "client port of the first broker; the others use the next ports; 0: any free ports")
-	flags.IntVar(&f.httpPort, "console-port", 10092, "port for the page, /metrics, /healthz and /readyz; by default 1000 above --port")
+	flags.IntVar(&f.httpPort, "console-port", 10092,
+		"port for the page and, without --processes, for /metrics, /healthz and /readyz; by default 1000 above --port")
 	flags.BoolVar(&f.headless, "headless", false, "do not serve HTTP: no page, no metrics")
 	flags.StringVar(&f.logDirs, "log-dirs", "", "keep the data in this folder")
 	flags.BoolVar(&f.tethered, untilEOF, false, "end when standard input ends, as it does when the program that started this one dies")

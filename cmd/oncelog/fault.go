@@ -253,7 +253,10 @@ func sendTo(ctx context.Context, address, token, method, path string, body []byt
 	if err != nil {
 		return nil, usage("%q is not an address, host:port: %w", address, err)
 	}
-	if token = cmp.Or(token, printed, tokenAt(request.URL.Host)); token != "" {
+	if token = cmp.Or(token, printed); token == "" {
+		request.URL.Host, token = recordedServer(request.URL.Host)
+	}
+	if token != "" {
 		request.Header.Set("Authorization", "Bearer "+token)
 	}
 	return http.DefaultClient.Do(request)

@@ -86,7 +86,11 @@ func (a *app) monitorBefore(ctx context.Context, f *proxyFlags, line string) (er
 	if err != nil {
 		return err
 	}
-	p, err := a.openProxy(f)
+	config, err := a.proxyConfig(f)
+	if err != nil {
+		return err
+	}
+	p, err := openProxy(config)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -35,37 +37,76 @@ func besideBrokers(properties map[string]string, own auth.Client) httpaccess.Ser
 	}
 }
 
+// A brokerAccess is what brokers require of a client without credentials.
+type brokerAccess int32
+
+const (
+	accessUnknown    brokerAccess = iota // no broker has responded
+	accessOpen                           // nothing
+	accessRestricted                     // a login or permissions
+)
+
 // beforeBrokers describes a server that connects to any brokers as the flags say. It sets no address.
-func (c *clientFlags) beforeBrokers(ctx context.Context, extra ...kgo.Opt) (server httpaccess.Server, err error) {
+// If unknown is true, the server is restricted only because no broker has responded.
+func (c *clientFlags) beforeBrokers(ctx context.Context, extra ...kgo.Opt) (server httpaccess.Server, unknown bool, err error) {
 	secure, login, err := c.access()
 	if err != nil {
-		return server, err
+		return server, false, err
 	}
 	if server.Credentials = login != nil || secure != nil && len(secure.Certificates) > 0; server.Credentials {
-		return server, nil
+		return server, false, nil
 	}
-	options, err := c.options()
-	if err != nil {
-		return server, err
-	}
-	client, err := kgo.NewClient(slices.Concat(options, extra, []kgo.Opt{kgo.RequestRetries(0)})...)
-	if err != nil {
-		return server, usage("%w", err)
-	}
-	defer client.Close()
-	ctx, cancel := context.WithTimeout(ctx, findTime)
-	defer cancel()
-	server.Restricted = !isUnrestricted(ctx, client)
-	return server, nil
+	access, err := c.askAccess(ctx, extra...)
+	server.Restricted = access != accessOpen
+	return server, access == accessUnknown, err
 }
 
-// isUnrestricted reports whether the brokers are known to serve this client and to have no authorizer.
-func isUnrestricted(ctx context.Context, client *kgo.Client) bool {
-	if client.Ping(ctx) != nil {
-		return false // they are down, or need a login
+// A responseHook records that a broker has responded.
+type responseHook struct{ atomic.Bool }
+
+func (h *responseHook) OnBrokerRead(_ kgo.BrokerMetadata, _ int16, _ int, _, _ time.Duration, err error) {
+	if err == nil {
+		h.Store(true)
 	}
-	versions, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, client)
+}
+
+// askAccess asks the first bootstrap broker that responds. It returns an error only for wrong flags.
+func (c *clientFlags) askAccess(ctx context.Context, extra ...kgo.Opt) (brokerAccess, error) {
+	options, err := c.options()
 	if err != nil {
+		return accessUnknown, err
+	}
+	var responded responseHook
+	client, err := kgo.NewClient(slices.Concat(options, extra, []kgo.Opt{kgo.RequestRetries(0), kgo.WithHooks(&responded)})...)
+	if err != nil {
+		return accessUnknown, usage("%w", err)
+	}
+	defer client.Close()
+	for _, seed := range client.SeedBrokers() {
+		asking, cancel := context.WithTimeout(ctx, findTime)
+		open := isUnrestricted(asking, seed)
+		cancel()
+		switch {
+		case open:
+			return accessOpen, nil
+		case responded.Load() && ctx.Err() == nil:
+			return accessRestricted, nil
+		}
+	}
+	return accessUnknown, nil
+}
+
+// isUnrestricted reports whether a broker is known to serve this client and to have no authorizer.
+func isUnrestricted(ctx context.Context, client kmsg.Requestor) bool {
+	metadata := kmsg.NewPtrMetadataRequest()
+	metadata.Topics = []kmsg.MetadataRequestTopic{}
+	if _, err := metadata.RequestWith(ctx, client); err != nil {
+		return false // it is down, or needs a login
+	}
+	hello := kmsg.NewPtrApiVersionsRequest()
+	hello.ClientSoftwareName, hello.ClientSoftwareVersion = "oncelog", "1" // brokers reject empty ones
+	versions, err := hello.RequestWith(ctx, client)
+	if err != nil || versions.ErrorCode != 0 {
 		return false
 	}
 	request := kmsg.NewPtrDescribeACLsRequest()

@@ -57,8 +57,10 @@ func TestServersBeforeABrokerNeedAToken(t *testing.T) {
 			if got := answeredWithoutToken(t, http.MethodGet, "http://"+proxy.Control+"/api/faults"); got != want {
 				t.Errorf("the control port answers %d, want %d", got, want)
 			}
-			if code, _, errOut := execute(t, "", "fault", "list", "-b", proxy.Control); code != exitOK {
-				t.Errorf("fault list: exit %d, %s", code, errOut)
+			for _, control := range []string{proxy.Control, strings.Replace(proxy.Control, "127.0.0.1", "localhost", 1)} {
+				if code, _, errOut := execute(t, "", "fault", "list", "-b", control); code != exitOK {
+					t.Errorf("fault list -b %s: exit %d, %s", control, code, errOut)
+				}
 			}
 			if test.onlyProxy {
 				return

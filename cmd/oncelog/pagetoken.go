@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol/pages"
@@ -66,6 +67,21 @@ func namesOf(asked, at string) []string {
 // none: the page may need no token.
 func tokenAt(address string) string {
 	return recordedAt(address, func(p pageRecord) bool { return p.Token != "" }).Token
+}
+
+// recordedServer is tokenAt for the address of a request, and also returns the address to connect to. A server that listens on one
+// loopback address is found as localhost too. Its token must go to that address alone, because another program can have the other.
+func recordedServer(address string) (at, token string) {
+	candidates := []string{address}
+	if port, ok := strings.CutPrefix(address, "localhost:"); ok {
+		candidates = append(candidates, "127.0.0.1:"+port, "[::1]:"+port)
+	}
+	for _, at := range candidates {
+		if token := tokenAt(at); token != "" {
+			return at, token
+		}
+	}
+	return address, ""
 }
 
 // registryOf finds the schema registry of a broker that this system user runs on this machine, "" if there is none.

@@ -106,7 +106,15 @@ same rules hit the same requests when the clients repeat their work.
 
 // proxy serves until it is interrupted.
 func (a *app) proxy(ctx context.Context, f *proxyFlags, control *controlFlags) (err error) {
-	p, err := a.openProxy(f)
+	config, err := a.proxyConfig(f)
+	if err != nil {
+		return err
+	}
+	access, err := a.accessToControl(ctx, f, control, &config)
+	if err != nil {
+		return err
+	}
+	p, err := openProxy(config)
 	if err != nil {
 		return err
 	}
@@ -114,21 +122,20 @@ func (a *app) proxy(ctx context.Context, f *proxyFlags, control *controlFlags) (
 	banner := map[string]any{"version": version, "bootstrap": p.Address(), "upstream": f.upstream, "pid": os.Getpid()}
 	told := fmt.Sprintf("%s · proxy\n  Kafka      %s (before %s)\n", title(), p.Address(), strings.Join(f.upstream, ","))
 	if control.address != "" {
-		token, printed, failure := a.controlToken(ctx, f, control)
-		if failure != nil {
-			return failure
-		}
-		c, failure := proxy.Serve(p, control.address, token)
+		c, failure := access.serve(p, control.address)
 		if failure != nil {
 			return usage("--control: %w", failure)
 		}
-		forget := shareToken(a.logger(f.verbose), control.address, c.Address(), token)
+		forget := shareToken(a.logger(f.verbose), control.address, c.Address(), access.token)
 		defer func() { err = errors.Join(err, forget(), c.Close()) }()
 		banner["control"] = c.Address()
 		told += fmt.Sprintf("  Control    %s (oncelog fault, oncelog monitor)\n", c.Address())
-		if printed {
-			banner["token"] = token
-			told += fmt.Sprintf("  Token      %s (oncelog's commands find it by themselves)\n", token)
+		if access.isNew {
+			banner["token"] = access.token
+			told += fmt.Sprintf("  Token      %s (oncelog's commands find it by themselves)\n", access.token)
+		}
+		if access.late != nil {
+			told += "             No broker responds yet. The token is needed only if they require logins or permissions.\n"
 		}
 	}
 	if a.format == "json" {
@@ -142,54 +149,88 @@ func (a *app) proxy(ctx context.Context, f *proxyFlags, control *controlFlags) (
 	return err
 }
 
-// controlToken returns the token of the control port, and whether it is a new one, which the user does not know yet.
-// A token in --token-file is always required.
-func (a *app) controlToken(ctx context.Context, f *proxyFlags, control *controlFlags) (token string, isNew bool, err error) {
-	if control.file != "" {
-		token, err = control.token()
-		return token, false, err
+// A controlAccess decides who may use the control port.
+type controlAccess struct {
+	token string
+	isNew bool       // the user does not know the token yet
+	late  *lateGuard // nil if the decision was made at the start
+}
+
+// serve opens the control port.
+func (c controlAccess) serve(p *proxy.Proxy, address string) (*proxy.Control, error) {
+	if c.late != nil {
+		return proxy.ServeBehind(p, address, c.late.guard)
 	}
-	upstream := a.client
+	return proxy.Serve(p, address, c.token)
+}
+
+// accessToControl decides whether the control port needs a token. One in --token-file is always required.
+// If only the brokers' response is missing, it changes config for a later decision.
+func (a *app) accessToControl(ctx context.Context, f *proxyFlags, control *controlFlags, config *proxy.Config) (controlAccess, error) {
+	var c controlAccess
+	if control.address == "" {
+		return c, nil
+	}
+	if control.file != "" {
+		token, err := control.token()
+		return controlAccess{token: token}, err
+	}
+	upstream, seeds := a.client, kgo.SeedBrokers(f.upstream...)
 	upstream.timeout = findTime
-	server, err := upstream.beforeBrokers(ctx, kgo.SeedBrokers(f.upstream...))
+	server, unknown, err := upstream.beforeBrokers(ctx, seeds)
 	if err != nil {
-		return "", false, err
+		return c, err
 	}
 	server.Credentials = server.Credentials || f.cert != ""
 	if server.Address, err = net.ResolveTCPAddr("tcp", control.address); err != nil {
-		return "", false, usage("--control must be host:port: %w", err)
+		return c, usage("--control must be host:port: %w", err)
 	}
-	token, err = control.tokenFor(server)
-	return token, token != "", err
+	if c.token, err = control.tokenFor(server); err != nil {
+		return c, err
+	}
+	c.isNew = c.token != ""
+	if server.Restricted = false; unknown && !server.NeedsToken() {
+		c.late = newLateGuard(config, c.token, func(ctx context.Context) (brokerAccess, error) { return upstream.askAccess(ctx, seeds) })
+	}
+	return c, nil
 }
 
-// openProxy opens a proxy with the rules that the flags have.
-func (a *app) openProxy(f *proxyFlags) (*proxy.Proxy, error) {
+// openProxy is proxy.Open with the errors of a command.
+func openProxy(config proxy.Config) (*proxy.Proxy, error) {
+	p, err := proxy.Open(config)
+	if err != nil {
+		return nil, startError(err)
+	}
+	return p, nil
+}
+
+// proxyConfig returns the configuration of a proxy with the rules that the flags have.
+func (a *app) proxyConfig(f *proxyFlags) (config proxy.Config, err error) {
 	if len(f.upstream) == 0 {
-		return nil, usage("--upstream is missing; name the brokers behind the proxy, such as --upstream localhost:9092")
+		return config, usage("--upstream is missing; name the brokers behind the proxy, such as --upstream localhost:9092")
 	}
 	rules, err := f.allRules()
 	if err != nil {
-		return nil, err
+		return config, err
 	}
-	config := proxy.Config{Upstream: f.upstream, Listen: f.listen, Advertise: f.advertised, Faults: new(fault.Set), Logger: a.logger(f.verbose)}
+	config = proxy.Config{Upstream: f.upstream, Listen: f.listen, Advertise: f.advertised, Faults: new(fault.Set), Logger: a.logger(f.verbose)}
 	for _, r := range rules {
 		if err := config.Check(r); err != nil {
-			return nil, usage("%w", err)
+			return config, usage("%w", err)
 		}
 		if _, err := config.Faults.Add(r); err != nil {
-			return nil, usage("%w", err)
+			return config, usage("%w", err)
 		}
 	}
 	secure, login, err := a.client.access()
 	if err != nil {
-		return nil, err
+		return config, err
 	}
 	config.Login = login
 	if f.cert != "" {
 		pair, err := tls.LoadX509KeyPair(f.cert, f.key)
 		if err != nil {
-			return nil, usage("--listen-cert and --listen-key: %w", err)
+			return config, usage("--listen-cert and --listen-key: %w", err)
 		}
 		accept := &tls.Config{Certificates: []tls.Certificate{pair}}
 		config.Listener = func(network, address string) (net.Listener, error) { return tls.Listen(network, address, accept) }
@@ -197,11 +238,7 @@ func (a *app) openProxy(f *proxyFlags) (*proxy.Proxy, error) {
 	if secure != nil {
 		config.Dial = (&tls.Dialer{NetDialer: &net.Dialer{Timeout: 10 * time.Second}, Config: secure}).DialContext
 	}
-	p, err := proxy.Open(config)
-	if err != nil {
-		return nil, startError(err)
-	}
-	return p, nil
+	return config, nil
 }
 
 // allRules are those of the command line, then those of the file.
