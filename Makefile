@@ -197,7 +197,7 @@ else
 		-run '^(TestRulesFindPlantedBugs|TestPlantedBugsAreFound)$$' ./cmd/oncelog ./broker/brokertest/sim ./replication
 endif
 
-# It takes about ten minutes; make test-all runs a short form. PROGRAM=path tests another build, and ONLY=regexp selects cases.
+# It takes about half an hour; make test-all runs a short form. PROGRAM=path tests another build, and ONLY=regexp selects cases.
 flood: ## send each array of each request with 100,000 elements to a broker that has 1 GiB (Linux)
 	$(GO) test -count=1 -run '^TestFloods$$' -v -timeout 120m ./cmd/oncelog -flood -flood-program '$(abspath $(PROGRAM))' -flood-only '$(ONLY)'
 

@@ -18,6 +18,7 @@ import (
 //
 //   - Answers once the topic is committed and its partitions have leaders, or
 //     when the timeout ends: then the topic exists, and its leaders come later.
+//   - After the timeout, or 5 s if that is longer, no further topic is begun (REQUEST_TIMED_OUT).
 //   - With a timeout of 0 nothing is created (REQUEST_TIMED_OUT).
 //   - -1 partitions or replicas are the broker's defaults (KIP-464).
 //   - Configs are never null: clients read them where there is no error.
@@ -37,7 +38,7 @@ func (b *Broker) createTopics(ctx context.Context, req *kmsg.CreateTopicsRequest
 		answer := protocol.Append(&resp.Topics)
 		answer.Topic, answer.Configs = t.Topic, []kmsg.CreateTopicsResponseTopicConfig{}
 		var made cluster.Topic
-		err := cmp.Or(permissions.create(t.Topic), checkTimeout(req.TimeoutMillis), checkChanges(ctx, len(req.Topics)))
+		err := cmp.Or(permissions.create(t.Topic), checkTimeout(req.TimeoutMillis), checkChanges(changing, len(req.Topics)))
 		switch {
 		case err != nil:
 		case named[t.Topic] > 1:
