@@ -22,11 +22,12 @@ import (
 // RequireStable is set and a transaction is open there (KIP-447), UnknownTopicID (v10).
 func (c *Coordinator) OffsetFetch(ctx context.Context, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) error {
 	if req.Version >= 8 {
-		resp.Groups = budget.Map(ctx, req.Groups, func(asked kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup {
+		fetched := budget.Map(ctx, req.Groups, func(asked kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup {
 			return c.fetchGroup(ctx, asked, req.RequireStable, req.Version >= 10)
 		}, func(asked kmsg.OffsetFetchRequestGroup, err error) kmsg.OffsetFetchResponseGroup {
 			return kmsg.OffsetFetchResponseGroup{Group: asked.Group, ErrorCode: protocol.Code(err)}
 		})
+		resp.Groups = append(resp.Groups, fetched...) // after those that the caller has refused
 		return ctx.Err()
 	}
 	asked := kmsg.NewOffsetFetchRequestGroup()
