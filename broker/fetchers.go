@@ -49,7 +49,7 @@ func (r *fetchReply) releaseRejoined(ctx context.Context, f *fetching.Fetch) (ho
 	}
 	for i := range r.items {
 		item := &r.items[i]
-		if item.held && (evidence.IsNewReader(f, item.name()) || err == nil && evidence.MayRelease(f.Client, item.name())) {
+		if item.held && (evidence.IsNewReader(f, item.name()) || err == nil && evidence.MayRelease(f, item.name())) {
 			f.Release(item.name(), item.isValid())
 			item.held = false
 		}

@@ -125,3 +125,11 @@ func TestMemoryIsBounded(t *testing.T) {
 		t.Error("a closed connection has streams or groups")
 	}
 }
+
+// Collecting the evidence takes time, above all while the coordinators load.
+func TestAFetchFromBeforeTheRejoinStaysHeld(t *testing.T) {
+	e := NewEvidence(View{Now: at(20), Claims: []Claim{claimOf("billing", 19, orders)}, Survivors: []string{"c"}})
+	if e.MayRelease(&Fetch{Client: "c", at: at(18)}, orders) || !e.MayRelease(&Fetch{Client: "c", at: at(19.5)}, orders) {
+		t.Error("only a fetch that arrives after the member has joined may be released")
+	}
+}

@@ -124,7 +124,9 @@ func (e *Evidence) IsNewReader(f *Fetch, p Partition) bool {
 
 // MayRelease reports whether a held partition may be served: no member with the client id has outlived the reset, or the partition is
 // assigned to as many members with this id as there are connections that fetch it.
-func (e *Evidence) MayRelease(client string, p Partition) bool {
+// A member that has joined since the fetch arrived does not count: the fetch still has its old offset.
+func (e *Evidence) MayRelease(f *Fetch, p Partition) bool {
+	client := f.Client
 	if !slices.Contains(e.survivors, client) {
 		return true
 	}
@@ -134,5 +136,11 @@ func (e *Evidence) MayRelease(client string, p Partition) bool {
 			active++
 		}
 	}
-	return len(e.claims[evidenceKey{client, p}]) >= max(active, 1)
+	rejoined := 0
+	for _, c := range e.claims[evidenceKey{client, p}] {
+		if f.at.after(c.Joined) {
+			rejoined++
+		}
+	}
+	return rejoined >= max(active, 1)
 }
