@@ -112,7 +112,7 @@ func TestMemoryIsBounded(t *testing.T) {
 		fetch(&tracker, 1, Partition{"orders", int32(i)}, 1)
 		tracker.NoteMember(1, "c", fmt.Sprint(i), "m", Stamp{})
 	}
-	if groups := len(tracker.members); groups > maxMemberships+1 {
+	if groups := len(tracker.members); groups > maxMemberships+1 || len(tracker.disconnected) > maxDisconnected {
 		t.Errorf("%d groups of one connection", groups)
 	}
 	if streams := len(tracker.Streams(clients)); streams > spareStreams+2 || len(tracker.changed) > maxClients {
@@ -132,4 +132,23 @@ func TestAFetchFromBeforeTheRejoinStaysHeld(t *testing.T) {
 	if e.MayRelease(&Fetch{Client: "c", at: at(18)}, orders) || !e.MayRelease(&Fetch{Client: "c", at: at(19.5)}, orders) {
 		t.Error("only a fetch that arrives after the member has joined may be released")
 	}
+}
+
+func TestAMemberThatHasJustDisconnectedSurvivesAReset(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var tracker Tracker
+		clients := map[string]bool{"killed": true, "reconnects": true, "leaves": true}
+		for i, client := range []string{"killed", "reconnects", "leaves"} {
+			tracker.NoteMember(int64(i), client, "billing", client, Now())
+			tracker.Forget(int64(i))
+			if client == "killed" {
+				time.Sleep(reconnectTime + time.Second)
+			}
+		}
+		tracker.NoteReset()
+		tracker.NoteLeave("billing", "leaves")
+		if got := tracker.Survivors(clients); len(got) != 1 || got[0] != "reconnects" {
+			t.Errorf("the survivors are %q", got)
+		}
+	})
 }

@@ -1,19 +1,30 @@
 package fetching
 
 import (
+	"cmp"
 	"hash/maphash"
+	"maps"
 	"slices"
+	"time"
 )
 
-// maxMemberships bounds the groups that are remembered of one connection. A consumer has one.
-const maxMemberships = 100
+const (
+	// maxMemberships bounds the groups that are remembered of one connection. A consumer has one.
+	maxMemberships = 100
+	// reconnectTime is how long a member counts without a connection. Clients close the one to their coordinator when another
+	// broker reports the reset, which can be before this broker has noticed it.
+	reconnectTime = 3 * time.Second
+	// maxDisconnected bounds those members.
+	maxDisconnected = 1000
+)
 
 // A membership is a member of a consumer group, as its requests show it. Unlike the group, it outlives a reset.
 type membership struct {
 	key, client uint64 // the hashes of group and member id, and of the client id
 	joined      Stamp  // zero if the member joined on a connection that is closed, or at another broker
 	left        bool
-	connections int // franz-go joins on one, and sends heartbeats on another
+	connections int   // franz-go joins on one, and sends heartbeats on another
+	closed      Stamp // when the last of them was closed
 }
 
 func memberKey(group, member string) uint64 {
@@ -27,6 +38,7 @@ func (t *Tracker) NoteMember(connection int64, client, group, member string, joi
 	defer t.mu.Unlock()
 	if t.members == nil {
 		t.members, t.memberships = map[uint64]*membership{}, map[int64]map[uint64]*membership{}
+		t.disconnected = map[uint64]*membership{}
 	}
 	if count := len(t.memberships[connection]); count == 0 || count > maxMemberships {
 		t.forgetMemberships(connection)
@@ -34,7 +46,8 @@ func (t *Tracker) NoteMember(connection int64, client, group, member string, joi
 	}
 	key := memberKey(group, member)
 	if t.members[key] == nil {
-		t.members[key] = &membership{key: key, client: maphash.String(seed, client)}
+		t.members[key] = cmp.Or(t.disconnected[key], &membership{key: key, client: maphash.String(seed, client)})
+		delete(t.disconnected, key)
 	}
 	m := t.members[key]
 	if joined.after(m.joined) {
@@ -56,16 +69,31 @@ func (t *Tracker) detach(m *membership) {
 
 func (t *Tracker) forgetMemberships(connection int64) {
 	for _, m := range t.memberships[connection] {
-		t.detach(m)
+		if t.detach(m); m.connections > 0 || m.left {
+			continue
+		}
+		if len(t.disconnected) == maxDisconnected {
+			t.dropDisconnected()
+		}
+		if len(t.disconnected) < maxDisconnected {
+			m.closed, t.disconnected[m.key] = Now(), m
+		}
 	}
 	delete(t.memberships, connection)
+}
+
+// dropDisconnected removes the members that have had no connection for reconnectTime.
+func (t *Tracker) dropDisconnected() {
+	now := Now()
+	maps.DeleteFunc(t.disconnected, func(_ uint64, m *membership) bool { return now.At-m.closed.At > int64(reconnectTime) })
 }
 
 // NoteLeave records that a member leaves its group.
 func (t *Tracker) NoteLeave(group, member string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if m := t.members[memberKey(group, member)]; m != nil {
+	key := memberKey(group, member)
+	if m := cmp.Or(t.members[key], t.disconnected[key]); m != nil {
 		m.left = true
 	}
 }
@@ -83,8 +111,9 @@ func (t *Tracker) NoteReset() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.reset, t.atReset = Now(), map[uint64][]*membership{}
-	for _, m := range t.members {
-		if !m.left {
+	t.dropDisconnected()
+	for _, members := range []map[uint64]*membership{t.members, t.disconnected} {
+		for _, m := range members {
 			t.atReset[m.client] = append(t.atReset[m.client], m)
 		}
 	}

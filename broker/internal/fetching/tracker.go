@@ -30,9 +30,10 @@ type Tracker struct {
 	overflowed  Stamp            // when changed was last emptied
 	reset       Stamp            // zero if the cluster was never reset
 
-	members     map[uint64]*membership           // those with an open connection, by their key
-	memberships map[int64]map[uint64]*membership // by connection, and by the hash of the group
-	atReset     map[uint64][]*membership         // those at the last reset, by the hash of the client id
+	members      map[uint64]*membership           // those with an open connection, by their key
+	disconnected map[uint64]*membership           // those without one that have not left, by their key
+	memberships  map[int64]map[uint64]*membership // by connection, and by the hash of the group
+	atReset      map[uint64][]*membership         // those at the last reset, by the hash of the client id
 }
 
 var seed = maphash.MakeSeed()
