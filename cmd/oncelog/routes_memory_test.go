@@ -26,7 +26,7 @@ const (
 	routeCallers     = 16 // requests at the same time
 )
 
-var namesLimit = regexp.MustCompile(`more than|limit`)
+var namesLimit = regexp.MustCompile(`more than|at most|limit`)
 
 // A heavyCall is a request that makes a route do as much as it allows. TOPIC stands for each of the large topics.
 type heavyCall struct{ target, body string }
