@@ -185,6 +185,9 @@ func (t *Table) handle(ctx *requestContext, a *API, body, dst []byte) ([]byte, e
 			return nil, fmt.Errorf("%s v%d takes %d bytes decoded, all requests %d, want at most %d: %w", a.Name(), ctx.request.Version, decoded, all, t.MaxDecoded, ErrClose)
 		}
 	}
+	if expanded > collectFrom {
+		collectBeforeLargeRequest()
+	}
 	reply, err := a.serve(ctx, ctx.request.Version, body, dst)
 	if err == nil && expanded > countedFrom { // a handler that encodes its own response has counted only the records
 		if err := budget.From(ctx).Reserve(min(int64(len(reply)), expanded/4)); err != nil {
