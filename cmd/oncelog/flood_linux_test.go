@@ -103,7 +103,11 @@ func (f *flood) judge(c floodCase) floodResult {
 	grows := func() bool {
 		return !large.failed && large.cpu >= floodSmallCPU && large.cpu > floodMaxGrowth*small.cpu
 	}
-	for again := 0; again < 2 && grows(); again++ {
+	for again := 0; again < 3 && grows(); again++ {
+		if again > 0 { // a large request first collects the garbage of the one before, which is not its own cost
+			f.world.kill()
+			f.world = startFloodWorld(f.t)
+		}
 		large.cpu = min(large.cpu, f.run(c, count).cpu)
 		small.cpu = 0
 		for range 10 {
