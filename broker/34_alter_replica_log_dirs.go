@@ -49,7 +49,7 @@ func (b *Broker) alterReplicaLogDirs(ctx context.Context, req *kmsg.AlterReplica
 	return nil
 }
 
-// staysIn says whether a replica may be where it is asked to be. own is the broker's directory.
+// staysIn checks that a replica can be in the requested directory. own is the broker's directory.
 func staysIn(set *topicSet, own, dir, name string, partition int32) error {
 	if dir != own {
 		return refuse(kerr.LogDirNotFound, "Log dir %s is not found in the config.", dir)

@@ -40,7 +40,7 @@ type Cluster struct {
 	// Note receives what a wait that succeeds could not confirm, such as a member that does not fetch. nil discards it.
 	Note func(text string)
 
-	// reserve is told how many bytes of records Records holds, and can refuse them. nil: there is no limit.
+	// Records calls reserve with the size of its records, and stops at an error. nil: there is no limit.
 	reserve func(bytes int64) error
 }
 

@@ -131,7 +131,7 @@ func describeShare(ctx context.Context, admin *kadm.Client, group string) (g gro
 // errNotTold is that of an answer without the group.
 var errNotTold = fmt.Errorf("the answer lacks the group: %w", kerr.CoordinatorNotAvailable)
 
-// isThere says whether a group has the type that was asked about. Brokers refuse the question for groups of other types, and older
+// isThere reports whether a group has the requested type. Brokers refuse the request for groups of other types, and older
 // ones for all. A question without an answer says nothing about the group.
 func isThere(ctx context.Context, told bool, unanswered, refused error) (bool, error) {
 	switch err := errors.Join(unanswered, refused); {

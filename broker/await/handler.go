@@ -57,7 +57,7 @@ type handler struct {
 //	                                                  without a count, all that are there now
 //	GET /api/wait/transaction?id=pay-1                answers an Ended
 //
-// If the time is over first, the answer is 504, and its error says what is missing and why. The header Oncelog-Note
+// At the timeout, the status is 504, and the error names the unmet condition. The header Oncelog-Note
 // has the texts of Cluster.Note.
 func Handler(reach []kgo.Opt, events *event.Ring) http.Handler {
 	h := &handler{reach: reach, events: events, room: make(chan struct{}, maxWaits)}

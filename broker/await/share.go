@@ -17,7 +17,7 @@ import (
 // the last acknowledgement, as in Kafka. A lag of 0 corrects that on any broker; oncelog also lists what is done behind the start.
 func (r *reading) acknowledged(ctx context.Context) (map[place]int64, error) {
 	at := map[place]int64{}
-	ends, err := r.admin.ListEndOffsets(ctx, r.topics...) // first: what comes later counts as not acknowledged
+	ends, err := r.admin.ListEndOffsets(ctx, r.topics...) // first, so that later records count as unacknowledged
 	if err != nil {
 		return nil, err
 	}
