@@ -1,4 +1,5 @@
 // How the page learns what the cluster does: one snapshot, then events on top of it.
+import { showsRecords } from './records/address.js'
 import { ask, listen as listenTo } from './server.js'
 
 // refreshAfter is how long after an event the next snapshot is asked for. Events show
@@ -12,11 +13,12 @@ const restAfter = 2000
 // history is how many events before the first snapshot are asked for.
 const history = 3000
 
-// follow keeps a store up to date for as long as the page is open.
+// follow keeps a store up to date while the view of logs is shown.
 export async function follow(store) {
   let timer = 0, asking = false, again = false, asked = 0
 
   async function refresh() {
+    if (showsRecords()) return
     if (asking) return again = true
     asking = true
     asked = performance.now()
@@ -40,6 +42,10 @@ export async function follow(store) {
 
   do await refresh()
   while (!store.loaded && await rest())
+  addEventListener('hashchange', () => {
+    if (showsRecords()) store.fresh = false
+    else if (!store.fresh) refresh()
+  })
   if (!store.live.live) return
   let source = null
   function listen() {
@@ -56,9 +62,15 @@ export async function follow(store) {
     })
     source.onopen = source.onerror = () => later(0)
   }
-  if (!document.hidden) listen()
-  // A browser has six connections to a server, for all tabs: one that nobody sees does without.
-  document.addEventListener('visibilitychange', () => document.hidden ? source?.close() : listen())
+  // A browser has six connections to a server, for all tabs: logs that nobody sees do without.
+  function listenIfSeen() {
+    if (!document.hidden && !showsRecords()) return source ?? listen()
+    source?.close()
+    source = null
+  }
+  listenIfSeen()
+  document.addEventListener('visibilitychange', listenIfSeen)
+  addEventListener('hashchange', listenIfSeen)
 }
 
 // catchesUp says that a replica is behind, of which no event tells when it is not any more.

@@ -1,11 +1,14 @@
 // What a link chooses: #demo=lost-answer&topic=orders&faults=lose-answer%20api%3DProduce, or
 // the same behind a question mark. Faults may be repeated; they are only offered. #lesson=acks
-// opens a lesson, and with &only nothing else.
+// opens a lesson, and with &only nothing else. #record=orders:0@12 chooses the batch with that record.
 export function linked(location) {
   const all = [new URLSearchParams(location.hash.slice(1)), new URLSearchParams(location.search)]
   const one = name => all.map(given => given.get(name)).find(Boolean) ?? ''
   const here = new URLSearchParams(location.hash.slice(1))
-  return { lesson: here.get('lesson') ?? '', only: here.has('only'), demo: one('demo'), topic: one('topic'), faults: all.flatMap(given => given.getAll('faults')).filter(Boolean) }
+  return {
+    lesson: here.get('lesson') ?? '', only: here.has('only'), record: here.get('record') ?? '',
+    demo: one('demo'), topic: one('topic'), faults: all.flatMap(given => given.getAll('faults')).filter(Boolean),
+  }
 }
 
 // remember puts a choice into the page's address, so that a reload keeps it, and a copy of the address links to it.
@@ -13,6 +16,7 @@ export function remember(name, value) {
   const url = new URL(location)
   const behind = new URLSearchParams(url.hash.slice(1))
   url.searchParams.delete(name)
+  behind.delete('record') // it belongs to the previous choice
   if (value) behind.set(name, value)
   else behind.delete(name)
   url.hash = behind

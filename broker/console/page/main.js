@@ -27,8 +27,10 @@ import { announce } from './announce.js'
 import { hasLocks } from './deliveries.js'
 import { linked, remember } from './link.js'
 import { bootstrap, reach } from './reach.js'
+import { parseRecord, showsRecords } from './records/address.js'
 import { Run } from './run.js'
 import { Store } from './store.js'
+import { chooseFirstView, showView } from './tabs.js'
 import { View } from './view.js'
 
 const store = new Store()
@@ -40,7 +42,7 @@ const link = linked(location)
 const page = {
   topic: link.topic, chosen: null, rules: [], offered: link.faults, demos: [], clicks: [], trouble: '', test: '', copied: false, ready: false,
   running: null, played: null, closing: null, unfolded: false, asking: true, speed: 1, lesson: link.lesson, only: link.only,
-  view: 'wire', acting: false,
+  view: 'wire', acting: false, sought: parseRecord(link.record),
 }
 
 const panels = { counts, lanes, memory, transactions, groups, readers, wire, story }
@@ -50,6 +52,8 @@ const panels = { counts, lanes, memory, transactions, groups, readers, wire, sto
 const parts = { cluster, sending, course, saving }
 
 function draw() {
+  if (showsRecords()) return drawAroundRecords()
+  if (page.sought && page.ready && store.fresh) chooseRecord()
   const run = page.running, focused = document.activeElement, log = focused.closest('.lane')
   if (run) store.seekTime(run.moment)
   const view = new View(store, page.topic, page.chosen)
@@ -74,6 +78,23 @@ function draw() {
   // The browser takes the focus from an element that is moved. A batch that is no longer drawn leaves it to the oldest one of its log.
   const heir = focused.isConnected ? focused : log?.querySelector('[data-do]')
   if (heir && heir !== document.activeElement) heir.focus({ preventScroll: true })
+}
+
+// drawAroundRecords draws what the two views share. The view of records draws itself.
+function drawAroundRecords() {
+  document.body.classList.remove('staged', 'folded', 'taught', 'alone')
+  show(byId('place'), place(store))
+  document.body.removeAttribute('aria-busy')
+}
+
+// chooseRecord shows the details of the batch with the record that a link names.
+function chooseRecord() {
+  const { topic, partition, offset } = page.sought
+  const log = store.live.topics.find(t => t.name === topic)?.partitions.find(p => p.partition === partition)
+  const batch = log?.batches.find(b => b.base <= offset && offset <= b.last)
+  page.sought = null
+  page.chosen = batch ? `batch ${topic}-${partition}/${batch.base}` : null
+  if (!batch) page.trouble = `This view has only the newest batches of ${topic}-${partition}, and offset ${offset} is not among them.`
 }
 
 function drawPanels(view) {
@@ -250,15 +271,42 @@ document.addEventListener('input', input => {
 })
 
 addEventListener('hashchange', () => {
-  const { demo, topic, faults, lesson, only } = linked(location)
-  Object.assign(page, { topic, offered: faults, lesson, only })
+  showView()
+  if (showsRecords()) {
+    page.lesson = ''
+    drawAroundRecords()
+    return attempt(() => course.open(page, store)) // which ends the consumers of a lesson
+  }
+  const { demo, topic, faults, lesson, only, record } = linked(location)
+  Object.assign(page, { topic, offered: faults, lesson, only, sought: parseRecord(record) })
   sending.aim(topic)
-  if (lesson && page.running) does.leave()
-  attempt(() => course.open(page, store))
+  if ((lesson || record) && page.running) does.leave()
+  if (record) store.seek(null)
+  if (started) attempt(() => course.open(page, store))
+  else startLogs()
   if (demo && byId('demo')) byId('demo').value = demo
+  else if (demo) link.demo = demo // the list of demos is not drawn yet
   store.changed()
 })
 
+let started = false
+
+// startLogs begins to follow the cluster, when the view of logs is shown for the first time.
+async function startLogs() {
+  started = true
+  await follow(store)
+  if (store.finding) {
+    page.chosen = store.finding.chosen
+    store.seek(store.finding.event || null)
+  }
+  if (store.live.faults) await attempt(askFaults)
+  if (!store.live.read_only || store.live.saved) await attempt(async () => { page.demos = await ask('GET', 'api/demos') })
+  if (page.lesson) await attempt(() => course.open(page, store))
+  page.ready = true
+  store.changed()
+}
+
+await chooseFirstView()
 store.onChange(draw)
 store.onEvent(event => { if (event.kind === 'fault' && store.live.faults) attempt(askFaults, store.rest()) })
 addEventListener('resize', () => store.changed())
@@ -267,13 +315,6 @@ setInterval(() => {
   if (store.state.transactions.some(t => t.state === 'Ongoing') || hasLocks(store.state)) store.changed(store.rest())
 }, 1000)
 
-await follow(store)
-if (store.finding) {
-  page.chosen = store.finding.chosen
-  store.seek(store.finding.event || null)
-}
-if (store.live.faults) await attempt(askFaults)
-if (!store.live.read_only || store.live.saved) await attempt(async () => { page.demos = await ask('GET', 'api/demos') })
-if (page.lesson) await attempt(() => course.open(page, store))
-page.ready = true
-store.changed()
+showView()
+if (showsRecords()) drawAroundRecords()
+else if (!started) await startLogs()

@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-//go:embed *.html *.css *.js *.svg panels/*.js saved/*.js
+//go:embed *.html *.css *.js *.svg panels/*.js records/*.js saved/*.js
 var files embed.FS
 
 // Policy has a browser load and run nothing but the page's own files, whatever a

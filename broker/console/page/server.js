@@ -35,14 +35,15 @@ export async function ask(method, path, body) {
   return text ? JSON.parse(text) : null
 }
 
-// stream sends a request that server-sent events answer, and calls back for each.
-export async function stream(method, path, each) {
-  const answer = await request(method, path)
+// stream sends a request that server-sent events answer, and calls back for each. signal ends it.
+export async function stream(method, path, each, signal) {
+  const answer = await request(method, path, undefined, signal)
   for await (const { data } of messages(answer.body)) if (data) each(JSON.parse(data))
 }
 
-async function request(method, path, body) {
-  const answer = await send(path, { method, headers: body && { 'Content-Type': 'application/json' }, body: body && JSON.stringify(body) })
+async function request(method, path, body, signal) {
+  const headers = body && { 'Content-Type': 'application/json' }
+  const answer = await send(path, { method, headers, body: body && JSON.stringify(body), signal })
   if (!answer.ok) throw new Error(reason(await answer.text()) || `${path}: ${answer.status}`)
   return answer
 }

@@ -21,6 +21,7 @@ export class Store {
   at = null // the event that is looked at; null: now
   lost = '' // why the server does not answer
   loaded = false
+  fresh = false // whether a snapshot came since the view of logs was last left
   finding = null // what a saved page is to show: what went wrong, and where
   #snapshots = [{ event: 0, state: nothing }]
   #listeners = []
@@ -83,7 +84,7 @@ export class Store {
     for (const e of this.events) if (e.n > state.event) apply(state, e)
     this.live = state
     this.#ahead = (Date.parse(state.at) || Date.now()) - Date.now()
-    this.loaded = true
+    this.loaded = this.fresh = true
     this.state = this.at === null ? state : this.#before(this.at) // it tells what records held that were new when the reader went back
     this.changed()
   }
