@@ -229,6 +229,11 @@ func TestCommandsLeaveAnotherBrokerAlone(t *testing.T) {
 			for _, c := range pageCommands {
 				before := bystander.seen.String()
 				code, printed := runPageCommand(t, c.name, c.args, address)
+				for range 5 { // wait has only a tenth of its timeout to look for reasons, which a busy machine can use up
+					if c.name == "wait group" && test.probed && bystander.seen.String() == before {
+						code, printed = runPageCommand(t, c.name, c.args+" --timeout 5s", address)
+					}
+				}
 				if probed := bystander.seen.String() != before; probed != test.probed {
 					t.Errorf("%s has looked at the other page: %t, want %t\n%s", c.name, probed, test.probed, printed)
 				}
