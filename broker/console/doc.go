@@ -28,6 +28,10 @@
 //	                            record that the worker takes, as a TakenRecord. &lock=15s&deliveries=3 are settings of the group
 //	POST /api/records/workers/7/take  has this worker take a record; /accept, /release or /reject says what became of it
 //	POST /api/topics            creates the topic that a NewTopic asks for, unless it exists, and answers 204
+//	POST /api/record            sends one record with headers and a schema. POST /api/group/offsets moves a group.
+//	                            DELETE /api/topic?name= deletes a topic, and DELETE /api/topic/records?name= its records.
+//	                            404 where State.Records is false
+//	POST /api/fixture           copies records as a fixture
 //	GET  /api/why               ?about=orders:0@6&about=event:24&about=request:23,24 says in words what the record at an offset,
 //	                            the event with a number and the request of some events are, and why: a JSON array of
 //	                            {"about","text","do","error"} in the order of the questions

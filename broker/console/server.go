@@ -53,6 +53,10 @@ type Config struct {
 	Clock http.Handler
 	// Commands serves /api/cluster. nil: nobody can kill or pause the brokers there.
 	Commands http.Handler
+	// Changes serves the routes that empty and delete topics, send one record and move groups. nil: the page only reads.
+	Changes http.Handler
+	// Fixture serves /api/fixture. nil: records cannot be copied as a fixture.
+	Fixture http.Handler
 	// Token is asked for with each request. Empty: none, which is for loopback alone.
 	Token string
 }
@@ -119,6 +123,10 @@ func New(cfg Config) *Server {
 	for _, path := range []string{"/api/records", "/api/records/", "/api/topics"} {
 		s.mux.Handle(path, orNone(records, "the page cannot send or read records here: start a broker with oncelog dev"))
 	}
+	for _, route := range []string{"DELETE /api/topic", "DELETE /api/topic/records", "POST /api/record", "POST /api/group/offsets"} {
+		s.mux.Handle(route, orNone(cfg.Changes, "the page only reads here: start a broker with oncelog dev"))
+	}
+	s.mux.Handle("POST /api/fixture", orNone(cfg.Fixture, "records cannot be copied here: use oncelog save"))
 	s.mux.Handle("/api/why", orNone(cfg.Why, "nothing is explained here"))
 	s.mux.Handle("/api/wait/", orNone(cfg.Wait, "nobody can wait for anything here"))
 	s.mux.Handle("/api/cluster", orNone(cfg.Commands, noCommands))

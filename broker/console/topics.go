@@ -24,6 +24,8 @@ const (
 type NewTopic struct {
 	Topic      string `json:"topic"`
 	Partitions int32  `json:"partitions"`
+	Compacted  bool   `json:"compacted,omitempty"` // cleanup.policy=compact
+	OnlyNew    bool   `json:"only_new,omitempty"`  // it is an error if the topic exists
 }
 
 // serveTopic creates a topic. One that exists stays as it is.
@@ -45,7 +47,7 @@ func (c *clients) serveTopic(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer done()
-	if err := c.create(ctx, asked); err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
+	if err := c.create(ctx, asked); err != nil && (asked.OnlyNew || !errors.Is(err, kerr.TopicAlreadyExists)) {
 		fail(w, http.StatusConflict, fmt.Sprintf("topic %q was not created: %v", asked.Topic, err))
 		return
 	}
@@ -60,7 +62,11 @@ func (c *clients) create(ctx context.Context, asked NewTopic) error {
 	defer client.Close()
 	admin := kadm.NewClient(client)
 	admin.SetTimeoutMillis(int32(creationTime.Milliseconds()))
-	created, err := admin.CreateTopic(ctx, asked.Partitions, -1, nil, asked.Topic) // -1: the brokers' default
+	configs := map[string]*string{}
+	if asked.Compacted {
+		configs["cleanup.policy"] = kadm.StringPtr("compact")
+	}
+	created, err := admin.CreateTopic(ctx, asked.Partitions, -1, configs, asked.Topic) // -1: the brokers' default
 	if err != nil && created.ErrMessage != "" {
 		return fmt.Errorf("%s: %w", created.ErrMessage, err)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/await"
 	"github.com/oncelog/oncelog/broker/console"
+	"github.com/oncelog/oncelog/cmd/oncelog/changes"
 	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
 	"github.com/oncelog/oncelog/protocol"
@@ -76,6 +77,7 @@ func (a *app) runConsole(ctx context.Context, f *consoleFlags) (err error) {
 	config := console.Config{
 		Client: options, Command: typed(os.Args[0]), Why: explain.Handler(options, nil), Wait: await.Handler(options, nil), Token: token,
 	}
+	config.Fixture = changes.FixtureHandler(options)
 	page := console.New(config)
 	stop := a.serveOn(l, page)
 	defer stop()

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"strconv"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/changes"
 )
 
 func (a *app) groupCommand() *cobra.Command {
@@ -166,22 +166,18 @@ func (a *app) groupSeek() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "seek GROUP TOPIC", Short: "Move an empty group to other offsets",
 		RunE: a.runWithAdmin(func(ctx context.Context, admin *kadm.Client, args []string) error {
-			target, err := seekTarget(ctx, admin, to, args[1])
+			where, err := changes.ParseTarget(to)
 			if err != nil {
-				return err
+				return usage("--to %v", err)
 			}
-			answers, err := admin.CommitOffsets(ctx, args[0], target)
+			target, err := where.Offsets(ctx, admin, args[1])
 			if err != nil {
-				return err
+				return refusedAs(err, topicError("find the offsets of", args[1], err, ""))
 			}
-			err = answers.Error()
-			if errors.Is(err, kerr.GroupIDNotFound) {
-				err = moveShareGroup(ctx, admin, args[0], target)
-			}
-			if errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.NonEmptyGroup) {
+			if err := changes.Commit(ctx, admin, args[0], target); errors.Is(err, changes.ErrMembers) {
 				return failed(exitFailed, "group %s has members: stop them first, then repeat this", args[0])
 			} else if err != nil {
-				return failed(exitFailed, "seek %s: %w", args[0], err)
+				return refusedAs(err, failed(exitFailed, "seek %s: %w", args[0], err))
 			}
 			found := newListing("GROUP", "TOPIC", "PARTITION", "COMMITTED")
 			for _, o := range target.Sorted() {
@@ -194,57 +190,12 @@ func (a *app) groupSeek() *cobra.Command {
 	return cmd
 }
 
-// seekTarget resolves --to into an offset for each partition of the topic.
-func seekTarget(ctx context.Context, admin *kadm.Client, to, topic string) (kadm.Offsets, error) {
-	var listed kadm.ListedOffsets
-	var err error
-	fixed, number := strconv.ParseInt(to, 10, 64)
-	switch {
-	case number == nil:
-		return boundedOffsets(ctx, admin, fixed, topic)
-	case to == "start":
-		listed, err = admin.ListStartOffsets(ctx, topic)
-	case to == "end":
-		listed, err = admin.ListEndOffsets(ctx, topic)
-	case strings.HasPrefix(to, "@"):
-		ms, bad := strconv.ParseInt(to[1:], 10, 64)
-		if bad != nil {
-			return nil, usage("--to %q must be @ and milliseconds since 1970", to)
-		}
-		listed, err = admin.ListOffsetsAfterMilli(ctx, ms, topic)
-	default:
-		return nil, usage("--to must be start, end, @MILLIS or an offset, not %q", to)
+// refusedAs returns refusal if err is an error code of the broker. Other errors, such as of the network, keep their own exit code.
+func refusedAs(err, refusal error) error {
+	if errors.As(err, new(*kerr.Error)) && !errors.As(err, new(*kadm.AuthError)) {
+		return refusal
 	}
-	if err != nil {
-		return nil, err
-	}
-	if err := topicError("find the offsets of", topic, listed.Error(), ""); err != nil {
-		return nil, err
-	}
-	return listed.Offsets(), nil
-}
-
-// boundedOffsets is the same offset for each partition, kept between its start
-// and its end as Kafka's own tool keeps it, and without a leader epoch: whose
-// batch lies there is not known.
-func boundedOffsets(ctx context.Context, admin *kadm.Client, offset int64, topic string) (kadm.Offsets, error) {
-	start, err := admin.ListStartOffsets(ctx, topic)
-	if err != nil {
-		return nil, err
-	}
-	end, err := admin.ListEndOffsets(ctx, topic)
-	if err == nil {
-		err = topicError("find the offsets of", topic, errors.Join(start.Error(), end.Error()), "")
-	}
-	if err != nil {
-		return nil, err
-	}
-	target := make(kadm.Offsets)
-	end.Each(func(e kadm.ListedOffset) {
-		s, _ := start.Lookup(topic, e.Partition)
-		target.AddOffset(topic, e.Partition, min(max(offset, s.Offset), e.Offset), -1)
-	})
-	return target, nil
+	return err
 }
 
 func (a *app) groupDelete() *cobra.Command {

@@ -96,12 +96,3 @@ func (r *lagRow) nameMembers(group *kmsg.ShareGroupDescribeResponseGroup) {
 	r.Client = strings.Join(clients, ",")
 	r.Host = strings.Join(on, ",")
 }
-
-// moveShareGroup has a share group begin at other offsets, and forget what it has delivered.
-func moveShareGroup(ctx context.Context, admin *kadm.Client, group string, to kadm.Offsets) error {
-	answers, err := admin.AlterShareGroupOffsets(ctx, group, to)
-	if err == nil {
-		err = answers.Error()
-	}
-	return err
-}

@@ -48,6 +48,14 @@ func heavyCalls() map[string][]heavyCall {
 		"POST /api/topics":    {{"/api/topics", `{"topic": "wide", "partitions": 100}`}},
 		"POST /api/reset":     {{"/api/reset", strings.Repeat(`{"topic":"t","value":""}`+"\n", 2_500_000)}},
 
+		"POST /api/record": {
+			{"/api/record", `{"topic": "TOPIC", "value": {"text": "` + strings.Repeat("x", 1_000_000) + `"}}`},
+			{"/api/record", `{"topic": "TOPIC", "headers": [` + strings.Repeat("{},", 1_390_000) + `{}]}`},
+		},
+		"POST /api/fixture":       {{"/api/fixture", `{"records": [` + places(5000) + `]}`}},
+		"POST /api/group/offsets": {{"/api/group/offsets", `{"group": "moved", "topics": ["TOPIC"], "to": "@1"}`}},
+		"DELETE /api/topic":       nil, "DELETE /api/topic/records": nil,
+
 		"GET /api/wait/transaction": nil, "GET /api/clock": nil, "POST /api/clock": nil, "POST /api/records/{end}": nil,
 		"POST /api/records/workers/{worker}/{do}": nil, "GET /api/faults": nil, "POST /api/faults": nil, "GET /api/faults/{id}/hits": nil,
 		"POST /api/faults/{id}/next": nil, "DELETE /api/faults/{id}": nil, "DELETE /api/faults": nil, "GET /api/hits": nil,
@@ -63,6 +71,15 @@ func questions(n, step int) string {
 		query = append(query, fmt.Sprintf("about=TOPIC:0@%d", i*step))
 	}
 	return strings.Join(query, "&")
+}
+
+// places returns the first n records of TOPIC for /api/fixture.
+func places(n int) string {
+	var list []string
+	for i := range n {
+		list = append(list, fmt.Sprintf(`{"topic": "TOPIC", "partition": 0, "offset": %d}`, i))
+	}
+	return strings.Join(list, ",")
 }
 
 // describedRoutes returns the routes of docs/openapi.json. The reset comes last, because it deletes the topics.

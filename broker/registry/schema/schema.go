@@ -170,6 +170,19 @@ func (s *Schema) WithMessage(name string) (*Schema, error) {
 	return &Schema{Kind: s.Kind, language: chosen, references: s.references}, nil
 }
 
+// WithMessageOf is WithMessage for the message that the payload of a stored record has. The schema can be of any kind.
+func (s *Schema) WithMessageOf(payload []byte) (*Schema, error) {
+	file, ok := s.language.(*protobuf.Schema)
+	if !ok {
+		return s, nil
+	}
+	chosen, err := file.WithMessageOf(payload)
+	if err != nil {
+		return nil, err
+	}
+	return &Schema{Kind: s.Kind, language: chosen, references: s.references}, nil
+}
+
 func parseJSON(text string, references map[string]string, strict bool) (*jsonschema.Schema, error) {
 	parsed, err := jsonschema.Parse(text, references)
 	if err == nil && strict {

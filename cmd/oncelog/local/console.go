@@ -20,6 +20,7 @@ import (
 	"github.com/oncelog/oncelog/broker/await"
 	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/broker/proxy"
+	"github.com/oncelog/oncelog/cmd/oncelog/changes"
 	"github.com/oncelog/oncelog/cmd/oncelog/demo"
 	"github.com/oncelog/oncelog/cmd/oncelog/demo/web"
 	"github.com/oncelog/oncelog/cmd/oncelog/explain"
@@ -38,6 +39,7 @@ func (c *Cluster) Console(config console.Config, demos, commands bool) *console.
 	config.Events, config.Inside = c.Events, inside{c.Brokers, c.proxy}
 	config.Why = explain.Handler(config.Client, config.Events)
 	config.Wait = await.Handler(config.Client, config.Events)
+	config.Fixture = changes.FixtureHandler(config.Client)
 	var breaks proxy.Inside
 	if c.proxy != nil {
 		config.Faults, breaks = c.proxy.Handler(), c.Brokers
@@ -47,6 +49,7 @@ func (c *Cluster) Console(config console.Config, demos, commands bool) *console.
 	}
 	if demos {
 		config.Records = append([]kgo.Opt{kgo.SeedBrokers(public...)}, c.Access.Options()...)
+		config.Changes = changes.Handler(config.Records, c.encode)
 		config.Demos = web.Handler(direct, c.Access, breaks, config.Events)
 	}
 	config.Text = c.text

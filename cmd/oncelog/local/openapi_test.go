@@ -22,6 +22,7 @@ import (
 	"github.com/oncelog/oncelog/broker/fixture"
 	"github.com/oncelog/oncelog/broker/proxy"
 	"github.com/oncelog/oncelog/broker/rig"
+	"github.com/oncelog/oncelog/cmd/oncelog/changes"
 	"github.com/oncelog/oncelog/cmd/oncelog/demo/web"
 	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
@@ -63,6 +64,12 @@ var operations = []operation{
 		"/api/topics", `{"topic": "users", "partitions": 3}`},
 	{"POST /api/records", "Sends records with a real producer.", "", console.Send{}, console.Sent{},
 		"/api/records", `{"topic": "users", "value": "u", "transaction": "open"}`},
+	{"POST /api/record", "Sends one record with headers, also with a schema.", "", changes.NewRecord{}, changes.Stored{},
+		"/api/record", `{"topic": "orders", "value": {"text": "two"}, "headers": [{"key": "h", "value": {"base64": "AA=="}}]}`},
+	{"POST /api/fixture", "Copies records as a fixture, with their topics and schemas.", "", changes.Copy{}, changes.Copied{},
+		"/api/fixture", `{"records": [{"topic": "orders", "partition": 0, "offset": 0}]}`},
+	{"POST /api/group/offsets", "Moves a group without members to other offsets.", "", changes.Seek{}, []changes.Position{},
+		"/api/group/offsets", `{"group": "billing", "topics": ["orders"], "to": "start"}`},
 	{"POST /api/records/{end}", "Ends the open transaction: commit or abort.", "", nil, console.Sent{}, "/api/records/commit", ""},
 	{"GET /api/records", "Reads records with a real consumer until the connection is closed.",
 		"topic* isolation from group client share lock deliveries", nil, stream, "", ""},
@@ -84,6 +91,8 @@ var operations = []operation{
 	{"GET /api/cluster", "Says how the brokers are.", "cluster_id", nil, local.Now{}, "/api/cluster", ""},
 	{"POST /api/cluster", "Kills, pauses or disconnects a broker, or ends that.", "cluster_id", local.Act{}, local.Now{},
 		"/api/cluster", `{"do": "heal"}`},
+	{"DELETE /api/topic/records", "Deletes all records of a topic.", "name*", nil, nil, "/api/topic/records?name=users", ""},
+	{"DELETE /api/topic", "Deletes a topic.", "name*", nil, nil, "/api/topic?name=users", ""},
 	{"GET /api/demos", "Lists the demos.", "", nil, []web.Demo{}, "/api/demos", ""},
 	{"POST /api/demos/{name}", "Runs a demo, and returns its steps as a stream.", "pace", nil, stream, "", ""},
 	{"POST /api/demos/{name}/next", "Lets a demo go on.", "step*", nil, nil, "", ""},

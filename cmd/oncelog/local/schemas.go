@@ -25,6 +25,7 @@ func (h Here) SchemaRegistry(logger *slog.Logger) http.Handler {
 func (c *Cluster) OpenRegistry(own auth.Client, logger *slog.Logger) {
 	c.registry = c.Brokers.SchemaRegistry(logger)
 	schemas := serde.Within(c.registry, own.User, own.Password)
+	c.encode = encoderOf(c.registry, own)
 	converting := make(chan struct{}, 1) // a semaphore: the memory limit of a conversion is for one record
 	c.text = func(topic string, life [16]byte, key bool, b []byte) []byte {
 		if len(b) == 0 || b[0] != 0 {

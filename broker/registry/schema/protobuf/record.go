@@ -140,6 +140,17 @@ func (s *Schema) WithMessage(name string) (*Schema, error) {
 	return &chosen, nil
 }
 
+// WithMessageOf returns a schema whose Encode writes the same message as a stored record has.
+func (s *Schema) WithMessageOf(payload []byte) (*Schema, error) {
+	file, err := s.linked()
+	if err != nil {
+		return nil, err
+	}
+	chosen := *s
+	chosen.message, _, err = file.messageAt(payload)
+	return &chosen, err
+}
+
 var errNoMessage = errors.New("the schema has no message")
 
 // ErrFirstMessage is in the error of Encode if the caller has chosen no message, and the file has several.

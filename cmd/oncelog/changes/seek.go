@@ -1,0 +1,155 @@
+package changes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// ErrMembers is the error of Commit for a group that has members.
+var ErrMembers = errors.New("the group has members")
+
+// A Target is where a group is moved to in each partition of a topic.
+type Target struct {
+	kind   string // "start", "end", "time" or "offset"
+	number int64
+}
+
+// ParseTarget reads start, end, @MILLIS or an offset. Its error continues a sentence that names the argument.
+func ParseTarget(to string) (Target, error) {
+	if to == "start" || to == "end" {
+		return Target{kind: to}, nil
+	}
+	digits, isTime := strings.CutPrefix(to, "@")
+	number, err := strconv.ParseInt(digits, 10, 64)
+	switch {
+	case isTime && (err != nil || number < 0): // Kafka gives negative times other meanings, such as the end
+		return Target{}, fmt.Errorf("%q must be @ and milliseconds since 1970", to)
+	case isTime:
+		return Target{"time", number}, nil
+	case err != nil:
+		return Target{}, fmt.Errorf("must be start, end, @MILLIS or an offset, not %q", to)
+	}
+	return Target{"offset", number}, nil
+}
+
+// Offsets returns the target's offset in each partition of a topic.
+func (t Target) Offsets(ctx context.Context, admin *kadm.Client, topic string) (kadm.Offsets, error) {
+	var listed kadm.ListedOffsets
+	var err error
+	switch t.kind {
+	case "offset":
+		return boundedOffsets(ctx, admin, t.number, topic)
+	case "start":
+		listed, err = admin.ListStartOffsets(ctx, topic)
+	case "end":
+		listed, err = admin.ListEndOffsets(ctx, topic)
+	default:
+		listed, err = admin.ListOffsetsAfterMilli(ctx, t.number, topic)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return listed.Offsets(), listed.Error()
+}
+
+// boundedOffsets returns the same offset for each partition, kept between its start and its end as Kafka's own tool keeps it.
+// The leader epoch is left out, because the batch at that offset is not known.
+func boundedOffsets(ctx context.Context, admin *kadm.Client, offset int64, topic string) (kadm.Offsets, error) {
+	start, err := admin.ListStartOffsets(ctx, topic)
+	if err != nil {
+		return nil, err
+	}
+	end, err := admin.ListEndOffsets(ctx, topic)
+	if err != nil {
+		return nil, err
+	}
+	target := make(kadm.Offsets)
+	end.Each(func(e kadm.ListedOffset) {
+		s, _ := start.Lookup(topic, e.Partition)
+		target.AddOffset(topic, e.Partition, min(max(offset, s.Offset), e.Offset), -1)
+	})
+	return target, errors.Join(start.Error(), end.Error())
+}
+
+// Commit moves a group of any kind. A share group also forgets what it has delivered.
+func Commit(ctx context.Context, admin *kadm.Client, group string, to kadm.Offsets) error {
+	committed, err := admin.CommitOffsets(ctx, group, to)
+	if err != nil {
+		return err
+	}
+	if err = committed.Error(); errors.Is(err, kerr.GroupIDNotFound) {
+		altered, failure := admin.AlterShareGroupOffsets(ctx, group, to)
+		if err = failure; err == nil {
+			err = altered.Error()
+		}
+	}
+	if errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.NonEmptyGroup) {
+		return ErrMembers
+	}
+	return err
+}
+
+const maxSeekTopics = 1000
+
+// A Seek asks to move a group in some topics.
+type Seek struct {
+	Group   string   `json:"group"`
+	Topics  []string `json:"topics"`
+	To      string   `json:"to"`                // start, end, @MILLIS or an offset
+	Preview bool     `json:"preview,omitempty"` // only return the offsets
+}
+
+// A Position is the new offset of a group in a partition.
+type Position struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Offset    int64  `json:"offset"`
+}
+
+func (s *server) seek(ctx context.Context, r *http.Request) (any, error) {
+	var asked Seek
+	if err := decode(r, 1<<20, &asked, `{"group": "billing", "topics": ["orders"], "to": "start"}`); err != nil {
+		return nil, err
+	}
+	target, err := ParseTarget(asked.To)
+	if err != nil {
+		return nil, badRequest("to %w", err)
+	}
+	if asked.Group == "" || len(asked.Topics) == 0 || len(asked.Topics) > maxSeekTopics {
+		return nil, badRequest("name a group, and at least one and at most %d topics", maxSeekTopics)
+	}
+	client, err := s.newClient()
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	admin, offsets := kadm.NewClient(client), kadm.Offsets{}
+	for _, topic := range slices.Compact(slices.Sorted(slices.Values(asked.Topics))) {
+		found, err := target.Offsets(ctx, admin, topic)
+		if err != nil {
+			return nil, topicError("find the offsets of", topic, err, "")
+		}
+		found.Each(offsets.Add)
+	}
+	if !asked.Preview {
+		err = Commit(ctx, admin, asked.Group, offsets)
+	}
+	if errors.Is(err, ErrMembers) {
+		return nil, fmt.Errorf("group %s has members, which would overwrite the new offsets: stop them first, then repeat this", asked.Group)
+	} else if err != nil {
+		return nil, fmt.Errorf("move group %s: %w", asked.Group, err)
+	}
+	positions := []Position{}
+	for _, o := range offsets.Sorted() {
+		positions = append(positions, Position{o.Topic, o.Partition, o.At})
+	}
+	return positions, nil
+}

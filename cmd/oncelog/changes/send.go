@@ -1,0 +1,142 @@
+package changes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const maxHeaders = 1000
+
+// A NewRecord is a record to send to an existing topic.
+type NewRecord struct {
+	Topic     string      `json:"topic"`
+	Partition *int32      `json:"partition,omitempty"` // nil: chosen by the key, as Java's producer does
+	Key       *Content    `json:"key,omitempty"`
+	Value     *Content    `json:"value,omitempty"` // nil: a tombstone
+	Headers   []NewHeader `json:"headers,omitempty"`
+}
+
+// A NewHeader is a header of a NewRecord.
+type NewHeader struct {
+	Key   string   `json:"key"`
+	Value *Content `json:"value,omitempty"`
+}
+
+// Content is a key or a value: either Text or Base64. With Subject or Like, Text is JSON, which is encoded with a schema.
+type Content struct {
+	Text    *string `json:"text,omitempty"`
+	Base64  []byte  `json:"base64,omitempty"`
+	Subject string  `json:"subject,omitempty"` // its newest schema is used
+	Message string  `json:"message,omitempty"` // of that subject's Protobuf file; "": the first one
+	Like    []byte  `json:"like,omitempty"`    // a stored key or value, whose schema and Protobuf message are used
+}
+
+// A Stored says where the record is.
+type Stored struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Offset    int64  `json:"offset"`
+}
+
+// An Encoder encodes the text of a key or value of a topic with the schema that the content names.
+type Encoder func(ctx context.Context, topic string, key bool, content *Content) ([]byte, error)
+
+func (s *server) send(ctx context.Context, r *http.Request) (any, error) {
+	var asked NewRecord
+	if err := decode(r, maxBody, &asked, `{"topic": "orders", "value": {"text": "order-1"}}`); err != nil {
+		return nil, err
+	}
+	record, err := s.recordOf(ctx, &asked)
+	if err != nil {
+		return nil, err
+	}
+	partitioner := kgo.StickyKeyPartitioner(nil)
+	if asked.Partition != nil {
+		partitioner, record.Partition = kgo.ManualPartitioner(), *asked.Partition
+	}
+	// The topic's max.message.bytes decides, not the client's default.
+	client, err := s.newClient(kgo.RecordPartitioner(partitioner), kgo.ProducerBatchMaxBytes(2*maxBody), kgo.ProducerLinger(0))
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	topic, err := userTopic(ctx, kadm.NewClient(client), asked.Topic)
+	if err != nil {
+		return nil, err
+	}
+	if _, exists := topic.Partitions[record.Partition]; !exists {
+		return nil, badRequest("topic %s has no partition %d", asked.Topic, record.Partition)
+	}
+	if err := produce(ctx, client, record); err != nil {
+		return nil, err
+	}
+	return Stored{record.Topic, record.Partition, record.Offset}, nil
+}
+
+// produce returns when ctx ends, although an idempotent producer would go on until it is closed.
+func produce(ctx context.Context, client *kgo.Client, record *kgo.Record) error {
+	done := make(chan error, 1)
+	client.Produce(context.WithoutCancel(ctx), record, func(_ *kgo.Record, err error) { done <- err })
+	select {
+	case err := <-done:
+		if errors.Is(err, kerr.InvalidRecord) && record.Key == nil {
+			return fmt.Errorf("a compacted topic accepts only records with a key: %w", err)
+		}
+		return topicError("send to", record.Topic, err, "")
+	case <-ctx.Done():
+		return statusError{http.StatusGatewayTimeout, errors.New("the broker did not respond in time; it may have stored the record")}
+	}
+}
+
+func (s *server) recordOf(ctx context.Context, asked *NewRecord) (record *kgo.Record, err error) {
+	if len(asked.Headers) > maxHeaders {
+		return nil, badRequest("a record can have at most %d headers here", maxHeaders)
+	}
+	record = &kgo.Record{Topic: asked.Topic}
+	if record.Key, err = s.bytesOf(ctx, asked.Topic, true, asked.Key); err != nil {
+		return nil, badRequest("the key: %w", err)
+	}
+	if record.Value, err = s.bytesOf(ctx, asked.Topic, false, asked.Value); err != nil {
+		return nil, badRequest("the value: %w", err)
+	}
+	for _, h := range asked.Headers {
+		if h.Value != nil && h.Value.hasSchema() {
+			return nil, badRequest("header %q cannot have a schema", h.Key)
+		}
+		value, err := s.bytesOf(ctx, asked.Topic, false, h.Value)
+		if err != nil {
+			return nil, badRequest("header %q: %w", h.Key, err)
+		}
+		record.Headers = append(record.Headers, kgo.RecordHeader{Key: h.Key, Value: value})
+	}
+	return record, nil
+}
+
+func (c *Content) hasSchema() bool { return c.Subject != "" || c.Message != "" || c.Like != nil }
+
+// bytesOf keeps null and empty apart.
+func (s *server) bytesOf(ctx context.Context, topic string, key bool, c *Content) ([]byte, error) {
+	switch {
+	case c == nil:
+		return nil, nil
+	case (c.Text == nil) == (c.Base64 == nil):
+		return nil, errors.New("give either text or base64")
+	case !c.hasSchema() && c.Text == nil:
+		return c.Base64, nil
+	case !c.hasSchema():
+		return append([]byte{}, *c.Text...), nil
+	case c.Text == nil:
+		return nil, errors.New("a schema needs JSON in text, not base64")
+	case (c.Subject == "") == (c.Like == nil), c.Like != nil && c.Message != "":
+		return nil, errors.New("name the schema either by subject and message, or by like")
+	case s.encode == nil:
+		return nil, errors.New("there is no schema registry here")
+	}
+	return s.encode(ctx, topic, key, c)
+}

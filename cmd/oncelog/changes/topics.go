@@ -1,0 +1,74 @@
+package changes
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/broker/registry/store"
+)
+
+// userTopic describes a topic. It refuses those in which the brokers and the schema registry keep their state.
+func userTopic(ctx context.Context, admin *kadm.Client, name string) (kadm.TopicDetail, error) {
+	if name == "" {
+		return kadm.TopicDetail{}, badRequest("name a topic")
+	}
+	topics, err := admin.ListTopicsWithInternal(ctx, name)
+	topic := topics[name]
+	if err := topicError("find", name, cmp.Or(err, topic.Err), ""); err != nil {
+		return topic, err
+	}
+	if topic.IsInternal || name == store.Topic {
+		return topic, fmt.Errorf("the page does not change topic %s, because it holds the cluster's own state", name)
+	}
+	return topic, nil
+}
+
+func (s *server) deleteTopic(ctx context.Context, r *http.Request) (any, error) {
+	client, err := s.newClient()
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	admin, name := kadm.NewClient(client), r.URL.Query().Get("name")
+	if _, err := userTopic(ctx, admin, name); err != nil {
+		return nil, err
+	}
+	deleted, err := admin.DeleteTopic(ctx, name)
+	return nil, topicError("delete", name, err, deleted.ErrMessage)
+}
+
+// emptyTopic moves the start of each partition to its end. Offsets go on from there, so consumers keep their positions.
+func (s *server) emptyTopic(ctx context.Context, r *http.Request) (any, error) {
+	client, err := s.newClient()
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	admin, name := kadm.NewClient(client), r.URL.Query().Get("name")
+	topic, err := userTopic(ctx, admin, name)
+	if err != nil {
+		return nil, err
+	}
+	const highWatermark = -1
+	var ends kadm.Offsets
+	for partition := range topic.Partitions {
+		ends.AddOffset(name, partition, highWatermark, -1)
+	}
+	deleted, err := admin.DeleteRecords(ctx, ends)
+	if err == nil {
+		err = deleted.Error()
+	}
+	switch {
+	case errors.Is(err, kerr.PolicyViolation):
+		return nil, fmt.Errorf("topic %s is compacted, so it cannot be emptied, as in Kafka: delete it and create it again", name)
+	case err != nil:
+		return nil, fmt.Errorf("%w; some partitions may be empty already", topicError("empty", name, err, ""))
+	}
+	return nil, nil
+}

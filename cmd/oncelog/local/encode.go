@@ -1,0 +1,55 @@
+//go:build !js
+
+package local
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"net/http"
+
+	"github.com/oncelog/oncelog/broker/auth"
+	"github.com/oncelog/oncelog/broker/registry/schema"
+	"github.com/oncelog/oncelog/broker/registry/serde"
+	"github.com/oncelog/oncelog/cmd/oncelog/changes"
+)
+
+// encoderOf returns an encoder for the records that the page sends. It converts one at a time, which bounds its memory.
+func encoderOf(registry http.Handler, own auth.Client) changes.Encoder {
+	converting := make(chan struct{}, 1) // a semaphore
+	return func(ctx context.Context, topic string, key bool, content *changes.Content) ([]byte, error) {
+		converting <- struct{}{}
+		defer func() { <-converting }()
+		client := serde.Within(registry, own.User, own.Password) // a new one, because a reset can change what an id means
+		chosen, id, err := schemaOf(ctx, client, serde.Place{Topic: topic, Key: key}, content)
+		if err != nil {
+			return nil, err
+		}
+		return serde.Encode(chosen, id, []byte(*content.Text))
+	}
+}
+
+// schemaOf returns the schema that the content names, and its id.
+func schemaOf(ctx context.Context, client *serde.Client, at serde.Place, content *changes.Content) (*schema.Schema, int, error) {
+	if content.Like == nil {
+		id, err := client.Latest(ctx, content.Subject)
+		if err != nil {
+			return nil, 0, err
+		}
+		found, err := client.Schema(ctx, at, id)
+		if err == nil {
+			found, err = found.WithMessage(content.Message)
+		}
+		return found, id, err
+	}
+	const header = 5 // a 0 and the id
+	if len(content.Like) < header || content.Like[0] != 0 {
+		return nil, 0, errors.New("like must begin with a byte 0 and the id of a schema")
+	}
+	id := int(int32(binary.BigEndian.Uint32(content.Like[1:])))
+	found, err := client.Schema(ctx, at, id)
+	if err == nil {
+		found, err = found.WithMessageOf(content.Like[header:])
+	}
+	return found, id, err
+}
