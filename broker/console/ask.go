@@ -38,12 +38,13 @@ func byTopic(all []*led, do func(name string, of []*led)) {
 
 // find is a partition that the node leads; what an answer names beyond is ignored.
 func (n *node) find(topic string, partition int32) *led {
-	for _, l := range n.led {
-		if l.topic == topic && l.partition == partition {
-			return l
+	if n.index == nil {
+		n.index = make(map[TopicAndPart]*led, len(n.led))
+		for _, l := range n.led {
+			n.index[TopicAndPart{l.topic, l.partition}] = l
 		}
 	}
-	return nil
+	return n.index[TopicAndPart{topic, partition}]
 }
 
 // askOffsets asks where each log begins, is stable and ends.
@@ -78,6 +79,8 @@ func (n *node) askOffsets(ctx context.Context) error {
 			for _, p := range t.Partitions {
 				if l := n.find(t.Topic, p.Partition); l != nil && p.ErrorCode == 0 {
 					*want.into(l.Partition) = p.Offset
+				} else if l != nil {
+					l.err = kerr.ErrorForCode(p.ErrorCode)
 				}
 			}
 		}

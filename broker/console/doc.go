@@ -3,6 +3,11 @@
 //
 //	GET  /                      the page; its files are embedded and load nothing from elsewhere
 //	GET  /api/state             a State: everything as it is now, or was up to 200 ms ago
+//	GET  /api/overview          an Overview: all topics, groups and subjects with their counts, up to a second old
+//	GET  /api/topic?name=       a TopicOverview with partitions, settings and groups; /api/group?name= returns a GroupOverview
+//	                            with members and offsets, and /api/subject?name=&version= a SubjectOverview with its schema
+//	GET  /api/history           ?topic=&partition=&offset= returns who wrote a record, its copies, its transaction, and which
+//	                            groups have committed past it
 //	GET  /api/events            server-sent events: each "data:" is an event.Event, its id the event's number.
 //	                            They begin with the oldest that is kept, or behind ?after=N or Last-Event-ID.
 //	                            "event: gap" says that some behind {"after":N,"up_to":M} are kept no more,

@@ -21,9 +21,11 @@ func (n *node) askGroups(ctx context.Context) error {
 	if err := kerr.ErrorForCode(listed.ErrorCode); err != nil {
 		return err
 	}
-	if left := len(listed.Groups) - maxGroups; left > 0 {
-		n.failed = append(n.failed, fmt.Errorf("%d groups are not shown (limit: %d)", left, maxGroups))
-		listed.Groups = listed.Groups[:maxGroups]
+	slices.SortFunc(listed.Groups, func(a, b kmsg.ListGroupsResponseGroup) int { return cmp.Compare(a.Group, b.Group) })
+	n.allGroups = len(listed.Groups) <= n.limits.groups
+	if left := len(listed.Groups) - n.limits.groups; left > 0 {
+		n.failed = append(n.failed, fmt.Errorf("%d groups are not shown (limit: %d)", left, n.limits.groups))
+		listed.Groups = listed.Groups[:n.limits.groups]
 	}
 	if len(listed.Groups) == 0 {
 		return nil
@@ -54,7 +56,7 @@ func (n *node) askGroups(ctx context.Context) error {
 
 // group is one of those that were listed.
 func (n *node) group(id string) *Group {
-	if i := slices.IndexFunc(n.groups, func(g Group) bool { return g.ID == id }); i >= 0 {
+	if i, found := slices.BinarySearchFunc(n.groups, id, func(g Group, id string) int { return cmp.Compare(g.ID, id) }); found {
 		return &n.groups[i]
 	}
 	return new(Group) // nobody asked for it
@@ -76,6 +78,7 @@ func (n *node) askClassic(ctx context.Context, ids []string) error {
 			continue // of another protocol, or gone since it was listed
 		}
 		g.State, g.Members = described.State, ClassicMembers(&described)
+		g.described = true
 	}
 	return nil
 }
@@ -96,6 +99,7 @@ func (n *node) askConsumer(ctx context.Context, ids []string) error {
 			continue
 		}
 		g.State, g.Generation, g.Members = described.State, described.Epoch, ConsumerMembers(&described)
+		g.described = true
 	}
 	return nil
 }
@@ -119,9 +123,11 @@ func (n *node) askCommitted(ctx context.Context, ids []string) error {
 	}
 	for _, of := range answer.Groups {
 		g := n.group(of.Group)
+		g.fetched, g.code = true, of.ErrorCode
 		for _, t := range of.Topics {
 			t.Topic = cmp.Or(t.Topic, n.names[t.TopicID])
 			for _, p := range t.Partitions {
+				g.code = cmp.Or(g.code, p.ErrorCode)
 				if p.ErrorCode == 0 && p.Offset >= 0 {
 					g.Offsets = append(g.Offsets, Offset{TopicAndPart: TopicAndPart{t.Topic, p.Partition}, Committed: p.Offset, Lag: -1})
 				}

@@ -45,6 +45,10 @@ type Config struct {
 	Text Text
 	// Why serves /api/why. nil: the page says what it knows itself.
 	Why http.Handler
+	// History returns the response of /api/history for a record of a topic. nil: the route is not served.
+	History func(ctx context.Context, topic *TopicOverview, partition int32, offset int64) (any, error)
+	// Registry sends a GET request to the schema registry and decodes its JSON. The path is escaped. nil: there is no registry.
+	Registry func(ctx context.Context, path string, into any) error
 	// Wait serves what is below /api/wait. nil: nobody can wait here.
 	Wait http.Handler
 	// Reset serves /api/reset. nil: the brokers cannot be reset.
@@ -78,6 +82,9 @@ type Server struct {
 	view   *view
 	idle   *time.Timer
 	newest atomic.Pointer[answer]
+
+	surveyor *surveyor     // belongs to the holder of turn, like view
+	changes  atomic.Uint64 // counts the requests that may have changed the cluster
 }
 
 // An answer is a State as it is sent.
@@ -109,6 +116,7 @@ func New(cfg Config) *Server {
 	})
 	s.mux.HandleFunc("GET /api/state", s.serveState)
 	s.mux.HandleFunc("GET /api/events", s.serveEvents)
+	s.handleOverview()
 	for _, path := range []string{"/api/faults", "/api/faults/", "/api/hits", "/api/monitor"} {
 		s.mux.Handle(path, orNone(cfg.Faults, "faults are not enabled: start the broker with oncelog dev --faults"))
 	}
@@ -160,6 +168,9 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	protect(w.Header())
 	if s.guard(w, r) {
 		s.begin()
+		if r.Method != http.MethodGet {
+			defer s.changes.Add(1)
+		}
 		s.mux.ServeHTTP(w, r)
 	}
 }
@@ -199,18 +210,26 @@ func (s *Server) state(ctx context.Context) ([]byte, error) {
 	if known := s.fresh(); known != nil {
 		return known, nil
 	}
-	select {
-	case s.turn <- struct{}{}:
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	case <-s.ctx.Done():
-		return nil, s.ctx.Err()
+	if err := s.takeTurn(ctx); err != nil {
+		return nil, err
 	}
 	defer func() { <-s.turn }()
 	if known := s.fresh(); known != nil {
 		return known, nil // somebody asked while this reader waited
 	}
 	return s.ask()
+}
+
+// takeTurn waits until the caller may ask the cluster. The caller must then receive from s.turn.
+func (s *Server) takeTurn(ctx context.Context) error {
+	select {
+	case s.turn <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-s.ctx.Done():
+		return s.ctx.Err()
+	}
 }
 
 // fresh is the newest answer, nil when it is too old.
@@ -226,18 +245,9 @@ func (s *Server) fresh() []byte {
 func (s *Server) ask() ([]byte, error) {
 	ctx, cancel := context.WithTimeout(s.ctx, patience)
 	defer cancel()
-	if s.view == nil {
-		client, err := kgo.NewClient(append([]kgo.Opt{
-			kgo.ClientID(ClientID), kgo.DialTimeout(time.Second), kgo.RequestTimeoutOverhead(time.Second), kgo.RetryTimeout(patience),
-			kgo.DisableClientMetrics(),
-		}, s.cfg.Client...)...)
-		if err != nil {
-			return nil, err
-		}
-		s.view = newView(client, &s.cfg)
-		s.idle = time.AfterFunc(idleTime, s.rest)
+	if err := s.connect(); err != nil {
+		return nil, err
 	}
-	s.idle.Reset(idleTime)
 	state, err := s.view.state(ctx)
 	if err != nil {
 		return nil, err
@@ -248,6 +258,23 @@ func (s *Server) ask() ([]byte, error) {
 	}
 	s.newest.Store(&answer{time.Now(), text})
 	return text, nil
+}
+
+// connect creates the view if there is none, and restarts the idle timer. The caller must hold the turn.
+func (s *Server) connect() error {
+	if s.view == nil {
+		client, err := kgo.NewClient(append([]kgo.Opt{
+			kgo.ClientID(ClientID), kgo.DialTimeout(time.Second), kgo.RequestTimeoutOverhead(time.Second), kgo.RetryTimeout(patience),
+			kgo.DisableClientMetrics(),
+		}, s.cfg.Client...)...)
+		if err != nil {
+			return err
+		}
+		s.view = newView(client, &s.cfg)
+		s.idle = time.AfterFunc(idleTime, s.rest)
+	}
+	s.idle.Reset(idleTime)
+	return nil
 }
 
 // rest forgets the cluster once nobody has asked for a while.
@@ -266,7 +293,7 @@ func (s *Server) forget() {
 	}
 	s.idle.Stop()
 	s.view.client.Close()
-	s.view = nil
+	s.view, s.surveyor = nil, nil
 	s.newest.Store(nil)
 }
 

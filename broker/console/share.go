@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -37,6 +38,7 @@ func (n *node) askShare(ctx context.Context, ids []string) error {
 		}
 		g.State, g.Generation = described.GroupState, described.GroupEpoch
 		g.Members = ShareMembers(&described)
+		g.described = true
 	}
 	return n.askShareOffsets(ctx, ids)
 }
@@ -53,9 +55,11 @@ func (n *node) askShareOffsets(ctx context.Context, ids []string) error {
 	}
 	for _, of := range answer.Groups {
 		g := n.group(of.GroupID)
+		g.fetched, g.code = true, of.ErrorCode
 		for _, t := range of.Topics {
 			for _, p := range t.Partitions {
 				if p.ErrorCode != 0 {
+					g.code = cmp.Or(g.code, p.ErrorCode)
 					continue
 				}
 				g.Offsets = append(g.Offsets, Offset{TopicAndPart: TopicAndPart{t.Topic, p.Partition}, Committed: p.StartOffset, Lag: p.Lag})

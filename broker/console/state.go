@@ -129,6 +129,10 @@ type Group struct {
 	Generation int32    `json:"generation"` // the group epoch in the new protocol; -1 where the broker does not tell
 	Members    []Member `json:"members"`
 	Offsets    []Offset `json:"offsets"`
+
+	described bool  // the broker has returned the members
+	fetched   bool  // the broker has responded to the request for offsets
+	code      int16 // the first error in that response
 }
 
 // An Offset is what a group has committed, and how far the partition goes on.

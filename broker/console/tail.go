@@ -219,6 +219,9 @@ func (t *tail) shown(logStart int64, most int) []Batch {
 	return shown
 }
 
+// aborted is the Outcome of the batches of an aborted transaction.
+const aborted = "aborted"
+
 // settle fills in Outcome, from the end: batches before a marker are settled by it.
 func settle(batches []Batch) {
 	outcome := map[int64]string{}
@@ -228,7 +231,7 @@ func settle(batches []Batch) {
 		case b.Control == "commit":
 			outcome[b.ProducerID], b.Outcome = "committed", "committed"
 		case b.Control == "abort":
-			outcome[b.ProducerID], b.Outcome = "aborted", "aborted"
+			outcome[b.ProducerID], b.Outcome = aborted, aborted
 		case b.Transactional && outcome[b.ProducerID] != "":
 			b.Outcome = outcome[b.ProducerID]
 		case b.Transactional:

@@ -27,11 +27,15 @@ const (
 	maxProducers    = 50 // of a partition
 )
 
+// limits are the most partitions that a view lists, and the most groups of each broker.
+type limits struct{ partitions, groups int }
+
 // A view asks a cluster what it holds. It remembers the ends of the logs, so that
 // only new batches are asked for. One goroutine uses it at a time.
 type view struct {
 	client   *kgo.Client
 	cfg      *Config
+	limits   limits
 	software string
 	tails    map[place]*tail
 	up       []int32 // the nodes that answered last time
@@ -45,7 +49,7 @@ type place struct {
 }
 
 func newView(client *kgo.Client, cfg *Config) *view {
-	return &view{client: client, cfg: cfg, software: cfg.Software, tails: map[place]*tail{}}
+	return &view{client: client, cfg: cfg, limits: limits{maxPartitions, maxGroups}, software: cfg.Software, tails: map[place]*tail{}}
 }
 
 // state asks each broker for what it leads, all at the same time. A broker that
@@ -72,14 +76,7 @@ func (v *view) state(ctx context.Context) (*State, error) {
 	}
 	s.Software = v.named(ctx)
 	s.ClusterID = protocol.ValueOr(answer.ClusterID, "")
-	names := map[[16]byte]string{}
-	for _, t := range answer.Topics {
-		names[t.TopicID] = nameOf(t)
-	}
-	var asking []*node
-	for _, b := range answer.Brokers {
-		asking = append(asking, &node{id: b.NodeID, broker: v.client.Broker(int(b.NodeID)), names: names, cfg: v.cfg})
-	}
+	asking := v.nodes(answer)
 	partitions := v.layOut(s, answer, asking)
 	var all sync.WaitGroup
 	all.Go(func() { v.askNodes(ctx, s, answer) })
@@ -99,6 +96,18 @@ func (v *view) state(ctx context.Context) (*State, error) {
 	}
 	s.leaveOutUnbegun()
 	return s, nil
+}
+
+// nodes returns a node for each broker of the metadata.
+func (v *view) nodes(m *kmsg.MetadataResponse) (all []*node) {
+	names := map[[16]byte]string{}
+	for _, t := range m.Topics {
+		names[t.TopicID] = nameOf(t)
+	}
+	for _, b := range m.Brokers {
+		all = append(all, &node{id: b.NodeID, broker: v.client.Broker(int(b.NodeID)), names: names, cfg: v.cfg, limits: v.limits})
+	}
+	return all
 }
 
 // metadata asks a node that answered last time, so that one that hangs holds nobody up.
@@ -195,7 +204,7 @@ func (v *view) layOut(s *State, m *kmsg.MetadataResponse, asking []*node) (all [
 			continue
 		}
 		slices.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
-		if room := maxPartitions - total; len(t.Partitions) > room {
+		if room := v.limits.partitions - total; len(t.Partitions) > room {
 			left += len(t.Partitions) - room
 			t.Partitions = t.Partitions[:room]
 		}
@@ -212,7 +221,7 @@ func (v *view) layOut(s *State, m *kmsg.MetadataResponse, asking []*node) (all [
 			if known[at] == nil {
 				known[at] = new(tail)
 			}
-			l := &led{place: at, internal: t.IsInternal, Partition: one, tail: known[at]}
+			l := &led{place: at, internal: t.IsInternal, Partition: one, tail: known[at], size: -1}
 			all = append(all, l)
 			if n := slices.IndexFunc(asking, func(n *node) bool { return n.id == p.Leader }); n >= 0 {
 				asking[n].led = append(asking[n].led, l)
@@ -222,7 +231,7 @@ func (v *view) layOut(s *State, m *kmsg.MetadataResponse, asking []*node) (all [
 	}
 	v.tails = known
 	if left > 0 {
-		s.Warnings = append(s.Warnings, fmt.Sprintf("%d partitions are not shown (limit: %d)", left, maxPartitions))
+		s.Warnings = append(s.Warnings, fmt.Sprintf("%d partitions are not shown (limit: %d)", left, v.limits.partitions))
 	}
 	slices.SortFunc(s.Topics, func(a, b Topic) int { return cmp.Compare(a.Name, b.Name) })
 	return all
@@ -276,13 +285,16 @@ type node struct {
 	id     int32
 	broker *kgo.Broker
 	led    []*led
-	names  map[[16]byte]string // of topics
+	index  map[TopicAndPart]*led // of led, built by find
+	names  map[[16]byte]string   // of topics
 	cfg    *Config
+	limits limits
 
 	transactions []Transaction
 	groups       []Group
 	failed       []error
 	silent       bool
+	allGroups    bool // groups contains every group that the broker lists
 }
 
 // A led partition is one of those that the node leads.
@@ -291,6 +303,8 @@ type led struct {
 	internal bool
 	*Partition
 	tail *tail
+	err  error // of ListOffsets
+	size int64 // of the leader's log in bytes, -1 if unknown; only a survey sets it
 }
 
 // nodePatience bounds how long one broker may take: one that hangs must not hide
@@ -299,14 +313,21 @@ const nodePatience = time.Second
 
 // ask asks one thing after the other, until the broker is found silent.
 func (n *node) ask(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, nodePatience)
-	defer cancel()
-	for _, question := range []struct {
-		about string
-		put   func(context.Context) error
-	}{
+	n.askEach(ctx, nodePatience, []question{
 		{"offsets", n.askOffsets}, {"batches", n.askBatches}, {"producers", n.askProducers}, {"transactions", n.askTransactions}, {"groups", n.askGroups},
-	} {
+	})
+}
+
+// A question is one step of asking a broker. about names it in warnings.
+type question struct {
+	about string
+	put   func(context.Context) error
+}
+
+func (n *node) askEach(ctx context.Context, timeout time.Duration, questions []question) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for _, question := range questions {
 		err := question.put(ctx)
 		if err == nil {
 			continue

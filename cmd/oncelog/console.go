@@ -22,7 +22,8 @@ import (
 
 // consoleFlags say of which brokers to show a page, and where.
 type consoleFlags struct {
-	listen string
+	listen   string
+	registry registryFlags
 	tokenFlag
 }
 
@@ -43,6 +44,7 @@ or if the cluster has permissions. The printed address contains the token.`,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.runConsole(cmd.Context(), &f) },
 	}
 	cmd.Flags().StringVar(&f.listen, "listen", "localhost:10092", "address of the page, host:port; port 0: any free port")
+	f.registry.on(cmd.Flags())
 	f.tokenFlag.on(cmd, tokenOfPage)
 	a.formatFlag(cmd)
 	return a.clientFlagsOn(cmd)
@@ -51,6 +53,10 @@ or if the cluster has permissions. The printed address contains the token.`,
 // runConsole serves the page until ctx ends. A wrong address is told at once.
 func (a *app) runConsole(ctx context.Context, f *consoleFlags) (err error) {
 	options, err := a.client.options()
+	if err != nil {
+		return err
+	}
+	schemas, err := a.schemas(&f.registry)
 	if err != nil {
 		return err
 	}
@@ -78,6 +84,9 @@ func (a *app) runConsole(ctx context.Context, f *consoleFlags) (err error) {
 		Client: options, Command: typed(os.Args[0]), Why: explain.Handler(options, nil), Wait: await.Handler(options, nil), Token: token,
 	}
 	config.Fixture = changes.FixtureHandler(options)
+	if schemas != nil {
+		config.Registry, config.Text = schemas.Get, local.TextOf(schemas)
+	}
 	page := console.New(config)
 	stop := a.serveOn(l, page)
 	defer stop()

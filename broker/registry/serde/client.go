@@ -121,6 +121,11 @@ func (c *Client) ask(ctx context.Context, method, path string, body, into any) e
 	return Refusal{fmt.Errorf("the schema registry at %s answers: %s", request.URL.Host, refusal.Message), response.StatusCode}
 }
 
+// Get sends a GET request to the registry and decodes the JSON of the response. The path must be escaped.
+func (c *Client) Get(ctx context.Context, path string, into any) error {
+	return c.ask(ctx, http.MethodGet, path, nil, into)
+}
+
 // Schema returns the schema that an id means at a place. Source: CachedSchemaRegistryClient.getSchemaBySubjectAndId.
 func (c *Client) Schema(ctx context.Context, at Place, id int) (*schema.Schema, error) {
 	c.mu.Lock()

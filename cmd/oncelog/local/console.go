@@ -53,6 +53,7 @@ func (c *Cluster) Console(config console.Config, demos, commands bool) *console.
 		config.Demos = web.Handler(direct, c.Access, breaks, config.Events)
 	}
 	config.Text = c.text
+	config.Registry = c.getSchemas
 	if c.Resets {
 		mux := http.NewServeMux()
 		mux.HandleFunc("POST /api/reset", c.resets())

@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"github.com/oncelog/oncelog/broker/auth"
+	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/broker/registry"
 	"github.com/oncelog/oncelog/broker/registry/serde"
 )
@@ -26,8 +27,14 @@ func (c *Cluster) OpenRegistry(own auth.Client, logger *slog.Logger) {
 	c.registry = c.Brokers.SchemaRegistry(logger)
 	schemas := serde.Within(c.registry, own.User, own.Password)
 	c.encode = encoderOf(c.registry, own)
+	c.text = TextOf(schemas)
+	c.getSchemas = schemas.Get
+}
+
+// TextOf returns the function with which the page decodes keys and values.
+func TextOf(schemas *serde.Client) console.Text {
 	converting := make(chan struct{}, 1) // a semaphore: the memory limit of a conversion is for one record
-	c.text = func(topic string, life [16]byte, key bool, b []byte) []byte {
+	return func(topic string, life [16]byte, key bool, b []byte) []byte {
 		if len(b) == 0 || b[0] != 0 {
 			return b // it names no schema
 		}

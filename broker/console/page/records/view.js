@@ -1,6 +1,10 @@
 // The view of records: the list of topics, the table (or a group, or a subject), and the opened record.
 import { h, make, show } from '../dom.js'
 import { place, recordName, showsRecords } from './address.js'
+import { showGroup } from './group.js'
+import { showNav } from './nav.js'
+import { showSubject } from './subject.js'
+import { showTopic } from './topic.js'
 
 // showRecords draws the view into element and the search form into head, and follows the address.
 // It returns a function that stops it.
@@ -14,13 +18,13 @@ export function showRecords(element, head) {
   function follow() {
     if (!showsRecords()) return
     const { topic, group, subject, record } = place()
-    if (group) main.fill(`group ${group}`, into => heading(into, group))
-    else if (subject) main.fill(`subject ${subject}`, into => heading(into, subject))
+    if (group) main.fill(`group ${group}`, into => showGroup(into, group))
+    else if (subject) main.fill(`subject ${subject}`, into => showSubject(into, subject))
     else main.fill(`topic ${topic}`, into => showTopicAndTable(into, topic))
     side.fill(record && recordName(record), into => heading(into, recordName(record)))
   }
 
-  const stops = [main.clear, side.clear]
+  const stops = [main.clear, side.clear, showNav(nav)]
   addEventListener('hashchange', follow)
   follow()
   return () => {
@@ -34,7 +38,7 @@ export function showRecords(element, head) {
 function showTopicAndTable(element, topic) {
   const head = make(h('div', { id: 'topic-head' }))
   element.append(head)
-  return heading(head, topic || 'All topics')
+  return showTopic(head, topic)
 }
 
 function heading(element, text) {

@@ -1,0 +1,204 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// A GroupOverview describes a group. /api/overview leaves out Clients and Offsets. In /api/topic, the numbers are for that topic.
+type GroupOverview struct {
+	Name    string `json:"name"`
+	Type    string `json:"type"` // "classic", "consumer" (KIP-848) or "share" (KIP-932)
+	State   string `json:"state"`
+	Members int    `json:"members"`
+	// Progress is "current" if no record is left after the committed offsets, and "behind" if Lag is positive. It is "partial" if
+	// Lag is 0 but Uncommitted is not, "none" if the group has committed nothing, and "unknown" if the lag cannot be computed.
+	Progress    string `json:"progress"`
+	Lag         int64  `json:"lag"`             // the sum for the partitions with a committed offset; -1 for "none" and "unknown"
+	Uncommitted int    `json:"uncommitted"`     // the partitions of its topics that are not empty and have no committed offset
+	Error       string `json:"error,omitempty"` // why the offsets are not known
+
+	Clients []Member         `json:"clients,omitempty"`
+	Offsets []groupPartition `json:"offsets,omitempty"` // all partitions of the topics in which it has offsets or assignments
+}
+
+// A groupPartition is the position of a group in a partition. Committed is -1 without a commit. Lag is an upper bound of the
+// committed and open records after it.
+type groupPartition struct {
+	Offset
+	Start   int64    `json:"start"`
+	End     int64    `json:"end"`
+	Skipped int64    `json:"skipped,omitempty"` // markers and aborted records near the end, which Lag does not count
+	Blocked bool     `json:"blocked,omitempty"` // the next record is in or after an open transaction
+	Clients []string `json:"clients,omitempty"` // the client ids of the members that have the partition
+}
+
+// shortLags returns the longest lag of each partition that is short enough to consist of markers and aborted records.
+func shortLags(groups []Group, logs map[TopicAndPart]*led) map[*led]int64 {
+	wanted := map[*led]int64{}
+	for _, g := range groups {
+		for _, o := range g.Offsets {
+			l := logs[o.TopicAndPart]
+			if !l.known() || o.Committed < 0 {
+				continue
+			}
+			if lag := l.HighWatermark - max(o.Committed, l.LogStartOffset); lag > 0 && lag <= firstStretch {
+				wanted[l] = max(wanted[l], lag)
+			}
+		}
+	}
+	return wanted
+}
+
+// askEnds reads the last offsets of the wanted partitions into their tails. A log that has not grown is not read again.
+func (n *node) askEnds(ctx context.Context, wanted map[*led]int64) error {
+	for round := range fetchRounds {
+		var behind []*led
+		for _, l := range n.led {
+			stretch := wanted[l]
+			if stretch == 0 {
+				continue
+			}
+			if t := l.tail; round == 0 && len(t.batches) > 0 && len(t.batches) < maxBatches && t.batches[0].Base > l.HighWatermark-stretch {
+				*t = tail{} // it begins too late for a group that has moved back
+			}
+			if l.tail.begin(l.Partition, max(stretch>>(3*round), 1)) {
+				behind = append(behind, l)
+			}
+		}
+		if len(behind) == 0 {
+			break
+		}
+		if err := n.fetch(ctx, behind); err != nil {
+			return err
+		}
+	}
+	for _, l := range n.led {
+		if wanted[l] > 0 {
+			l.Batches = l.tail.shown(l.LogStartOffset, maxBatches)
+		}
+	}
+	return nil
+}
+
+func (v *survey) addGroups(groups []Group, logs map[TopicAndPart]*led) {
+	slices.SortStableFunc(groups, func(a, b Group) int { return cmp.Compare(a.ID, b.ID) })
+	groups = slices.CompactFunc(groups, func(a, b Group) bool { return a.ID == b.ID }) // two brokers list a group while it moves
+	free := maxGroupPartitions
+	for _, g := range groups {
+		one := GroupOverview{Name: g.ID, Type: g.Type, State: g.State, Members: -1, Clients: g.Members}
+		if g.described {
+			one.Members = len(g.Members)
+		}
+		switch {
+		case !g.fetched:
+			one.Error = "its coordinator did not return its offsets"
+		case g.code != 0:
+			one.Error = kerr.ErrorForCode(g.code).Error()
+		case free <= 0:
+			one.Error = fmt.Sprintf("the groups before it have reached the page's limit of %d partitions", maxGroupPartitions)
+		default:
+			one.Offsets = v.partitionsOf(&g, logs)
+			free -= len(one.Offsets)
+		}
+		one.summarize()
+		v.groups = append(v.groups, one)
+	}
+}
+
+// partitionsOf returns the position of a group in each partition of the topics in which it has offsets or assignments.
+func (v *survey) partitionsOf(g *Group, logs map[TopicAndPart]*led) []groupPartition {
+	rows := map[TopicAndPart]*groupPartition{}
+	topics := map[string]bool{}
+	row := func(at TopicAndPart) *groupPartition {
+		if rows[at] == nil {
+			rows[at] = &groupPartition{Offset: Offset{TopicAndPart: at, Committed: -1, Lag: -1}, Start: -1, End: -1}
+			topics[at.Topic] = true
+		}
+		return rows[at]
+	}
+	for _, o := range g.Offsets {
+		row(o.TopicAndPart).Offset = o
+	}
+	for _, m := range g.Members {
+		for _, at := range m.Assignment {
+			row(at).Clients = append(row(at).Clients, m.ClientID)
+		}
+	}
+	for _, name := range slices.Collect(maps.Keys(topics)) {
+		if t := v.topic(name); t != nil {
+			for _, l := range t.Logs {
+				row(TopicAndPart{name, l.Partition})
+			}
+		}
+	}
+	all := make([]groupPartition, 0, len(rows))
+	for at, p := range rows {
+		p.measure(logs[at])
+		all = append(all, *p)
+	}
+	slices.SortFunc(all, func(a, b groupPartition) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	return all
+}
+
+// measure sets the ends of the log and the lag. Before the call, Lag is what the broker reports for a share group, or -1.
+func (p *groupPartition) measure(l *led) {
+	reported := p.Lag
+	p.Lag = -1
+	if !l.known() {
+		return
+	}
+	p.Start, p.End = l.LogStartOffset, l.HighWatermark
+	if p.Committed < 0 || p.Committed > p.End {
+		return
+	}
+	next := max(p.Committed, p.Start)
+	blocked := next
+	for _, b := range l.Batches {
+		if b.Last >= next && b.Last < p.End && (b.Control != "" || b.Outcome == aborted) {
+			p.Skipped += b.Last + 1 - max(b.Base, next)
+			if b.Base <= blocked {
+				blocked = b.Last + 1
+			}
+		}
+	}
+	p.Lag = p.End - next - p.Skipped
+	if reported >= 0 && reported < p.Lag { // a share group is done with records after its start offset
+		p.Lag, p.Skipped = reported, 0
+	}
+	p.Blocked = p.Lag > 0 && l.LastStableOffset >= 0 && blocked >= l.LastStableOffset
+}
+
+// summarize sets Progress, Lag and Uncommitted from Offsets and Error.
+func (g *GroupOverview) summarize() {
+	g.Lag, g.Uncommitted = 0, 0
+	committed := false
+	for _, p := range g.Offsets {
+		switch {
+		case p.Committed >= 0 || p.End < 0:
+			committed = committed || p.Committed >= 0
+			g.Lag = addKnown(g.Lag, p.Lag)
+		case p.End > p.Start:
+			g.Uncommitted++
+		}
+	}
+	switch {
+	case g.Error != "" || committed && g.Lag < 0:
+		g.Progress, g.Lag = "unknown", -1
+	case !committed:
+		g.Progress, g.Lag = "none", -1
+	case g.Lag > 0:
+		g.Progress = "behind"
+	case g.Uncommitted > 0:
+		g.Progress = "partial"
+	default:
+		g.Progress = "current"
+	}
+}

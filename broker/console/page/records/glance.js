@@ -1,0 +1,83 @@
+// What the lists and details of topics, groups and subjects share: polling, and the words for numbers.
+import { h, show } from '../dom.js'
+import { ask } from '../server.js'
+
+const interval = 2000 // ms between a response and the next request
+const polls = new Set()
+
+// poll requests path() now and then, while the tab is visible, and calls back with the newest response and the error of the
+// newest request. It returns { now, stop }; now returns a promise that is fulfilled after the next call back.
+export function poll(path, each) {
+  let timer, latest = null, turn = 0
+  async function now() {
+    clearTimeout(timer)
+    const mine = ++turn
+    const [response, error] = await ask('GET', path()).then(r => [r, null], e => [null, e.message])
+    if (mine !== turn) return
+    timer = setTimeout(wake, interval)
+    each(latest = response ?? latest, error)
+  }
+  const wake = () => document.hidden || now()
+  const stop = () => {
+    turn++
+    clearTimeout(timer)
+    polls.delete(now)
+    document.removeEventListener('visibilitychange', wake)
+  }
+  polls.add(now)
+  document.addEventListener('visibilitychange', wake)
+  now()
+  return { now, stop }
+}
+
+// pollAll repeats all polls now.
+export const pollAll = () => Promise.all([...polls].map(now => now()))
+
+// draw is show, but keeps the focus on an element that has moved.
+export function draw(parent, ...children) {
+  const focused = document.activeElement
+  show(parent, children)
+  if (focused !== document.activeElement && parent.contains(focused)) focused.focus({ preventScroll: true })
+}
+
+export const query = fields => new URLSearchParams(fields).toString()
+
+// The server sends -1 for a number that it does not know.
+export const number = n => n < 0 ? 'unknown' : n.toLocaleString('en-US')
+export const counted = (n, one) => `${number(n)} ${one}${n === 1 ? '' : 's'}`
+
+export function bytes(n) {
+  if (n < 1000) return n < 0 ? 'unknown' : counted(n, 'byte')
+  const power = Math.min(Math.floor(Math.log10(n) / 3), 4)
+  return `${Number((n / 1000 ** power).toPrecision(3))} ${['', 'kB', 'MB', 'GB', 'TB'][power]}`
+}
+
+export const byOffsets = 'Counted by offsets, so transaction markers, aborted records and compacted records can be included.'
+
+// progress describes how far a group has come.
+export function progress(group) {
+  const uncommitted = group.uncommitted ? `No committed offset in ${counted(group.uncommitted, 'partition')} with records.` : ''
+  const [style, text, title] = {
+    current: ['soft', 'up to date', 'No record is left after its committed offsets.'],
+    behind: ['note behind', `${number(group.lag)}${group.uncommitted ? '+' : ''} behind`, `${byOffsets} ${uncommitted}`],
+    partial: ['note', 'partly committed', uncommitted],
+    none: ['soft', 'no commits', 'It has no committed offsets.'],
+    unknown: ['note', 'lag unknown', group.error || 'The end of a log is not known, or an offset is beyond it.'],
+  }[group.progress]
+  return h('span', { class: style, title }, text)
+}
+
+// problem shows why a request failed. stale is whether an older response is still shown.
+export const problem = (error, stale) => error &&
+  h('p', { class: 'bad problem', role: 'alert', 'data-key': 'problem' }, stale ? `Not up to date: ${error}` : error)
+
+// table describes a table that scrolls sideways when it is too wide. A heading that ends in # is that of numbers.
+export const table = (label, headings, rows) => h('div',
+  { class: 'wide', role: 'group', 'aria-label': label, tabindex: 0, 'data-key': label },
+  h('table', {},
+    h('thead', {}, h('tr', {}, headings.map(text => h('th', { class: text.endsWith('#') ? 'num' : null }, text.replace('#', ''))))),
+    h('tbody', {}, rows.slice(0, maxRows).map(cells =>
+      h('tr', {}, cells.map((cell, i) => h('td', { class: headings[i].endsWith('#') ? 'num' : null }, cell)))))),
+  rows.length > maxRows && h('p', { class: 'soft' }, `${number(rows.length - maxRows)} more rows are not shown.`))
+
+const maxRows = 1000
