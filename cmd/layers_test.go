@@ -20,50 +20,55 @@ const module = "github.com/oncelog/oncelog"
 // layers lists, for each part of the house, what of the house it may import.
 // A part is the longest prefix here that a package's path begins with.
 var layers = map[string][]string{
-	"protocol/freeport":      {},
-	"protocol/textfile":      {},
-	"protocol/lazy":          {},
-	"protocol/acl":           {},
-	"protocol/budget":        {},
-	"protocol":               {"protocol"},
-	"log":                    {"protocol/record", "protocol/event", "protocol/lazy", "log"},
-	"replication":            {"protocol/record", "protocol/event", "protocol/lease", "protocol/memnet", "log", "replication"},
-	"replication/transport":  {"protocol", "replication/transport"},
-	"replication/shard":      {"protocol/record", "protocol/event", "log", "replication", "replication/shard"},
-	"replication/cluster":    {"protocol/record", "protocol/acl", "log", "replication", "replication/shard", "replication/cluster"},
-	"txn":                    {"protocol", "log", "replication", "txn"},
-	"broker/group":           {"protocol", "log", "replication", "broker/group", "broker/internal/fetching"},
-	"broker/internal":        {},
-	"broker/group/consumer":  {},
-	"broker/share/delivery":  {},
-	"broker":                 {"protocol", "log", "replication", "txn", "broker"},
-	"broker/share/store":     {"protocol", "replication/shard", "broker/share"},
-	"broker/auth":            {"protocol/lazy", "protocol/textfile"},
-	"broker/registry":        {"protocol/record", "broker/registry"},
-	"broker/registry/store":  {"protocol/record", "replication/shard"},
-	"broker/registry/schema": {"protocol/lazy", "broker/registry/schema"},
-	"broker/fault":           {"protocol"},
-	"broker/console":         {"protocol", "broker/fault", "broker/console", "broker/brokertest", "conformance/wire", "conformance/sharegroup"}, // it stands beside any broker, as a client; brokertest is for tests
-	"broker/proxy":           {"protocol", "broker/fault", "broker/proxy", "conformance/wire"},
-	"broker/brokertest/sim":  {"protocol", "log", "replication", "broker", "conformance/verify"}, // tests only
-	"conformance":            {"protocol/freeport", "protocol/lazy", "protocol/textfile", "protocol/sleep", "conformance"},
-	"cmd":                    {"protocol", "log", "replication", "txn", "broker", "conformance", "cmd"},
-	"examples":               {"broker"},
+	"protocol/freeport":        {},
+	"protocol/textfile":        {},
+	"protocol/lazy":            {},
+	"protocol/acl":             {},
+	"protocol/budget":          {},
+	"protocol":                 {"protocol"},
+	"log":                      {"protocol/record", "protocol/event", "protocol/lazy", "log"},
+	"replication":              {"protocol/record", "protocol/event", "protocol/lease", "protocol/memnet", "log", "replication"},
+	"replication/transport":    {"protocol", "replication/transport"},
+	"replication/shard":        {"protocol/record", "protocol/event", "log", "replication", "replication/shard"},
+	"replication/cluster":      {"protocol/record", "protocol/acl", "log", "replication", "replication/shard", "replication/cluster"},
+	"txn":                      {"protocol", "log", "replication", "txn"},
+	"broker/group":             {"protocol", "log", "replication", "broker/group", "broker/internal/fetching"},
+	"broker/internal":          {},
+	"broker/internal/logfetch": {"protocol/record"},
+	"broker/internal/search":   {"protocol", "broker/internal/logfetch", "broker/internal/search"},
+	"broker/group/consumer":    {},
+	"broker/share/delivery":    {},
+	"broker":                   {"protocol", "log", "replication", "txn", "broker"},
+	"broker/share/store":       {"protocol", "replication/shard", "broker/share"},
+	"broker/auth":              {"protocol/lazy", "protocol/textfile"},
+	"broker/registry":          {"protocol/record", "broker/registry"},
+	"broker/registry/store":    {"protocol/record", "replication/shard"},
+	"broker/registry/schema":   {"protocol/lazy", "broker/registry/schema"},
+	"broker/fault":             {"protocol"},
+	"broker/console":           {"protocol", "broker/logread", "broker/internal/search", "broker/fault", "broker/console", "broker/brokertest", "conformance/wire", "conformance/sharegroup"}, // it stands beside any broker, as a client; brokertest is for tests
+	"broker/proxy":             {"protocol", "broker/fault", "broker/proxy", "conformance/wire"},
+	"broker/brokertest/sim":    {"protocol", "log", "replication", "broker", "conformance/verify"}, // tests only
+	"conformance":              {"protocol/freeport", "protocol/lazy", "protocol/textfile", "protocol/sleep", "conformance"},
+	"cmd":                      {"protocol", "log", "replication", "txn", "broker", "conformance", "cmd"},
+	"examples":                 {"broker"},
 }
 
 // forTests lists what tests of a part may import beyond that.
 var forTests = map[string][]string{
-	"log":                   {"protocol/scenario"},
-	"replication":           {"broker/brokertest/planted"}, // it imports nothing of the project
-	"broker/proxy":          {"broker", "log/vfs"},
-	"broker/console":        {"broker/proxy"},
-	"broker/group/consumer": {"protocol/scenario"},
-	"broker/share/delivery": {"protocol"},
-	"broker/registry":       {"protocol/scenario", "replication/shard/shardtest"},
+	"log":                    {"protocol/scenario"},
+	"replication":            {"broker/brokertest/planted"}, // it imports nothing of the project
+	"broker/proxy":           {"broker", "log/vfs"},
+	"broker/console":         {"broker/proxy"},
+	"broker/internal/search": {"broker/brokertest", "broker/fault", "broker/proxy"},
+	"broker/group/consumer":  {"protocol/scenario"},
+	"broker/share/delivery":  {"protocol"},
+	"broker/registry":        {"protocol/scenario", "replication/shard/shardtest"},
 }
 
 // clients are the parts that ask brokers as clients do.
-var clients = []string{"conformance", "cmd", "broker/console", "broker/logread", "broker/fixture", "broker/await", "broker/brokertest"}
+var clients = []string{
+	"conformance", "cmd", "broker/console", "broker/logread", "broker/internal/search", "broker/fixture", "broker/await", "broker/brokertest",
+}
 
 // banned lists imports that only the named parts may have.
 var banned = map[string][]string{

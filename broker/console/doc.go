@@ -16,6 +16,9 @@
 //	                            ?follow=false answers those that are kept as a JSON array, and ends; the header
 //	                            Oncelog-Gap: true says that older ones are missing.
 //	                            404 where State.Live is false
+//	GET  /api/find              server-sent events: the records of ?topic= that match ?q=, newest first, with progress and an end
+//	                            that says how much was searched; ?follow=true continues with new records. docs/api.md has the details
+//	GET  /api/record            the whole FoundRecord at ?topic=&partition=&offset=
 //	*    /api/faults, /api/hits the rules of package fault, where the broker was started with faults
 //	                            "hold api=Produce times=all" holds requests until they are let go one by one, by
 //	                            POST /api/faults/{id}/next, or all at once, when the rule is removed: step mode

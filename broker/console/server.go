@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/oncelog/oncelog/broker/console/page"
+	"github.com/oncelog/oncelog/broker/logread"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -43,6 +44,8 @@ type Config struct {
 	Records []kgo.Opt
 	// Text makes text of keys and values that have a schema. nil: they are shown as they are.
 	Text Text
+	// Decode decodes keys and values for /api/find and /api/record. nil: there is no schema registry.
+	Decode logread.Decoder
 	// Why serves /api/why. nil: the page says what it knows itself.
 	Why http.Handler
 	// History returns the response of /api/history for a record of a topic. nil: the route is not served.
@@ -77,6 +80,7 @@ type Server struct {
 	clients *clients      // nil: Config.Records is
 	ctx     context.Context
 	cancel  context.CancelFunc
+	finder  *finder
 
 	turn   chan struct{} // full while somebody has it
 	view   *view
@@ -117,6 +121,7 @@ func New(cfg Config) *Server {
 	s.mux.HandleFunc("GET /api/state", s.serveState)
 	s.mux.HandleFunc("GET /api/events", s.serveEvents)
 	s.handleOverview()
+	s.handleFind()
 	for _, path := range []string{"/api/faults", "/api/faults/", "/api/hits", "/api/monitor"} {
 		s.mux.Handle(path, orNone(cfg.Faults, "faults are not enabled: start the broker with oncelog dev --faults"))
 	}

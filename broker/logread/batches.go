@@ -1,5 +1,5 @@
 // Package logread reads what partitions hold, from any broker: whole batches as they lie in the
-// log (batches.go), or the records that are committed (records.go).
+// log (batches.go), the records that are committed (records.go), or the records that match a text (search.go).
 package logread
 
 import (
@@ -12,17 +12,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/logfetch"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
 // maxFetchBytes bounds one response, as Kafka's consumers do for a partition. Dozens of readers may run in a broker's process.
 const maxFetchBytes = 1 << 20
-
-// The isolation levels of a Fetch request.
-const (
-	readUncommitted = 0
-	readCommitted   = 1
-)
 
 // Ends are the offsets that the leader told with the last batch.
 type Ends struct {
@@ -50,7 +45,7 @@ func Batches(
 	start, _ := starts.Lookup(topic.Topic, partition)
 	empty := false
 	for next := max(from, start.Offset); ; {
-		answer, err := fetch(ctx, client, topic.ID, p, next, readUncommitted)
+		answer, err := fetch(ctx, client, topic.ID, p, next, logfetch.ReadUncommitted)
 		if err != nil {
 			return Ends{}, err
 		}
@@ -107,18 +102,8 @@ func fetch(
 func fetchOnce(
 	ctx context.Context, client *kgo.Client, id kadm.TopicID, p kadm.PartitionDetail, offset int64, isolation int8,
 ) (*kmsg.FetchResponse, error) {
-	request := kmsg.NewPtrFetchRequest()
-	request.MaxWaitMillis = 100
-	request.MaxBytes = maxFetchBytes
-	request.SessionEpoch = -1
-	request.IsolationLevel = isolation
-	topic := kmsg.NewFetchRequestTopic()
-	topic.Topic, topic.TopicID = p.Topic, id
-	partition := kmsg.NewFetchRequestTopicPartition()
-	partition.Partition, partition.FetchOffset = p.Partition, offset
-	partition.PartitionMaxBytes = maxFetchBytes
-	topic.Partitions = append(topic.Partitions, partition)
-	request.Topics = append(request.Topics, topic)
+	request := logfetch.NewRequest(isolation, maxFetchBytes)
+	logfetch.Add(request, p.Topic, id, p.Partition, offset, maxFetchBytes)
 	answer, err := client.Broker(int(p.Leader)).RetriableRequest(ctx, request)
 	if err != nil {
 		// The client's own error for a broker that is gone has no type by which callers could retry.

@@ -1,16 +1,15 @@
 package logread
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/oncelog/oncelog/broker/internal/logfetch"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
@@ -28,7 +27,7 @@ func Records(
 	empty := false
 	for {
 		asked := r.next
-		answer, err := fetch(ctx, client, topic.ID, p, asked, readCommitted)
+		answer, err := fetch(ctx, client, topic.ID, p, asked, logfetch.ReadCommitted)
 		if err != nil {
 			return Ends{}, err
 		}
@@ -55,11 +54,7 @@ type reader struct {
 
 // readResponse does not use kgo.ProcessFetchPartition for current batches, because that decompresses the whole response at once.
 func (r *reader) readResponse(ctx context.Context, response *kmsg.FetchResponseTopicPartition) error {
-	aborted := response.AbortedTransactions
-	slices.SortFunc(aborted, func(a, b kmsg.FetchResponseTopicPartitionAbortedTransaction) int {
-		return cmp.Compare(a.FirstOffset, b.FirstOffset)
-	})
-	hidden := map[int64]bool{} // producers whose current transaction was aborted
+	aborts := logfetch.AbortsOf(response)
 	for len(response.RecordBatches) > 0 && ctx.Err() == nil {
 		b, err := record.Peek(response.RecordBatches)
 		if err != nil {
@@ -68,12 +63,7 @@ func (r *reader) readResponse(ctx context.Context, response *kmsg.FetchResponseT
 		if b.CRC() != b.Checksum() {
 			return fmt.Errorf("%s-%d: the batch at offset %d has a wrong checksum", r.topic, r.partition, b.BaseOffset())
 		}
-		for ; len(aborted) > 0 && aborted[0].FirstOffset <= b.LastOffset(); aborted = aborted[1:] {
-			hidden[aborted[0].ProducerID] = true
-		}
-		if b.IsControl() {
-			delete(hidden, b.ProducerID())
-		} else if !b.IsTransactional() || !hidden[b.ProducerID()] {
+		if aborted := aborts.Next(b); !aborted && !b.IsControl() {
 			if err := r.readBatch(b); err != nil {
 				return err
 			}

@@ -86,6 +86,7 @@ func (a *app) runConsole(ctx context.Context, f *consoleFlags) (err error) {
 	config.Fixture = changes.FixtureHandler(options)
 	if schemas != nil {
 		config.Registry, config.Text = schemas.Get, local.TextOf(schemas)
+		config.Decode = local.DecoderOf(schemas)
 	}
 	page := console.New(config)
 	stop := a.serveOn(l, page)

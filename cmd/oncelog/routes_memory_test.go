@@ -53,6 +53,12 @@ func heavyCalls() map[string][]heavyCall {
 		"POST /api/topics":    {{"/api/topics", `{"topic": "wide", "partitions": 100}`}},
 		"POST /api/reset":     {{"/api/reset", strings.Repeat(`{"topic":"t","value":""}`+"\n", 2_500_000)}},
 
+		"GET /api/find": {
+			{target: "/api/find?topic=TOPIC&limit=10000&follow=true"}, {target: "/api/find?topic=TOPIC&q=xx&limit=10000"},
+			{target: "/api/find?q=id%3Dmissing"},
+		},
+		"GET /api/record": {{target: "/api/record?topic=TOPIC&partition=0&offset=5"}},
+
 		"POST /api/record": {
 			{"/api/record", `{"topic": "TOPIC", "value": {"text": "` + strings.Repeat("x", 1_000_000) + `"}}`},
 			{"/api/record", `{"topic": "TOPIC", "headers": [` + strings.Repeat("{},", 1_390_000) + `{}]}`},

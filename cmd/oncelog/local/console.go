@@ -52,8 +52,8 @@ func (c *Cluster) Console(config console.Config, demos, commands bool) *console.
 		config.Changes = changes.Handler(config.Records, c.encode)
 		config.Demos = web.Handler(direct, c.Access, breaks, config.Events)
 	}
-	config.Text = c.text
 	config.Registry = c.getSchemas
+	config.Text, config.Decode = c.text, c.decode
 	if c.Resets {
 		mux := http.NewServeMux()
 		mux.HandleFunc("POST /api/reset", c.resets())

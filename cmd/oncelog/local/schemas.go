@@ -26,6 +26,7 @@ func (h Here) SchemaRegistry(logger *slog.Logger) http.Handler {
 func (c *Cluster) OpenRegistry(own auth.Client, logger *slog.Logger) {
 	c.registry = c.Brokers.SchemaRegistry(logger)
 	schemas := serde.Within(c.registry, own.User, own.Password)
+	c.decode = DecoderOf(schemas)
 	c.encode = encoderOf(c.registry, own)
 	c.text = TextOf(schemas)
 	c.getSchemas = schemas.Get

@@ -1,0 +1,243 @@
+package search
+
+import (
+	"cmp"
+	"container/heap"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+)
+
+// progressTime is the time between two reports of progress.
+const progressTime = 200 * time.Millisecond
+
+// order returns an upper bound for the order of the partition's next match.
+func (p *partition) order() int64 {
+	if n := len(p.pending); n > 0 {
+		return p.pending[n-1].order
+	}
+	return p.oldest
+}
+
+// unread returns how many offsets are left to read, or 0 if that is not known.
+func (p *partition) unread() int64 {
+	if p.next == unknownEnd || p.end == unknownEnd {
+		return 0
+	}
+	return max(p.next-p.start, 0)
+}
+
+// A queue is a heap of the partitions that may have more matches, with the newest on top.
+type queue []*partition
+
+func (q queue) Len() int      { return len(q) }
+func (q queue) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
+func (q *queue) Push(p any)   { *q = append(*q, p.(*partition)) }
+
+func (q queue) Less(i, j int) bool {
+	return cmp.Or(cmp.Compare(q[j].order(), q[i].order()), cmp.Compare(q[i].rank, q[j].rank)) < 0
+}
+
+func (q *queue) Pop() any {
+	last := (*q)[len(*q)-1]
+	*q = (*q)[:len(*q)-1]
+	return last
+}
+
+func (q *queue) add(p *partition) {
+	if len(p.pending) > 0 || p.err == nil && p.unread() > 0 {
+		heap.Push(q, p)
+	}
+}
+
+// Page reports the matches, newest first, and the progress. It ends at the query's limit, at the start of the logs, or with an
+// error of report or ctx. The End is valid in all cases.
+func (r *Run) Page(ctx context.Context, report func(Event) error) (End, error) {
+	var q queue
+	for rank, p := range r.partitions {
+		p.rank, p.span = rank, int64(max(min(r.query.Limit, 2*r.query.Limit/len(r.partitions)), 4))
+		q.add(p)
+	}
+	var err error
+	for len(q) > 0 && r.wanted() > 0 && err == nil {
+		if len(q[0].pending) == 0 {
+			if err = r.step(ctx, &q); err == nil {
+				err = r.reportProgress(report, r.unread)
+			}
+			continue
+		}
+		p := heap.Pop(&q).(*partition)
+		last := len(p.pending) - 1
+		m := p.pending[last]
+		p.pending = slices.Delete(p.pending, last, last+1)
+		if last == 0 {
+			p.pending = nil
+		}
+		r.pending -= m.size
+		r.progress.Matches++
+		q.add(p)
+		err = cmp.Or(report(m.event(false)), ctx.Err())
+	}
+	return r.end(len(q) > 0, err), err
+}
+
+// wanted returns how many more matches the page may have.
+func (r *Run) wanted() int {
+	if r.query.Limit == 0 {
+		return math.MaxInt
+	}
+	return r.query.Limit - int(r.progress.Matches)
+}
+
+func (r *Run) unread() (offsets int64) {
+	for _, p := range r.partitions {
+		offsets += p.unread()
+	}
+	return offsets
+}
+
+func (r *Run) reportProgress(report func(Event) error, unread func() int64) error {
+	if time.Since(r.reported) < progressTime {
+		return nil
+	}
+	r.reported = time.Now()
+	progress := r.progress
+	progress.Total = progress.Records + unread()
+	return report(Event{Progress: &progress})
+}
+
+// acquire waits for a slot, and returns the function that releases it.
+func (r *Run) acquire(ctx context.Context) (release func(), err error) {
+	if r.Slots == nil {
+		return func() {}, ctx.Err()
+	}
+	select {
+	case r.Slots <- struct{}{}:
+		return func() { <-r.Slots }, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// step reads one chunk of the partition on top of the queue. Partitions that follow it share its Fetch request if they are small.
+func (r *Run) step(ctx context.Context, q *queue) error {
+	release, err := r.acquire(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
+	share := r.Limits.Pending / len(*q)
+	var fetches []*fetch
+	for size := 0; len(*q) > 0 && len((*q)[0].pending) == 0; heap.Pop(q) {
+		p := (*q)[0]
+		f := r.newFetch(p, max(p.next-p.span, p.start), p.next)
+		if size += f.maxBytes; size > r.Limits.Chunk && len(fetches) > 0 {
+			break
+		}
+		fetches = append(fetches, f)
+	}
+	r.send(ctx, fetches...)
+	for i, f := range fetches {
+		p := f.partition
+		// A partition whose matches are reported soon may take more than its share, while there is free space.
+		c := &chunk{
+			run: r, partition: p, from: f.offset, to: p.next, maxCount: r.wanted(), keepOne: i == 0 && p.exact,
+			maxBytes: max(share, min(p.allowance, (r.Limits.Pending-r.pending)/2)),
+		}
+		err := c.read(ctx, f)
+		f.response = nil
+		if err == nil && !c.abandoned {
+			err = c.decide(ctx)
+		}
+		if p.err = nil; err == nil {
+			r.take(c)
+		} else if ctx.Err() == nil {
+			p.err = err
+		}
+		q.add(p)
+	}
+	return ctx.Err()
+}
+
+// take moves a partition back over a chunk that was read, and chooses the size of the next one.
+func (r *Run) take(c *chunk) {
+	p := c.partition
+	fitting := max(int64(float64(r.Limits.Chunk)/p.perOffset), 1)
+	if c.abandoned {
+		p.span = max(min((c.to-c.from)/2, fitting), 1)
+		return
+	}
+	var before tally // what must be read again
+	p.next, p.exact = c.from, c.dropped != nil
+	if c.dropped != nil {
+		p.next = c.dropped.offset+1
+		c.oldest = c.dropped.order
+		before = c.dropped.upTo
+	}
+	for _, m := range slices.Backward(c.matches) {
+		p.oldest = min(p.oldest, m.order)
+		m.order, m.upTo = p.oldest, m.upTo.minus(before)
+	}
+	p.oldest = min(p.oldest, c.oldest)
+	p.pending, p.allowance = c.matches, max(4*c.size, c.maxBytes)
+	r.pending += c.size
+	r.progress.add(c.searched.minus(before))
+	switch read := min(c.to-p.next, math.MaxInt64/8); {
+	case c.dropped != nil:
+		p.span = max(min(2*read, fitting), 1)
+	case c.stored == 0: // a gap
+		p.span = max(4*read, 1)
+	default:
+		p.span = min(4*read, fitting)
+	}
+}
+
+// end gives back the pending matches, so that the next page finds them, and describes the page.
+func (r *Run) end(more bool, err error) End {
+	failed := false
+	for _, p := range r.partitions {
+		if n := len(p.pending); n > 0 {
+			p.next = p.pending[n-1].offset + 1
+			r.progress.add(tally{}.minus(p.pending[n-1].upTo))
+		}
+		p.pending, p.outcomes = nil, nil
+		if p.err != nil && (p.next > p.start || p.end == unknownEnd && p.next > 0) {
+			failed = true
+			r.warnOfFailure(p)
+		}
+	}
+	r.pending = 0
+	end := End{Progress: r.progress, Topics: len(r.topics), Warnings: r.warnings.list()}
+	end.Total = end.Records + r.unread()
+	switch {
+	case err != nil:
+		end.Why = "the search was stopped"
+	case more:
+		end.Why, end.Next = fmt.Sprintf("limit reached: older records were not searched after %d results", r.query.Limit), r.cursor()
+	case failed || r.omitted:
+		end.Why = "some records could not be searched"
+	default:
+		end.Complete = true
+	}
+	return end
+}
+
+// warnOfFailure names all partitions of p's topic that have p's error.
+func (r *Run) warnOfFailure(p *partition) {
+	others := 0
+	for _, other := range r.partitions[p.rank+1:] {
+		if other.topic != p.topic {
+			break
+		}
+		if other.err != nil && other.err.Error() == p.err.Error() {
+			others++
+		}
+	}
+	which := p.String()
+	if others > 0 {
+		which = fmt.Sprintf("%v and %d more of the topic's partitions", p, others)
+	}
+	r.warnings.add(p.topic.name+p.err.Error(), "cannot read %s: %v", which, p.err)
+}

@@ -1,0 +1,172 @@
+package search
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/binary"
+	"encoding/hex"
+	"encoding/json"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/protocol/record"
+)
+
+// The form Brief has this many bytes of each text, and this many headers.
+const briefText, briefHeaders = 400, 16
+
+// A Record is a record as the HTTP API returns it.
+type Record struct {
+	Topic         string `json:"topic"`
+	Partition     int32  `json:"partition"`
+	Offset        int64  `json:"offset"`
+	Timestamp     int64  `json:"timestamp"`       // in milliseconds
+	State         string `json:"state,omitempty"` // committed, aborted or open; empty outside transactions
+	ProducerID    int64  `json:"producer_id"`     // this and the next two are -1 without idempotence
+	ProducerEpoch int16  `json:"producer_epoch"`
+	Sequence      int32  `json:"sequence"`
+
+	Key         *Part    `json:"key"`
+	Value       *Part    `json:"value"` // nil: a tombstone
+	Headers     []Header `json:"headers"`
+	MoreHeaders int      `json:"more_headers,omitempty"` // how many the form Brief omits
+	Digest      string   `json:"digest"`                 // a hash of the stored key and value
+
+	Stored *kgo.Record `json:"-"` // the form Stored has this instead of the five fields above
+}
+
+// A Header is one header of a Record.
+type Header struct {
+	Key       string `json:"key"`
+	KeyBase64 []byte `json:"key_base64,omitempty"` // in the form Whole, if the key is not UTF-8
+	Value     *Part  `json:"value"`
+}
+
+// A Part is a key, a value or the value of a header.
+type Part struct {
+	Format   string  `json:"format"` // text, json, avro, protobuf, json-schema or bytes
+	Text     string  `json:"text"`   // hexadecimal for bytes
+	Size     int     `json:"size"`   // as stored
+	Cut      bool    `json:"cut,omitempty"`
+	From     int     `json:"from,omitempty"` // how many bytes were cut from the start
+	SchemaID int32   `json:"schema_id,omitempty"`
+	Error    string  `json:"error,omitempty"`  // why it could not be decoded
+	Base64   *string `json:"base64,omitempty"` // the stored bytes, in the form Whole
+}
+
+// recordOf converts a record of a batch to the query's form. The result shares no memory with the batch.
+func (r *Run) recordOf(ctx context.Context, p *partition, b record.Batch, one *record.Record) *Record {
+	out := &Record{
+		Topic: p.topic.name, Partition: p.number, Offset: one.Offset, Timestamp: one.Timestamp,
+		ProducerID: b.ProducerID(), ProducerEpoch: b.ProducerEpoch(), Sequence: -1,
+	}
+	if b.BaseSequence() >= 0 {
+		out.Sequence = record.AddSequence(b.BaseSequence(), int32(one.Offset-b.BaseOffset()))
+	}
+	if r.query.Form == Stored {
+		out.Stored = storedOf(out, one)
+		return out
+	}
+	out.Key = r.partOf(r.contentOf(ctx, p.topic, keyName, one.Key))
+	out.Value = r.partOf(r.contentOf(ctx, p.topic, valueName, one.Value))
+	out.Digest, out.Headers = digestOf(one.Key, one.Value), []Header{}
+	matched := r.matcher.text == nil
+	for _, h := range one.Headers {
+		if r.query.Form == Brief && len(out.Headers) >= briefHeaders {
+			if matched || !r.matcher.containsHeader(h) {
+				out.MoreHeaders++
+				continue
+			}
+			matched = true
+		}
+		out.Headers = append(out.Headers, r.headerOf(h))
+	}
+	return out
+}
+
+func storedOf(r *Record, one *record.Record) *kgo.Record {
+	stored := &kgo.Record{
+		Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Timestamp: time.UnixMilli(r.Timestamp),
+		Key: bytes.Clone(one.Key), Value: bytes.Clone(one.Value), ProducerID: r.ProducerID, ProducerEpoch: r.ProducerEpoch,
+	}
+	for _, h := range one.Headers {
+		stored.Headers = append(stored.Headers, kgo.RecordHeader{Key: h.Key, Value: bytes.Clone(h.Value)})
+	}
+	return stored
+}
+
+func (r *Run) headerOf(h record.Header) Header {
+	out := Header{Key: h.Key, Value: r.partOf(content{name: headersName, header: h.Key, stored: h.Value, text: h.Value})}
+	if r.query.Form == Brief && len(h.Key) > briefText {
+		out.Key = strings.ToValidUTF8(h.Key[:briefText], "") + "…"
+	} else if r.query.Form == Whole && !utf8.ValidString(h.Key) {
+		out.KeyBase64 = []byte(h.Key)
+	}
+	return out
+}
+
+func digestOf(parts ...[]byte) string {
+	hash := sha256.New()
+	for _, b := range parts {
+		size := int64(len(b))
+		if b == nil {
+			size = -1
+		}
+		hash.Write(binary.AppendVarint(nil, size))
+		hash.Write(b)
+	}
+	return hex.EncodeToString(hash.Sum(nil)[:12])
+}
+
+func (r *Run) partOf(c content) *Part {
+	if c.stored == nil {
+		return nil
+	}
+	part := &Part{Format: c.format, Size: len(c.stored), SchemaID: c.schemaID}
+	if c.err != nil {
+		part.Error = c.err.Error()
+	}
+	most := briefText
+	switch {
+	case c.format != "":
+	case !isText(c.text):
+		part.Format, most = "bytes", briefText/2
+	case startsLikeJSON(c.text) && json.Valid(c.text):
+		part.Format = "json"
+	default:
+		part.Format = "text"
+	}
+	text := c.text
+	if r.query.Form == Whole {
+		part.Base64 = new(base64.StdEncoding.EncodeToString(c.stored))
+	} else if len(text) > most {
+		part.From, text = excerpt(text, r.matcher.locate(&c), most, part.Format != "bytes")
+		part.Cut = true
+	}
+	if part.Format == "bytes" {
+		part.Text = hex.EncodeToString(text)
+	} else {
+		part.Text = string(text)
+	}
+	return part
+}
+
+// excerpt returns at most size bytes of text that include those before the index end, and the index at which they start.
+func excerpt(text []byte, end, size int, isUTF8 bool) (from int, part []byte) {
+	if end > size*3/4 {
+		from = end - size/2
+	}
+	to := min(from+size, len(text))
+	for isUTF8 && from < to && !utf8.RuneStart(text[from]) {
+		from++
+	}
+	for isUTF8 && to > from && to < len(text) && !utf8.RuneStart(text[to]) {
+		to--
+	}
+	return from, text[from:to]
+}

@@ -1,0 +1,48 @@
+package logread
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/broker/internal/search"
+)
+
+// A Decoder converts a key or value that begins with the id of a schema to JSON, and returns the schema's format: "avro",
+// "protobuf" or "json-schema". It returns no JSON and no error if the bytes are to be taken as they are.
+// topicID distinguishes topics that have had the same name.
+type Decoder = func(ctx context.Context, topic string, topicID [16]byte, key bool, b []byte) (json []byte, format string, err error)
+
+// A Query selects records. Its text has the syntax of oncelog find.
+type Query struct {
+	Text   string
+	Topics []string // empty: all but the internal topics
+	Limit  int      // 0: all matches
+	Decode Decoder  // nil: there is no schema registry
+}
+
+// Searched describes how much a search has read.
+type Searched struct {
+	Topics           int
+	Records, Matches int64
+	Total            int64    // an upper bound for the records of the topics
+	Complete         bool     // every record was searched
+	Warnings         []string // what could not be read or decoded
+}
+
+// Search calls each for the records that match, newest first. state is "committed", "aborted" or "open" for a record of a
+// transaction, and otherwise empty. An error of each ends the search. The result is also valid if there is an error.
+func Search(ctx context.Context, client *kgo.Client, q Query, each func(r *kgo.Record, state string) error) (Searched, error) {
+	searcher := search.Searcher{Client: client, Decode: q.Decode, Limits: search.ForCommand}
+	run, err := searcher.Start(ctx, search.Query{Text: q.Text, Topics: q.Topics, Limit: q.Limit})
+	if err != nil {
+		return Searched{}, err
+	}
+	end, err := run.Page(ctx, func(e search.Event) error {
+		if e.Record == nil {
+			return nil
+		}
+		return each(e.Record.Stored, e.Record.State)
+	})
+	return Searched{end.Topics, end.Records, end.Matches, end.Total, end.Complete, end.Warnings}, err
+}
