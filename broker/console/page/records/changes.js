@@ -1,0 +1,109 @@
+// The buttons that change topics and groups, and that copy records as a fixture.
+import { h, make } from '../dom.js'
+import { ask } from '../server.js'
+import { go } from './address.js'
+import { sendAgain, sendNew } from './compose.js'
+import { button, checkbox, labelled, openDialog, paragraph, row } from './dialog.js'
+import { moveGroup } from './move.js'
+import { overview, refresh } from './nav.js'
+
+export const newTopicButton = () => buttons(() => [opener('New topic', createTopic)])
+
+export const topicButtons = name => buttons(cluster => ownState(cluster, name) ? [] : [
+  opener('Send a record', () => sendNew(name)),
+  opener('Empty', () => emptyTopic(name), { class: 'danger', title: 'Delete all records of this topic' }),
+  opener('Delete', () => deleteTopic(name), { class: 'danger', title: 'Delete this topic' }),
+])
+
+export const recordButtons = record => buttons(
+  cluster => ownState(cluster, record.topic) ? [] : [opener('Edit and send again', () => sendAgain(record))],
+  opener('Copy as fixture', () => copyAsFixture([record])))
+
+// fixtureButton copies the records that a function returns at the time of the click.
+export const fixtureButton = records => buttons(() => [], opener('Copy rows as fixture', () => copyAsFixture(records())))
+
+export const groupButtons = name => buttons(() => [opener('Read again or skip', () => moveGroup(name), { title: 'Move the offsets' })])
+
+const ownState = (cluster, name) => name === '_schemas' || cluster.topics.some(topic => topic.name === name && topic.internal)
+
+// buttons returns an element with the buttons that only read. The others join them once it is known that the page may change things.
+function buttons(changing, ...reading) {
+  const element = make(h('div', { class: 'buttons' }))
+  element.append(...reading)
+  overview().then(cluster => cluster.changes && element.prepend(...changing(cluster)), () => {}) // the list of topics shows the error
+  return element
+}
+
+// opener returns a button that opens a dialog, or says why it cannot.
+function opener(text, open, attributes) {
+  const element = button(text, async () => {
+    if (element.hasAttribute('aria-disabled')) return
+    element.setAttribute('aria-disabled', 'true')
+    try {
+      await open()
+    } catch (error) {
+      openDialog({ title: text, fields: [paragraph({ class: 'bad' }, error.message)] })
+    } finally {
+      element.removeAttribute('aria-disabled')
+    }
+  }, attributes)
+  return element
+}
+
+function createTopic() {
+  const name = make(h('input', { required: true, maxlength: 249, autofocus: true, spellcheck: 'false' }))
+  const partitions = make(h('input', { type: 'number', min: 1, max: 100, value: 1, required: true }))
+  const compacted = checkbox('Compacted: keep only the newest record of each key')
+  async function submit() {
+    const topic = name.value.trim()
+    await ask('POST', 'api/topics', { topic, partitions: Number(partitions.value), compacted: compacted.control.checked, only_new: true })
+    refresh()
+    go({ topic })
+  }
+  const fields = [row(labelled('Name', name, { class: 'wide' }), labelled('Partitions', partitions)), compacted]
+  openDialog({ title: 'New topic', fields, action: 'Create', submit })
+}
+
+function emptyTopic(name) {
+  async function submit() {
+    await ask('DELETE', `api/topic/records?${new URLSearchParams({ name })}`)
+    refresh()
+    go({ topic: name })
+    dispatchEvent(new Event('records-deleted'))
+  }
+  const text = 'All its records are deleted for good. The topic and its settings stay, and new records continue at the next offset.'
+  openDialog({ title: `Empty ${name}?`, fields: [paragraph({}, text)], action: 'Delete all records', danger: true, submit })
+}
+
+function deleteTopic(name) {
+  async function submit() {
+    await ask('DELETE', `api/topic?${new URLSearchParams({ name })}`)
+    refresh()
+    go({})
+  }
+  const text = 'The topic, its records and the offsets of groups in it are deleted for good. A running client may create it again.'
+  openDialog({ title: `Delete ${name}?`, fields: [paragraph({}, text)], action: 'Delete the topic', danger: true, submit })
+}
+
+async function copyAsFixture(records) {
+  if (records.length === 0) throw new Error('The table has no records.')
+  const places = records.map(({ topic, partition, offset }) => ({ topic, partition, offset }))
+  const { fixture, notes } = await ask('POST', 'api/fixture', { records: places })
+  const text = make(h('textarea', { rows: 10, readonly: true, class: 'mono', wrap: 'off' }))
+  text.value = fixture
+  const file = URL.createObjectURL(new Blob([fixture], { type: 'application/x-ndjson' }))
+  const download = make(h('a', { class: 'button', href: file, download: 'fixture.jsonl' }, 'Download fixture.jsonl'))
+  download.addEventListener('click', event => event.stopPropagation()) // other links close the dialog
+
+  async function submit() {
+    text.select()
+    if (!navigator.clipboard) throw new Error('The browser lets only localhost and https use the clipboard. Copy the selected text.')
+    await navigator.clipboard.writeText(fixture)
+    return ['Copied. Save it as a file, and start from it: ', h('code', {}, 'oncelog dev --fixture FILE')]
+  }
+  const fields = [
+    paragraph({}, 'A test can start from this file: ', h('code', {}, 'oncelog reset --fixture fixture.jsonl')),
+    ...notes.map(note => paragraph({ class: 'note' }, note)), labelled('Fixture', text), row(download),
+  ]
+  openDialog({ title: 'Copy as fixture', fields, action: 'Copy', submit }).addEventListener('close', () => URL.revokeObjectURL(file))
+}

@@ -1,0 +1,73 @@
+// The dialog that sends a new record, or a stored one again.
+import { h } from '../dom.js'
+import { ask } from '../server.js'
+import { href } from './address.js'
+import { describesFailure, originOf, sourceOf } from './deadletters.js'
+import { checkbox, choice, labelled, openDialog, paragraph, row, setOptions } from './dialog.js'
+import { headersEditor, partEditor } from './editors.js'
+import { overview, refresh } from './nav.js'
+
+// sendNew opens the dialog for a new record.
+export async function sendNew(topic) {
+  compose('Send a record', await overview(), topic, undefined, [])
+}
+
+// sendAgain opens the dialog with a stored record. A dead letter goes back to the topic that it came from.
+export async function sendAgain(record) {
+  const cluster = await overview(), source = sourceOf(record)
+  const origin = originOf(record, cluster.topics.map(topic => topic.name)), notes = []
+  if (origin) notes.push(`This looks like a dead letter from ${origin.topic}, by ${origin.evidence}. It is sent there.`)
+  if (source) {
+    record = await ask('GET', `api/record?${new URLSearchParams(source)}`).catch(error => {
+      throw new Error(`This dead letter has no copy of its record, and the original cannot be read: ${error.message}`)
+    })
+    notes.push(`It has no copy of its record, so this is the original at offset ${record.offset}.`)
+  }
+  compose('Edit and send again', cluster, origin?.topic ?? record.topic, record, notes, Boolean(origin))
+}
+
+function compose(title, cluster, first, record, notes, isDeadLetter) {
+  const topics = cluster.topics.filter(one => !one.internal && one.name !== '_schemas'), subjects = cluster.subjects ?? []
+  if (!topics.some(one => one.name === first)) throw new Error(`The page cannot send to ${first}.`)
+  const topic = choice(topics.map(one => [one.name, one.name]), first), partition = choice([])
+  const key = partEditor('Key', record && (record.key ?? null), subjects, first)
+  const value = partEditor('Value', record && (record.value ?? null), subjects, first)
+  const headers = headersEditor(record?.headers ?? [])
+  const failures = isDeadLetter ? record.headers?.filter(header => describesFailure(header.key)).length : 0
+  const without = failures && checkbox(`Leave out the headers that describe the failure (${failures})`, true)
+
+  function followTopic() {
+    const count = topics.find(one => one.name === topic.value).partitions
+    const numbers = Array.from({ length: count }, (_, i) => [`${i}`, `${i}`])
+    // Clients differ in how they hash keys, so only the same partition keeps the order of a key.
+    setOptions(partition, [['', 'By key, as Java does'], ...numbers], topic.value === record?.topic ? `${record.partition}` : '')
+    key.follow(topic.value)
+    value.follow(topic.value)
+  }
+  const followHeaders = () => headers.leaveOut(name => without.control.checked && describesFailure(name))
+  topic.addEventListener('change', followTopic)
+  followTopic()
+  if (without) {
+    without.addEventListener('change', followHeaders)
+    followHeaders()
+  }
+
+  async function submit() {
+    const stored = await ask('POST', 'api/record', {
+      topic: topic.value, partition: partition.value === '' ? undefined : Number(partition.value),
+      key: key.content(), value: value.content(), headers: headers.content(),
+    })
+    refresh()
+    return [
+      `Sent to ${stored.topic}, partition ${stored.partition}, offset ${stored.offset}. `,
+      record && 'The record that you copied stays where it is. ', h('a', { href: href(stored) }, 'Show the new record'),
+    ]
+  }
+
+  const place = row(labelled('Topic', topic, { class: 'wide' }), labelled('Partition', partition, { class: 'side' }))
+  const fields = [notes.length && paragraph({}, notes.join(' ')), place, key.element, value.element, headers.element, without]
+  openDialog({ title, fields, action: 'Send', submit })
+  value.field.focus()
+  value.field.setSelectionRange(0, 0)
+  value.field.scrollTop = 0
+}

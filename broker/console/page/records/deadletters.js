@@ -1,0 +1,33 @@
+// Recognizes dead letters, so that the page can send them back to the topic that they came from.
+
+// conventions has, for each kind of dead letter, the header with the original topic, and the prefixes of the headers that it adds.
+const conventions = [
+  ['__dlq.errors.topic', '__dlq.errors.'], // share groups (KIP-1191)
+  ['kafka_dlt-original-topic', 'kafka_dlt-'], // Spring for Apache Kafka
+  ['kafka_original-topic', 'kafka_original-', 'kafka_exception-', 'retry_topic-'], // its retry topics
+  ['x-original-topic', 'x-original-', 'x-exception-'], // Spring Cloud Stream
+  ['__connect.errors.topic', '__connect.errors.'],
+  ['__streams.errors.topic', '__streams.errors.'],
+  ['dead-letter-topic', 'dead-letter-'], // Quarkus
+]
+
+const headerOf = (record, name) => record.headers?.find(header => header.key === name)?.value?.text
+
+// originOf returns the existing topic that a record seems to come from, and what suggests it, or null.
+export function originOf(record, topics) {
+  for (const [name] of conventions) {
+    const topic = headerOf(record, name)
+    if (topics.includes(topic) && topic !== record.topic) return { topic, evidence: `its header ${name}` }
+  }
+  const topic = record.topic.replace(/^(dlq|dlt)[._-]|[._-](dlq|dlt|dead[._-]?letters?)$/i, '')
+  return topic !== record.topic && topics.includes(topic) ? { topic, evidence: 'the name of its topic' } : null
+}
+
+// describesFailure reports whether a header is one that a dead letter gets.
+export const describesFailure = name => conventions.some(([, ...prefixes]) => prefixes.some(prefix => name.startsWith(prefix)))
+
+// sourceOf returns the place of the original record if a share group's dead letter has no copy of it, or null.
+export function sourceOf(record) {
+  const [topic, partition, offset] = ['topic', 'partition', 'offset'].map(name => headerOf(record, `__dlq.errors.${name}`))
+  return !record.key && !record.value && topic && partition && offset ? { topic, partition, offset } : null
+}
