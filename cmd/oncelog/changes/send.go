@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,8 +25,9 @@ type NewRecord struct {
 
 // A NewHeader is a header of a NewRecord.
 type NewHeader struct {
-	Key   string   `json:"key"`
-	Value *Content `json:"value,omitempty"`
+	Key       string   `json:"key"`
+	KeyBase64 []byte   `json:"key_base64,omitempty"` // in place of Key, for a name that is not UTF-8
+	Value     *Content `json:"value,omitempty"`
 }
 
 // Content is a key or a value: either Text or Base64. With Subject or Like, Text is JSON, which is encoded with a schema.
@@ -113,7 +115,7 @@ func (s *server) recordOf(ctx context.Context, asked *NewRecord) (record *kgo.Re
 		if err != nil {
 			return nil, badRequest("header %q: %w", h.Key, err)
 		}
-		record.Headers = append(record.Headers, kgo.RecordHeader{Key: h.Key, Value: value})
+		record.Headers = append(record.Headers, kgo.RecordHeader{Key: cmp.Or(string(h.KeyBase64), h.Key), Value: value})
 	}
 	return record, nil
 }

@@ -78,9 +78,9 @@ export function headersEditor(headers) {
     const entry = { header, content }
     function content() {
       if (!header && !name.value && !value.value) return []
-      const key = header && name.value === was.name ? header.key : name.value
-      if (header && value.value === was.value) return [{ key, value: stored(header.value) }]
-      return [{ key, value: hex ? { base64: fromHex(value.value, `Header ${key}`) } : { text: value.value } }]
+      const key = header && name.value === was.name ? { key: header.key, key_base64: header.key_base64 } : { key: name.value }
+      if (header && value.value === was.value) return [{ ...key, value: stored(header.value) }]
+      return [{ ...key, value: hex ? { base64: fromHex(value.value, `Header ${name.value}`) } : { text: value.value } }]
     }
     const remove = button('Remove', () => {
       rows.delete(entry)

@@ -1,6 +1,7 @@
 // One group: its lag by partition, and its members.
 import { h, make } from '../dom.js'
 import { href } from './address.js'
+import { groupButtons } from './changes.js'
 import { counted, draw, number, poll, problem, progress, query, table } from './glance.js'
 
 const kinds = { classic: 'Consumer group (classic protocol)', consumer: 'Consumer group (KIP-848)', share: 'Share group' }
@@ -8,6 +9,7 @@ const kinds = { classic: 'Consumer group (classic protocol)', consumer: 'Consume
 // showGroup draws a group into element and keeps it current. It returns a function that stops it.
 export function showGroup(element, name) {
   const title = make(h('div', { class: 'title' }, h('h2', {}, name))), facts = make(h('div', { class: 'facts' }))
+  title.append(groupButtons(name))
   element.append(title, facts)
   draw(facts, h('p', { class: 'soft' }, 'Loading…'))
   return poll(() => `api/group?${query({ name })}`, (group, error) => draw(facts, problem(error, group), group && describe(group))).stop

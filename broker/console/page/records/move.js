@@ -9,11 +9,12 @@ const targets = [
   [`${15 * minute}`, 'The last 15 minutes'], [`${60 * minute}`, 'The last hour'], [`${24 * 60 * minute}`, 'The last 24 hours'],
   ['time', 'From a time on'], ['offset', 'From an offset on'], ['start', 'Everything, from the start'], ['end', 'Nothing: skip to the end'],
 ]
+const columns = ['Partition', 'Offset now', 'New offset']
 const count = n => n.toLocaleString('en-US')
 
 export async function moveGroup(name) {
   const [group, cluster] = await Promise.all([ask('GET', `api/group?${new URLSearchParams({ name })}`), overview()])
-  const partitions = group.partitions ?? [], own = [...new Set(partitions.map(p => p.topic))]
+  const partitions = group.offsets ?? [], own = [...new Set(partitions.map(p => p.topic))]
   const committed = new Map(partitions.map(p => [`${p.topic}:${p.partition}`, p.committed]))
   const others = cluster.topics.filter(topic => !topic.internal && !own.includes(topic.name)).map(topic => topic.name)
   const all = own.length > 1 ? [['', `All ${own.length} topics of the group`]] : []
@@ -50,7 +51,7 @@ export async function moveGroup(name) {
     return [`The offsets of ${name} were moved. When its consumers start, they read from there. `, summary(positions, committed, 'moved')]
   }
 
-  const members = group.members?.length && paragraph({ class: 'note' },
+  const members = group.members > 0 && paragraph({ class: 'note' },
     `${name} has members. Stop its consumers first: Kafka moves only a group without members.`)
   const fields = [members, row(labelled('Read again', target), timeField, offsetField, labelled('Of', topic, { class: 'wide' })), preview]
   openDialog({ title: `Move the offsets of ${name}`, fields, action: 'Move the offsets', submit }).addEventListener('change', update)
@@ -86,7 +87,7 @@ function table(positions, committed) {
   }
   return [
     h('table', {},
-      h('thead', {}, h('tr', {}, h('th', {}, 'Topic'), ['Partition', 'Offset now', 'New offset'].map(text => h('th', { class: 'num' }, text)))),
+      h('thead', {}, h('tr', {}, h('th', {}, 'Topic'), columns.map(text => h('th', { class: 'num' }, text)))),
       h('tbody', {}, positions.slice(0, maxRows).map(line))),
     positions.length > maxRows && h('p', { class: 'soft' }, `and ${count(positions.length - maxRows)} more partitions`),
   ]

@@ -38,10 +38,10 @@ export const overview = () => new Promise((resolve, reject) => {
 export const refresh = pollAll
 
 // showNav draws the list into element and keeps it current. It returns a function that stops it.
-export function showNav(element) {
+export function showNav(element, buttons) {
   const filter = make(h('input',
     { type: 'search', placeholder: 'Filter by name', 'aria-label': 'Filter topics, groups and schemas by name' }))
-  const lists = make(h('div', { class: 'lists' })), buttons = make(h('div', { class: 'buttons' }))
+  const lists = make(h('div', { class: 'lists' }))
   element.append(make(h('div', { class: 'filter' })), lists)
   element.querySelector('.filter').append(filter, buttons)
   let revealed = null

@@ -1,6 +1,7 @@
 // The head above the table: the size of a topic, the groups that read it, its partitions and settings.
 import { h, make } from '../dom.js'
 import { href } from './address.js'
+import { topicButtons } from './changes.js'
 import { byOffsets, bytes, counted, draw, number, poll, problem, progress, query, table } from './glance.js'
 import { onOverview, total } from './nav.js'
 
@@ -9,6 +10,7 @@ const maxGroups = 8 // in the head; the details list all
 // showTopic draws the head of a topic, or of all topics if name is ''. It returns a function that stops it.
 export function showTopic(element, name) {
   const title = make(h('div', { class: 'title' }, h('h2', {}, name || 'All topics'))), facts = make(h('div', { class: 'facts' }))
+  if (name) title.append(topicButtons(name))
   element.append(title, facts)
   draw(facts, h('p', { class: 'soft' }, 'Loading…'))
   if (!name) return onOverview((all, error) => draw(facts, problem(error, all), all && allTopics(all)))

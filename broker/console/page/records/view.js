@@ -1,6 +1,7 @@
 // The view of records: the list of topics, the table (or a group, or a subject), and the opened record.
 import { h, make, show } from '../dom.js'
 import { place, recordName, showsRecords } from './address.js'
+import { newTopicButton } from './changes.js'
 import { showGroup } from './group.js'
 import { showNav } from './nav.js'
 import { showSubject } from './subject.js'
@@ -24,7 +25,7 @@ export function showRecords(element, head) {
     side.fill(record && recordName(record), into => heading(into, recordName(record)))
   }
 
-  const stops = [main.clear, side.clear, showNav(nav)]
+  const stops = [main.clear, side.clear, showNav(nav, newTopicButton())]
   addEventListener('hashchange', follow)
   follow()
   return () => {
