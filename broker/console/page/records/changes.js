@@ -3,7 +3,7 @@ import { h, make } from '../dom.js'
 import { ask } from '../server.js'
 import { go } from './address.js'
 import { sendAgain, sendNew } from './compose.js'
-import { button, checkbox, labelled, openDialog, paragraph, row } from './dialog.js'
+import { button, checkbox, labeled, openDialog, paragraph, row } from './dialog.js'
 import { moveGroup } from './move.js'
 import { overview, refresh } from './nav.js'
 
@@ -60,7 +60,7 @@ function createTopic() {
     refresh()
     go({ topic })
   }
-  const fields = [row(labelled('Name', name, { class: 'wide' }), labelled('Partitions', partitions)), compacted]
+  const fields = [row(labeled('Name', name, { class: 'wide' }), labeled('Partitions', partitions)), compacted]
   openDialog({ title: 'New topic', fields, action: 'Create', submit })
 }
 
@@ -103,7 +103,7 @@ async function copyAsFixture(records) {
   }
   const fields = [
     paragraph({}, 'A test can start from this file: ', h('code', {}, 'oncelog reset --fixture fixture.jsonl')),
-    ...notes.map(note => paragraph({ class: 'note' }, note)), labelled('Fixture', text), row(download),
+    ...notes.map(note => paragraph({ class: 'note' }, note)), labeled('Fixture', text), row(download),
   ]
   openDialog({ title: 'Copy as fixture', fields, action: 'Copy', submit }).addEventListener('close', () => URL.revokeObjectURL(file))
 }

@@ -3,7 +3,7 @@ import { h } from '../dom.js'
 import { ask } from '../server.js'
 import { href } from './address.js'
 import { describesFailure, originOf, sourceOf } from './deadletters.js'
-import { checkbox, choice, labelled, openDialog, paragraph, row, setOptions } from './dialog.js'
+import { checkbox, choice, labeled, openDialog, paragraph, row, setOptions } from './dialog.js'
 import { headersEditor, partEditor } from './editors.js'
 import { overview, refresh } from './nav.js'
 
@@ -64,7 +64,7 @@ function compose(title, cluster, first, record, notes, isDeadLetter) {
     ]
   }
 
-  const place = row(labelled('Topic', topic, { class: 'wide' }), labelled('Partition', partition, { class: 'side' }))
+  const place = row(labeled('Topic', topic, { class: 'wide' }), labeled('Partition', partition, { class: 'side' }))
   const fields = [notes.length && paragraph({}, notes.join(' ')), place, key.element, value.element, headers.element, without]
   openDialog({ title, fields, action: 'Send', submit })
   value.field.focus()

@@ -4,8 +4,8 @@ import { h, make, show } from '../dom.js'
 // openDialog shows a title, fields and a button that calls submit. If submit throws, the dialog stays open and shows why.
 // If it returns a message, the dialog shows that in place of the fields; otherwise it closes.
 export function openDialog({ title, fields, action, danger = false, submit }) {
-  const dialog = make(h('dialog', { class: 'change', 'aria-labelledby': 'change-title' }, h('form', { method: 'dialog' },
-    h('h2', { id: 'change-title' }, title),
+  const dialog = make(h('dialog', { class: 'change', 'aria-label': title }, h('form', { method: 'dialog' },
+    h('h2', {}, title),
     h('div', { class: 'fields' }),
     h('p', { class: 'bad', role: 'alert' }),
     h('div', { class: 'buttons' },
@@ -50,8 +50,8 @@ function reasonOf(error) {
   return silent ? 'The server did not respond. The change may or may not have been made.' : error.message
 }
 
-// labelled returns a control with its label above it.
-export function labelled(text, control, attributes = {}) {
+// labeled returns a control with its label above it.
+export function labeled(text, control, attributes = {}) {
   const label = make(h('label', attributes, h('span', {}, text)))
   label.append(control)
   return label

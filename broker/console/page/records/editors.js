@@ -1,7 +1,7 @@
 // The fields of a record that is being written. Each editor has an element, and a function that returns what POST /api/record takes.
 // What the user has not touched is sent as the stored bytes: a text field would change line ends, and cannot hold all bytes.
 import { h, make } from '../dom.js'
-import { button, choice, labelled, row } from './dialog.js'
+import { button, choice, labeled, row } from './dialog.js'
 
 const hasSchema = part => ['avro', 'protobuf', 'json-schema'].includes(part?.format)
 const stored = part => part ? { base64: part.base64 ?? '' } : undefined
@@ -24,7 +24,7 @@ export function partEditor(name, part, subjects, topic) {
   if (part === null && isValue) first = 'null'
   const format = choice(formats, part === undefined ? usual : first)
   const field = make(h('textarea', { rows: isValue ? 8 : 1, spellcheck: 'false', class: 'mono', placeholder: !isValue && !part && 'none' }))
-  const message = make(h('input', { placeholder: 'the first one' })), messageField = labelled('Protobuf message', message)
+  const message = make(h('input', { placeholder: 'the first one' })), messageField = labeled('Protobuf message', message)
   field.value = part?.text ?? ''
   const untouched = field.value
 
@@ -57,8 +57,8 @@ export function partEditor(name, part, subjects, topic) {
   }
 
   const side = make(h('div', { class: 'side' }))
-  side.append(labelled(`${name} format`, format), messageField)
-  return { element: row(labelled(name, field, { class: 'wide' }), side), content, follow, field }
+  side.append(labeled(`${name} format`, format), messageField)
+  return { element: row(labeled(name, field, { class: 'wide' }), side), content, follow, field }
 }
 
 // headersEditor edits a list of headers. leaveOut hides the stored ones that a function selects, and they are then not sent.

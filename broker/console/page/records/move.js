@@ -1,7 +1,8 @@
 // The dialog that moves the offsets of a group. It shows what would happen before anything changes.
 import { h, make, show } from '../dom.js'
 import { ask } from '../server.js'
-import { choice, labelled, openDialog, paragraph, row } from './dialog.js'
+import { choice, labeled, openDialog, paragraph, row } from './dialog.js'
+import { counted } from './glance.js'
 import { overview, refresh } from './nav.js'
 
 const minute = 60_000, maxRows = 50
@@ -10,7 +11,6 @@ const targets = [
   ['time', 'From a time on'], ['offset', 'From an offset on'], ['start', 'Everything, from the start'], ['end', 'Nothing: skip to the end'],
 ]
 const columns = ['Partition', 'Offset now', 'New offset']
-const count = n => n.toLocaleString('en-US')
 
 export async function moveGroup(name) {
   const [group, cluster] = await Promise.all([ask('GET', `api/group?${new URLSearchParams({ name })}`), overview()])
@@ -20,7 +20,7 @@ export async function moveGroup(name) {
   const all = own.length > 1 ? [['', `All ${own.length} topics of the group`]] : []
   const topic = choice([...all, ...[...own, ...others].map(one => [one, one])]), target = choice(targets, `${60 * minute}`)
   const time = make(h('input', { type: 'datetime-local', step: 1 })), offset = make(h('input', { type: 'number', min: 0, value: 0 }))
-  const timeField = labelled('Local time', time), offsetField = labelled('Offset in each partition', offset)
+  const timeField = labeled('Local time', time), offsetField = labeled('Offset in each partition', offset)
   const preview = make(h('div', { class: 'preview', 'aria-live': 'polite' })), opened = Date.now()
   time.value = new Date(opened - 60 * minute - new Date().getTimezoneOffset() * minute).toISOString().slice(0, 19)
 
@@ -53,7 +53,7 @@ export async function moveGroup(name) {
 
   const members = group.members > 0 && paragraph({ class: 'note' },
     `${name} has members. Stop its consumers first: Kafka moves only a group without members.`)
-  const fields = [members, row(labelled('Read again', target), timeField, offsetField, labelled('Of', topic, { class: 'wide' })), preview]
+  const fields = [members, row(labeled('Read again', target), timeField, offsetField, labeled('Of', topic, { class: 'wide' })), preview]
   openDialog({ title: `Move the offsets of ${name}`, fields, action: 'Move the offsets', submit }).addEventListener('change', update)
   update()
 }
@@ -67,7 +67,8 @@ function distance(position, committed) {
 function summary(positions, committed, verb) {
   const steps = positions.map(position => distance(position, committed))
   const sum = sign => steps.reduce((total, step) => total + Math.max(sign * step, 0), 0)
-  const parts = [sum(-1) > 0 && `back by ${count(sum(-1))} offsets`, sum(1) > 0 && `forward by ${count(sum(1))} offsets`].filter(Boolean)
+  const parts = [sum(-1) > 0 && `back by ${counted(sum(-1), 'offset')}`, sum(1) > 0 && `forward by ${counted(sum(1), 'offset')}`]
+    .filter(Boolean)
   if (parts.length === 0) return steps.includes(null) ? '' : 'The group is there already.'
   return `The group ${verb} ${parts.join(', and ')}.`
 }
@@ -89,6 +90,6 @@ function table(positions, committed) {
     h('table', {},
       h('thead', {}, h('tr', {}, h('th', {}, 'Topic'), columns.map(text => h('th', { class: 'num' }, text)))),
       h('tbody', {}, positions.slice(0, maxRows).map(line))),
-    positions.length > maxRows && h('p', { class: 'soft' }, `and ${count(positions.length - maxRows)} more partitions`),
+    positions.length > maxRows && h('p', { class: 'soft' }, `and ${counted(positions.length - maxRows, 'more partition')}`),
   ]
 }

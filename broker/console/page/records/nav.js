@@ -37,7 +37,7 @@ export const overview = () => new Promise((resolve, reject) => {
 // refresh reloads the overview, and the topic, group or history that is shown.
 export const refresh = pollAll
 
-// showNav draws the list into element and keeps it current. It returns a function that stops it.
+// showNav draws the list into element, with buttons beside its filter, and keeps it current. It returns a function that stops it.
 export function showNav(element, buttons) {
   const filter = make(h('input',
     { type: 'search', placeholder: 'Filter by name', 'aria-label': 'Filter topics, groups and schemas by name' }))
