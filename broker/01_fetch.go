@@ -20,47 +20,6 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// A fetchItem is one partition of a fetch as it was last looked at.
-type fetchItem struct {
-	part      *fetchPartition
-	topic     *topic // nil: unknown here
-	partition *replication.Partition
-	missing   error // the client may not read the topic
-	held      bool  // the client receives nothing yet; see track
-	err       error
-
-	leader               currentLeader // where err may tell of it
-	view                 log.View      // the source of the offsets below, the records and the aborted transactions
-	highWatermark, start int64
-	lastStable           int64
-	// limit is the offset below which this reader may read.
-	limit int64
-	// diverging says that the reader's log left ours at epochEnd (KIP-595).
-	diverging bool
-	endEpoch  int32
-	endOffset int64
-
-	sent int // bytes of records in the answer
-}
-
-// available says that there are records to read.
-func (i *fetchItem) available() bool {
-	return i.err == nil && !i.diverging && i.part.asked.FetchOffset < i.limit
-}
-
-// takeOffsets copies the offsets of the response from the view.
-func (i *fetchItem) takeOffsets() {
-	i.start = i.view.StartOffset()
-	i.lastStable = i.view.LastStableOffset()
-	i.highWatermark = i.view.HighWatermark()
-}
-
-// viewOf returns the log of a partition as it is now.
-func viewOf(p *replication.Partition) log.View {
-	highWatermark := p.HighWatermark() // first, so that the log reaches it
-	return p.Log().View(highWatermark)
-}
-
 // A fetchReply is a Fetch that has waited enough. Its records are read when it
 // is encoded, into the buffer that is sent.
 type fetchReply struct {
@@ -68,7 +27,8 @@ type fetchReply struct {
 	conn      *protocol.Conn
 	request   *protocol.Request
 	version   int16
-	committed bool // read_committed
+	committed bool   // read_committed
+	rack      string // of the consumer
 	minBytes  int
 	maxBytes  int
 	plan      fetchPlan
@@ -105,6 +65,8 @@ func emptyFetch(r *kmsg.FetchRequest) {
 //     readers of committed data; it is woken by their moves, not by appends.
 //   - Between the high watermark and the log end the answer is empty, not
 //     OFFSET_OUT_OF_RANGE.
+//   - From v11 on, followers serve too (fetch_follower.go), and a leader may send
+//     the consumer to one (fetch_redirect.go).
 //
 // Versions: v4 isolation level; v5 log start; v7 sessions (KIP-227); v9 leader epochs (KIP-320); v11 rack (KIP-392); v12 diverging epoch; v13 topic ids (KIP-516); v15 replica state; v16 node endpoints (KIP-951).
 func (b *Broker) fetch(ctx context.Context, req *kmsg.FetchRequest) (protocol.Reply, error) {
@@ -120,16 +82,18 @@ func (b *Broker) fetch(ctx context.Context, req *kmsg.FetchRequest) (protocol.Re
 		r.failure = err
 		return r, nil
 	}
-	r.plan = f
+	r.plan, r.rack = f, req.Rack
 	r.items = slices.Grow(r.items, len(f.parts))[:len(f.parts)]
 	if req.ReplicaID >= 0 || req.ReplicaState.ID >= 0 {
 		r.refuseAll(fmt.Errorf("clients cannot fetch as a replica: %w", kerr.NotLeaderForPartition))
 		return r, nil
 	}
 	r.checkPermissions(b.permissionsOf(ctx))
+	r.renewLeases()
 	r.wait(ctx, time.Duration(req.MaxWaitMillis)*time.Millisecond)
 	r.findLeaders(ctx)
 	r.reserveResponse(ctx)
+	r.emitReaders()
 	return r, nil
 }
 
@@ -160,54 +124,57 @@ func (r *fetchReply) refuseAll(err error) {
 
 // wait looks at the partitions until the answer is worth sending.
 func (r *fetchReply) wait(ctx context.Context, maxWait time.Duration) {
-	var timer *time.Timer
 	began := time.Now()
-	for first := true; ; first = false {
-		set := r.b.topics.load()
-		r.moved = r.moved[:0]
-		waits := maxWait > 0
-		for i, part := range r.plan.parts {
-			item := &r.items[i]
-			was := item.partition != nil
-			*item = fetchItem{part: part, missing: item.missing, held: item.held}
-			if item.err = item.missing; item.err != nil {
-				continue
-			}
-			item.topic, item.partition, item.err = part.findReplica(set, r.version >= 13)
-			if item.err != nil {
-				if was || item.topic != nil {
-					waits = false // it went meanwhile, or another broker has it
-				}
-				continue // a topic that was not there from the start ends no wait, as in Kafka
-			}
-			if waits {
-				awaitLeader(ctx, item.partition, min(maxWait, awaitLeaderTime)-time.Since(began))
-				r.moved = append(r.moved, item.partition.Moved())
-			}
-			r.checkItem(item)
-			if item.err != nil || item.diverging {
-				waits = false
-			}
-		}
-		if first && r.track(ctx, maxWait) {
-			maxWait = min(maxWait, fetching.HeldPoll)
-			continue
-		}
-		if !waits || len(r.moved) == 0 || r.hasMinBytes(ctx) {
-			return
-		}
+	waits, atFollower := r.checkItems(ctx, began, maxWait)
+	if r.track(ctx, maxWait) {
+		maxWait = min(maxWait, fetching.HeldPoll)
+		waits, atFollower = r.checkItems(ctx, began, maxWait)
+	}
+	if r.redirect(ctx) {
+		return
+	}
+	var timer *time.Timer
+	for waits && len(r.moved) > 0 && !r.hasMinBytes(ctx) {
 		if timer == nil {
 			timer = time.NewTimer(maxWait)
 			defer timer.Stop()
 			r.tracked.Poll(timer)
 		}
-		since := beginWait(ctx)
-		woken := waitAny(ctx, timer, r.moved)
-		endWait(ctx, since)
-		if !woken {
+		if !r.waitForMove(ctx, timer, atFollower) {
 			return
 		}
+		waits, atFollower = r.checkItems(ctx, began, maxWait)
 	}
+}
+
+// checkItems looks at all partitions once. It reports whether the fetch may wait, and whether this broker follows any of them.
+func (r *fetchReply) checkItems(ctx context.Context, began time.Time, maxWait time.Duration) (waits, atFollower bool) {
+	set := r.b.topics.load()
+	r.moved = r.moved[:0]
+	waits = maxWait > 0
+	for i, part := range r.plan.parts {
+		item := &r.items[i]
+		was := item.partition != nil
+		*item = fetchItem{part: part, missing: item.missing, held: item.held, leader: currentLeader{-1, -1}}
+		if item.err = item.missing; item.err != nil {
+			continue
+		}
+		item.topic, item.partition, item.err = part.findReplica(set, r.version >= 13)
+		if item.err != nil {
+			if was || item.topic != nil {
+				waits = false // it went meanwhile, or another broker has it
+			}
+			continue // a topic that was not there from the start ends no wait, as in Kafka
+		}
+		if waits {
+			awaitLeader(ctx, item.partition, min(maxWait, awaitLeaderTime)-time.Since(began))
+			r.moved = append(r.moved, item.partition.Moved())
+		}
+		r.checkItem(ctx, item)
+		waits = waits && item.isValid()
+		atFollower = atFollower || item.atFollower
+	}
+	return waits, atFollower
 }
 
 // checkPermissions notes which topics the client may not read.
@@ -241,62 +208,25 @@ func (p *fetchPartition) findReplica(set *topicSet, byID bool) (*topic, *replica
 	return t, partition, err
 }
 
-// findLeaders finds who leads the partitions that are not on this node.
+// findLeaders finds who leads the partitions that are not on this node. For a consumer that may have been redirected, it also
+// asks for those whose replica here knows no leader.
 func (r *fetchReply) findLeaders(ctx context.Context) {
-	var away []wantedLeader
+	var away, lost []wantedLeader
 	for i := range r.items {
 		item := &r.items[i]
-		if r.version >= leaderHintFetch && isLeaderError(item.err) && item.partition == nil {
-			away = append(away, wantedLeader{item.topic, item.part.key.partition, &item.leader})
+		wanted := wantedLeader{item.topic, item.part.key.partition, &item.leader}
+		switch needed := r.isLeaderNeeded(item.err) && item.leader.id < 0; {
+		case needed && item.topic.isHere(int(wanted.partition), r.b.nodeID()):
+			lost = append(lost, wanted)
+		case needed || r.version >= leaderHintFetch && isLeaderError(item.err) && item.partition == nil:
+			away = append(away, wanted)
 		}
+	}
+	if len(lost) > 0 {
+		r.b.askForLeaders(ctx, lost)
 	}
 	if len(away) > 0 {
 		r.b.findLeaders(ctx, away)
-	}
-}
-
-// checkItem finds out what a partition has for this reader.
-func (r *fetchReply) checkItem(item *fetchItem) {
-	p, asked := item.partition, &item.part.asked
-	l := p.Leadership()
-	item.leader = localLeader(l)
-	if item.err = checkEpoch(l, r.b.nodeID(), asked.CurrentLeaderEpoch); item.err != nil {
-		return
-	}
-	item.view = viewOf(p)
-	item.takeOffsets()
-	item.limit = item.highWatermark
-	if r.committed {
-		item.limit = item.lastStable
-	}
-	if item.held || !l.Ready && !l.Stranded {
-		item.limit = -1 // nothing yet
-		return
-	}
-	r.checkOffset(item)
-	if (item.diverging || item.err != nil) && p.Fenced() {
-		// Another may lead and know more: only the reader's own leader says so.
-		item.diverging, item.err = false, fmt.Errorf("this leader cannot reach a majority of the replicas: %w", kerr.NotLeaderForPartition)
-	}
-}
-
-// checkOffset finds out whether the reader's offset, and the epoch of what it read before,
-// belong to this log.
-func (r *fetchReply) checkOffset(item *fetchItem) {
-	asked := &item.part.asked
-	if asked.LastFetchedEpoch >= 0 {
-		epoch, end := item.view.EpochEnd(asked.LastFetchedEpoch)
-		switch {
-		case end < 0:
-			item.err = kerr.OffsetOutOfRange
-			return
-		case epoch < asked.LastFetchedEpoch || end < asked.FetchOffset:
-			item.diverging, item.endEpoch, item.endOffset = true, epoch, end
-			return
-		}
-	}
-	if end := item.view.EndOffset(); asked.FetchOffset < item.start || asked.FetchOffset > end {
-		item.err = fmt.Errorf("offset %d is out of range (%d to %d): %w", asked.FetchOffset, item.start, end, kerr.OffsetOutOfRange)
 	}
 }
 

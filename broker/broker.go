@@ -83,6 +83,9 @@ type Broker struct {
 	gate          *nodeGate      // nil: every node may connect
 	guard         *foundingGuard // nil: this broker is alone
 
+	pausedReplicas replicaPauses
+	readerEvents   readerEventLimit
+
 	meeting   sync.Mutex // guards met, and what the folder remembers of it
 	met       map[int32]string
 	dismissed atomic.Bool // it was said that this broker was taken off the cluster
@@ -141,6 +144,7 @@ func Open(ctx context.Context, cfg Config) (*Broker, error) {
 	}
 	b.warnOfTextPlaceholders(b.cfg.Properties)
 	b.warnOfZooKeeper(s)
+	b.warnOfSelector(s)
 	b.checkInternal(s)
 	if b.cfg.Events == nil && s.eventsKept > 0 {
 		b.cfg.Events = event.NewRing(int(s.eventsKept))

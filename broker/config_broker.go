@@ -22,6 +22,7 @@ type settings struct {
 
 	nodeID, brokerID     int32
 	rack                 string
+	replicaSelector      string
 	clusterID            string
 	logDirs              []string
 	logDir               []string
@@ -249,6 +250,8 @@ var brokerKeys = newKeyTable(slices.Concat(securityKeys, shareKeys, shareCoordin
 	{name: "quota.window.num", typ: typeInt, def: "11", check: atLeast(1), bind: func(s *settings) any { return &s.quotaSamples }, doc: "Over how many samples the rates of client quotas are measured."},
 	{name: "quota.window.size.seconds", typ: typeInt, def: "1", check: atLeast(1), bind: func(s *settings) any { return &s.quotaSampleSeconds }, doc: "How long each of these samples is."},
 	{name: "replica.lag.time.max.ms", typ: typeLong, def: "30000", bind: func(s *settings) any { return &s.replicaLagMax }, doc: "How long a replica can lag and still count as in sync."},
+	{name: "replica.selector.class", typ: typeString, null: true, bind: func(s *settings) any { return &s.replicaSelector },
+		doc: "If this is " + rackAwareSelector + ", consumers with client.rack read from a replica in their rack."},
 	{name: "request.timeout.ms", typ: typeInt, def: "30000", doc: "Has no effect: each kind of request between brokers has a timeout of its own."},
 	{name: "socket.receive.buffer.bytes", typ: typeInt, def: "102400", doc: "Has no effect: the operating system sizes the buffers of sockets."},
 	{name: "socket.request.max.bytes", typ: typeInt, def: "104857600", check: atLeast(1), bind: func(s *settings) any { return &s.requestMaxBytes }, doc: "The maximum size of a request. After a larger one, the broker closes the connection."},

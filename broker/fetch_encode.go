@@ -103,7 +103,7 @@ func (r *fetchReply) chooseItems() {
 	for i := range r.items {
 		item := &r.items[i]
 		part := item.part
-		news := item.err != nil || item.diverging || item.available() || !part.answered ||
+		news := item.err != nil || item.diverging || item.redirected || item.available() || !part.answered ||
 			part.highWatermark != item.highWatermark || part.answeredStart != item.start
 		if news || !r.plan.incremental {
 			r.chosen = append(r.chosen, item)
@@ -158,12 +158,13 @@ func (r *fetchReply) encodePart(e *encoder, item *fetchItem, left int, first boo
 		r.encodeHead(e, item) // again, with the offsets of the view that was read
 		e.b = e.b[:end]
 	} else {
-		e.emptyRecords(r.version, isUnreadable(item.err) || r.committed && ok && item.topic != nil)
+		listed := isUnreadable(item.err) || r.committed && ok && item.topic != nil && !item.redirected
+		e.emptyRecords(r.version, listed, r.preferredReplica(item))
 	}
 	if ok && item.err != nil { // reading failed
 		e.b = e.b[:at]
 		r.encodeHead(e, item)
-		e.emptyRecords(r.version, false)
+		e.emptyRecords(r.version, false, r.preferredReplica(item))
 	}
 	r.encodeTags(e, item)
 	part := item.part
@@ -191,7 +192,7 @@ func (r *fetchReply) encodeHead(e *encoder, item *fetchItem) {
 func (r *fetchReply) encodeRecords(e *encoder, item *fetchItem, left int, first bool) {
 	at := len(e.b)
 	e.aborted(nil, r.committed)
-	if r.version >= 11 {
+	if r.version >= followerFetch {
 		e.int32(-1) // preferred read replica
 	}
 	guess := min(int(item.part.asked.PartitionMaxBytes), left)
@@ -233,6 +234,15 @@ func isUnreadable(err error) bool {
 
 // readError turns an error of the log into one for the reader.
 func (b *Broker) readError(item *fetchItem, err error) error {
+	err = b.withErrorCode(item, err)
+	if item.atFollower {
+		return b.followerReadError(item, err)
+	}
+	return err
+}
+
+// withErrorCode adds Kafka's error code to an error of the log, and logs the unexpected ones.
+func (b *Broker) withErrorCode(item *fetchItem, err error) error {
 	switch {
 	case errors.Is(err, log.ErrOutOfRange):
 		return fmt.Errorf("%w: %w", err, kerr.OffsetOutOfRange)
@@ -272,10 +282,10 @@ func (e *encoder) insertAborted(at int, list []log.AbortedTxn) {
 }
 
 // emptyRecords appends what follows the head when there are no records.
-func (e *encoder) emptyRecords(version int16, committed bool) {
+func (e *encoder) emptyRecords(version int16, committed bool, preferredReplica int32) {
 	e.aborted(nil, committed)
-	if version >= 11 {
-		e.int32(-1) // preferred read replica
+	if version >= followerFetch {
+		e.int32(preferredReplica)
 	}
 	e.count(0)
 }

@@ -33,6 +33,8 @@ func (r *fetchReply) track(ctx context.Context, maxWait time.Duration) (holds bo
 		if item := &r.items[i]; item.partition != nil {
 			item.held = f.Add(item.name(), item.topic.ID, item.isValid())
 			holds = holds || item.held
+		} else if item.topic != nil {
+			f.Leave(item.name())
 		}
 	}
 	return holds && r.releaseRejoined(ctx, f)

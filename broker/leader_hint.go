@@ -37,7 +37,7 @@ func isLeaderError(err error) bool {
 // localLeader is the leader of a partition of which this node has a replica.
 func localLeader(l replication.Leadership) currentLeader { return currentLeader{l.Leader, l.Epoch} }
 
-// A wantedLeader is a partition without a replica on this node. findLeaders fills in its leader.
+// A wantedLeader is a partition whose leader this node does not know. findLeaders or askForLeaders fills it in.
 type wantedLeader struct {
 	topic     *topic
 	partition int32
@@ -57,6 +57,27 @@ func (b *Broker) findLeaders(ctx context.Context, all []wantedLeader) {
 		*one.leader = currentLeader{-1, -1}
 		if state, ok := known[one.topic.partitionID(int(one.partition))]; ok {
 			*one.leader = currentLeader{state.leader, state.epoch}
+		}
+	}
+}
+
+// askForLeaders asks the other replicas for the leaders of partitions whose replica on this node knows none, for example because
+// its disk has failed. Only a node that leads itself counts.
+func (b *Broker) askForLeaders(ctx context.Context, all []wantedLeader) {
+	asked, wanted := map[int32][]replication.PartitionID{}, map[int32][]*currentLeader{}
+	for _, one := range all {
+		for _, node := range b.heard(one.topic.Partitions[one.partition].Replicas) {
+			if node != b.nodeID() {
+				asked[node] = append(asked[node], one.topic.partitionID(int(one.partition)))
+				wanted[node] = append(wanted[node], one.leader)
+			}
+		}
+	}
+	for node, states := range b.askStates(ctx, asked) {
+		for i, state := range states {
+			if l := wanted[node][i]; state.Leader == node && state.Epoch >= l.epoch {
+				*l = currentLeader{node, state.Epoch}
+			}
 		}
 	}
 }

@@ -42,6 +42,7 @@ const (
 	peerTimeout                // when the last of its open transactions times out, of anyone
 	peerGoesFirst              // whether a client still goes first, of the broker that began its turn
 	peerFetchers               // which connections and members have some client ids, of anyone
+	peerReadOffers             // whether it would serve a consumer, of a follower
 )
 
 // A peerError is an error as it travels between brokers.
@@ -144,6 +145,8 @@ func (b *Broker) servePeer(ctx context.Context, from int32, body []byte) ([]byte
 			view, err := b.localFetchers(ctx, r)
 			return fetchersResponse{view, peerErrorOf(err)}
 		})
+	case peerReadOffers:
+		return answerPeer(body, func(offers []readOffer) []bool { return b.acceptReads(ctx, offers) })
 	default:
 		return nil, fmt.Errorf("node %d sent request type %d, which this version does not support: upgrade this broker", from, what)
 	}

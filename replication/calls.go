@@ -11,6 +11,7 @@ const (
 	callReplicaStatus byte = iota // the status of replicas
 	callBroker                    // answered by the broker
 	callLogPiece                  // bytes of a compacted log
+	callReadLease                 // the read leases of followers
 )
 
 // answerCalls answers calls to this package, and passes those to the broker on.
@@ -25,6 +26,8 @@ func (n *Node) answerCalls(
 			return broker(ctx, from, body[1:])
 		case len(body) > 0 && body[0] == callLogPiece:
 			return n.answerLogPiece(body[1:])
+		case len(body) > 0 && body[0] == callReadLease:
+			return n.answerLeaseCall(from, body[1:])
 		default:
 			return nil, fmt.Errorf("call of %d bytes is none that this node knows", len(body))
 		}

@@ -81,12 +81,13 @@ func (t *groupTransport) recordAppendAnswer(
 	t.mu.Unlock()
 	if p.match > before {
 		t.onProgress()
+		t.sendCommitsForReaders(args.Term)
 	}
 	// Its entries were under way when the others had committed them.
 	if commit := t.committed.Load(); t.prompt && before < commit && p.match >= commit && p.commitSent < commit && t.background.begin() {
 		go func() {
 			defer t.background.done()
-			t.sendCommitIndexTo(node, args.Term, commit, p.match)
+			t.sendCommitIndexTo(node, args.Term, commit, p.match, func(bool) {})
 		}()
 	}
 	if lost {

@@ -79,6 +79,7 @@ func (m *stateMachine) applyEntries(logs []*raft.Log) error {
 	m.g.partition.proposer.applyCommitted(mark, last.Index, started)
 	m.g.transport.setCommitted(last.Index)
 	m.g.sendCommitIndex(last.Index)
+	m.g.sendCommitsForReaders()
 	m.noteApplied(m.g.partition.node.cfg.noteAppliedEvery)
 	return nil
 }

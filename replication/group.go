@@ -30,6 +30,7 @@ type group struct {
 	stopped            atomic.Bool
 	sendingCommitIndex atomic.Bool // sendCommitIndex is running
 	wait               readmissionWait
+	lease              readLease
 	tasks              sync.WaitGroup
 	stop               func() error // stops raft and waits for its goroutines; the log stays open
 	closeLog           func() error

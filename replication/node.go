@@ -35,6 +35,7 @@
 //	reassign.go           decides how voters are replaced; members.go does a step of it
 //	removed.go            what stays of a replica that has moved away
 //	follower_progress.go  what the leader knows of its followers; insync.go is the ISR
+//	read_lease*.go        when a follower may serve readers, and how it learns of commits at once
 //	install.go            brings a follower the files of a compacted log
 //	recovery.go           unclean recovery, when a majority is lost for good
 //	maintain.go           retention, compaction, expiry of producers, flushes
@@ -126,6 +127,7 @@ type Node struct {
 	slots        *slots
 	mesh         *transport.Mesh // nil: no other nodes
 	detector     *detector
+	running      context.Context // ends when the node closes
 	cancel       context.CancelFunc
 	tasks        sync.WaitGroup
 	throttle     *throttle
@@ -135,10 +137,11 @@ type Node struct {
 	// cleanerBackoff holds the newest value until maintenance reads it.
 	cleanerBackoff chan time.Duration
 
-	mu         sync.Mutex // guards the fields below
-	partitions map[PartitionID]*Partition
-	opening    map[PartitionID]chan struct{} // closed once the partition is open, or has failed to open
-	closed     bool
+	mu          sync.Mutex // guards the fields below
+	partitions  map[PartitionID]*Partition
+	opening     map[PartitionID]chan struct{} // closed once the partition is open, or has failed to open
+	leaseQueues map[int32][]*group            // by leader; a leader has an entry while a call to it is under way
+	closed      bool
 }
 
 // Open opens the slot file of cfg.Dir and starts the node's maintenance. Two
@@ -169,7 +172,9 @@ func Open(cfg Config) (*Node, error) {
 	n := &Node{
 		cfg:            cfg,
 		slots:          s,
+		running:        ctx,
 		cancel:         cancel,
+		leaseQueues:    make(map[int32][]*group),
 		cleanerBackoff: make(chan time.Duration, 1),
 		throttle:       newThrottle(),
 		foundings:      make(chan struct{}, foundAtOnce),

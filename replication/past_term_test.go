@@ -44,7 +44,7 @@ func TestPastTermSendsNothing(t *testing.T) {
 			return inPipeline(tr, append(1))
 		},
 		"commit index": func(tr *groupTransport) error {
-			tr.sendCommitIndexTo(2, 1, 1, 1)
+			tr.sendCommitIndexTo(2, 1, 1, 1, func(bool) {})
 			return errTermOver // it has no answer
 		},
 		"snapshot": func(tr *groupTransport) error {

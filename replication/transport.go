@@ -69,6 +69,7 @@ type groupTransport struct {
 	prompt             bool                        // followers are told of a commit at once
 	newestTerm         atomic.Uint64               // newest term of another replica
 	verifying          atomic.Bool                 // the followers are asked now whether they still have this leader
+	hasReaders         atomic.Bool                 // readers is not empty
 
 	background tasks
 	campaign   campaign
@@ -78,10 +79,11 @@ type groupTransport struct {
 	mu             sync.Mutex // guards the fields below
 	leaderSince    time.Time  // start of this replica's term as leader
 	followers      map[int32]followerProgress
-	informants     []int32 // see addInformants
-	followerOpened wakeup  // a follower opened the group
-	confirmation   wakeup  // a follower answered in this leader's term
-	unquiesced     wakeup  // the appends that are held back must be sent
+	readers        map[int32]*followerReaders // the followers that hold a read lease
+	informants     []int32                    // see addInformants
+	followerOpened wakeup                     // a follower opened the group
+	confirmation   wakeup                     // a follower answered in this leader's term
+	unquiesced     wakeup                     // the appends that are held back must be sent
 }
 
 // maxInLine bounds the requests that wait for Raft's main goroutine. A leader sends two
@@ -222,16 +224,18 @@ func (t *groupTransport) signalFollowerOpened() {
 func (t *groupTransport) sendCommitIndex(term, commit uint64, voters []int32) {
 	for _, v := range voters {
 		if match := t.lastAnswerOf(v).match; v != t.self && match >= commit {
-			t.sendCommitIndexTo(v, term, commit, match)
+			t.sendCommitIndexTo(v, term, commit, match, func(bool) {})
 		}
 	}
 }
 
 // sendCommitIndexTo sends a commit index to a follower that holds everything up to match.
-func (t *groupTransport) sendCommitIndexTo(node int32, term, commit, match uint64) {
+// It calls done once, after it has recorded the response.
+func (t *groupTransport) sendCommitIndexTo(node int32, term, commit, match uint64, done func(accepted bool)) {
 	row, err := t.store.log.Row(match)
 	if err != nil {
-		return // compacted, or cut off by a newer leader
+		done(false) // compacted, or cut off by a newer leader
+		return
 	}
 	request := &raft.AppendEntriesRequest{
 		RPCHeader: transport.RequestHeader(t.self), Term: term, PrevLogEntry: match, PrevLogTerm: row.Term, LeaderCommitIndex: commit,
@@ -239,6 +243,7 @@ func (t *groupTransport) sendCommitIndexTo(node int32, term, commit, match uint6
 	sent := time.Now()
 	sendRequest(t, serverID(node), request, func(answer *raft.AppendEntriesResponse, err error) {
 		t.recordAppendResult(serverID(node), request, answer, sent, err)
+		done(err == nil && answer.Success)
 	})
 }
 

@@ -46,6 +46,9 @@ type Options struct {
 	Network *memnet.Network
 	// Host is the broker's machine in Network, which can be cut off. "": one that cannot.
 	Host string
+	// Racks are the racks of a cluster's brokers 1, 2 and so on. Consumers with a rack
+	// then read from the replica in it. Only StartCluster uses them.
+	Racks []string
 	// Logger is told of changes of state. nil: they are logged to the test when
 	// it runs with -v.
 	Logger *slog.Logger

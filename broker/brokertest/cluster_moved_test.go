@@ -53,6 +53,11 @@ func TestLeadersAreNamedWithTheirAddress(t *testing.T) {
 			for _, p := range produced.Topics[0].Partitions {
 				checkNamed(t, "produce", node, topic.Partitions[p.Partition], p.ErrorCode, p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch)
 			}
+			for i := range fetch.Topics[0].Partitions {
+				if p := &fetch.Topics[0].Partitions[i]; topic.Partitions[p.Partition].Leader != node {
+					p.FetchOffset = 100 // a follower would serve an offset that it has
+				}
+			}
 			if resp, err = client.SeedBrokers()[0].Request(t.Context(), fetch); err != nil {
 				t.Fatal(err)
 			}

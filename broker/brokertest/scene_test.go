@@ -37,9 +37,15 @@ func inScene(t *testing.T, brokers int, replicas []int32, test func(s *scene)) {
 
 // inSceneWith is inScene with further settings for the brokers.
 func inSceneWith(t *testing.T, settings map[string]string, brokers int, replicas []int32, test func(s *scene)) {
+	inSceneOf(t, brokertest.Options{Properties: settings}, brokers, replicas, test)
+}
+
+// inSceneOf is inScene with any options for the brokers.
+func inSceneOf(t *testing.T, given brokertest.Options, brokers int, replicas []int32, test func(s *scene)) {
 	synctest.Test(t, func(t *testing.T) {
-		options := brokertest.Options{Properties: map[string]string{"auto.leader.rebalance.enable": "false"}}
-		maps.Copy(options.Properties, settings)
+		options := given
+		options.Properties = map[string]string{"auto.leader.rebalance.enable": "false"}
+		maps.Copy(options.Properties, given.Properties)
 		if !testing.Verbose() {
 			options.Logger = slog.New(slog.DiscardHandler)
 		}
@@ -143,7 +149,7 @@ func (s *scene) read(node int32, from int64) (held []string, err error) {
 	return held, fetched.Err
 }
 
-// judge heals the network, starts all brokers, and checks that the leader serves every acknowledged record.
+// judge heals the network, starts all brokers, and checks that each broker that serves the partition has every acknowledged record.
 // Records with the value "x" are filler.
 func (s *scene) judge() {
 	s.Helper()

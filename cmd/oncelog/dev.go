@@ -28,6 +28,7 @@ type devFlags struct {
 	topics   []string
 	fixtures []string
 	brokers  int
+	racks    []string
 	port     int
 	httpPort int
 	headless bool
@@ -74,6 +75,9 @@ oncelog save writes such files.
 folder, and topics have three replicas (default.replication.factor=3). With --processes,
 each broker is a separate process. A broker that ends is not restarted.
 
+--racks a,b,c puts each broker into a rack, and lets consumers with client.rack read from the
+replica in their rack (broker.rack, replica.selector.class).
+
 --schema-registry also runs a schema registry with the API of Confluent's, at
 http://localhost:8081.
 
@@ -86,7 +90,7 @@ brokers.
 With --tls and --user, clients must use TLS and log in. The command prints what to paste
 into a client: for Java, librdkafka, franz-go, kafkajs and the command-line tools. With
 --acl, users also need permissions, which oncelog acl grants.`,
-		Example: "  oncelog dev --topic orders:3 --topic users\n  oncelog dev --fixture shop.jsonl\n  oncelog dev --brokers 3 --faults\n  oncelog dev --brokers 3 --processes\n  oncelog dev --port 0 --headless -o json",
+		Example: "  oncelog dev --topic orders:3 --topic users\n  oncelog dev --fixture shop.jsonl\n  oncelog dev --brokers 3 --faults\n  oncelog dev --brokers 3 --processes\n  oncelog dev --brokers 3 --racks a,b,c\n  oncelog dev --port 0 --headless -o json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			portGiven := cmd.Flags().Changed("port")
 			if portGiven && !cmd.Flags().Changed("console-port") {
@@ -104,6 +108,7 @@ into a client: for Java, librdkafka, franz-go, kafkajs and the command-line tool
 	flags.StringArrayVar(&f.topics, "topic", nil, "create a topic, NAME or NAME:PARTITIONS (repeat)")
 	flags.StringArrayVar(&f.fixtures, "fixture", nil, "start from the topics, records and offsets in this file (repeat)")
 	flags.IntVar(&f.brokers, "brokers", 1, "run a cluster of 3 or 5 brokers in this process")
+	flags.StringSliceVar(&f.racks, "racks", nil, "the rack of each broker, such as a,b,c; consumers with client.rack read from their rack")
 	flags.BoolVar(&f.processes, "processes", false, "run each broker in its own process, for oncelog cluster")
 	flags.BoolVar(&f.faults, "faults", false, "allow fault injection, by oncelog fault and on the page")
 	flags.BoolVar(&f.security.TLS, "tls", false, "accept only TLS, with certificates of a new CA")
@@ -222,6 +227,9 @@ func (f *devFlags) devProperties(portGiven bool) (map[string]string, error) {
 		return nil, err
 	}
 	if err := f.security.check(properties); err != nil {
+		return nil, err
+	}
+	if err := f.setRacks(properties); err != nil {
 		return nil, err
 	}
 	_, configured := properties["listeners"]

@@ -5,7 +5,9 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
@@ -51,7 +53,7 @@ func (f *devFlags) nodes(properties map[string]string, dir string) ([]*local.Nod
 func (f *devFlags) plan(properties map[string]string, dir string) *local.Plan {
 	return &local.Plan{
 		Dir: dir, Properties: properties, Protocol: f.security.Protocol(),
-		Port: f.port, HTTPPort: f.httpPort, Headless: f.headless, Faults: f.faults,
+		Port: f.port, HTTPPort: f.httpPort, Headless: f.headless, Faults: f.faults, Racks: f.racks,
 	}
 }
 
@@ -68,6 +70,28 @@ func (f *devFlags) setCommon(properties map[string]string, dir string) error {
 	}
 	setDefault(properties, "cluster.id", clusterID)
 	setDefault(properties, "default.replication.factor", "3")
+	return nil
+}
+
+// setRacks checks --racks, and sets the selector that sends consumers to their rack. The plan gives each broker its rack.
+func (f *devFlags) setRacks(properties map[string]string) error {
+	if f.racks == nil {
+		return nil
+	}
+	for i, rack := range f.racks {
+		f.racks[i] = strings.TrimSpace(rack)
+	}
+	switch rack, set := properties["broker.rack"]; {
+	case f.brokers == 1:
+		return usage("--racks needs --brokers 3 or 5; for one broker, set broker.rack")
+	case len(f.racks) != f.brokers:
+		return usage("--racks must name one rack for each of the %d brokers, not %d; brokers may share a rack", f.brokers, len(f.racks))
+	case slices.Contains(f.racks, ""):
+		return usage("--racks cannot have an empty name")
+	case set:
+		return usage("the setting broker.rack=%s cannot be used with --racks", rack)
+	}
+	setDefault(properties, "replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector")
 	return nil
 }
 

@@ -66,10 +66,13 @@ const (
 	// "acknowledged" or "archived"), Deliveries. Member has the records, or had them, and Client is its client id. Action is what moved them.
 	// Records that come back from their last delivery are archived, whatever the Action.
 	Delivery
+	// Reader: a consumer reads a partition from another broker than before: Topic, Partition, Offset, Leader, LeaderEpoch, Rack, State
+	// (such as Redirected) and Replica. Only followers report it, and leaders that select replicas by rack.
+	Reader
 	kinds
 )
 
-var kindNames = [kinds]string{"", "request", "append", "advance", "duplicate", "refused", "transaction", "fence", "marker", "truncate", "group", "commit", "leader", "broker", "fault", "delivery"}
+var kindNames = [kinds]string{"", "request", "append", "advance", "duplicate", "refused", "transaction", "fence", "marker", "truncate", "group", "commit", "leader", "broker", "fault", "delivery", "reader"}
 
 func (k Kind) String() string {
 	if k < kinds {
@@ -93,6 +96,14 @@ const (
 	Expire     = "expire"     // the lock of the member has expired
 	Leave      = "leave"      // the member has left
 	Disconnect = "disconnect" // the connection of the member has ended
+)
+
+// The states of a Reader event.
+const (
+	Redirected = "redirected" // the leader sends the consumer to the follower Replica
+	AtFollower = "follower"   // a follower serves it
+	Returned   = "returned"   // a follower sends it to the leader; Reason says why
+	AtLeader   = "leader"     // the leader serves it
 )
 
 // An Event is one thing that happened. Numbers that do not apply are -1, strings
@@ -133,6 +144,9 @@ type Event struct {
 	Deliveries       int16 `json:"deliveries"` // how often a share group has delivered the records
 	LockMillis       int32 `json:"lock_ms"`    // how long it has locked them for Member
 
+	Replica int32  `json:"replica"` // the broker from which a consumer reads
+	Rack    string `json:"rack"`    // its client.rack
+
 	Principal string `json:"principal"` // who the client is, such as User:alice; empty if it did not log in
 	Operation string `json:"operation"` // what the client may not do, as oncelog acl names it
 	Resource  string `json:"resource"`  // with what, as TYPE:NAME
@@ -169,5 +183,6 @@ func Of(kind Kind) Event {
 	return Event{
 		Kind: kind, Node: -1, Conn: -1, Correlation: -1, API: -1, Partition: -1, ProducerID: -1, ProducerEpoch: -1, Sequence: -1, LastSequence: -1, WantSequence: -1,
 		Offset: -1, LastOffset: -1, HighWatermark: -1, LastStableOffset: -1, LogEndOffset: -1, Leader: -1, LeaderEpoch: -1, Generation: -1,
+		Replica: -1,
 	}
 }

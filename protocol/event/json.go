@@ -45,6 +45,8 @@ func (e *Event) AppendJSON(dst []byte) []byte {
 	w.number("generation", int64(e.Generation), -1)
 	w.number("deliveries", int64(e.Deliveries), 0)
 	w.number("lock_ms", int64(e.LockMillis), 0)
+	w.number("replica", int64(e.Replica), -1)
+	w.text("rack", e.Rack)
 	w.text("principal", e.Principal)
 	w.text("operation", e.Operation)
 	w.text("resource", e.Resource)

@@ -64,6 +64,8 @@ func (e *Event) String() string {
 		return fmt.Sprintf("Fault %s (%s) hit %s: %s", e.Rule, e.State, e.request(), e.Outcome)
 	case Delivery:
 		return e.delivery()
+	case Reader:
+		return e.reader()
 	}
 	return e.Kind.String()
 }
@@ -82,6 +84,23 @@ func (e *Event) readable() string {
 
 func (e *Event) refusal() string {
 	return fmt.Sprintf("Broker %d rejected %s%s with %s", e.Node, e.requestFor(), e.sequences(), e.codeAndReason())
+}
+
+// reader says from which broker a consumer reads.
+func (e *Event) reader() string {
+	rack := ""
+	if e.Rack != "" {
+		rack = " (rack " + e.Rack + ")"
+	}
+	switch e.State {
+	case Redirected:
+		return fmt.Sprintf("Broker %d sent %s%s to broker %d, a follower of %s", e.Node, e.Who(), rack, e.Replica, e.Place())
+	case Returned:
+		return fmt.Sprintf("Broker %d sent %s%s to the leader of %s, because %s", e.Node, e.Who(), rack, e.Place(), e.Reason)
+	case AtFollower:
+		return fmt.Sprintf("%s%s reads %s from broker %d, a follower", e.Subject(), rack, e.Place(), e.Replica)
+	}
+	return fmt.Sprintf("%s%s reads %s from broker %d, the leader", e.Subject(), rack, e.Place(), e.Replica)
 }
 
 // delivery says what became of records in a share group.

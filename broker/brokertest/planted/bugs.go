@@ -114,10 +114,10 @@ var brokerBugs = []Bug{
 	{
 		Name: "fetch-beyond-commit", Does: "readers are given what is stored and not committed", Simulated: true,
 		Edits: []Edit{
-			{File: "broker/01_fetch.go", Is: `	item.limit = item.highWatermark`,
-				Becomes: `	item.limit = item.highWatermark
+			{File: "broker/fetch_item.go", Is: `	i.limit = i.highWatermark`,
+				Becomes: `	i.limit = i.highWatermark
 	if BUG {
-		item.limit = p.EndOffset()
+		i.limit = i.partition.EndOffset()
 	}`},
 		},
 	},
@@ -341,8 +341,8 @@ var brokerBugs = []Bug{
 	{
 		Name: "range-unchecked", Does: "no offset is out of range",
 		Edits: []Edit{
-			{File: "broker/01_fetch.go", Is: `	if end := item.view.EndOffset(); asked.FetchOffset < item.start || asked.FetchOffset > end {`,
-				Becomes: `	if end := item.view.EndOffset(); (asked.FetchOffset < item.start || asked.FetchOffset > end) && !BUG {`},
+			{File: "broker/fetch_item.go", Is: `	if end := i.view.EndOffset(); asked.FetchOffset < i.start || asked.FetchOffset > end {`,
+				Becomes: `	if end := i.view.EndOffset(); (asked.FetchOffset < i.start || asked.FetchOffset > end) && !BUG {`},
 		},
 	},
 	{

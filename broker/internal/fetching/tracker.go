@@ -61,7 +61,8 @@ type streamKey struct {
 
 type stream struct {
 	Stream
-	held bool
+	held  bool
+	state string // see SetState; only the connection's requests use it, so it needs no lock
 }
 
 // A Fetch is a Fetch or ShareFetch request that has arrived.
@@ -103,7 +104,7 @@ func (f *Fetch) Add(p Partition, topicID [16]byte, valid bool) (held bool) {
 	defer c.mu.Unlock()
 	s := c.streams[key]
 	if s == nil || s.TopicID != topicID {
-		s = &stream{Stream{Partition: p, TopicID: topicID, Group: f.Group}, f.Group == ""}
+		s = &stream{Stream: Stream{Partition: p, TopicID: topicID, Group: f.Group}, held: f.Group == ""}
 		c.streams[key] = s
 	}
 	s.Client, s.Member = f.Client, f.Member
@@ -130,6 +131,31 @@ func (f *Fetch) Release(p Partition, valid bool) {
 	s := f.connection.streams[streamKey{p, f.Group}]
 	s.held = false
 	s.record(f.at, valid)
+}
+
+// Leave records that the client is sent to another broker for a partition. Otherwise one consumer would count as two, here and
+// there. On the zero Fetch, Leave does nothing.
+func (f *Fetch) Leave(p Partition) {
+	if c := f.connection; c != nil {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if s := c.streams[streamKey{p, f.Group}]; s != nil {
+			s.Last, s.Until = Stamp{}, f.at
+		}
+	}
+}
+
+// SetState records the state in which events show a partition of this connection. It reports whether an event is due: the state
+// is new and not empty, and allow has returned true. If allow returns false, the old state stays.
+func (f *Fetch) SetState(p Partition, state string, allow func() bool) bool {
+	f.connection.mu.Lock()
+	s := f.connection.streams[streamKey{p, f.Group}]
+	f.connection.mu.Unlock()
+	if s == nil || s.state == state || state != "" && !allow() {
+		return false
+	}
+	s.state = state
+	return state != ""
 }
 
 // End finishes a request with so many partitions. It bounds the memory of a connection that reads ever new topics.

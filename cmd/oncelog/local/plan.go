@@ -20,6 +20,7 @@ type Plan struct {
 	HTTPPort   int               // the same for HTTP
 	Headless   bool              // the brokers do not serve HTTP
 	Faults     bool              // a proxy has the ports for clients, and the brokers have others
+	Racks      []string          // of the brokers 1, 2 and so on; nil: none
 }
 
 // A Node is one broker of a cluster. Its addresses stay the same when it starts again.
@@ -66,6 +67,9 @@ func (p *Plan) Node(id int32) (*Node, error) {
 	n.Properties = map[string]string{
 		"node.id": fmt.Sprint(id), "log.dirs": filepath.Join(p.Dir, fmt.Sprint(id)), "controller.listener.names": "CONTROLLER",
 		"listeners": fmt.Sprintf("%s://%s,CONTROLLER://%s", p.Protocol, n.Address, n.Controller),
+	}
+	if int(id) <= len(p.Racks) {
+		n.Properties["broker.rack"] = p.Racks[id-1]
 	}
 	for name, value := range p.Properties {
 		if _, own := n.Properties[name]; !own {

@@ -1,0 +1,132 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/replication"
+)
+
+// This file has the follower's part of KIP-392; fetch_redirect.go has the leader's. Decision 0208 explains both.
+
+// followerFetch is the first version of Fetch that followers serve.
+const followerFetch = 11
+
+// unreadablePause is how long a follower that could not read its log sends all consumers to the leader.
+const unreadablePause = 30 * time.Second
+
+// A followerRefusal is why a follower sends a consumer to the leader.
+type followerRefusal struct{ cause error }
+
+func (f followerRefusal) Error() string {
+	return "this follower does not serve the partition, because " + f.cause.Error()
+}
+
+// Unwrap hides the cause, whose error code could make a consumer reset its offset.
+func (f followerRefusal) Unwrap() error { return kerr.NotLeaderForPartition }
+
+var errUnreadableReplica = errors.New("it could not read its log")
+
+// isFollower reports whether another broker is known to lead a partition.
+func (b *Broker) isFollower(l replication.Leadership) bool {
+	return l.Leader >= 0 && l.Leader != b.nodeID()
+}
+
+// renewLeases requests the read leases of all partitions that this broker follows, so that the fetch waits for them only once.
+func (r *fetchReply) renewLeases() {
+	if r.version < followerFetch || len(r.plan.parts) == 1 || r.b.address == "" {
+		return
+	}
+	set := r.b.topics.load()
+	for i, part := range r.plan.parts {
+		t := set.names[part.key.name]
+		if r.version >= 13 {
+			t = set.ids[part.key.id]
+		}
+		if t == nil || !t.has(part.key.partition) || r.items[i].missing != nil {
+			continue
+		}
+		if p := t.partitions[part.key.partition]; p != nil && r.b.isFollower(p.Leadership()) {
+			p.RenewReadLease()
+		}
+	}
+}
+
+// checkAtFollower finds out what a follower has for a consumer. Its lease must last for another margin.
+//
+// A follower never judges an offset: its log may be short, or end with records that the leader does not have. It waits if the
+// offset lies between its high watermark and its log end, and sends the consumer to the leader in all doubtful cases.
+func (b *Broker) checkAtFollower(ctx context.Context, item *fetchItem, committed bool, margin time.Duration) {
+	item.atFollower = true
+	if b.pausedReplicas.has(replicaKey{item.partition.ID(), b.nodeID()}) {
+		item.err = followerRefusal{errUnreadableReplica}
+		return
+	}
+	if err := item.partition.CheckReadLease(ctx, margin); err != nil {
+		item.err = followerRefusal{err}
+		return
+	}
+	item.takeView(committed)
+	if item.held {
+		item.limit = -1
+		return
+	}
+	item.checkOffset()
+	if item.err != nil || item.diverging {
+		item.diverging = false
+		item.err = followerRefusal{fmt.Errorf("offset %d does not match its log", item.part.asked.FetchOffset)}
+	}
+}
+
+// followerReadError returns the error for a consumer whose records a follower could not read. The leader has a copy of its own.
+func (b *Broker) followerReadError(item *fetchItem, err error) error {
+	if errors.Is(err, kerr.CorruptMessage) || errors.Is(err, kerr.KafkaStorageError) {
+		b.pausedReplicas.pause(replicaKey{item.partition.ID(), b.nodeID()}, unreadablePause, unreadablePause)
+		return followerRefusal{errUnreadableReplica}
+	}
+	return followerRefusal{fmt.Errorf("its log no longer has offset %d", item.part.asked.FetchOffset)}
+}
+
+// waitForMove waits until a partition of the fetch has changed, and reports whether the fetch must look at them again. A fetch at
+// a follower looks twice a second, which renews the lease or notices its end.
+func (r *fetchReply) waitForMove(ctx context.Context, timer *time.Timer, atFollower bool) bool {
+	defer endWait(ctx, beginWait(ctx))
+	if !atFollower {
+		return waitAny(ctx, timer, r.moved)
+	}
+	due := make(chan struct{})
+	defer time.AfterFunc(replication.ReadLeaseCheck, func() { close(due) }).Stop()
+	r.moved = append(r.moved, due)
+	return waitAny(ctx, timer, r.moved)
+}
+
+// mayBeRedirected reports whether a leader may have sent the consumer to this broker.
+func (r *fetchReply) mayBeRedirected() bool { return r.version >= followerFetch && r.rack != "" }
+
+// isLeaderNeeded reports whether an error means that a consumer with a rack must return to the leader.
+func (r *fetchReply) isLeaderNeeded(err error) bool {
+	if err == nil || !r.mayBeRedirected() {
+		return false
+	}
+	code := protocol.Code(err)
+	return code == kerr.NotLeaderForPartition.Code || code == kerr.KafkaStorageError.Code
+}
+
+// preferredReplica returns the broker from which the consumer should read a partition instead of this one, or -1.
+//
+// A follower that refuses a consumer names the leader here. franz-go needs that: after an error alone, it stays with the
+// follower until the leader changes.
+func (r *fetchReply) preferredReplica(item *fetchItem) int32 {
+	switch {
+	case item.redirected:
+		return item.replica
+	case r.isLeaderNeeded(item.err) && item.leader.id != r.b.nodeID():
+		return item.leader.id
+	}
+	return -1
+}

@@ -1,0 +1,215 @@
+package broker
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/replication"
+	"github.com/oncelog/oncelog/replication/cluster"
+)
+
+// This file has the leader's part of KIP-392: it sends a consumer to a follower in the consumer's rack. It first asks the follower
+// whether it would serve that fetch. So no consumer is sent to a follower that would send it back, or that runs an earlier release.
+
+// rackAwareSelector is the one value of replica.selector.class that has an effect.
+const rackAwareSelector = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
+
+const (
+	// offerTimeout is how long a fetch waits for followers to respond. A follower may itself wait 500 ms for its lease.
+	offerTimeout = 750 * time.Millisecond
+	// offerMargin is how long the lease of a follower must still last, so that one near the limit gets no consumers.
+	offerMargin = 1500 * time.Millisecond
+	// maxOffers bounds the partitions of one call. The next fetch redirects the others.
+	maxOffers = 10_000
+	// A follower that declines is not asked again for a pause, which doubles each time.
+	minOfferPause = 250 * time.Millisecond
+	maxOfferPause = 10 * time.Second
+)
+
+// selectsByRack reports whether leaders send consumers to the replica in their rack.
+func (s *settings) selectsByRack() bool {
+	return strings.TrimSpace(s.replicaSelector) == rackAwareSelector
+}
+
+// warnOfSelector logs a replica.selector.class that has no effect. Earlier releases ignored the setting, so it is no error.
+func (b *Broker) warnOfSelector(s *settings) {
+	if strings.TrimSpace(s.replicaSelector) != "" && !s.selectsByRack() {
+		b.logger.Warn("replica.selector.class is not supported, so consumers read from leaders; oncelog cannot load Java classes",
+			"class", s.replicaSelector, "supported", rackAwareSelector)
+	}
+}
+
+// A readOffer asks a follower whether it would serve a consumer.
+type readOffer struct {
+	Topic            cluster.UUID `json:"topic"`
+	Partition        int32        `json:"partition"`
+	LeaderEpoch      int32        `json:"leaderEpoch"`
+	Offset           int64        `json:"offset"`
+	LastFetchedEpoch int32        `json:"lastFetchedEpoch"`
+}
+
+// redirect chooses followers for the partitions that this broker leads. It reports whether it chose any.
+func (r *fetchReply) redirect(ctx context.Context) (redirected bool) {
+	if s := r.b.settings(); !r.mayBeRedirected() || !s.selectsByRack() || r.rack == s.rack {
+		return false
+	}
+	byFollower := map[int32][]*fetchItem{}
+	for i := range r.items {
+		item := &r.items[i]
+		if node, found := r.chooseFollower(item); found && len(byFollower[node]) < maxOffers {
+			byFollower[node] = append(byFollower[node], item)
+		}
+	}
+	if len(byFollower) == 0 {
+		return false
+	}
+	responses := gather(maps.Keys(byFollower), func(node int32) ([]bool, bool) { return r.b.offerReads(ctx, node, byFollower[node]), true })
+	for node, items := range byFollower {
+		for i, item := range items {
+			key := replicaKey{item.partition.ID(), node}
+			if !responses[node][i] {
+				r.b.pausedReplicas.pause(key, minOfferPause, maxOfferPause)
+				continue
+			}
+			r.b.pausedReplicas.forget(key)
+			item.redirected = true
+			item.replica = node
+			item.limit = -1
+			r.tracked.Leave(item.name())
+			redirected = true
+		}
+	}
+	return redirected
+}
+
+// chooseFollower returns the most complete follower in the consumer's rack that holds its offset. Source: RackAwareReplicaSelector
+// and ReplicaManager.findPreferredReadReplica.
+func (r *fetchReply) chooseFollower(item *fetchItem) (node int32, found bool) {
+	if !item.isValid() || item.atFollower || item.limit < 0 {
+		return -1, false
+	}
+	placed := &item.topic.Partitions[item.part.key.partition]
+	eligible := func(node int32) bool {
+		return r.isInRack(node) && !slices.Contains(placed.Removing, node) && !r.b.pausedReplicas.has(replicaKey{item.partition.ID(), node})
+	}
+	if !slices.ContainsFunc(placed.Replicas, eligible) {
+		return -1, false
+	}
+	for _, node := range item.partition.FollowersHolding(item.part.asked.FetchOffset) {
+		if slices.Contains(placed.Replicas, node) && eligible(node) {
+			return node, true
+		}
+	}
+	return -1, false
+}
+
+// isInRack reports whether a broker is in the consumer's rack, and has the listener that the consumer uses.
+func (r *fetchReply) isInRack(node int32) bool {
+	known, ok := r.b.image().Broker(node)
+	return ok && known.Rack == r.rack &&
+		slices.ContainsFunc(known.Listeners, func(l cluster.Listener) bool { return r.conn == nil || l.Name == r.conn.Listener })
+}
+
+// offerReads reports for each partition whether a follower would serve it. One that does not respond serves none.
+func (b *Broker) offerReads(ctx context.Context, node int32, items []*fetchItem) []bool {
+	offers := make([]readOffer, len(items))
+	for i, item := range items {
+		asked := &item.part.asked
+		offers[i] = readOffer{item.topic.ID, asked.Partition, item.leader.epoch, asked.FetchOffset, asked.LastFetchedEpoch}
+	}
+	ctx, cancel := context.WithTimeout(ctx, offerTimeout)
+	defer cancel()
+	accepted, err := askPeer[[]readOffer, []bool](ctx, b, node, peerReadOffers, offers)
+	if err != nil || len(accepted) != len(offers) {
+		b.logger.Debug("a follower did not say whether it serves consumers", "peer", node, "error", err)
+		return make([]bool, len(offers))
+	}
+	return accepted
+}
+
+// acceptReads responds to offerReads. It checks each partition as a fetch would.
+func (b *Broker) acceptReads(ctx context.Context, offers []readOffer) []bool {
+	set, items := b.topics.load(), make([]fetchItem, len(offers))
+	for i, offer := range offers {
+		item := &items[i]
+		asked := kmsg.FetchRequestTopicPartition{FetchOffset: offer.Offset, LastFetchedEpoch: offer.LastFetchedEpoch}
+		item.part = &fetchPartition{asked: asked}
+		if item.topic, item.partition, item.err = set.resolve("", offer.Topic, true, offer.Partition); item.err != nil {
+			continue
+		}
+		if l := item.partition.Leadership(); !b.isFollower(l) || l.Epoch != offer.LeaderEpoch {
+			item.err = kerr.NotLeaderForPartition
+			continue
+		}
+		item.partition.RenewReadLease()
+	}
+	accepted := make([]bool, len(offers))
+	for i := range items {
+		if items[i].err == nil {
+			b.checkAtFollower(ctx, &items[i], false, offerMargin)
+		}
+		accepted[i] = items[i].err == nil
+	}
+	return accepted
+}
+
+// A replicaKey names the replica of a partition on one broker.
+type replicaKey struct {
+	partition replication.PartitionID
+	node      int32
+}
+
+// replicaPauses holds the followers that get no consumers for now. The zero value is ready.
+type replicaPauses struct {
+	mu     sync.Mutex // guards the fields below
+	pauses map[replicaKey]replicaPause
+	swept  time.Time // when old pauses were last removed
+}
+
+type replicaPause struct {
+	until  time.Time
+	length time.Duration
+}
+
+// pauseMemory is how long a pause that has ended still lengthens the next one.
+const pauseMemory = time.Minute
+
+// has reports whether a replica is paused.
+func (p *replicaPauses) has(key replicaKey) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	pause, known := p.pauses[key]
+	return known && time.Now().Before(pause.until)
+}
+
+// pause pauses a replica for twice as long as last time, within the given bounds.
+func (p *replicaPauses) pause(key replicaKey, shortest, longest time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	now := time.Now()
+	if p.pauses == nil {
+		p.pauses = map[replicaKey]replicaPause{}
+	}
+	if now.Sub(p.swept) > pauseMemory {
+		maps.DeleteFunc(p.pauses, func(_ replicaKey, old replicaPause) bool { return now.Sub(old.until) > pauseMemory })
+		p.swept = now
+	}
+	if last := p.pauses[key]; !now.Before(last.until) { // concurrent fetches count once
+		length := min(max(2*last.length, shortest), longest)
+		p.pauses[key] = replicaPause{now.Add(length), length}
+	}
+}
+
+// forget removes what is known of a replica's pauses.
+func (p *replicaPauses) forget(key replicaKey) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.pauses, key)
+}
