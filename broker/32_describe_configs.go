@@ -118,11 +118,12 @@ func (b *Broker) thisNode(name, what, otherwise string) error {
 	return nil
 }
 
-// topicOrder is the order in which Kafka 4.3 describes the settings of a topic,
+// topicOrder is the order in which Kafka 4.4 describes the settings of a topic,
 // that of a hash table; CreateTopics tells them by name. Tools keep parts of the
 // order: kafka-topics --describe.
 var topicOrder = []string{
-	"compression.type", "remote.log.delete.on.disable", "leader.replication.throttled.replicas", "remote.storage.enable", "min.insync.replicas",
+	"compression.type", deadLetterEnable,
+	"remote.log.delete.on.disable", "leader.replication.throttled.replicas", "remote.storage.enable", "min.insync.replicas",
 	"segment.jitter.ms", "remote.log.copy.disable", "local.retention.ms", "cleanup.policy", "flush.ms", "follower.replication.throttled.replicas",
 	"compression.lz4.level", "segment.bytes", "retention.ms", "compression.gzip.level", "flush.messages", "compression.zstd.level",
 	"max.compaction.lag.ms", "file.delete.delay.ms", "max.message.bytes", "min.compaction.lag.ms", "message.timestamp.type", "local.retention.bytes",

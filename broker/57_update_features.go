@@ -14,6 +14,7 @@ import (
 //
 //   - All changes are made, or none; a change of transaction.version counts for
 //     what coordinators decide from then on.
+//   - share.version is raised to 2 only if all brokers run and support it.
 //
 // Versions: v1 upgrade type and validate only; v2 no result of each (KIP-1022).
 func (b *Broker) updateFeatures(ctx context.Context, req *kmsg.UpdateFeaturesRequest, resp *kmsg.UpdateFeaturesResponse) error {

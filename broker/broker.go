@@ -15,6 +15,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/oncelog/oncelog/broker/auth"
 	"github.com/oncelog/oncelog/broker/group"
 	"github.com/oncelog/oncelog/broker/internal/fetching"
@@ -282,7 +284,10 @@ func (b *Broker) register(ctx context.Context, node cluster.Broker) error {
 		return fmt.Errorf("the folder belongs to cluster.id %q, not %q: set that cluster.id, or name another folder: %w", is, want, ErrConfig)
 	}
 	for name, level := range b.cfg.Features {
-		if err := b.metadata.SetFeature(ctx, name, level); err != nil {
+		err := b.metadata.SetFeature(ctx, name, level)
+		if name == cluster.ShareVersion && errors.Is(err, kerr.InvalidUpdateVersion) { // in a rolling upgrade, the last broker raises it
+			b.logger.Warn("the feature keeps its level", "feature", name, "level", b.image().Feature(name), "error", err)
+		} else if err != nil {
 			return err
 		}
 	}

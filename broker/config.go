@@ -34,7 +34,7 @@ type Config struct {
 	Providers *ConfigProviders
 
 	// Features are the finalized levels of features that differ from the
-	// newest: transaction.version 0, 1 or 2, group.version 0 or 1, or share.version 0 or 1.
+	// newest: transaction.version 0, 1 or 2, group.version 0 or 1, or share.version 0, 1 or 2.
 	Features map[string]int16
 
 	// APIMax caps the highest version offered of an API key.

@@ -71,6 +71,8 @@ type settings struct {
 	consumerPolicy                         string
 	share, shareLeast, shareMost           shareLimits // of a share group without configs, and what its configs can be
 	shareMaxSize, shareMaxSessions         int32
+	deadLetterCreate                       bool
+	deadLetterPrefix                       string
 	offsetMetadataMaxBytes                 int32
 	offsetsRetentionMinutes                int32
 	offsetsRetentionCheck, offsetsTimeout  time.Duration
@@ -140,6 +142,7 @@ var brokerKeys = newKeyTable(slices.Concat(securityKeys, shareKeys, shareCoordin
 		doc: "The maximum size of the records in a fetch response. It is 8 MiB at most, unless the client requires more; a single batch can be larger."},
 	{name: "group.consumer.assignment.interval.ms", typ: typeInt, def: "1000", dynamic: true, check: atLeast(0), bind: func(s *settings) any { return &s.consumerAssignment },
 		doc: "The shortest time between two assignments of the partitions of a consumer group with the new protocol."},
+	{name: "group.consumer.assignor.offload.enable", typ: typeBoolean, def: "true", dynamic: true, internal: true, doc: noOffload},
 	{name: "group.consumer.assignors", typ: typeList, def: "uniform,range", check: knownAssignors, bind: func(s *settings) any { return &s.consumerAssignors },
 		doc: "The assignors that members of the new protocol can choose. The first is the default. The names of Kafka's classes work too."},
 	{name: "group.consumer.heartbeat.interval.ms", typ: typeInt, def: "5000", check: atLeast(1), bind: func(s *settings) any { return &s.consumerHeartbeat },

@@ -20,13 +20,16 @@ type groupSettings struct {
 	offsetReset                    string // see share.ParseOffsetReset
 	isolation                      string
 	renew                          bool // members may renew the lock of a record
+	deadLetterTopic                string
+	deadLetterCopy                 bool
 }
 
-// groupKeys are the settings that Kafka 4.3 has for groups (GroupConfig), but those for streams groups.
+// groupKeys are the settings that Kafka 4.4 has for groups (GroupConfig), but those for streams groups.
 var groupKeys = newKeyTable(append(shareGroupKeys, []key[groupSettings]{
 	{name: "consumer.assignment.interval.ms", typ: typeInt, def: "1000", synonyms: same("group.consumer.assignment.interval.ms"), check: atLeast(0),
 		bind: func(s *groupSettings) any { return &s.assignment },
 		doc:  "The shortest time between two assignments of the group's partitions."},
+	{name: "consumer.assignor.offload.enable", typ: typeBoolean, def: "true", internal: true, doc: noOffload},
 	{name: "consumer.heartbeat.interval.ms", typ: typeInt, def: "5000", synonyms: same("group.consumer.heartbeat.interval.ms"), check: atLeast(1),
 		bind: func(s *groupSettings) any { return &s.heartbeat },
 		doc:  "How often a member sends a heartbeat."},
@@ -94,6 +97,8 @@ func (g groupSettings) check(s *settings, prefix string) error {
 		return refuse(kerr.InvalidConfig, "%sconsumer.session.timeout.ms must be greater than %[1]sconsumer.heartbeat.interval.ms", prefix)
 	case g.share.session <= g.share.heartbeat:
 		return refuse(kerr.InvalidConfig, "%sshare.session.timeout.ms must be greater than %[1]sshare.heartbeat.interval.ms", prefix)
+	case strings.HasPrefix(g.deadLetterTopic, "__"):
+		return refuse(kerr.InvalidConfig, "errors.deadletterqueue.topic.name: DLQ topic name must not start with '__'")
 	}
 	return nil
 }
@@ -118,7 +123,9 @@ func checkGroupConfigs(configs map[string]string, s *settings) error {
 		if err != nil {
 			return refuse(kerr.InvalidConfig, "%v", err)
 		}
-		store(k.bind(&g), v)
+		if k.bind != nil {
+			store(k.bind(&g), v)
+		}
 	}
 	return g.check(s, "")
 }
@@ -128,7 +135,7 @@ func checkGroupConfigs(configs map[string]string, s *settings) error {
 func resolveGroup(configs map[string]string, s *settings) groupSettings {
 	g := s.groupDefaults()
 	for name, value := range configs {
-		if k := groupKeys.byName[name]; k != nil {
+		if k := groupKeys.byName[name]; k != nil && k.bind != nil {
 			if v, err := k.parse(value); err == nil {
 				store(k.bind(&g), v)
 			}

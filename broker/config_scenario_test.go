@@ -273,7 +273,9 @@ func describedBy(t *testing.T, c *kgo.Client, kind, name string, names []string)
 	}
 	slices.SortFunc(answer.Configs, func(a, b kmsg.DescribeConfigsResponseResourceConfig) int { return strings.Compare(a.Name, b.Name) })
 	for _, config := range answer.Configs {
-		lines = append(lines, describedLine(config))
+		if config.Name != "errors.deadletterqueue.group.enable" { // of Kafka 4.4; see TestTopicConfigsAreThoseOfKafka
+			lines = append(lines, describedLine(config))
+		}
 	}
 	return strings.Join(lines, "\n")
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/group/consumer"
 	"github.com/oncelog/oncelog/broker/share"
+	"github.com/oncelog/oncelog/replication/cluster"
 )
 
 // shareLimits are those settings of share groups that the broker bounds.
@@ -24,14 +25,27 @@ const (
 	defaultRenew       = "true"
 )
 
+// deadLetterEnable is the setting that allows share groups to write dead letters to a topic.
+const deadLetterEnable = "errors.deadletterqueue.group.enable"
+
+// noOffload describes the settings with which Kafka computes assignments in the background.
+const noOffload = "Has no effect: the coordinator computes an assignment during the heartbeat that needs it."
+
 // simpleAssignor is Kafka's class of the assignor of share groups. Its name is simple.
 const simpleAssignor = "org.apache.kafka.coordinator.group.assignor.SimpleAssignor"
 
 // shareKeys are the broker's settings for share groups. Source: GroupCoordinatorConfig, ShareGroupConfig.
 var shareKeys = []key[settings]{
+	{name: "errors.deadletterqueue.auto.create.topics.enable", typ: typeBoolean, def: "false", dynamic: true,
+		bind: func(s *settings) any { return &s.deadLetterCreate },
+		doc:  "Whether the broker creates the dead-letter topic of a share group if it does not exist."},
+	{name: "errors.deadletterqueue.topic.name.prefix", typ: typeString, def: "dlq.", dynamic: true,
+		bind: func(s *settings) any { return &s.deadLetterPrefix },
+		doc:  "The prefix that the name of a dead-letter topic must have. If it is empty, any name is allowed."},
 	{name: "group.share.assignment.interval.ms", typ: typeInt, def: "1000", dynamic: true, check: atLeast(0),
 		bind: func(s *settings) any { return &s.share.assignment },
 		doc:  "The shortest time between two assignments of the partitions of a share group."},
+	{name: "group.share.assignor.offload.enable", typ: typeBoolean, def: "true", dynamic: true, internal: true, doc: noOffload},
 	{name: "group.share.assignors", typ: typeList, def: "simple", check: someOf("simple", simpleAssignor),
 		doc: "Has no effect: share groups have one assignor, simple."},
 	{name: "group.share.delivery.count.limit", typ: typeInt, def: "5", check: between(2, 10),
@@ -95,9 +109,16 @@ var shareKeys = []key[settings]{
 
 // shareGroupKeys are the settings of one share group. Source: GroupConfig.
 var shareGroupKeys = []key[groupSettings]{
+	{name: "errors.deadletterqueue.copy.record.enable", typ: typeBoolean, def: "false",
+		bind: func(s *groupSettings) any { return &s.deadLetterCopy },
+		doc:  "Whether a dead letter contains the key and the value of its record, besides the headers that say where the record is."},
+	{name: "errors.deadletterqueue.topic.name", typ: typeString, def: "",
+		bind: func(s *groupSettings) any { return &s.deadLetterTopic },
+		doc:  "The topic that gets a dead letter for each record that the share group gives up. If it is empty, the group has none."},
 	{name: "share.assignment.interval.ms", typ: typeInt, def: "1000", synonyms: same("group.share.assignment.interval.ms"), check: atLeast(0),
 		bind: func(s *groupSettings) any { return &s.share.assignment },
 		doc:  "The shortest time between two assignments of the group's partitions."},
+	{name: "share.assignor.offload.enable", typ: typeBoolean, def: "true", internal: true, doc: noOffload},
 	{name: "share.auto.offset.reset", typ: typeString, def: defaultOffsetReset, check: knownOffsetReset,
 		bind: func(s *groupSettings) any { return &s.offsetReset },
 		doc:  "Where the group begins on a partition that is new to it: latest, earliest or, for records of the last hour, by_duration:PT1H."},
@@ -156,5 +177,8 @@ func (b *Broker) shareSettings(group string) share.Settings {
 		OffsetReset:   g.offsetReset,
 		ReadCommitted: g.isolation != defaultIsolation,
 		Renew:         g.renew,
+
+		DeadLetterTopic: g.deadLetterTopic,
+		DeadLetters:     g.deadLetterTopic != "" && b.image().Feature(cluster.ShareVersion) >= deadLetterVersion,
 	}
 }

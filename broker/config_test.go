@@ -211,7 +211,7 @@ func TestListenerPlans(t *testing.T) {
 }
 
 // What DescribeConfigs tells of a topic without configs is, word for word, what
-// Apache Kafka 4.3.1 told.
+// Apache Kafka 4.3.1 told, and the setting of 4.4.0 for dead-letter topics.
 func TestTopicConfigsAreThoseOfKafka(t *testing.T) {
 	want, err := os.ReadFile("testdata/topic-configs-kafka-4.3.1.txt")
 	if err != nil {
@@ -225,7 +225,8 @@ func TestTopicConfigsAreThoseOfKafka(t *testing.T) {
 		}
 		got.WriteString("\n")
 	}
-	if diff := cmp.Diff(string(want), got.String()); diff != "" {
+	const next, added = "file.delete.delay.ms|", deadLetterEnable + "|false|DEFAULT_CONFIG|BOOLEAN|\n"
+	if diff := cmp.Diff(strings.Replace(string(want), next, added+next, 1), got.String()); diff != "" {
 		t.Error(diff)
 	}
 }

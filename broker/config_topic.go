@@ -28,6 +28,7 @@ type topicSettings struct {
 	lz4Level           int32
 	zstdLevel          int32
 	uncleanElection    bool
+	takesDeadLetters   bool
 }
 
 const (
@@ -51,7 +52,7 @@ func same(names ...string) []synonym {
 	return list
 }
 
-// topicKeys are the topic settings of Kafka 4.3 with its defaults
+// topicKeys are the topic settings of Kafka 4.4 with its defaults
 // (org.apache.kafka.storage.internals.log.LogConfig). In the order of names.
 var topicKeys = newKeyTable([]key[topicSettings]{
 	{name: "cleanup.policy", typ: typeList, def: "delete", synonyms: same("log.cleanup.policy"), check: listOf("compact", "delete"),
@@ -72,6 +73,9 @@ var topicKeys = newKeyTable([]key[topicSettings]{
 	{name: "delete.retention.ms", typ: typeLong, def: "86400000", synonyms: same("log.cleaner.delete.retention.ms"), check: atLeast(0),
 		bind: func(s *topicSettings) any { return &s.log.DeleteRetention },
 		doc:  "How long compaction keeps a delete marker, so that consumers that started at offset 0 can read it."},
+	{name: deadLetterEnable, typ: typeBoolean, def: "false",
+		bind: func(s *topicSettings) any { return &s.takesDeadLetters },
+		doc:  "Whether share groups can use the topic as their dead-letter topic."},
 	{name: "file.delete.delay.ms", typ: typeLong, def: "60000", synonyms: same("log.segment.delete.delay.ms"), check: atLeast(0),
 		doc: "Has no effect. The broker deletes old files at once; a read that is in progress can still finish."},
 	{name: "flush.messages", typ: typeLong, def: maxLong, synonyms: same("log.flush.interval.messages"), check: atLeast(1),

@@ -31,6 +31,7 @@ type metrics struct {
 
 	messagesIn, bytesIn, bytesOut *prometheus.CounterVec
 	unclean                       prometheus.Counter
+	letters                       *deadLetterMetrics
 	times                         [maxKey]requestTimes
 }
 
@@ -40,6 +41,7 @@ func newMetrics(b *Broker) *metrics {
 	}
 	return &metrics{
 		b:          b,
+		letters:    newDeadLetterMetrics(),
 		messagesIn: perTopic("messagesin", "Records appended by clients."),
 		bytesIn:    perTopic("bytesin", "Bytes of record batches appended by clients."),
 		bytesOut:   perTopic("bytesout", "Bytes of record batches answered to fetches."),
@@ -171,6 +173,7 @@ func (m *metrics) handler() http.Handler {
 	all := sync.OnceValue(func() http.Handler {
 		registry := prometheus.NewRegistry()
 		registry.MustRegister(m.messagesIn, m.bytesIn, m.bytesOut, m.unclean, m)
+		registry.MustRegister(m.letters.records, m.letters.requests, m.letters.failed, m.letters.lost)
 		return promhttp.HandlerFor(prometheus.Gatherers{registry, processMetrics()}, promhttp.HandlerOpts{})
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { all().ServeHTTP(w, r) })

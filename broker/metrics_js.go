@@ -26,3 +26,6 @@ func (*metrics) topic(string) topicCounters    { return topicCounters{} }
 func (*metrics) forget(string)                 {}
 func (*metrics) request(uint16, time.Duration) {}
 func (*metrics) handler() http.Handler         { return http.NotFoundHandler() }
+
+func (*metrics) deadLetterWrite(string, int32, error) {}
+func (*metrics) deadLettersLost(string, int64)        {}

@@ -21,28 +21,31 @@ import (
 
 // Calls between brokers begin with a byte that says what is asked.
 const (
-	peerChange     byte = iota // a change of the metadata, of its leader
-	peerMarker                 // a transaction marker, of the partition's leader
-	peerEnsure                 // whether partitions are in a transaction, of its coordinator
-	peerStates                 // the leaders of partitions, of a node that holds replicas
-	peerJoin                   // to be made known, of anyone
-	peerMoves                  // to bring partitions to other voters, of the node that leads them
-	peerYields                 // to hand leaderships over, of the node that has them
-	peerServed                 // up to where it acts on the metadata, of anyone
-	peerStanding               // how a replica stands, of the node that holds it
-	peerQuorum                 // how far the members of the metadata's group are, of its leader
-	peerOpened                 // to answer when a new topic is served
-	peerFiles                  // how many files it may open, of anyone
-	peerShareState             // for the state of a partition in a share group, of its coordinator
-	peerLogEnds                // where the logs of its replicas end, of anyone
-	peerClock                  // to answer when it has done what became due because the clock was moved
-	peerUsedTopics             // of which topics it has files, of anyone
-	peerSchemas                // for what schema registries have stored, of the partition's leader
-	peerTurn                   // to let clients wait while one goes first, of anyone
-	peerTimeout                // when the last of its open transactions times out, of anyone
-	peerGoesFirst              // whether a client still goes first, of the broker that began its turn
-	peerFetchers               // which connections and members have some client ids, of anyone
-	peerReadOffers             // whether it would serve a consumer, of a follower
+	peerChange        byte = iota // a change of the metadata, of its leader
+	peerMarker                    // a transaction marker, of the partition's leader
+	peerEnsure                    // whether partitions are in a transaction, of its coordinator
+	peerStates                    // the leaders of partitions, of a node that holds replicas
+	peerJoin                      // to be made known, of anyone
+	peerMoves                     // to bring partitions to other voters, of the node that leads them
+	peerYields                    // to hand leaderships over, of the node that has them
+	peerServed                    // up to where it acts on the metadata, of anyone
+	peerStanding                  // how a replica stands, of the node that holds it
+	peerQuorum                    // how far the members of the metadata's group are, of its leader
+	peerOpened                    // to answer when a new topic is served
+	peerFiles                     // how many files it may open, of anyone
+	peerShareState                // for the state of a partition in a share group, of its coordinator
+	peerLogEnds                   // where the logs of its replicas end, of anyone
+	peerClock                     // to answer when it has done what became due because the clock was moved
+	peerUsedTopics                // of which topics it has files, of anyone
+	peerSchemas                   // for what schema registries have stored, of the partition's leader
+	peerTurn                      // to let clients wait while one goes first, of anyone
+	peerTimeout                   // when the last of its open transactions times out, of anyone
+	peerGoesFirst                 // whether a client still goes first, of the broker that began its turn
+	peerFetchers                  // which connections and members have some client ids, of anyone
+	peerReadOffers                // whether it would serve a consumer, of a follower
+	peerDeadLetters               // to append a batch of dead letters, of the partition's leader
+	peerResumeLetters             // to write the dead letters that stored states require, of the partitions' leader
+	peerFeatures                  // which levels of features it supports, of anyone
 )
 
 // A peerError is an error as it travels between brokers.
@@ -147,6 +150,12 @@ func (b *Broker) servePeer(ctx context.Context, from int32, body []byte) ([]byte
 		})
 	case peerReadOffers:
 		return answerPeer(body, func(offers []readOffer) []bool { return b.acceptReads(ctx, offers) })
+	case peerDeadLetters:
+		return deadLetters{b}.serve(ctx, body)
+	case peerResumeLetters:
+		return answerPeer(body, b.resumeLocal)
+	case peerFeatures:
+		return json.Marshal(cluster.SupportedFeatures())
 	default:
 		return nil, fmt.Errorf("node %d sent request type %d, which this version does not support: upgrade this broker", from, what)
 	}

@@ -13,8 +13,8 @@ func (b *Broker) ResetAllowed() bool { return b.settings().resetEnabled }
 
 // Reset makes the cluster as clean as a new one while clients stay connected: for the
 // time between two tests. All topics are deleted, with the internal ones, so that no
-// group, transaction or producer state is left. Dynamic configurations of brokers, quotas
-// and transaction.version are as they were at the first start.
+// group, transaction or producer state is left. Dynamic configurations of brokers, quotas,
+// transaction.version and share.version are as they were at the first start.
 //
 // Producer ids are not given out again, so no old producer is taken for a new one. Clients
 // get the errors that Kafka gives when a topic is gone, and members of groups get UNKNOWN_MEMBER_ID.

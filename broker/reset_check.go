@@ -78,7 +78,7 @@ func (b *Broker) specAfterReset(s *settings, t NewTopic, brokers int) (cluster.T
 		}, nil
 	}
 	if t.Name == shareTopic && b.requireShareGroups() != nil {
-		return cluster.TopicSpec{}, fmt.Errorf("share groups are turned off: the feature %s must be 1", cluster.ShareVersion)
+		return cluster.TopicSpec{}, fmt.Errorf("share groups are turned off: the feature %s must be 1 or 2", cluster.ShareVersion)
 	}
 	spec, err := internalSpec(t.Name, s)
 	if err != nil {

@@ -25,6 +25,8 @@ func (b *Broker) newShareStates(s *settings) *sharestore.Coordinator {
 		UpdatesPerSnapshot: cmp.Or(int(s.shareUpdatesPerSnapshot), -1), // none; zero would be the default
 		PruneInterval:      s.sharePruneInterval,
 		Logger:             b.logger,
+		Resume:             b.resumeDeadLetters,
+		Dropped:            b.reportDroppedLetters,
 	})
 }
 

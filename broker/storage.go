@@ -75,6 +75,7 @@ func (b *Broker) openMetadata(ctx context.Context, s *settings, isNew bool) (err
 	}
 	if b.plan.joins {
 		metadata.Forward, metadata.Fenced = b.forwardChange, b.fenced
+		metadata.CheckSupport = b.checkPeersSupport
 	}
 	if err := b.awaitRoom(ctx, isNew, func() (err error) {
 		b.metadata, err = cluster.Open(ctx, b.node, b.plan.voterIDs(), b.cfg.FS, metadata)

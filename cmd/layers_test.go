@@ -47,10 +47,12 @@ var layers = map[string][]string{
 	"broker/fault":             {"protocol"},
 	"broker/console":           {"protocol", "broker/logread", "broker/internal/search", "broker/fault", "broker/console", "broker/brokertest", "conformance/wire", "conformance/sharegroup"}, // it stands beside any broker, as a client; brokertest is for tests
 	"broker/proxy":             {"protocol", "broker/fault", "broker/proxy", "conformance/wire"},
-	"broker/brokertest/sim":    {"protocol", "log", "replication", "broker", "conformance/verify"}, // tests only
+	"broker/brokertest/sim":    {"protocol", "log", "replication", "broker", "conformance/verify", "conformance/sharegroup"}, // tests only
 	"conformance":              {"protocol/freeport", "protocol/lazy", "protocol/textfile", "protocol/sleep", "conformance"},
 	"cmd":                      {"protocol", "log", "replication", "txn", "broker", "conformance", "cmd"},
 	"examples":                 {"broker"},
+
+	"broker/internal/deadletter": {"protocol/record", "log"},
 }
 
 // forTests lists what tests of a part may import beyond that.

@@ -34,7 +34,7 @@ func (s *servedPartition) initializeFor(ctx context.Context, req *kmsg.ShareGrou
 	if req.MemberEpoch < 0 {
 		return nil
 	}
-	var missing []consumer.Partition
+	var missing []ShareStart
 	look := func(v *view) { missing = v.withoutState(req, s.c.config.Consumer.Topics(), v.now()) }
 	if err := s.shard.Answer(ctx, look); err != nil || len(missing) == 0 {
 		return err
@@ -47,11 +47,7 @@ func (s *servedPartition) initializeFor(ctx context.Context, req *kmsg.ShareGrou
 	if err := s.shard.Answer(ctx, look); err != nil || len(missing) == 0 { // another member has waited for the same
 		return err
 	}
-	starts := make([]ShareStart, len(missing))
-	for i, p := range missing {
-		starts[i] = ShareStart{Partition: p, Offset: -1}
-	}
-	failed, err := s.initialize(ctx, req.GroupID, starts, func(*consumer.Group) error { return nil })
+	failed, err := s.initialize(ctx, req.GroupID, missing, func(*consumer.Group) error { return nil })
 	if err != nil || len(failed) == 0 {
 		return err
 	}
@@ -64,8 +60,9 @@ func (s *servedPartition) initializeFor(ctx context.Context, req *kmsg.ShareGrou
 	})
 }
 
-// withoutState are the partitions whose state has to be stored for a member.
-func (v *view) withoutState(req *kmsg.ShareGroupHeartbeatRequest, topics consumer.Topics, now time.Time) []consumer.Partition {
+// withoutState returns the partitions whose state has to be stored for a member. One that was added to a topic of the group
+// begins at offset 0, whatever share.auto.offset.reset says. Source: GroupMetadataManager.buildInitializeShareGroupStateRequest.
+func (v *view) withoutState(req *kmsg.ShareGroupHeartbeatRequest, topics consumer.Topics, now time.Time) (starts []ShareStart) {
 	g, err := v.shareGroup(req.GroupID, req.MemberEpoch == 0)
 	if err != nil {
 		return nil // the heartbeat is going to be refused
@@ -73,7 +70,22 @@ func (v *view) withoutState(req *kmsg.ShareGroupHeartbeatRequest, topics consume
 	if known := v.consumers[req.GroupID]; known != nil && now.Before(known.retryStates) {
 		return nil
 	}
-	return g.WithoutState(req, topics)
+	missing := g.WithoutState(req, topics)
+	if len(missing) == 0 {
+		return nil
+	}
+	read := map[consumer.TopicID]bool{}
+	for _, p := range g.States().Initialized {
+		read[p.Topic] = true
+	}
+	for _, p := range missing {
+		start := ShareStart{Partition: p, Offset: -1}
+		if read[p.Topic] {
+			start.Offset = 0
+		}
+		starts = append(starts, start)
+	}
+	return starts
 }
 
 // initialize asks the share coordinator to store the state of partitions. check can reject the group, which may be new.

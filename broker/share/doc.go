@@ -9,6 +9,7 @@
 //	partition.go   reads the state of a partition, and ends its locks
 //	fetch.go       reads the log for a member
 //	save.go        has changes stored
+//	deadletters.go writes the records that are given up to the dead-letter topic; deadletters_events.go reports that
 //	store.go       what is asked of the share coordinators; package store is one
 //	events.go      reports what becomes of records
 //	settings.go    what is asked of a group's settings

@@ -10,6 +10,7 @@ import (
 
 var (
 	errNotLeader = fmt.Errorf("this broker no longer leads the partition: %w", kerr.NotLeaderForPartition)
+	errReplaced  = fmt.Errorf("the offsets of the share group were reset: %w", kerr.NotLeaderForPartition)
 	errIdle      = fmt.Errorf("the share group has no members on this broker: %w", kerr.NotLeaderForPartition)
 )
 

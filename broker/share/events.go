@@ -40,6 +40,9 @@ func (p *Partition) eventsOf(all []pending) (events []event.Event) {
 	}
 	for i := range all {
 		for _, c := range all[i].changes {
+			if c.Action == delivery.DeadLetter {
+				continue // reported when the dead letters were written
+			}
 			e := p.eventOf(all[i].cause, c.Batch, c.Member)
 			e.Action = string(c.Action)
 			events = append(events, e)

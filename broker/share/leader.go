@@ -8,6 +8,9 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
+	"github.com/oncelog/oncelog/broker/internal/deadletter"
 	"github.com/oncelog/oncelog/broker/share/delivery"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/replication"
@@ -16,6 +19,7 @@ import (
 // A Config is what a Leader needs.
 type Config struct {
 	Store       Store
+	DeadLetters deadletter.Writer // may be nil if no group has Settings.DeadLetters
 	Settings    func(group string) Settings
 	MaxSessions func() int      // group.share.max.share.sessions
 	Stopping    <-chan struct{} // closed when the broker begins to stop; nil: it is closed without notice
@@ -33,6 +37,8 @@ type Leader struct {
 	end   context.CancelFunc
 	tasks sync.WaitGroup
 
+	writers, builders *semaphore.Weighted // bound the memory for dead letters
+
 	mu         sync.Mutex // guards the fields below; closeIdle takes that of a Partition after it
 	closed     bool
 	partitions map[delivery.Key]*Partition
@@ -45,7 +51,7 @@ type Leader struct {
 func NewLeader(cfg Config) *Leader {
 	ctx, end := context.WithCancel(context.Background())
 	return &Leader{
-		cfg: cfg, ctx: ctx, end: end,
+		cfg: cfg, ctx: ctx, end: end, writers: semaphore.NewWeighted(maxWriters), builders: semaphore.NewWeighted(1),
 		partitions: map[delivery.Key]*Partition{}, sessions: map[sessionKey]*Session{}, members: map[string]int{}, conns: map[int64]string{},
 	}
 }

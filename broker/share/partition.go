@@ -29,6 +29,8 @@ type Partition struct {
 	changed chan struct{}       // closed when there may be more to deliver; nil: nobody waits
 	unsaved []pending           // in order
 	saving  bool                // a task stores them, or forgets the start
+	writing bool                // a task writes dead letters
+	resumed bool                // it may have been opened for its dead letters, and not by a member
 	idle    bool                // the group had no members: the partition may close once everything is stored
 	gone    bool                // and they will not come back on their connections
 	unused  *delivery.Partition // the state that closeIdle keeps until the group is gone; then state is nil
@@ -57,7 +59,11 @@ func (p *Partition) load() {
 			p.close(storeError(err))
 			return
 		}
-		p.open(state)
+		resumed := p.open(state)
+		p.startDeadLetters()
+		if resumed {
+			p.leader.closeIdle(p, true)
+		}
 		return
 	}
 }
@@ -119,18 +125,20 @@ func (p *Partition) firstOffset() (int64, error) {
 	return offset, err
 }
 
-// open begins to deliver.
-func (p *Partition) open(state *delivery.Partition) {
+// open begins to deliver. It reports whether Leader.Resume was called meanwhile.
+func (p *Partition) open(state *delivery.Partition) (resumed bool) {
 	l := p.log.Log()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.failure != nil {
-		return
+		return false
 	}
 	p.state = state
 	p.recordBytes = l.Size()/max(1, l.EndOffset()-l.StartOffset()) + 1
 	p.batchBytes = firstBatchBytes
 	p.wakeLocked()
+	resumed, p.resumed = p.resumed, false
+	return resumed
 }
 
 // isOver says that the next member needs another Partition.
@@ -220,7 +228,7 @@ func (l *Leader) Acknowledge(key delivery.Key, member string, acks []delivery.Ac
 
 // limits are those that hold for each partition.
 func (s *Settings) limits() delivery.Limits {
-	return delivery.Limits{Deliveries: s.DeliveryLimit, Locks: int64(s.MaxLocks)}
+	return delivery.Limits{Deliveries: s.DeliveryLimit, Locks: int64(s.MaxLocks), DeadLetters: s.DeadLetters}
 }
 
 // release takes the records of a member back whose session has ended.

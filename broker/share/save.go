@@ -57,6 +57,12 @@ func (p *Partition) save() {
 			return
 		}
 		err := p.store(changes, p.eventsOf(all))
+		if err == nil {
+			p.reportDisabled(changes)
+		}
+		if slices.ContainsFunc(changes, func(c delivery.Change) bool { return c.State == delivery.Archiving }) {
+			p.startDeadLetters()
+		}
 		for i := range all {
 			all[i].tell(storeError(err))
 		}

@@ -258,7 +258,7 @@ func (l *Leader) clientOf(group, member string) string {
 	return ""
 }
 
-// closeIdle closes a partition if no member of its group has a session here, and everything is stored. A session cannot begin
+// closeIdle closes a partition if no member of its group has a session here, and everything is written. A session cannot begin
 // meanwhile: else its member could have records that the next Partition does not know to be locked.
 //
 // If the group has not used its start, the partition waits until the last member has closed the connection, too. Then the start is
@@ -270,7 +270,7 @@ func (l *Leader) closeIdle(p *Partition, gone bool) {
 	defer p.mu.Unlock()
 	p.idle = l.members[p.key.Group] == 0
 	p.gone = p.idle && (p.gone || gone)
-	if !p.idle || p.saving {
+	if !p.idle || p.saving || p.writing {
 		return
 	}
 	if p.state != nil && p.state.IsUnused() {

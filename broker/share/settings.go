@@ -19,6 +19,9 @@ type Settings struct {
 	OffsetReset   string        // share.auto.offset.reset: see ParseOffsetReset
 	ReadCommitted bool          // share.isolation.level
 	Renew         bool          // share.renew.acknowledge.enable
+
+	DeadLetterTopic string // errors.deadletterqueue.topic.name
+	DeadLetters     bool   // the group has such a topic, and share.version allows to write to it
 }
 
 // An OffsetReset says where a group begins on a partition of which nothing was delivered. The zero value is the end.

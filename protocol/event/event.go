@@ -64,7 +64,8 @@ const (
 	Fault
 	// Delivery: records of a share group have moved: Group, Topic, Partition, Offset to LastOffset, State ("acquired", "available",
 	// "acknowledged" or "archived"), Deliveries. Member has the records, or had them, and Client is its client id. Action is what moved them.
-	// Records that come back from their last delivery are archived, whatever the Action.
+	// Records that come back from their last delivery are archived, whatever the Action. If the group has a dead-letter topic, their
+	// State is "archiving" first, and an event with the Action DeadLetter follows.
 	Delivery
 	// Reader: a consumer reads a partition from another broker than before: Topic, Partition, Offset, Leader, LeaderEpoch, Rack, State
 	// (such as Redirected) and Replica. Only followers report it, and leaders that select replicas by rack.
@@ -96,6 +97,10 @@ const (
 	Expire     = "expire"     // the lock of the member has expired
 	Leave      = "leave"      // the member has left
 	Disconnect = "disconnect" // the connection of the member has ended
+	// DeadLetter has no Member. With DeadLetterOffset, the dead letters are in DeadLetterTopic and DeadLetterPartition from that offset on,
+	// and Reason says why they lack the key and the value, if they should have them. Without it, Reason says why they are lost
+	// (State "archived") or not written yet (State "archiving").
+	DeadLetter = "dead-letter"
 )
 
 // The states of a Reader event.
@@ -156,6 +161,10 @@ type Event struct {
 	Assigned bool   `json:"assigned"` // it gets partitions
 	Action   string `json:"action"`   // what moved the records of a share group, such as Expire
 
+	DeadLetterTopic     string `json:"dead_letter_topic"`
+	DeadLetterPartition int32  `json:"dead_letter_partition"`
+	DeadLetterOffset    int64  `json:"dead_letter_offset"`
+
 	Rule    string `json:"rule"`    // the id of a fault rule
 	Outcome string `json:"outcome"` // what came of it
 	Lasting bool   `json:"lasting"`
@@ -183,6 +192,7 @@ func Of(kind Kind) Event {
 	return Event{
 		Kind: kind, Node: -1, Conn: -1, Correlation: -1, API: -1, Partition: -1, ProducerID: -1, ProducerEpoch: -1, Sequence: -1, LastSequence: -1, WantSequence: -1,
 		Offset: -1, LastOffset: -1, HighWatermark: -1, LastStableOffset: -1, LogEndOffset: -1, Leader: -1, LeaderEpoch: -1, Generation: -1,
-		Replica: -1,
+		Replica:             -1,
+		DeadLetterPartition: -1, DeadLetterOffset: -1,
 	}
 }

@@ -108,6 +108,8 @@ func (e *Event) delivery() string {
 	group := "Share group " + e.Group
 	records := Offsets(e.Offset, e.LastOffset) + " of " + e.Place()
 	switch {
+	case e.Action == DeadLetter:
+		return group + " " + e.DeadLetters(records)
 	case e.Action == Renew:
 		return group + " renewed the lock of " + e.Holder() + " on " + records
 	case e.State == "acquired":
@@ -122,6 +124,23 @@ func (e *Event) delivery() string {
 		return group + " gave up " + records + ", because " + e.Return()
 	}
 	return group + " gave up " + records + " after delivery " + number(e.Deliveries) + ", because " + e.Return()
+}
+
+// DeadLetters describes what a share group did with the dead letters of an event with the Action DeadLetter, without naming the
+// group. records is the text that stands for the records.
+func (e *Event) DeadLetters(records string) string {
+	switch {
+	case e.DeadLetterOffset < 0 && e.State == "archiving":
+		return "cannot write " + records + " to its dead-letter topic " + e.DeadLetterTopic + " yet, and keeps trying: " + e.Reason
+	case e.DeadLetterOffset < 0:
+		return "could not write " + records + " to its dead-letter topic: " + e.Reason
+	}
+	wrote := "wrote " + records + " to its dead-letter topic, at " + Offsets(e.DeadLetterOffset, e.DeadLetterOffset+e.LastOffset-e.Offset) +
+		" of " + e.DeadLetterTopic + "-" + number(e.DeadLetterPartition)
+	if e.Reason != "" {
+		wrote += ", without key and value: " + e.Reason
+	}
+	return wrote
 }
 
 // Holder names the member of a share group that has the records of an event, or had them.

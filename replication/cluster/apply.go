@@ -58,6 +58,7 @@ func (i *Image) apply(c command, offset int64, dirty map[part]struct{}) {
 	switch {
 	case c.Found != nil:
 		i.ClusterID = c.Found.ClusterID
+		i.foundedShare = c.Found.Features[ShareVersion]
 		for name, level := range c.Found.Features {
 			i.finalize(name, level)
 		}

@@ -34,6 +34,9 @@ type change struct {
 	Reset         *resetWant         `json:"reset,omitempty"`
 	MoveClock     *clockWant         `json:"moveClock,omitempty"`
 	Forget        []UUID             `json:"forgetTopics,omitempty"`
+
+	// ShareVersion is the newest level that the broker in Register supports.
+	ShareVersion int16 `json:"shareVersion,omitempty"`
 }
 
 // addPartitionsWant makes a topic have count partitions.
@@ -184,6 +187,9 @@ func (m *Metadata) awaitImage(ctx context.Context, offset int64) error {
 
 // decide makes a change on this node, which leads.
 func (m *Metadata) decide(ctx context.Context, c change) (out outcome, err error) {
+	if err := m.checkBrokersSupport(ctx, c); err != nil {
+		return out, err
+	}
 	in := decisionInput{id: NewUUID(), time: time.Now().UnixMilli(), random: rand.Int(), fenced: m.fenced(c)}
 	err = m.update(ctx, func(img *Image) (commands []command, err error) {
 		switch {
@@ -225,6 +231,9 @@ func (m *Metadata) decide(ctx context.Context, c change) (out outcome, err error
 			commands, out.ACLs, err = decideACLs(img, *c.ACLs)
 			return commands, err
 		case c.Register != nil:
+			if err := checkRegistering(img, c.Register.ID, c.ShareVersion); err != nil && !c.Register.Joining { // another node asks for that
+				return nil, err
+			}
 			return decideRegister(img, *c.Register)
 		case c.Unregister != nil:
 			return decideUnregister(img, c.Unregister.Broker)
@@ -232,7 +241,7 @@ func (m *Metadata) decide(ctx context.Context, c change) (out outcome, err error
 			out.IDs, err = decideProducerIDs(img, c.ProducerIDs.Broker)
 			return []command{{ProducerIDs: out.IDs}}, err
 		case c.Reset != nil:
-			return decideReset(img, m.foundingFeatures(), in.time)
+			return decideReset(img, m.resetFeatures(img), in.time)
 		case len(c.Forget) > 0:
 			return decideForget(img, c.Forget, in.time), nil
 		case c.MoveClock != nil:

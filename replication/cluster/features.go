@@ -22,19 +22,19 @@ type FeatureRange struct{ Min, Max int16 }
 //
 // Level 30 of metadata.version is 4.3-IV0, what Kafka 4.3.1 finalizes on a new
 // cluster; level 7 is 3.3-IV3, the oldest that Kafka 4 knows. Source:
-// org.apache.kafka.server.common.MetadataVersion, TransactionVersion, GroupVersion, ShareVersion (4.3).
+// org.apache.kafka.server.common.MetadataVersion, TransactionVersion, GroupVersion (4.3), ShareVersion (4.4).
 func SupportedFeatures() map[string]FeatureRange {
 	return map[string]FeatureRange{
 		MetadataVersion:    {Min: 7, Max: 30},
 		TransactionVersion: {Min: 0, Max: 2},
 		GroupVersion:       {Min: 0, Max: 1},
-		ShareVersion:       {Min: 0, Max: 1},
+		ShareVersion:       {Min: 0, Max: 2},
 	}
 }
 
 // defaultFeatures are finalized when a cluster is founded.
 func defaultFeatures() map[string]int16 {
-	return map[string]int16{MetadataVersion: 30, TransactionVersion: 2, GroupVersion: 1, ShareVersion: 1}
+	return map[string]int16{MetadataVersion: 30, TransactionVersion: 2, GroupVersion: 1, ShareVersion: 2}
 }
 
 // checkFeature checks a level of a feature.

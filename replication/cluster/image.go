@@ -21,6 +21,7 @@ type Image struct {
 	ahead          int64 // of the clock, see Ahead; ms
 	nextProducerID int64
 	features       map[string]int16
+	foundedShare   int16 // share.version at the founding; 0 if an earlier release has written the state file
 	brokers        map[int32]*Broker
 	left           map[int32]struct{} // unregistered, and not registered again
 	topics         map[string]*Topic

@@ -69,7 +69,9 @@ type Config struct {
 	WaitLed func(ctx context.Context) error
 	// Fenced says of a broker that it is silent. nil: none is.
 	Fenced func(node int32) bool
-	Logger *slog.Logger // nil: discard
+	// CheckSupport returns an error unless all other brokers support a level of a feature. nil: they do.
+	CheckSupport func(ctx context.Context, name string, level int16) error
+	Logger       *slog.Logger // nil: discard
 
 	mapFlags int // 0; in tests, flags with which the state file cannot be mapped
 }

@@ -86,7 +86,7 @@ func TestMetadata(t *testing.T) {
 		if len(id) != 22 {
 			t.Errorf("cluster id %q, want 22 characters", id)
 		}
-		want := map[string]int16{MetadataVersion: 30, TransactionVersion: 1, GroupVersion: 1, ShareVersion: 1}
+		want := map[string]int16{MetadataVersion: 30, TransactionVersion: 1, GroupVersion: 1, ShareVersion: 2}
 		if diff := cmp.Diff(want, m.Image().Features()); diff != "" {
 			t.Error(diff)
 		}

@@ -14,7 +14,7 @@ import (
 type resetWant struct{}
 
 // Reset deletes all topics, and takes back what was changed while the cluster ran:
-// dynamic configurations of brokers, quotas, transaction.version and the clock. The brokers stay
+// dynamic configurations of brokers, quotas, the levels of features and the clock. The brokers stay
 // registered, and the numbers of producer ids, topic ids and epochs go on.
 //
 // Errors: NOT_CONTROLLER, UNSUPPORTED_VERSION when the controller is an older program.

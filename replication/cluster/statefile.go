@@ -40,6 +40,7 @@ type head struct {
 	NextProducerID int64            `json:"nextProducerId"`
 	Ahead          int64            `json:"ahead,omitempty"`
 	Features       map[string]int16 `json:"features"`
+	FoundedShare   int16            `json:"foundedShareVersion,omitempty"`
 	ACLsSince      int64            `json:"aclsSince,omitempty"`
 	QuotasSince    int64            `json:"quotasSince,omitempty"`
 }
@@ -215,6 +216,7 @@ func readState(db *bolt.DB) (img *Image, err error) {
 		img.ClusterID = h.ClusterID
 		img.nextProducerID = h.NextProducerID
 		img.ahead = h.Ahead
+		img.foundedShare = h.FoundedShare
 		img.aclsSince, img.quotasSince = h.ACLsSince, h.QuotasSince
 		for name, level := range h.Features {
 			img.finalize(name, level)
@@ -275,6 +277,7 @@ func (s *stateFile) save(img *Image, dirty map[part]struct{}) (err error) {
 			NextProducerID: img.nextProducerID,
 			Ahead:          img.ahead,
 			Features:       img.features,
+			FoundedShare:   img.foundedShare,
 			ACLsSince:      img.aclsSince,
 			QuotasSince:    img.quotasSince,
 		}))

@@ -159,6 +159,9 @@ func (p *Partition) begin(
 		if state == Available && r.deliveries >= l.Deliveries {
 			next.State = Archived
 		}
+		if next.State == Archived && l.DeadLetters && by != actions[Gap] {
+			next.State, r.held = Archiving, true
+		}
 		if n := len(changes); n > 0 && changes[n-1].precedes(next) {
 			changes[n-1].Last = next.Last
 			return

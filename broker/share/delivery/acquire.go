@@ -9,6 +9,8 @@ import (
 type Limits struct {
 	Deliveries int16 // share.delivery.count.limit
 	Locks      int64 // share.partition.max.record.locks
+	// DeadLetters makes records that are given up Archiving, until Archive is called for them.
+	DeadLetters bool
 }
 
 // A Demand is what a member asks for.
@@ -141,7 +143,7 @@ func (p *Partition) acquire(got []Batch, base, first, last int64, exact bool, d 
 	fits := func(r *run) bool { return r.isAvailable() && (exact || d.together(r) == math.MaxInt64) }
 	p.update(first, last, fits, func(r *run) {
 		r.state, r.member = Acquired, lock.Member
-		r.until = lock.Until
+		r.until, r.held = lock.Until, d.DeadLetters
 		r.deliveries++
 		if n := len(got); n > 0 && got[n-1].Last+1 == r.first && got[n-1].Deliveries == r.deliveries {
 			if full := d.BatchSize > 0 && r.first == base && base-got[n-1].First >= d.BatchSize; !full {

@@ -28,6 +28,8 @@ type run struct {
 	first, last int64
 	state       RecordState // what is stored, or Acquired
 	storing     bool        // another state is being stored
+	held        bool        // they are Acquired, and get dead letters if they are given up
+	rejected    bool        // they are Archiving, because a member has rejected them
 	deliveries  int16
 	cohort      int64     // how many records were delivered together at first, or are stored together; see Limits.together
 	member      string    // who has them, if they are Acquired
@@ -42,9 +44,11 @@ func (r *run) isLocked() bool    { return r.state == Acquired && !r.storing }
 // isComplete says that nobody will get these records any more.
 func (s RecordState) isComplete() bool { return s == Acknowledged || s == Archived }
 
+func (s RecordState) isStored() bool { return s == Available || s == Archiving || s.isComplete() }
+
 func (r *run) equals(o *run) bool {
 	return r.state == o.state && r.storing == o.storing && r.deliveries == o.deliveries && r.cohort == o.cohort &&
-		r.member == o.member && r.until.Equal(o.until)
+		r.held == o.held && r.rejected == o.rejected && r.member == o.member && r.until.Equal(o.until)
 }
 
 // New goes on with a stored state as the leader of an epoch. The state must have a start.
@@ -55,7 +59,7 @@ func New(s Snapshot, leaderEpoch int32) (*Partition, error) {
 	}
 	for _, b := range s.Batches {
 		first := max(b.First, p.start)
-		if b.First > b.Last || b.Last >= p.start && first < p.end() || b.State != Available && !b.State.isComplete() {
+		if b.First > b.Last || b.Last >= p.start && first < p.end() || !b.State.isStored() {
 			return nil, fmt.Errorf("the stored state has an invalid batch: offsets %d to %d in state %d", b.First, b.Last, b.State)
 		}
 		if b.Last < p.start {
@@ -145,9 +149,15 @@ func (p *Partition) tidy() {
 	p.runs = kept
 }
 
-// Advance forgets what lies before the log start offset: it was deleted, so nobody will get it.
+// Advance forgets what lies before the log start offset: it was deleted, so nobody will get it. Records that may still need
+// dead letters are kept.
 func (p *Partition) Advance(start int64) {
 	if start <= p.start {
+		return
+	}
+	if p.holdsBefore(start) {
+		p.archive(p.start, start-1)
+		p.tidy()
 		return
 	}
 	p.runs = slices.Delete(p.runs, 0, p.find(start))
@@ -189,7 +199,8 @@ func (p *Partition) Settle(changes []Change, stored bool) {
 			}
 			r.state, r.member = b.State, ""
 			r.until = time.Time{}
-			if b.State.isComplete() {
+			r.held, r.rejected = false, b.State == Archiving && b.Action == actions[Reject]
+			if b.State != Available {
 				r.cohort = 0
 			}
 		})

@@ -29,6 +29,7 @@ const (
 	Available    RecordState = 0
 	Acquired     RecordState = 1 // a member has it, until its lock ends; never stored
 	Acknowledged RecordState = 2
+	Archiving    RecordState = 3 // given up, and its dead letter may not be written yet
 	Archived     RecordState = 4 // given up, rejected, or not there
 )
 
@@ -41,6 +42,8 @@ func (s RecordState) String() string {
 		return "acquired"
 	case Acknowledged:
 		return "acknowledged"
+	case Archiving:
+		return "archiving"
 	case Archived:
 		return "archived"
 	}

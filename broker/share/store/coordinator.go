@@ -28,6 +28,10 @@ type Config struct {
 	UpdatesPerSnapshot int
 	PruneInterval      time.Duration // 0: 5 min (share.coordinator.state.topic.prune.interval.ms)
 	Logger             *slog.Logger  // nil: discard
+	// Resume is called regularly with the partitions whose records wait for their dead letters. It may be nil.
+	Resume func(ctx context.Context, keys []delivery.Key)
+	// Dropped is called with such records when a request has deleted or replaced their state. It may be nil.
+	Dropped func(r Request, dropped []delivery.Batch)
 }
 
 func (c Config) withDefaults() Config {
@@ -36,6 +40,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Deleted == nil {
 		c.Deleted = func([16]byte) bool { return false }
+	}
+	if c.Resume == nil {
+		c.Resume = func(context.Context, []delivery.Key) {}
 	}
 	c.UpdatesPerSnapshot = cmp.Or(c.UpdatesPerSnapshot, 500)
 	c.PruneInterval = cmp.Or(c.PruneInterval, 5*time.Minute)
@@ -72,9 +79,10 @@ type Request struct {
 // called concurrently; the requests for one partition in one group are decided one after the other.
 type Coordinator struct {
 	cfg    Config
-	ctx    context.Context // of the pruning
+	ctx    context.Context // of the tasks
 	cancel context.CancelFunc
-	prunes sync.Once
+	starts sync.Once
+	resume chan struct{} // full: records may wait for their dead letters
 	tasks  sync.WaitGroup
 
 	mu         sync.RWMutex // guards the fields below
@@ -86,7 +94,8 @@ type Coordinator struct {
 type partition struct {
 	shard         *shard.Shard[*view]
 	deleteRecords DeleteRecords
-	snapshotAfter int // updates
+	snapshotAfter int                             // updates
+	dropped       func(Request, []delivery.Batch) // may be nil
 }
 
 // DeleteRecords makes an offset the log start offset of a partition, and returns the new one.
@@ -94,7 +103,7 @@ type DeleteRecords func(ctx context.Context, before int64) (int64, error)
 
 // New returns a coordinator that leads nothing yet, and needs nothing before it does.
 func New(cfg Config) *Coordinator {
-	c := &Coordinator{cfg: cfg.withDefaults(), partitions: map[int32]*partition{}}
+	c := &Coordinator{cfg: cfg.withDefaults(), resume: make(chan struct{}, 1), partitions: map[int32]*partition{}}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c
 }
@@ -109,11 +118,15 @@ func (c *Coordinator) Lead(number int32, p shard.Partition, deleteRecords Delete
 	}
 	logger := c.cfg.Logger.With("share_coordinator_partition", number)
 	c.partitions[number] = &partition{
-		shard:         shard.Open(c.ctx, p, newView, shard.Options[*view]{Logger: logger}),
+		shard:         shard.Open(c.ctx, p, c.newView, shard.Options[*view]{Logger: logger}),
 		deleteRecords: deleteRecords,
 		snapshotAfter: c.cfg.UpdatesPerSnapshot,
+		dropped:       c.cfg.Dropped,
 	}
-	c.prunes.Do(func() { c.tasks.Go(c.pruneRegularly) })
+	c.starts.Do(func() {
+		c.tasks.Go(c.pruneRegularly)
+		c.tasks.Go(c.resumeArchiving)
+	})
 }
 
 // Resign stops serving a partition, when its replica leaves this node, and waits for what was under way.
@@ -186,6 +199,7 @@ func (c *Coordinator) find(name string) (*partition, error) {
 
 // update decides a request and stores the change. name is that of the request's key.
 func (p *partition) update(ctx context.Context, name string, r Request) (answer delivery.Snapshot, err error) {
+	var dropped []delivery.Batch
 	_, err = p.shard.Update(ctx, name, func(v *view, _ int32) (shard.Write, error) {
 		if ctx.Err() != nil { // who asked has given up
 			return shard.Write{}, context.Cause(ctx)
@@ -202,8 +216,12 @@ func (p *partition) update(ctx context.Context, name string, r Request) (answer 
 		if change == nil {
 			return shard.Write{}, nil
 		}
+		dropped = e.droppedBy(r.Kind)
 		return shard.Write{Records: []record.Record{change.encode(time.Now())}}, nil
 	})
+	if len(dropped) > 0 && p.dropped != nil { // also after an error, because the change may be stored
+		p.dropped(r, dropped)
+	}
 	if err != nil {
 		return delivery.Snapshot{}, err
 	}

@@ -18,6 +18,9 @@ const (
 	updateKey    = 1 // a change of the state before it
 	valueVersion = 0
 	tagComplete  = 0 // int32
+	// tagArchiving marks a batch in the state Archiving, which is stored as Available. A release without dead-letter topics skips
+	// the tag and delivers the records again; it would refuse Kafka's state 3.
+	tagArchiving = 100
 	batchBytes   = 8 + 8 + 1 + 2 + 1
 )
 
@@ -78,6 +81,11 @@ func appendBatches(b []byte, batches []delivery.Batch, complete int32) []byte {
 	for _, one := range batches {
 		b = binary.BigEndian.AppendUint64(b, uint64(one.First))
 		b = binary.BigEndian.AppendUint64(b, uint64(one.Last))
+		if one.State == delivery.Archiving {
+			b = binary.BigEndian.AppendUint16(append(b, byte(delivery.Available)), uint16(one.Deliveries))
+			b = append(b, 1, tagArchiving, 0)
+			continue
+		}
 		b = append(b, byte(one.State))
 		b = binary.BigEndian.AppendUint16(b, uint16(one.Deliveries))
 		b = append(b, 0) // no tagged fields
@@ -142,7 +150,11 @@ func readBatches(r *kbin.Reader) (batches []delivery.Batch, complete int32) {
 	}
 	for i := range batches {
 		batches[i] = delivery.Batch{First: r.Int64(), Last: r.Int64(), State: delivery.RecordState(r.Int8()), Deliveries: r.Int16()}
-		readTags(r, nil)
+		readTags(r, func(tag uint32, _ kbin.Reader) {
+			if tag == tagArchiving {
+				batches[i].State = delivery.Archiving
+			}
+		})
 	}
 	complete = -1
 	readTags(r, func(tag uint32, value kbin.Reader) {
@@ -156,7 +168,7 @@ func readBatches(r *kbin.Reader) (batches []delivery.Batch, complete int32) {
 	return batches, complete
 }
 
-// readTags calls read for each tagged field. nil: it skips them.
+// readTags calls read for each tagged field.
 func readTags(r *kbin.Reader, read func(tag uint32, value kbin.Reader)) {
 	for range r.Uvarint() {
 		tag := r.Uvarint()
@@ -164,9 +176,7 @@ func readTags(r *kbin.Reader, read func(tag uint32, value kbin.Reader)) {
 		if !r.Ok() {
 			return
 		}
-		if read != nil {
-			read(tag, kbin.Reader{Src: value})
-		}
+		read(tag, kbin.Reader{Src: value})
 	}
 }
 
@@ -176,7 +186,7 @@ var errBatch = errors.New("a batch that ends before it begins, or whose state is
 func checkBatches(batches []delivery.Batch) error {
 	for _, b := range batches {
 		switch b.State {
-		case delivery.Available, delivery.Acknowledged, delivery.Archived:
+		case delivery.Available, delivery.Acknowledged, delivery.Archiving, delivery.Archived:
 		default:
 			return errBatch
 		}

@@ -15,6 +15,9 @@ var Uninitialized = delivery.Snapshot{Start: -1, Complete: -1}
 type view struct {
 	entries map[delivery.Key]*entry
 	next    int64 // the offset after the last record
+
+	archiving map[delivery.Key]bool // the entries with records that wait for their dead letters
+	wake      func()                // called when there is such an entry; may be nil
 }
 
 // An entry is the state of one partition in one share group.
@@ -27,7 +30,9 @@ type entry struct {
 
 var _ shard.View = (*view)(nil)
 
-func newView(int32) *view { return &view{entries: map[delivery.Key]*entry{}} }
+func newView(int32) *view {
+	return &view{entries: map[delivery.Key]*entry{}, archiving: map[delivery.Key]bool{}}
+}
 
 // Apply installs what was committed.
 func (v *view) Apply(b shard.Batch) error {
@@ -54,6 +59,7 @@ func (v *view) install(s Stored, offset int64) {
 		apply(&e.Snapshot, s.Update)
 		e.updates++
 	}
+	v.noteArchiving(&s)
 }
 
 // copied is the state in memory of its own.

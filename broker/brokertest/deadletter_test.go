@@ -1,0 +1,179 @@
+package brokertest_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/oncelog/oncelog/broker/brokertest"
+	"github.com/oncelog/oncelog/broker/share/delivery"
+	"github.com/oncelog/oncelog/log/vfs"
+)
+
+const letterTopic = "dlq.t"
+
+// A lettering is a scene in which the share group g reads topic t, and copies the records that it gives up to letterTopic.
+type lettering struct {
+	*scene
+	admin *kadm.Client
+}
+
+// withLetters plays a story on five brokers. Broker 1 leads t, which has the records a, b and c, and broker 2 is the share coordinator.
+// The dead-letter topic is on the given replicas.
+func withLetters(t *testing.T, replicas []int32, story func(l *lettering)) {
+	t.Parallel()
+	inSceneWith(t, map[string]string{"oncelog.fsync": "always", "offsets.topic.num.partitions": "1"}, 5, []int32{1, 2, 3}, func(s *scene) {
+		client := clusterClient(s.T, s.Cluster)
+		l := &lettering{s, kadm.NewClient(client)}
+		s.create(1, "__share_group_state", 2, 3, 1)
+		s.create(1, "__consumer_offsets", 3, 1, 2)
+		s.create(1, letterTopic, replicas...)
+		enable := []kadm.AlterConfig{{Name: "errors.deadletterqueue.group.enable", Value: new("true")}}
+		_, err := l.admin.AlterTopicConfigs(s.Context(), enable, letterTopic)
+		s.must(err)
+		setGroup(s.T, client, "g", "share.auto.offset.reset", "earliest")
+		setGroup(s.T, client, "g", "errors.deadletterqueue.topic.name", letterTopic)
+		setGroup(s.T, client, "g", "errors.deadletterqueue.copy.record.enable", "true")
+		for _, value := range []string{"a", "b", "c"} {
+			s.write(value, 1)
+		}
+		story(l)
+	})
+}
+
+// rejectB has a member fetch the three records from broker 1. After before has run, it rejects b, accepts the others, and leaves.
+func (l *lettering) rejectB(before func()) {
+	l.Helper()
+	join := kmsg.NewPtrShareGroupHeartbeatRequest()
+	join.GroupID, join.MemberID = "g", "anna"
+	join.SubscribedTopicNames = []string{"t"}
+	joined, err := l.ask(3, join)
+	l.must(err)
+	l.must(kerr.ErrorForCode(joined.(*kmsg.ShareGroupHeartbeatResponse).ErrorCode))
+	client := clusterClient(l.T, l.Cluster)
+	defer client.Close()
+	fetch := kmsg.NewPtrShareFetchRequest()
+	fetch.GroupID, fetch.MemberID = &join.GroupID, &join.MemberID
+	fetch.MaxWaitMillis, fetch.MinBytes = 5000, 1
+	fetch.MaxRecords = 10
+	fetch.Topics = []kmsg.ShareFetchRequestTopic{{TopicID: l.id, Partitions: []kmsg.ShareFetchRequestTopicPartition{{}}}}
+	_, err = fetch.RequestWith(l.Context(), client.Broker(1))
+	l.must(err)
+	before()
+	ack := kmsg.NewPtrShareAcknowledgeRequest()
+	ack.GroupID, ack.MemberID = fetch.GroupID, fetch.MemberID
+	ack.ShareSessionEpoch = -1
+	one := kmsg.ShareAcknowledgeRequestTopicPartition{}
+	one.AcknowledgementBatches = append(one.AcknowledgementBatches, kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch{
+		LastOffset: 2, AcknowledgeTypes: []int8{delivery.Accept, delivery.Reject, delivery.Accept},
+	})
+	ack.Topics = []kmsg.ShareAcknowledgeRequestTopic{{TopicID: l.id, Partitions: []kmsg.ShareAcknowledgeRequestTopicPartition{one}}}
+	acked, err := ack.RequestWith(l.Context(), client.Broker(1))
+	l.must(err)
+	l.must(kerr.ErrorForCode(acked.ErrorCode))
+	l.must(kerr.ErrorForCode(acked.Topics[0].Partitions[0].ErrorCode))
+}
+
+// wantLag checks how many records the group is not done with.
+func (l *lettering) wantLag(want int64) {
+	l.Helper()
+	groups, err := l.admin.DescribeShareGroupOffsets(l.Context(), "g")
+	l.must(err)
+	if o, ok := groups["g"].Offsets.Lookup("t", 0); !ok || o.Err != nil || o.Lag != want {
+		l.Errorf("the group has %+v, want a lag of %d", o, want)
+	}
+}
+
+// wantLetterOfB waits without any member, and checks that the topic has dead letters for b and for nothing else.
+func (l *lettering) wantLetterOfB() {
+	l.Helper()
+	time.Sleep(time.Minute)
+	l.wantLag(0)
+	ends, err := l.admin.ListEndOffsets(l.Context(), letterTopic)
+	l.must(err)
+	end, _ := ends.Lookup(letterTopic, 0)
+	l.must(end.Err)
+	var got []string
+	for reader := clusterClient(l.T, l.Cluster, kgo.ConsumeTopics(letterTopic)); int64(len(got)) < end.Offset; {
+		for _, r := range reader.PollFetches(l.Context()).Records() {
+			got = append(got, fmt.Sprintf("%s at offset %s", r.Value, r.Headers[2].Value))
+		}
+	}
+	if all := strings.Join(slices.Compact(got), ", "); all != "b at offset 1" {
+		l.Errorf("the dead letters are %q, want that of b", all)
+	}
+}
+
+// The dead-letter topic is down while b is rejected, and for two minutes. Meanwhile other brokers fail, and no member comes back.
+func TestDeadLetterOutlivesAFailover(t *testing.T) {
+	for name, fail := range map[string]func(l *lettering){
+		"of nothing else":    func(*lettering) {},
+		"of the leader":      func(l *lettering) { l.must(l.Kill(1)) },
+		"of the coordinator": func(l *lettering) { l.must(l.Kill(2)) },
+		"by a cut":           func(l *lettering) { l.link(l.Network.Cut, 1) },
+		"by a move":          func(l *lettering) { l.move(true, 2, 3, 5) },
+		"of all brokers": func(l *lettering) {
+			for _, node := range []int32{1, 2, 3, 5} {
+				l.Crash(node, vfs.Lost, 1)
+			}
+			l.must(l.StartAll(l.Context()))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withLetters(t, []int32{4}, func(l *lettering) {
+				l.rejectB(func() { l.must(l.Kill(4)) })
+				time.Sleep(time.Second)
+				l.wantLag(1)
+				fail(l)
+				time.Sleep(2 * time.Minute)
+				if l.Servers[3] == nil {
+					l.must(l.Start(l.Context(), 4))
+				}
+				l.wantLetterOfB()
+			})
+		})
+	}
+}
+
+// The leader of the dead-letter topic stores the dead letter, but cannot replicate it, and never comes back.
+func TestDeadLetterOutlivesTheLeaderOfItsTopic(t *testing.T) {
+	withLetters(t, []int32{4, 5, 3}, func(l *lettering) {
+		l.rejectB(func() {
+			l.Network.Cut(brokertest.HostName(4), brokertest.HostName(5))
+			l.Network.Cut(brokertest.HostName(4), brokertest.HostName(3))
+		})
+		time.Sleep(100 * time.Millisecond)
+		l.must(l.Kill(4))
+		l.wantLetterOfB()
+	})
+}
+
+// A cluster at share.version 1 is raised only while all its brokers confirm that they support level 2.
+func TestShareVersionIsRaisedOnlyWithAllBrokers(t *testing.T) {
+	t.Parallel()
+	inScene(t, 3, []int32{1}, func(s *scene) {
+		set := func(level int16, typ int8) error {
+			req := kmsg.NewPtrUpdateFeaturesRequest()
+			req.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: "share.version", MaxVersionLevel: level, UpgradeType: typ}}
+			resp, err := s.ask(1, req)
+			s.must(err)
+			return kerr.ErrorForCode(resp.(*kmsg.UpdateFeaturesResponse).ErrorCode)
+		}
+		s.must(set(1, 2))
+		s.must(s.Stop(3))
+		time.Sleep(5 * time.Second)
+		if err := set(2, 1); err != kerr.InvalidUpdateVersion {
+			s.Errorf("while a broker is down: got %v, want INVALID_UPDATE_VERSION", err)
+		}
+		s.must(s.Start(s.Context(), 3))
+		time.Sleep(5 * time.Second)
+		s.must(set(2, 1))
+	})
+}

@@ -1,0 +1,100 @@
+package deadletter
+
+import (
+	"errors"
+	"iter"
+
+	"github.com/oncelog/oncelog/log"
+	"github.com/oncelog/oncelog/protocol/record"
+)
+
+// A Log contains the records that were given up. *log.View implements it.
+type Log interface {
+	HighWatermark() int64
+	Read(dst []byte, from, upTo int64, maxBytes int, minOne bool) ([]byte, error)
+}
+
+// An original is what the log contains at an offset.
+type original struct {
+	key, value []byte // valid until the next offset is read
+	isMarker   bool
+	missing    string // why there is no record; "": there is one
+}
+
+// A reader reads records by rising offsets. It holds one batch at a time.
+type reader struct {
+	log     Log
+	decodes bool // keys and values are needed
+
+	batch   record.Batch
+	buffers record.Buffers
+	next    func() (record.Record, error, bool) // nil until the batch is decoded
+	stop    func()
+	current record.Record // the last one that next has returned
+}
+
+// at returns the record at an offset, which must be larger than that of the last call.
+func (r *reader) at(offset int64) (original, error) {
+	if len(r.batch) == 0 || offset > r.batch.LastOffset() {
+		if missing, err := r.readBatch(offset); missing != "" || err != nil {
+			return original{missing: missing}, err
+		}
+	}
+	switch {
+	case offset < r.batch.BaseOffset():
+		return original{missing: deleted}, nil
+	case r.batch.IsControl():
+		return original{isMarker: true}, nil
+	case !r.decodes:
+		return original{}, nil
+	}
+	return r.decode(offset), nil
+}
+
+// readBatch reads the first batch that ends at or after an offset, or returns why there is none.
+func (r *reader) readBatch(offset int64) (missing string, err error) {
+	r.closeBatch()
+	read, err := r.log.Read(r.batch[:0], offset, r.log.HighWatermark(), 1, true)
+	r.batch = r.batch[:0]
+	switch {
+	case errors.Is(err, log.ErrOutOfRange), err == nil && len(read) == 0:
+		return deleted, nil
+	case errors.Is(err, log.ErrCorrupt), errors.Is(err, record.ErrCorrupt):
+		return damaged, nil
+	case err != nil:
+		return "", err
+	}
+	r.batch = read[:record.Batch(read).Size()]
+	return "", nil
+}
+
+// decode finds an offset in the batch.
+func (r *reader) decode(offset int64) original {
+	if r.next == nil {
+		r.next, r.stop = iter.Pull2(r.batch.Records(&r.buffers))
+		r.current.Offset = -1
+	}
+	for r.current.Offset < offset {
+		next, err, ok := r.next()
+		if err != nil {
+			r.closeBatch() // the next offset must find the error again
+			return original{missing: damaged}
+		}
+		if !ok {
+			break
+		}
+		r.current = next
+	}
+	if r.current.Offset != offset {
+		return original{missing: deleted}
+	}
+	return original{key: r.current.Key, value: r.current.Value}
+}
+
+// closeBatch ends the decoding of the batch.
+func (r *reader) closeBatch() {
+	if r.stop != nil {
+		r.stop()
+	}
+	r.next, r.stop = nil, nil
+}

@@ -1,0 +1,64 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// Earlier releases support all levels of all features, except share.version 2. So that level is finalized only if each broker
+// confirms it, and while it is, a broker that lacks it cannot register.
+
+// newShareVersion is the level of share.version that earlier releases lack.
+const newShareVersion = 2
+
+// checkBrokersSupport refuses a change that raises share.version to a level which a broker may lack.
+//
+// Errors: INVALID_UPDATE_VERSION.
+func (m *Metadata) checkBrokersSupport(ctx context.Context, c change) error {
+	if m.cfg.CheckSupport == nil || !m.raisesShareVersion(c) {
+		return nil
+	}
+	if err := m.cfg.CheckSupport(ctx, ShareVersion, newShareVersion); err != nil {
+		return refusal(kerr.InvalidUpdateVersion, "Invalid update version %d for feature %s: %v", newShareVersion, ShareVersion, err)
+	}
+	return nil
+}
+
+func (m *Metadata) raisesShareVersion(c change) bool {
+	img := m.Image()
+	switch {
+	case img.ClusterID == "" || img.Feature(ShareVersion) >= newShareVersion:
+		return false
+	case c.SetFeature != nil:
+		return *c.SetFeature == setFeature{ShareVersion, newShareVersion}
+	case c.Features != nil:
+		return slices.Contains(c.Features.Updates, FeatureUpdate{ShareVersion, newShareVersion, Upgrade})
+	}
+	return c.Reset != nil && m.resetFeatures(img)[ShareVersion] >= newShareVersion
+}
+
+// resetFeatures returns the levels that a reset restores. A cluster that an earlier release founded returns to share.version 1.
+func (m *Metadata) resetFeatures(img *Image) map[string]int16 {
+	features := defaultFeatures()
+	if img.ClusterID != "" && img.foundedShare < newShareVersion {
+		features[ShareVersion] = newShareVersion - 1
+	}
+	maps.Copy(features, m.cfg.Features)
+	return features
+}
+
+// checkRegistering refuses the registration of a broker whose newest share.version is below that of the cluster. Earlier releases
+// send 0.
+//
+// Errors: UNSUPPORTED_VERSION.
+func checkRegistering(img *Image, node int32, supported int16) error {
+	if level := img.Feature(ShareVersion); level >= newShareVersion && supported < level {
+		return fmt.Errorf("the cluster has %s=%d, which broker %d does not support; upgrade the broker, or downgrade the feature: %w",
+			ShareVersion, level, node, kerr.UnsupportedVersion)
+	}
+	return nil
+}
