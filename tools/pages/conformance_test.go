@@ -34,7 +34,10 @@ var (
 )
 
 // A broker is where clients and browsers find one.
-type broker struct{ Bootstrap, HTTP, Console string }
+type broker struct {
+	Bootstrap, HTTP, Console string
+	Registry                 string `json:"schema_registry"`
+}
 
 // dev starts a broker that ends with the test.
 func dev(t *testing.T, args ...string) broker {

@@ -47,7 +47,7 @@ func (tb *tab) since(t *testing.T, watch stopwatch, limit time.Duration, what, e
 	_, err := chromedp.Run(tb.ctx, chromedp.Poll[bool](`Boolean(`+expression+`)`, chromedp.WithPollingTimeout(time.Until(end)-toTell)))
 	took := watch.elapsed()
 	if err != nil {
-		t.Fatalf("%s: not after %v (%v):\n%s", what, took, err, eval[string](t, tb, `document.querySelector('main').innerText`))
+		t.Fatalf("%s: not after %v (%v):\n%s", what, took, err, eval[string](t, tb, `document.querySelector('main:not([hidden])').innerText`))
 	}
 	waited(t.Name(), what, took, limit)
 	t.Logf("%s: after %v", what, time.Since(watch.began).Round(time.Millisecond))

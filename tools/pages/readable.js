@@ -1,6 +1,6 @@
 // What keeps a reader from reading this page, as a list of sentences: text that is
 // broken inside of a word, wider than the window, too small, or too near to the color behind it (WCAG 2.2,
-// 1.4.3: 4.5 to 1). Code that keys can scroll may be wider.
+// 1.4.3: 4.5 to 1). Code that keys can scroll may be wider, and so may a line that ends in an ellipsis.
 (() => {
   const channel = v => (v /= 255) <= 0.04045 ? v / 12.92 : ((v + 0.055) / 1.055) ** 2.4
   const luminance = ([r, g, b]) => 0.2126 * channel(r) + 0.7152 * channel(g) + 0.0722 * channel(b)
@@ -12,6 +12,7 @@
     }
     return [255, 255, 255]
   }
+  const shortened = e => e && (getComputedStyle(e).textOverflow === 'ellipsis' || shortened(e.parentElement))
   const found = new Set()
   const root = document.documentElement
   if (root.scrollWidth > root.clientWidth) found.add(`the page is ${root.scrollWidth} px wide in a window of ${root.clientWidth}`)
@@ -29,6 +30,7 @@
     const range = document.createRange()
     range.selectNodeContents(walker.currentNode)
     const box = range.getBoundingClientRect()
+    if (shortened(e)) continue
     if (box.right > root.clientWidth + 1 && !e.closest('pre[tabindex]')) found.add(`${what} ends ${Math.round(box.right - root.clientWidth)} px beyond the window`)
     for (const word of walker.currentNode.data.matchAll(/\b[A-Za-z]{2,20}\b/g)) {
       range.setStart(walker.currentNode, word.index)

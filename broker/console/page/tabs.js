@@ -16,8 +16,8 @@ let stopRecords = null
 export async function chooseFirstView() {
   const selects = () => /[#?&](view|topic|demo|faults|lesson)=/.test(location.search + location.hash)
   if (selects() || document.documentElement.dataset.broker || document.body.classList.contains('saved')) return
-  const { topics } = await ask('GET', 'api/state').catch(() => ({})) // the view of logs reports a server that fails
-  const records = (topics ?? []).filter(t => !t.internal && !makerOf(t.name)).reduce((sum, t) => sum + t.partitions.reduce((n, p) => n + p.hw - p.start, 0), 0)
+  const { topics } = await ask('GET', 'api/overview').catch(() => ({})) // the view of logs reports a server that fails
+  const records = (topics ?? []).filter(t => !t.internal && !makerOf(t.name)).reduce((sum, t) => sum + t.records, 0)
   if (records >= many && !selects()) history.replaceState(history.state, '', href({}))
 }
 

@@ -1,50 +1,69 @@
 // The view of records: the list of topics, the table (or a group, or a subject), and the opened record.
-import { h, make, show } from '../dom.js'
-import { place, recordName, showsRecords } from './address.js'
+import { h, make } from '../dom.js'
+import { go, place, recordName, showsRecords } from './address.js'
 import { newTopicButton } from './changes.js'
 import { showGroup } from './group.js'
 import { showNav } from './nav.js'
+import { showRecord } from './record.js'
+import { showSearch } from './search.js'
 import { showSubject } from './subject.js'
+import { showTable } from './table.js'
 import { showTopic } from './topic.js'
 
 // showRecords draws the view into element and the search form into head, and follows the address.
 // It returns a function that stops it.
 export function showRecords(element, head) {
+  const menu = make(h('button', { type: 'button', id: 'menu', 'aria-controls': 'nav' }, 'Topics, groups and schemas')) // in a narrow window
   const nav = make(h('nav', { id: 'nav', 'aria-label': 'Topics, groups and schemas' }))
   const middle = make(h('div', { id: 'middle' }))
   const aside = make(h('aside', { id: 'opened', 'aria-label': 'The opened record' }))
-  element.replaceChildren(nav, middle, aside)
-  const main = slot(middle), side = slot(aside)
+  element.replaceChildren(skipLink(middle), menu, nav, middle, aside)
+  const main = slot(middle), side = slot(aside), stopped = new AbortController(), { signal } = stopped
+  const unfold = open => menu.setAttribute('aria-expanded', open)
 
   function follow() {
     if (!showsRecords()) return
-    const { topic, group, subject, record } = place()
+    const { topic, group, subject, record } = place(), focused = document.activeElement, row = middle.querySelector('tr.opened a')
     if (group) main.fill(`group ${group}`, into => showGroup(into, group))
     else if (subject) main.fill(`subject ${subject}`, into => showSubject(into, subject))
     else main.fill(`topic ${topic}`, into => showTopicAndTable(into, topic))
-    side.fill(record && recordName(record), into => heading(into, recordName(record)))
+    side.fill(record && recordName(record), into => showRecord(into, record))
+    unfold(false)
+    if (focused.checkVisibility() && focused !== document.body) return
+    const heir = record ? aside.querySelector('h2') : row // the element with the focus has gone, or is covered
+    heir?.focus({ preventScroll: true })
   }
 
-  const stops = [main.clear, side.clear, showNav(nav, newTopicButton())]
-  addEventListener('hashchange', follow)
+  addEventListener('hashchange', follow, { signal })
+  addEventListener('keydown', closeOnEscape, { signal })
+  menu.addEventListener('click', () => unfold(menu.getAttribute('aria-expanded') !== 'true'))
+  nav.addEventListener('click', click => click.target.closest('a') && unfold(false))
+  const stops = [main.clear, side.clear, showNav(nav, newTopicButton()), showSearch(head), () => stopped.abort()]
   follow()
   return () => {
-    removeEventListener('hashchange', follow)
     for (const stop of stops) stop()
     element.replaceChildren()
     head.replaceChildren()
   }
 }
 
-function showTopicAndTable(element, topic) {
-  const head = make(h('div', { id: 'topic-head' }))
-  element.append(head)
-  return showTopic(head, topic)
+function closeOnEscape(key) {
+  if (key.key === 'Escape' && place().record && !key.target.closest('dialog, input, select')) go({ ...place(), record: null })
 }
 
-function heading(element, text) {
-  show(element, h('h2', {}, text))
-  return () => {}
+// skipLink returns a button that takes the keyboard past the list of topics.
+function skipLink(middle) {
+  const button = make(h('button', { type: 'button', id: 'skip' }, 'Skip the list of topics'))
+  const first = () => middle.querySelector('#rows [tabindex="0"]') ?? middle.querySelector('a, button, input')
+  button.addEventListener('click', () => first()?.focus())
+  return button
+}
+
+function showTopicAndTable(element, topic) {
+  const head = make(h('div', { id: 'topic-head', class: !topic && 'all' })), table = make(h('div', { id: 'table' }))
+  element.append(head, table)
+  const stops = [showTopic(head, topic), showTable(table)]
+  return () => stops.forEach(stop => stop())
 }
 
 // slot manages a part of the view that shows one thing at a time. Each thing gets an element of its own, so that a

@@ -1,0 +1,132 @@
+// The opened record: its key, value and headers, with its history below.
+import { h, make, show } from '../dom.js'
+import { ask } from '../server.js'
+import { href, hrefInLog, place, showsRecords } from './address.js'
+import { recordButtons } from './changes.js'
+import { counted, number } from './glance.js'
+import { marks } from './rows.js'
+import { dayOf, hexDump, hexOf, highlighted, indented, patternOf, timeOf, visible } from './text.js'
+
+const maxText = 200_000 // characters that are drawn; Copy has all
+const maxHex = 16_384 // bytes
+const maxHeaders = 200
+const settleEvery = 2000 // milliseconds between two looks at an open transaction
+
+const formats = { json: 'JSON', avro: 'Avro', protobuf: 'Protobuf', 'json-schema': 'JSON Schema', text: 'text', bytes: 'binary' }
+
+// showRecord draws the record { topic, partition, offset } into element. It returns a function that stops it.
+export function showRecord(element, { topic, partition, offset }) {
+  const add = id => element.appendChild(make(h('div', { id })))
+  const [title, body, buttons, history] = ['record-title', 'record-body', 'record-buttons', 'history'].map(add)
+  const hex = new Set() // the parts that are shown in hex
+  let record = null, failure = '', copied = '', timer = 0, stopped = false, stopHistory = null
+
+  function draw() {
+    if (!showsRecords()) return
+    const look = { hex, copied, pattern: patternOf(place().q) }
+    show(title, head({ topic, partition, offset }, record))
+    show(body, failure && h('p', { class: 'bad', role: 'alert' }, failure), record && content(record, look))
+  }
+
+  async function load() {
+    const before = record
+    try {
+      if (!before || !document.hidden) record = await ask('GET', `api/record?${new URLSearchParams({ topic, partition, offset })}`)
+      failure = ''
+    } catch (error) {
+      failure = `The record could not be read: ${error.message}`
+    }
+    if (stopped) return
+    draw()
+    if (record?.state === 'open') timer = setTimeout(load, settleEvery)
+    if (!record || before && before.state === record.state) return
+    buttons.replaceChildren(recordButtons(record), make(h('a', { class: 'button', href: hrefInLog(record) }, 'Show in the log')))
+    stopHistory?.()
+  }
+
+  body.addEventListener('click', async ({ target }) => {
+    const { part, does } = target.closest('[data-does]')?.dataset ?? {}
+    if (does === 'hex' && !hex.delete(part)) hex.add(part)
+    if (does) copied = does === 'copy' ? `${part} ${await copy(textOf(record, part, hex.has(part)))}` : ''
+    if (does) draw()
+  })
+  addEventListener('hashchange', draw)
+  draw()
+  load()
+  return () => {
+    stopped = true
+    clearTimeout(timer)
+    removeEventListener('hashchange', draw)
+    stopHistory?.()
+  }
+}
+
+const head = ({ topic, partition, offset }, record) => [
+  h('h2', { tabindex: -1 }, topic),
+  h('a', { id: 'close-record', class: 'button', href: href({ ...place(), record: null }), title: 'Close (Esc)' }, 'Close'),
+  h('p', { class: 'soft' }, `Partition ${partition}, offset ${offset}`,
+    record && [` · ${dayOf(record.timestamp)} ${timeOf(record.timestamp)} `, marks(record)]),
+]
+
+function content(record, look) {
+  const headers = record.headers ?? []
+  return [
+    section('key', record.key, look, 'This record has no key.'),
+    section('value', record.value, look, 'This record has no value: it is a tombstone.'),
+    headers.length > 0 && h('section', { 'data-part': 'headers' },
+      h('div', { class: 'part' }, h('h3', {}, 'Headers'), copyButton('headers', look)),
+      h('dl', {}, headers.slice(0, maxHeaders).map(({ key, value }) => [
+        h('dt', {}, highlighted(visible(key), look.pattern)),
+        h('dd', {}, value?.format === 'bytes' && soft('hex '), value ? drawn(value.text, look) : soft('null')),
+      ])),
+      headers.length > maxHeaders && h('p', { class: 'note' }, `The first ${maxHeaders} of ${number(headers.length)} headers are shown.`)),
+  ]
+}
+
+const soft = text => h('span', { class: 'soft' }, text)
+
+function section(name, part, look, absent) {
+  const title = h('h3', {}, name === 'key' ? 'Key' : 'Value')
+  if (!part) return h('section', { 'data-part': name }, title, h('p', { class: 'soft' }, absent))
+  const binary = part.format === 'bytes', inHex = binary || look.hex.has(name)
+  const about = [formats[part.format] ?? part.format, part.schema_id > 0 && `schema ${part.schema_id}`, counted(part.size, 'byte')]
+  const shortened = inHex ? part.size > maxHex : part.cut || part.text.length > maxText
+  return h('section', { 'data-part': name },
+    h('div', { class: 'part' }, title, soft(about.filter(Boolean).join(' · ')),
+      !binary && button(name, 'hex', { 'aria-pressed': String(inHex) }, 'Hex'),
+      copyButton(name, look)),
+    part.error && h('p', { class: 'note' }, `Not decoded: ${part.error}`),
+    h('pre', { tabindex: 0, role: 'group', 'aria-label': name },
+      inHex ? hexDump(atob(part.base64 ?? '').slice(0, maxHex)) : drawn(isJSON(part) ? indented(part.text) : part.text, look)),
+    shortened && h('p', { class: 'note' }, 'Only the start is shown.'))
+}
+
+const isJSON = part => part.format !== 'text' && !part.cut && part.text.length <= maxText
+
+const drawn = (text, { pattern }) => highlighted(visible(text.slice(0, maxText)), pattern)
+
+function copyButton(name, { copied }) {
+  const text = { [`${name} true`]: 'Copied', [`${name} false`]: 'Not copied' }[copied] ?? 'Copy'
+  return button(name, 'copy', { title: `Copy the ${name}`, 'aria-live': 'polite' }, text)
+}
+
+const button = (part, does, more, text) =>
+  h('button', { type: 'button', class: 'plain', 'data-part': part, 'data-does': does, ...more }, text)
+
+// textOf returns what Copy copies: the text as it is stored or decoded, without the page's indentation.
+function textOf(record, name, inHex) {
+  if (name === 'headers') return record.headers.map(({ key, value }) => `${key}: ${value?.text ?? ''}`).join('\n')
+  const part = record[name]
+  return inHex || part.format === 'bytes' ? hexOf(atob(part.base64 ?? '')) : part.text
+}
+
+// copy reports whether the text is in the clipboard. A page that is served over HTTP to another machine has no
+// navigator.clipboard.
+async function copy(text) {
+  if (navigator.clipboard) return navigator.clipboard.writeText(text).then(() => true, () => false)
+  document.addEventListener('copy', event => {
+    event.clipboardData.setData('text/plain', text)
+    event.preventDefault()
+  }, { once: true })
+  return document.execCommand('copy')
+}

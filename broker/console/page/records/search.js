@@ -1,0 +1,81 @@
+// The search form, and the sentences on what a search has found and how much it has read.
+import { h, show } from '../dom.js'
+import { short } from '../words.js'
+import { go, href, place, showsRecords } from './address.js'
+import { counted, number } from './glance.js'
+import { oneLine } from './text.js'
+
+// showSearch draws the form into element, and keeps it in step with the address.
+export function showSearch(element) {
+  const stopped = new AbortController(), { signal } = stopped
+  const field = name => element.querySelector('form').elements[name]
+  let shown = null
+
+  function draw() {
+    const { q, topic } = place()
+    if (!showsRecords() || shown === `${topic} ${q}`) return
+    shown = `${topic} ${q}`
+    show(element, h('form', { role: 'search' },
+      h('input', {
+        type: 'search', name: 'q', id: 'q', 'aria-label': 'Search records', autocomplete: 'off', spellcheck: 'false',
+        placeholder: 'Search keys, values and headers: text, or field=value',
+      }),
+      h('select', { name: 'scope', 'aria-label': 'Where to search', hidden: !topic },
+        topic && h('option', { value: topic }, `in ${topic}`), h('option', { value: '' }, 'in all topics')),
+      h('button', { type: 'submit', class: 'main' }, 'Search')))
+    field('q').value = q
+    field('scope').value = topic
+  }
+
+  function submit(event) {
+    event.preventDefault()
+    const from = place(), topic = field('scope').value
+    const to = { topic, partition: topic ? from.partition : null, q: field('q').value.trim() }
+    if (href(to) === location.hash) dispatchEvent(new Event('search-again'))
+    else go(to)
+  }
+
+  function slash(key) {
+    if (key.key !== '/' || key.ctrlKey || key.metaKey || key.target.closest('input, textarea, select, dialog')) return
+    key.preventDefault()
+    field('q').select()
+    field('q').focus()
+  }
+
+  element.addEventListener('submit', submit, { signal })
+  element.addEventListener('change', event => { if (event.target.name === 'scope' && place().q) submit(event) }, { signal })
+  element.addEventListener('search', event => { if (!field('q').value && place().q) submit(event) }, { signal }) // it was cleared
+  addEventListener('keydown', slash, { signal })
+  addEventListener('hashchange', draw, { signal })
+  draw()
+  return () => stopped.abort()
+}
+
+// headline states the result of a search. twins are the rows that repeat another one.
+export function headline(listing, { q, topic }, twins) {
+  const { rows, complete, dropped, truncated } = listing, text = short(oneLine(q), 60)
+  if (rows.length === 0) return complete && listing.warnings.length === 0 ? `No record matches ${text}` : `No match for ${text} so far`
+  const least = complete && !truncated && listing.warnings.length === 0 ? '' : 'at least '
+  const topics = new Set(rows.map(r => r.topic)), originals = new Set(twins.values()), [first] = originals
+  if (!least && originals.size === 1 && rows.filter(r => r.topic === first.topic).length === twins.size + 1) {
+    const repeated = `${twins.size === 1 ? 'twice' : `${number(twins.size + 1)} times`} in ${first.topic}`
+    return topics.size > 1 ? `${text} is in ${counted(topics.size, 'topic')}, and ${repeated}` : `${text} is ${repeated}`
+  }
+  const where = topic ? '' : ` of ${topics.size === 1 ? rows[0].topic : counted(topics.size, 'topic')}`
+  return `${text} is in ${least}${counted(rows.length + dropped, 'record')}${where}`
+}
+
+// extent states how much was searched. It calls a search complete only if the server has said so.
+export function extent(listing, { topic, partition }) {
+  const { run, searched, total, warnings } = listing
+  const of = partition !== null ? ` of partition ${partition}` : topic ? ` of ${topic}` : ' of all topics'
+  const part = total > 0 ? `${number(searched)} of ${counted(Math.max(total, searched), 'record')}` : counted(searched, 'record')
+  if (run.running) return total > 0 ? `Searching: ${part}…` : 'Searching…'
+  if (!run.end && run.error) return `The search broke off after ${part}: ${run.error}.`
+  if (!run.end) return `You stopped the search after ${part}.`
+  if (run.end.next) return `Searched the newest ${part}${of}, and stopped at ${counted(listing.rows.length + listing.dropped, 'result')}.`
+  if (!listing.complete) return `Searched ${part}${of}: ${run.end.why || 'the search ended early'}.`
+  if (warnings.length > 0) return `Searched ${counted(searched, 'record')}${of}.`
+  if (listing.jumped) return `Searched ${counted(searched, 'record')}${of}, from there back to the start.`
+  return searched === 1 ? `Searched the one record${of}.` : `Searched all ${counted(searched, 'record')}${of}.`
+}

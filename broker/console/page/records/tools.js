@@ -1,0 +1,94 @@
+// What stands around the rows of the table: the result of a search, the tools above them, and the pager below.
+// A click on data-table="name" runs that action of table.js.
+import { h } from '../dom.js'
+import { href } from './address.js'
+import { counted, number } from './glance.js'
+import { extent, headline } from './search.js'
+import { dayOf, timeOf } from './text.js'
+
+const button = (action, text, more) => h('button', { type: 'button', 'data-table': action, 'data-key': action, ...more }, text)
+
+// result says what a search has found and how much it has read. Without a search, it says only what went wrong.
+export function result({ listing, where }, twins) {
+  const { run, warnings } = listing, broken = !run.end && run.error
+  const problems = warnings.length > 0 && h('ul', { class: 'note', 'data-key': 'warnings' }, warnings.map(text => h('li', {}, text)))
+  if (!where.q) {
+    const failure = `The records could not be read: ${run.error}.`
+    return [broken && h('p', { class: 'buttons bad', role: 'alert' }, failure, button('again', 'Try again')), problems]
+  }
+  const progress = listing.total > 0 && { max: listing.total, value: listing.searched }
+  const narrow = where.topic && !run.running && h('a', { href: href({ q: where.q }), 'data-key': 'all' }, 'Search all topics')
+  return [
+    h('h2', { id: 'headline' }, headline(listing, where, twins)),
+    h('p', { class: 'buttons' },
+      h('span', { id: 'extent', class: broken ? 'bad' : 'soft', role: 'status', 'aria-busy': run.running && 'true' },
+        extent(listing, where)),
+      run.running && [h('progress', { ...progress, 'aria-label': 'Searched' }), button('stop', 'Stop')],
+      run.end?.next && !listing.truncated && button('on', 'Search on'),
+      !run.running && !run.end && button('again', 'Search again'),
+      narrow),
+    problems,
+  ]
+}
+
+const mostChoices = 1000
+
+// tools returns the filter, the jump, and the state of following.
+export function tools(table) {
+  const { where, topics, mistake } = table
+  const partitions = Math.min(mostChoices, topics?.get(where.topic)?.partitions ?? 0)
+  const numbers = [...new Set([...Array(Math.max(0, partitions)).keys(), where.partition ?? 0])]
+  return [
+    (partitions > 1 || where.partition !== null) && h('select', { id: 'partition', 'data-key': 'partition', 'aria-label': 'Partition' },
+      h('option', { value: '' }, 'All partitions'), numbers.map(n => h('option', { value: n }, `Partition ${n}`))),
+    h('form', { 'data-key': 'jump' },
+      h('input', {
+        name: 'to', id: 'jump', autocomplete: 'off', 'aria-label': where.topic ? 'Go to a time or an offset' : 'Go to a time',
+        placeholder: where.topic ? '14:30, 2h ago, or offset' : '14:30, or 2h ago',
+      }),
+      h('button', { type: 'submit' }, 'Go to')),
+    h('div', { id: 'live', class: 'buttons', 'data-key': 'live' }, live(table)),
+    mistake && h('p', { class: 'bad', role: 'alert', 'data-key': 'mistake' }, mistake),
+  ]
+}
+
+// live says whether new records appear, and offers those that wait.
+function live({ listing, where, paused }) {
+  const { follower, held, dropped, from } = listing, soft = text => h('span', { class: 'soft' }, text)
+  if (listing.jumped) {
+    const start = where.offset !== null ? `offset ${where.offset}` : `${dayOf(where.time)} ${timeOf(where.time).slice(0, 8)}`
+    return [soft(`Up to ${start}`), button('newest', 'Newest')]
+  }
+  if (listing.outdated && !follower.error) return [soft('The records have changed'), button('again', 'Reload')]
+  if (follower.error && follower.end) return [h('span', { class: 'bad' }, `Not live: ${follower.error}`), button('again', 'Reload')]
+  const waiting = held > 0 ? button('newest', `↑ ${counted(held + dropped, 'new record')}`, { class: 'main' })
+    : from + dropped > 0 && button('newest', 'Newest')
+  if (!listing.following) return waiting
+  return [
+    waiting,
+    h('span', { class: paused ? 'soft' : 'soft on-air', 'data-key': 'state' }, paused ? 'Paused' : 'Live'),
+    button('pause', paused ? 'Resume' : 'Pause'),
+  ]
+}
+
+// pager says which rows are shown, or why there are none.
+export function pager({ listing, where }) {
+  const { page, run, hasOlder } = listing, first = listing.dropped + listing.from + 1
+  if (page.length === 0 && listing.from === 0) return !where.q && h('p', { class: 'soft nothing' }, nothing(listing, where))
+  if (where.q && first === 1 && !hasOlder) return null
+  const atStart = !hasOlder && listing.complete && !where.q
+  const shown = page.length > 0 ? `Rows ${number(first)}–${number(first + page.length - 1)}` : run.running ? 'Loading…' : 'No rows'
+  return [
+    h('span', { class: 'soft' }, shown, atStart && '. There are no older records.'),
+    button('newer', 'Newer', { 'aria-disabled': first === 1 }),
+    button('older', 'Older', { 'aria-disabled': !hasOlder || run.running }),
+  ]
+}
+
+function nothing({ run, complete, jumped, warnings }, { topic, partition }) {
+  if (run.running) return 'Loading…'
+  if (!complete || warnings.length > 0) return ''
+  if (jumped) return 'There are no records that old.'
+  const none = partition !== null ? 'This partition has no' : topic ? 'This topic has no' : 'There are no'
+  return `${none} records. New ones appear here as they arrive.`
+}
