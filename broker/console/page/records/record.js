@@ -65,7 +65,7 @@ const head = ({ topic, partition, offset }, record) => [
   h('h2', { tabindex: -1 }, topic),
   h('a', { id: 'close-record', class: 'button', href: href({ ...place(), record: null }), title: 'Close (Esc)' }, 'Close'),
   h('p', { class: 'soft' }, `Partition ${partition}, offset ${offset}`,
-    record && [` · ${dayOf(record.timestamp)} ${timeOf(record.timestamp)} `, marks(record)]),
+    record && [' · ', h('span', { class: 'when' }, `${dayOf(record.timestamp)} ${timeOf(record.timestamp)}`), ' ', marks(record)]),
 ]
 
 function content(record, look) {
