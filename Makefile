@@ -17,7 +17,7 @@ SOAK     ?= 10m
 RACE     ?= ./log/... ./replication/... ./txn/... ./broker/... ./cmd/oncelog/bench
 KGO      := v1.22.2
 
-.PHONY: help dev build cross test test-all race check golden fuzz examples demos pages sim chaos crash judge members fulldisk baddisk planted verify bench failover flood group idle idle3 conform matrix interop registry schemas avro-compare protobuf-compare json-schemas clients kgo streams verifiable refused proxied demos-kafka tools tools-golden reassign released listeners rolling record-release govulncheck image packages containers release try waits frameworks patterns test-patterns lint site soak
+.PHONY: help dev build cross test test-all race check golden fuzz examples demos pages sim chaos crash judge members fulldisk baddisk planted verify bench failover flood find-scale find-kafka group idle idle3 conform matrix interop registry schemas avro-compare protobuf-compare json-schemas clients kgo streams verifiable refused proxied demos-kafka tools tools-golden reassign released listeners rolling record-release govulncheck image packages containers release try waits frameworks patterns test-patterns lint site soak
 
 # With the flags of make build, these use the packages that it has compiled, also those of a clone in another folder.
 SAME_BUILD := test test-all test-patterns patterns race check golden released sim members planted pages site cross
@@ -217,6 +217,9 @@ failover: ## kill the leader KILLS times, and measure how long writes fail
 group: ## have 500 members join one group, and measure time and CPU time until each has a partition
 	$(GO) test -count=1 -run '^TestLargeGroupSettles$$' -v ./cmd/oncelog -members 500
 
+find-scale: ## search 100 MB and 1 GB, or a tenth of FIND_MB and all of it; memory must not grow, and time only in proportion (Linux)
+	$(GO) test -count=1 -run '^TestFindScales$$' -v -timeout 30m ./cmd/oncelog -find-mb $(or $(FIND_MB),1000)
+
 idle: ## measure latency and memory with and without 1,000 idle and ten slow connections
 	$(GO) test -count=1 -run '^TestCrowdFigures$$' -v -timeout 30m ./cmd/oncelog -crowd $(IDLETIME)
 
@@ -292,6 +295,9 @@ tools: build ## compare the output of Kafka's command-line tools with that on Ap
 
 tools-golden: ## record that output on Apache Kafka; read the diff before you commit it
 	tools/kafka/golden.sh record
+
+find-kafka: ## write the same records to Apache Kafka and oncelog; compare the table of records and the search
+	tools/kafka/find.sh
 
 reassign: build ## move replicas and elect leaders with Kafka's tools; compare the output
 	tools/reassign.sh

@@ -17,32 +17,36 @@ type Decoder = func(ctx context.Context, topic string, topicID [16]byte, key boo
 type Query struct {
 	Text   string
 	Topics []string // empty: all but the internal topics
-	Limit  int      // 0: all matches
 	Decode Decoder  // nil: there is no schema registry
+	// Progress is called a few times a second with the values of Searched so far. An error ends the search. It may be nil.
+	Progress func(records, total int64) error
 }
 
 // Searched describes how much a search has read.
 type Searched struct {
-	Topics           int
-	Records, Matches int64
-	Total            int64    // an upper bound for the records of the topics
-	Complete         bool     // every record was searched
-	Warnings         []string // what could not be read or decoded
+	Topics   int
+	Records  int64
+	Total    int64    // an upper bound for the records of the topics
+	Complete bool     // every record was searched
+	Warnings []string // what could not be read or decoded
 }
 
 // Search calls each for the records that match, newest first. state is "committed", "aborted" or "open" for a record of a
 // transaction, and otherwise empty. An error of each ends the search. The result is also valid if there is an error.
 func Search(ctx context.Context, client *kgo.Client, q Query, each func(r *kgo.Record, state string) error) (Searched, error) {
 	searcher := search.Searcher{Client: client, Decode: q.Decode, Limits: search.ForCommand}
-	run, err := searcher.Start(ctx, search.Query{Text: q.Text, Topics: q.Topics, Limit: q.Limit})
+	run, err := searcher.Start(ctx, search.Query{Text: q.Text, Topics: q.Topics})
 	if err != nil {
 		return Searched{}, err
 	}
 	end, err := run.Page(ctx, func(e search.Event) error {
-		if e.Record == nil {
-			return nil
+		switch {
+		case e.Record != nil:
+			return each(e.Record.Stored, e.Record.State)
+		case e.Progress != nil && q.Progress != nil:
+			return q.Progress(e.Progress.Records, e.Progress.Total)
 		}
-		return each(e.Record.Stored, e.Record.State)
+		return nil
 	})
-	return Searched{end.Topics, end.Records, end.Matches, end.Total, end.Complete, end.Warnings}, err
+	return Searched{end.Topics, end.Records, end.Total, end.Complete, end.Warnings}, err
 }

@@ -2,9 +2,7 @@ package main
 
 import (
 	"bufio"
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strconv"
@@ -16,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/oncelog/oncelog/broker/fixture"
 	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 )
 
@@ -29,10 +26,7 @@ type consumeFlags struct {
 	exit        bool
 	uncommitted bool
 	control     bool
-	format      string
-	json        bool
-	registry    registryFlags
-	schemas     *deserializer
+	recordPrinter
 }
 
 func (a *app) consumeCommand() *cobra.Command {
@@ -80,9 +74,7 @@ UTF-8, the order of headers, or a header without a value.`,
 	flags.BoolVarP(&f.exit, "exit-at-end", "e", false, "stop at the present end of each partition")
 	flags.BoolVar(&f.uncommitted, "read-uncommitted", false, "show open and aborted transactions too")
 	flags.BoolVar(&f.control, "show-control", false, "show the control records that end transactions")
-	flags.StringVarP(&f.format, "format", "f", `%t-%p %o %k %v\n`, "how a record is printed")
-	flags.BoolVarP(&f.json, "json", "J", false, "print each record as a JSON object")
-	f.registry.on(flags)
+	f.recordPrinter.on(flags, `%t-%p %o %k %v\n`)
 	return cmd
 }
 
@@ -232,7 +224,7 @@ func (f *consumeFlags) poll(ctx context.Context, client *kgo.Client, out *bufio.
 			if !ends.has(record) || record.Attrs.IsControl() && !f.control {
 				continue
 			}
-			if err := f.write(out, record); err != nil {
+			if err := f.write(out, record, ""); err != nil {
 				return err
 			}
 			if printed++; printed == f.count {
@@ -256,35 +248,4 @@ func (f *consumeFlags) poll(ctx context.Context, client *kgo.Client, out *bufio.
 		}
 	}
 	return nil
-}
-
-// write prints one record as the flags ask.
-func (f *consumeFlags) write(out *bufio.Writer, record *kgo.Record) error {
-	if f.json {
-		line := fixture.RecordOf(record)
-		line.KeyJSON = f.schemas.json(record, "key", record.Key)
-		line.ValueJSON = f.schemas.json(record, "value", record.Value)
-		return json.NewEncoder(out).Encode(line)
-	}
-	if record.Attrs.IsControl() {
-		_, err := fmt.Fprintf(out, "%s-%d %d -- %s producer id %d epoch %d --\n", record.Topic, record.Partition, record.Offset, fixture.ControlName(record), record.ProducerID, record.ProducerEpoch)
-		return err
-	}
-	headers := make([]string, len(record.Headers))
-	for i, h := range record.Headers {
-		headers[i] = h.Key + "=" + string(h.Value)
-	}
-	text := func(verb, part string, b []byte) string {
-		if !strings.Contains(f.format, verb) { // no reason is given for what is not printed
-			return ""
-		}
-		return cmp.Or(string(f.schemas.json(record, part, b)), string(b))
-	}
-	_, err := strings.NewReplacer(
-		"%t", record.Topic, "%p", strconv.Itoa(int(record.Partition)), "%o", strconv.FormatInt(record.Offset, 10),
-		"%T", strconv.FormatInt(record.Timestamp.UnixMilli(), 10),
-		"%k", text("%k", "key", record.Key), "%v", text("%v", "value", record.Value),
-		"%h", strings.Join(headers, ","), `\n`, "\n", `\t`, "\t", "%%", "%",
-	).WriteString(out, f.format)
-	return err
 }

@@ -106,7 +106,10 @@ func (a *app) root() *cobra.Command {
 	}{
 		{"Begin here:", []*cobra.Command{a.devCommand(), a.tryCommand(), a.demoCommand(), a.consoleCommand()}},
 		{"Test your program:", []*cobra.Command{a.waitCommand(), a.saveCommand(), a.resetCommand(), a.clockCommand()}},
-		{"Write, read and look inside:", []*cobra.Command{a.topicCommand(), a.produceCommand(), a.consumeCommand(), a.groupCommand(), a.txnCommand(), a.whyCommand(), a.logCommand()}},
+		{"Write, read and look inside:", []*cobra.Command{
+			a.topicCommand(), a.produceCommand(), a.consumeCommand(), a.findCommand(),
+			a.groupCommand(), a.txnCommand(), a.whyCommand(), a.logCommand(),
+		}},
 		{"Break things:", []*cobra.Command{a.faultCommand(), a.proxyCommand(), a.monitorCommand()}},
 		{"Test a broker:", []*cobra.Command{a.conformanceCommand(), a.verifyCommand(), a.benchCommand()}},
 		{"Run a durable broker:", []*cobra.Command{a.serveCommand(), a.clusterCommand(), a.userCommand(), a.aclCommand(), a.healthCommand()}},

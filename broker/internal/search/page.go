@@ -172,7 +172,7 @@ func (r *Run) take(c *chunk) {
 	var before tally // what must be read again
 	p.next, p.exact = c.from, c.dropped != nil
 	if c.dropped != nil {
-		p.next = c.dropped.offset+1
+		p.next = c.dropped.offset + 1
 		c.oldest = c.dropped.order
 		before = c.dropped.upTo
 	}
@@ -226,6 +226,10 @@ func (r *Run) end(more bool, err error) End {
 
 // warnOfFailure names all partitions of p's topic that have p's error.
 func (r *Run) warnOfFailure(p *partition) {
+	cause := p.topic.name + p.err.Error()
+	if slices.Contains(r.warnings.causes, cause) || r.warnings.more {
+		return
+	}
 	others := 0
 	for _, other := range r.partitions[p.rank+1:] {
 		if other.topic != p.topic {
@@ -239,5 +243,5 @@ func (r *Run) warnOfFailure(p *partition) {
 	if others > 0 {
 		which = fmt.Sprintf("%v and %d more of the topic's partitions", p, others)
 	}
-	r.warnings.add(p.topic.name+p.err.Error(), "cannot read %s: %v", which, p.err)
+	r.warnings.add(cause, "cannot read %s: %v", which, p.err)
 }

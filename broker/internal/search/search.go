@@ -109,13 +109,8 @@ func errorOf(kind error, format string, args ...any) error {
 	return kindError{kind, fmt.Sprintf(format, args...)}
 }
 
-// maxQuery is the length of the longest text to search for, in bytes.
-const maxQuery = 4096
-
 func (q *Query) check() error {
 	switch {
-	case len(q.Text) > maxQuery:
-		return errorOf(ErrQuery, "the text has %d bytes; the limit is %d", len(q.Text), maxQuery)
 	case slices.Contains(q.Topics, ""):
 		return errorOf(ErrQuery, "the name of a topic must not be empty")
 	case q.Limit < 0:

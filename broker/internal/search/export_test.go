@@ -1,0 +1,8 @@
+package search
+
+const (
+	PollTime     = pollTime
+	LargestMatch = matchOverhead + 3*briefText // with one header
+)
+
+func (r *Run) Pending() int { return r.pending }

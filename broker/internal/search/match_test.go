@@ -1,0 +1,92 @@
+package search
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"github.com/oncelog/oncelog/protocol/record"
+)
+
+func TestWhatMatches(t *testing.T) {
+	const order = `{"id": 9007199254740993, "Customer": {"id": 42, "name": "Ren\u00e9e \"R\" \ud83d\ude00", "a.b": true},
+		"items": [{"sku": "pen", "tags": ["red", ""]}, {"sku": "ink", "price": 1.50}], "url": "http:\/\/x", "none": null,
+		"payload": "{\"inner\": {\"city\": \"K\\u00f6ln\"}}"}`
+	for _, c := range []struct {
+		value    string
+		yes, not string // queries, separated by |
+	}{
+		{order, `CUSTOMER|renée "r"|RENÉE|😀|http://x|köln|Ren\u00e9e`, `renee|customers`},
+		{order, `id=9007199254740993|id=42|customer.id=42|value.customer.id = 42|$.customer.id=42|"id": 42,|id="42"`,
+			`id=9007199254740992|id=4|items.id=42|omer.id=42|key.id=42|customer=42|id=`},
+		{order, `sku=INK|items.sku=pen|items[1].sku=ink|items.0.tags=red|items[].sku=ink|tags=|price=1.50`,
+			`items[0].sku=ink|sku=pe|items=pen|price=1.5`},
+		{order, `a.b=true|customer.a.b=true|none=null|url=http://x|payload.inner.city=KÖLN|name=Renée "R" 😀`, `b=true|value=null|none=`},
+		{"dG9rZW4=", `dG9rZW4=|rZW4=|value=dG9rZW4=`, `dG9rZW4==`},
+		{"a=b&c=d", `a=b|c=d|=`, `a=d`},
+		{`{"id": 5`, `"id": 5`, `id=5`},
+		{"\uFEFF [5, [6]]", `value=5|value=6|1.0=6`, `value=7`},
+		{`C:\new`, `c:\new`, "\n"},
+		{"\x01\xde\xad\xbe\xef", `DEADBEEF|dead-beef|value=01deadbeef`, `dead|deadbeee`},
+		{"ΟΔΥΣΣΕΥΣ @[`{", "οδυσσευς|@[`{", "`{@["},
+		{"", `key=ORDER-1|der-|trace-id|trace-id=abc|headers.trace-id=abc|header.trace-id=abc|empty=null|user=7|auth.user=7|value=`,
+			`key=order|trace-id=ab|trace=abc|value=null|key=abc`},
+		{strings.Repeat("é", window/2-2) + "ÄÖÜ needle", `äöü|Ü NEEDLE`, `äü`},
+	} {
+		one := &record.Record{Key: []byte("order-1"), Value: []byte(c.value), Headers: []record.Header{
+			{Key: "trace-id", Value: []byte("abc")}, {Key: "empty"}, {Key: "auth", Value: []byte(`{"user":7}`)},
+		}}
+		for want, queries := range map[bool]string{true: c.yes, false: c.not} {
+			for query := range strings.SplitSeq(queries, "|") {
+				r := &Run{matcher: newMatcher(query, nil)}
+				if got := r.matches(t.Context(), &partition{topic: new(topic)}, one); got != want {
+					t.Errorf("%q in %.30q: %v", query, c.value, got)
+				}
+			}
+		}
+	}
+}
+
+func TestKeysAreComparedWhole(t *testing.T) {
+	for _, c := range []struct {
+		stored []byte
+		key    string
+		want   bool
+	}{
+		{[]byte("a"), "a", true}, {[]byte("a"), "A", false}, {[]byte("ab"), "a", false}, {[]byte("a"), "61", false},
+		{[]byte{1, 0xff}, "01ff", true}, {[]byte{}, "", true}, {nil, "", false},
+	} {
+		r := &Run{matcher: newMatcher("", &c.key)}
+		if got := r.matches(t.Context(), &partition{topic: new(topic)}, &record.Record{Key: c.stored}); got != c.want {
+			t.Errorf("key %q and %q: %v", c.stored, c.key, got)
+		}
+	}
+}
+
+func TestALongTextIsCutAroundTheMatch(t *testing.T) {
+	pad := strings.Repeat("é", 2000)
+	value := []byte(`{"a":"5` + pad + `","id":5,"b":"K\u00f6ln","c":"` + pad + `"}`)
+	for query, want := range map[string]string{"id=5": `"id":5`, "köln": `K\u00f6ln`, "": `{"a"`} {
+		r := &Run{matcher: newMatcher(query, nil), query: Query{Form: Brief}}
+		part := r.partOf(content{name: valueName, stored: value, text: value})
+		if !part.Cut || len(part.Text) > briefText || !strings.Contains(part.Text, want) || !utf8.ValidString(part.Text) ||
+			!bytes.HasPrefix(value[part.From:], []byte(part.Text)) {
+			t.Errorf("%q: %+v", query, part)
+		}
+	}
+}
+
+// Any text is found in itself, and no value or query makes the walker panic.
+func FuzzMatch(f *testing.F) {
+	f.Add("a.b=1", `{"a":[{"b":1},"\"x\\",{}],"c":"[1, {\"a\":1}]"}`)
+	f.Add(`"":`, `"\ud83d"`)
+	f.Add("value=1", `"1" `)
+	f.Fuzz(func(t *testing.T, query, value string) {
+		r := &Run{matcher: newMatcher(query, nil)}
+		got := r.matches(t.Context(), &partition{topic: new(topic)}, &record.Record{Value: []byte(value)})
+		if !got && utf8.ValidString(query) && strings.Contains(value, query) {
+			t.Errorf("%q is not found in %q", query, value)
+		}
+	})
+}

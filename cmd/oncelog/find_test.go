@@ -1,0 +1,128 @@
+package main
+
+import (
+	"bufio"
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/oncelog/oncelog/broker/console"
+	"github.com/oncelog/oncelog/cmd/oncelog/login"
+)
+
+// A findEnd is the last event of a page of /api/find.
+type findEnd struct {
+	Records  int64
+	Complete bool
+	Next     string
+	Warnings []string
+}
+
+// findOnPage returns one page of /api/find.
+func findOnPage(t *testing.T, page string, query url.Values) (records []console.FoundRecord, end findEnd) {
+	t.Helper()
+	response, err := http.Get(strings.TrimSuffix(page, "/") + "/api/find?" + query.Encode())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	lines := bufio.NewScanner(response.Body)
+	for lines.Scan() {
+		if lines.Text() == "" {
+			continue
+		}
+		var event struct {
+			Record *console.FoundRecord
+			End    *findEnd
+		}
+		if err := json.Unmarshal([]byte(strings.TrimPrefix(lines.Text(), "data: ")), &event); err != nil {
+			t.Fatal(err)
+		}
+		if event.End != nil {
+			return records, *event.End
+		} else if event.Record != nil {
+			records = append(records, *event.Record)
+		}
+	}
+	t.Fatalf("%s: the response has no end: %s, %v", query.Encode(), response.Status, lines.Err())
+	return nil, end
+}
+
+func wantFind(t *testing.T, line string, code int, out, said string, more ...string) {
+	t.Helper()
+	gotCode, gotOut, gotSaid := execute(t, "", append(append([]string{"find"}, strings.Fields(line)...), more...)...)
+	if gotCode != code || gotOut != out || !strings.Contains(gotSaid, said) {
+		t.Errorf("find %s: exit %d\n%s%s\nwant exit %d\n%s%s", line, gotCode, gotOut, gotSaid, code, out, said)
+	}
+}
+
+func TestFind(t *testing.T) {
+	w := startWithSchemas(t)
+	w.run("", "topic create orders")
+	w.run("order-1\n", "produce orders -k a -H trace=7")
+	w.run("order-2\n", "produce orders --txn t-1 --abort")
+	awaitMarkers(t, w.p, "t-1")
+	w.run("order-3\n", "produce orders --txn t-2 --hang")
+	find := func(line string, code int, out, said string) {
+		t.Helper()
+		wantFind(t, line, code, out, said, "-b", w.p.Bootstrap)
+	}
+	find("ORDER", exitOK, "orders-0 3 [open]  order-3\norders-0 1 [aborted]  order-2\norders-0 0 a order-1\n",
+		"3 matches (1 aborted, 1 open); searched all 3 records in 1 topic")
+	find("order -n 1 -f %o,", exitOK, "3,", "stopped by --count")
+	find("trace=7 -t orders -f %h", exitOK, "trace=7", "1 match;")
+	find("order-2 --committed", exitFailed, "", "0 matches (and 1 aborted, not printed)")
+	find("order-4", exitFailed, "", "0 matches; searched all 3 records")
+	find("order -t missing", exitIncomplete, "", "topic missing does not exist")
+	find("order --topic=", exitUsage, "", "--topic must not be empty")
+	if out, _ := w.run("", "find order-2 -o json"); !strings.Contains(out, `"value":"order-2","state":"aborted"}`) {
+		t.Errorf("as JSON: %s", out)
+	}
+
+	w.run("", "topic create users")
+	w.register("users-value", oneField("User", "age", "int"))
+	w.run(recordLine("users", "k", "\x00\x00\x00\x00\x01\x54"), "produce users --input json")
+	find("age=42 -f %v", exitOK, `{"age":42}`, "in 2 topics")
+	find("age=42 --schema-registry none", exitFailed, "", "0 matches")
+	found, end := findOnPage(t, w.p.Console, url.Values{"q": {"age=42"}})
+	if len(found) != 1 || found[0].Value.Format != "avro" || !end.Complete {
+		t.Errorf("the page finds %+v and ends with %+v", found, end)
+	}
+	w.run(recordLine("users", "k", "\x00\x00\x00\x00\x09\x54"), "produce users --input json")
+	find("age=43", exitIncomplete, "", "users-0 offset 1 with schema 9")
+	find("age=42 -f %o", exitIncomplete, "0", "the search is incomplete: 1 match")
+}
+
+// A search must not say "no" about topics that its user may not read, or even list.
+func TestFindReportsMissingPermissions(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	start(t, "dev", "--port", "0", "--console-port", "0", "--log-dirs", dir, "--topic", "orders", "--acl",
+		"--user", "alice:one", "--user", "bob:two")
+	alice, bob := filepath.Join(dir, login.ClientFile), filepath.Join(t.TempDir(), "bob.properties")
+	text, err := os.ReadFile(alice)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(bob, []byte(strings.NewReplacer("alice", "bob", `"one"`, `"two"`).Replace(string(text))), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	asAlice := func(line string) {
+		t.Helper()
+		if code, _, said := execute(t, "secret\n", append(strings.Fields(line), "--command-config", alice)...); code != exitOK {
+			t.Fatalf("%s: %s", line, said)
+		}
+	}
+	asAlice("produce orders")
+	wantFind(t, "other", exitFailed, "", "0 matches", "--command-config", alice)
+	wantFind(t, "secret", exitIncomplete, "", "may not describe", "--command-config", bob)
+	wantFind(t, "secret -t orders", exitIncomplete, "", "TOPIC_AUTHORIZATION_FAILED", "--command-config", bob)
+	asAlice("acl add bob describe topic:orders")
+	wantFind(t, "secret -t orders", exitIncomplete, "", "cannot read orders-0: TOPIC_AUTHORIZATION_FAILED", "--command-config", bob)
+	asAlice("acl add bob read topic:orders")
+	wantFind(t, "secret -t orders -f %v", exitOK, "secret", "1 match", "--command-config", bob)
+}
