@@ -1,0 +1,189 @@
+package pages
+
+import (
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// printed runs a command against a broker, and returns its output.
+func printed(t *testing.T, b broker, args ...string) string {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), oncelog(t), append(args, "-b", b.Bootstrap)...)
+	var errOut strings.Builder
+	cmd.Stderr = &errOut
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("oncelog %q: %v: %s", args, err, &errOut)
+	}
+	return string(out)
+}
+
+func store(t *testing.T, b broker, records ...*kgo.Record) {
+	t.Helper()
+	if err := producer(t, b, "shop").ProduceSync(t.Context(), records...).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// dialogSays waits for a text in the open dialog.
+func (tb *tab) dialogSays(t *testing.T, text string) {
+	t.Helper()
+	tb.until(t, patience, text, fmt.Sprintf(`document.querySelector('dialog[open]')?.innerText.includes(%q)`, text))
+}
+
+// pressInDialog clicks a button of the dialog by its text.
+func (tb *tab) pressInDialog(t *testing.T, name string) {
+	t.Helper()
+	tb.hit(t, fmt.Sprintf(`//dialog//button[normalize-space()=%q]`, name))
+}
+
+// fillIn sets the field of the dialog that has a label.
+func (tb *tab) fillIn(t *testing.T, label, value string) {
+	t.Helper()
+	eval[bool](t, tb, fmt.Sprintf(`(field => (field.value = %q, field.dispatchEvent(new Event('change', { bubbles: true }))))(
+		[...document.querySelectorAll('dialog label')].find(label => label.firstChild.textContent === %q).control)`, value, label))
+}
+
+// A text field would change the line ends and the bytes of this record, and JSON.parse its number.
+func TestADeadLetterGoesBackUnchanged(t *testing.T) {
+	browser, b := browse(t), dev(t, "--topic", "orders:1", "--topic", "failed:1")
+	const value = "{\"id\": 9007199254740993,\r\n\"note\": \"<img src=x onerror=alert(1)>\u202e{n}\"}"
+	own := []kgo.RecordHeader{{Key: "<b>\n", Value: []byte{0xff, 0}}, {Key: "null"}, {Key: "empty", Value: []byte{}}}
+	failure := []kgo.RecordHeader{{Key: "kafka_dlt-original-topic", Value: []byte("orders")}, {Key: "kafka_dlt-exception-message"}}
+	store(t, b, &kgo.Record{Topic: "failed", Key: []byte{}, Value: []byte(value), Headers: append(failure, own...)},
+		&kgo.Record{Topic: "orders", Key: []byte{}, Value: []byte(value), Headers: own})
+	for _, l := range []look{{390, true}, {1440, false}} {
+		tb := open(t, browser, b.Console+"/#view=records&topic=failed&record=failed:0@0", l)
+		tb.press(t, "Edit and send again")
+		tb.dialogSays(t, "a dead letter from orders")
+		tb.judge(t)
+		tb.keep(t, filepath.Join(pictures(t), "send-again-"+l.String()+".png"))
+		tb.pressInDialog(t, "Send")
+		tb.dialogSays(t, "Sent to orders")
+		tb.quiet(t)
+	}
+	var lines []string
+	for line := range strings.Lines(printed(t, b, "consume", "orders", "-e", "--json")) {
+		_, content, _ := strings.Cut(line, `"key"`)
+		lines = append(lines, content)
+	}
+	if len(lines) != 3 || lines[0] == "" || lines[1] != lines[0] || lines[2] != lines[0] {
+		t.Errorf("want the same record three times: %q", lines)
+	}
+}
+
+// Without the original, the page would send a tombstone.
+func TestADeadLetterWithoutACopyIsSentFromItsOriginal(t *testing.T) {
+	browser, b := browse(t), dev(t, "--topic", "orders:1", "--topic", "dlq.packers:1")
+	letter := func(offset string) *kgo.Record {
+		return &kgo.Record{Topic: "dlq.packers", Headers: []kgo.RecordHeader{
+			{Key: "__dlq.errors.topic", Value: []byte("orders")}, {Key: "__dlq.errors.partition", Value: []byte("0")},
+			{Key: "__dlq.errors.offset", Value: []byte(offset)},
+		}}
+	}
+	store(t, b, kgo.KeyStringRecord("k", "broken"), letter("0"), letter("7"))
+	tb := open(t, browser, b.Console+"/#view=records&record=dlq.packers:0@0", looks[2])
+	tb.press(t, "Edit and send again")
+	tb.dialogSays(t, "this is the original at offset 0")
+	tb.fillIn(t, "Value", "repaired")
+	tb.pressInDialog(t, "Send")
+	tb.dialogSays(t, "Sent to orders")
+	tb.pressInDialog(t, "Close")
+	if got := printed(t, b, "consume", "orders", "-e", "-f", `%k=%v\n`); got != "k=broken\nk=repaired\n" {
+		t.Errorf("orders has %q", got)
+	}
+	tb = open(t, browser, b.Console+"/#view=records&record=dlq.packers:0@1", looks[2])
+	tb.press(t, "Edit and send again")
+	tb.dialogSays(t, "the original cannot be read")
+}
+
+func TestAGroupIsMovedBackAnHour(t *testing.T) {
+	browser, b := browse(t), dev(t, "--topic", "orders:1")
+	for _, minutes := range []time.Duration{180, 90, 30, 1} {
+		store(t, b, &kgo.Record{Value: fmt.Appendf(nil, "%d", minutes), Timestamp: time.Now().Add(-minutes * time.Minute)})
+	}
+	printed(t, b, "group", "seek", "<b>billing", "orders", "--to", "3")
+	tb := open(t, browser, b.Console+"/#view=records&group=<b>billing", looks[1])
+	tb.press(t, "Read again or skip")
+	tb.dialogSays(t, "moves back by 1 offset")
+	tb.fillIn(t, "Read again", "end")
+	tb.dialogSays(t, "never reads the records in between")
+	tb.fillIn(t, "Read again", "3600000")
+	tb.dialogSays(t, "moves back by 1 offset")
+	tb.judge(t)
+	tb.keep(t, filepath.Join(pictures(t), "move-group.png"))
+	tb.pressInDialog(t, "Move the offsets")
+	tb.dialogSays(t, "were moved")
+	if got := printed(t, b, "consume", "orders", "-g", "<b>billing", "-e", "-f", `%v\n`); got != "30\n1\n" {
+		t.Errorf("the group reads %q", got)
+	}
+	tb.quiet(t)
+}
+
+func TestATopicIsCreatedFilledEmptiedAndDeleted(t *testing.T) {
+	browser, b := browse(t), dev(t)
+	tb := open(t, browser, b.Console+"/#view=records", looks[2])
+	tb.press(t, "New topic")
+	tb.dialogSays(t, "Partitions")
+	tb.fillIn(t, "Name", "no spaces")
+	tb.pressInDialog(t, "Create")
+	tb.dialogSays(t, "was not created")
+	tb.fillIn(t, "Name", "orders")
+	tb.pressInDialog(t, "Create")
+	tb.press(t, "Send a record")
+	tb.dialogSays(t, "Headers")
+	tb.fillIn(t, "Value", "first")
+	tb.pressInDialog(t, "Add a header")
+	tb.do(t, chromedp.KeyEvent("trace\t7"))
+	tb.pressInDialog(t, "Send")
+	tb.hit(t, `//a[normalize-space()="Show the new record"]`)
+	tb.press(t, "Copy as fixture")
+	tb.until(t, patience, "the fixture", `/"value":"first","headers":{"trace":"7"}/.test(document.querySelector('dialog textarea')?.value)`)
+	tb.judge(t)
+	tb.pressInDialog(t, "Cancel")
+	for _, asks := range []string{"Empty", "Delete"} {
+		tb.press(t, asks)
+		tb.dialogSays(t, asks+" orders?")
+		tb.do(t, chromedp.KeyEvent("\r")) // the focus is on Cancel
+		tb.until(t, patience, "no dialog", `!document.querySelector('dialog')`)
+	}
+	if got := printed(t, b, "consume", "orders", "-e", "-f", `%v\n`); got != "first\n" {
+		t.Errorf("after canceling, orders has %q", got)
+	}
+	tb.press(t, "Empty")
+	tb.pressInDialog(t, "Delete all records")
+	tb.until(t, patience, "no dialog", `!document.querySelector('dialog')`)
+	tb.until(t, patience, "an empty table", `!document.querySelector('#middle').innerText.includes('first')`)
+	tb.press(t, "Delete")
+	tb.pressInDialog(t, "Delete the topic")
+	tb.until(t, patience, "no topic", `!document.querySelector('dialog') && !document.querySelector('#nav').innerText.includes('orders')`)
+}
+
+func TestAConsoleBesideABrokerChangesNothing(t *testing.T) {
+	browser, b := browse(t), dev(t, "--topic", "orders:1")
+	store(t, b, kgo.StringRecord("first"))
+	beside := start(t, "console", "-b", b.Bootstrap, "--listen", "127.0.0.1:0")
+	tb := open(t, browser, beside.Console+"/#view=records&topic=orders&record=orders:0@0", looks[2])
+	tb.until(t, patience, "the topics", `document.querySelector('#nav').innerText.includes('orders')`)
+	tb.press(t, "Copy as fixture")
+	tb.until(t, patience, "the fixture", `document.querySelector('dialog textarea')?.value.includes('"first"')`)
+	if shown := eval[[]string](t, tb, `[...document.querySelectorAll('#records button')].map(button => button.innerText)
+		.filter(text => /send|delete|empty|new topic/i.test(text))`); len(shown) > 0 {
+		t.Errorf("the page offers %q", shown)
+	}
+	for _, request := range []string{"DELETE api/topic?name=orders", "DELETE api/topic/records?name=orders", "POST api/record",
+		"POST api/group/offsets"} {
+		method, target, _ := strings.Cut(request, " ")
+		got := await[string](t, tb, fmt.Sprintf(`fetch(%q, { method: %q }).then(response => response.text())`, target, method))
+		if !strings.Contains(got, "the page only reads here") {
+			t.Errorf("%s: %s", request, got)
+		}
+	}
+}
