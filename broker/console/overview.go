@@ -21,7 +21,7 @@ type Overview struct {
 	Topics    []TopicOverview   `json:"topics"`
 	Groups    []GroupOverview   `json:"groups"`
 	Subjects  []SubjectOverview `json:"subjects"`
-	AllGroups bool              `json:"all_groups"` // false: a coordinator did not list its groups, so some may be missing
+	AllGroups bool              `json:"all_groups"` // false: some groups may be missing, because of a broker or a permission
 	Registry  string            `json:"registry"`   // "ok", "none" if no schema registry is configured, or "failed"
 	Changes   bool              `json:"changes"`    // the page may change topics, records and offsets
 	Warnings  []string          `json:"warnings"`   // what could not be asked, and why
@@ -213,7 +213,7 @@ func (s *Server) groupOverview(r *http.Request) (any, error) {
 	case found.group(name) != nil:
 		return found.group(name), nil
 	case !found.allGroups:
-		return nil, fmt.Errorf("group %s was not found, but not all coordinators have listed their groups", name)
+		return nil, fmt.Errorf("group %s was not found, but the page cannot list all groups", name)
 	}
 	return nil, notFound{fmt.Errorf("group %s does not exist, or the page has no permission to describe it", name)}
 }
@@ -231,9 +231,17 @@ func (s *Server) history(r *http.Request) (any, error) {
 	if badPartition != nil || badOffset != nil {
 		return nil, badRequest{errors.New("partition and offset must be numbers from 0 on, such as &partition=0&offset=6")}
 	}
+	copies := cmp.Or(r.URL.Query().Get("copies"), "true")
+	if copies != "true" && copies != "false" {
+		return nil, badRequest{errors.New("copies must be true or false")}
+	}
 	t, err := s.topicWithGroups(r.Context(), name)
 	if err != nil {
 		return nil, err
 	}
-	return s.cfg.History(r.Context(), t, int32(partition), int64(offset))
+	history, err := s.cfg.History(r.Context(), t, int32(partition), int64(offset), copies == "true")
+	if history == nil && err == nil {
+		return nil, notFound{fmt.Errorf("%s-%d has no record at offset %d", name, partition, offset)}
+	}
+	return history, err
 }

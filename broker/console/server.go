@@ -48,8 +48,9 @@ type Config struct {
 	Decode logread.Decoder
 	// Why serves /api/why. nil: the page says what it knows itself.
 	Why http.Handler
-	// History returns the response of /api/history for a record of a topic. nil: the route is not served.
-	History func(ctx context.Context, topic *TopicOverview, partition int32, offset int64) (any, error)
+	// History returns the response of /api/history for a record of a topic, without looking for its copies unless copies is true.
+	// It returns nil and no error if the record does not exist. nil: the route is not served.
+	History func(ctx context.Context, topic *TopicOverview, partition int32, offset int64, copies bool) (any, error)
 	// Registry sends a GET request to the schema registry and decodes its JSON. The path is escaped. nil: there is no registry.
 	Registry func(ctx context.Context, path string, into any) error
 	// Wait serves what is below /api/wait. nil: nobody can wait here.

@@ -165,12 +165,12 @@ func (v *surveyor) noteNodes(into *survey, nodes []*node) {
 
 // askSizes requests the sizes of the logs that the broker leads.
 func (n *node) askSizes(ctx context.Context) error {
-	if len(n.led) == 0 {
-		return nil
-	}
 	response, err := kmsg.NewPtrDescribeLogDirsRequest().RequestWith(ctx, n) // no topics means all
 	if err != nil {
 		return err
+	}
+	if response.ErrorCode == kerr.ClusterAuthorizationFailed.Code {
+		n.allGroups = false // without this permission, ListGroups silently leaves out the groups that the user may not describe
 	}
 	for _, dir := range response.Dirs {
 		for _, t := range dir.Topics {

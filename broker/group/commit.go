@@ -124,7 +124,7 @@ func (c *Coordinator) OffsetCommit(ctx context.Context, req *kmsg.OffsetCommitRe
 		b.refuse(c.commitError(err))
 		return nil
 	}
-	b.emitCommits(ctx, c, req.Group, "", -1, -1)
+	b.emitCommits(ctx, c, req.Group, req.Generation, "", -1, -1)
 	return nil
 }
 
@@ -223,7 +223,7 @@ func (c *Coordinator) TxnOffsetCommit(ctx context.Context, req *kmsg.TxnOffsetCo
 		b.refuse(refused)
 		return nil
 	}
-	b.emitCommits(ctx, c, req.Group, req.TransactionalID, req.ProducerID, req.ProducerEpoch)
+	b.emitCommits(ctx, c, req.Group, req.Generation, req.TransactionalID, req.ProducerID, req.ProducerEpoch)
 	return nil
 }
 

@@ -103,13 +103,16 @@ func (c *Coordinator) emitRefusal(
 }
 
 // emitCommits reports the offsets that were stored. With a transactional id they count
-// once its transaction is committed.
-func (b *commit) emitCommits(ctx context.Context, c *Coordinator, group, transactionalID string, producerID int64, epoch int16) {
+// once its transaction is committed. generation is -1 if the client is no member of the group.
+func (b *commit) emitCommits(
+	ctx context.Context, c *Coordinator, group string, generation int32, transactionalID string, producerID int64, epoch int16,
+) {
 	if !c.config.Events.On() {
 		return
 	}
 	e := protocol.RequestFrom(ctx).Event(event.Commit)
 	e.Group = group
+	e.Generation = generation
 	e.TransactionalID = transactionalID
 	e.ProducerID = producerID
 	e.ProducerEpoch = epoch

@@ -83,6 +83,7 @@ func (a *app) runConsole(ctx context.Context, f *consoleFlags) (err error) {
 	config := console.Config{
 		Client: options, Command: typed(os.Args[0]), Why: explain.Handler(options, nil), Wait: await.Handler(options, nil), Token: token,
 	}
+	config.History = explain.RecordHistories(options, nil)
 	config.Fixture = changes.FixtureHandler(options)
 	if schemas != nil {
 		config.Registry, config.Text = schemas.Get, local.TextOf(schemas)

@@ -53,6 +53,7 @@ const (
 	// With Topic, Partition and Offset: from there on, a share group delivers the records.
 	Group
 	// Commit: offsets of a group were stored: Group, Topic, Partition, Offset, producer and TransactionalID when within a transaction.
+	// Generation is that of the member, if a member has sent them.
 	Commit
 	// Leader: a partition has a new leader, as its replica on Node sees it: Topic, Partition, Leader, LeaderEpoch.
 	Leader

@@ -13,6 +13,12 @@
 //	event_answer.go    an event, or a request
 //	handler.go         serves the page
 //
+// For the page's view of records, RecordHistories returns the history of one record:
+//
+//	record_history.go  its writer and its transaction
+//	record_copies.go   finds the records with the same key and value; record_repeat.go says why there are several
+//	record_groups.go   which groups have committed past it
+//
 // For oncelog txn explain, Tell gives the history of a transactional id:
 //
 //	evidence.go        asks any broker; state_records.go reads what __transaction_state has kept

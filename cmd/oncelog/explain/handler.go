@@ -38,9 +38,7 @@ func Handler(reach []kgo.Opt, events *event.Ring) http.Handler {
 		case <-r.Context().Done():
 			return
 		}
-		client, err := kgo.NewClient(append([]kgo.Opt{
-			kgo.ClientID(console.ClientID), kgo.DialTimeout(time.Second), kgo.RetryTimeout(answerTime), kgo.DisableClientMetrics(),
-		}, reach...)...)
+		client, err := newClient(reach)
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 			return
@@ -52,6 +50,12 @@ func Handler(reach []kgo.Opt, events *event.Ring) http.Handler {
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(answers) // the reader has gone if this fails
 	})
+}
+
+func newClient(reach []kgo.Opt) (*kgo.Client, error) {
+	return kgo.NewClient(append([]kgo.Opt{
+		kgo.ClientID(console.ClientID), kgo.DialTimeout(time.Second), kgo.RetryTimeout(answerTime), kgo.DisableClientMetrics(),
+	}, reach...)...)
 }
 
 func questionsOf(r *http.Request) ([]Question, error) {

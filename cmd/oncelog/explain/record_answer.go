@@ -63,7 +63,7 @@ func (n *recordNarrator) record() {
 	copies := n.alike(n.b)
 	if first := copies[0]; first != n.b {
 		n.say("A copy of %s.", event.Offsets(first.first, first.last))
-		n.again(first, n.b)
+		n.again(first, n.b, event.Pronoun(n.b.first, n.b.last))
 		return
 	}
 	text := capital(event.Records(n.b.first, n.b.last))
@@ -76,7 +76,7 @@ func (n *recordNarrator) record() {
 			where = append(where, event.Offsets(c.first, c.last))
 		}
 		n.say("%s, stored here and again at %s.", text, strings.Join(where, " and "))
-		n.again(n.b, copies[1])
+		n.again(n.b, copies[1], event.Pronoun(n.b.first, n.b.last))
 		return
 	}
 	text += ", stored"
@@ -91,8 +91,7 @@ func (n *recordNarrator) record() {
 }
 
 // again says why a batch is stored twice.
-func (n *recordNarrator) again(first, copied *stored) {
-	it := event.Pronoun(n.b.first, n.b.last)
+func (n *recordNarrator) again(first, copied *stored, it string) {
 	why := fmt.Sprintf("The client sent %s again", it)
 	if a, b := n.storing(n.all, first), n.storing(n.all, copied); a >= 0 && b >= 0 {
 		why = n.whyAgain(a, b, it)
@@ -157,7 +156,7 @@ func (n *recordNarrator) readers() {
 	}
 	id := n.transaction()
 	switch marker := n.b.marker; {
-	case marker == nil && n.b.last < n.LastStable:
+	case marker == nil && n.b.last < n.LastStable, marker != nil && marker.control == "end":
 		n.say("%s has ended.", id)
 	case marker == nil:
 		n.say("%s is open: read_committed consumers stop at offset %d until it is committed or aborted. read_uncommitted consumers already get %s.", id, n.LastStable, it)

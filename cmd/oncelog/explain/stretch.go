@@ -21,6 +21,11 @@ const (
 	besides = 1000
 	// maxBeside bounds the bytes that are read on each side.
 	maxBeside = 4 << 20
+	// besideBatches is how many batches are searched on each side, even if they have more than besides offsets. A producer has
+	// up to five requests in flight, so a retry can follow the original that much later.
+	besideBatches = 6
+	// maxToMarker bounds the bytes that are read after a record to find the marker of its transaction.
+	maxToMarker = 32 << 20
 	// maxUnpacked bounds what is unpacked of a batch that compaction has changed.
 	maxUnpacked = 4 << 20
 )
@@ -30,6 +35,7 @@ type Stretch struct {
 	logread.Ends
 	topic     string
 	partition int32
+	detail    kadm.TopicDetail
 	batches   []stored
 	whole     bool                        // it is the whole log
 	silent    bool                        // the leader did not answer: this is what events tell
@@ -81,36 +87,70 @@ func ReadStretch(ctx context.Context, client *kgo.Client, topic string, partitio
 	if end.Err != nil {
 		return nil, fmt.Errorf("%s-%d: %w", topic, partition, end.Err)
 	}
-	s := &Stretch{topic: topic, partition: partition}
+	s := &Stretch{topic: topic, partition: partition, detail: detail}
 	lowest = min(lowest, end.Offset)
 	for before := int64(besides); ; before /= 8 { // large batches: begin nearer
-		err := s.read(ctx, client, detail, max(lowest-before, 0), lowest, highest)
+		err := s.read(ctx, client, max(lowest-before, 0), lowest, highest)
+		if err == nil && before == besides {
+			return s.widen(ctx, client, lowest, highest)
+		}
 		if !errors.Is(err, errFar) {
 			return s, err
 		}
 	}
 }
 
-// read reads the batches from an offset on, until there are enough behind the highest that
-// is asked for.
-func (s *Stretch) read(ctx context.Context, client *kgo.Client, topic kadm.TopicDetail, from, lowest, highest int64) (err error) {
+// widen returns a stretch that begins earlier if s has too few batches before the offset lowest, and s otherwise.
+func (s *Stretch) widen(ctx context.Context, client *kgo.Client, lowest, highest int64) (*Stretch, error) {
+	own := slices.IndexFunc(s.batches, func(b stored) bool { return b.last >= lowest })
+	if own < 0 || own >= besideBatches || s.batches[0].first <= s.LogStart {
+		return s, nil
+	}
+	b := &s.batches[own]
+	for n := int64(besideBatches); n > 0; n /= 2 {
+		from := max(b.first-n*(b.last-b.first+1), 0)
+		if from >= s.batches[0].first {
+			break
+		}
+		wider := &Stretch{topic: s.topic, partition: s.partition, detail: s.detail}
+		if err := wider.read(ctx, client, from, lowest, highest); !errors.Is(err, errFar) {
+			return wider, err
+		}
+	}
+	return s, nil
+}
+
+// read reads the batches from an offset on, until there are enough behind the highest that is asked for. After that it keeps
+// only the markers of the transactions that have records from lowest to highest.
+func (s *Stretch) read(ctx context.Context, client *kgo.Client, from, lowest, highest int64) (err error) {
 	s.batches = nil
-	before, behind := 0, 0
-	s.Ends, err = logread.Batches(ctx, client, topic, s.partition, from, func(b record.Batch) error {
+	before, behind := 0, 0    // bytes
+	after, enough := 0, false // after counts batches
+	open := map[int64]bool{}  // by producer id
+	s.Ends, err = logread.Batches(ctx, client, s.detail, s.partition, from, func(b record.Batch) error {
 		switch {
 		case b.LastOffset() < lowest:
 			if before += b.Size(); before > maxBeside && from < lowest {
 				return errFar
 			}
 		case b.BaseOffset() > highest:
-			if behind += b.Size(); behind > maxBeside || b.BaseOffset() > highest+besides {
-				return errEnough
-			}
+			behind, after = behind+b.Size(), after+1
+			enough = behind > maxBeside || b.BaseOffset() > highest+besides && after > besideBatches
+		case b.IsTransactional():
+			open[b.ProducerID()] = true
 		}
-		s.batches = append(s.batches, storedOf(b))
+		if enough && (len(open) == 0 || behind > maxToMarker) {
+			return errEnough
+		}
+		if !enough || b.IsControl() && open[b.ProducerID()] {
+			s.batches = append(s.batches, storedOf(b))
+		}
+		if b.IsControl() {
+			delete(open, b.ProducerID())
+		}
 		return nil
 	})
-	s.whole = err == nil && from <= s.LogStart
+	s.whole = err == nil && !enough && from <= s.LogStart
 	if errors.Is(err, errEnough) {
 		err = nil
 	}

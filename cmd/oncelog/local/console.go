@@ -38,6 +38,7 @@ func (c *Cluster) Console(config console.Config, demos, commands bool) *console.
 	config.Client = c.reach()
 	config.Events, config.Inside = c.Events, inside{c.Brokers, c.proxy}
 	config.Why = explain.Handler(config.Client, config.Events)
+	config.History = explain.RecordHistories(config.Client, config.Events)
 	config.Wait = await.Handler(config.Client, config.Events)
 	config.Fixture = changes.FixtureHandler(config.Client)
 	var breaks proxy.Inside

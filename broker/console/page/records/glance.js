@@ -2,12 +2,11 @@
 import { h, show } from '../dom.js'
 import { ask } from '../server.js'
 
-const interval = 2000 // ms between a response and the next request
 const polls = new Set()
 
-// poll requests path() now and then, while the tab is visible, and calls back with the newest response and the error of the
-// newest request. It returns { now, stop }; now returns a promise that is fulfilled after the next call back.
-export function poll(path, each) {
+// poll requests path() again interval ms after each response, while the tab is visible, and calls back with the newest response
+// and the error of the newest request. It returns { now, stop }; now requests at once, and returns a promise.
+export function poll(path, each, interval = 2000) {
   let timer, latest = null, turn = 0
   async function now() {
     clearTimeout(timer)

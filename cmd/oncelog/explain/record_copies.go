@@ -1,0 +1,255 @@
+package explain
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/oncelog/oncelog/broker/logread"
+	"github.com/oncelog/oncelog/protocol/record"
+)
+
+// The limits of the search for records with the same key and value. A larger topic is searched only around the record.
+const (
+	maxCompared      = 400_000  // offsets
+	maxComparedBytes = 96 << 20 // stored, or decompressed if that is more
+	maxComparedBatch = 16 << 20 // decompressed
+	compareTime      = 5 * time.Second
+	maxTwins         = 10 // that are listed
+)
+
+type recordCopies struct {
+	// Role is "copy" if an earlier record of the topic has the same key and value, and "original" if only later ones do. Otherwise
+	// it is "single" if the whole topic was compared, and "unknown" if not.
+	Role     string        `json:"role"`
+	Cause    string        `json:"cause,omitempty"` // "retry", "application", "aborted", "producers" or "unknown"
+	Text     string        `json:"text"`
+	Do       string        `json:"do,omitempty"`
+	Count    int           `json:"count"`             // of the other records with this key and value
+	Others   []recordPlace `json:"others,omitempty"`  // the first ten; Text is about the first
+	Compared int64         `json:"compared"`          // records
+	Complete bool          `json:"complete"`          // all records of the topic were compared
+	Stopped  string        `json:"stopped,omitempty"` // the error or the limit that ended the comparison
+}
+
+type recordPlace struct {
+	Partition int32 `json:"partition"`
+	Offset    int64 `json:"offset"`
+}
+
+// A twin is one of the records that have the same key and value.
+type twin struct {
+	recordPlace
+	batch      stored
+	epoch      int16
+	timestamp  int64
+	brokerTime bool // the broker has set the timestamp
+	headers    bool // they equal those of the record in question
+}
+
+func twinOf(partition int32, b record.Batch, r *record.Record) twin {
+	return twin{recordPlace{partition, r.Offset}, storedOf(b), b.ProducerEpoch(), r.Timestamp, b.LogAppendTime(), true}
+}
+
+// compare orders records by offset within a partition, and by timestamp between partitions.
+func (t twin) compare(o twin) int {
+	if t.Partition == o.Partition {
+		return cmp.Compare(t.Offset, o.Offset)
+	}
+	return cmp.Or(cmp.Compare(t.timestamp, o.timestamp), cmp.Compare(t.Partition, o.Partition))
+}
+
+// resends reports whether two records are at the same position in two batches of a partition that have the same bytes.
+func (t twin) resends(o twin) bool {
+	return t.Partition == o.Partition && t.Offset != o.Offset && t.batch.crc == o.batch.crc && t.Offset-t.batch.first == o.Offset-o.batch.first
+}
+
+// A comparison finds the twins of one record.
+type comparison struct {
+	*historian
+	own     twin
+	record  record.Record
+	size    int64 // the average of a record in its batch, in bytes
+	buffers record.Buffers
+
+	twins           []twin // at most maxTwins; a resend comes first
+	count           int
+	earlier         bool
+	compared, bytes int64
+}
+
+var errTooMuch = fmt.Errorf("the limit of %d MiB was reached", maxComparedBytes>>20)
+
+func (h *historian) copies(ctx context.Context) *recordCopies {
+	c := &comparison{historian: h, buffers: record.Buffers{MaxBytes: maxComparedBatch}}
+	searching, cancel := context.WithTimeout(ctx, compareTime)
+	defer cancel()
+	complete, err := c.search(searching)
+	found := &recordCopies{Count: c.count, Compared: c.compared, Complete: complete && err == nil}
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = fmt.Errorf("the limit of %v was reached", compareTime)
+	}
+	if err != nil {
+		found.Stopped = err.Error()
+	}
+	n := h.part()
+	switch {
+	case c.count > 0 && c.earlier:
+		found.Role, found.Cause = "copy", c.explain(ctx, n)
+	case c.count > 0:
+		found.Role, found.Cause = "original", c.explain(ctx, n)
+	case found.Complete:
+		found.Role = "single"
+		n.say("No other record in this topic has the same key and value.")
+	default:
+		found.Role = "unknown"
+		n.say("No copy was found, but only a part of the topic was compared.")
+	}
+	n.b.first, n.b.last = h.b.first, h.b.first // the events name the first offset of the batch
+	n.recognized()
+	for _, t := range c.twins {
+		found.Others = append(found.Others, t.recordPlace)
+	}
+	told := n.answer()
+	found.Text, found.Do = told.Text, told.Do
+	return found
+}
+
+// search compares the record with those around it, and with the other partitions if the topic is small enough. It reports whether
+// that covers the topic.
+func (c *comparison) search(ctx context.Context) (complete bool, err error) {
+	if err := c.load(ctx); err != nil {
+		return false, err
+	}
+	t := c.overview
+	if t.Records > 0 {
+		c.size = max(c.size, t.Bytes/t.Records)
+	}
+	room := min(maxCompared, maxComparedBytes/c.size)
+	if t.Records < 0 || t.Records > room {
+		from, to := c.offset-room/2, c.offset+room/2
+		return len(c.detail.Partitions) == 1 && from <= c.LogStart && to >= c.HighWatermark, c.scan(ctx, c.partition, from, to)
+	}
+	others := slices.DeleteFunc(c.detail.Partitions.Numbers(), func(p int32) bool { return p == c.partition })
+	slices.Sort(others)
+	for _, p := range append([]int32{c.partition}, others...) {
+		if err := c.scan(ctx, p, 0, 1<<62); err != nil {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// load reads the record in question.
+func (c *comparison) load(ctx context.Context) error {
+	_, err := logread.Batches(ctx, c.client, c.detail, c.partition, c.offset, func(b record.Batch) error {
+		size, found := 0, false
+		for r, err := range b.Records(&c.buffers) {
+			if err != nil {
+				return fmt.Errorf("its batch cannot be read: %w", err)
+			}
+			size += len(r.Key) + len(r.Value)
+			if r.Offset == c.offset {
+				c.own, c.record = twinOf(c.partition, b, &r), r
+				c.record.Key, c.record.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
+				c.record.Headers = slices.Clone(r.Headers)
+				for i := range c.record.Headers {
+					c.record.Headers[i].Value = bytes.Clone(r.Headers[i].Value)
+				}
+				found = true
+			}
+		}
+		if found {
+			c.size = int64(max(size, b.Size())/int(b.Count()) + 1)
+		}
+		return errEnough
+	})
+	switch {
+	case err != nil && !errors.Is(err, errEnough):
+		return err
+	case c.size == 0:
+		return errors.New("the record was removed meanwhile")
+	}
+	return nil
+}
+
+// scan compares the record with the batches of a partition that have offsets between from and to.
+func (c *comparison) scan(ctx context.Context, partition int32, from, to int64) error {
+	start := c.LogStart
+	if partition != c.partition {
+		start = 0
+		for _, l := range c.overview.Logs {
+			if l.Partition == partition {
+				start = l.Start
+			}
+		}
+	}
+	_, err := logread.Batches(ctx, c.client, c.detail, partition, from, func(b record.Batch) error {
+		switch {
+		case b.BaseOffset() > to:
+			return errEnough
+		case c.bytes > maxComparedBytes:
+			return errTooMuch
+		case b.IsControl():
+			return nil
+		}
+		size := 0
+		for r, err := range b.Records(&c.buffers) {
+			if err != nil {
+				return fmt.Errorf("the batch at offset %d of partition %d cannot be read: %w", b.BaseOffset(), partition, err)
+			}
+			size += len(r.Key) + len(r.Value)
+			if r.Offset >= start { // a log can begin within a batch
+				c.look(partition, b, &r)
+			}
+		}
+		c.bytes += int64(max(size, b.Size()))
+		return ctx.Err()
+	})
+	if errors.Is(err, errEnough) {
+		return nil
+	}
+	return err
+}
+
+// look adds a record to the twins if it is one.
+func (c *comparison) look(partition int32, b record.Batch, r *record.Record) {
+	c.compared++
+	if !same(r.Key, c.record.Key) || !same(r.Value, c.record.Value) || partition == c.partition && r.Offset == c.offset {
+		return
+	}
+	c.count++
+	t := twin{recordPlace: recordPlace{partition, r.Offset}, batch: stored{first: b.BaseOffset(), crc: b.CRC()}, timestamp: r.Timestamp}
+	c.earlier = c.earlier || t.compare(c.own) < 0
+	best := len(c.twins) == 0 || c.rank(t) < c.rank(c.twins[0])
+	if !best && len(c.twins) == maxTwins {
+		return
+	}
+	t = twinOf(partition, b, r)
+	t.headers = slices.EqualFunc(r.Headers, c.record.Headers, func(a, b record.Header) bool {
+		return a.Key == b.Key && same(a.Value, b.Value)
+	})
+	if best {
+		c.twins = slices.Insert(c.twins[:min(len(c.twins), maxTwins-1)], 0, t)
+	} else {
+		c.twins = append(c.twins, t)
+	}
+}
+
+// rank is lowest for the twin that explains the most: a resend, and otherwise an earlier record.
+func (c *comparison) rank(t twin) int {
+	switch {
+	case t.resends(c.own):
+		return 0
+	case t.compare(c.own) < 0:
+		return 1
+	}
+	return 2
+}
+
+// same is bytes.Equal, except that null differs from empty.
+func same(a, b []byte) bool { return bytes.Equal(a, b) && (a == nil) == (b == nil) }

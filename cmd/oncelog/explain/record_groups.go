@@ -1,0 +1,169 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/oncelog/oncelog/broker/console"
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+// A groupReading says how far a group is with a record.
+type groupReading struct {
+	Name string `json:"name"`
+	Type string `json:"type"`
+	// State is "past" if the group's offset is after the record, which does not prove that it was processed. It is "before" if the
+	// offset is not, "none" without an offset in the partition, "skipped" if the group began after the record, and "unknown".
+	// Share groups also have "available", "acquired", "acknowledged" and "archived".
+	State     string `json:"state"`
+	Committed int64  `json:"committed"` // its offset in the partition; -1 if there is none
+	Text      string `json:"text"`
+	Do        string `json:"do,omitempty"`
+}
+
+// A position is that of a group in the record's partition.
+type position struct {
+	console.Offset
+	group *console.GroupOverview
+	end   int64 // of the log when the offset was fetched; -1 if it is not known
+}
+
+func (h *historian) groups() []groupReading {
+	commits := map[string][]int{} // indexes of events, by group
+	for i := range h.all {
+		if e := &h.all[i]; e.Kind == event.Commit && e.Topic == h.topic && e.Partition == h.partition {
+			commits[e.Group] = append(commits[e.Group], i)
+		}
+	}
+	sharings := map[string]*sharing{}
+	for _, s := range h.sharings(h.offset) {
+		sharings[s.group] = s
+	}
+	all := []groupReading{}
+	for i := range h.overview.Groups {
+		g := &h.overview.Groups[i]
+		p := position{console.Offset{Committed: -1, Lag: -1}, g, -1}
+		for _, o := range g.Offsets {
+			if o.Partition == h.partition {
+				p.Offset, p.end = o.Offset, o.End
+			}
+		}
+		n, state := h.part(), "unknown"
+		switch {
+		case g.Error != "":
+			n.say("Its offsets are not known: %s.", strings.TrimSuffix(g.Error, "."))
+		case p.Committed > max(p.end, h.HighWatermark):
+			n.say("Its offset %d is beyond the end of the log, so it does not come from reading this partition.", p.Committed)
+		case g.Type == "share":
+			state = h.shareState(n, p, cmp.Or(sharings[g.Name], &sharing{group: g.Name, began: -1}))
+		case p.Committed > h.offset:
+			state = h.past(n, p, commits[g.Name])
+		default:
+			state = h.notPast(n, p, commits[g.Name])
+		}
+		told := n.answer()
+		all = append(all, groupReading{g.Name, g.Type, state, p.Committed, told.Text, told.Do})
+	}
+	return all
+}
+
+// past describes a consumer group whose committed offset is after the record, with the commit that passed it if that is known.
+func (h *historian) past(n *recordNarrator, p position, commits []int) (state string) {
+	n.say("Its committed offset is %d.", p.Committed)
+	passed := len(commits) // the first of the newest commits that are all past the record
+	for passed > 0 && h.all[commits[passed-1]].Offset > h.offset {
+		passed--
+	}
+	if passed == len(commits) {
+		return "past"
+	}
+	switch e := &h.all[commits[passed]]; {
+	case e.TransactionalID != "": // the event does not show whether the transaction was committed
+	case commits[passed] < h.at:
+		n.say("It committed an offset after this one before the record was written, so it may have skipped it.")
+		return "unknown"
+	case e.Generation < 0:
+		n.say("%s set it from outside the group: by hand, or as a consumer that assigns its own partitions.", e.Subject())
+	case passed == 0 && !h.joinedBefore(p.group.Name):
+		n.say("Its first known commit here, by %s, was already past the record. "+
+			"If it began with auto.offset.reset=latest, it has skipped the record.", e.Who())
+	default:
+		n.say("Its member %s committed past the record at %s UTC.", e.Who(), second(e))
+	}
+	return "past"
+}
+
+// joinedBefore reports whether a group had members before the record was written.
+func (h *historian) joinedBefore(group string) bool {
+	return slices.ContainsFunc(h.all[:max(h.at, 0)], func(e event.Event) bool {
+		return e.Kind == event.Group && e.Group == group && (e.State == "Stable" || e.Assigned)
+	})
+}
+
+// notPast describes a consumer group that has no committed offset after the record.
+func (h *historian) notPast(n *recordNarrator, p position, commits []int) (state string) {
+	state = "before"
+	switch {
+	case p.Committed < 0:
+		state = "none"
+		n.say("It has no committed offset in partition %d.", h.partition)
+	case p.Committed == h.offset:
+		n.say("Its committed offset is %d, so this record is its next.", p.Committed)
+	default:
+		n.say("Its committed offset is %d, which is %d before this record.", p.Committed, h.offset-p.Committed)
+	}
+	if last := len(commits) - 1; last > 0 && h.at >= 0 && h.all[commits[last]].Offset == p.Committed {
+		if slices.ContainsFunc(commits, func(i int) bool { return i > h.at && h.all[i].Offset > h.offset && h.all[i].TransactionalID == "" }) {
+			n.say("It was past the record earlier, and has been moved back.")
+		}
+	}
+	switch {
+	case p.group.Members == 0:
+		n.say("It has no members now.")
+	case p.group.Members > 0:
+		n.say("A member may have read it without committing yet.")
+	}
+	return state
+}
+
+// shareState describes what a share group has done with the record. What the leader holds now counts before events.
+func (h *historian) shareState(n *recordNarrator, p position, s *sharing) (state string) {
+	held := slices.IndexFunc(p.Records, func(r console.Delivered) bool { return r.First <= h.offset && h.offset <= r.Last })
+	last := ""
+	if len(s.moves) > 0 {
+		last = s.moves[len(s.moves)-1].State
+	}
+	final := last == "acknowledged" || last == "archived"
+	switch {
+	case final, held >= 0 && p.Records[held].State == last, last != "" && p.Records == nil && p.Committed <= h.offset:
+		n.delivered(s)
+		return last
+	case held >= 0:
+		r := p.Records[held]
+		n.say("The leader has it as %s, after %s.", r.State, deliveries(r.Deliveries))
+		return r.State
+	case s.began > h.offset:
+		n.undelivered(s, h.offset)
+		return "skipped"
+	case p.Committed > h.offset || p.Committed >= 0 && p.Lag == 0 && h.offset < p.end:
+		n.say("It is done with the record, or began after it. The broker does not keep whether it was accepted or rejected.")
+		return "past"
+	case p.Committed < 0:
+		n.say("It has not begun to read partition %d.", h.partition)
+		return "none"
+	case p.Records != nil && p.More == 0:
+		n.say("It has not delivered the record yet. Its start offset is %d.", p.Committed)
+		return "before"
+	}
+	n.say("Its start offset is %d. The broker does not report the state of single records after that.", p.Committed)
+	return "unknown"
+}
+
+func deliveries(n int16) string {
+	if n == 1 {
+		return "one delivery"
+	}
+	return fmt.Sprintf("%d deliveries", n)
+}

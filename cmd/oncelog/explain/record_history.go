@@ -1,0 +1,147 @@
+package explain
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/broker/console"
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+const (
+	// historyTime bounds the work on one history, including the comparison with other records.
+	historyTime = 15 * time.Second
+	// maxHistories is how many histories are worked on concurrently. Each holds a copy of the events and a decompressed batch.
+	maxHistories = 2
+)
+
+// A RecordHistory is what is known about one record.
+type RecordHistory struct {
+	Writer      recordWriter   `json:"writer"`
+	Copies      *recordCopies  `json:"copies,omitempty"` // absent with copies=false
+	Transaction recordOutcome  `json:"transaction"`
+	Groups      []groupReading `json:"groups"`     // those with offsets or members in the topic, and those whose offsets are unknown
+	AllGroups   bool           `json:"all_groups"` // false: some groups may be missing
+}
+
+type recordWriter struct {
+	Client          string `json:"client,omitempty"`
+	User            string `json:"user,omitempty"`      // absent if the client did not log in, or with Unknown
+	StoredMs        int64  `json:"stored_ms,omitempty"` // when the leader stored it, since 1970
+	ProducerID      int64  `json:"producer_id"`         // -1: the producer was not idempotent
+	TransactionalID string `json:"transactional_id,omitempty"`
+	Unknown         string `json:"unknown,omitempty"` // why the client, the user and the time are not known
+}
+
+type recordOutcome struct {
+	State string `json:"state"` // "none", "open", "committed", "aborted", or "ended" if the outcome is not known
+	Text  string `json:"text"`
+	Do    string `json:"do,omitempty"`
+}
+
+// RecordHistories returns the function for console.Config.History. reach says how the cluster is reached; events may be nil.
+func RecordHistories(reach []kgo.Opt, events *event.Ring) func(context.Context, *console.TopicOverview, int32, int64, bool) (any, error) {
+	working := make(chan struct{}, maxHistories)
+	return func(ctx context.Context, topic *console.TopicOverview, partition int32, offset int64, copies bool) (any, error) {
+		select {
+		case working <- struct{}{}:
+			defer func() { <-working }()
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+		client, err := newClient(reach)
+		if err != nil {
+			return nil, err
+		}
+		defer client.Close()
+		ctx, cancel := context.WithTimeout(ctx, historyTime)
+		defer cancel()
+		stretch, err := ReadStretch(ctx, client, topic.Name, partition, offset, offset)
+		if errors.As(err, new(noSuchError)) {
+			return nil, nil
+		} else if err != nil {
+			return nil, err
+		}
+		b := stretch.holding(offset)
+		if b == nil || b.control != "" || offset < stretch.LogStart || b.left != nil && !slices.Contains(b.left, offset) {
+			return nil, nil
+		}
+		all := sinceCreated(events.Kept(), topic.Name, partition)
+		h := historian{recordNarrator{narrator{all: all}, stretch, b, stretch.storing(all, b)}, client, topic, offset}
+		history := &RecordHistory{Writer: h.writer(ctx, events != nil), Transaction: h.outcome(), Groups: h.groups(), AllGroups: topic.AllGroups}
+		if copies {
+			history.Copies = h.copies(ctx)
+		}
+		return history, nil
+	}
+}
+
+// A historian builds the history of the record at offset, which is in the batch of its narrator.
+type historian struct {
+	recordNarrator
+	client   *kgo.Client
+	overview *console.TopicOverview
+	offset   int64
+}
+
+// part returns a narrator for one part of the history, which speaks of the record instead of its batch.
+func (h *historian) part() *recordNarrator {
+	one := *h.b
+	one.first, one.last = h.offset, h.offset
+	return &recordNarrator{narrator{all: h.all}, h.Stretch, &one, h.at}
+}
+
+func (h *historian) writer(ctx context.Context, hasEvents bool) recordWriter {
+	w := recordWriter{ProducerID: h.b.producer}
+	switch {
+	case h.at >= 0:
+		e := &h.all[h.at]
+		w.Client, w.User = e.Client, e.Principal
+		w.TransactionalID = e.TransactionalID
+		w.StoredMs = time.Unix(0, e.At).UnixMilli()
+	case hasEvents:
+		w.Unknown = "The client is no longer known. Only the broker's events name it: it keeps the newest, and none across a restart."
+	default:
+		w.Unknown = "The client and its user are not known. A Kafka log does not store them, and this page gets no events from the broker."
+	}
+	if h.b.transactional && w.TransactionalID == "" {
+		w.TransactionalID = h.transactionalID()
+	}
+	if h.b.transactional && w.TransactionalID == "" {
+		// After an error the list is incomplete, and the id may stay unknown. The producer id still names the transaction.
+		listed, _ := kadm.NewClient(h.client).ListTransactions(ctx, []int64{h.b.producer}, nil)
+		for _, t := range listed {
+			if t.ProducerID == h.b.producer {
+				w.TransactionalID = t.TxnID
+			}
+		}
+	}
+	return w
+}
+
+func (h *historian) outcome() recordOutcome {
+	n := h.part()
+	n.readers()
+	told := n.answer()
+	return recordOutcome{h.stateOf(h.b), told.Text, told.Do}
+}
+
+// stateOf returns the State of a recordOutcome for a batch of the stretch.
+func (s *Stretch) stateOf(b *stored) string {
+	switch {
+	case !b.transactional:
+		return "none"
+	case b.marker == nil && b.last >= s.LastStable:
+		return "open"
+	case b.marker == nil || b.marker.control == "end":
+		return "ended"
+	case b.marker.control == "abort":
+		return "aborted"
+	}
+	return "committed"
+}

@@ -1,0 +1,144 @@
+package explain
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+// ownKeys is what to do about records that an application sends again.
+const ownKeys = "if it must count once, give each record an id, and have consumers skip the ids that they have processed"
+
+// explain says why the record and its first twin are both stored, and returns the Cause of a recordCopies.
+func (c *comparison) explain(ctx context.Context, n *recordNarrator) (cause string) {
+	first, second := c.twins[0], c.own
+	if first.compare(second) > 0 {
+		first, second = second, first
+	}
+	if first.resends(second) {
+		n.again(&first.batch, &second.batch, "it")
+		return "retry"
+	}
+	if !c.twins[0].headers {
+		defer n.say("Their headers differ.")
+	}
+	if c.aborted(ctx, n, first, second) {
+		return "aborted"
+	}
+	if first.Partition == second.Partition && first.batch.first == second.batch.first {
+		n.say("The application sent it twice: both records are in one batch, so this is no retry of the client.")
+		n.advise(ownKeys)
+		return "application"
+	}
+	if first.batch.producer >= 0 || second.batch.producer >= 0 {
+		return c.byProducers(n, first, second)
+	}
+	return c.withoutProducers(n, first, second)
+}
+
+// aborted reports whether one of two records is in an aborted transaction, and says so.
+func (c *comparison) aborted(ctx context.Context, n *recordNarrator, first, second twin) bool {
+	states := [2]string{c.transactionOf(ctx, first), c.transactionOf(ctx, second)}
+	switch {
+	case states[0] == "aborted" && states[1] == "aborted":
+		n.say("Both are in aborted transactions, so read_committed consumers get neither.")
+	case states[0] == "aborted":
+		n.say("The transaction of %s was aborted, and the application sent the record again. read_committed consumers skip the aborted one.",
+			c.name(first))
+	case states[1] == "aborted":
+		n.say("The application sent it again, but the transaction of %s was aborted. read_committed consumers skip the aborted one.",
+			c.name(second))
+	default:
+		if states[0] == "ended" || states[1] == "ended" {
+			n.say("One of them may be in an aborted transaction: its marker was not found.")
+		}
+		return false
+	}
+	n.advise("set isolation.level=read_committed: read_uncommitted consumers also get aborted records")
+	return true
+}
+
+// transactionOf returns the State of a recordOutcome for a twin.
+func (c *comparison) transactionOf(ctx context.Context, t twin) string {
+	switch {
+	case !t.batch.transactional:
+		return "none"
+	case t.recordPlace == c.own.recordPlace:
+		return c.stateOf(c.b)
+	}
+	s, err := ReadStretch(ctx, c.client, c.topic, t.Partition, t.Offset, t.Offset)
+	if err != nil || s.holding(t.Offset) == nil {
+		return "ended"
+	}
+	return s.stateOf(s.holding(t.Offset))
+}
+
+func (c *comparison) name(t twin) string {
+	switch {
+	case t.recordPlace == c.own.recordPlace:
+		return "this record"
+	case t.Partition == c.partition:
+		return fmt.Sprint("offset ", t.Offset)
+	}
+	return fmt.Sprintf("offset %d in partition %d", t.Offset, t.Partition)
+}
+
+// storingOf finds the event by which a leader stored a twin, -1 if there is none.
+func (c *comparison) storingOf(t twin) int {
+	return (&Stretch{topic: c.topic, partition: t.Partition}).storing(c.all, &t.batch)
+}
+
+// byProducers explains two records of which at least one has a producer id.
+func (c *comparison) byProducers(n *recordNarrator, first, second twin) (cause string) {
+	defer n.advise(ownKeys)
+	a, b := c.storingOf(first), c.storingOf(second)
+	switch {
+	case first.batch.producer == second.batch.producer && first.epoch == second.epoch:
+		n.say("The application sent it twice: producer %d gave each record its own sequence number or partition. "+
+			"Idempotence removes only the retries of the client library.", first.batch.producer)
+		return "application"
+	case first.batch.producer == second.batch.producer:
+		n.say("Producer %d sent it in epoch %d and again in epoch %d. The epoch changes with a restart, after some errors, "+
+			"and with each transaction of newer clients. Idempotence removes only retries within one epoch.",
+			first.batch.producer, first.epoch, second.epoch)
+		return "producers"
+	case a >= 0 && b >= 0 && c.all[a].Client != c.all[b].Client:
+		n.say("Two clients sent it: first %s, then %s.", c.all[a].Who(), c.all[b].Who())
+	default:
+		n.say("Two producers sent it, such as two instances of an application, or one before and after a restart.")
+	}
+	n.say("Idempotence removes only the retries of one producer.")
+	return "producers"
+}
+
+// withoutProducers explains two records without a producer id, in batches that differ.
+func (c *comparison) withoutProducers(n *recordNarrator, first, second twin) (cause string) {
+	a, b := c.storingOf(first), c.storingOf(second)
+	switch {
+	case a >= 0 && b >= 0 && c.all[a].Client != c.all[b].Client:
+		n.say("Two clients sent it: first %s, then %s.", c.all[a].Who(), c.all[b].Who())
+		n.advise(ownKeys)
+		return "producers"
+	case first.brokerTime || second.brokerTime || first.timestamp < 0:
+		n.say("A retry of the client or the application has sent it again. The log does not show which: " +
+			"the records have no producer id, and no timestamps from the client.")
+	case first.timestamp != second.timestamp:
+		apart := (time.Duration(second.timestamp-first.timestamp) * time.Millisecond).Abs()
+		n.say("The application sent it twice: the timestamps are %v apart, and a retry of the client keeps the timestamp.", apart)
+		n.advise(ownKeys)
+		return "application"
+	case a >= 0 && b > a && first.Partition == second.Partition && c.answerWasLost(a, b):
+		n.again(&first.batch, &second.batch, "it")
+		return "retry"
+	default:
+		n.say("The records have the same timestamp and no producer id. Either the client has retried in another batch, " +
+			"or the application has sent it twice with this timestamp.")
+	}
+	n.advise(noID)
+	return "unknown"
+}
+
+func (c *comparison) answerWasLost(first, second int) bool {
+	cause, _ := whySentAgain(c.all, first, second)
+	return cause == AnswerLost
+}
