@@ -4,6 +4,7 @@ import { ask } from '../server.js'
 import { href, hrefInLog, place, showsRecords } from './address.js'
 import { recordButtons } from './changes.js'
 import { counted, number } from './glance.js'
+import { showHistory } from './history.js'
 import { marks } from './rows.js'
 import { dayOf, hexDump, hexOf, highlighted, indented, patternOf, timeOf, visible } from './text.js'
 
@@ -42,6 +43,7 @@ export function showRecord(element, { topic, partition, offset }) {
     if (!record || before && before.state === record.state) return
     buttons.replaceChildren(recordButtons(record), make(h('a', { class: 'button', href: hrefInLog(record) }, 'Show in the log')))
     stopHistory?.()
+    stopHistory = showHistory(history, record)
   }
 
   body.addEventListener('click', async ({ target }) => {

@@ -3,6 +3,7 @@ import { h, make } from '../dom.js'
 import { href } from './address.js'
 import { counted, draw, poll, problem, query } from './glance.js'
 import { onOverview } from './nav.js'
+import { indented } from './text.js'
 
 const kinds = { AVRO: 'Avro', PROTOBUF: 'Protobuf', JSON: 'JSON Schema' }
 
@@ -37,19 +38,6 @@ function describe(subject, topic) {
     h('h3', { 'data-key': 'title' }, `Version ${subject.version}, schema id ${subject.id}`),
     subject.references?.map(r =>
       h('p', {}, `Imports ${r.name} from `, h('a', { href: href({ subject: r.subject }) }, r.subject), `, version ${r.version}`)),
-    h('pre', { class: 'mono schema', 'data-key': 'text' }, subject.type === 'PROTOBUF' ? subject.schema : indent(subject.schema ?? '')),
+    h('pre', { class: 'mono schema', 'data-key': 'text' }, subject.type === 'PROTOBUF' ? subject.schema : indented(subject.schema ?? '')),
   ]
-}
-
-// indent formats JSON without parsing it, so that large numbers keep their digits.
-function indent(json) {
-  let depth = 0
-  const line = () => `\n${'  '.repeat(Math.max(0, Math.min(depth, 40)))}`
-  return json.replace(/"(?:[^"\\]|\\.)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, token => {
-    if (token === '{' || token === '[') depth++
-    if (token === '}' || token === ']') depth--
-    if ('{[,'.includes(token)) return token + line()
-    if ('}]'.includes(token)) return line() + token
-    return token === ':' ? ': ' : token.trim()
-  })
 }

@@ -1,0 +1,168 @@
+// The history of the opened record: its copies, the groups of its topic, its writer, its transaction, and its key elsewhere.
+import { h, make } from '../dom.js'
+import { listen } from '../server.js'
+import { href, place, recordName } from './address.js'
+import { counted, draw, number, poll, problem, query } from './glance.js'
+import { onOverview } from './nav.js'
+import { marks } from './rows.js'
+import { dayOf, timeOf } from './text.js'
+
+const quietInterval = 10_000 // ms between requests while the overview shows no change, and the least between two searches for copies
+const maxGroups = 100
+const maxSameKey = 30
+const maxKey = 1000 // characters that fit into an address
+
+// showHistory draws the history of a record from /api/record into element. It returns a function that stops it.
+export function showHistory(element, record) {
+  const facts = element.appendChild(make(h('div', { class: 'history facts' })))
+  const known = { history: null, error: null, copies: null, overview: null, sameKey: { records: [] } }
+  const redraw = () => draw(facts, describe(record, known))
+  const stops = [followHistory(record, known, redraw), findSameKey(record, known.sameKey, redraw)]
+  addEventListener('hashchange', redraw)
+  redraw()
+  return () => {
+    removeEventListener('hashchange', redraw)
+    for (const stop of stops) stop()
+    facts.remove()
+  }
+}
+
+// followHistory asks again when the topic or a group has changed. It looks for copies again only when the topic has.
+function followHistory({ topic, partition, offset }, known, redraw) {
+  const size = () => known.overview?.topics.find(t => t.name === topic)?.records
+  let compared = null, comparing = null, busy = false, seen = null
+  const { now, stop } = poll(() => {
+    const copies = !compared || Date.now() - compared.at >= quietInterval && (compared.size !== size() || Boolean(known.copies.stopped))
+    comparing = copies && { size: size(), at: Date.now() }
+    busy = true
+    return `api/history?${query({ topic, partition, offset, copies })}`
+  }, (history, error) => {
+    busy = false
+    if (comparing && !error) [compared, known.copies] = [comparing, history.copies]
+    Object.assign(known, { history, error })
+    redraw()
+  }, quietInterval)
+  const stopOverview = onOverview(overview => {
+    known.overview = overview
+    const state = JSON.stringify([size(), overview?.groups])
+    if (busy && seen) return
+    if (seen && seen !== state) now()
+    seen = state
+    redraw()
+  })
+  return () => {
+    stop()
+    stopOverview()
+  }
+}
+
+// findSameKey searches all topics once, and collects the result in found.
+function findSameKey({ key }, found, redraw) {
+  if (!key) found.skipped = 'This record has no key.'
+  else if (key.cut || key.text.length > maxKey) found.skipped = 'The key is too long to search for.'
+  if (found.skipped) return () => {}
+  const source = listen(`api/find?${query({ key: key.text, limit: maxSameKey })}`)
+  source.onmessage = message => {
+    const { record, end } = JSON.parse(message.data)
+    if (record) found.records.push(record)
+    if (end) source.close()
+    found.end = end
+    redraw()
+  }
+  source.onerror = () => {
+    source.close()
+    found.failed = !found.end
+    redraw()
+  }
+  return () => source.close()
+}
+
+const section = (key, title, ...children) => h('section', { 'data-key': key, 'data-history': key }, h('h3', {}, title), children)
+const advice = text => text && h('p', {}, h('b', {}, 'What to do: '), text, text.endsWith('.') ? '' : '.')
+const linkTo = (record, text) => h('a', { href: href({ ...place(), record }) }, text)
+
+function describe(record, { history, error, copies, overview, sameKey }) {
+  const repeated = copies?.count > 0
+  return [
+    problem(error && `The history could not be read: ${error}`, history),
+    !history && !error && h('p', { class: 'soft' }, 'Looking up its history…'),
+    history && [
+      repeated && duplicates(record, copies),
+      groups(history, overview),
+      !repeated && copies && duplicates(record, copies),
+      writer(history.writer),
+      section('transaction', 'Transaction', h('p', {}, history.transaction.state === 'none' && 'It is not part of a transaction. ',
+        history.transaction.text), advice(history.transaction.do)),
+    ],
+    section('key', 'The same key in all topics', sameKeys(record, sameKey)),
+  ]
+}
+
+function duplicates(record, copies) {
+  const { count, others = [], complete } = copies
+  const name = o => o.partition === record.partition ? `offset ${o.offset}` : `partition ${o.partition}, offset ${o.offset}`
+  const links = others.map((o, i) => [i > 0 && ', ', linkTo({ topic: record.topic, ...o }, name(o))])
+  const title = count === 0 ? 'Duplicates' : count === 1 ? 'Why it is here twice' : `Why it is here ${number(count + 1)} times`
+  return section('copies', title,
+    count > 0 && h('p', {}, h('span', { class: 'note verdict-word' }, copies.role === 'copy' ? 'This is a repeat.' : 'This is the first.'),
+      ' The same key and value are at ', links, count > others.length && ` and ${number(count - others.length)} more`, '.'),
+    h('p', {}, count > 1 && `About ${name(others[0])}: `, copies.text), advice(copies.do),
+    !complete && h('p', { class: 'soft' }, `${counted(copies.compared, 'record')} compared`,
+      copies.stopped ? `; then ${copies.stopped}.` : ': those nearest to it in this partition.'))
+}
+
+const readings = {
+  past: ['good', 'has committed past it'], before: ['note', 'has not committed it yet'], none: ['note', 'has not committed it'],
+  skipped: ['note', 'began after it'], unknown: ['note', 'may or may not have read it'],
+}
+const shareReadings = {
+  past: ['', 'is past it'], before: ['note', 'has not delivered it yet'], none: ['note', 'has not delivered it'],
+  available: ['note', 'will deliver it again'], acquired: ['note', 'has delivered it, and waits for the result'],
+  acknowledged: ['good', 'has accepted it'], archived: ['bad', 'has given it up'],
+}
+
+function groups(history, overview) {
+  const listed = new Set(history.groups.map(g => g.name))
+  const others = overview?.groups.filter(g => !listed.has(g.name)).map(g => g.name) ?? []
+  const line = g => {
+    const [style, words] = g.type === 'share' && shareReadings[g.state] || readings[g.state] || ['note', `has it as ${g.state}`]
+    return h('li', { 'data-key': `:${g.name}` },
+      h('p', {}, h('a', { class: 'verdict-word', href: href({ group: g.name }) }, g.name), ' ',
+        h('span', { class: `${style} verdict-word` }, words)),
+      h('p', { class: 'soft' }, g.text), advice(g.do))
+  }
+  return section('groups', 'Who has read it',
+    listed.size > 0 && h('ul', {}, history.groups.slice(0, maxGroups).map(line)),
+    listed.size > maxGroups && h('p', { class: 'note' }, `${counted(listed.size - maxGroups, 'more group')} not shown.`),
+    !history.all_groups ? h('p', { class: 'note' }, 'Some groups may be missing: a broker is down, or the page lacks a permission.')
+      : !listed.size && h('p', {}, 'No group has offsets or members in this topic. Consumers without a group leave no trace.'),
+    others.length > 0 && h('p', { class: 'soft' }, `No offsets in this topic: ${others.slice(0, 5).join(', ')}`,
+      others.length > 5 ? ` and ${counted(others.length - 5, 'more group')}.` : '.'),
+    history.groups.some(g => g.state === 'past' && g.type !== 'share') &&
+      h('p', { class: 'soft small' }, 'A committed offset does not prove that the record was processed: a group can skip records.'))
+}
+
+const writer = w => section('writer', 'Who wrote it',
+  w.unknown ? h('p', { class: 'soft' }, w.unknown)
+    : h('p', {}, w.client ? ['Client ', h('b', {}, w.client)] : 'A client without a client id',
+      w.user && [', logged in as ', h('b', {}, w.user)], `. Stored at ${dayOf(w.stored_ms)} ${timeOf(w.stored_ms)}.`),
+  h('p', {}, w.producer_id < 0 ? 'No producer id: idempotence was off.' : [`Producer id ${w.producer_id}`,
+    w.transactional_id && [', transactional id ', h('b', {}, w.transactional_id)], '.']))
+
+function sameKeys(record, { records, end, failed, skipped }) {
+  if (skipped) return h('p', { class: 'soft' }, skipped)
+  const own = recordName(record), others = records.filter(r => recordName(r) !== own)
+  const sorted = [...others, record].sort((a, b) => a.timestamp - b.timestamp || a.offset - b.offset)
+  const line = r => h('li', { 'data-key': recordName(r) },
+    h('span', { class: 'mono soft' }, dayOf(r.timestamp) !== dayOf(record.timestamp) && `${dayOf(r.timestamp)} `, timeOf(r.timestamp)),
+    r === record ? h('b', {}, 'this record') : linkTo(r, [r.topic, ` ${r.partition}@${r.offset}`]), marks(r))
+  const extent = failed ? 'The search has failed, so this list may be incomplete.' : !end ? 'Searching…'
+    : end.next ? `These are the newest ${number(others.length)} others.`
+      : !end.complete ? `The search is incomplete. ${end.why ?? ''}`
+        : !others.length && 'No other record has this key.'
+  return [
+    others.length > 0 && h('ul', { class: 'same-key' }, sorted.map(line)),
+    extent && h('p', { class: 'soft' }, extent, end?.next && [' ', h('a', { href: href({ q: record.key.text }) }, 'Search for all')]),
+    end?.warnings?.map(text => h('p', { class: 'note' }, text)),
+  ]
+}

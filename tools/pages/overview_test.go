@@ -1,0 +1,102 @@
+package pages
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"path/filepath"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// oddName is a name that would run a script and reverse the text after it, if the page read it as HTML.
+const oddName = "<img src=x onerror=\"window.ran=1\">&group=a/b#\u202e"
+
+func registerSchema(t *testing.T, b broker, subject, doc string) {
+	t.Helper()
+	body, err := json.Marshal(map[string]string{"schema": fmt.Sprintf(
+		`{"type": "record", "name": "Order", "doc": %q, "fields": [{"name": "id", "type": "long", "default": 9007199254740993}]}`, doc)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	response, err := http.Post(b.Registry+"/subjects/"+url.PathEscape(subject)+"/versions", "application/json", bytes.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		t.Fatalf("register %s: %s", subject, response.Status)
+	}
+}
+
+// TestTheOverviewAndTheHistory goes from the list to a schema, a group and a repeated record, all with markup in their names.
+func TestTheOverviewAndTheHistory(t *testing.T) {
+	browser := browse(t)
+	b := dev(t, "--topic", topic+":1", "--topic", "receipts:1", "--schema-registry=127.0.0.1:0")
+	registerSchema(t, b, "s"+oddName, "first")
+	registerSchema(t, b, "s"+oddName, `</pre><img src=x onerror="window.ran=1">`)
+	shop := producer(t, b, "c"+oddName)
+	for _, to := range []string{topic, topic, "receipts"} {
+		if err := shop.ProduceSync(t.Context(), &kgo.Record{Topic: to, Key: []byte(oddName), Value: []byte("paid")}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	member := producer(t, b, "m"+oddName, kgo.ConsumerGroup("g"+oddName), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit())
+	commitNext := func() {
+		if err := member.CommitRecords(t.Context(), member.PollRecords(t.Context(), 1).Records()...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	commitNext()
+
+	tb := openFor(t, 3*patience, browser, b.Console+"/#view=records", looks[2])
+	check := func(name string) {
+		tb.judge(t)
+		tb.keep(t, filepath.Join(pictures(t), "overview-"+name+".png"))
+	}
+	tb.untilText(t, `#nav [aria-label=Groups]`, "1 behind")
+	tb.hit(t, `//section[@aria-label="Schemas"]//a`)
+	tb.untilText(t, `.schema`, "</pre><img")
+	tb.untilText(t, `.schema`, "9007199254740993")
+	check("subject")
+	tb.press(t, "Version 1")
+	tb.untilText(t, `.schema`, `"doc": "first"`)
+	tb.hit(t, `//section[@aria-label="Groups"]//a`)
+	tb.untilText(t, `[aria-label=Members]`, "m<img")
+	check("group")
+
+	tb.hit(t, `//a[@title="Show the next record"]`)
+	tb.untilText(t, `[data-history=copies]`, "The application sent it twice")
+	tb.untilText(t, `[data-history=groups]`, "has not committed it yet")
+	tb.untilText(t, `[data-history=writer]`, "Client c<img")
+	tb.untilText(t, `[data-history=key]`, "receipts")
+	tb.hit(t, `//summary[contains(., "Partitions and settings")]`)
+	tb.untilText(t, `[aria-label=Settings]`, "retention.ms")
+	check("history")
+
+	tb.do(t, chromedp.SendKeys(chromedp.CSS(`#nav input`), "IMG"))
+	tb.untilText(t, `#nav [aria-label=Topics]`, "No name matches.")
+	commitNext()
+	tb.untilText(t, `[data-history=groups]`, "has committed past it")
+	tb.untilText(t, `#nav [aria-label=Groups]`, "up to date")
+	if !eval[bool](t, tb, `document.activeElement.matches('#nav input') && document.querySelector('#topic-head details').open`) {
+		t.Error("a redraw has taken the focus from the filter, or closed the settings")
+	}
+	tb.hit(t, `//section[@data-history="copies"]//a`)
+	tb.untilText(t, `[data-history=copies]`, "This is the first.")
+	if eval[bool](t, tb, `Boolean(window.ran || document.querySelector('#records img'))`) {
+		t.Error("a name was read as markup")
+	}
+	tb.quiet(t)
+
+	beside := start(t, "console", "-b", b.Bootstrap, "--listen", "127.0.0.1:0", "--schema-registry", b.Registry)
+	tb = open(t, browser, beside.Console+"/#view=records&topic=orders&record=orders:0@1", looks[3])
+	tb.untilText(t, `#nav [aria-label=Schemas]`, "v2")
+	tb.untilText(t, `[data-history=writer]`, "The client and its user are not known.")
+	check("any-broker")
+	tb.quiet(t)
+}
