@@ -4,6 +4,7 @@ package logread
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -45,7 +46,7 @@ func Batches(
 	start, _ := starts.Lookup(topic.Topic, partition)
 	empty := false
 	for next := max(from, start.Offset); ; {
-		answer, err := fetch(ctx, client, topic.ID, p, next, logfetch.ReadUncommitted)
+		answer, err := fetch(ctx, client, topic.ID, &p, next, logfetch.ReadUncommitted)
 		if err != nil {
 			return Ends{}, err
 		}
@@ -82,7 +83,7 @@ func partitionOf(topic kadm.TopicDetail, partition int32) (kadm.PartitionDetail,
 
 // fetch fetches from one offset on. It asks again where a quota holds the broker back.
 func fetch(
-	ctx context.Context, client *kgo.Client, id kadm.TopicID, p kadm.PartitionDetail, offset int64, isolation int8,
+	ctx context.Context, client *kgo.Client, id kadm.TopicID, p *kadm.PartitionDetail, offset int64, isolation int8,
 ) (*kmsg.FetchResponseTopicPartition, error) {
 	for {
 		response, err := fetchOnce(ctx, client, id, p, offset, isolation)
@@ -90,7 +91,13 @@ func fetch(
 			return nil, err
 		}
 		found := &response.Topics[0].Partitions[0]
-		if err := kerr.ErrorForCode(found.ErrorCode); err != nil {
+		err = kerr.ErrorForCode(found.ErrorCode)
+		if errors.Is(err, kerr.FencedLeaderEpoch) {
+			if err = updateEpoch(ctx, client, p); err == nil {
+				continue
+			}
+		}
+		if err != nil {
 			return nil, fmt.Errorf("fetch %s-%d at %d: %w", p.Topic, p.Partition, offset, err)
 		}
 		if len(found.RecordBatches) > 0 || response.ThrottleMillis == 0 {
@@ -99,11 +106,31 @@ func fetch(
 	}
 }
 
+// updateEpoch raises the leader epoch of p if its leader has been elected again, and otherwise returns NOT_LEADER_OR_FOLLOWER.
+func updateEpoch(ctx context.Context, client *kgo.Client, p *kadm.PartitionDetail) error {
+	request, topic := kmsg.NewPtrMetadataRequest(), kmsg.NewMetadataRequestTopic()
+	topic.Topic = &p.Topic
+	request.Topics = append(request.Topics, topic)
+	response, err := request.RequestWith(ctx, client.Broker(int(p.Leader)))
+	if err != nil {
+		return err
+	}
+	for _, t := range response.Topics {
+		for _, now := range t.Partitions {
+			if now.Partition == p.Partition && now.Leader == p.Leader && now.LeaderEpoch > p.LeaderEpoch {
+				p.LeaderEpoch = now.LeaderEpoch
+				return nil
+			}
+		}
+	}
+	return kerr.NotLeaderForPartition
+}
+
 func fetchOnce(
-	ctx context.Context, client *kgo.Client, id kadm.TopicID, p kadm.PartitionDetail, offset int64, isolation int8,
+	ctx context.Context, client *kgo.Client, id kadm.TopicID, p *kadm.PartitionDetail, offset int64, isolation int8,
 ) (*kmsg.FetchResponse, error) {
 	request := logfetch.NewRequest(isolation, maxFetchBytes)
-	logfetch.Add(request, p.Topic, id, p.Partition, offset, maxFetchBytes)
+	logfetch.Add(request, p.Topic, id, p.Partition, p.LeaderEpoch, offset, maxFetchBytes)
 	answer, err := client.Broker(int(p.Leader)).RetriableRequest(ctx, request)
 	if err != nil {
 		// The client's own error for a broker that is gone has no type by which callers could retry.

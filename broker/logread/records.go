@@ -27,7 +27,7 @@ func Records(
 	empty := false
 	for {
 		asked := r.next
-		answer, err := fetch(ctx, client, topic.ID, p, asked, logfetch.ReadCommitted)
+		answer, err := fetch(ctx, client, topic.ID, &p, asked, logfetch.ReadCommitted)
 		if err != nil {
 			return Ends{}, err
 		}

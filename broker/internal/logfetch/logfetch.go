@@ -28,7 +28,10 @@ func NewRequest(isolation int8, maxBytes int32) *kmsg.FetchRequest {
 }
 
 // Add adds a partition to a request. Brokers fill the response in this order.
-func Add(request *kmsg.FetchRequest, topic string, id [16]byte, partition int32, offset int64, maxBytes int32) {
+//
+// leaderEpoch is the epoch in which the broker leads the partition according to the caller's metadata. Without it, a broker that has
+// become a follower would respond too, with a high watermark that may be seconds old.
+func Add(request *kmsg.FetchRequest, topic string, id [16]byte, partition, leaderEpoch int32, offset int64, maxBytes int32) {
 	if n := len(request.Topics); n == 0 || request.Topics[n-1].Topic != topic {
 		added := kmsg.NewFetchRequestTopic()
 		added.Topic, added.TopicID = topic, id
@@ -36,6 +39,7 @@ func Add(request *kmsg.FetchRequest, topic string, id [16]byte, partition int32,
 	}
 	p := kmsg.NewFetchRequestTopicPartition()
 	p.Partition = partition
+	p.CurrentLeaderEpoch = leaderEpoch
 	p.FetchOffset = offset
 	p.PartitionMaxBytes = maxBytes
 	last := &request.Topics[len(request.Topics)-1]

@@ -20,6 +20,7 @@ type topic struct {
 	name      string
 	id        [16]byte
 	leaders   []int32 // by partition; -1: none
+	epochs    []int32 // of the leaders
 	err       error
 	compacted *bool // nil: not requested yet
 }
@@ -35,6 +36,7 @@ const unknownEnd = math.MaxInt64
 type partition struct {
 	topic          *topic
 	number, leader int32
+	epoch          int32 // in which it leads
 	err            error // why it cannot be read
 
 	start, stable, end int64 // the log start offset, the last stable offset and the high watermark
@@ -58,7 +60,9 @@ type partition struct {
 
 func newPartition(t *topic, number, leader int32) *partition {
 	const guess = 256
-	return &partition{topic: t, number: number, leader: leader, end: unknownEnd, oldest: math.MaxInt64, perOffset: guess}
+	return &partition{
+		topic: t, number: number, leader: leader, epoch: t.epochs[number], end: unknownEnd, oldest: math.MaxInt64, perOffset: guess,
+	}
 }
 
 func (p *partition) String() string { return fmt.Sprintf("%s-%d", p.topic.name, p.number) }
@@ -80,12 +84,13 @@ func (r *Run) listTopics(ctx context.Context, names []string) ([]*topic, error) 
 			continue
 		}
 		leaders := slices.Repeat([]int32{-1}, len(t.Partitions))
+		epochs := slices.Clone(leaders)
 		for _, p := range t.Partitions {
 			if p.Partition >= 0 && int(p.Partition) < len(leaders) {
-				leaders[p.Partition] = p.Leader
+				leaders[p.Partition], epochs[p.Partition] = p.Leader, p.LeaderEpoch
 			}
 		}
-		topics = append(topics, &topic{name: name, id: t.TopicID, leaders: leaders, err: kerr.ErrorForCode(t.ErrorCode)})
+		topics = append(topics, &topic{name: name, id: t.TopicID, leaders: leaders, epochs: epochs, err: kerr.ErrorForCode(t.ErrorCode)})
 	}
 	slices.SortFunc(topics, func(a, b *topic) int { return cmp.Compare(a.name, b.name) })
 	return topics, nil

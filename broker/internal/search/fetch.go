@@ -76,7 +76,7 @@ func (r *Run) prepareRetry(ctx context.Context, failed []*partition) bool {
 		case t == nil || t.missing() || t.err == nil && t.id != p.topic.id:
 			p.err = errDeleted
 		case int(p.number) < len(t.leaders):
-			p.leader = t.leaders[p.number]
+			p.leader, p.epoch = t.leaders[p.number], t.epochs[p.number]
 		}
 	}
 	return slices.ContainsFunc(failed, func(p *partition) bool { return p.err != errDeleted })
@@ -119,7 +119,7 @@ func (r *Run) send(ctx context.Context, fetches ...*fetch) {
 		names, byName := map[[16]byte]string{}, map[partitionName]*fetch{}
 		for _, f := range group {
 			p := f.partition
-			logfetch.Add(request, p.topic.name, p.topic.id, p.number, f.offset, int32(f.maxBytes))
+			logfetch.Add(request, p.topic.name, p.topic.id, p.number, p.epoch, f.offset, int32(f.maxBytes))
 			request.MaxBytes += int32(f.maxBytes)
 			names[p.topic.id], byName[p.name()] = p.topic.name, f
 		}

@@ -164,7 +164,8 @@ func (f *follower) updateTopics(topics []*topic) error {
 			if i == len(tails) {
 				tails = append(tails, &tail{partition: p, open: map[int64]bool{}})
 			}
-			tails[i].topic, tails[i].leader = t, p.leader
+			tails[i].topic = t
+			tails[i].leader, tails[i].epoch = p.leader, p.epoch
 		}
 		for _, one := range tails {
 			one.err, one.rank = t.err, len(f.tails)
