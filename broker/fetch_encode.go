@@ -59,6 +59,9 @@ func (r *fetchReply) AppendTo(dst []byte) ([]byte, error) {
 		if item.sent > 0 {
 			item.topic.counters.bytesOut.Add(float64(item.sent))
 		}
+		if item.sent > 0 && item.atFollower {
+			r.b.metrics.followerBytesOut.Add(float64(item.sent))
+		}
 	}
 	return e.done()
 }

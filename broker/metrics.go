@@ -30,7 +30,7 @@ type metrics struct {
 	b *Broker
 
 	messagesIn, bytesIn, bytesOut *prometheus.CounterVec
-	unclean                       prometheus.Counter
+	unclean, followerBytesOut     prometheus.Counter
 	letters                       *deadLetterMetrics
 	times                         [maxKey]requestTimes
 }
@@ -45,6 +45,9 @@ func newMetrics(b *Broker) *metrics {
 		messagesIn: perTopic("messagesin", "Records appended by clients."),
 		bytesIn:    perTopic("bytesin", "Bytes of record batches appended by clients."),
 		bytesOut:   perTopic("bytesout", "Bytes of record batches answered to fetches."),
+		followerBytesOut: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "oncelog_follower_bytesout_total", Help: "Bytes of record batches that consumers have read from followers on this broker.",
+		}),
 		unclean: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "kafka_controller_controllerstats_uncleanleaderelections_total", Help: "Partitions whose majority this broker gave up.",
 		}),
@@ -172,7 +175,7 @@ var processMetrics = sync.OnceValue(func() prometheus.Gatherer {
 func (m *metrics) handler() http.Handler {
 	all := sync.OnceValue(func() http.Handler {
 		registry := prometheus.NewRegistry()
-		registry.MustRegister(m.messagesIn, m.bytesIn, m.bytesOut, m.unclean, m)
+		registry.MustRegister(m.messagesIn, m.bytesIn, m.bytesOut, m.unclean, m.followerBytesOut, m)
 		registry.MustRegister(m.letters.records, m.letters.requests, m.letters.failed, m.letters.lost)
 		return promhttp.HandlerFor(prometheus.Gatherers{registry, processMetrics()}, promhttp.HandlerOpts{})
 	})

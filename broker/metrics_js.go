@@ -9,7 +9,7 @@ import (
 
 // Nobody can read the metrics of a broker in a browser tab, and their library would take a
 // tenth of the program. So nothing is counted there.
-type metrics struct{ unclean counter }
+type metrics struct{ unclean, followerBytesOut counter }
 
 type counter struct{}
 

@@ -35,6 +35,7 @@ type Options struct {
 	Upgrades    bool                      // the workload upgrade too
 	Shares      bool                      // the workload share too
 	Lock        time.Duration             // 0: 15 s, the least that Kafka allows by default; how long a share group locks a record
+	Racks       []string                  // nil: none; readers and groups take these in turn as their client.rack
 	Shrinking   bool                      // topics too of which brokers drop records
 	Only        func(process string) bool // nil: all of a load's processes; at least one of each kind makes it whole
 }

@@ -20,7 +20,15 @@ func (l *Load) member(one *life, group, topic string, options ...kgo.Opt) []kgo.
 	return append(slices.Concat(l.patient(), one.options(l.dialAgain), options),
 		kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.HeartbeatInterval(200*time.Millisecond), kgo.SessionTimeout(sessionTimeout), kgo.RebalanceTimeout(5*time.Second),
-		kgo.DisableAutoCommit(), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+		kgo.DisableAutoCommit(), kgo.FetchIsolationLevel(kgo.ReadCommitted()), l.rack(2))
+}
+
+// rack gives a client the i-th of the load's racks, if it has any.
+func (l *Load) rack(i int) kgo.Opt {
+	if len(l.options.Racks) == 0 {
+		return kgo.Rack("")
+	}
+	return kgo.Rack(l.options.Racks[i%len(l.options.Racks)])
 }
 
 // transform consumes committed records, makes one of each and commits both in
@@ -125,8 +133,10 @@ func (l *Load) consumeOnce(ctx context.Context, client *kgo.Client, process stri
 func (l *Load) follow(ctx context.Context, process string, isolation kgo.IsolationLevel) error {
 	stable := isolation == kgo.ReadCommitted()
 	options := []kgo.Opt{kgo.FetchIsolationLevel(isolation), kgo.ConsumePartitions(fromStart(l.names.topics)), kgo.ConsumeResetOffset(kgo.NoResetOffset())}
-	if !stable {
-		options = append(options, kgo.KeepControlRecords())
+	if stable {
+		options = append(options, l.rack(0))
+	} else {
+		options = append(options, l.rack(1), kgo.KeepControlRecords())
 	}
 	client, err := l.client(options...)
 	if err != nil {
@@ -140,8 +150,10 @@ func (l *Load) follow(ctx context.Context, process string, isolation kgo.Isolati
 			if p.Err != nil {
 				return
 			}
-			l.recorder.Add(Event{Kind: Watermark, Process: process, Topic: p.Topic, Partition: p.Partition,
-				HighWatermark: p.HighWatermark, LastStable: p.LastStableOffset, Start: max(p.LogStartOffset, 0)})
+			if len(l.options.Racks) == 0 { // the watermarks of a follower may be below those that the leader has reported
+				l.recorder.Add(Event{Kind: Watermark, Process: process, Topic: p.Topic, Partition: p.Partition,
+					HighWatermark: p.HighWatermark, LastStable: p.LastStableOffset, Start: max(p.LogStartOffset, 0)})
+			}
 			for _, r := range p.Records {
 				l.recorder.Add(recordEvent(Read, process, stable, r))
 			}

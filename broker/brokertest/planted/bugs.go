@@ -122,6 +122,16 @@ var brokerBugs = []Bug{
 		},
 	},
 	{
+		Name: "follower-beyond-commit", Does: "a follower serves records above its high watermark", Simulated: true,
+		Edits: []Edit{
+			{File: "broker/fetch_follower.go", Is: `	item.takeView(committed)`,
+				Becomes: `	item.takeView(committed)
+	if BUG && !committed {
+		item.limit = item.view.EndOffset()
+	}`},
+		},
+	},
+	{
 		Name: "fsync-skipped", Does: "fsync=always answers before it has synced", Simulated: true,
 		Edits: []Edit{
 			{File: "replication/sync_due.go", Is: `	if s.syncAlways {`,

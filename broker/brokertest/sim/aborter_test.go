@@ -27,6 +27,7 @@ type aborter struct {
 	options []kgo.Opt
 	random  *rand.Rand
 	deletes bool
+	racks   []string // the reader is in the last one, if there are any
 
 	// The writer's, by value.
 	sent      map[string]bool  // true: a commit was requested
@@ -49,7 +50,11 @@ func newAborter(ctx context.Context, seed uint64, options []kgo.Opt) (*aborter, 
 
 // run works until ctx ends.
 func (a *aborter) run(ctx context.Context) error {
-	reader, err := kgo.NewClient(append(a.options, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(200*time.Millisecond))...)
+	options := append(a.options, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(200*time.Millisecond))
+	if len(a.racks) > 0 {
+		options = append(options, kgo.Rack(a.racks[len(a.racks)-1]))
+	}
+	reader, err := kgo.NewClient(options...)
 	if err != nil {
 		return err
 	}

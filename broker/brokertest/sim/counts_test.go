@@ -22,6 +22,7 @@ const (
 	movedPartitions    = "partitions moved"
 	canceledPartitions = "partitions whose move was canceled"
 	servedByMajority   = "partitions served by a majority alone"
+	followerBytes      = "bytes served by followers to readers in racks"
 	probes             = "probes"
 )
 
@@ -95,7 +96,7 @@ func everything() counts {
 	all := counts{}
 	all.addFigures(verify.Figures{})
 	names := slices.Concat(slices.Collect(maps.Keys(all)), slices.Collect(maps.Keys(logged)),
-		[]string{lostEntries, movedPartitions, canceledPartitions, servedByMajority, "worlds that grew from one broker"})
+		[]string{lostEntries, movedPartitions, canceledPartitions, servedByMajority, followerBytes, "worlds that grew from one broker"})
 	for _, k := range kinds {
 		names = append(names, string(k.kind))
 	}

@@ -28,6 +28,7 @@ type world struct {
 	maxDelay      int  // in milliseconds, between two brokers; each direction has its own
 	readDelay     int  // in milliseconds, of each disk
 	syncDelay     int  // likewise
+	racks         int  // broker n is in rack n modulo this; 0: there are none
 }
 
 // A workload is the clients of a run.
@@ -89,6 +90,9 @@ func worldOf(seed uint64) world {
 	w.maxDelay = oneOf(r, 0, 2, 10, 10, 30)
 	w.readDelay = oneOf(r, 0, 0, 1, 10)
 	w.syncDelay = oneOf(r, 0, 0, 1, 5)
+	if w.brokers > 1 {
+		w.racks = oneOf(r, 0, 0, 0, 2, w.brokers, w.brokers)
+	}
 	return w
 }
 

@@ -95,6 +95,8 @@ func planFor(name string, seed uint64) plan {
 		p.synced = true
 		p.faults = []fault{{at: 2 * time.Second, kind: cutAll, mode: vfs.Lost, length: time.Second}}
 		p.end = 4 * time.Second
+	case "follower-beyond-commit":
+		return minorityPlan(seed)
 	case "fence-ignored":
 		p.deposeEach()
 	}
@@ -109,4 +111,18 @@ func (p *plan) deposeEach() {
 		p.faults = append(p.faults, fault{at: p.end + 2*time.Second, kind: cutOff, node: node, length: 7 * time.Second, asked: true})
 		p.end += 9 * time.Second
 	}
+}
+
+// minorityPlan parts the broker in the rack of the read_uncommitted reader, and some other one, from the rest, again and again. If the
+// other one leads, the follower stores records that are never committed.
+func minorityPlan(seed uint64) plan {
+	p := planIn(world{brokers: 5, replicas: 5, coordinators: 5, fewest: 5, minInSync: 2, racks: 5}, seed)
+	p.workload = workload{clients: []string{"idempotent-0", "idempotent-1", "tv2-0", "etl-0"}}
+	p.faults, p.end = nil, 0
+	node := int32(1 + slices.Index(p.brokerRacks(), p.clientRacks()[1]))
+	for i := range uint64(4) {
+		p.faults = append(p.faults, fault{at: p.end + 3*time.Second, kind: split, node: node, length: 3 * time.Second, seed: seed<<2 + i})
+		p.end += 6 * time.Second
+	}
+	return p
 }

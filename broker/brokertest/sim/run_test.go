@@ -59,6 +59,7 @@ func simulate(t *testing.T, p plan) *outcome {
 		o.anomalies = n.play(t.Context())
 		o.anomalies = append(o.anomalies, n.problems...)
 		o.history = n.recorder.History()
+		n.countFollowerReads()
 		for _, m := range n.machines {
 			m.crash(vfs.Killed, 0)
 		}
@@ -73,7 +74,7 @@ func newNemesis(t *testing.T, p plan, logger *slog.Logger, counted counts) *neme
 	if p.grown {
 		founders = 1
 	}
-	c := brokertest.StartCluster(t, founders, brokertest.Options{Properties: p.properties(), Logger: logger})
+	c := brokertest.StartCluster(t, founders, brokertest.Options{Properties: p.properties(), Racks: p.brokerRacks(), Logger: logger})
 	for range p.brokers - founders {
 		c.Add(t)
 	}
@@ -180,6 +181,7 @@ func (n *nemesis) startClients(ctx context.Context) (c *clients, err error) {
 		if err != nil {
 			return nil, err
 		}
+		a.racks = n.clientRacks()
 		c.sides = append(c.sides, a)
 	}
 	if n.tidies {
@@ -201,6 +203,7 @@ func (n *nemesis) startClients(ctx context.Context) (c *clients, err error) {
 	c.load, err = verify.Start(ctx, n.recorder, verify.Options{
 		Brokers: n.cluster.Addresses(), TransactionTimeout: transactionTimeout, Settle: 15 * time.Second, Seed: n.seed, Name: "sim",
 		Dial: dial, Pace: 80, Mishaps: n.mishaps, Shares: n.shares, Lock: recordLock, Upgrades: n.upgrades,
+		Racks: n.clientRacks(),
 		Only: func(process string) bool {
 			return slices.Contains(n.clients, process) || slices.Contains(groupMembers, process)
 		},
