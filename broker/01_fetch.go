@@ -23,19 +23,20 @@ import (
 // A fetchReply is a Fetch that has waited enough. Its records are read when it
 // is encoded, into the buffer that is sent.
 type fetchReply struct {
-	b         *Broker
-	conn      *protocol.Conn
-	request   *protocol.Request
-	version   int16
-	committed bool   // read_committed
-	rack      string // of the consumer
-	minBytes  int
-	maxBytes  int
-	plan      fetchPlan
-	items     []fetchItem
-	postponed bool  // there is no memory for its first batch, so it gets no records
-	failure   error // of the whole request
-	tracked   fetching.Fetch
+	b          *Broker
+	conn       *protocol.Conn
+	request    *protocol.Request
+	version    int16
+	committed  bool   // read_committed
+	rack       string // of the consumer
+	minBytes   int
+	maxBytes   int
+	plan       fetchPlan
+	items      []fetchItem
+	postponed  bool  // there is no memory for its first batch, so it gets no records
+	failure    error // of the whole request
+	tracked    fetching.Fetch
+	atFollower bool // another broker leads one of the partitions
 
 	chosen  []*fetchItem      // those that are answered
 	moved   []<-chan struct{} // what wait waits for
@@ -125,10 +126,10 @@ func (r *fetchReply) refuseAll(err error) {
 // wait looks at the partitions until the answer is worth sending.
 func (r *fetchReply) wait(ctx context.Context, maxWait time.Duration) {
 	began := time.Now()
-	waits, atFollower := r.checkItems(ctx, began, maxWait)
+	waits := r.checkItems(ctx, began, maxWait)
 	if r.track(ctx, maxWait) {
 		maxWait = min(maxWait, fetching.HeldPoll)
-		waits, atFollower = r.checkItems(ctx, began, maxWait)
+		waits = r.checkItems(ctx, began, maxWait)
 	}
 	if r.redirect(ctx) {
 		return
@@ -140,15 +141,15 @@ func (r *fetchReply) wait(ctx context.Context, maxWait time.Duration) {
 			defer timer.Stop()
 			r.tracked.Poll(timer)
 		}
-		if !r.waitForMove(ctx, timer, atFollower) {
+		if !r.waitForMove(ctx, timer) {
 			return
 		}
-		waits, atFollower = r.checkItems(ctx, began, maxWait)
+		waits = r.checkItems(ctx, began, maxWait)
 	}
 }
 
-// checkItems looks at all partitions once. It reports whether the fetch may wait, and whether this broker follows any of them.
-func (r *fetchReply) checkItems(ctx context.Context, began time.Time, maxWait time.Duration) (waits, atFollower bool) {
+// checkItems looks at all partitions once. It reports whether the fetch may wait.
+func (r *fetchReply) checkItems(ctx context.Context, began time.Time, maxWait time.Duration) (waits bool) {
 	set := r.b.topics.load()
 	r.moved = r.moved[:0]
 	waits = maxWait > 0
@@ -172,9 +173,9 @@ func (r *fetchReply) checkItems(ctx context.Context, began time.Time, maxWait ti
 		}
 		r.checkItem(ctx, item)
 		waits = waits && item.isValid()
-		atFollower = atFollower || item.atFollower
+		r.atFollower = r.atFollower || item.atFollower
 	}
-	return waits, atFollower
+	return waits
 }
 
 // checkPermissions notes which topics the client may not read.

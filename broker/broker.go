@@ -237,7 +237,7 @@ func (b *Broker) listen(ctx context.Context, s *settings) error {
 	if b.cfg.ClientsWait {
 		b.turns.follow(turnRequest{Client: rand.Text()}, nil)
 	}
-	b.server.ended, b.server.silent = b.shares.EndConnection, b.fetchers.Forget
+	b.server.ended, b.server.silent = b.shares.EndConnection, b.forgetFetcher
 	var opened []net.Listener
 	closeAll := func() {
 		for _, l := range opened {

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/oncelog/oncelog/broker/internal/fetching"
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
@@ -42,13 +43,18 @@ func (r *fetchReply) emitReaders() {
 		return
 	}
 	selects := r.mayBeRedirected() && r.b.settings().selectsByRack()
+	if !selects && !r.tracked.HasStates() && !r.atFollower {
+		return
+	}
 	for i := range r.items {
 		item := &r.items[i]
-		if !item.atFollower && !selects || item.topic == nil {
+		if item.topic == nil {
 			continue
 		}
-		state, replica, reason := r.readerState(item)
-		if !r.tracked.SetState(item.name(), state, r.b.readerEvents.take) {
+		state, replica, reason := r.readerState(item, selects)
+		// The end of a reading is always reported, because its beginning was.
+		allow := func(old string) bool { return isReading(old) || state != event.Left && r.b.readerEvents.take() }
+		if !r.tracked.SetState(item.name(), state, allow) {
 			continue
 		}
 		e := r.request.Event(event.Reader)
@@ -62,10 +68,31 @@ func (r *fetchReply) emitReaders() {
 		e.Reason = reason
 		r.b.events.Add(&e)
 	}
+	r.b.emitLeft(r.conn.ID, r.tracked.Abandoned())
 }
 
-// readerState returns the fields of a Reader event. The state is empty if the fetch says nothing about where the consumer reads.
-func (r *fetchReply) readerState(item *fetchItem) (state string, replica int32, reason string) {
+// forgetFetcher forgets a connection that sends no more requests.
+func (b *Broker) forgetFetcher(connection int64) {
+	b.emitLeft(connection, b.fetchers.Forget(connection))
+}
+
+// emitLeft reports that a connection has stopped reading some partitions.
+func (b *Broker) emitLeft(connection int64, readings []fetching.Reading) {
+	for _, one := range readings {
+		if isReading(one.State) {
+			e := event.Of(event.Reader)
+			e.Client, e.Conn = one.Client, connection
+			e.Topic, e.Partition = one.Topic, one.Index
+			e.State = event.Left
+			b.events.Add(&e)
+		}
+	}
+}
+
+func isReading(state string) bool { return state == event.AtFollower || state == event.AtLeader }
+
+// readerState returns the fields of a Reader event. Consumers at a leader are reported only if it selects replicas by their rack.
+func (r *fetchReply) readerState(item *fetchItem, selects bool) (state string, replica int32, reason string) {
 	if refusal, refused := errors.AsType[followerRefusal](item.err); refused {
 		return event.Returned, item.leader.id, refusal.cause.Error()
 	}
@@ -74,8 +101,8 @@ func (r *fetchReply) readerState(item *fetchItem) (state string, replica int32, 
 		return event.Redirected, item.replica, ""
 	case r.preferredReplica(item) >= 0:
 		return event.Returned, item.leader.id, "it has no working replica of the partition"
-	case item.err != nil:
-		return "", -1, ""
+	case item.err != nil || !item.atFollower && !selects:
+		return event.Left, -1, ""
 	case item.atFollower:
 		return event.AtFollower, r.b.nodeID(), ""
 	}

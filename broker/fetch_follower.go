@@ -94,9 +94,9 @@ func (b *Broker) followerReadError(item *fetchItem, err error) error {
 
 // waitForMove waits until a partition of the fetch has changed, and reports whether the fetch must look at them again. A fetch at
 // a follower looks twice a second, which renews the lease or notices its end.
-func (r *fetchReply) waitForMove(ctx context.Context, timer *time.Timer, atFollower bool) bool {
+func (r *fetchReply) waitForMove(ctx context.Context, timer *time.Timer) bool {
 	defer endWait(ctx, beginWait(ctx))
-	if !atFollower {
+	if !r.atFollower {
 		return waitAny(ctx, timer, r.moved)
 	}
 	due := make(chan struct{})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -60,7 +61,7 @@ func (s *scene) fetchRequest(c fetchCall) *kmsg.FetchRequest {
 	req.Rack = c.rack
 	req.SessionEpoch = -1
 	req.MinBytes = 1
-	req.MaxBytes = 1<<20
+	req.MaxBytes = 1 << 20
 	req.MaxWaitMillis = int32(c.wait.Milliseconds())
 	if c.committed {
 		req.IsolationLevel = 1
@@ -140,6 +141,16 @@ func (s rackScene) readerEvents() (all []string) {
 		}
 	}
 	return all
+}
+
+// lastReading returns the newest event that shows a consumer reading.
+func (s rackScene) lastReading() (last string) {
+	for _, e := range s.readerEvents() {
+		if strings.Contains(e, "follower") || strings.Contains(e, "leader") {
+			last = e
+		}
+	}
+	return last
 }
 
 // A rackConsumer is franz-go with a rack. It reads committed records, and reports an error where it would reset its offset.

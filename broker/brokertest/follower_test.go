@@ -226,8 +226,8 @@ func TestUselessFollowerSendsItsConsumersToTheLeader(t *testing.T) {
 				time.Sleep(time.Minute)
 				s.write("third", 1)
 				s.wantRead(consumer, time.Millisecond, "first", "second", "third")
-				if events := s.readerEvents(); events[len(events)-1] != "2 follower 2" {
-					s.Errorf("the consumer has not returned to its follower: %q", events)
+				if s.lastReading() != "2 follower 2" {
+					s.Errorf("the consumer has not returned to its follower: %q", s.readerEvents())
 				}
 			})
 		})

@@ -25,6 +25,7 @@ type Node struct {
 	Address    string `json:"address"`
 	Controller bool   `json:"controller"`
 	State      string `json:"state"` // "up", "down", "paused", "isolated"
+	Rack       string `json:"rack,omitempty"`
 	// Console is the URL of the broker's own console, if the broker is a process of oncelog dev --processes.
 	Console string `json:"console,omitempty"`
 }
@@ -52,7 +53,8 @@ type Partition struct {
 	LogEndOffset     int64      `json:"leo"` // above hw only where it is known from inside
 	Batches          []Batch    `json:"batches"`
 	Producers        []Producer `json:"producers"`
-	Raft             []Replica  `json:"raft,omitempty"` // known from inside only
+	Raft             []Replica  `json:"raft,omitempty"`    // known from inside only
+	Readers          []Reader   `json:"readers,omitempty"` // known from events only
 }
 
 // A Batch is one record batch as it lies in the log.

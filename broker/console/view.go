@@ -39,6 +39,7 @@ type view struct {
 	software string
 	tails    map[place]*tail
 	up       []int32 // the nodes that answered last time
+	readers  readers
 }
 
 // A place is one partition of one topic, which may have been made again.
@@ -93,6 +94,10 @@ func (v *view) state(ctx context.Context) (*State, error) {
 	v.collect(s, asking)
 	if v.cfg.Inside != nil {
 		v.lookInside(s)
+	}
+	if v.cfg.Events != nil && slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.Rack != "" }) {
+		v.readers.update(v.cfg.Events)
+		v.readers.addTo(s)
 	}
 	s.leaveOutUnbegun()
 	return s, nil
@@ -164,19 +169,21 @@ func (v *view) askNodes(ctx context.Context, s *State, m *kmsg.MetadataResponse)
 			controller = q.Topics[0].Partitions[0].LeaderID
 		} // otherwise it has none: it is older than its quorum, or lets nobody ask
 	}
-	add := func(id int32, host string, port int32, state string) {
+	add := func(id int32, host string, port int32, rack *string, state string) {
 		address := net.JoinHostPort(host, strconv.Itoa(int(port)))
-		s.Nodes = append(s.Nodes, Node{ID: id, Address: address, Controller: id == controller, State: state, Console: v.cfg.Consoles[id]})
+		s.Nodes = append(s.Nodes, Node{
+			ID: id, Address: address, Controller: id == controller, State: state, Rack: protocol.ValueOr(rack, ""), Console: v.cfg.Consoles[id],
+		})
 	}
 	for _, b := range m.Brokers {
-		add(b.NodeID, b.Host, b.Port, "up")
+		add(b.NodeID, b.Host, b.Port, b.Rack, "up")
 	}
 	request := kmsg.NewPtrDescribeClusterRequest()
 	request.IncludeFencedBrokers = true
 	if all, err := request.RequestWith(ctx, v.anyone()); err == nil { // otherwise those that are up are all that is known
 		for _, b := range all.Brokers {
 			if !slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.ID == b.NodeID }) {
-				add(b.NodeID, b.Host, b.Port, "down")
+				add(b.NodeID, b.Host, b.Port, b.Rack, "down")
 			}
 		}
 	}

@@ -78,12 +78,35 @@ func TestDevCluster(t *testing.T) {
 func TestDevClusterChoosesForItself(t *testing.T) {
 	for _, test := range []struct{ args, want string }{
 		{"--brokers 2", "must be 1, 3 or 5"},
+		{"--racks a", "--racks needs --brokers 3 or 5"},
+		{"--brokers 3 --racks a,b", "one rack for each of the 3 brokers, not 2"},
+		{"--brokers 3 --racks=", "one rack for each of the 3 brokers, not 0"},
+		{"--brokers 3 --racks a,,c", "empty name"},
+		{"--brokers 3 --racks a,b,c --set broker.rack=x", "broker.rack=x cannot be used with --racks"},
 		{"--brokers 3 --set node.id=7", "node.id=7 cannot be used with --brokers 3"},
 		{"--brokers 3 --set listeners=PLAINTEXT://:0", "oncelog serve"},
 	} {
 		code, _, errOut := execute(t, "", append([]string{"dev", "--headless", "--port", "0"}, strings.Fields(test.args)...)...)
 		if code != exitUsage || !strings.Contains(errOut, test.want) {
 			t.Errorf("%s: exit %d, %q; want %d and %q", test.args, code, errOut, exitUsage, test.want)
+		}
+	}
+}
+
+func TestDevGivesEachBrokerItsRack(t *testing.T) {
+	f := devFlags{brokers: 3, racks: []string{"a", " b", "a"}, headless: true}
+	properties, err := f.devProperties(true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	nodes, err := f.nodes(properties, t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, want := range []string{"a", "b", "a"} {
+		got := nodes[i].Properties
+		if got["broker.rack"] != want || !strings.HasSuffix(got["replica.selector.class"], ".RackAwareReplicaSelector") {
+			t.Errorf("broker %d has %v, want rack %s and the selector", i+1, got, want)
 		}
 	}
 }

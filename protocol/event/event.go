@@ -110,6 +110,7 @@ const (
 	AtFollower = "follower"   // a follower serves it
 	Returned   = "returned"   // a follower sends it to the leader; Reason says why
 	AtLeader   = "leader"     // the leader serves it
+	Left       = "left"       // it no longer reads the partition on this connection
 )
 
 // An Event is one thing that happened. Numbers that do not apply are -1, strings

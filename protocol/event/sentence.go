@@ -97,6 +97,8 @@ func (e *Event) reader() string {
 		return fmt.Sprintf("Broker %d sent %s%s to broker %d, a follower of %s", e.Node, e.Who(), rack, e.Replica, e.Place())
 	case Returned:
 		return fmt.Sprintf("Broker %d sent %s%s to the leader of %s, because %s", e.Node, e.Who(), rack, e.Place(), e.Reason)
+	case Left:
+		return fmt.Sprintf("%s no longer reads %s from broker %d", e.Subject(), e.Place(), e.Node)
 	case AtFollower:
 		return fmt.Sprintf("%s%s reads %s from broker %d, a follower", e.Subject(), rack, e.Place(), e.Replica)
 	}

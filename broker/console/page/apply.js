@@ -87,10 +87,19 @@ const moves = {
       else if (r.role === 'leader') r.role = 'follower'
     }
   },
+  reader(state, e) {
+    const p = partitionOf(state, e)
+    p.readers = (p.readers ?? []).filter(r => r.node !== e.node || r.connection !== e.connection)
+    if (e.state !== 'follower' && e.state !== 'leader') return
+    p.readers.push({ client: e.client ?? '', rack: e.rack ?? '', node: e.node, connection: e.connection })
+    p.readers.sort((a, b) => a.client === b.client ? a.node - b.node : a.client < b.client ? -1 : 1)
+  },
   broker(state, e) {
     const node = state.nodes.find(n => n.id === e.node)
     const now = { started: 'up', resumed: 'up', rejoined: 'up', stopped: 'down', killed: 'down' }[e.state] ?? e.state
     if (node && now) node.state = now
+    if (!['started', 'stopped', 'killed'].includes(e.state)) return
+    for (const p of state.topics.flatMap(t => t.partitions)) p.readers &&= p.readers.filter(r => r.node !== e.node)
   },
 }
 

@@ -42,9 +42,11 @@ var seed = maphash.MakeSeed()
 type Connection struct {
 	first Stamp // its first fetch
 
-	mu      sync.Mutex // guards the fields below
-	streams map[streamKey]*stream
-	poll    poll // the latest
+	mu        sync.Mutex // guards the fields below
+	streams   map[streamKey]*stream
+	poll      poll // the latest
+	hasStates bool // a stream has had a state
+	closed    bool
 }
 
 // A poll is a fetch that waits for records.
@@ -62,7 +64,7 @@ type streamKey struct {
 type stream struct {
 	Stream
 	held  bool
-	state string // see SetState; only the connection's requests use it, so it needs no lock
+	state string // see SetState
 }
 
 // A Fetch is a Fetch or ShareFetch request that has arrived.
@@ -145,19 +147,6 @@ func (f *Fetch) Leave(p Partition) {
 	}
 }
 
-// SetState records the state in which events show a partition of this connection. It reports whether an event is due: the state
-// is new and not empty, and allow has returned true. If allow returns false, the old state stays.
-func (f *Fetch) SetState(p Partition, state string, allow func() bool) bool {
-	f.connection.mu.Lock()
-	s := f.connection.streams[streamKey{p, f.Group}]
-	f.connection.mu.Unlock()
-	if s == nil || s.state == state || state != "" && !allow() {
-		return false
-	}
-	s.state = state
-	return state != ""
-}
-
 // End finishes a request with so many partitions. It bounds the memory of a connection that reads ever new topics.
 func (f *Fetch) End(partitions int) {
 	c := f.connection
@@ -193,12 +182,17 @@ func (t *Tracker) EndPolls(clients map[string]bool) {
 	}
 }
 
-// Forget removes a connection that the client has closed.
-func (t *Tracker) Forget(connection int64) {
+// Forget removes a connection that the client has closed, and returns its partitions that have a state.
+func (t *Tracker) Forget(connection int64) []Reading {
 	t.mu.Lock()
-	defer t.mu.Unlock()
+	c := t.connections[connection]
 	delete(t.connections, connection)
 	t.forgetMemberships(connection)
+	t.mu.Unlock()
+	if c == nil {
+		return nil
+	}
+	return c.close()
 }
 
 // NoteChange records that a member with this client id joins, leaves, or gains or loses partitions.

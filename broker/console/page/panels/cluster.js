@@ -54,6 +54,7 @@ function card(view, page, node, shown, partitions) {
       node.id, leads && h('span', { class: 'crown', 'aria-hidden': 'true' }, '♛'), node.state !== 'up' && ` ${node.state}`),
     h('div', { class: 'sheet' },
       h('h3', {}, `Broker ${node.id} `, h('span', { class: node.state === 'up' ? 'soft' : 'bad' }, node.state === 'up' ? 'up' : `✕ ${node.state}`), h('code', {}, node.address)),
+      node.rack && h('p', { class: 'soft', 'data-rack': node.rack }, `rack ${node.rack}`),
       h('ul', { class: 'held' }, shown.map(p => replica(p, node, many))),
       more > 0 && h('button', { type: 'button', class: 'plain', 'data-do': 'allReplicas', 'aria-expanded': String(all) }, all ? 'Show fewer partitions' : `and ${plural(more, 'more partition')}`),
       canBreak && h('div', { class: 'breaks' }, breaks.filter(b => many || !b.many).map(b => button(b, node, page.rules)))))

@@ -4,6 +4,7 @@ import { demoOf, lessonOf, makerOf } from '../demotopics.js'
 import { h, s, widthOf } from '../dom.js'
 import { bands, lookOf, shade, swatch, userOf, writerOf } from '../producers.js'
 import { as, nameOf, plural, range, short } from '../words.js'
+import { sources } from './followers.js'
 import { below, cellOf, hasAccepted, roomFor, rowHeight, rowsOf, widthOfCell } from './shares.js'
 
 const gap = 6, top = 18, height = 48, diamond = 34, lineHeight = 15
@@ -73,7 +74,7 @@ function clientName(p, b) {
 export function lane(view, p, width, stage = null) {
   const title = stage ? stage.title : titleOf(p), ghosts = stage?.ghosts ?? ghostsOf(view, p)
   const attributes = { class: 'lane', 'data-key': p.name, 'data-partition': p.name }
-  if (p.leo === 0 && ghosts.length === 0 && !stage) return h('div', attributes, title, h('p', { class: 'soft' }, 'empty'))
+  if (p.leo === 0 && ghosts.length === 0 && !stage) return h('div', attributes, title, h('p', { class: 'soft' }, 'empty'), sources(view, p))
   const shared = rowsOf(view, p), names = roomFor(shared)
   const all = [...p.batches.map(b => measured(view, p, b, shared, stage?.noteOn)), ...ghosts.map(measuredGhost)]
   const zoom = stage?.zoom ?? 1
@@ -92,7 +93,8 @@ export function lane(view, p, width, stage = null) {
       stage && boxes.hidden > 0 && s('text', { class: 'soft', x: 0, y: 11 }, omitted),
       boxes.map(b => b.ghost ? ghost(b) : b.control ? marker(view, p, b, b === newest) : box(view, p, b, b === newest)),
       below(shared, boxes, top + height),
-      rows.marks))
+      rows.marks),
+    !stage && sources(view, p))
 }
 
 const titleOf = p => h('h3', {}, p.name, ' ', p.leader >= 0

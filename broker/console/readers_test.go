@@ -1,0 +1,44 @@
+package console
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+func TestReadersFollowTheEvents(t *testing.T) {
+	ring := event.NewRing(4)
+	emit := func(kind event.Kind, node int32, state string) {
+		e := event.Of(kind)
+		e.Topic, e.Partition = "t", 0
+		e.Client, e.Rack = "shop", "b"
+		e.Conn, e.State = 7, state
+		ring.Sink(node).Add(&e)
+	}
+	var r readers
+	want := func(when, want string) {
+		t.Helper()
+		s := &State{Topics: []Topic{{Name: "t", Partitions: []Partition{{}}}}}
+		r.update(ring)
+		r.addTo(s)
+		if got := fmt.Sprint(s.Topics[0].Partitions[0].Readers); got != want {
+			t.Errorf("%s: readers %s, want %s", when, got, want)
+		}
+	}
+	emit(event.Reader, 1, event.Redirected)
+	emit(event.Reader, 2, event.AtFollower)
+	want("redirected", "[{shop b 2 7}]")
+	emit(event.Reader, 2, event.Returned)
+	emit(event.Reader, 1, event.AtLeader)
+	want("returned", "[{shop b 1 7}]")
+	emit(event.Broker, 1, "killed")
+	want("its broker was killed", "[]")
+	emit(event.Reader, 2, event.AtFollower)
+	want("back", "[{shop b 2 7}]")
+	emit(event.Reader, 2, event.Left)
+	for range 4 {
+		emit(event.Commit, 1, "")
+	}
+	want("the ring has dropped its departure", "[]")
+}
