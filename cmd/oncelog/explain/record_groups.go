@@ -14,9 +14,9 @@ import (
 type groupReading struct {
 	Name string `json:"name"`
 	Type string `json:"type"`
-	// State is "past" if the group's offset is after the record, which does not prove that it was processed. It is "before" if the
-	// offset is not, "none" without an offset in the partition, "skipped" if the group began after the record, and "unknown".
-	// Share groups also have "available", "acquired", "acknowledged" and "archived".
+	// State is "past" if the group's offset is after the record, which does not prove that it was processed, and "set" if a client
+	// outside the group has put it there. It is "before" if the offset is not after the record, "none" without an offset in the
+	// partition, or "unknown". Share groups also have "skipped" if they began after the record, and the states of Delivered.
 	State     string `json:"state"`
 	Committed int64  `json:"committed"` // its offset in the partition; -1 if there is none
 	Text      string `json:"text"`
@@ -85,7 +85,9 @@ func (h *historian) past(n *recordNarrator, p position, commits []int) (state st
 		n.say("It committed an offset after this one before the record was written, so it may have skipped it.")
 		return "unknown"
 	case e.Generation < 0:
-		n.say("%s set it from outside the group: by hand, or as a consumer that assigns its own partitions.", e.Subject())
+		n.say("The commit came from %s, which is no member of the group: a tool that moves offsets, "+
+			"or a consumer that assigns its own partitions.", e.Who())
+		return "set"
 	case passed == 0 && !h.joinedBefore(p.group.Name):
 		n.say("Its first known commit here, by %s, was already past the record. "+
 			"If it began with auto.offset.reset=latest, it has skipped the record.", e.Who())
@@ -112,7 +114,7 @@ func (h *historian) notPast(n *recordNarrator, p position, commits []int) (state
 	case p.Committed == h.offset:
 		n.say("Its committed offset is %d, so this record is its next.", p.Committed)
 	default:
-		n.say("Its committed offset is %d, which is %d before this record.", p.Committed, h.offset-p.Committed)
+		n.say("Its committed offset is %d, and the record has offset %d.", p.Committed, h.offset)
 	}
 	if last := len(commits) - 1; last > 0 && h.at >= 0 && h.all[commits[last]].Offset == p.Committed {
 		if slices.ContainsFunc(commits, func(i int) bool { return i > h.at && h.all[i].Offset > h.offset && h.all[i].TransactionalID == "" }) {
@@ -135,7 +137,7 @@ func (h *historian) shareState(n *recordNarrator, p position, s *sharing) (state
 	if len(s.moves) > 0 {
 		last = s.moves[len(s.moves)-1].State
 	}
-	final := last == "acknowledged" || last == "archived"
+	final := last == "acknowledged" || last == "archived" || last == "archiving"
 	switch {
 	case final, held >= 0 && p.Records[held].State == last, last != "" && p.Records == nil && p.Committed <= h.offset:
 		n.delivered(s)

@@ -98,7 +98,7 @@ func TestHistoryOfCopies(t *testing.T) {
 			p := s.init("shop", "")
 			s.must(s.send(p))
 			s.must(s.send(p.then(1)))
-		}, 0, 1, "application", "own sequence number"},
+		}, 0, 1, "application", "as new records"},
 		{"after a restart", func(s *stage) {
 			s.must(s.send(s.init("shop", "")))
 			s.must(s.send(s.init("shop", "")))
@@ -238,7 +238,7 @@ func TestHistoryOfGroups(t *testing.T) {
 		s.setOffset("back", 0, 3)
 		s.setOffset("back", 0, 0)
 		want := map[string][2]string{
-			"billing": {"past", "member billing-1 committed"}, "late": {"past", "auto.offset.reset=latest"}, "by-hand": {"past", "by hand"},
+			"billing": {"past", "member billing-1 committed"}, "late": {"past", "auto.offset.reset=latest"}, "by-hand": {"set", "no member"},
 			"next": {"before", "is its next"}, "back": {"before", "moved back"}, "early": {"unknown", "before the record was written"},
 			"elsewhere": {"none", "no committed offset"}, "busy": {"none", "may have read it"}, "beyond": {"unknown", "beyond the end"},
 		}

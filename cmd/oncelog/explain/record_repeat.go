@@ -94,8 +94,8 @@ func (c *comparison) byProducers(n *recordNarrator, first, second twin) (cause s
 	a, b := c.storingOf(first), c.storingOf(second)
 	switch {
 	case first.batch.producer == second.batch.producer && first.epoch == second.epoch:
-		n.say("The application sent it twice: producer %d gave each record its own sequence number or partition. "+
-			"Idempotence removes only the retries of the client library.", first.batch.producer)
+		n.say("The application sent it twice: one idempotent producer wrote both as new records. " +
+			"Idempotence removes only the retries of the client library.")
 		return "application"
 	case first.batch.producer == second.batch.producer:
 		n.say("Producer %d sent it in epoch %d and again in epoch %d. The epoch changes with a restart, after some errors, "+

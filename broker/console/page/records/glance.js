@@ -71,7 +71,13 @@ export const problem = (error, stale) => error &&
   h('p', { class: 'bad problem', role: 'alert', 'data-key': 'problem' }, stale ? `Not up to date: ${error}` : error)
 
 // table describes a table that scrolls sideways when it is too wide. A heading that ends in # is that of numbers.
-export const table = (label, headings, rows) => h('div',
+// Columns in which all cells are '' are left out.
+export function table(label, headings, rows) {
+  const filled = headings.map((_, i) => rows.some(cells => cells[i] !== '')), used = (_, i) => filled[i]
+  return wide(label, headings.filter(used), rows.map(cells => cells.filter(used)))
+}
+
+const wide = (label, headings, rows) => h('div',
   { class: 'wide', role: 'group', 'aria-label': label, tabindex: 0, 'data-key': label },
   h('table', {},
     h('thead', {}, h('tr', {}, headings.map(text => h('th', { class: text.endsWith('#') ? 'num' : null }, text.replace('#', ''))))),

@@ -40,13 +40,13 @@ function describe(group) {
 
 function row(o) {
   const { topic, partition } = o, next = Math.max(o.committed, o.start)
-  const committed = o.committed < 0 ? 'none' : number(o.committed)
+  const committed = o.committed < 0 ? 'none' : number(o.committed), note = notes(o).filter(Boolean).join(' ')
   return [
     h('a', { href: href({ topic }) }, topic), partition,
     o.lag > 0 ? h('a', { href: href({ topic, partition, offset: next }), title: 'Show the next record' }, committed) : committed,
     number(o.end),
     o.committed < 0 ? '–' : h('span', { class: o.lag ? 'note behind' : null }, number(o.lag)),
-    (o.clients ?? []).join(', '), h('span', { class: 'soft' }, notes(o).filter(Boolean).join(' ')),
+    (o.clients ?? []).join(', '), note && h('span', { class: 'soft' }, note),
   ]
 }
 

@@ -12,11 +12,21 @@ const maxGroups = 100
 const maxSameKey = 30
 const maxKey = 1000 // characters that fit into an address
 
-// showHistory draws the history of a record from /api/record into element. It returns a function that stops it.
-export function showHistory(element, record) {
+// showHistory draws the history of a record from /api/record into element, and its main points into brief, which lies above
+// a value that may be long. It returns a function that stops it.
+export function showHistory(element, record, brief) {
+  const points = brief.appendChild(make(h('div', { class: 'points' })))
   const facts = element.appendChild(make(h('div', { class: 'history facts' })))
   const known = { history: null, error: null, copies: null, overview: null, sameKey: { records: [] } }
-  const redraw = () => draw(facts, describe(record, known))
+  function redraw() {
+    draw(facts, describe(record, known))
+    draw(points, known.history && mainPoints(known))
+  }
+  points.addEventListener('click', ({ target }) => {
+    const heading = facts.querySelector(`[data-history=${target.closest('[data-to]')?.dataset.to}] h3`)
+    heading?.scrollIntoView({ block: 'start' })
+    heading?.focus()
+  })
   const stops = [followHistory(record, known, redraw), findSameKey(record, known.sameKey, redraw)]
   addEventListener('hashchange', redraw)
   redraw()
@@ -24,6 +34,7 @@ export function showHistory(element, record) {
     removeEventListener('hashchange', redraw)
     for (const stop of stops) stop()
     facts.remove()
+    points.remove()
   }
 }
 
@@ -77,7 +88,8 @@ function findSameKey({ key }, found, redraw) {
   return () => source.close()
 }
 
-const section = (key, title, ...children) => h('section', { 'data-key': key, 'data-history': key }, h('h3', {}, title), children)
+const section = (key, title, ...children) =>
+  h('section', { 'data-key': key, 'data-history': key }, h('h3', { tabindex: -1 }, title), children)
 const advice = text => text && h('p', {}, h('b', {}, 'What to do: '), text, text.endsWith('.') ? '' : '.')
 const linkTo = (record, text) => h('a', { href: href({ ...place(), record }) }, text)
 
@@ -113,19 +125,36 @@ function duplicates(record, copies) {
 
 const readings = {
   past: ['good', 'has committed past it'], before: ['note', 'has not committed it yet'], none: ['note', 'has not committed it'],
+  set: ['', 'has an offset past it, but may have skipped it'],
   skipped: ['note', 'began after it'], unknown: ['note', 'may or may not have read it'],
 }
 const shareReadings = {
   past: ['', 'is past it'], before: ['note', 'has not delivered it yet'], none: ['note', 'has not delivered it'],
   available: ['note', 'will deliver it again'], acquired: ['note', 'has delivered it, and waits for the result'],
-  acknowledged: ['good', 'has accepted it'], archived: ['bad', 'has given it up'],
+  acknowledged: ['good', 'has accepted it'], archived: ['bad', 'has given it up'], archiving: ['bad', 'has given it up'],
+}
+const readingOf = g => g.type === 'share' && shareReadings[g.state] || readings[g.state] || ['note', `has it as ${g.state}`]
+
+const maxPoints = 4 // groups
+
+function mainPoints({ history, copies }) {
+  const point = (to, key, ...text) =>
+    h('button', { type: 'button', class: 'plain', 'data-to': to, 'data-key': key, title: 'Show the details' }, text)
+  const times = copies?.count === 1 ? 'twice' : `${number(copies?.count + 1)} times`
+  const more = history.groups.length - maxPoints
+  return [
+    copies?.count > 0 && point('copies', 'copies', h('b', { class: 'note' }, `It is in this topic ${times}.`), ' ', h('u', {}, 'Why?')),
+    history.groups.slice(0, maxPoints).map(g =>
+      point('groups', `:${g.name}`, h('u', {}, g.name), ' ', h('span', { class: readingOf(g)[0] }, readingOf(g)[1]))),
+    more > 0 && point('groups', 'more', h('u', {}, counted(more, 'more group'))),
+  ]
 }
 
 function groups(history, overview) {
   const listed = new Set(history.groups.map(g => g.name))
   const others = overview?.groups.filter(g => !listed.has(g.name)).map(g => g.name) ?? []
   const line = g => {
-    const [style, words] = g.type === 'share' && shareReadings[g.state] || readings[g.state] || ['note', `has it as ${g.state}`]
+    const [style, words] = readingOf(g)
     return h('li', { 'data-key': `:${g.name}` },
       h('p', {}, h('a', { class: 'verdict-word', href: href({ group: g.name }) }, g.name), ' ',
         h('span', { class: `${style} verdict-word` }, words)),
@@ -138,7 +167,7 @@ function groups(history, overview) {
       : !listed.size && h('p', {}, 'No group has offsets or members in this topic. Consumers without a group leave no trace.'),
     others.length > 0 && h('p', { class: 'soft' }, `No offsets in this topic: ${others.slice(0, 5).join(', ')}`,
       others.length > 5 ? ` and ${counted(others.length - 5, 'more group')}.` : '.'),
-    history.groups.some(g => g.state === 'past' && g.type !== 'share') &&
+    history.groups.some(g => ['past', 'set'].includes(g.state) && g.type !== 'share') &&
       h('p', { class: 'soft small' }, 'A committed offset does not prove that the record was processed: a group can skip records.'))
 }
 

@@ -40,7 +40,7 @@ export const refresh = pollAll
 // showNav draws the list into element, with buttons beside its filter, and keeps it current. It returns a function that stops it.
 export function showNav(element, buttons) {
   const filter = make(h('input',
-    { type: 'search', placeholder: 'Filter by name', 'aria-label': 'Filter topics, groups and schemas by name' }))
+    { type: 'search', placeholder: 'Filter', 'aria-label': 'Filter topics, groups and schemas by name' }))
   const lists = make(h('div', { class: 'lists' }))
   element.append(make(h('div', { class: 'filter' })), lists)
   element.querySelector('.filter').append(filter, buttons)

@@ -18,7 +18,7 @@ const formats = { json: 'JSON', avro: 'Avro', protobuf: 'Protobuf', 'json-schema
 // showRecord draws the record { topic, partition, offset } into element. It returns a function that stops it.
 export function showRecord(element, { topic, partition, offset }) {
   const add = id => element.appendChild(make(h('div', { id })))
-  const [title, body, buttons, history] = ['record-title', 'record-body', 'record-buttons', 'history'].map(add)
+  const [title, brief, body, buttons, history] = ['record-title', 'record-brief', 'record-body', 'record-buttons', 'history'].map(add)
   const hex = new Set() // the parts that are shown in hex
   let record = null, failure = '', copied = '', timer = 0, stopped = false, stopHistory = null
 
@@ -43,7 +43,7 @@ export function showRecord(element, { topic, partition, offset }) {
     if (!record || before && before.state === record.state) return
     buttons.replaceChildren(recordButtons(record), make(h('a', { class: 'button', href: hrefInLog(record) }, 'Show in the log')))
     stopHistory?.()
-    stopHistory = showHistory(history, record)
+    stopHistory = showHistory(history, record, brief)
   }
 
   body.addEventListener('click', async ({ target }) => {

@@ -55,7 +55,8 @@ function describe(topic, subjects) {
       !topic.all_groups ? h('span', { class: 'note' }, 'Some groups may be missing.')
         : !groups.length && h('span', { class: 'soft' }, 'No group has offsets or members in this topic.')),
     h('details', { 'data-key': 'details' }, h('summary', {}, 'Partitions and settings', changed(settings)),
-      h('p', { class: 'soft' }, `The number of records is end minus start. ${byOffsets} The size is that of one replica.`),
+      h('p', { class: 'soft' }, 'The number of records is end minus start, so it can include transaction markers, ',
+        'aborted records and compacted records. The size is that of one replica.'),
       table('Partitions', ['Partition', 'Start#', 'End#', 'Size#', 'Leader', 'Replicas', 'In sync'],
         (topic.logs ?? []).map(l => partition(topic, l))),
       groups.length > maxGroups && table('Groups of the topic', ['Group', 'Lag'], groups.map(g => [link(g), progress(g)])),
