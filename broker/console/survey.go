@@ -15,7 +15,7 @@ import (
 const (
 	// surveyAge is how long a survey serves all clients.
 	surveyAge = time.Second
-	// surveyStepTime bounds each step of a survey: the metadata, the groups, the logs and their ends.
+	// surveyStepTime bounds each step of a survey: the groups, the logs and their ends.
 	surveyStepTime = 3 * time.Second
 	// maxSurveyPartitions and maxSurveyGroups bound a survey. The limit on groups is for each broker.
 	maxSurveyPartitions, maxSurveyGroups = 20_000, 5000
@@ -101,7 +101,7 @@ func (s *Server) survey(ctx context.Context, contains func(*survey) bool) (*surv
 
 // fill asks the brokers. It asks for groups before logs, so that an offset beyond the end of its log is not the result of a race.
 func (v *surveyor) fill(ctx context.Context, into *survey) error {
-	first, cancel := context.WithTimeout(ctx, surveyStepTime)
+	first, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	metadata, err := v.metadata(first)
 	if err != nil {

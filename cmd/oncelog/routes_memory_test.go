@@ -43,7 +43,7 @@ func heavyCalls() map[string][]heavyCall {
 		"GET /api/records":    {{target: "/api/records?topic=TOPIC"}, {target: "/api/records?topic=TOPIC&group=g&isolation=read_committed"}},
 		"GET /api/overview":   {{target: "/api/overview"}},
 		"GET /api/topic":      {{target: "/api/topic?name=TOPIC"}},
-		"GET /api/history":    {{target: "/api/history?topic=TOPIC&partition=0&offset=500"}},
+		"GET /api/history":    {{target: "/api/history?topic=TOPIC&partition=0&offset=5"}},
 		"GET /api/group":      nil,
 		"GET /api/subject":    nil,
 		"GET /api/state":      {{target: "/api/state"}},
