@@ -152,7 +152,8 @@ func (r Replica) Window(producerID int64, each func(sequence, lastSequence int32
 // those behind the last range yet. known is false if this broker does not deliver the partition to the group now: nobody is in the
 // group, or another broker leads.
 //
-// It calls each for the ranges between, in order. state is "available", "acquired", "acknowledged" or "archived". member has the
+// It calls each for the ranges between, in order. state is "available", "acquired", "acknowledged", "archiving" or "archived".
+// member has the
 // records until the given time, if they are acquired.
 func (r Replica) Shared(
 	group string, each func(first, last int64, state string, deliveries int16, member string, until time.Time),

@@ -125,3 +125,32 @@ func TestShareGroupIsMovedToItsBeginning(t *testing.T) {
 		want(t, "from 0", anna.fetch(), "0-2x1")
 	})
 }
+
+// A partition that is added to a topic of the group begins at offset 0. Another topic begins where share.auto.offset.reset says.
+func TestAddedPartitionBeginsAtItsFirstRecord(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, _ := open(t, nil)
+		join := func(topics ...string) {
+			r := kmsg.NewPtrShareGroupHeartbeatRequest()
+			r.Version, r.SubscribedTopicNames = 1, topics
+			r.GroupID, r.MemberID = "g", "anna"
+			if resp := ask(t, b, r, kmsg.NewPtrShareGroupHeartbeatResponse()); resp.ErrorCode != 0 {
+				t.Fatalf("join: %+v", resp)
+			}
+		}
+		if err := b.ensureInternal(t.Context(), offsetsTopic); err != nil {
+			t.Fatal(err)
+		}
+		id := withTopic(t, b, "t", 1).ID
+		join("t")
+		if err := b.metadata.AddPartitions(t.Context(), id, 2, nil, false); err != nil {
+			t.Fatal(err)
+		}
+		other := withTopic(t, b, "other", 1)
+		put(t, b, "t", 1, batchOf(record.NoProducer(), "a", "b", "c"), nil)
+		put(t, b, "other", 0, batchOf(record.NoProducer(), "a"), nil)
+		join("t", "other")
+		want(t, "the added partition", (&sharer{t: t, b: b, topic: withTopic(t, b, "t", 2), group: "g", member: "anna"}).fetch(), "0-2x1")
+		want(t, "the other topic", (&sharer{t: t, b: b, topic: other, group: "g", member: "bert"}).fetch(), "")
+	})
+}

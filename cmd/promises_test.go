@@ -56,7 +56,7 @@ func rules() (all []string) {
 	for _, section := range []struct {
 		format string
 		count  int
-	}{{"3.%d", 10}, {"4.%d", 11}, {"%d", 40}, {"hard-%02d", 40}} {
+	}{{"3.%d", 10}, {"4.%d", 11}, {"%d", 41}, {"hard-%02d", 40}} {
 		for n := 1; n <= section.count; n++ {
 			all = append(all, fmt.Sprintf(section.format, n))
 		}

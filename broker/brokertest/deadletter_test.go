@@ -1,10 +1,12 @@
 package brokertest_test
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -15,6 +17,7 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 	"github.com/oncelog/oncelog/broker/share/delivery"
 	"github.com/oncelog/oncelog/log/vfs"
+	"github.com/oncelog/oncelog/protocol/event"
 )
 
 const letterTopic = "dlq.t"
@@ -29,7 +32,8 @@ type lettering struct {
 // The dead-letter topic is on the given replicas.
 func withLetters(t *testing.T, replicas []int32, story func(l *lettering)) {
 	t.Parallel()
-	inSceneWith(t, map[string]string{"oncelog.fsync": "always", "offsets.topic.num.partitions": "1"}, 5, []int32{1, 2, 3}, func(s *scene) {
+	settings := map[string]string{"oncelog.fsync": "always", "oncelog.events": "1000"}
+	inSceneWith(t, settings, 5, []int32{1, 2, 3}, func(s *scene) {
 		client := clusterClient(s.T, s.Cluster)
 		l := &lettering{s, kadm.NewClient(client)}
 		s.create(1, "__share_group_state", 2, 3, 1)
@@ -175,5 +179,72 @@ func TestShareVersionIsRaisedOnlyWithAllBrokers(t *testing.T) {
 		s.must(s.Start(s.Context(), 3))
 		time.Sleep(5 * time.Second)
 		s.must(set(2, 1))
+	})
+}
+
+// The brokers write dead letters over their own connections, so the member needs no permission on the topic.
+func TestDeadLettersWithLoginsAndACLs(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g := newGuardedCluster(t)
+		twoListeners := map[string]string{
+			"listener.security.protocol.map": "SASL_PLAINTEXT:SASL_PLAINTEXT,CL:SASL_SSL,CONTROLLER:SSL", "inter.broker.listener.name": "CL",
+			"sasl.mechanism.inter.broker.protocol": "PLAIN", "listener.name.cl.plain.sasl.jaas.config": nodeLogin,
+		}
+		s := &scene{T: t}
+		s.must(g.start(t.Context(), superNodes+";User:node", twoListeners))
+		defer g.stop()
+		client, err := as("admin", g.servers[0], kgo.ConsumeTopics(letterTopic), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		s.must(err)
+		defer client.Close()
+		admin := kadm.NewClient(client)
+		_, err = admin.CreateTopic(t.Context(), 3, 1, nil, "t") // each broker leads one partition
+		s.must(err)
+		_, err = admin.CreateTopic(t.Context(), 2, 1, map[string]*string{"errors.deadletterqueue.group.enable": new("true")}, letterTopic)
+		s.must(err)
+		setGroup(t, client, "g", "share.auto.offset.reset", "earliest")
+		setGroup(t, client, "g", "errors.deadletterqueue.topic.name", letterTopic)
+		grant(t, admin, allow("User:alice").Topics("t").Groups("g").Operations(kadm.OpRead))
+		alice, err := as("alice", g.servers[0], kgo.ShareGroup("g"), kgo.ConsumeTopics("t"))
+		s.must(err)
+		defer alice.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+		defer cancel()
+		for partition := range int32(3) {
+			s.must(client.ProduceSync(ctx, &kgo.Record{Topic: "t", Partition: partition}).FirstErr())
+			fetches := alice.PollRecords(ctx, 1)
+			s.must(fetches.Err())
+			fetches.Records()[0].Ack(kgo.AckReject)
+			s.must(alice.FlushAcks(ctx))
+			fetches = client.PollRecords(ctx, 1)
+			s.must(fetches.Err())
+			if r := fetches.Records()[0]; r.Partition != partition%2 || string(r.Headers[1].Value) != fmt.Sprint(partition) {
+				t.Errorf("the dead letter of partition %d is %+v", partition, r)
+			}
+		}
+	})
+}
+
+// A delay is reported, and so are the pending dead letters of a topic that is deleted.
+func TestDroppedDeadLettersAreReported(t *testing.T) {
+	withLetters(t, []int32{4}, func(l *lettering) {
+		l.rejectB(func() { l.must(l.Kill(4)) })
+		time.Sleep(10 * time.Second)
+		_, err := l.admin.DeleteTopic(l.Context(), "t")
+		l.must(err)
+		time.Sleep(time.Minute)
+		var said []string
+		for _, s := range slices.DeleteFunc(slices.Clone(l.Servers), func(s *brokertest.Server) bool { return s == nil }) {
+			for _, e := range s.Events().Kept() {
+				if e.Action == event.DeadLetter {
+					said = append(said, e.String())
+				}
+			}
+		}
+		for _, want := range []string{"cannot write offset 1 of t-0 to its dead-letter topic dlq.t yet", "the topic was deleted"} {
+			if !strings.Contains(strings.Join(said, "\n"), want) {
+				l.Errorf("the events are %q, want %q", said, want)
+			}
+		}
 	})
 }

@@ -151,7 +151,7 @@ type Offset struct {
 type Delivered struct {
 	First      int64  `json:"first"`
 	Last       int64  `json:"last"`
-	State      string `json:"state"` // "available", "acquired", "acknowledged" or "archived"
+	State      string `json:"state"` // "available", "acquired", "acknowledged", "archiving" (its dead letter is pending) or "archived"
 	Deliveries int16  `json:"deliveries"`
 	// Member has the records until UntilMs, since 1970, if they are acquired.
 	Member  string `json:"member,omitempty"`

@@ -65,6 +65,9 @@ type lagRow struct {
 	MovesTo     string `json:"moves_to"`     // the client id of the member that gets the partition once this one has given it up
 
 	InFlight *inFlight `json:"in_flight,omitempty"` // of a share group, if a console shows it
+
+	DeadLetterTopic   string `json:"dead_letter_topic,omitempty"`   // of a share group
+	DeadLetterProblem string `json:"dead_letter_problem,omitempty"` // what is wrong with that topic
 }
 
 func (a *app) groupDescribe() *cobra.Command {
@@ -74,8 +77,9 @@ func (a *app) groupDescribe() *cobra.Command {
 		Long: `Show the members, committed offsets and lag of groups. A dash means that the broker
 has no such number yet.
 
-For a share group, the command also lists the records in flight: those that are locked,
-and those that are available again. This needs the console of an oncelog broker.`,
+For a share group, the command also names its dead-letter topic, and lists the records
+in flight: those that are locked, available again, or waiting for their dead letters.
+The list needs the console of an oncelog broker.`,
 		RunE: a.readWithClient(func(ctx context.Context, client *kgo.Client, groups []string) error {
 			admin := a.adminOf(client)
 			lags, err := admin.Lag(ctx, groups...)
@@ -112,7 +116,11 @@ func (a *app) printLags(rows []lagRow) error {
 	if err := a.printListing(found); err != nil || a.format == "json" {
 		return err
 	}
-	return a.printInFlight(rows)
+	if err := a.printInFlight(rows); err != nil {
+		return err
+	}
+	a.printDeadLetters(rows)
+	return nil
 }
 
 // describeRows describes the partitions of a group of any type.

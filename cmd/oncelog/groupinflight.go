@@ -26,7 +26,7 @@ type inFlight struct {
 	More    int             `json:"more"` // how many later ranges the console has left out
 }
 
-// An inFlightRange is records that are acquired, or available again.
+// An inFlightRange is records that are acquired, available again, or waiting for their dead letters.
 type inFlightRange struct {
 	console.Delivered
 	Client     string `json:"client_id,omitempty"`
@@ -157,7 +157,7 @@ func inFlightOf(o *console.Offset, members []console.Member, now time.Time) *inF
 	found := &inFlight{Start: o.Committed, Lag: o.Lag, Records: []inFlightRange{}, More: o.More}
 	for _, r := range o.Records {
 		switch r.State {
-		case "available":
+		case "available", "archiving":
 			found.Records = append(found.Records, inFlightRange{Delivered: r})
 		case "acquired":
 			locked := inFlightRange{Delivered: r, LockLeftMs: max(r.UntilMs-now.UnixMilli(), 0)}
@@ -183,7 +183,10 @@ func (a *app) printInFlight(rows []lagRow) error {
 				offsets += fmt.Sprintf("-%d", r.Last)
 			}
 			state, left := "available again", "-"
-			if r.State == "acquired" {
+			switch r.State {
+			case "archiving":
+				state = "dead letter pending"
+			case "acquired":
 				state, left = "locked", fmt.Sprintf("%.0fs", float64(r.LockLeftMs)/1000)
 			}
 			found.add(r, row.Group, row.Topic, row.Partition, offsets, state, r.Deliveries, left, cmp.Or(r.Client, "-"), cmp.Or(r.Member, "-"))

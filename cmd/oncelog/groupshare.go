@@ -61,7 +61,7 @@ func shareRows(ctx context.Context, client *kgo.Client, id string) (rows []lagRo
 		row.nameMembers(described)
 		rows = append(rows, row)
 	}
-	return rows, nil
+	return rows, addDeadLetters(ctx, client, id, rows)
 }
 
 // sharedEnds asks how far the logs go that a share group reads.

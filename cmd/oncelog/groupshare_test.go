@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/deadletters"
 	"github.com/oncelog/oncelog/conformance/sharegroup"
 )
 
@@ -219,4 +220,22 @@ func TestConsumeRefusesWhatAShareGroupDecides(t *testing.T) {
 			t.Errorf("%s: exit %d, %s; want %q", flag, code, errOut, want)
 		}
 	}
+}
+
+func TestDescribeNamesTheDeadLetterTopic(t *testing.T) {
+	p := start(t, "dev", "--port", "0", "--headless", "--topic", "orders:1")
+	worker, _ := lockFour(t, p)
+	if err := sharegroup.Configure(t.Context(), worker, "packers", map[string]string{deadletters.TopicName: "dlq.orders"}); err != nil {
+		t.Fatal(err)
+	}
+	out, _ := describePackers(t, p)
+	mustMatch(t, out, `\nThe dead-letter topic of packers is dlq.orders, but it does not exist.\n$`)
+	code, _, errOut := execute(t, "", "topic", "create", "dlq.orders", "--config", deadletters.Enable+"=true", "-b", p.Bootstrap)
+	if code != exitOK {
+		t.Fatal(errOut)
+	}
+	out, _ = describePackers(t, p)
+	mustMatch(t, out, `\nThe dead-letter topic of packers is dlq.orders.\n$`)
+	out, _ = describePackers(t, p, "-o", "json")
+	mustMatch(t, out, `"dead_letter_topic":"dlq.orders"}`)
 }

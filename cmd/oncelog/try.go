@@ -112,6 +112,8 @@ func (f *tryFlags) on(cmd *cobra.Command) {
 	flags.DurationVar(&f.Quiet, "quiet", time.Second, "a run is over when the program only polls for this long")
 	flags.DurationVar(&f.Timeout, "timeout", time.Minute, "give up a run after this long; slow programs get longer by default")
 	flags.DurationVar(&f.Budget, "budget", 2*time.Minute, "begin no more runs after this long; 5m with --uses")
+	flags.StringVar(&f.DeadLetterTopic, "dead-letter-topic", "",
+		"give the program's share group this dead-letter `TOPIC`, with copies of the records")
 	flags.BoolVar(&f.BadRecords, "bad-records", false,
 		"also say what the program does with records that it cannot read: two of the input are broken in one more run")
 	flags.IntVar(&f.Runs, "runs", 0, "how many failures to try (default: up to 46, or more for the steps of --uses)")

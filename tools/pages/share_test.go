@@ -10,14 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// worker is a member of the share group shipping that takes one record at a time, from the first one on.
-func worker(t *testing.T, b broker, id string) *kgo.Client {
+// configureShipping changes a setting of the share group shipping.
+func configureShipping(t *testing.T, b broker, name, value string) {
 	t.Helper()
 	request, group := kmsg.NewPtrIncrementalAlterConfigsRequest(), kmsg.NewIncrementalAlterConfigsRequestResource()
 	group.ResourceType, group.ResourceName = kmsg.ConfigResourceTypeGroupConfig, "shipping"
-	group.Configs = append(group.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{
-		Name: "share.auto.offset.reset", Value: kmsg.StringPtr("earliest"),
-	})
+	group.Configs = append(group.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: &value})
 	request.Resources = append(request.Resources, group)
 	answer, err := request.RequestWith(t.Context(), producer(t, b, "admin"))
 	if err == nil {
@@ -26,6 +24,12 @@ func worker(t *testing.T, b broker, id string) *kgo.Client {
 	if err != nil {
 		t.Fatalf("configure the share group: %v", err)
 	}
+}
+
+// worker is a member of the share group shipping that takes one record at a time, from the first one on.
+func worker(t *testing.T, b broker, id string) *kgo.Client {
+	t.Helper()
+	configureShipping(t, b, "share.auto.offset.reset", "earliest")
 	return producer(t, b, id, kgo.ShareGroup("shipping"), kgo.ConsumeTopics(topic), kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict())
 }
 
@@ -90,5 +94,33 @@ func TestTheLogShowsWhatAShareGroupDid(t *testing.T) {
 	tb.hit(t, `[data-do="now"]`)
 	w.Close()
 	tb.until(t, soon, "what the events tell when the broker has forgotten the group", fates+` === '✓,given up,available 2×,available'`)
+	tb.quiet(t)
+}
+
+// TestTheLogShowsWhereDeadLettersWent rejects a record before and after the dead-letter topic exists.
+func TestTheLogShowsWhereDeadLettersWent(t *testing.T) {
+	t.Parallel()
+	tb, b := watch(t)
+	shop := producer(t, b, "shop")
+	for _, order := range []string{"order-1", "order-2", "order-3"} {
+		send(tb.ctx, t, shop, order)
+	}
+	configureShipping(t, b, "errors.deadletterqueue.topic.name", "dlq.orders")
+	w := worker(t, b, "worker-1")
+	take(t, w, kgo.AckReject)
+	tb.until(t, soon, "the loss", fates+` === 'dead letter lost,available,available'`)
+	create, letters := kmsg.NewPtrCreateTopicsRequest(), kmsg.NewCreateTopicsRequestTopic()
+	letters.Topic = "dlq.orders"
+	letters.NumPartitions, letters.ReplicationFactor = 1, -1
+	letters.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "errors.deadletterqueue.group.enable", Value: kmsg.StringPtr("true")}}
+	create.Topics = append(create.Topics, letters)
+	if _, err := create.RequestWith(t.Context(), shop); err != nil {
+		t.Fatal(err)
+	}
+	take(t, w, kgo.AckReject)
+	tb.until(t, soon, "the topic", fates+` === 'dead letter lost,→ dlq.orders,available'`)
+	tb.until(t, soon, "the offset", `Boolean(document.querySelector('[aria-label*="is in dlq.orders-0 at offset 0"]'))`)
+	tb.judge(t)
+	tb.keep(t, filepath.Join(pictures(t), "dead-letters.png"))
 	tb.quiet(t)
 }

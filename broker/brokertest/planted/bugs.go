@@ -416,6 +416,16 @@ var brokerBugs = []Bug{
 		},
 	},
 	{
+		Name: "dead-letter-forgotten", Does: "the next leader archives a record whose dead letter is not written yet", Simulated: true,
+		Edits: []Edit{
+			{File: "broker/share/delivery/partition.go", Is: `		if b.Last < p.start {`,
+				Becomes: `		if BUG && b.State == Archiving {
+			b.State = Archived
+		}
+		if b.Last < p.start {`},
+		},
+	},
+	{
 		Name: "denial-unread", Does: "what is denied is allowed if a permission allows it",
 		Edits: []Edit{
 			{File: "protocol/acl/authorizer.go", Is: `	case v.denied:`,

@@ -2,6 +2,7 @@ package released_test
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -59,4 +60,30 @@ func (c *cluster) joinShareGroup(t *testing.T) error {
 		t.Fatal(err)
 	}
 	return kerr.ErrorForCode(answer.ErrorCode)
+}
+
+// The data of an earlier release keeps its share.version, so that its brokers can go back to that release.
+func TestShareVersionIsNotRaisedByItself(t *testing.T) {
+	forEach(t, func(t *testing.T, dir string, then time.Time, _ []string) {
+		if !strings.Contains(t.Name(), "/4ee7413/") {
+			return
+		}
+		synctest.Test(t, func(t *testing.T) {
+			time.Sleep(time.Until(then))
+			c := serve(t, dir)
+			defer c.stop(t)
+			request := kmsg.NewPtrApiVersionsRequest()
+			request.ClientSoftwareName, request.ClientSoftwareVersion = "test", "1"
+			response, err := request.RequestWith(t.Context(), c.client)
+			if err != nil {
+				t.Fatal(err)
+			}
+			isLevel1 := func(f kmsg.ApiVersionsResponseFinalizedFeature) bool {
+				return f.Name == "share.version" && f.MaxVersionLevel == 1
+			}
+			if !slices.ContainsFunc(response.FinalizedFeatures, isLevel1) {
+				t.Errorf("the features are %+v, want share.version 1", response.FinalizedFeatures)
+			}
+		})
+	})
 }

@@ -97,6 +97,7 @@ func everything() counts {
 	all.addFigures(verify.Figures{})
 	names := slices.Concat(slices.Collect(maps.Keys(all)), slices.Collect(maps.Keys(logged)),
 		[]string{lostEntries, movedPartitions, canceledPartitions, servedByMajority, followerBytes, "worlds that grew from one broker"})
+	names = append(names, writtenLetters)
 	for _, k := range kinds {
 		names = append(names, string(k.kind))
 	}

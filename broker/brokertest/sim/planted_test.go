@@ -87,6 +87,13 @@ func planFor(name string, seed uint64) plan {
 		p.shares = true
 		p.faults = []fault{{at: 5 * time.Second, kind: killed, node: int32(1 + seed%3), length: time.Second}}
 		p.end = 7 * time.Second
+	case "dead-letter-forgotten":
+		p.shares, p.maxDelay = true, 30
+		p.faults, p.end = nil, 3*time.Second
+		for i := range int32(6) {
+			p.faults = append(p.faults, fault{at: p.end, kind: killed, node: 1 + i%3, length: time.Second})
+			p.end += 3 * time.Second
+		}
 	case "log-start-forgotten":
 		p.tidies = true
 	case "duplicate-accepted", "zombie-accepted", "marker-twice":

@@ -153,7 +153,7 @@ func (n *nemesis) produce(ctx context.Context, p partition, leader int32) error 
 	n.counts[probes]++
 	value := fmt.Sprint(probePrefix, n.counts[probes])
 	e := verify.Event{Kind: verify.Send, Process: value, Topic: p.topic, Partition: p.index, Value: value}
-	recorded := p.topic != compacted && p.topic != trimmed && p.topic != abortedTopic
+	recorded := p.topic != compacted && p.topic != trimmed && p.topic != abortedTopic && p.topic != letterTopic
 	if recorded {
 		n.recorder.Add(e)
 	}

@@ -191,6 +191,13 @@ func (n *nemesis) startClients(ctx context.Context) (c *clients, err error) {
 		}
 		c.sides = append(c.sides, w)
 	}
+	if n.shares && n.seed%5 != 0 { // the others have no dead-letter topic
+		j, err := n.newLetterJudge(ctx, c.options)
+		if err != nil {
+			return nil, err
+		}
+		c.sides = append(c.sides, j)
+	}
 	var sides errgroup.Group
 	running, cancel := context.WithCancel(ctx)
 	for _, s := range c.sides {

@@ -1,5 +1,6 @@
 // What share groups have done with records. A range of records that have the same state is
-// {first, last, state, deliveries, member, until_ms}, as in the State of the server.
+// {first, last, state, deliveries, member, until_ms}, as in the State of the server. Events add `letter` to records that were given up
+// by a group with a dead-letter topic: the event that says where their dead letters are, or why there are none.
 import { partitionName } from './words.js'
 
 // isDone says that no worker gets these records any more.
@@ -8,6 +9,7 @@ export const isDone = r => ['acknowledged', 'archived', 'done', 'before'].includ
 // rangeOf is what an event says. The renewal of a lock does not tell the count.
 function rangeOf(e) {
   const range = { first: e.offset, last: e.last_offset, state: e.state, deliveries: e.deliveries ?? 0 }
+  if (e.action === 'dead-letter') range.letter = e
   if (e.action === 'gap') range.deliveries = 0 // nobody has got what is not there
   return e.state === 'acquired' ? { ...range, member: e.member, until_ms: Date.parse(e.at) + (e.lock_ms ?? 0) } : range
 }
@@ -37,7 +39,7 @@ function place(ranges, next) {
   return joined
 }
 
-const alike = (a, b) => ['state', 'deliveries', 'member', 'until_ms'].every(name => a[name] === b[name])
+const alike = (a, b) => ['state', 'deliveries', 'member', 'until_ms', 'letter'].every(name => a[name] === b[name])
 
 // lagOf counts the records that a group still has to do.
 export function lagOf(offset, highWatermark) {
@@ -70,9 +72,15 @@ export function fatesOf(offset, events, first, last) {
   }
   const told = offset.records || events.length > 0 // other brokers only tell up to where a group is done
   const undelivered = { first: offset.committed, last: Infinity, state: told ? 'available' : 'unknown', deliveries: 0 }
-  for (const r of offset.records ?? []) paint(r)
-  if (offset.records && !offset.more) paint(undelivered)
   const begun = events.findLastIndex(e => e.kind === 'group') // there, the group has forgotten what it had delivered before
+  const letters = events.slice(begun + 1).filter(e => e.action === 'dead-letter' && e.state === 'archived').reverse()
+  for (const r of offset.records ?? []) {
+    for (const e of r.state === 'archived' ? letters : []) { // the server does not say where the dead letters are
+      paint({ ...rangeOf(e), first: Math.max(e.offset, r.first), last: Math.min(e.last_offset, r.last) })
+    }
+    paint(r)
+  }
+  if (offset.records && !offset.more) paint(undelivered)
   for (let i = events.length - 1; i > begun && open.length > 0; i--) paint(rangeOf(events[i]))
   if (begun >= 0) paint({ first: -Infinity, last: events[begun].offset - 1, state: 'before', deliveries: 0 })
   if (offset.lag !== 0) paint(undelivered)

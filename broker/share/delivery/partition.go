@@ -3,6 +3,7 @@ package delivery
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 )
@@ -184,7 +185,7 @@ func (p *Partition) Update(changes []Change) Update {
 		}
 		u.Batches = append(u.Batches, c.Batch)
 	}
-	u.Complete = int32(complete)
+	u.Complete = int32(min(complete, math.MaxInt32))
 	return u
 }
 

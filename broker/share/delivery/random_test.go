@@ -20,13 +20,14 @@ type judge struct {
 var members = []string{"anna", "bert", "carl"}
 
 // TestNoRecordIsLost plays random histories with stores that fail and leaders that change: no record is locked by two members,
-// none is delivered after it was done with, counts only rise, and in the end all are done with.
+// none is delivered after it was done with, counts only rise, and in the end all are done with. With a dead-letter topic, a record
+// that is given up is archived only after that intention was stored.
 func TestNoRecordIsLost(t *testing.T) {
 	for seed := range uint64(300) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			j := judge{newWorld(t), rand.New(rand.NewPCG(seed, 0)), map[int64]string{}, map[int64]int16{}, map[int64]bool{}}
 			j.holds = true
-			j.limits = Limits{Deliveries: int16(2 + j.IntN(5)), Locks: int64(5 + j.IntN(40))}
+			j.limits = Limits{Deliveries: int16(2 + j.IntN(5)), Locks: int64(5 + j.IntN(40)), DeadLetters: seed%2 == 0}
 			for range 400 {
 				j.step()
 			}
@@ -57,6 +58,8 @@ func (j *judge) step() {
 	case n < 82:
 		j.now = j.now.Add(time.Duration(j.IntN(40)) * time.Second)
 		j.change(j.p.Expire(j.now, j.limits))
+	case n < 85:
+		j.archiveDue(int64(1 + j.IntN(5)))
 	case n < 98:
 		j.settleOldest(j.IntN(4) > 0)
 	default:
@@ -71,7 +74,7 @@ func (j *judge) check(member string, got []Batch) {
 			switch {
 			case j.locks[offset] != "":
 				j.t.Fatalf("%s gets offset %d, which %s has", member, offset, j.locks[offset])
-			case j.done[offset]:
+			case j.done[offset] || j.stored[offset].State == Archiving:
 				j.t.Fatalf("%s gets offset %d, which is done with", member, offset)
 			case b.Deliveries != j.count[offset]+1:
 				j.t.Fatalf("offset %d comes with count %d after %d", offset, b.Deliveries, j.count[offset])
@@ -98,6 +101,12 @@ func (j *judge) acknowledge(member string) {
 	j.change(changes)
 }
 
+func (j *judge) archiveDue(limit int64) {
+	for _, c := range j.p.Archiving(j.limits, limit) {
+		j.change(j.p.Archive(c.First, c.Last))
+	}
+}
+
 func (j *judge) settleOldest(ok bool) {
 	if len(j.held) == 0 {
 		return
@@ -116,6 +125,9 @@ func (j *judge) note(changes []Change) {
 		for offset := b.First; offset <= b.Last; offset++ {
 			if was := j.stored[offset]; b.Deliveries < was.Deliveries || j.done[offset] {
 				j.t.Fatalf("offset %d is stored as %s after %s", offset, show(b.Batch), show(was))
+			}
+			if j.limits.DeadLetters && b.State == Archived && b.Action != "gap" && j.stored[offset].State != Archiving {
+				j.t.Fatalf("offset %d is archived without a dead letter", offset)
 			}
 			j.done[offset] = b.State.isComplete()
 			delete(j.locks, offset)
@@ -139,6 +151,7 @@ func (j *judge) failover() {
 // finish has one member accept all that is left.
 func (j *judge) finish() {
 	for range 10_000 {
+		j.archiveDue(100)
 		for len(j.held) > 0 {
 			j.settleOldest(true)
 		}

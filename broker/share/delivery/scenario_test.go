@@ -19,7 +19,9 @@ var golden = flag.Bool("golden", false, "rewrite the golden files")
 // then the state of all records that somebody was given.
 //
 //	log 0-9 10-19!              adds batches; ! marks one of an aborted transaction
-//	limits deliveries=5 locks=2000
+//	limits deliveries=5 locks=2000   letters=on: the group has a dead-letter topic
+//	due 10                      lists so many records that wait for their dead letters
+//	archive 0-4                 their dead letters are written
 //	fetch MEMBER records=5      exact: not one more; size= of a range, skip= records of others
 //	ack MEMBER 0-4=accept 5=release 6-7=gap,renew
 //	leave MEMBER
@@ -67,7 +69,7 @@ func (w *world) run(name string, args map[string]string, words []string) string 
 			w.below = last + 1
 		}
 	case "limits":
-		w.limits = Limits{Deliveries: int16(number("deliveries", 5)), Locks: number("locks", 2000)}
+		w.limits = Limits{Deliveries: int16(number("deliveries", 5)), Locks: number("locks", 2000), DeadLetters: args["letters"] == "on"}
 	case "fetch":
 		_, exact := args["1"]
 		d := Demand{Records: number("records", 500), Exact: exact, BatchSize: number("size", 0), Skip: number("skip", 100)}
@@ -93,6 +95,10 @@ func (w *world) run(name string, args map[string]string, words []string) string 
 		changes := w.held[0]
 		w.held = w.held[1:]
 		w.settle(changes, name == "store")
+	case "due":
+		return w.due(number("0", 0))
+	case "archive":
+		w.change(w.p.Archive(w.offsets(words[0])))
 	case "lead":
 		w.lead()
 	case "delete":
@@ -124,6 +130,14 @@ func (w *world) ack(member string, words []string) string {
 	}
 	w.change(changes)
 	return "done"
+}
+
+func (w *world) due(limit int64) string {
+	var all []string
+	for _, c := range w.p.Archiving(w.limits, limit) {
+		all = append(all, fmt.Sprintf("%d-%d x%d %s", c.First, c.Last, c.Deliveries, c.Action))
+	}
+	return "due " + strings.Join(all, ", ")
 }
 
 func (w *world) offsets(text string) (first, last int64) {

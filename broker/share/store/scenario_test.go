@@ -44,10 +44,12 @@ type world struct {
 	deleted map[[16]byte]bool
 	sent    map[string]Request     // the last one of each command
 	known   map[delivery.Key]int64 // Created, as the leader of the partition has read it last
+	calls   chan string            // of Resume and Dropped
 }
 
 func newWorld(t *testing.T) *world {
 	w := &world{T: t, p: shardtest.New(), epoch: 1, deleted: map[[16]byte]bool{}, sent: map[string]Request{}, known: map[delivery.Key]int64{}}
+	w.calls = make(chan string, 100)
 	w.start()
 	t.Cleanup(func() { w.c.Close() })
 	return w
@@ -58,6 +60,8 @@ func (w *world) start() {
 		Partitions:         func() int32 { return 1 },
 		Deleted:            func(id [16]byte) bool { return w.deleted[id] },
 		UpdatesPerSnapshot: 3,
+		Resume:             func(_ context.Context, keys []delivery.Key) { w.calls <- "resume " + keys[0].Group },
+		Dropped:            func(_ Request, dropped []delivery.Batch) { w.calls <- fmt.Sprint("dropped ", dropped) },
 	})
 	w.c.Lead(0, w.p, func(_ context.Context, before int64) (int64, error) {
 		w.p.Trim(before)
@@ -162,6 +166,7 @@ func (w *world) number(args map[string]string, name string, fallback int64) int6
 
 var states = map[string]delivery.RecordState{
 	"available": delivery.Available, "acquired": delivery.Acquired, "acknowledged": delivery.Acknowledged, "archived": delivery.Archived,
+	"archiving": delivery.Archiving,
 }
 
 // batches reads 0-4/acknowledged/1,5-5/available/2: offsets, state and deliveries.
@@ -178,7 +183,7 @@ func (w *world) batches(text string) (all []delivery.Batch) {
 	return all
 }
 
-// news are the records that were stored since the last call.
+// news are the records that were stored since the last call, and the calls of Resume and Dropped.
 func (w *world) news() (lines []string) {
 	for _, b := range w.p.Batches() {
 		for r, err := range b.Records(new(record.Buffers)) {
@@ -196,6 +201,9 @@ func (w *world) news() (lines []string) {
 		}
 	}
 	w.seen = w.p.EndOffset()
+	for len(w.calls) > 0 {
+		lines = append(lines, <-w.calls)
+	}
 	return lines
 }
 

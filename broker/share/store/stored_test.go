@@ -2,6 +2,7 @@ package store
 
 import (
 	"encoding/hex"
+	"strings"
 	"testing"
 	"time"
 
@@ -92,4 +93,18 @@ func FuzzDecode(f *testing.F) {
 			t.Errorf("%v: %s", err, diff)
 		}
 	})
+}
+
+// Release 4ee7413 refuses the state 3 and skips tagged fields, so it reads a record that waits for its dead letter as available.
+func TestArchivingIsStoredAsAvailableWithATag(t *testing.T) {
+	waiting := delivery.Batch{First: 1, Last: 2, State: delivery.Archiving, Deliveries: 5}
+	s := Stored{Update: &delivery.Update{Complete: -1, Batches: []delivery.Batch{waiting}}}
+	r := s.encode(time.Time{})
+	const batch = "0000000000000001" + "0000000000000002" + "00" + "0005" + "016400"
+	if got := hex.EncodeToString(r.Value); !strings.HasSuffix(got, batch+"00") {
+		t.Errorf("got %s, want the batch %s", got, batch)
+	}
+	if read, err := Decode(r); err != nil || !cmp.Equal(read, s) {
+		t.Errorf("got %+v, %v; want %+v", read.Update, err, s.Update)
+	}
 }

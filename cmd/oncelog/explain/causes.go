@@ -47,6 +47,7 @@ const (
 	// Of lost records.
 	LeaderReplaced Cause = "only the leader had the records, and another broker became the leader"
 	NeverArrived   Cause = "the request never reached the broker"
+	NoDeadLetter   Cause = "the share group could not write to its dead-letter topic"
 )
 
 // findsLeader is what to do about an answer of a broker that does not lead.
@@ -136,6 +137,7 @@ var meanings = map[Cause]meaning{
 	DeliveredTwice: {do: noID},
 	SentAgain:      {do: noID},
 
+	NoDeadLetter:   {do: repairLetters},
 	LeaderReplaced: {do: "use acks=all, the default since Kafka 3.0: the broker then answers only when the in-sync replicas have the records"},
 	NeverArrived:   {do: "let the client retry (acks=all, retries, delivery.timeout.ms), and handle the error that it reports. With acks=0 a client does not notice the loss"},
 }

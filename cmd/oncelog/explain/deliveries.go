@@ -25,7 +25,7 @@ const (
 	workFaster = "process a record before its lock expires, or renew the lock meanwhile. " +
 		"share.record.lock.duration.ms of the group says how long it lasts"
 	workAgain = "make the work safe to repeat: the worker may have done it before its connection ended"
-	setAside  = "look at the delivery count, and write a record that keeps failing to another topic before its last delivery. " +
+	setAside  = "give the group a dead-letter topic (errors.deadletterqueue.topic.name), which keeps the records that it gives up. " +
 		"share.delivery.count.limit of the group says how many deliveries there are"
 	beginBefore = "move the group back with oncelog group seek, or set share.auto.offset.reset=earliest before a new group begins"
 )
@@ -63,6 +63,8 @@ type sharing struct {
 	group string
 	began int64          // where the group began; -1: it is not known
 	moves []*event.Event // of the record since then, oldest first
+
+	letters []*event.Event // about its dead letter, oldest first
 }
 
 // sharings finds all share groups that read the partition.
@@ -83,7 +85,14 @@ func (n *recordNarrator) sharings(offset int64) []*sharing {
 		case e.Kind == event.Delivery && e.Offset <= offset && offset <= e.LastOffset:
 			one := *e
 			one.Offset, one.LastOffset = offset, offset
-			of(e.Group).moves = append(of(e.Group).moves, &one)
+			if e.DeadLetterOffset >= 0 {
+				one.DeadLetterOffset += offset - e.Offset
+			}
+			if s := of(e.Group); e.Action == event.DeadLetter {
+				s.letters = append(s.letters, &one)
+			} else {
+				s.moves = append(s.moves, &one)
+			}
 		}
 	}
 	for group := range n.shares {
@@ -102,9 +111,10 @@ func (n *recordNarrator) shared(offset int64) {
 	for _, s := range all[:min(maxGroups, len(all))] {
 		if len(s.moves) > 0 {
 			n.delivered(s)
-		} else {
+		} else if len(s.letters) == 0 {
 			n.undelivered(s, offset)
 		}
+		n.deadLetters(s)
 	}
 	if more := len(all) - maxGroups; more > 0 {
 		n.say("%d more share groups read this partition.", more)
@@ -155,13 +165,13 @@ func outcome(e *event.Event) string {
 
 // givenUp says that records came back from their last delivery.
 func givenUp(e *event.Event) bool {
-	return e.State == "archived" && e.Action != event.Reject && e.Action != event.Gap
+	return (e.State == "archived" || e.State == "archiving") && e.Action != event.Reject && e.Action != event.Gap
 }
 
 // adviseWorker says how a worker can keep records from coming again, or from being given up.
 func (n *narrator) adviseWorker(e *event.Event) {
 	switch {
-	case givenUp(e):
+	case givenUp(e) && e.State == "archived": // else the group has a dead-letter topic
 		n.advise(setAside)
 	case e.Action == event.Expire:
 		n.advise(workFaster)
@@ -190,6 +200,11 @@ func (n *recordNarrator) undelivered(s *sharing, offset int64) {
 func (n *narrator) returned(e *event.Event) {
 	it := event.Pronoun(e.Offset, e.LastOffset)
 	switch {
+	case e.Action == event.DeadLetter:
+		n.adviseOnLetters(e)
+		return
+	case e.State == "archiving":
+		n.say("No worker of the group gets %s again. The broker writes %s to the dead-letter topic of the group.", it, it)
 	case e.State == "available":
 		n.say("The next worker that asks gets %s.", it)
 	case e.State == "archived":

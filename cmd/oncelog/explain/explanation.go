@@ -46,6 +46,7 @@ type Fact struct {
 func Newest(all []event.Event, copies []Copy, wanted func(*event.Event) bool, most int) []Explanation {
 	serious := func(at int) bool { return !retried(all, at) && wanted(&all[at]) }
 	found := slices.Concat(refusals(all, serious, most), Fences(all, wanted), Duplicates(all, copies, wanted), Losses(all, wanted))
+	found = append(found, lostLetters(all, wanted, most)...)
 	if len(found) == 0 {
 		return Refusals(all, wanted, most)
 	}
@@ -94,6 +95,8 @@ func (x *Explanation) title() string {
 	switch {
 	case x.Problem == Refused, x.Problem == Fenced:
 		return text + e.String()
+	case x.Cause == NoDeadLetter:
+		return text + e.Place() + ": " + recordsAt(e, "has no dead letter", "have no dead letters")
 	case e.Offset < 0:
 		return text + fmt.Sprintf("%s: records of %s are lost", e.Place(), e.Who())
 	case x.Problem == Duplicated:

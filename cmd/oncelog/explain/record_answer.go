@@ -40,6 +40,7 @@ func (s *Stretch) tell(all []event.Event, offset int64) (Answer, error) {
 		n.marker()
 	} else {
 		n.record()
+		n.origin(offset)
 		n.readers()
 		n.shared(offset)
 		n.before()

@@ -277,11 +277,18 @@ func (b *badRun) judge(ctx context.Context, got []Yield) (*BadRecords, error) {
 	if err != nil {
 		return nil, err
 	}
+	letters, err := b.cluster.deadLetters(ctx)
+	if err != nil {
+		return nil, err
+	}
 	var fates []badFate
 	for _, w := range b.bad() {
 		f := badFate{watched: w}
 		if f.topics, err = b.asides(ctx, &w); err != nil {
 			return nil, err
+		}
+		if len(f.topics) == 0 {
+			f.topics, f.givenUp = deadLetterTopicsOf(&w, letters), true
 		}
 		_, f.report = linesAbout(said, &w, b.good(), b.settings.Inputs)
 		if f.processed, err = b.tookForGood(ctx, &w, got); err != nil {

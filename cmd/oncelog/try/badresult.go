@@ -149,6 +149,7 @@ type badFate struct {
 	watched
 	processed bool     // as if it was good
 	topics    []string // that have it, and no results
+	givenUp   bool     // its share group has written it there, and not the program
 	report    string   // a line that the program printed about it; "": none
 }
 
@@ -199,6 +200,8 @@ const (
 // sentence says what the program did with the record.
 func (f *badFate) sentence() string {
 	switch {
+	case len(f.topics) > 0 && f.givenUp:
+		return "The share group gave up " + theRecords + ", with dead letters in " + strings.Join(f.topics, " and ") + "."
 	case len(f.topics) > 0:
 		return "The program wrote " + theRecords + " to " + strings.Join(f.topics, " and ") + "."
 	case f.processed:

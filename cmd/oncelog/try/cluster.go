@@ -43,6 +43,8 @@ type cluster struct {
 	commands      *proxy.Proxy // for --before and --effects; nil until one runs
 	created       []string     // topics that a program asked for before they were there
 
+	shareSettings map[string]string // of each share group that a program joins
+
 	schemas      *http.Server // a schema registry
 	schemasAt    string       // its URL
 	schemaClient *serde.Client
@@ -63,6 +65,7 @@ const (
 func startCluster(ctx context.Context, s *Settings) (c *cluster, err error) {
 	c = &cluster{events: event.NewRing(maxEvents), traffic: newTraffic(), ends: map[topicPartition]int64{}, login: &s.Setup}
 	c.traffic.secrets, c.traffic.working = s.secrets, s.isProducer()
+	c.shareSettings = s.shareSettings()
 	c.resetFaults()
 	properties := map[string]string{
 		"num.partitions": fmt.Sprint(s.Partitions), "offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1",
@@ -75,6 +78,9 @@ func startCluster(ctx context.Context, s *Settings) (c *cluster, err error) {
 		"group.share.heartbeat.interval.ms":     "500",
 		"group.share.assignment.interval.ms":    "0",
 		"group.share.session.timeout.ms":        fmt.Sprint(consumerSession),
+	}
+	if s.DeadLetterTopic != "" {
+		properties["errors.deadletterqueue.topic.name.prefix"] = ""
 	}
 	maps.Copy(properties, behindProxy(c.login))
 	err = c.rig.OpenMemory(ctx, s.Brokers, broker.Config{Events: c.events, Properties: properties})
@@ -95,6 +101,9 @@ func startCluster(ctx context.Context, s *Settings) (c *cluster, err error) {
 	}
 	if err == nil {
 		err = c.createTopics(ctx, s)
+	}
+	if err == nil && s.DeadLetterTopic != "" {
+		err = c.enableDeadLetters(ctx, s.DeadLetterTopic)
 	}
 	if err == nil {
 		err = c.openRegistry()
@@ -119,6 +128,9 @@ func (c *cluster) directly() []kgo.Opt {
 func (c *cluster) createTopics(ctx context.Context, s *Settings) error {
 	bySize := map[int32][]string{}
 	all := slices.Concat(s.Inputs, s.Outputs, slices.Collect(maps.Keys(s.Topics)))
+	if s.DeadLetterTopic != "" {
+		all = append(all, s.DeadLetterTopic)
+	}
 	slices.Sort(all)
 	for _, topic := range slices.Compact(all) {
 		partitions := cmp.Or(s.OwnPartitions[topic], s.Topics[topic], s.Partitions)

@@ -266,7 +266,7 @@ func (t *trial) excusePutAside(ctx context.Context, all []Wrong, yields []Yield)
 			}
 		}
 	}
-	return nil
+	return t.excuseDeadLetters(ctx, all, yields)
 }
 
 // copiesOf counts the records that name a key, or have the value of one of its input records.

@@ -282,6 +282,9 @@ func notes(r *Result) (notes []string) {
 		notes = append(notes, fmt.Sprintf("%s without a result, even without a failure. If the program should not leave out such records, "+
 			"see what it printed: oncelog try show 0", subject(left)))
 	}
+	if given := r.Learned.DeadLetters; len(given) > 0 {
+		notes = append(notes, fmt.Sprintf("%s in the dead-letter topic %s, even without a failure.", subject(given), r.Learned.DeadLetterTopic))
+	}
 	at := slices.IndexFunc(r.Settings.Effects, isOutside)
 	if at >= 0 && r.Settings.keeps() {
 		effect := r.Settings.Effects[at]

@@ -17,6 +17,7 @@
 //	mistakes.go   describes each mistake, with its advice; sequence.go finds reused sequences
 //	commits.go    says when the program commits offsets, and whether it does
 //	sharing.go    is about programs that read with a share group, and acknowledge records
+//	deadletters.go finds the records that such a group has written to its dead-letter topic
 //	recognise.go  finds the client of the program; clients.go has a row for each, with its words for the advice
 //
 // What a run consists of:

@@ -163,7 +163,7 @@ func (s *session) learnResults(ctx context.Context, t *trial, l *Learned) (err e
 	}
 	l.LeftOut = t.leftOut(l.Yields)
 	l.countOut()
-	return nil
+	return t.learnDeadLetters(ctx, l)
 }
 
 func (l *Learned) countOut() {

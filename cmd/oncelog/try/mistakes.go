@@ -99,7 +99,8 @@ var mistakes = map[string]mistake{
 	},
 	"rejected": {
 		"The program rejected a record, so its group did not deliver it again.",
-		"Reject only records that nobody can process. Release the others (AcknowledgeType.RELEASE): then the group delivers them again.",
+		"Reject only records that nobody can process. Release the others (AcknowledgeType.RELEASE): then the group delivers them again. " +
+			"If the group has a dead-letter topic, name it with --dead-letter-topic.",
 		releaseFailed,
 	},
 	"locks-expired": {

@@ -44,7 +44,7 @@ var programs = map[string]func(context.Context) error{
 	"producer": producer, "careless": careless, "printer": printer, "ledger": ledger,
 	"secure": secure, "racing": racing, "textbook": textbook,
 	"server": server, "once": once, "hasty": hasty,
-	"sharer": sharer, "hasty sharer": hastySharer, "sharing printer": sharingPrinter,
+	"sharer": sharer, "hasty sharer": hastySharer, "sharing printer": sharingPrinter, "rejecter": rejecter,
 	"chatty": chatty, "chatty printer": chattyPrinter, "strict": strict, "refused": refused, "forgetful": forgetful, "blind": blind,
 	"own topic": ownTopic,
 }

@@ -116,6 +116,9 @@ type Learned struct {
 	ServiceSteps []ServiceStep  `json:"service_steps,omitempty"`
 	Encrypted    []string       `json:"encrypted,omitempty"` // services to which it connects with TLS
 
+	DeadLetters     []string `json:"dead_letters,omitempty"`      // keys of the input records that its share group gave up
+	DeadLetterTopic string   `json:"dead_letter_topic,omitempty"` // where they are
+
 	// What differs in run 1, which has no failure either. Other runs read these after trial.awaitCalm.
 	Unstable  map[string][]string `json:"unstable,omitempty"`  // the fields of each output
 	Unordered []string            `json:"unordered,omitempty"` // the outputs with another order
@@ -203,6 +206,8 @@ type Wrong struct {
 	Reordered []string `json:"reordered,omitempty"` // keys whose results came in another order
 	Aside     []string `json:"put_aside,omitempty"` // keys that are missing, but are in the topic AsideIn
 	AsideIn   string   `json:"put_aside_in,omitempty"`
+	// DeadLetter says why the dead letter of a key in Lost does not make up for it.
+	DeadLetter string `json:"dead_letter,omitempty"`
 }
 
 // A Value is a result that is not what it is without a failure.

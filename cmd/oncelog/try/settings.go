@@ -41,6 +41,9 @@ type Settings struct {
 	SchemaMessage string           `json:"schema_message,omitempty"` // of a Protobuf Schema; "": the first one
 	Topics        map[string]int32 `json:"topics,omitempty"`         // more topics to create, with their partitions; 0: Partitions
 
+	// DeadLetterTopic gets copies of the records that the share groups of the program give up.
+	DeadLetterTopic string `json:"dead_letter_topic,omitempty"`
+
 	Uses          []string `json:"uses,omitempty"`           // variables with the address of a service; the program gets a relay's
 	Calls         []string `json:"calls,omitempty"`          // variables that get the URL of an HTTP service of oncelog
 	CallsStatus   int      `json:"calls_status,omitempty"`   // of its responses; 0: 200
@@ -85,6 +88,9 @@ func (s *Settings) Check() error {
 	}
 	if err := errors.Join(s.checkPost(), s.checkNames()); err != nil {
 		return err
+	}
+	if s.DeadLetterTopic != "" && (len(s.Inputs) == 0 || slices.Contains(s.Inputs, s.DeadLetterTopic)) {
+		return errors.New("--dead-letter-topic needs --input, and must name another topic")
 	}
 	resolved := *s
 	return resolved.resolve(nil)

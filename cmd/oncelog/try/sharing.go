@@ -184,7 +184,7 @@ func (c *cluster) startShareGroup(m proxy.Message) {
 	c.shared = append(c.shared, group)
 	ctx, cancel := context.WithTimeout(context.Background(), closeTime)
 	defer cancel()
-	c.failed = sharegroup.Configure(ctx, c.plain, group, map[string]string{sharegroup.OffsetReset: "earliest"})
+	c.failed = sharegroup.Configure(ctx, c.plain, group, c.shareSettings)
 }
 
 // shareGroupError says why a share group could not be configured.

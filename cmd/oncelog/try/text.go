@@ -74,6 +74,12 @@ func (r *Result) remarks(e *Effect) (all []string) {
 		all = append(all, fmt.Sprintf("Order: in %s, the results of a key came in another order, such as those of %s in run %d: %s.",
 			protocol.Count(e.Reordered, "run"), listOf(keys, len(keys)), run.N, run.What))
 	}
+	for i := range r.Tried {
+		if why := r.Tried[i].wrong(e.Name).DeadLetter; why != "" && r.Tried[i].judged() {
+			all = append(all, fmt.Sprintf("Dead letters: in run %d, %s.", r.Tried[i].N, why))
+			break
+		}
+	}
 	if e.Aside > 0 {
 		run := &r.Tried[e.AsideRun-1]
 		all = append(all, fmt.Sprintf("Put aside: in %s, a record went to %s instead, such as in run %d: %s. That does not count as lost.",

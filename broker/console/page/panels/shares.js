@@ -26,13 +26,14 @@ export const hasAccepted = row => row.fates.some(f => f.state === 'acknowledged'
 export function cellOf(view, { group, fates }, b) {
   const here = fates.filter(f => f.last >= b.base && f.first <= b.last)
     .map(f => ({ ...f, first: Math.max(f.first, b.base), last: Math.min(f.last, b.last) }))
-  const [one] = here, same = here.every(f => f.state === one.state && f.member === one.member)
+  const [one] = here, same = here.every(f => f.state === one.state && f.member === one.member && wentTo(f) === wentTo(one))
+  const whole = here.length === 1 || same && !one.letter // dead letters have offsets of their own
   const done = here.filter(isDone).reduce((n, f) => n + f.last - f.first + 1, 0)
   return {
     class: same ? lookOf(one) : 'part',
     text: same ? shortly(view, group, one) : `${done} of ${b.last - b.base + 1} done`,
-    words: here.map(f => `${same ? '' : `offset ${range(f.first, f.last)} `}${stateOf(view, group, f)}`).join('; '),
-    key: here.map(f => [f.state, f.deliveries, f.member]).join(),
+    words: here.map(f => `${whole ? '' : `offset ${range(f.first, f.last)} `}${stateOf(view, group, f)}`).join('; '),
+    key: here.map(f => [f.state, f.deliveries, f.member, wentTo(f)]).join(),
   }
 }
 
@@ -40,6 +41,15 @@ export function cellOf(view, { group, fates }, b) {
 export const widthOfCell = cell => widthOf(cell.text.replace(/\d+ s/, '00 s'), 12, 600)
 
 const lookOf = f => f.state === 'available' && f.deliveries > 0 ? 'again' : f.state === 'archived' && f.deliveries === 0 ? 'done' : f.state
+
+// wentTo returns the topic that contains the dead letters of a range, null if they are not written, undefined if there are none to write.
+const wentTo = ({ letter }) => letter && (letter.dead_letter_offset === undefined ? null : letter.dead_letter_topic)
+
+// letterPlace names the offsets of the dead letters of a range.
+function letterPlace({ first, last, letter: e }) {
+  const shift = e.dead_letter_offset - e.offset
+  return `${e.dead_letter_topic}-${e.dead_letter_partition} at offset ${range(first + shift, last + shift)}`
+}
 
 const secondsLeft = (view, f) => Math.max(0, Math.ceil((f.until_ms - view.now()) / 1000))
 
@@ -50,6 +60,8 @@ const often = (n, least) => n >= least ? ` ${n}×` : ''
 function shortly(view, group, f) {
   if (f.state === 'acquired') return `${holder(view, group, f)} ${secondsLeft(view, f)} s${often(f.deliveries, 2)}`
   if (f.state === 'acknowledged') return `✓${often(f.deliveries, 2)}`
+  if (f.state === 'archiving') return 'dead letter pending'
+  if (f.letter) return wentTo(f) ? `→ ${short(wentTo(f), longestName)}` : 'dead letter lost'
   if (f.state === 'archived') return f.deliveries > 0 ? `given up${often(f.deliveries, 2)}` : 'skipped'
   if (f.state === 'available') return `available${often(f.deliveries, 1)}`
   return { before: 'not read', unknown: '' }[f.state] ?? 'done'
@@ -58,6 +70,8 @@ function shortly(view, group, f) {
 // stateOf leaves out the time that is left: a screen reader would read it again and again.
 function stateOf(view, group, f) {
   if (f.state === 'acquired') return `is locked for ${holder(view, group, f)}`
+  if (f.state === 'archiving') return 'was given up, and its dead letter is not written yet'
+  if (f.letter) return `was given up, ${wentTo(f) ? `and is in ${letterPlace(f)}` : `and has no dead letter: ${f.letter.reason}`}`
   if (f.state === 'archived') return f.deliveries > 0 ? 'was given up' : 'was skipped'
   if (f.state === 'available') return f.deliveries > 0 ? 'can be delivered again' : 'was not delivered yet'
   return { acknowledged: 'is acknowledged', before: 'is older than the group', done: 'is done', unknown: 'has no known state' }[f.state]
@@ -94,6 +108,8 @@ function partition(view, group, o) {
 
 function inTable(view, group, f) {
   if (f.state === 'acquired') return `locked for ${holder(view, group, f)}, ${secondsLeft(view, f)} s left`
+  if (f.state === 'archiving') return 'given up, dead letter pending'
+  if (f.letter) return wentTo(f) ? `given up, in ${letterPlace(f)}` : 'given up, dead letter lost'
   if (f.state === 'archived') return f.deliveries > 0 ? 'given up' : 'skipped'
   return f.state
 }

@@ -1,0 +1,72 @@
+package explain
+
+import (
+	"slices"
+
+	"github.com/oncelog/oncelog/protocol/event"
+)
+
+// What to do about dead letters.
+const (
+	repairLetters = "correct what the reason names, and read the record from its own topic while retention keeps it"
+	reviveLetters = "start the brokers of the dead-letter topic. The group stops share.partition.max.record.locks records behind this one"
+)
+
+// isLostLetter reports whether records were archived without the dead letters that their group should write.
+func isLostLetter(e *event.Event) bool {
+	return e.Kind == event.Delivery && e.Action == event.DeadLetter && e.State == "archived" && e.DeadLetterOffset < 0
+}
+
+// lostLetters explains the dead letters that were lost, newest first.
+func lostLetters(all []event.Event, wanted func(*event.Event) bool, most int) (found []Explanation) {
+	for i := len(all) - 1; i >= 0 && len(found) < most; i-- {
+		e := &all[i]
+		if !isLostLetter(e) || !wanted(e) {
+			continue
+		}
+		p := past{all: all, at: i, e: e, shown: []int{i}}
+		p.newest(func(o *event.Event) bool {
+			same := o.Kind == event.Delivery && o.Group == e.Group && o.Topic == e.Topic && o.Partition == e.Partition
+			return same && o.Action != event.DeadLetter && o.Offset <= e.Offset && e.Offset <= o.LastOffset
+		})
+		found = append(found, p.explanation(Lost, NoDeadLetter))
+	}
+	return found
+}
+
+// deadLetters says where a group has written the record that it gave up, or why it has not.
+func (n *recordNarrator) deadLetters(s *sharing) {
+	written := slices.IndexFunc(s.letters, func(e *event.Event) bool { return e.DeadLetterOffset >= 0 })
+	switch {
+	case written >= 0:
+		n.say("Share group %s %s.", s.group, s.letters[written].DeadLetters("it"))
+	case len(s.letters) > 0:
+		last := s.letters[len(s.letters)-1]
+		n.say("Share group %s %s.", s.group, last.DeadLetters("it"))
+		n.adviseOnLetters(last)
+	case len(s.moves) > 0 && s.moves[len(s.moves)-1].State == "archiving":
+		n.say("It goes to the dead-letter topic of the group; no event confirms the write yet.")
+	}
+}
+
+func (n *narrator) adviseOnLetters(e *event.Event) {
+	switch {
+	case isLostLetter(e):
+		n.advise(repairLetters)
+	case e.DeadLetterOffset < 0:
+		n.advise(reviveLetters)
+	}
+}
+
+// origin says which record a dead letter stands for.
+func (n *recordNarrator) origin(offset int64) {
+	for i := range slices.Backward(n.all) {
+		e := &n.all[i]
+		original := e.Offset + offset - e.DeadLetterOffset
+		here := e.Action == event.DeadLetter && e.DeadLetterTopic == n.topic && e.DeadLetterPartition == n.partition
+		if here && e.Offset <= original && original <= e.LastOffset {
+			n.say("It is the dead letter of %s:%d@%d, which share group %s gave up.", e.Topic, e.Partition, original, e.Group)
+			return
+		}
+	}
+}

@@ -1,0 +1,51 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/oncelog/oncelog/cmd/oncelog/explain"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/deadletters"
+)
+
+// addDeadLetters adds the dead-letter topics to the rows of share groups. It is no error if the user may not read settings.
+func addDeadLetters(ctx context.Context, client *kgo.Client, group string, rows []lagRow) error {
+	topic, err := deadletters.TopicOf(ctx, client, group)
+	problem := ""
+	if err == nil && topic != "" {
+		problem, err = deadletters.Obstacle(ctx, client, topic)
+	}
+	for i := range rows {
+		rows[i].DeadLetterTopic, rows[i].DeadLetterProblem = topic, problem
+	}
+	if errors.Is(err, kerr.GroupAuthorizationFailed) || errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return nil
+	}
+	return err
+}
+
+// printDeadLetters prints a line for each group that has a dead-letter topic.
+func (a *app) printDeadLetters(rows []lagRow) {
+	var lines []string
+	for _, r := range rows {
+		if r.DeadLetterTopic == "" {
+			continue
+		}
+		line := fmt.Sprintf("The dead-letter topic of %s is %s", r.Group, r.DeadLetterTopic)
+		if r.DeadLetterProblem != "" {
+			line += ", but " + r.DeadLetterProblem
+		}
+		lines = append(lines, line)
+	}
+	for i, line := range slices.Compact(lines) {
+		if i == 0 {
+			fmt.Fprintln(a.out)
+		}
+		fmt.Fprintln(a.out, explain.Printable(line)+".")
+	}
+}
