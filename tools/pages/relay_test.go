@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"log"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -15,7 +16,7 @@ import (
 
 // A relay stands between the browser and the console. It counts requests by path, and can cut the streams of searches.
 type relay struct {
-	URL string
+	*httptest.Server
 
 	mu      sync.Mutex
 	changed chan struct{} // closed and replaced when a request begins or ends
@@ -42,6 +43,7 @@ func newRelay(t *testing.T, console string) *relay {
 	r := &relay{changed: make(chan struct{}), open: map[string]int{}, seen: map[string]int{}}
 	proxy := httputil.NewSingleHostReverseProxy(target)
 	proxy.ModifyResponse = r.modify
+	proxy.ErrorLog = log.New(t.Output(), "", 0)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		r.count(request.URL.Path, 1)
 		defer r.count(request.URL.Path, -1)
@@ -51,7 +53,7 @@ func newRelay(t *testing.T, console string) *relay {
 		server.CloseClientConnections()
 		server.Close()
 	})
-	r.URL = server.URL
+	r.Server = server
 	return r
 }
 

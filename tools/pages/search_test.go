@@ -59,3 +59,22 @@ func TestAnUnfinishedSearchIsNotCalledComplete(t *testing.T) {
 	}
 	between.untilOpen(t, "/api/find", 0)
 }
+
+func TestATableRecoversFromABrokenStream(t *testing.T) {
+	t.Parallel()
+	b, client := filled(t, 10)
+	between := newRelay(t, b.HTTP)
+	tb := open(t, browse(t), between.URL+"/#view=records&topic=orders", looks[2])
+	tb.untilText(t, "#live", "Live")
+	tb.press(t, "Pause")
+	between.CloseClientConnections()
+	tb.untilText(t, "#live", "Not live")
+	send(tb.ctx, t, client, "meanwhile")
+	tb.press(t, "Reload")
+	tb.untilRows(t, "orders:0@5", 11)
+
+	tb.untilText(t, "#live", "Live")
+	between.CloseClientConnections()
+	send(tb.ctx, t, client, "without a click")
+	tb.untilRows(t, "orders:0@6", 12)
+}

@@ -91,7 +91,7 @@ func (o order) profile(schemaID uint32) *kgo.Record {
 	}
 	id := o.number * 7 % 997
 	r.Value = binary.AppendVarint(binary.BigEndian.AppendUint32([]byte{0}, schemaID), int64(id))
-	for _, text := range []string{names[id%len(names)], cities[o.number%len(cities)]} {
+	for _, text := range []string{names[id/7%len(names)], cities[o.number%len(cities)]} {
 		r.Value = append(binary.AppendVarint(r.Value, int64(len(text))), text...)
 	}
 	return r

@@ -72,7 +72,7 @@ export class Listing {
 
   get page() { return this.rows.slice(this.from, this.from + pageSize) }
   get complete() { return Boolean(this.run.end?.complete) }
-  get following() { return Boolean(this.follower?.open && this.follower.end) }
+  get following() { return Boolean(this.follower.open && this.follower.end) }
   get warnings() { return [...new Set([...this.#earlier, this.run, this.follower].flatMap(one => one.warnings))] }
 
   // searched is the number of records that all requests have read, and total how many there are at most.
@@ -113,7 +113,7 @@ export class Listing {
 
   close() {
     this.run.close()
-    this.follower?.close()
+    this.follower.close()
   }
 
   // sleep closes the stream of a tab that nobody sees, since a browser has only six connections to a server.
@@ -133,13 +133,15 @@ export class Listing {
   }
 
   // catchUp adds the records that came while the tab was hidden. The rows are outdated if the first page cannot show
-  // all that has changed: more than a page is new, the newest rows are gone, or an older row is still open.
+  // all that has changed: more than a page is new, rows are gone, or a row of an older page is still open.
   #catchUp(found) {
     const identity = record => `${recordName(record)} ${record.timestamp} ${record.digest}` // a topic may have been created again
     const known = new Set(this.rows.map(identity)), now = new Map(found.map(record => [identity(record), record]))
     const news = found.filter(record => !known.has(identity(record))), all = !this.follower.end.next
     const gone = row => !now.has(identity(row))
-    this.outdated = all ? this.rows.some(gone) : news.length === found.length || this.rows.some(row => row.state === 'open' && gone(row))
+    const older = one => this.rows.some(row => row.topic === one.topic && row.partition === one.partition && row.offset > one.offset)
+    const unsure = news.length === found.length || this.rows.some(row => row.state === 'open' && gone(row))
+    this.outdated = news.some(older) || (all ? this.rows.some(gone) : unsure)
     if (this.outdated) return this.follower.close()
     for (const row of this.rows) row.state = now.get(identity(row))?.state ?? row.state
     for (const record of news.reverse()) this.#arrive(record)

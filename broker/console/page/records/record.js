@@ -41,7 +41,7 @@ export function showRecord(element, { topic, partition, offset }) {
     draw()
     if (record?.state === 'open') timer = setTimeout(load, settleEvery)
     if (!record || before && before.state === record.state) return
-    buttons.replaceChildren(recordButtons(record), make(h('a', { class: 'button', href: hrefInLog(record) }, 'Show in the log')))
+    buttons.replaceChildren(recordButtons(record))
     stopHistory?.()
     stopHistory = showHistory(history, record, brief)
   }
@@ -52,6 +52,7 @@ export function showRecord(element, { topic, partition, offset }) {
     if (does) copied = does === 'copy' ? `${part} ${await copy(textOf(record, part, hex.has(part)))}` : ''
     if (does) draw()
   })
+  title.addEventListener('click', ({ target }) => target.id === 'to-history' && history.scrollIntoView())
   addEventListener('hashchange', draw)
   draw()
   load()
@@ -68,6 +69,9 @@ const head = ({ topic, partition, offset }, record) => [
   h('a', { id: 'close-record', class: 'button', href: href({ ...place(), record: null }), title: 'Close (Esc)' }, 'Close'),
   h('p', { class: 'soft' }, `Partition ${partition}, offset ${offset}`,
     record && [' · ', h('span', { class: 'when' }, `${dayOf(record.timestamp)} ${timeOf(record.timestamp)}`), ' ', marks(record)]),
+  record && h('p', { class: 'buttons' },
+    h('button', { type: 'button', id: 'to-history', class: 'plain' }, 'History and who has read it ↓'),
+    h('a', { href: hrefInLog(record) }, 'Show in the log')),
 ]
 
 function content(record, look) {
@@ -92,18 +96,22 @@ function section(name, part, look, absent) {
   if (!part) return h('section', { 'data-part': name }, title, h('p', { class: 'soft' }, absent))
   const binary = part.format === 'bytes', inHex = binary || look.hex.has(name)
   const about = [formats[part.format] ?? part.format, part.schema_id > 0 && `schema ${part.schema_id}`, counted(part.size, 'byte')]
-  const shortened = inHex ? part.size > maxHex : part.cut || part.text.length > maxText
+  const text = inHex ? '' : laidOut(part), shortened = inHex ? part.size > maxHex : part.cut || text.length > maxText
   return h('section', { 'data-part': name },
     h('div', { class: 'part' }, title, soft(about.filter(Boolean).join(' · ')),
       !binary && button(name, 'hex', { 'aria-pressed': String(inHex) }, 'Hex'),
       copyButton(name, look)),
     part.error && h('p', { class: 'note' }, `Not decoded: ${part.error}`),
     h('pre', { tabindex: 0, role: 'group', 'aria-label': name },
-      inHex ? hexDump(atob(part.base64 ?? '').slice(0, maxHex)) : drawn(isJSON(part) ? indented(part.text) : part.text, look)),
+      inHex ? hexDump(atob(part.base64 ?? '').slice(0, maxHex)) : drawn(text, look)),
     shortened && h('p', { class: 'note' }, 'Only the start is shown.'))
 }
 
-const isJSON = part => part.format !== 'text' && !part.cut && part.text.length <= maxText
+// laidOut returns the text of a part, with indentation if it is JSON and all of it can be drawn that way.
+function laidOut({ format, text, cut }) {
+  const lines = format !== 'text' && !cut && text.length <= maxText ? indented(text) : text
+  return lines.length <= maxText ? lines : text
+}
 
 const drawn = (text, { pattern }) => highlighted(visible(text.slice(0, maxText)), pattern)
 

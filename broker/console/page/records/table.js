@@ -8,7 +8,7 @@ import { rows } from './rows.js'
 import { parseTime } from './text.js'
 import { pager, result, tools } from './tools.js'
 
-const drawEvery = 100 // milliseconds, while records stream in
+const drawEvery = 150 // milliseconds, while records stream in
 const aiming = 1500 // milliseconds for which the rows stand still after the mouse has moved over them
 const tickEvery = 500 // milliseconds between two checks whether the reader has let go of the rows
 
@@ -44,7 +44,7 @@ class Table {
     on(this.#parts.listed, 'keydown', key => this.#moveAlongRows(key))
     on(this.#parts.listed, 'mousemove', () => { this.#aimed = performance.now() })
     on(this.#parts.listed, 'mouseleave', () => { this.#aimed = -Infinity })
-    on(element, 'click', click => this.#act(click.target.closest('[data-table]:not([aria-disabled])')?.dataset.table))
+    on(element, 'click', click => this.#press(click.target.closest('[data-table]:not([aria-disabled])')))
     on(this.#parts.tools, 'submit', event => this.#jump(event))
     on(this.#parts.tools, 'change', ({ target }) => target.id === 'partition' && this.#filter(target.value))
     const stopOverview = onOverview((overview, error) => error || this.#learn(overview.topics))
@@ -104,6 +104,13 @@ class Table {
 
   #filter(partition) { go({ ...this.where, partition, offset: null, record: null }) }
 
+  // press runs the action of a button. If that removes the button, the keyboard continues at the tools.
+  #press(button) {
+    if (!button) return
+    this.#act(button.dataset.table)
+    if (!button.isConnected) this.#parts.tools.querySelector('form button').focus({ preventScroll: true })
+  }
+
   #act(action) {
     const { listing, where } = this
     const actions = {
@@ -119,7 +126,6 @@ class Table {
         else listing.newest()
       },
     }
-    if (!action) return
     actions[action]()
     this.#draw()
     if (action !== 'pause' && action !== 'stop') this.#element.closest('#middle').scrollTop = 0

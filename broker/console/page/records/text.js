@@ -46,7 +46,8 @@ export function patternOf(q) {
   const [, field, value] = /^"?([^="]+?)(?:\s*=|":)\s*["']?(.+?)["']?,?$/s.exec(q) ?? []
   const whole = value && `(?<![\\w.-])${literal(value)}(?![\\w-])`
   const name = field && literal(field.split('.').at(-1))
-  const inField = whole && (/^(key|value)$/i.test(field) ? whole : `${name}"?:\\s*(?:\\{"[\\w.]+":\\s*|\\[[^\\]]{0,200}?)?"?${whole}`)
+  const between = String.raw`"?:\s*(?:\{"[\w.]+":\s*|\[[^\]]{0,200}?)?"?` // also the branch of an Avro union, or the start of an array
+  const inField = whole && (/^(key|value)$/i.test(field) ? whole : `"?(?<!\\w)${name}${between}${whole}"?`)
   return q ? new RegExp([literal(q), inField].filter(Boolean).join('|'), 'gi') : null
 }
 

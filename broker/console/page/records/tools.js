@@ -60,7 +60,9 @@ function live({ listing, where, paused }) {
     return [soft(`Up to ${start}`), button('newest', 'Newest')]
   }
   if (listing.outdated && !follower.error) return [soft('The records have changed'), button('again', 'Reload')]
-  if (follower.error && follower.end) return [h('span', { class: 'bad' }, `Not live: ${follower.error}`), button('again', 'Reload')]
+  if (follower.error && (follower.end || follower !== listing.run)) {
+    return [h('span', { class: 'bad' }, `Not live: ${follower.error}`), button('again', 'Reload')]
+  }
   const waiting = held > 0 ? button('newest', `↑ ${counted(held + dropped, 'new record')}`, { class: 'main' })
     : from + dropped > 0 && button('newest', 'Newest')
   if (!listing.following) return waiting

@@ -23,12 +23,13 @@ export function showRecords(element, head) {
 
   function follow() {
     if (!showsRecords()) return
-    const { topic, group, subject, record } = place(), focused = document.activeElement, row = middle.querySelector('tr.opened a')
+    const { topic, q, group, subject, record } = place(), focused = document.activeElement, row = middle.querySelector('tr.opened a')
     if (group) main.fill(`group ${group}`, into => showGroup(into, group))
     else if (subject) main.fill(`subject ${subject}`, into => showSubject(into, subject))
     else main.fill(`topic ${topic}`, into => showTopicAndTable(into, topic))
     side.fill(record && recordName(record), into => showRecord(into, record))
     unfold(false)
+    document.title = [q, group || subject || topic, 'oncelog'].filter(Boolean).join(' · ')
     if (focused.checkVisibility() && focused !== document.body) return
     const heir = record ? aside.querySelector('h2') : row // the element with the focus has gone, or is covered
     heir?.focus({ preventScroll: true })
@@ -44,6 +45,7 @@ export function showRecords(element, head) {
     for (const stop of stops) stop()
     element.replaceChildren()
     head.replaceChildren()
+    document.title = 'oncelog'
   }
 }
 
