@@ -173,6 +173,7 @@ func TestARecordOpensAsItIsStored(t *testing.T) {
 	tb.produce(t, producer(t, b, "shop"),
 		&kgo.Record{Key: []byte(hostile), Value: []byte(hostile + strings.Repeat(" long", 2000)), Headers: []kgo.RecordHeader{
 			{Key: hostile, Value: []byte(hostile)}, {Key: "__proto__"}, {Key: "markup", Value: []byte("<b>bold</b>")},
+			{Key: "stacktrace", Value: []byte(strings.Repeat("at Billing.charge\n", 500))},
 		}},
 		kgo.SliceRecord([]byte{0xff, 0xfe, 'h', 'i'}), kgo.StringRecord(exact))
 	tb.untilRows(t, "orders:0@2", 3)

@@ -81,7 +81,7 @@ function content(record, look) {
     section('value', record.value, look, 'This record has no value: it is a tombstone.'),
     headers.length > 0 && h('section', { 'data-part': 'headers' },
       h('div', { class: 'part' }, h('h3', {}, 'Headers'), copyButton('headers', look)),
-      h('dl', {}, headers.slice(0, maxHeaders).map(({ key, value }) => [
+      h('dl', { tabindex: 0 }, headers.slice(0, maxHeaders).map(({ key, value }) => [
         h('dt', {}, highlighted(visible(key), look.pattern)),
         h('dd', {}, value?.format === 'bytes' && soft('hex '), value ? drawn(value.text, look) : soft('null')),
       ])),
