@@ -141,6 +141,10 @@ func (h *historian) shareState(n *recordNarrator, p position, s *sharing) (state
 	switch {
 	case final, held >= 0 && p.Records[held].State == last, last != "" && p.Records == nil && p.Committed <= h.offset:
 		n.delivered(s)
+		n.deadLetters(s)
+		if len(s.letters) > 0 {
+			return s.letters[len(s.letters)-1].State
+		}
 		return last
 	case held >= 0:
 		r := p.Records[held]

@@ -35,6 +35,7 @@ type recordWriter struct {
 	StoredMs        int64  `json:"stored_ms,omitempty"` // when the leader stored it, since 1970
 	ProducerID      int64  `json:"producer_id"`         // -1: the producer was not idempotent
 	TransactionalID string `json:"transactional_id,omitempty"`
+	Origin          string `json:"origin,omitempty"`  // which record it stands for, if a broker wrote it as a dead letter
 	Unknown         string `json:"unknown,omitempty"` // why the client, the user and the time are not known
 }
 
@@ -97,7 +98,9 @@ func (h *historian) part() *recordNarrator {
 }
 
 func (h *historian) writer(ctx context.Context, hasEvents bool) recordWriter {
-	w := recordWriter{ProducerID: h.b.producer}
+	n := h.part()
+	n.origin(h.offset)
+	w := recordWriter{ProducerID: h.b.producer, Origin: n.answer().Text}
 	switch {
 	case h.at >= 0:
 		e := &h.all[h.at]

@@ -17,24 +17,26 @@ import (
 
 	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/cmd/oncelog/explain"
+	"github.com/oncelog/oncelog/cmd/oncelog/internal/deadletters"
+	"github.com/oncelog/oncelog/conformance/sharegroup"
 	"github.com/oncelog/oncelog/protocol/event"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
 // getHistory requests the history of a record in partition 0 from a new page. Without events, that is the page of any broker.
-func (s *stage) getHistory(offset int64, events *event.Ring) *httptest.ResponseRecorder {
+func (s *stage) getHistory(topic string, offset int64, events *event.Ring) *httptest.ResponseRecorder {
 	reach := []kgo.Opt{kgo.SeedBrokers(s.servers[0].Address()), kgo.Dialer(s.servers[0].Dial)}
 	page := console.New(console.Config{Client: reach, History: explain.RecordHistories(reach, events)})
 	defer page.Close()
 	w := httptest.NewRecorder()
-	target := fmt.Sprint("http://localhost/api/history?topic=orders&partition=0&offset=", offset)
+	target := fmt.Sprintf("http://localhost/api/history?topic=%s&partition=0&offset=%d", topic, offset)
 	page.ServeHTTP(w, httptest.NewRequest(http.MethodGet, target, nil))
 	return w
 }
 
 func (s *stage) historyOf(offset int64, events *event.Ring) (h explain.RecordHistory) {
 	s.t.Helper()
-	w := s.getHistory(offset, events)
+	w := s.getHistory(topic, offset, events)
 	if err := json.Unmarshal(w.Body.Bytes(), &h); err != nil || w.Code != http.StatusOK {
 		s.t.Fatalf("offset %d: %d, %v: %s", offset, w.Code, err, w.Body)
 	}
@@ -192,7 +194,7 @@ func TestHistoryOfWriterAndTransaction(t *testing.T) {
 			t.Errorf("outside the transaction: %+v", got)
 		}
 		for _, offset := range []int64{5001, 5002} { // the marker, and the end
-			if w := s.getHistory(offset, s.ring); w.Code != http.StatusNotFound {
+			if w := s.getHistory(topic, offset, s.ring); w.Code != http.StatusNotFound {
 				t.Errorf("offset %d: %d, %s", offset, w.Code, w.Body)
 			}
 		}
@@ -278,6 +280,25 @@ func TestHistoryInAShareGroup(t *testing.T) {
 			if got := s.historyOf(offset, nil).Groups; len(got) != 1 || got[0].State != want {
 				t.Errorf("offset %d without events: %+v, want %s", offset, got, want)
 			}
+		}
+	})
+}
+
+func TestHistoryOfADeadLetter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 1, keepForever)
+		admin := s.client("admin")
+		_, err := kadm.NewClient(admin).CreateTopic(t.Context(), 1, 1, map[string]*string{deadletters.Enable: new("true")}, "dlq.t")
+		s.must(err)
+		s.must(sharegroup.Configure(t.Context(), admin, "g", map[string]string{deadletters.TopicName: "dlq.t"}))
+		s.sendValues(0, 1, "a")
+		s.takes(s.worker("anna", "g"), kgo.AckReject)
+		time.Sleep(10 * time.Second)
+		if got := s.historyOf(0, s.ring); got.Groups[0].State != "archived" || !strings.Contains(got.Groups[0].Text, "dlq.t") {
+			t.Errorf("%+v", got)
+		}
+		if got := s.getHistory("dlq.t", 0, s.ring).Body.String(); !strings.Contains(got, "the dead letter of orders:0@0") {
+			t.Error(got)
 		}
 	})
 }

@@ -172,6 +172,7 @@ function groups(history, overview) {
 }
 
 const writer = w => section('writer', 'Who wrote it',
+  w.origin && h('p', {}, w.origin),
   w.unknown ? h('p', { class: 'soft' }, w.unknown)
     : h('p', {}, w.client ? ['Client ', h('b', {}, w.client)] : 'A client without a client id',
       w.user && [', logged in as ', h('b', {}, w.user)], `. Stored at ${dayOf(w.stored_ms)} ${timeOf(w.stored_ms)}.`),
