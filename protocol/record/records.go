@@ -36,12 +36,20 @@ type Buffers struct {
 // use of buf. With a nil buf they live as long as they are held.
 //
 // Errors: ErrCorrupt ends the iteration. The checksum is not looked at.
-func (b Batch) Records(buf *Buffers) iter.Seq2[Record, error] {
+func (b Batch) Records(buf *Buffers) iter.Seq2[Record, error] { return b.Select(buf, nil) }
+
+// Select is Records for the records that keep accepts; nil accepts all. keep receives each record without its headers,
+// which are costly to decode, and the record's encoded bytes.
+func (b Batch) Select(buf *Buffers, keep func(r *Record, encoded []byte) bool) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		data, err := b.payload(buf)
 		if err != nil {
 			yield(Record{}, err)
 			return
+		}
+		var asked *Record // the argument of keep, which escapes to the heap
+		if keep != nil {
+			asked = new(Record)
 		}
 		for n := range b.Count() {
 			var v view
@@ -50,7 +58,10 @@ func (b Batch) Records(buf *Buffers) iter.Seq2[Record, error] {
 				yield(Record{}, fmt.Errorf("record %d of %d: %s: %w", n, b.Count(), why, ErrCorrupt))
 				return
 			}
-			if !yield(b.decode(data, &v), nil) {
+			if keep != nil {
+				*asked = b.decodeWithoutHeaders(data, &v)
+			}
+			if (keep == nil || keep(asked, data[:size])) && !yield(b.decode(data, &v), nil) {
 				return
 			}
 			data = data[size:]
@@ -82,6 +93,14 @@ func (b Batch) payload(buf *Buffers) ([]byte, error) {
 }
 
 func (b Batch) decode(data []byte, v *view) Record {
+	r := b.decodeWithoutHeaders(data, v)
+	if v.headers > 0 {
+		r.Headers = decodeHeaders(data, v)
+	}
+	return r
+}
+
+func (b Batch) decodeWithoutHeaders(data []byte, v *view) Record {
 	r := Record{
 		Offset:    b.BaseOffset() + int64(v.offsetDelta),
 		Timestamp: b.BaseTimestamp() + v.timestampDelta,
@@ -94,9 +113,6 @@ func (b Batch) decode(data []byte, v *view) Record {
 	}
 	if v.valueSize >= 0 {
 		r.Value = data[v.valueAt : v.valueAt+int(v.valueSize) : v.valueAt+int(v.valueSize)]
-	}
-	if v.headers > 0 {
-		r.Headers = decodeHeaders(data, v)
 	}
 	return r
 }

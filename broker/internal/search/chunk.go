@@ -108,18 +108,32 @@ func (c *chunk) readBatch(ctx context.Context, b record.Batch, state string, buf
 		return
 	}
 	from := max(c.from, p.start)
-	for one, err := range b.Records(buffers) {
+	mayMatch := func(one *record.Record, encoded []byte) bool {
+		if one.Offset >= c.to || c.forward && c.size > c.maxBytes {
+			c.reached = min(c.reached, one.Offset)
+			return false
+		}
+		if one.Offset < from {
+			return false
+		}
+		c.searched.records++
+		c.searched.bytes += int64(len(encoded))
+		if !r.matcher.mayMatch(one, encoded) {
+			c.pass(one)
+			return false
+		}
+		return true
+	}
+	for one, err := range b.Select(buffers, mayMatch) {
 		if err != nil {
 			r.omit(p.topic.name+" batch", "the batch at %v offset %d was not searched, and perhaps others: it is damaged, "+
 				"or larger than %d MiB after decompression (%v)", p, b.BaseOffset(), r.Limits.Batch>>20, err)
 			break
 		}
-		if one.Offset >= c.to || c.forward && c.size > c.maxBytes {
-			c.reached = min(one.Offset, c.to)
-			break
-		}
-		if one.Offset >= from {
-			c.readRecord(ctx, b, &one, state)
+		if r.matches(ctx, p, &one) {
+			c.add(b, &one, state)
+		} else {
+			c.pass(&one)
 		}
 	}
 	for i := len(c.matches) - 1; i >= 0 && c.matches[i].record == nil; i-- {
@@ -148,26 +162,25 @@ func (c *chunk) readMarker(b record.Batch) {
 // matchOverhead is about the memory of a match, and headerOverhead that of a header, without their bytes.
 const matchOverhead, headerOverhead = 500, 100
 
-func (c *chunk) readRecord(ctx context.Context, b record.Batch, one *record.Record, state string) {
+// pass notes the timestamp of a record that does not match.
+func (c *chunk) pass(one *record.Record) {
+	switch {
+	case len(c.matches) > 0:
+		last := c.matches[len(c.matches)-1]
+		last.order = min(last.order, one.Timestamp)
+	case c.dropped != nil:
+		c.dropped.order = min(c.dropped.order, one.Timestamp)
+	default:
+		c.oldest = min(c.oldest, one.Timestamp)
+	}
+}
+
+// add adds a record that matches.
+func (c *chunk) add(b record.Batch, one *record.Record, state string) {
 	size := len(one.Key) + len(one.Value)
 	for _, h := range one.Headers {
-		size += len(h.Key) + len(h.Value)
+		size += len(h.Key) + len(h.Value) + headerOverhead
 	}
-	c.searched.records++
-	c.searched.bytes += int64(size)
-	if !c.run.matches(ctx, c.partition, one) {
-		switch {
-		case len(c.matches) > 0:
-			last := c.matches[len(c.matches)-1]
-			last.order = min(last.order, one.Timestamp)
-		case c.dropped != nil:
-			c.dropped.order = min(c.dropped.order, one.Timestamp)
-		default:
-			c.oldest = min(c.oldest, one.Timestamp)
-		}
-		return
-	}
-	size += len(one.Headers) * headerOverhead
 	if c.run.query.Form == Brief {
 		size = min(size, (2+min(len(one.Headers), briefHeaders))*briefText)
 	}

@@ -9,7 +9,7 @@
 //	chunk.go    reads a range of offsets, and finds the state of transactions
 //	follow.go   reports new records, ended transactions and deletions
 //	cluster.go  topics, leaders and offsets
-//	fetch.go    Fetch requests and their retries
+//	fetch.go    Fetch requests and their retries; ahead.go fetches the next chunk during a search
 //	cursor.go   the position between two pages
 //	match.go    decides whether a record matches; text.go compares texts, and fields.go walks JSON
 //	record.go   a record as JSON

@@ -115,32 +115,42 @@ func (r *Run) send(ctx context.Context, fetches ...*fetch) {
 		isolation int8
 	}
 	for to, group := range groupBy(fetches, func(f *fetch) target { return target{f.partition.leader, f.isolation} }) {
-		request := logfetch.NewRequest(to.isolation, 0)
-		names, byName := map[[16]byte]string{}, map[partitionName]*fetch{}
-		for _, f := range group {
-			p := f.partition
-			logfetch.Add(request, p.topic.name, p.topic.id, p.number, p.epoch, f.offset, int32(f.maxBytes))
-			request.MaxBytes += int32(f.maxBytes)
-			names[p.topic.id], byName[p.name()] = p.topic.name, f
-		}
-		generic, err := r.request(ctx, to.leader, request)
-		response, _ := generic.(*kmsg.FetchResponse)
-		if err == nil {
-			err = kerr.ErrorForCode(response.ErrorCode)
-		}
-		for _, f := range group {
-			f.response, f.err = nil, cmp.Or(err, errNoResponse)
-		}
-		if err != nil {
-			continue
-		}
-		for _, t := range response.Topics {
-			for i, p := range t.Partitions {
-				if f := byName[partitionName{cmp.Or(t.Topic, names[t.TopicID]), p.Partition}]; f != nil {
-					f.response = &t.Partitions[i]
-					f.err = kerr.ErrorForCode(p.ErrorCode)
-					f.throttled = response.ThrottleMillis > 0
-				}
+		response, err := r.request(ctx, to.leader, requestOf(group))
+		setResults(group, response, err)
+	}
+}
+
+// requestOf returns the request for fetches that have the same leader and isolation level.
+func requestOf(fetches []*fetch) *kmsg.FetchRequest {
+	request := logfetch.NewRequest(fetches[0].isolation, 0)
+	for _, f := range fetches {
+		p := f.partition
+		logfetch.Add(request, p.topic.name, p.topic.id, p.number, p.epoch, f.offset, int32(f.maxBytes))
+		request.MaxBytes += int32(f.maxBytes)
+	}
+	return request
+}
+
+// setResults distributes the result of a request among its fetches.
+func setResults(fetches []*fetch, result kmsg.Response, err error) {
+	response, _ := result.(*kmsg.FetchResponse)
+	if err == nil {
+		err = kerr.ErrorForCode(response.ErrorCode)
+	}
+	names, byName := map[[16]byte]string{}, map[partitionName]*fetch{}
+	for _, f := range fetches {
+		p := f.partition
+		names[p.topic.id], byName[p.name()] = p.topic.name, f
+		f.response, f.err = nil, cmp.Or(err, errNoResponse)
+	}
+	if err != nil {
+		return
+	}
+	for _, t := range response.Topics {
+		for i, p := range t.Partitions {
+			if f := byName[partitionName{cmp.Or(t.Topic, names[t.TopicID]), p.Partition}]; f != nil {
+				f.response, f.err = &t.Partitions[i], kerr.ErrorForCode(p.ErrorCode)
+				f.throttled = response.ThrottleMillis > 0
 			}
 		}
 	}

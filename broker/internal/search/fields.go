@@ -15,6 +15,7 @@ type field struct {
 	path   []byte // folded, with a dot after each name
 	starts []int  // the index in path of each name, and the length of path
 	value  *needle
+	bytes  []byte // the value as hexadecimal digits; nil: it has other characters
 	name   []byte // scratch memory
 }
 
@@ -40,6 +41,9 @@ func parseField(text string) *field {
 		value = string(appendUnescaped(nil, []byte(value[1:n-1])))
 	}
 	f := &field{path: appendFolded(nil, []byte(name+".")), starts: []int{0}, value: newNeedle(value)}
+	if decoded, err := hex.DecodeString(value); err == nil && value != "" {
+		f.bytes = decoded
+	}
 	for i, c := range f.path {
 		if c == '.' {
 			f.starts = append(f.starts, i+1)
@@ -85,8 +89,12 @@ func (f *field) isWhole(c *content) bool {
 	if c.stored == nil {
 		return f.value.equals([]byte("null"))
 	}
-	return f.value.equals(c.text) ||
-		len(f.value.folded) == 2*len(c.text) && !isText(c.text) && f.value.equals(hex.AppendEncode(nil, c.text))
+	return f.value.equals(c.text) || f.bytes != nil && bytes.Equal(c.text, f.bytes) && !isText(c.text)
+}
+
+// mayBeIn reports whether a record without escapes and schemas can have the field's value.
+func (f *field) mayBeIn(encoded []byte) bool {
+	return string(f.value.folded) == "null" || f.value.inPlain(encoded) || f.bytes != nil && bytes.Contains(encoded, f.bytes)
 }
 
 func (f *field) findInJSON(text []byte, at depths, avro bool, nesting int) int {

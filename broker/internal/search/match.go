@@ -56,11 +56,29 @@ type content struct {
 
 var errNoRegistry = errors.New("no schema registry was found")
 
+// namesSchema reports whether a key or value begins with a byte 0 and the id of a schema.
+func namesSchema(b []byte) bool {
+	const header = 5
+	return len(b) >= header && b[0] == 0 && int32(binary.BigEndian.Uint32(b[1:])) > 0
+}
+
+// mayMatch is a quick check of a record's encoded bytes. If it returns false, the record does not match.
+func (m *matcher) mayMatch(one *record.Record, encoded []byte) bool {
+	switch {
+	case namesSchema(one.Key):
+		return true
+	case m.key != nil && !(&content{stored: one.Key, text: one.Key}).equals(*m.key):
+		return false
+	case m.text == nil || namesSchema(one.Value) || bytes.IndexByte(encoded, '\\') >= 0:
+		return true
+	}
+	return m.text.inPlain(encoded) || m.bytes != nil && bytes.Contains(encoded, m.bytes) || m.field != nil && m.field.mayBeIn(encoded)
+}
+
 // contentOf decodes a key or value if it begins with the id of a schema.
 func (r *Run) contentOf(ctx context.Context, t *topic, name string, b []byte) content {
 	c := content{name: name, stored: b, text: b}
-	const header = 5
-	if len(b) < header || b[0] != 0 || int32(binary.BigEndian.Uint32(b[1:])) <= 0 {
+	if !namesSchema(b) {
 		return c
 	}
 	var json []byte

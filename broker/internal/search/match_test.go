@@ -2,12 +2,44 @@ package search
 
 import (
 	"bytes"
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"unicode/utf8"
 
 	"github.com/oncelog/oncelog/protocol/record"
+	"github.com/oncelog/oncelog/protocol/testseed"
 )
+
+// selects reports whether a record passes the quick check of its encoded bytes, and then matches.
+func (r *Run) selects(t *testing.T, one *record.Record) bool {
+	builder := record.NewBuilder(record.NoProducer())
+	builder.Append(*one)
+	for decoded, err := range builder.Build().Select(nil, r.matcher.mayMatch) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		return r.matches(t.Context(), &partition{topic: new(topic)}, &decoded)
+	}
+	return false
+}
+
+func TestANeedleIsFoundAtEveryPosition(t *testing.T) {
+	random := rand.New(rand.NewPCG(testseed.Get(t), 0))
+	word := func(size int) string {
+		letters := make([]byte, size)
+		for i := range letters {
+			letters[i] = "aAaAbB@`\x01!"[random.IntN(10)]
+		}
+		return string(letters)
+	}
+	for range 20_000 {
+		text, query := word(random.IntN(80)), word(1+random.IntN(5))
+		if got := newNeedle(query).in([]byte(text)); got != strings.Contains(strings.ToLower(text), strings.ToLower(query)) {
+			t.Fatalf("%q in %q: %v", query, text, got)
+		}
+	}
+}
 
 func TestWhatMatches(t *testing.T) {
 	const order = `{"id": 9007199254740993, "Customer": {"id": 42, "name": "Ren\u00e9e \"R\" \ud83d\ude00", "a.b": true},
@@ -40,7 +72,7 @@ func TestWhatMatches(t *testing.T) {
 		for want, queries := range map[bool]string{true: c.yes, false: c.not} {
 			for query := range strings.SplitSeq(queries, "|") {
 				r := &Run{matcher: newMatcher(query, nil)}
-				if got := r.matches(t.Context(), &partition{topic: new(topic)}, one); got != want {
+				if got := r.selects(t, one); got != want {
 					t.Errorf("%q in %.30q: %v", query, c.value, got)
 				}
 			}
@@ -58,7 +90,7 @@ func TestKeysAreComparedWhole(t *testing.T) {
 		{[]byte{1, 0xff}, "01ff", true}, {[]byte{}, "", true}, {nil, "", false},
 	} {
 		r := &Run{matcher: newMatcher("", &c.key)}
-		if got := r.matches(t.Context(), &partition{topic: new(topic)}, &record.Record{Key: c.stored}); got != c.want {
+		if got := r.selects(t, &record.Record{Key: c.stored}); got != c.want {
 			t.Errorf("key %q and %q: %v", c.stored, c.key, got)
 		}
 	}
@@ -84,7 +116,7 @@ func FuzzMatch(f *testing.F) {
 	f.Add("value=1", `"1" `)
 	f.Fuzz(func(t *testing.T, query, value string) {
 		r := &Run{matcher: newMatcher(query, nil)}
-		got := r.matches(t.Context(), &partition{topic: new(topic)}, &record.Record{Value: []byte(value)})
+		got := r.selects(t, &record.Record{Value: []byte(value)})
 		if !got && utf8.ValidString(query) && strings.Contains(value, query) {
 			t.Errorf("%q is not found in %q", query, value)
 		}

@@ -177,6 +177,7 @@ func (h *history) compare(q Query, got, want []row) {
 // checkQuery compares one random query with the model.
 func (h *history) checkQuery(logs map[partitionName][]row) {
 	h.Limits = Limits{Chunk: pick(h.random, 300, 5000, 1<<20), Pending: pick(h.random, 1, 20_000, 1<<20), Batch: 1 << 20}
+	h.Limits.ReadAhead = h.random.IntN(2) == 0
 	filters := map[string]func(row) bool{
 		"":           func(row) bool { return true },
 		"RED":        func(r row) bool { return strings.Contains(strings.ToLower(r.value), "red") },

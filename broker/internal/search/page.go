@@ -55,6 +55,7 @@ func (q *queue) add(p *partition) {
 // Page reports the matches, newest first, and the progress. It ends at the query's limit, at the start of the logs, or with an
 // error of report or ctx. The End is valid in all cases.
 func (r *Run) Page(ctx context.Context, report func(Event) error) (End, error) {
+	defer r.stopAhead()
 	var q queue
 	for rank, p := range r.partitions {
 		p.rank, p.span = rank, int64(max(min(r.query.Limit, 2*r.query.Limit/len(r.partitions)), 4))
@@ -129,16 +130,8 @@ func (r *Run) step(ctx context.Context, q *queue) error {
 	}
 	defer release()
 	share := r.Limits.Pending / len(*q)
-	var fetches []*fetch
-	for size := 0; len(*q) > 0 && len((*q)[0].pending) == 0; heap.Pop(q) {
-		p := (*q)[0]
-		f := r.newFetch(p, max(p.next-p.span, p.start), p.next)
-		if size += f.maxBytes; size > r.Limits.Chunk && len(fetches) > 0 {
-			break
-		}
-		fetches = append(fetches, f)
-	}
-	r.send(ctx, fetches...)
+	fetches := r.fetchNext(ctx, q)
+	r.startAhead(ctx, *q, fetches[0])
 	for i, f := range fetches {
 		p := f.partition
 		// A partition whose matches are reported soon may take more than its share, while there is free space.
@@ -159,6 +152,25 @@ func (r *Run) step(ctx context.Context, q *queue) error {
 		q.add(p)
 	}
 	return ctx.Err()
+}
+
+// fetchNext removes the partitions of one step from the queue, and returns their first fetches.
+func (r *Run) fetchNext(ctx context.Context, q *queue) (fetches []*fetch) {
+	if f := r.takeAhead((*q)[0]); f != nil {
+		heap.Pop(q)
+		return []*fetch{f}
+	}
+	for size := 0; len(*q) > 0 && len((*q)[0].pending) == 0; heap.Pop(q) {
+		p := (*q)[0]
+		f := r.newFetch(p, max(p.next-p.span, p.start), p.next)
+		size += f.maxBytes
+		if len(fetches) > 0 && (size > r.Limits.Chunk || r.ahead != nil && r.ahead.fetch.partition == p) {
+			break
+		}
+		fetches = append(fetches, f)
+	}
+	r.send(ctx, fetches...)
+	return fetches
 }
 
 // take moves a partition back over a chunk that was read, and chooses the size of the next one.

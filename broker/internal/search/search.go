@@ -18,12 +18,14 @@ type Limits struct {
 	Chunk   int // the stored size of the batches that are read in one step
 	Pending int // the matches that wait for newer matches of other partitions
 	Batch   int // one batch after decompression; a larger one is reported as not searched
+	// ReadAhead lets a search fetch one more chunk while it searches one. Slots do not cover that chunk.
+	ReadAhead bool
 }
 
 // The limits in a broker's process, and in a process of its own.
 var (
 	ForServer  = Limits{Chunk: 2 << 20, Pending: 1 << 20, Batch: 16 << 20}
-	ForCommand = Limits{Chunk: 4 << 20, Pending: 16 << 20, Batch: 1 << 30}
+	ForCommand = Limits{Chunk: 4 << 20, Pending: 16 << 20, Batch: 1 << 30, ReadAhead: true}
 )
 
 // A Searcher starts runs on one cluster.
@@ -75,7 +77,7 @@ type Event struct {
 // Progress describes how much a run has searched.
 type Progress struct {
 	Records int64 `json:"records"`
-	Bytes   int64 `json:"bytes"` // of their keys, values and headers
+	Bytes   int64 `json:"bytes"` // their encoded size, without compression
 	Total   int64 `json:"total"` // Records plus the offsets that are left; some of these may have no record
 	Matches int64 `json:"matches"`
 }
@@ -133,6 +135,7 @@ type Run struct {
 	progress   Progress     // without Total
 	reported   time.Time    // when progress was reported last
 	pending    int          // the size of all pending matches
+	ahead      *readAhead   // nil: none
 	warnings   warnings
 	omitted    bool // an earlier page has left out records that no later page returns
 

@@ -16,6 +16,11 @@ import (
 type needle struct {
 	folded []byte
 	ascii  bool
+
+	anchor int      // the index of the byte of folded that is rarest in counts
+	counts [256]int // of the bytes of sampled texts
+	texts  int      // how many were searched
+
 	// scratch memory
 	lowered, unescaped []byte
 }
@@ -61,7 +66,13 @@ func (n *needle) in(text []byte) bool {
 	return false
 }
 
+// inPlain reports whether text contains the needle without escapes.
 func (n *needle) inPlain(text []byte) bool {
+	if n.ascii && len(n.folded) > 0 {
+		if found, decided := n.inByAnchor(text); decided {
+			return found
+		}
+	}
 	overlap := utf8.UTFMax * (len(n.folded) + 1)
 	for ; ; text = text[window:] {
 		part := text[:min(len(text), window+overlap)]
@@ -95,6 +106,51 @@ func (n *needle) end(text []byte) int {
 		return 0
 	}
 	return sort.Search(len(text), func(i int) bool { return n.in(text[:i]) })
+}
+
+// inByAnchor looks for an ASCII needle only around its rarest byte, because bytes.IndexByte is many times faster than folding.
+// It gives up if that byte is frequent in text.
+func (n *needle) inByAnchor(text []byte) (found, decided bool) {
+	size := len(n.folded)
+	if len(text) < size {
+		return false, true
+	}
+	n.sample(text)
+	candidates := text[n.anchor : len(text)-size+n.anchor+1] // its index is that of the needle's start in text
+	tries := 8 + len(text)/32
+	for c := n.folded[n.anchor]; ; c -= 'a' - 'A' {
+		for at := 0; ; at++ {
+			next := bytes.IndexByte(candidates[at:], c)
+			if next < 0 {
+				break
+			}
+			if at += next; bytes.EqualFold(text[at:at+size], n.folded) {
+				return true, true
+			}
+			if tries--; tries == 0 {
+				return false, false
+			}
+		}
+		if c < 'a' || c > 'z' {
+			return false, true
+		}
+	}
+}
+
+// sample counts the bytes of some of the texts, and moves the anchor to the needle's rarest byte.
+func (n *needle) sample(text []byte) {
+	const every, most = 512, 512
+	if n.texts++; n.texts%every != 1 {
+		return
+	}
+	for _, c := range n.fold(text[:min(len(text), most)]) {
+		n.counts[c]++
+	}
+	for i, c := range n.folded {
+		if n.counts[c] < n.counts[n.folded[n.anchor]] {
+			n.anchor = i
+		}
+	}
 }
 
 // lowerASCII returns text with A-Z in lower case, in the memory of scratch. It converts eight bytes at a time.
