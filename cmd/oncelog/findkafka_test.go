@@ -49,7 +49,7 @@ func (s *findSite) must(err error) {
 
 func (s *findSite) client(options ...kgo.Opt) *kgo.Client {
 	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(s.bootstrap), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.MetadataMinAge(100*time.Millisecond))...)
+		kgo.MetadataMinAge(100*time.Millisecond), kgo.UnknownTopicRetries(-1))...)
 	s.must(err)
 	s.Cleanup(client.Close)
 	return client
