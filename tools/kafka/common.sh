@@ -68,9 +68,18 @@ log.retention.check.interval.ms=300000
 $(printf '%b' "${KAFKA_EXTRA:-}")
 P
 }
-wait_port() { local i # PID PORT
-  for i in $(seq 1 600); do
-    kill -0 $1 2>/dev/null || return 1
-    (exec 3<>/dev/tcp/127.0.0.1/$2) 2>/dev/null && return 0
+launch() { # DIR, which has server.properties; sets PID
+  setsid nohup java $HEAP $PERF $SRVLOG -Dkafka.logs.dir="$1" -cp "$CP" kafka.Kafka "$1/server.properties" >"$1/out.log" 2>&1 </dev/null &
+  PID=$!
+  echo $PID > "$1/pid"
+}
+wait_started() { # PID DIR
+  for _ in $(seq 1800); do
+    grep -qs 'Kafka Server started' "$2/out.log" && return 0
+    kill -0 "$1" 2>/dev/null || break
     sleep 0.1
-  done; return 1; }
+  done
+  echo "Kafka has not started; the end of $2/out.log:" >&2
+  tail -30 "$2/out.log" >&2
+  return 1
+}
