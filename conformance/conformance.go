@@ -1,11 +1,12 @@
 // Package conformance judges whether a broker does what Apache Kafka does.
 //
 // It holds small cases. Each has a stable id, the rule that it tests and one verdict. Apache Kafka
-// 4.3.1 is the oracle: a case that Kafka fails is a wrong case. A case speaks Kafka's protocol
+// 4.3.1 and 4.4.0 are the oracle: a case that Kafka fails is a wrong case. A case speaks Kafka's protocol
 // itself, with record batches made by hand, at chosen versions of the requests.
 //
 // The suite knows nothing about the broker behind the address. It creates topics, groups and
 // transactional ids of its own, named oncelog-<run>-..., and deletes the topics and groups.
+// The name of a dead-letter topic has the broker's prefix for those in front.
 //
 // Each section has a list of its cases. Most ids name it and its file: txn/zombie/3 is in
 // txnZombieCases, in txn_zombie.go.
@@ -57,6 +58,8 @@ type Need struct {
 	Level   int16      // lowest finalized level of Feature
 	Brokers int        // lowest number of brokers, when above 0
 	Access  accessNeed // logins and permissions, when not empty
+
+	racks int // lowest number of different racks, when above 0
 }
 
 // A Case is one rule and the requests that show whether it is kept.

@@ -24,12 +24,18 @@ func TestBatchReadsBackAsBuilt(t *testing.T) {
 			ProducerID: 7, ProducerEpoch: 3, FirstSequence: 1<<31 - 1, NumRecords: 3,
 		},
 		values: []string{"a", "", "ccc"},
+		records: []kmsg.Record{
+			{Length: 7, Value: []byte("a")},
+			{Length: 6, TimestampDelta: 1, TimestampDelta64: 1, OffsetDelta: 1, Value: []byte{}},
+			{Length: 9, TimestampDelta: 2, TimestampDelta64: 2, OffsetDelta: 2, Value: []byte("ccc")},
+		},
 	}, {
 		RecordBatch: kmsg.RecordBatch{
 			PartitionLeaderEpoch: -1, Magic: 2, FirstTimestamp: 6000, MaxTimestamp: 6000,
 			ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1, NumRecords: 1,
 		},
-		values: []string{"x"},
+		values:  []string{"x"},
+		records: []kmsg.Record{{Length: 7, Value: []byte("x")}},
 	}}
 	ofTheBytes := cmpopts.IgnoreFields(kmsg.RecordBatch{}, "Length", "CRC", "Records")
 	if d := cmp.Diff(got, want, cmp.AllowUnexported(stored{}), ofTheBytes); d != "" {

@@ -29,6 +29,7 @@ type cluster struct {
 	apis     map[int16]versions
 	features map[string]int16 // finalized levels
 	brokers  map[int32]string // node id -> host:port
+	racks    map[int32]string // node id -> rack, of the brokers that have one
 	id       string
 	guess    string
 	access   offeredAccess
@@ -108,7 +109,7 @@ func look(ctx context.Context, who *identity, addr string) (*cluster, error) {
 		return nil, err
 	}
 	defer nc.close()
-	c := &cluster{apis: map[int16]versions{}, features: map[string]int16{}, brokers: map[int32]string{}}
+	c := &cluster{apis: map[int16]versions{}, features: map[string]int16{}, brokers: map[int32]string{}, racks: map[int32]string{}}
 	resp, err := apiVersions(nc)
 	if err != nil {
 		return nil, err
@@ -129,6 +130,9 @@ func look(ctx context.Context, who *identity, addr string) (*cluster, error) {
 	}
 	for _, b := range meta.Brokers {
 		c.brokers[b.NodeID] = net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
+		if rack := text(b.Rack); rack != "" {
+			c.racks[b.NodeID] = rack
+		}
 	}
 	if len(c.brokers) == 0 {
 		return nil, errors.New("metadata lists no broker")
@@ -200,6 +204,10 @@ func (c *cluster) missing(needs []Need) string {
 			if len(c.brokers) < n.Brokers {
 				return fmt.Sprintf("needs %s, has %d", n, len(c.brokers))
 			}
+		case n.racks > 0:
+			if has := len(c.oneOfEachRack()); has < n.racks {
+				return fmt.Sprintf("needs %s, has %d", n, has)
+			}
 		case n.Feature != "":
 			if c.features[n.Feature] < n.Level {
 				return fmt.Sprintf("needs %s, has %d", n, c.features[n.Feature])
@@ -215,6 +223,18 @@ func (c *cluster) missing(needs []Need) string {
 
 // nodes lists the node ids in order.
 func (c *cluster) nodes() []int32 { return slices.Sorted(maps.Keys(c.brokers)) }
+
+// oneOfEachRack returns the lowest node id of each rack, in order.
+func (c *cluster) oneOfEachRack() (nodes []int32) {
+	seen := map[string]bool{}
+	for _, id := range slices.Sorted(maps.Keys(c.racks)) {
+		if !seen[c.racks[id]] {
+			nodes = append(nodes, id)
+		}
+		seen[c.racks[id]] = true
+	}
+	return nodes
+}
 
 // seeds lists the advertised addresses.
 func (c *cluster) seeds() []string {

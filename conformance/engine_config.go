@@ -1,11 +1,13 @@
 package conformance
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,6 +37,9 @@ type Config struct {
 	Traces      string            // folder that gets one for each case that differs, with all that was sent and answered; "": none
 	Progress    io.Writer         // gets the head, a line per case and the summary; nil: nothing
 	Status      io.Writer         // a terminal: one line that is written again and again; nil: none
+
+	// Dial opens the connections to brokers, for example in the network of a brokertest.Cluster. If it is nil, they use TCP.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // ErrConfig says that a Config cannot be meant so.

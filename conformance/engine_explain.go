@@ -15,6 +15,8 @@ func (n Need) String() string {
 		return string(n.Access)
 	case n.Brokers > 0:
 		return plural(n.Brokers, "broker")
+	case n.racks > 0:
+		return "brokers in " + plural(n.racks, "rack")
 	case n.Feature != "":
 		return fmt.Sprintf("%s=%d", n.Feature, n.Level)
 	case n.Kafka != "":

@@ -16,7 +16,8 @@ type fetchCall struct {
 	maxBytes  int32 // of the partition; 0: 1 MiB
 	wait      int32 // ms, for at least one byte; 0: answer at once
 	epoch     *int32
-	on        *conn
+	rack      string // of the consumer
+	on        *conn  // nil: the connection of the case to the leader
 }
 
 // fetchRequest builds a sessionless fetch of one partition.
@@ -26,6 +27,7 @@ func (t *T) fetchRequest(p partition, c fetchCall) *kmsg.FetchRequest {
 	req.MinBytes = min(c.wait, 1)
 	req.MaxBytes = 50 << 20
 	req.IsolationLevel = c.isolation
+	req.Rack = c.rack
 	req.Topics = []kmsg.FetchRequestTopic{{
 		Topic: p.topic.name, TopicID: p.topic.id, Partitions: []kmsg.FetchRequestTopicPartition{fetchPartition(p, c)},
 	}}

@@ -19,6 +19,7 @@ const suiteClient = "oncelog-conformance"
 
 // An identity is how connections are made, and as whom.
 type identity struct {
+	open     func(ctx context.Context, network, address string) (net.Conn, error)
 	secure   *tls.Config    // nil: without TLS
 	login    sasl.Mechanism // nil: without a login
 	clientID string
@@ -27,12 +28,16 @@ type identity struct {
 
 // identity is that of the run.
 func (c Config) identity() *identity {
-	return &identity{secure: c.TLS, login: c.Login, clientID: suiteClient, conns: map[int32]*conn{}}
+	open := c.Dial
+	if open == nil {
+		open = new(net.Dialer).DialContext
+	}
+	return &identity{open: open, secure: c.TLS, login: c.Login, clientID: suiteClient, conns: map[int32]*conn{}}
 }
 
 // with is the same way to connect, for somebody else.
 func (i *identity) with(login sasl.Mechanism, clientID string) *identity {
-	return &identity{secure: i.secure, login: login, clientID: clientID, conns: map[int32]*conn{}}
+	return &identity{open: i.open, secure: i.secure, login: login, clientID: clientID, conns: map[int32]*conn{}}
 }
 
 // as does something as somebody else.
@@ -45,14 +50,28 @@ func (t *T) as(other *identity, do func()) {
 
 // connect opens a connection that has not logged in yet.
 func (i *identity) connect(ctx context.Context, recorder *wire.Recorder, addr string) (net.Conn, error) {
-	if i.secure == nil {
-		return recorder.DialContext(ctx, "tcp", addr)
+	nc, err := i.open(ctx, "tcp", addr)
+	if err == nil && i.secure != nil {
+		nc, err = startTLS(ctx, nc, addr, i.secure)
 	}
-	nc, err := (&tls.Dialer{Config: i.secure}).DialContext(ctx, "tcp", addr)
 	if err != nil || recorder == nil {
 		return nc, err
 	}
 	return recorder.Wrap(nc, addr), nil
+}
+
+// startTLS performs the handshake on a connection to addr. It closes the connection if that fails.
+func startTLS(ctx context.Context, nc net.Conn, addr string, config *tls.Config) (net.Conn, error) {
+	if host, _, err := net.SplitHostPort(addr); err == nil && config.ServerName == "" {
+		config = config.Clone()
+		config.ServerName = host
+	}
+	secure := tls.Client(nc, config)
+	if err := secure.HandshakeContext(ctx); err != nil {
+		_ = nc.Close() // the handshake's error is the cause
+		return nil, err
+	}
+	return secure, nil
 }
 
 // dial connects to addr by way of a recorder, or of none that is nil, and logs in; the

@@ -34,6 +34,7 @@ const (
 	keyListReassignments    = int16(kmsg.ListPartitionReassignments)
 	keyDeleteGroups         = int16(kmsg.DeleteGroups)
 	keyOffsetDelete         = int16(kmsg.OffsetDelete)
+	keyUpdateFeatures       = int16(kmsg.UpdateFeatures)
 	keyDescribeProducers    = int16(kmsg.DescribeProducers)
 	keyDescribeTransactions = int16(kmsg.DescribeTransactions)
 	keyListTransactions     = int16(kmsg.ListTransactions)
@@ -105,6 +106,7 @@ const (
 	codeFencedLeaderEpoch        int16 = 74
 	codeUnknownLeaderEpoch       int16 = 75
 	codeUnsupportedCompression   int16 = 76
+	codeOffsetNotAvailable       int16 = 78
 	codeMemberIDRequired         int16 = 79
 	codePreferredNotAvailable    int16 = 80
 	codeFencedInstanceID         int16 = 82
@@ -116,6 +118,7 @@ const (
 	codeThrottlingQuotaExceeded  int16 = 89
 	codeProducerFenced           int16 = 90
 	codeResourceNotFound         int16 = 91
+	codeInvalidUpdateVersion     int16 = 95
 	codeUnknownTopicID           int16 = 100
 	codeInconsistentTopicID      int16 = 103
 	codeTransactionalIDNotFound  int16 = 105

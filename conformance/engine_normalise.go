@@ -25,12 +25,13 @@ var salient = map[string]bool{
 	"SessionEpoch": true, "ReplicationFactor": true, "NumPartitions": true, "ProtocolType": true, "Protocol": true, "MemberEpoch": true,
 	"ShareSessionEpoch": true, "MaxRecords": true, "ShareAcquireMode": true, "IsRenewAck": true, "AcknowledgeTypes": true,
 	"AcknowledgeError": true, "LastOffset": true, "DeliveryCount": true, "StartOffset": true, "Lag": true,
+	"Rack": true, "PreferredReadReplica": true,
 }
 
 // unset are the fields that are not told where they have these values, for none.
 var unset = map[string]string{
 	"LeaderEpoch": "-1", "CurrentLeaderEpoch": "-1", "LogStartOffset": "-1", "EndOffset": "-1",
-	"ShareAcquireMode": "0", "IsRenewAck": "false", "AcknowledgeError": "NONE",
+	"ShareAcquireMode": "0", "IsRenewAck": "false", "AcknowledgeError": "NONE", "PreferredReadReplica": "-1",
 }
 
 // noWatermark is the high watermark of a fetch that tells none (KIP-1166).

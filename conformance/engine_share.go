@@ -75,12 +75,7 @@ func (t *T) alterGroup(group, name string, value *string) int16 {
 // shortestLock is the shortest time for which a group of this broker can lock records.
 func (t *T) shortestLock() time.Duration {
 	const name, longest = "group.share.min.record.lock.duration.ms", 30 * time.Second
-	found := t.describeConfigs(false, kmsg.ConfigResourceTypeBroker, fmt.Sprint(t.any()), []string{name})
-	t.mustCode("DescribeConfigs", found.ErrorCode, codeNone)
-	if len(found.Configs) == 0 {
-		t.skipf("needs %s, which the broker does not tell", name)
-	}
-	ms, err := strconv.Atoi(text(found.Configs[0].Value))
+	ms, err := strconv.Atoi(t.brokerConfig(t.any(), name))
 	t.must(name, "a number", err)
 	lock := time.Duration(ms) * time.Millisecond
 	if lock > longest {
@@ -145,6 +140,12 @@ func (c *shareConsumer) join(partitions int) *shareConsumer {
 			w.observe("clean up a member", codeName(gone.leave()))
 		}
 	})
+	c.awaitPartitions(partitions)
+	return c
+}
+
+// awaitPartitions sends heartbeats until the consumer has so many partitions.
+func (c *shareConsumer) awaitPartitions(partitions int) {
 	// The first share group of a broker waits until there is a topic for the state of such groups.
 	c.t.untilWithin(3*patience, "the member has "+plural(partitions, "partition"), func() (string, bool) {
 		if len(c.has) != partitions {
@@ -152,7 +153,6 @@ func (c *shareConsumer) join(partitions int) *shareConsumer {
 		}
 		return fmt.Sprint(c.has), len(c.has) == partitions
 	})
-	return c
 }
 
 // shareConsumer is a member that has joined and got all partitions of its topic.

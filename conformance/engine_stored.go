@@ -12,8 +12,9 @@ import (
 // A stored batch is one batch as a fetch returned it.
 type stored struct {
 	kmsg.RecordBatch
-	values []string // none of a compressed batch
-	commit bool     // what a control batch ends its transaction with, on its partition
+	values  []string      // none of a compressed batch
+	records []kmsg.Record // those of values
+	commit  bool          // what a control batch ends its transaction with, on its partition
 }
 
 func (s stored) lastOffset() int64   { return s.FirstOffset + int64(s.LastOffsetDelta) }
@@ -71,6 +72,7 @@ func readBatch(b []byte) (s stored, err error) {
 		rest = rest[n+int(size):]
 		if !s.control() {
 			s.values = append(s.values, string(r.Value))
+			s.records = append(s.records, r)
 			continue
 		}
 		var key kmsg.ControlRecordKey

@@ -1,6 +1,10 @@
 package conformance
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"cmp"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
 
 var fetchSessionCases = []Case{{
 	ID:          "fetch/session/1",
@@ -96,6 +100,7 @@ var fetchSessionCases = []Case{{
 // A session is a fetch session of one topic and its latest answer.
 type session struct {
 	topic *topic
+	call  fetchCall // rack and connection of its requests
 	id    int32
 	epoch int32
 	count int // partitions answered
@@ -105,8 +110,11 @@ type session struct {
 
 // session opens a fetch session; the case is skipped where none are given,
 // which is legal.
-func (t *T) session(parts ...partition) *session {
-	s := &session{topic: parts[0].topic}
+func (t *T) session(parts ...partition) *session { return t.sessionWith(fetchCall{}, parts...) }
+
+// sessionWith opens a fetch session with the rack and the connection of a call.
+func (t *T) sessionWith(c fetchCall, parts ...partition) *session {
+	s := &session{topic: parts[0].topic, call: c}
 	var asked []kmsg.FetchRequestTopicPartition
 	for _, p := range parts {
 		asked = append(asked, fetchPartition(p, fetchCall{}))
@@ -121,12 +129,13 @@ func (t *T) session(parts ...partition) *session {
 
 // fetch asks for the next answer, with partitions added or moved.
 func (s *session) fetch(t *T, parts ...kmsg.FetchRequestTopicPartition) *session {
-	return s.read(ask[*kmsg.FetchResponse](t, s.topic.leaders[0], s.request(t, s.epoch, parts...)))
+	on := cmp.Or(s.call.on, t.node(s.topic.leaders[0]))
+	return s.read(askOn[*kmsg.FetchResponse](t, on, s.request(t, s.epoch, parts...)))
 }
 
 // request builds a fetch of the session at an epoch, with partitions added or moved.
 func (s *session) request(t *T, epoch int32, parts ...kmsg.FetchRequestTopicPartition) *kmsg.FetchRequest {
-	req := t.fetchRequest(s.topic.at(0), fetchCall{})
+	req := t.fetchRequest(s.topic.at(0), s.call)
 	req.SessionID, req.SessionEpoch = s.id, epoch
 	req.Topics[0].Partitions = parts
 	if len(parts) == 0 {

@@ -28,13 +28,18 @@ var offsetsEpochCases = []Case{{
 // epochEnd asks the leader where an epoch ends; current is the epoch the
 // asker believes in, or -1.
 func (t *T) epochEnd(version int16, p partition, current, epoch int32) kmsg.OffsetForLeaderEpochResponseTopicPartition {
+	return t.epochEndAt(p.leader(), version, p, current, epoch)
+}
+
+// epochEndAt sends the same request to any broker.
+func (t *T) epochEndAt(node int32, version int16, p partition, current, epoch int32) kmsg.OffsetForLeaderEpochResponseTopicPartition {
 	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
 	req.Version, req.ReplicaID = version, -1
 	part := kmsg.OffsetForLeaderEpochRequestTopicPartition{Partition: p.index, CurrentLeaderEpoch: current, LeaderEpoch: epoch}
 	req.Topics = []kmsg.OffsetForLeaderEpochRequestTopic{{
 		Topic: p.topic.name, Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{part},
 	}}
-	resp := ask[*kmsg.OffsetForLeaderEpochResponse](t, p.leader(), req)
+	resp := ask[*kmsg.OffsetForLeaderEpochResponse](t, node, req)
 	topic := single(t, resp.Topics)
 	return single(t, topic.Partitions)
 }

@@ -286,3 +286,13 @@ func (t *T) replaceConfigs(tp *topic, configs ...string) int16 {
 	resp := ask[*kmsg.AlterConfigsResponse](t, t.any(), req)
 	return single(t, resp.Resources).ErrorCode
 }
+
+// brokerConfig returns a setting of one broker. It skips the case if the broker does not describe the setting.
+func (t *T) brokerConfig(node int32, name string) string {
+	found := t.describeConfigsAt(node, false, kmsg.ConfigResourceTypeBroker, fmt.Sprint(node), []string{name})
+	t.mustCode("DescribeConfigs", found.ErrorCode, codeNone)
+	if len(found.Configs) == 0 {
+		t.skipf("needs %s, which the broker does not tell", name)
+	}
+	return text(found.Configs[0].Value)
+}

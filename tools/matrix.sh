@@ -1,14 +1,14 @@
 #!/bin/bash
 # matrix.sh [FOLDER]: the conformance suite against oncelog (one node and three), Apache Kafka, kfake and librdkafka's mock cluster, one
 # after the other, and docs/conformance-matrix.md from what they answered. Needs bin/oncelog (make build), java, mvn, go and python3; the
-# reports stay in FOLDER. Environment: PORT (30400; Kafka takes the next one too), KAFKAS ("version transaction.version"; several with
+# reports stay in FOLDER. Environment: PORT (30400; Kafka takes the next five too), KAFKAS ("version transaction.version"; several with
 # commas between).
 set -eu
 here=$(cd "$(dirname "$0")" && pwd); root=$here/..; oncelog=$root/bin/oncelog
 PORT=${PORT:-30400}; KAFKAS=${KAFKAS-4.4.0 2,4.3.1 2,4.3.1 1,3.9.2 2}
 out=$(mkdir -p "${1:-$root/out/matrix}" && cd "${1:-$root/out/matrix}" && pwd); scratch=$(mktemp -d); kafka=
 . "$here/broker.sh"
-trap 'stop_broker || true; test -z "$kafka" || "$here/kafka/down.sh" "$kafka"; rm -rf "$scratch"' EXIT
+trap 'stop_broker || true; test -z "$kafka" || "$here/kafka/down.sh" $kafka; rm -rf "$scratch"' EXIT
 columns=()
 judge() { # NAME FILE ADDRESS [FLAG...]: a broker that fails rules has a column, too
   local name=$1 file=$out/$2.json address=$3 code=0; shift 3
@@ -17,8 +17,11 @@ judge() { # NAME FILE ADDRESS [FLAG...]: a broker that fails rules has a column,
   echo "$name: $(tail -1 "${file%.json}.txt")"
   columns+=("$name=$file")
 }
+warm_up() { # Kafka makes its coordinators' topics, which takes a busy machine longer than a case waits
+  "$oncelog" conformance run -b "127.0.0.1:$PORT" --parallel 1 --traces "" txn/flow group/offset/1 share/join/1 >"$out/warm-up.txt" || true
+}
 for brokers in 1 3; do
-  BROKERS= start_broker --brokers $brokers
+  BROKERS= start_broker --brokers $brokers $(test $brokers = 1 || echo --racks a,b,c)
   judge "oncelog, $brokers broker$(test $brokers = 1 || echo s)" "oncelog-$brokers" "$B"
   stop_broker; rm -rf "$scratch/data"; B=
 done
@@ -29,11 +32,15 @@ while read -r version level; do
   test -n "$version" || continue
   features=; case $version in 3.*) level= ;; *) features=transaction.version=$level ;; esac
   kafka=$(KAFKA_VERSION=$version KAFKA_FEATURES=$features KAFKA_HEAP_OPTS="${KAFKA_HEAP_OPTS:--Xmx400m}" "$here/kafka/up.sh" "$PORT" "$scratch/kafka-$version-$level")
-  "$oncelog" conformance run -b "127.0.0.1:$PORT" --parallel 1 --traces "" txn/flow group/offset/1 share/join/1 >"$out/warm-up.txt" || true # it makes its coordinators' topics, which takes a busy machine longer than a case waits
+  warm_up
   judge "Apache Kafka $version${level:+, transaction.version $level}" "kafka-$version${level:+-tv$level}" "127.0.0.1:$PORT"
   "$here/kafka/down.sh" "$kafka"; kafka=
 done < <(tr ',' '\n' <<<"$KAFKAS")
 if test -n "$KAFKAS"; then
+  kafka=$(KAFKA_VERSION=4.4.0 "$here/kafka/cluster.sh" "$PORT" "$scratch/kafka-cluster")
+  warm_up
+  judge "Apache Kafka 4.4.0, 3 brokers" kafka-cluster "127.0.0.1:$PORT"
+  "$here/kafka/down.sh" $kafka; kafka=
   export -f judge; export oncelog out
   PORT=$PORT "$here/kafka/guarded.sh" bash -ec 'judge "Apache Kafka, with a login" kafka-login "$KAFKA" --command-config "$KAFKA_CLIENT"'
   columns+=("Apache Kafka 4.3.1, with a login=$out/kafka-login.json")
@@ -48,7 +55,7 @@ fi
 { cat <<'HEAD'
 # Which rules each broker keeps
 
-Each row below is one of Kafka's delivery rules, and each column a broker. ✓: the broker keeps the rule. –: the broker does not offer what the rule needs (a version, a feature, a login or a number of brokers).
+Each row below is one of Kafka's delivery rules, and each column a broker. ✓: the broker keeps the rule. –: the broker does not offer what the rule needs (a version, a feature, a login, a number of brokers, or racks).
 
 **Another broker, such as Redpanda or a hosted service?** We have not tested one yet. To see whether yours keeps the rules, run the same cases against it. This takes a few minutes at most, and deletes the topics and groups that it creates:
 
@@ -63,7 +70,7 @@ oncelog conformance run -b HOST:9092 --yes-this-cluster --md result.md   # a bro
 
 ## Results
 
-`make matrix` writes this page. It tests the brokers on one machine, one after the other, and runs four cases at the same time. kfake and librdkafka's mock cluster get one case at a time, because some cases make them stop.
+`make matrix` writes this page. It tests the brokers on one machine, one after the other, and runs four cases at the same time. Clusters of three brokers have three racks and the rack-aware replica selector. kfake and librdkafka's mock cluster get one case at a time, because some cases make them stop.
 The mock cluster supports only a few requests, and accepts any sequence number. The times in seconds were measured on a busy machine with two cores. They do not show how fast a broker is.
 
 HEAD

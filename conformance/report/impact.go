@@ -20,6 +20,8 @@ const (
 	newMembers    = "consumers with group.protocol=consumer, the default from Kafka 5.0"
 	adminTools    = "admin tools and consoles"
 	loggedIn      = "every client with a login"
+	rackReaders   = "consumers with client.rack"
+	queueOwners   = "share groups with errors.deadletterqueue.topic.name"
 	sharers       = "share consumers, such as Java's KafkaShareConsumer"
 )
 
@@ -65,6 +67,11 @@ var impacts = map[string]impact{
 	"fetch/epoch":   {"after a change of leader, a consumer misses records without an error", consumers},
 	"fetch/topic":   {"a consumer does not notice that a topic was deleted or created again", consumers},
 	"fetch/leader":  {"reads take longer to continue after another broker becomes the leader", consumers},
+
+	"follower/choice":    {"a consumer reads from another rack, waits for nothing, or is sent from broker to broker", rackReaders},
+	"follower/read":      {"a consumer that was sent to a follower gets wrong records, late ones, or none", rackReaders},
+	"follower/committed": {"a consumer on a follower processes records of open or aborted transactions", rackReaders},
+	"follower/range":     {"a consumer on a follower gets records that were deleted, or skips records", rackReaders},
 
 	"offsets/list":    {"a consumer starts at the wrong record, and tools show a wrong lag", consumers},
 	"offsets/epoch":   {"after a change of leader, a consumer misses records without an error", consumers},
@@ -113,6 +120,12 @@ var impacts = map[string]impact{
 	"share/log":         {"a share group waits for ever for records that were deleted", sharers},
 	"share/isolation":   {"a share group processes records of aborted transactions, or misses committed ones", sharers},
 	"share/offset":      {"tools cannot move a share group, or show a wrong lag", adminTools},
+	"share/added":       {"a share group skips the first records of a new partition, or gets old records of a new topic", sharers},
+
+	"deadletter/write":  {"a record that was given up leaves no trace, or one that was processed is reported as failed", queueOwners},
+	"deadletter/record": {"a program that reads dead letters cannot find or repeat the record that failed", queueOwners},
+	"deadletter/topic":  {"dead letters go to another partition than expected, or into a topic that is not meant for them", queueOwners},
+	"deadletter/config": {"scripts that set up dead-letter topics fail, or a wrong setting is not noticed", adminTools},
 
 	"txn/flow":     {"a transaction is visible in part, or does not commit at all", transactional},
 	"txn/mapping":  {"one application can end the transaction of another", transactional},
@@ -159,11 +172,13 @@ var subjects = map[string]string{
 	"produce":     "writing records",
 	"read":        "reading committed records",
 	"fetch":       "reading records",
+	"follower":    "reading from followers",
 	"offsets":     "finding and deleting records",
 	"topic":       "topics and their settings",
 	"group":       "consumer groups and their offsets",
 	"consumer":    "the new protocol of consumer groups",
 	"share":       "share groups",
+	"deadletter":  "dead-letter topics of share groups",
 	"txn":         "transactions",
 	"login":       "logins",
 	"acl":         "permissions",

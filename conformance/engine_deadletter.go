@@ -1,0 +1,123 @@
+package conformance
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// The settings of dead-letter topics (KIP-1191).
+const (
+	deadLetterEnable     = "errors.deadletterqueue.group.enable"              // of a topic
+	deadLetterName       = "errors.deadletterqueue.topic.name"                // of a group
+	deadLetterCopy       = "errors.deadletterqueue.copy.record.enable"        // of a group
+	deadLetterPrefix     = "errors.deadletterqueue.topic.name.prefix"         // of a broker
+	deadLetterAutoCreate = "errors.deadletterqueue.auto.create.topics.enable" // of a broker
+)
+
+// headerPrefix begins the name of each header of a dead letter.
+const headerPrefix = "__dlq.errors."
+
+// shareGroups2 returns the needs of rules about the share groups of Kafka 4.4.
+func shareGroups2(more ...Need) []Need {
+	return shareGroups(append([]Need{{Feature: "share.version", Level: 2}, api(keyDescribeConfigs, 1)}, more...)...)
+}
+
+// deadLetterTopicName returns a new name with the prefix that the broker requires of dead-letter topics.
+func (t *T) deadLetterTopicName() string {
+	return t.brokerConfig(t.any(), deadLetterPrefix) + t.name("topic")
+}
+
+// deadLetterTopic creates a topic that accepts dead letters. Configs are name, value pairs.
+func (t *T) deadLetterTopic(partitions int32, configs ...string) *topic {
+	tp := &topic{name: t.deadLetterTopicName()}
+	t.makeTopic(tp, partitions, append([]string{deadLetterEnable, "true"}, configs...)...)
+	return tp
+}
+
+// deadLetterGroup returns a share group that reads from the beginning and has a dead-letter topic. Configs are name, value pairs.
+// Unlike shareGroup, it fails the case if the broker refuses one.
+func (t *T) deadLetterGroup(topic string, configs ...string) string {
+	group := t.shareGroup()
+	configs = append([]string{deadLetterName, topic}, configs...)
+	for i := 0; i+1 < len(configs); i += 2 {
+		t.mustCode(configs[i], t.configureGroup(group, configs[i], configs[i+1]), codeNone)
+	}
+	return group
+}
+
+// withDeadLetters creates a partition with one batch, which the only member of a group with a dead-letter topic has got.
+func (t *T) withDeadLetters(records int, configs ...string) (log, dead partition, c *shareConsumer) {
+	log, dead = t.oneLog(), t.deadLetterTopic(1).at(0)
+	t.store(log, records)
+	c = t.shareConsumer(t.deadLetterGroup(dead.topic.name, configs...), log.topic)
+	t.equal("records", c.take(log, shareFetch{}), fmt.Sprintf("0-%d (delivery 1)", records-1))
+	return log, dead, c
+}
+
+// reject gives records up. It ends the case if the broker refuses that.
+func (c *shareConsumer) reject(p partition, first, last int64) {
+	c.t.mustCode("reject", c.acknowledge(p, ack{first, last, []int8{typeReject}}), codeNone)
+}
+
+// A letter is a record of a dead-letter topic.
+type letter struct {
+	kmsg.Record
+	timestamp int64
+}
+
+// header returns the value of the header whose name is headerPrefix and name.
+func (l letter) header(name string) string {
+	for _, h := range l.Headers {
+		if h.Key == headerPrefix+name {
+			return string(h.Value)
+		}
+	}
+	return "(missing)"
+}
+
+// String returns the offset of the original record, and how often that was delivered.
+func (l letter) String() string {
+	return fmt.Sprintf("%s (delivery %s)", l.header("offset"), l.header("delivery.count"))
+}
+
+// content returns the key and the value.
+func (l letter) content() string {
+	quoted := func(b []byte) string {
+		if b == nil {
+			return "null"
+		}
+		return fmt.Sprintf("%q", b)
+	}
+	return "key " + quoted(l.Key) + ", value " + quoted(l.Value)
+}
+
+// headerNames returns the names of all headers, in order.
+func (l letter) headerNames() string {
+	var names []string
+	for _, h := range l.Headers {
+		names = append(names, h.Key)
+	}
+	return strings.Join(names, " ")
+}
+
+// letters waits until a partition has at least n records, and returns all of them. The broker may write dead letters
+// after it has responded to the acknowledgement.
+func (t *T) letters(dead partition, n int) (all []letter) {
+	t.untilWithin(3*patience, plural(n, "dead letter"), func() (string, bool) {
+		all = nil
+		for _, b := range t.log(dead) {
+			for _, r := range b.records {
+				all = append(all, letter{r, b.FirstTimestamp + r.TimestampDelta64})
+			}
+		}
+		return fmt.Sprint(all), len(all) >= n
+	})
+	return all
+}
+
+// awaitNoLag waits until a share group has finished all records of a partition.
+func (t *T) awaitNoLag(group string, log partition) {
+	t.untilEqual("the group's lag", 0, func() any { return t.shareOffset(group, log).Lag })
+}
