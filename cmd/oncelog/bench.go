@@ -82,6 +82,7 @@ func (a *app) benchRun(kind bench.Kind, short, example string) *cobra.Command {
 		f.Float64Var(&s.Rate, "rate", s.Rate, rate)
 	}
 	f.IntVar(&s.Consumers, "consumers", s.Consumers, "consumers, each with a client and a share of the partitions")
+	f.StringVar(&s.Rack, "rack", "", "client.rack of the consumers, so that they read from the replica in this rack")
 	return cmd
 }
 

@@ -55,6 +55,7 @@ type run struct {
 	senders  []*sender
 	own      bool            // the topic is the run's, and goes with it
 	begin    map[int32]int64 // where the partitions ended before; none: 0
+	sources  sources
 	stopping atomic.Bool
 	report   Report
 }
@@ -97,6 +98,9 @@ func Run(ctx context.Context, o Options) (Report, error) {
 	}
 	for _, client := range r.clients {
 		client.Close()
+	}
+	if err == nil && r.s.Rack != "" {
+		err = r.countFromFollowers(ctx)
 	}
 	err = errors.Join(err, r.removeTopic(ctx))
 	r.finish(ctx, err)

@@ -56,6 +56,9 @@ func (r *run) readers(ctx context.Context, extra ...kgo.Opt) (all []*reader, err
 		if r.Kind == Txn {
 			opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 		}
+		if r.s.Rack != "" {
+			opts = append(opts, kgo.Rack(r.s.Rack), kgo.WithHooks(&r.sources))
+		}
 		if c.client, err = r.dial(ctx, opts...); err != nil {
 			return nil, err
 		}

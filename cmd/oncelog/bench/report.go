@@ -29,6 +29,7 @@ type Report struct {
 	RecordsPerSecond float64            `json:"records_per_second"`
 	MBPerSecond      float64            `json:"mb_per_second"` // 10^6 bytes
 	Transactions     *Transactions      `json:"transactions,omitempty"`
+	FromFollowers    *float64           `json:"from_followers,omitempty"` // share of the records that were read, 0 to 1; only with a rack
 	Latency          map[string]Latency `json:"latency_ms"`
 	SenderLate       float64            `json:"sender_late_ms"` // at most, by the run's own doing or because it was held up
 	Errors           int64              `json:"errors"`
@@ -114,6 +115,9 @@ func (r Report) WriteTable(out io.Writer) error {
 	if len(rows) > 1 {
 		fmt.Fprintf(w, "\n")
 		writeTable(w, rows)
+	}
+	if r.FromFollowers != nil {
+		fmt.Fprintf(w, "\nrack %s: %s %% of the records came from followers\n", r.Settings.Rack, figure(100**r.FromFollowers))
 	}
 	fmt.Fprintf(w, "\n%s\n", r.verdict())
 	_, err := w.WriteTo(out)

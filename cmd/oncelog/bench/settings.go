@@ -59,7 +59,8 @@ type Settings struct {
 	MaxBuffered     int     `json:"max_buffered"` // records that a producer holds
 	TransactionSize int     `json:"transaction_size"`
 	AbortRatio      float64 `json:"abort_ratio"`
-	ReadBack        bool    `json:"read_back"` // produce: read what was written and check it
+	ReadBack        bool    `json:"read_back"`      // produce: read what was written and check it
+	Rack            string  `json:"rack,omitempty"` // client.rack of the consumers
 
 	AllowRemote bool `json:"-"` // put load on a cluster that is not on this machine
 }
