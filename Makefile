@@ -17,7 +17,7 @@ SOAK     ?= 10m
 RACE     ?= ./log/... ./replication/... ./txn/... ./broker/... ./cmd/oncelog/bench
 KGO      := v1.22.2
 
-.PHONY: help dev build cross test test-all race check golden fuzz examples demos pages sim chaos crash judge members fulldisk baddisk planted verify bench failover flood find-scale find-kafka group idle idle3 conform matrix interop registry schemas avro-compare protobuf-compare json-schemas clients kgo streams verifiable refused proxied demos-kafka tools tools-golden reassign released listeners rolling record-release govulncheck image packages containers release try waits frameworks patterns test-patterns lint site soak
+.PHONY: help dev build cross test test-all race check golden fuzz examples demos pages sim chaos crash judge members fulldisk baddisk planted verify bench failover flood find-scale find-kafka group idle idle3 conform matrix interop registry schemas avro-compare protobuf-compare json-schemas clients kgo streams verifiable refused proxied demos-kafka tools tools-golden reassign released listeners rolling record-release govulncheck image packages containers release try waits followers follower-latency frameworks patterns test-patterns lint site soak
 
 # With the flags of make build, these use the packages that it has compiled, also those of a clone in another folder.
 SAME_BUILD := test test-all test-patterns patterns race check golden released sim members planted pages site cross
@@ -130,6 +130,10 @@ try: build ## check what oncelog try says about programs in Go, Python, JavaScri
 waits: build ## check with real clients that oncelog wait is never early, and that consumers survive resets
 	tools/waits/run.sh $(WAITS)
 
+# It takes about five minutes. FOLLOWERS="-clients java -trials pause" passes flags to tools/followers.
+followers: build ## check that real clients go on when their follower fails, and that dead letters arrive
+	tools/followers/run.sh $(FOLLOWERS)
+
 # It judges what has no verdict yet, for one or two minutes each. AGAIN=kafkajs,aiokafka judges these anew, AGAIN=all every one.
 frameworks: build ## have oncelog try judge the programs of examples/frameworks, and write docs/frameworks.md
 	cd tools && $(GO) run ./frameworks -again "$(AGAIN)"
@@ -214,6 +218,10 @@ bench: ## run the micro-benchmarks
 failover: ## kill the leader KILLS times, and measure how long writes fail
 	$(GO) test -count=1 -run '^TestFailover$$' -v -timeout 15m ./cmd/oncelog -kills $(KILLS) -beside $(BESIDE)
 
+# It needs java and mvn, and takes about three minutes. DURATION=10s WARMUP=10s is shorter.
+follower-latency: build ## measure the time from a producer to a consumer on a follower, on oncelog and on Apache Kafka
+	tools/followers/latency.sh
+
 group: ## have 500 members join one group, and measure time and CPU time until each has a partition
 	$(GO) test -count=1 -run '^TestLargeGroupSettles$$' -v ./cmd/oncelog -members 500
 
@@ -233,7 +241,7 @@ idle3: ## measure the CPU time of three brokers with 1,000 unused partitions
 conform: ## run the conformance suite against BROKERS
 	$(GO) test -count=1 ./conformance -args -brokers $(BROKERS)
 
-# Kafka 4.4.0, Kafka 4.3.1 with both transaction protocols, Kafka 3.9.2, kfake, and librdkafka's mock cluster.
+# Kafka 4.4.0 with one broker and three, Kafka 4.3.1 with both transaction protocols, Kafka 3.9.2, kfake, and librdkafka's mock cluster.
 matrix: build ## run it against oncelog, Kafka and two mocks; write docs/conformance-matrix.md
 	tools/matrix.sh
 

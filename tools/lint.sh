@@ -1,5 +1,5 @@
 #!/bin/bash
-# lint.sh: checks the programs in examples/frameworks, examples/patterns and tools/waits, each with the usual tools of its language. Needs python3, npm, java and mvn; the tools come from
+# lint.sh: checks the programs in examples/frameworks, examples/patterns, tools/waits and tools/followers, each with the usual tools of its language. Needs python3, npm, java and mvn; the tools come from
 # their registries into a cache outside of the repository. make check does the same for Go.
 set -euo pipefail
 cd "$(dirname "$0")/../examples/frameworks"
@@ -30,9 +30,9 @@ done
   "$cache/python/bin/ruff" format --no-cache --check . ../../tools/patterns
   "$cache/python/bin/mypy" --strict --ignore-missing-imports --no-error-summary --cache-dir="$cache/mypy" . ../../tools/patterns
 )
-"$cache/python/bin/ruff" check --no-cache --select E,F,I,B,UP ../../tools/waits
-"$cache/python/bin/ruff" format --no-cache --check ../../tools/waits
-"$cache/python/bin/mypy" --strict --ignore-missing-imports --no-error-summary --cache-dir="$cache/mypy" ../../tools/waits
+"$cache/python/bin/ruff" check --no-cache --select E,F,I,B,UP ../../tools/{waits,followers}
+"$cache/python/bin/ruff" format --no-cache --check ../../tools/{waits,followers}
+"$cache/python/bin/mypy" --strict --ignore-missing-imports --no-error-summary --cache-dir="$cache/mypy" ../../tools/{waits,followers}
 
 once js "prettier $prettier, eslint $eslint" js
 "$cache/js/node_modules/.bin/prettier" --log-level warn --check $(files '*.js' '*.ts')
@@ -44,5 +44,5 @@ END
 "$cache/js/node_modules/.bin/eslint" --config "$cache/js/eslint.config.mjs" $(files '*.js')
 
 once java "google-java-format $format" java
-java -jar "$cache/java/google-java-format-$format-all-deps.jar" --dry-run --set-exit-if-changed $(files '*.java') ../../tools/waits/*.java
+java -jar "$cache/java/google-java-format-$format-all-deps.jar" --dry-run --set-exit-if-changed $(files '*.java') ../../tools/{waits,followers}/*.java
 echo "lint: no problems"

@@ -1,0 +1,108 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// racks are those of the brokers 1, 2 and 3.
+var racks = []string{"a", "b", "c"}
+
+// A cluster is three brokers of oncelog dev.
+type cluster struct {
+	Bootstrap string `json:"bootstrap"`
+	Console   string `json:"console"`
+
+	dir     string
+	log     *os.File // of the brokers and the clients
+	process *exec.Cmd
+	input   io.Closer // the brokers end with it
+}
+
+func startCluster(ctx context.Context, parent, name string) (*cluster, error) {
+	c := &cluster{dir: filepath.Join(parent, name)}
+	var err error
+	if c.log, err = os.Create(c.dir + ".log"); err != nil {
+		return nil, err
+	}
+	c.process = exec.CommandContext(ctx, *program, "dev", "--brokers", "3", "--racks", strings.Join(racks, ","), "--faults",
+		"--port", "0", "--log-dirs", c.dir, "--until-eof", "-v", "-o", "json", "--set", "auto.leader.rebalance.enable=false")
+	c.process.Stderr = c.log
+	input, inputErr := c.process.StdinPipe()
+	output, outputErr := c.process.StdoutPipe()
+	if err = errors.Join(inputErr, outputErr); err == nil {
+		err = c.process.Start()
+	}
+	if err != nil {
+		return nil, errors.Join(err, c.log.Close())
+	}
+	c.input = input
+	if err := json.NewDecoder(output).Decode(c); err != nil {
+		return nil, errors.Join(fmt.Errorf("read the addresses of the brokers: %w", err), c.stop())
+	}
+	return c, nil
+}
+
+func (c *cluster) stop() error {
+	return errors.Join(c.input.Close(), c.process.Wait(), c.log.Close())
+}
+
+func (c *cluster) client(options ...kgo.Opt) (*kgo.Client, error) {
+	return kgo.NewClient(append(options, kgo.SeedBrokers(strings.Split(c.Bootstrap, ",")...))...)
+}
+
+// command runs the program with the given arguments, and returns its output.
+func (c *cluster) command(ctx context.Context, args ...string) ([]byte, error) {
+	var problem strings.Builder
+	command := exec.CommandContext(ctx, *program, args...)
+	command.Stderr = &problem
+	output, err := command.Output()
+	if err != nil {
+		return nil, fmt.Errorf("oncelog %s: %w: %s", strings.Join(args, " "), err, problem.String())
+	}
+	return output, nil
+}
+
+// act runs a subcommand of oncelog cluster, such as kill, on one broker.
+func (c *cluster) act(ctx context.Context, action string, node int32) error {
+	_, err := c.command(ctx, "cluster", action, fmt.Sprint(node), "--dir", c.dir)
+	return err
+}
+
+// A readerEvent says from which broker a client reads.
+type readerEvent struct {
+	Client string `json:"client"`
+	Node   int32  `json:"node"`
+	State  string `json:"state"`
+}
+
+// readerEvents returns the events about the readers of a topic, oldest first.
+func (c *cluster) readerEvents(ctx context.Context, topic string) (events []readerEvent, err error) {
+	address := strings.TrimSuffix(c.Console, "/") + "/api/events?follow=false&kind=reader&topic=" + topic
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+	if err != nil {
+		return nil, err
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("GET %s: %s", address, response.Status)
+	}
+	if err := json.NewDecoder(response.Body).Decode(&events); err != nil {
+		return nil, fmt.Errorf("GET %s: %w", address, err)
+	}
+	return events, nil
+}

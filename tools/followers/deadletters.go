@@ -1,0 +1,101 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	jobsTopic     = "jobs"
+	deadTopic     = "dlq.jobs"
+	workersGroup  = "workers"
+	deliveryLimit = "3"
+)
+
+// tryDeadLetters has Java's share consumer accept, reject and release ten records each, and checks the dead-letter topic.
+func tryDeadLetters(ctx context.Context, c *cluster) error {
+	client, err := c.client(kgo.DefaultProduceTopic(jobsTopic), kgo.ConsumeTopics(deadTopic))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	jobs, err := prepareJobs(ctx, c, client)
+	if err != nil {
+		return err
+	}
+	worker := startReader(ctx, c, "java-share", jobsTopic, workersGroup)
+	defer worker.stop()
+	_, err = c.command(ctx, "wait", "group", workersGroup, "--topic", jobsTopic, "-b", c.Bootstrap, "--timeout", patience.String())
+	if _, _, stopped := worker.result(); err != nil || stopped != nil {
+		return errors.Join(err, stopped)
+	}
+	letters, err := readAll(ctx, client)
+	if err == nil {
+		err = checkDeadLetters(letters, jobs)
+	}
+	if err != nil {
+		return err
+	}
+	fmt.Printf("ok   dead-letters, java-share: %d records, %d dead letters with the right headers and values\n", len(jobs), len(letters))
+	return nil
+}
+
+// prepareJobs creates both topics, configures the group, and writes records whose values say how to acknowledge them.
+func prepareJobs(ctx context.Context, c *cluster, client *kgo.Client) (jobs []record, err error) {
+	for _, topic := range [][]string{{jobsTopic}, {deadTopic, "--config", "errors.deadletterqueue.group.enable=true"}} {
+		if _, err := c.command(ctx, append([]string{"topic", "create", "-p", "1", "-b", c.Bootstrap}, topic...)...); err != nil {
+			return nil, err
+		}
+	}
+	if err := configureGroup(ctx, client); err != nil {
+		return nil, fmt.Errorf("configure the group: %w", err)
+	}
+	for i := range 30 {
+		r, err := client.ProduceSync(ctx, kgo.StringRecord([]string{accept, reject, release}[i%3])).First()
+		if err != nil {
+			return nil, err
+		}
+		jobs = append(jobs, record{r.Offset, string(r.Value)})
+	}
+	return jobs, nil
+}
+
+func configureGroup(ctx context.Context, client *kgo.Client) error {
+	group := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: workersGroup}
+	for name, value := range map[string]string{
+		"share.auto.offset.reset":                   "earliest",
+		"share.delivery.count.limit":                deliveryLimit,
+		"errors.deadletterqueue.topic.name":         deadTopic,
+		"errors.deadletterqueue.copy.record.enable": "true",
+	} {
+		group.Configs = append(group.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: &value})
+	}
+	request := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	request.Resources = append(request.Resources, group)
+	response, err := request.RequestWith(ctx, client)
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(response.Resources[0].ErrorCode)
+}
+
+// readAll returns the records that a client gets until none has come for ten seconds.
+func readAll(ctx context.Context, client *kgo.Client) (records []*kgo.Record, err error) {
+	for {
+		quiet, cancel := context.WithTimeout(ctx, 10*time.Second)
+		fetches := client.PollFetches(quiet)
+		cancel()
+		records = append(records, fetches.Records()...)
+		if err := fetches.Err(); errors.Is(err, context.DeadlineExceeded) {
+			return records, nil
+		} else if err != nil {
+			return nil, err
+		}
+	}
+}
