@@ -165,24 +165,57 @@ func (w *writer) commitOffsets(ctx context.Context) error {
 		for _, r := range w.stored[:len(w.stored)*percent/100] {
 			next[r.Partition] = r.Offset + 1
 		}
+		if err := w.commitAsMember(ctx, group, next); err != nil {
+			return fmt.Errorf("commit for %s: %w", group, err)
+		}
+	}
+	return nil
+}
+
+// commitAsMember joins a group, commits offset 0 and then the given offsets of Orders, and leaves. The page distrusts a commit
+// from outside a group, and a first commit that is already past a record.
+func (w *writer) commitAsMember(ctx context.Context, group string, next map[int32]int64) error {
+	client, err := w.connect(group + "-1")
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	beat := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+	beat.Group, beat.MemberID = group, group+"-1"
+	beat.RebalanceTimeoutMillis, beat.SubscribedTopicNames = 60_000, []string{Orders}
+	beat.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+	joined, err := beat.RequestWith(ctx, client)
+	if err != nil {
+		return err
+	}
+	if err := kerr.ErrorForCode(joined.ErrorCode); err != nil {
+		return err
+	}
+	for share := range int64(2) {
 		topic := kmsg.OffsetCommitRequestTopic{Topic: Orders, TopicID: w.ordersID}
 		for partition, offset := range next {
-			committed := kmsg.OffsetCommitRequestTopicPartition{Partition: partition, Offset: offset, LeaderEpoch: -1}
+			committed := kmsg.OffsetCommitRequestTopicPartition{Partition: partition, Offset: share * offset, LeaderEpoch: -1}
 			topic.Partitions = append(topic.Partitions, committed)
 		}
 		request := kmsg.NewPtrOffsetCommitRequest()
 		request.Group, request.Topics = group, []kmsg.OffsetCommitRequestTopic{topic}
-		response, err := request.RequestWith(ctx, w.client)
+		request.MemberID, request.Generation = beat.MemberID, joined.MemberEpoch
+		response, err := request.RequestWith(ctx, client)
 		if err != nil {
 			return err
 		}
 		for _, p := range response.Topics[0].Partitions {
 			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-				return fmt.Errorf("commit for %s: %w", group, err)
+				return err
 			}
 		}
 	}
-	return nil
+	beat.MemberEpoch = -1
+	left, err := beat.RequestWith(ctx, client)
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(left.ErrorCode)
 }
 
 func post(ctx context.Context, url string, body, result any) error {
