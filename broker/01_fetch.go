@@ -94,7 +94,6 @@ func (b *Broker) fetch(ctx context.Context, req *kmsg.FetchRequest) (protocol.Re
 	r.wait(ctx, time.Duration(req.MaxWaitMillis)*time.Millisecond)
 	r.findLeaders(ctx)
 	r.reserveResponse(ctx)
-	r.emitReaders()
 	return r, nil
 }
 
@@ -140,6 +139,7 @@ func (r *fetchReply) wait(ctx context.Context, maxWait time.Duration) {
 			timer = time.NewTimer(maxWait)
 			defer timer.Stop()
 			r.tracked.Poll(timer)
+			r.emitReaders()
 		}
 		if !r.waitForMove(ctx, timer) {
 			return

@@ -49,6 +49,7 @@ func (r *fetchReply) AppendTo(dst []byte) ([]byte, error) {
 		}
 		e.tags()
 	}
+	r.emitReaders()
 	r.b.encodeNodeEndpoints(&e, r.conn)
 	if r.conn != nil && r.conn.Throttle != nil {
 		if rest := r.conn.Throttle(r.request, len(e.b)-start); rest > 0 {

@@ -38,8 +38,9 @@ func (l *readerEventLimit) take() bool {
 }
 
 // emitReaders reports from which broker the consumer reads each partition, where that has changed for its connection.
+// A fetch calls it before it waits, and again after it has read the records, which may fail.
 func (r *fetchReply) emitReaders() {
-	if !r.b.events.On() || r.conn == nil {
+	if !r.b.events.On() || r.tracked == (fetching.Fetch{}) {
 		return
 	}
 	selects := r.mayBeRedirected() && r.b.settings().selectsByRack()

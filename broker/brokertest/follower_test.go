@@ -212,9 +212,16 @@ func TestUselessFollowerSendsItsConsumersToTheLeader(t *testing.T) {
 			inRacks(t, threeReplicas, func(s rackScene) {
 				consumer := s.startConsumer("b")
 				waiting := s.startFetch(2, fetchCall{rack: "b", offset: 1, wait: time.Minute})
+				if got := s.readerEvents(); len(got) != 3 {
+					s.Errorf("events %q, want both readers, also the one that still waits", got)
+				}
 				end, began := fault(s), time.Now()
 				s.write("second", 1)
-				if got, took := waiting(), time.Since(began); !strings.HasSuffix(got, ", go to 1") || took > 4*time.Second {
+				got := waiting()
+				if got == "[1=second]" { // a follower that still hears its leader may learn of one more commit
+					got = s.fetch(2, fetchCall{rack: "b", offset: 2, wait: time.Minute})
+				}
+				if took := time.Since(began); !strings.HasSuffix(got, ", go to 1") || took > 4*time.Second {
 					s.Errorf("a long poll gets %s after %v, want to be sent to the leader within 4 s", got, took)
 				}
 				s.wantRead(consumer, 3*time.Second, "first", "second")
