@@ -52,7 +52,6 @@ export function showRecord(element, { topic, partition, offset }) {
     if (does) copied = does === 'copy' ? `${part} ${await copy(textOf(record, part, hex.has(part)))}` : ''
     if (does) draw()
   })
-  title.addEventListener('click', ({ target }) => target.id === 'to-history' && history.scrollIntoView())
   addEventListener('hashchange', draw)
   draw()
   load()
@@ -69,9 +68,7 @@ const head = ({ topic, partition, offset }, record) => [
   h('a', { id: 'close-record', class: 'button', href: href({ ...place(), record: null }), title: 'Close (Esc)' }, 'Close'),
   h('p', { class: 'soft' }, `Partition ${partition}, offset ${offset}`,
     record && [' · ', h('span', { class: 'when' }, `${dayOf(record.timestamp)} ${timeOf(record.timestamp)}`), ' ', marks(record)]),
-  record && h('p', { class: 'buttons' },
-    h('button', { type: 'button', id: 'to-history', class: 'plain' }, 'History and who has read it ↓'),
-    h('a', { href: hrefInLog(record) }, 'Show in the log')),
+  record && h('p', {}, h('a', { href: hrefInLog(record) }, 'Show in the log')),
 ]
 
 function content(record, look) {
