@@ -59,7 +59,6 @@ func simulate(t *testing.T, p plan) *outcome {
 		o.anomalies = n.play(t.Context())
 		o.anomalies = append(o.anomalies, n.problems...)
 		o.history = n.recorder.History()
-		n.countFollowerReads()
 		for _, m := range n.machines {
 			m.crash(vfs.Killed, 0)
 		}
@@ -120,6 +119,7 @@ func (n *nemesis) play(ctx context.Context) (found []verify.Anomaly) {
 	defer time.AfterFunc(finishTime, abandon).Stop()
 	found = append(found, n.judge(working, c)...)
 	found = append(found, n.settle(ctx)...)
+	n.countFollowerReads()
 	different, err := n.compareReplicas(ctx)
 	n.check("compare the replicas", err)
 	return append(found, different...)
