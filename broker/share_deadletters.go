@@ -68,7 +68,7 @@ func (d deadLetters) target(ctx context.Context, s deadletter.Source) (deadlette
 	case !strings.HasPrefix(name, prefix):
 		return named, refuseLetters("the name %s does not begin with %q (errors.deadletterqueue.topic.name.prefix)", name, prefix)
 	case !exists && !set.settings.deadLetterCreate:
-		return named, refuseLetters("topic %s does not exist, and errors.deadletterqueue.auto.create.topics.enable is false", name)
+		return named, refuseLetters("topic %s does not exist, and the broker is not set to create dead-letter topics", name)
 	case !exists:
 		if err := d.create(ctx, name); err != nil {
 			return named, err

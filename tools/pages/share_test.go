@@ -119,7 +119,8 @@ func TestTheLogShowsWhereDeadLettersWent(t *testing.T) {
 	}
 	take(t, w, kgo.AckReject)
 	tb.until(t, soon, "the topic", fates+` === 'dead letter lost,→ dlq.orders,available'`)
-	tb.until(t, soon, "the offset", `Boolean(document.querySelector('[aria-label*="is in dlq.orders-0 at offset 0"]'))`)
+	tb.until(t, soon, "the offset",
+		`[...document.querySelectorAll('.batch title')].some(e => e.textContent.includes('is in dlq.orders-0 at offset 0'))`)
 	tb.judge(t)
 	tb.keep(t, filepath.Join(pictures(t), "dead-letters.png"))
 	tb.quiet(t)

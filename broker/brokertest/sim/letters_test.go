@@ -52,9 +52,7 @@ func (j *letterJudge) judge(ctx context.Context) ([]verify.Anomaly, error) {
 	}
 	var letters []letter
 	for _, r := range records {
-		if len(r.Headers) > 0 || !isProbe(string(r.Value)) { // a probe of another topic can be given up, too
-			letters = append(letters, letterOf(r))
-		}
+		letters = append(letters, letterOf(r))
 	}
 	j.counts[writtenLetters] += len(letters)
 	return checkLetters(j.recorder.History(), letters), nil

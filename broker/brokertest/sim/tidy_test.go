@@ -211,6 +211,7 @@ func readAgain(ctx context.Context, topic string, level kgo.IsolationLevel, opti
 }
 
 // readWhole returns the log start of a topic's only partition, and its records by offset, without markers and probes.
+// The dead letter of a probe has headers, and is returned.
 func readWhole(ctx context.Context, topic string, level kgo.IsolationLevel, options []kgo.Opt) (int64, map[int64]*kgo.Record, error) {
 	client, err := kgo.NewClient(append(slices.Clip(options),
 		kgo.FetchIsolationLevel(level), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NoResetOffset()))...)
@@ -242,7 +243,7 @@ func readWhole(ctx context.Context, topic string, level kgo.IsolationLevel, opti
 			return 0, nil, fmt.Errorf("at %d of %d: %w", next, end.Offset, err)
 		}
 		fetches.EachRecord(func(r *kgo.Record) {
-			if next = r.Offset + 1; !r.Attrs.IsControl() && !isProbe(string(r.Value)) {
+			if next = r.Offset + 1; !r.Attrs.IsControl() && (len(r.Headers) > 0 || !isProbe(string(r.Value))) {
 				seen[r.Offset] = r
 			}
 		})
