@@ -189,6 +189,13 @@ func TestThePageMovesAGroupWithoutMembers(t *testing.T) {
 	committed("2")
 	c.call("POST /api/group/offsets", seek("@1700000001001", ""), 200, `"offset":1`)
 	committed("1")
+	given := `{"group": "billing", "offsets": [{"topic": "orders", "partition": 0, "offset": %d}, {"topic": %q, "offset": %[1]d}]}`
+	c.call("POST /api/group/offsets", fmt.Sprintf(given, 0, "typo"), 404, "typo-0 does not exist")
+	c.call("POST /api/group/offsets", fmt.Sprintf(given, 3, "orders"), 400, "from 0 to 2")
+	committed("1")
+	c.call("POST /api/group/offsets", fmt.Sprintf(given, 2, "orders"), 200, `"offset":2`)
+	committed("2")
+	c.call("POST /api/group/offsets", seek("1", ""), 200, `"offset":1`)
 	member, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"),
 		kgo.DisableAutoCommit())
 	if err != nil {

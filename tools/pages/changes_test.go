@@ -113,18 +113,40 @@ func TestAGroupIsMovedBackAnHour(t *testing.T) {
 	tb := open(t, browser, b.Console+"/#view=records&group=<b>billing", looks[1])
 	tb.press(t, "Read again or skip")
 	tb.dialogSays(t, "moves back by 1 offset")
-	tb.fillIn(t, "Read again", "end")
-	tb.dialogSays(t, "never reads the records in between")
-	tb.fillIn(t, "Read again", "3600000")
+	tb.fillIn(t, "What to do", "end")
+	tb.dialogSays(t, "Skip 1 offset")
+	tb.fillIn(t, "What to do", "3600000")
 	tb.dialogSays(t, "moves back by 1 offset")
 	tb.judge(t)
 	tb.keep(t, filepath.Join(pictures(t), "move-group.png"))
+	tb.pressInDialog(t, "Move the offsets")
+	tb.dialogSays(t, "were moved")
+	tb.pressInDialog(t, "Undo")
+	tb.dialogSays(t, "are as before")
+	tb.pressInDialog(t, "Close")
+	tb.press(t, "Read again or skip")
+	tb.dialogSays(t, "moves back by 1 offset")
 	tb.pressInDialog(t, "Move the offsets")
 	tb.dialogSays(t, "were moved")
 	if got := printed(t, b, "consume", "orders", "-g", "<b>billing", "-e", "-f", `%v\n`); got != "30\n1\n" {
 		t.Errorf("the group reads %q", got)
 	}
 	tb.quiet(t)
+}
+
+// A group that is further behind must not skip what it has not read.
+func TestReadingAgainNeverSkips(t *testing.T) {
+	browser, b := browse(t), dev(t, "--topic", "orders:1")
+	store(t, b, &kgo.Record{Value: []byte("old"), Timestamp: time.Now().Add(-3 * time.Hour)}, kgo.StringRecord("new"))
+	printed(t, b, "group", "seek", "mailer", "orders", "--to", "start")
+	tb := open(t, browser, b.Console+"/#view=records&group=mailer", looks[2])
+	tb.press(t, "Read again or skip")
+	tb.dialogSays(t, "has not got that far")
+	tb.pressInDialog(t, "Move the offsets")
+	tb.dialogSays(t, "Nothing was changed")
+	if got := printed(t, b, "consume", "orders", "-g", "mailer", "-e", "-f", `%v\n`); got != "old\nnew\n" {
+		t.Errorf("the group reads %q", got)
+	}
 }
 
 func TestATopicIsCreatedFilledEmptiedAndDeleted(t *testing.T) {

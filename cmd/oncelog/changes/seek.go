@@ -99,12 +99,13 @@ func Commit(ctx context.Context, admin *kadm.Client, group string, to kadm.Offse
 
 const maxSeekTopics = 1000
 
-// A Seek asks to move a group in some topics.
+// A Seek asks to move a group: either in some topics to a target, or to given offsets.
 type Seek struct {
-	Group   string   `json:"group"`
-	Topics  []string `json:"topics"`
-	To      string   `json:"to"`                // start, end, @MILLIS or an offset
-	Preview bool     `json:"preview,omitempty"` // only return the offsets
+	Group   string     `json:"group"`
+	Topics  []string   `json:"topics,omitempty"`
+	To      string     `json:"to,omitempty"` // start, end, @MILLIS or an offset
+	Offsets []Position `json:"offsets,omitempty"`
+	Preview bool       `json:"preview,omitempty"` // only return the offsets
 }
 
 // A Position is the new offset of a group in a partition.
@@ -119,25 +120,21 @@ func (s *server) seek(ctx context.Context, r *http.Request) (any, error) {
 	if err := decode(r, 1<<20, &asked, `{"group": "billing", "topics": ["orders"], "to": "start"}`); err != nil {
 		return nil, err
 	}
-	target, err := ParseTarget(asked.To)
-	if err != nil {
-		return nil, badRequest("to %w", err)
-	}
-	if asked.Group == "" || len(asked.Topics) == 0 || len(asked.Topics) > maxSeekTopics {
-		return nil, badRequest("name a group, and at least one and at most %d topics", maxSeekTopics)
+	if asked.Group == "" || (len(asked.Topics) == 0) == (len(asked.Offsets) == 0) || len(asked.Topics) > maxSeekTopics {
+		return nil, badRequest("name a group, and either offsets or at most %d topics", maxSeekTopics)
 	}
 	client, err := s.newClient()
 	if err != nil {
 		return nil, err
 	}
 	defer client.Close()
-	admin, offsets := kadm.NewClient(client), kadm.Offsets{}
-	for _, topic := range slices.Compact(slices.Sorted(slices.Values(asked.Topics))) {
-		found, err := target.Offsets(ctx, admin, topic)
-		if err != nil {
-			return nil, topicError("find the offsets of", topic, err, "")
-		}
-		found.Each(offsets.Add)
+	admin, resolve := kadm.NewClient(client), asked.targetOffsets
+	if len(asked.Offsets) > 0 {
+		resolve = asked.givenOffsets
+	}
+	offsets, err := resolve(ctx, admin)
+	if err != nil {
+		return nil, err
 	}
 	if !asked.Preview {
 		err = Commit(ctx, admin, asked.Group, offsets)
@@ -152,4 +149,45 @@ func (s *server) seek(ctx context.Context, r *http.Request) (any, error) {
 		positions = append(positions, Position{o.Topic, o.Partition, o.At})
 	}
 	return positions, nil
+}
+
+func (s *Seek) targetOffsets(ctx context.Context, admin *kadm.Client) (offsets kadm.Offsets, err error) {
+	target, err := ParseTarget(s.To)
+	if err != nil {
+		return nil, badRequest("to %w", err)
+	}
+	for _, topic := range slices.Compact(slices.Sorted(slices.Values(s.Topics))) {
+		found, err := target.Offsets(ctx, admin, topic)
+		if err != nil {
+			return nil, topicError("find the offsets of", topic, err, "")
+		}
+		found.Each(offsets.Add)
+	}
+	return offsets, nil
+}
+
+// givenOffsets checks all offsets first, because a commit can succeed for some partitions and fail for others.
+func (s *Seek) givenOffsets(ctx context.Context, admin *kadm.Client) (offsets kadm.Offsets, err error) {
+	for _, p := range s.Offsets {
+		offsets.AddOffset(p.Topic, p.Partition, p.Offset, -1)
+	}
+	if s.To != "" || len(offsets) > maxSeekTopics {
+		return nil, badRequest("offsets cannot be used with to, and can name at most %d topics", maxSeekTopics)
+	}
+	ends, err := admin.ListEndOffsets(ctx, offsets.TopicsSet().Topics()...)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range s.Offsets {
+		end, exists := ends.Lookup(p.Topic, p.Partition)
+		switch {
+		case !exists || p.Partition < 0:
+			return nil, statusError{http.StatusNotFound, fmt.Errorf("partition %s-%d does not exist", p.Topic, p.Partition)}
+		case end.Err != nil:
+			return nil, topicError("find the offsets of", p.Topic, end.Err, "")
+		case p.Offset < 0 || p.Offset > end.Offset:
+			return nil, badRequest("the offset in %s-%d must be from 0 to %d", p.Topic, p.Partition, end.Offset)
+		}
+	}
+	return offsets, nil
 }

@@ -16,7 +16,8 @@ export async function sendNew(topic) {
 export async function sendAgain(record) {
   const cluster = await overview(), source = sourceOf(record)
   const origin = originOf(record, cluster.topics.map(topic => topic.name)), notes = []
-  if (origin) notes.push(`This looks like a dead letter from ${origin.topic}, by ${origin.evidence}. It is sent there.`)
+  if (origin) notes.push(`This looks like a dead letter from ${origin.topic}, by ${origin.evidence}. It will be sent there.`)
+  notes.push('Its consumers will get it as a new record, even if they have processed it before.')
   if (source) {
     record = await ask('GET', `api/record?${new URLSearchParams(source)}`).catch(error => {
       throw new Error(`This dead letter has no copy of its record, and the original cannot be read: ${error.message}`)
@@ -40,7 +41,7 @@ function compose(title, cluster, first, record, notes, isDeadLetter) {
     const count = topics.find(one => one.name === topic.value).partitions
     const numbers = Array.from({ length: count }, (_, i) => [`${i}`, `${i}`])
     // Clients differ in how they hash keys, so only the same partition keeps the order of a key.
-    setOptions(partition, [['', 'By key, as Java does'], ...numbers], topic.value === record?.topic ? `${record.partition}` : '')
+    setOptions(partition, [['', 'Chosen by the key'], ...numbers], topic.value === record?.topic ? `${record.partition}` : '')
     key.follow(topic.value)
     value.follow(topic.value)
   }

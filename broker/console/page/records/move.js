@@ -1,95 +1,129 @@
 // The dialog that moves the offsets of a group. It shows what would happen before anything changes.
 import { h, make, show } from '../dom.js'
 import { ask } from '../server.js'
-import { choice, labeled, openDialog, paragraph, row } from './dialog.js'
+import { button, choice, labeled, openDialog, paragraph, row } from './dialog.js'
 import { counted } from './glance.js'
 import { overview, refresh } from './nav.js'
+import { dayOf, timeOf } from './text.js'
 
 const minute = 60_000, maxRows = 50
+// A number is a span of time in ms. Those only move a group back, so that "read again" never skips a record.
 const targets = [
-  [`${15 * minute}`, 'The last 15 minutes'], [`${60 * minute}`, 'The last hour'], [`${24 * 60 * minute}`, 'The last 24 hours'],
-  ['time', 'From a time on'], ['offset', 'From an offset on'], ['start', 'Everything, from the start'], ['end', 'Nothing: skip to the end'],
+  [`${15 * minute}`, 'Read the last 15 minutes again'], [`${60 * minute}`, 'Read the last hour again'],
+  [`${24 * 60 * minute}`, 'Read the last 24 hours again'], ['start', 'Read everything again'],
+  ['time', 'Go to a time'], ['offset', 'Go to an offset'], ['end', 'Skip to the end'],
 ]
-const columns = ['Partition', 'Offset now', 'New offset']
+
+const describe = name => ask('GET', `api/group?${new URLSearchParams({ name })}`)
+const commit = (group, offsets) => ask('POST', 'api/group/offsets', { group, offsets }).finally(refresh)
 
 export async function moveGroup(name) {
-  const [group, cluster] = await Promise.all([ask('GET', `api/group?${new URLSearchParams({ name })}`), overview()])
-  const partitions = group.offsets ?? [], own = [...new Set(partitions.map(p => p.topic))]
-  const committed = new Map(partitions.map(p => [`${p.topic}:${p.partition}`, p.committed]))
-  const others = cluster.topics.filter(topic => !topic.internal && !own.includes(topic.name)).map(topic => topic.name)
-  const all = own.length > 1 ? [['', `All ${own.length} topics of the group`]] : []
-  const topic = choice([...all, ...[...own, ...others].map(one => [one, one])]), target = choice(targets, `${60 * minute}`)
-  const time = make(h('input', { type: 'datetime-local', step: 1 })), offset = make(h('input', { type: 'number', min: 0, value: 0 }))
-  const timeField = labeled('Local time', time), offsetField = labeled('Offset in each partition', offset)
-  const preview = make(h('div', { class: 'preview', 'aria-live': 'polite' })), opened = Date.now()
-  time.value = new Date(opened - 60 * minute - new Date().getTimezoneOffset() * minute).toISOString().slice(0, 19)
+  const [group, cluster] = await Promise.all([describe(name), overview()])
+  const form = moveForm(group, cluster), preview = make(h('div', { class: 'preview', 'aria-live': 'polite' }))
+  let asked = 0, skips = 0 // asked tells the newest request, so that a late response is not shown
 
-  function request() {
-    let to = /^\d/.test(target.value) ? `@${opened - Number(target.value)}` : target.value
-    if (to === 'time' && !time.value || to === 'offset' && !offset.value) throw new Error(`Enter the ${to}.`)
-    if (to === 'time') to = `@${new Date(time.value).getTime()}`
-    if (to === 'offset') to = offset.value
-    return { group: name, topics: topic.value ? [topic.value] : own, to }
-  }
-
-  let asked = 0 // so that a late response is not shown
   async function update() {
-    timeField.hidden = target.value !== 'time'
-    offsetField.hidden = target.value !== 'offset'
     const mine = ++asked
     try {
-      const positions = await ask('POST', 'api/group/offsets', { ...request(), preview: true })
-      if (mine === asked) show(preview, effect(positions, committed), table(positions, committed))
+      const request = form.request(), moves = await plan(name, request)
+      if (mine !== asked) return
+      show(preview, effect(moves, request), table(moves))
+      skips = distance(moves, 1)
+      const action = dialog.querySelector('.submit')
+      action.textContent = skips > 0 ? `Skip ${counted(skips, 'offset')}` : 'Move the offsets'
+      action.className = skips > 0 ? 'submit danger' : 'submit main'
     } catch (error) {
       if (mine === asked) show(preview, h('p', { class: 'bad' }, error.message))
     }
   }
 
   async function submit() {
-    const positions = await ask('POST', 'api/group/offsets', request())
-    refresh()
-    return [`The offsets of ${name} were moved. When its consumers start, they read from there. `, summary(positions, committed, 'moved')]
+    const moves = await plan(name, form.request()), changed = moves.filter(move => move.to !== move.from)
+    if (distance(moves, 1) > skips) {
+      await update()
+      throw new Error('Nothing was changed, because the group would skip more than was shown. Check it, and press again.')
+    }
+    if (changed.length === 0) return 'Nothing was changed: the group reads these records anyway when it runs.'
+    await commit(name, changed.map(({ topic, partition, to }) => ({ topic, partition, offset: to })))
+    if (changed.every(move => move.from !== null)) dialog.querySelector('.buttons').prepend(undoButton(name, changed, dialog))
+    return `The offsets of ${name} were moved. When its consumers start, they read from there.`
   }
 
   const members = group.members > 0 && paragraph({ class: 'note' },
     `${name} has members. Stop its consumers first: Kafka moves only a group without members.`)
-  const fields = [members, row(labeled('Read again', target), timeField, offsetField, labeled('Of', topic, { class: 'wide' })), preview]
-  openDialog({ title: `Move the offsets of ${name}`, fields, action: 'Move the offsets', submit }).addEventListener('change', update)
+  const fields = [members, form.element, preview]
+  const dialog = openDialog({ title: `Move the offsets of ${name}`, fields, action: 'Move the offsets', submit })
+  dialog.addEventListener('change', update)
   update()
 }
 
-// distance is how far a partition moves: negative is back. It is null if the group has no offset there.
-function distance(position, committed) {
-  const before = committed.get(`${position.topic}:${position.partition}`) ?? -1
-  return before < 0 ? null : position.offset - before
-}
+function moveForm(group, cluster) {
+  const own = [...new Set(group.offsets?.map(p => p.topic))], opened = Date.now()
+  const others = cluster.topics.filter(topic => !topic.internal && !own.includes(topic.name)).map(topic => topic.name)
+  const all = own.length > 1 ? [['', `All ${own.length} topics of the group`]] : []
+  const topic = choice([...all, ...[...own, ...others].map(one => [one, one])]), target = choice(targets, `${60 * minute}`)
+  const time = make(h('input', { type: 'datetime-local', step: 1 })), offset = make(h('input', { type: 'number', min: 0, value: 0 }))
+  const timeField = labeled('Local time', time), offsetField = labeled('Offset in each partition', offset)
+  time.value = new Date(opened - 60 * minute - new Date().getTimezoneOffset() * minute).toISOString().slice(0, 19)
 
-function summary(positions, committed, verb) {
-  const steps = positions.map(position => distance(position, committed))
-  const sum = sign => steps.reduce((total, step) => total + Math.max(sign * step, 0), 0)
-  const parts = [sum(-1) > 0 && `back by ${counted(sum(-1), 'offset')}`, sum(1) > 0 && `forward by ${counted(sum(1), 'offset')}`]
-    .filter(Boolean)
-  if (parts.length === 0) return steps.includes(null) ? '' : 'The group is there already.'
-  return `The group ${verb} ${parts.join(', and ')}.`
-}
-
-function effect(positions, committed) {
-  const skips = positions.some(position => distance(position, committed) > 0)
-  return h('p', {}, summary(positions, committed, 'moves'),
-    skips && h('strong', { class: 'note' }, ' Where it moves forward, it never reads the records in between.'))
-}
-
-function table(positions, committed) {
-  const cell = text => h('td', { class: 'num' }, text)
-  const line = position => {
-    const step = distance(position, committed)
-    return h('tr', {}, h('td', {}, position.topic), cell(position.partition), cell(step === null ? 'none' : position.offset - step),
-      cell(position.offset))
+  function request() {
+    const kind = target.value, onlyBack = /^\d/.test(kind), topics = topic.value ? [topic.value] : own
+    timeField.hidden = kind !== 'time'
+    offsetField.hidden = kind !== 'offset'
+    if (kind === 'time' && !time.value || kind === 'offset' && !offset.value) throw new Error(`Enter the ${kind}.`)
+    if (!onlyBack && kind !== 'time') return { topics, to: kind === 'offset' ? offset.value : kind }
+    const since = onlyBack ? opened - Number(kind) : new Date(time.value).getTime()
+    return { topics, to: `@${since}`, since, onlyBack }
   }
+  return { element: row(labeled('What to do', target), timeField, offsetField, labeled('Topic', topic, { class: 'wide' })), request }
+}
+
+// plan returns, for each partition, the group's offset (null if it has none) and the new one.
+async function plan(name, { topics, to, onlyBack }) {
+  const preview = { group: name, topics, to, preview: true }
+  const [group, positions] = await Promise.all([describe(name), ask('POST', 'api/group/offsets', preview)])
+  if (group.error) throw new Error(`The offsets of the group are not known: ${group.error}`)
+  const committed = new Map(group.offsets?.filter(p => p.committed >= 0).map(p => [`${p.topic}:${p.partition}`, p.committed]))
+  return positions.map(({ topic, partition, offset }) => {
+    const from = committed.get(`${topic}:${partition}`) ?? null, kept = onlyBack && from !== null && from < offset
+    return { topic, partition, from, to: kept ? from : offset, kept }
+  })
+}
+
+// distance sums the moves in one direction: 1 is forward, and -1 back.
+const distance = (moves, sign) => moves.reduce((sum, { from, to }) => sum + (from === null ? 0 : Math.max(sign * (to - from), 0)), 0)
+
+function effect(moves, { since }) {
+  const back = distance(moves, -1), forward = distance(moves, 1), kept = moves.filter(move => move.kept).length
+  return h('p', {},
+    since !== undefined && `The first record with a timestamp of ${dayOf(since)} ${timeOf(since).slice(0, 8)} or later counts. `,
+    back > 0 && `The group moves back by ${counted(back, 'offset')}. `,
+    kept > 0 && `In ${counted(kept, 'partition')}, it has not got that far, and stays where it is. `,
+    moves.some(move => move.from === null) && 'Where it has no offset yet, it will not read the records before the new one. ',
+    forward > 0 && h('strong', { class: 'bad' }, `It skips ${counted(forward, 'offset')}, and never reads those records.`))
+}
+
+function table(moves) {
+  const cell = text => h('td', { class: 'num' }, text), head = text => h('th', { class: 'num' }, text)
+  const line = move => h('tr', {}, h('td', {}, move.topic), cell(move.partition), cell(move.from ?? 'none'), cell(move.to))
   return [
     h('table', {},
-      h('thead', {}, h('tr', {}, h('th', {}, 'Topic'), columns.map(text => h('th', { class: 'num' }, text)))),
-      h('tbody', {}, positions.slice(0, maxRows).map(line))),
-    positions.length > maxRows && h('p', { class: 'soft' }, `and ${counted(positions.length - maxRows, 'more partition')}`),
+      h('thead', {}, h('tr', {}, h('th', {}, 'Topic'), ['Partition', 'Offset now', 'New offset'].map(head))),
+      h('tbody', {}, moves.slice(0, maxRows).map(line))),
+    moves.length > maxRows && h('p', { class: 'soft' }, `and ${counted(moves.length - maxRows, 'more partition')}`),
   ]
+}
+
+function undoButton(name, moves, dialog) {
+  const undo = button('Undo', async () => {
+    try {
+      await commit(name, moves.map(({ topic, partition, from }) => ({ topic, partition, offset: from })))
+      show(dialog.querySelector('[role=status]'), `The offsets of ${name} are as before.`)
+      undo.remove()
+      dialog.querySelector('.close').focus()
+    } catch (error) {
+      show(dialog.querySelector('[role=alert]'), error.message)
+    }
+  })
+  return undo
 }
