@@ -86,7 +86,7 @@ func TestTheOverviewAndTheHistory(t *testing.T) {
 	if !eval[bool](t, tb, `document.activeElement.matches('#nav input') && document.querySelector('#topic-head details').open`) {
 		t.Error("a redraw has taken the focus from the filter, or closed the settings")
 	}
-	tb.hit(t, `//button[contains(., "It is in this topic twice.")]`)
+	tb.hit(t, `//button[contains(., "are in the topic twice.")]`)
 	tb.until(t, patience, "the focus", `document.activeElement.textContent === 'Why it is here twice'`)
 	tb.hit(t, `//section[@data-history="copies"]//a`)
 	tb.untilText(t, `[data-history=copies]`, "This is the first.")

@@ -29,7 +29,7 @@ const (
 	// timeout bounds a request, including that wait.
 	timeout = 30 * time.Second
 
-	clientID = "page"
+	clientID = "oncelog-page"
 )
 
 // Handler serves the routes that change the cluster. encode is nil if there is no schema registry.

@@ -123,7 +123,9 @@ func (n *narrator) whyAgain(first, second int, it string) string {
 	return fmt.Sprintf("The client sent %s again", it)
 }
 
-func byFault(e *event.Event) string { return fmt.Sprintf("(fault %s, %s)", e.Rule, second(e)) }
+func byFault(e *event.Event) string {
+	return fmt.Sprintf("(injected fault %s, %s)", e.Rule, second(e))
+}
 
 // recognized says how often the batch came again and was not stored.
 func (n *recordNarrator) recognized() {

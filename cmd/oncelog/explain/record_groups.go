@@ -15,10 +15,12 @@ type groupReading struct {
 	Name string `json:"name"`
 	Type string `json:"type"`
 	// State is "past" if the group's offset is after the record, which does not prove that it was processed, and "set" if a client
-	// outside the group has put it there. It is "before" if the offset is not after the record, "none" without an offset in the
-	// partition, or "unknown". Share groups also have "skipped" if they began after the record, and the states of Delivered.
+	// outside the group has put it there. It is "before" if the offset is not after the record, "rewound" if it was after it earlier,
+	// "none" without an offset in the partition, or "unknown".
+	// Share groups also have "skipped" if they began after the record, and the states of Delivered.
 	State     string `json:"state"`
 	Committed int64  `json:"committed"` // its offset in the partition; -1 if there is none
+	Members   int    `json:"members"`   // -1 if it is not known
 	Text      string `json:"text"`
 	Do        string `json:"do,omitempty"`
 }
@@ -64,7 +66,7 @@ func (h *historian) groups() []groupReading {
 			state = h.notPast(n, p, commits[g.Name])
 		}
 		told := n.answer()
-		all = append(all, groupReading{g.Name, g.Type, state, p.Committed, told.Text, told.Do})
+		all = append(all, groupReading{g.Name, g.Type, state, p.Committed, g.Members, told.Text, told.Do})
 	}
 	return all
 }
@@ -85,7 +87,7 @@ func (h *historian) past(n *recordNarrator, p position, commits []int) (state st
 		n.say("It committed an offset after this one before the record was written, so it may have skipped it.")
 		return "unknown"
 	case e.Generation < 0:
-		n.say("The commit came from %s, which is no member of the group: a tool that moves offsets, "+
+		n.say("The commit came from the client %s, which is no member of the group: a tool that moves offsets, "+
 			"or a consumer that assigns its own partitions.", e.Who())
 		return "set"
 	case passed == 0 && !h.joinedBefore(p.group.Name):
@@ -119,6 +121,7 @@ func (h *historian) notPast(n *recordNarrator, p position, commits []int) (state
 	if last := len(commits) - 1; last > 0 && h.at >= 0 && h.all[commits[last]].Offset == p.Committed {
 		if slices.ContainsFunc(commits, func(i int) bool { return i > h.at && h.all[i].Offset > h.offset && h.all[i].TransactionalID == "" }) {
 			n.say("It was past the record earlier, and has been moved back.")
+			state = "rewound"
 		}
 	}
 	switch {

@@ -125,7 +125,7 @@ function duplicates(record, copies) {
 
 const readings = {
   past: ['good', 'has committed past it'], before: ['note', 'has not committed it yet'], none: ['note', 'has not committed it'],
-  set: ['', 'has an offset past it, but may have skipped it'],
+  set: ['', 'has an offset past it, set from outside the group'], rewound: ['note', 'was past it, and was moved back'],
   skipped: ['note', 'began after it'], unknown: ['note', 'may or may not have read it'],
 }
 const shareReadings = {
@@ -135,6 +135,8 @@ const shareReadings = {
 }
 const readingOf = g => g.type === 'share' && shareReadings[g.state] || readings[g.state] || ['note', `has it as ${g.state}`]
 
+const waits = g => g.members === 0 && ['before', 'rewound', 'none', 'available'].includes(g.state)
+
 const maxPoints = 4 // groups
 
 function mainPoints({ history, copies }) {
@@ -143,9 +145,11 @@ function mainPoints({ history, copies }) {
   const times = copies?.count === 1 ? 'twice' : `${number(copies?.count + 1)} times`
   const more = history.groups.length - maxPoints
   return [
-    copies?.count > 0 && point('copies', 'copies', h('b', { class: 'note' }, `It is in this topic ${times}.`), ' ', h('u', {}, 'Why?')),
+    copies?.count > 0 && point('copies', 'copies', h('b', { class: 'note' }, `This key and value are in the topic ${times}.`), ' ',
+      h('u', {}, 'Why?')),
     history.groups.slice(0, maxPoints).map(g =>
-      point('groups', `:${g.name}`, h('u', {}, g.name), ' ', h('span', { class: readingOf(g)[0] }, readingOf(g)[1]))),
+      point('groups', `:${g.name}`, h('u', {}, g.name), ' ', h('span', { class: readingOf(g)[0] }, readingOf(g)[1]),
+        waits(g) && h('span', { class: 'soft' }, ': no consumer runs'))),
     more > 0 && point('groups', 'more', h('u', {}, counted(more, 'more group'))),
   ]
 }

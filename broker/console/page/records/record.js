@@ -5,6 +5,7 @@ import { href, hrefInLog, place, showsRecords } from './address.js'
 import { recordButtons } from './changes.js'
 import { counted, number } from './glance.js'
 import { showHistory } from './history.js'
+import { overview } from './nav.js'
 import { marks } from './rows.js'
 import { dayOf, hexDump, hexOf, highlighted, indented, patternOf, timeOf, visible } from './text.js'
 
@@ -20,11 +21,11 @@ export function showRecord(element, { topic, partition, offset }) {
   const add = id => element.appendChild(make(h('div', { id })))
   const [title, brief, body, buttons, history] = ['record-title', 'record-brief', 'record-body', 'record-buttons', 'history'].map(add)
   const hex = new Set() // the parts that are shown in hex
-  let record = null, failure = '', copied = '', timer = 0, stopped = false, stopHistory = null
+  let record = null, failure = '', copied = '', timer = 0, stopped = false, stopHistory = null, subjects = []
 
   function draw() {
     if (!showsRecords()) return
-    const look = { hex, copied, pattern: patternOf(place().q) }
+    const look = { hex, copied, topic, subjects, pattern: patternOf(place().q) }
     show(title, head({ topic, partition, offset }, record))
     show(body, failure && h('p', { class: 'bad', role: 'alert' }, failure), record && content(record, look))
   }
@@ -55,6 +56,10 @@ export function showRecord(element, { topic, partition, offset }) {
   addEventListener('hashchange', draw)
   draw()
   load()
+  overview().then(cluster => {
+    subjects = cluster.subjects?.map(subject => subject.name) ?? []
+    if (!stopped) draw()
+  }, () => {}) // the list of topics shows the error
   return () => {
     stopped = true
     clearTimeout(timer)
@@ -67,7 +72,8 @@ const head = ({ topic, partition, offset }, record) => [
   h('h2', { tabindex: -1 }, topic),
   h('a', { id: 'close-record', class: 'button', href: href({ ...place(), record: null }), title: 'Close (Esc)' }, 'Close'),
   h('p', { class: 'soft' }, `Partition ${partition}, offset ${offset}`,
-    record && [' · ', h('span', { class: 'when' }, `${dayOf(record.timestamp)} ${timeOf(record.timestamp)}`), ' ', marks(record)]),
+    record && [' · ', h('span', { class: 'when' }, `timestamp ${dayOf(record.timestamp)} ${timeOf(record.timestamp)}`), ' '],
+    record && marks(record)),
   record && h('p', {}, h('a', { href: hrefInLog(record) }, 'Show in the log')),
 ]
 
@@ -92,12 +98,14 @@ function section(name, part, look, absent) {
   const title = h('h3', {}, name === 'key' ? 'Key' : 'Value')
   if (!part) return h('section', { 'data-part': name }, title, h('p', { class: 'soft' }, absent))
   const binary = part.format === 'bytes', inHex = binary || look.hex.has(name)
-  const about = [formats[part.format] ?? part.format, part.schema_id > 0 && `schema ${part.schema_id}`, counted(part.size, 'byte')]
+  const about = [formats[part.format] ?? part.format, part.schema_id > 0 && `schema id ${part.schema_id}`, counted(part.size, 'byte')]
+  const subject = part.schema_id > 0 && look.subjects.find(one => one === `${look.topic}-${name}`)
   const text = inHex ? '' : laidOut(part), shortened = inHex ? part.size > maxHex : part.cut || text.length > maxText
   return h('section', { 'data-part': name },
     h('div', { class: 'part' }, title, soft(about.filter(Boolean).join(' · ')),
       !binary && button(name, 'hex', { 'aria-pressed': String(inHex) }, 'Hex'),
       copyButton(name, look)),
+    subject && h('p', {}, h('a', { href: href({ subject }) }, `Versions of ${subject}`)),
     part.error && h('p', { class: 'note' }, `Not decoded: ${part.error}`),
     h('pre', { tabindex: 0, role: 'group', 'aria-label': name },
       inHex ? hexDump(atob(part.base64 ?? '').slice(0, maxHex)) : drawn(text, look)),
