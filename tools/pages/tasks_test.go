@@ -64,6 +64,7 @@ func findAnOrder(t *testing.T, tb *tab, _ broker) {
 	tb.enter(t, "#q", shop.Doubled)
 	tb.untilText(t, "#headline", shop.Doubled+" is in 4 topics, and twice in "+shop.Orders)
 	tb.untilText(t, "#extent", "Searched all")
+	tb.untilText(t, "#extent", "2 more offsets had no record")
 	got := eval[string](t, tb, `[...document.querySelectorAll('#rows td.topic')].map(cell => cell.innerText).join(' ')`)
 	if want := "emails shop.shipments shop.shipments shop.payments shop.orders shop.orders"; got != want {
 		t.Errorf("the results are in %s, want %s", got, want)

@@ -56,6 +56,7 @@ func (q *queue) add(p *partition) {
 // error of report or ctx. The End is valid in all cases.
 func (r *Run) Page(ctx context.Context, report func(Event) error) (End, error) {
 	defer r.stopAhead()
+	offsets := r.unread()
 	var q queue
 	for rank, p := range r.partitions {
 		p.rank, p.span = rank, int64(max(min(r.query.Limit, 2*r.query.Limit/len(r.partitions)), 4))
@@ -81,7 +82,9 @@ func (r *Run) Page(ctx context.Context, report func(Event) error) (End, error) {
 		q.add(p)
 		err = cmp.Or(report(m.event(false)), ctx.Err())
 	}
-	return r.end(len(q) > 0, err), err
+	end := r.end(len(q) > 0, err)
+	end.Offsets = offsets
+	return end, err
 }
 
 // wanted returns how many more matches the page may have.

@@ -86,6 +86,7 @@ type Progress struct {
 type End struct {
 	Progress
 	Topics   int      `json:"topics"`
+	Offsets  int64    `json:"offsets"`       // that were left when the page began, with markers and the gaps of compaction
 	Complete bool     `json:"complete"`      // every record down to the start of the logs was searched, also on earlier pages
 	Why      string   `json:"why,omitempty"` // it is not complete
 	Next     string   `json:"next,omitempty"`

@@ -83,7 +83,7 @@ const labeled = (id, name, control, title) =>
 const select = (id, name, options, title) => labeled(id, name, h('select', { id }, options.map(([value, text, disabled]) => h('option', { value, disabled }, text ?? value))), title)
 
 function form(view, state) {
-  const topics = state.topics.filter(t => !t.internal)
+  const topics = state.topics.filter(t => !t.internal && t.name !== '_schemas')
   const topic = field('topic')?.value ?? ''
   const partitions = topics.find(t => t.name === topic)?.partitions ?? []
   const idempotent = field('idempotent')?.checked ?? true

@@ -69,7 +69,6 @@ function emptyTopic(name) {
     await ask('DELETE', `api/topic/records?${new URLSearchParams({ name })}`)
     refresh()
     go({ topic: name })
-    dispatchEvent(new Event('records-deleted'))
   }
   const text = 'All its records are deleted for good. The topic and its settings stay, and new records continue at the next offset.'
   openDialog({ title: `Empty ${name}?`, fields: [paragraph({}, text)], action: 'Delete all records', danger: true, submit })

@@ -77,5 +77,7 @@ export function extent(listing, { topic, partition }) {
   if (!listing.complete) return `Searched ${part}${of}: ${run.end.why || 'the search ended early'}.`
   if (warnings.length > 0) return `Searched ${counted(searched, 'record')}${of}.`
   if (listing.jumped) return `Searched ${counted(searched, 'record')}${of}, from there back to the start.`
-  return searched === 1 ? `Searched the one record${of}.` : `Searched all ${counted(searched, 'record')}${of}.`
+  const gaps = run.end.records === searched ? run.end.offsets - searched : 0 // the list of topics counts them
+  const rest = gaps > 0 ? ` ${counted(gaps, 'more offset')} had no record, such as transaction markers.` : ''
+  return `Searched ${searched === 1 ? 'the one record' : `all ${counted(searched, 'record')}`}${of}.${rest}`
 }
