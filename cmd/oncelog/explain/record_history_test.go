@@ -242,7 +242,7 @@ func TestHistoryOfGroups(t *testing.T) {
 		want := map[string][2]string{
 			"billing": {"past", "member billing-1 committed"}, "late": {"past", "auto.offset.reset=latest"}, "by-hand": {"set", "no member"},
 			"next": {"before", "is its next"}, "back": {"rewound", "moved back"},
-			"early": {"unknown", "before the record was written"},
+			"early":     {"unknown", "before the record was written"},
 			"elsewhere": {"none", "no committed offset"}, "busy": {"none", "may have read it"}, "beyond": {"unknown", "beyond the end"},
 		}
 		got := s.historyOf(1, s.ring)
