@@ -18,13 +18,17 @@ func addDeadLetters(ctx context.Context, client *kgo.Client, group string, rows 
 	topic, err := deadletters.TopicOf(ctx, client, group)
 	problem := ""
 	if err == nil && topic != "" {
-		problem, err = deadletters.Obstacle(ctx, client, topic)
+		problem, err = deadletters.Obstacle(ctx, client, group, topic)
+	}
+	if errors.Is(err, kerr.GroupAuthorizationFailed) || errors.Is(err, kerr.TopicAuthorizationFailed) ||
+		errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		err = nil
+		if topic != "" {
+			problem = "this user may not read the settings that decide whether it gets records"
+		}
 	}
 	for i := range rows {
 		rows[i].DeadLetterTopic, rows[i].DeadLetterProblem = topic, problem
-	}
-	if errors.Is(err, kerr.GroupAuthorizationFailed) || errors.Is(err, kerr.TopicAuthorizationFailed) {
-		return nil
 	}
 	return err
 }

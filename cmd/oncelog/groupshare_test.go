@@ -238,4 +238,14 @@ func TestDescribeNamesTheDeadLetterTopic(t *testing.T) {
 	mustMatch(t, out, `\nThe dead-letter topic of packers is dlq.orders.\n$`)
 	out, _ = describePackers(t, p, "-o", "json")
 	mustMatch(t, out, `"dead_letter_topic":"dlq.orders"}`)
+	for topic, want := range map[string]string{"failed": `does not begin with "dlq."`, "dlq.compacted": deadletters.CopyRecord + "=true"} {
+		code, _, errOut := execute(t, "", "topic", "create", topic, "--config", deadletters.Enable+"=true",
+			"--config", "cleanup.policy=compact", "-b", p.Bootstrap)
+		err := sharegroup.Configure(t.Context(), worker, "packers", map[string]string{deadletters.TopicName: topic})
+		if code != exitOK || err != nil {
+			t.Fatal(errOut, err)
+		}
+		out, _ = describePackers(t, p)
+		mustMatch(t, out, want+`.\n$`)
+	}
 }

@@ -40,6 +40,9 @@ func (n *recordNarrator) deadLetters(s *sharing) {
 	switch {
 	case written >= 0:
 		n.say("Share group %s %s.", s.group, s.letters[written].DeadLetters("it"))
+		if n.isReplaced(s.letters[written]) {
+			n.say("That dead letter is gone: its topic was deleted, and another record has the offset now.")
+		}
 	case len(s.letters) > 0:
 		last := s.letters[len(s.letters)-1]
 		n.say("Share group %s %s.", s.group, last.DeadLetters("it"))
@@ -47,6 +50,18 @@ func (n *recordNarrator) deadLetters(s *sharing) {
 	case len(s.moves) > 0 && s.moves[len(s.moves)-1].State == "archiving":
 		n.say("It goes to the dead-letter topic of the group; no event confirms the write yet.")
 	}
+}
+
+// isReplaced reports whether a later append has got the offset of a dead letter.
+func (n *narrator) isReplaced(letter *event.Event) bool {
+	for i := range slices.Backward(n.all) {
+		e := &n.all[i]
+		if e.Kind == event.Append && e.Topic == letter.DeadLetterTopic && e.Partition == letter.DeadLetterPartition &&
+			e.Offset <= letter.DeadLetterOffset && letter.DeadLetterOffset <= e.LastOffset {
+			return e.At > letter.At && e.Client != ""
+		}
+	}
+	return false
 }
 
 func (n *narrator) adviseOnLetters(e *event.Event) {
@@ -64,7 +79,7 @@ func (n *recordNarrator) origin(offset int64) {
 		e := &n.all[i]
 		original := e.Offset + offset - e.DeadLetterOffset
 		here := e.Action == event.DeadLetter && e.DeadLetterTopic == n.topic && e.DeadLetterPartition == n.partition
-		if here && e.Offset <= original && original <= e.LastOffset {
+		if here && e.Offset <= original && original <= e.LastOffset && !n.isReplaced(e) {
 			n.say("It is the dead letter of %s:%d@%d, which share group %s gave up.", e.Topic, e.Partition, original, e.Group)
 			return
 		}

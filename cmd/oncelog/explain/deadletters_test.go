@@ -54,6 +54,14 @@ func TestWhereDeadLettersWent(t *testing.T) {
 			question, err := explain.ParseQuestion("dlq.t:0@0")
 			s.must(err)
 			said.add(c.name+", the dead letter", explain.Ask(t.Context(), admin, s.ring.Kept(), []explain.Question{question})[0].Text)
+			_, err = kadm.NewClient(admin).DeleteTopic(t.Context(), "dlq.t")
+			s.must(err)
+			_, err = kadm.NewClient(admin).CreateTopic(t.Context(), 1, 1, nil, "dlq.t")
+			s.must(err)
+			s.must(s.client("other").ProduceSync(t.Context(), &kgo.Record{Topic: "dlq.t"}).FirstErr())
+			if got := s.ask(0, true).Text; !strings.Contains(got, "That dead letter is gone") {
+				t.Errorf("after its topic was created again: %s", got)
+			}
 		})
 	}
 }

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -18,57 +20,99 @@ const (
 	Enable     = "errors.deadletterqueue.group.enable"
 )
 
+// The settings of a broker.
+const (
+	namePrefix = "errors.deadletterqueue.topic.name.prefix"
+	autoCreate = "errors.deadletterqueue.auto.create.topics.enable"
+)
+
 // TopicOf returns the dead-letter topic of a group, or "" if it has none.
 func TopicOf(ctx context.Context, client *kgo.Client, group string) (string, error) {
-	topic, err := setting(ctx, client, kmsg.ConfigResourceTypeGroupConfig, group, TopicName)
+	found, err := settings(ctx, client, kmsg.ConfigResourceTypeGroupConfig, group, TopicName)
 	if err != nil {
 		return "", fmt.Errorf("read the settings of group %s: %w", group, err)
 	}
-	return topic, nil
+	return found[TopicName], nil
 }
 
-// Obstacle returns what a client can see to be wrong with a dead-letter topic, or "".
-func Obstacle(ctx context.Context, client *kgo.Client, topic string) (string, error) {
-	versions := kmsg.NewPtrApiVersionsRequest()
-	versions.ClientSoftwareName, versions.ClientSoftwareVersion = "oncelog", "1"
-	response, err := versions.RequestWith(ctx, client)
+// Obstacle returns why the dead-letter topic of a group would lose dead letters, or "". It makes the checks of the broker.
+func Obstacle(ctx context.Context, client *kgo.Client, group, topic string) (string, error) {
+	if supported, err := isSupported(ctx, client); err != nil || !supported {
+		return "it gets no records until share.version is 2", err
+	}
+	broker, err := brokerSettings(ctx, client)
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("read the settings of a broker: %w", err)
 	}
-	for _, f := range response.FinalizedFeatures {
-		if f.Name == "share.version" && f.MaxVersionLevel < 2 {
-			return "it gets no records until share.version is 2", nil
-		}
+	if prefix := broker[namePrefix]; !strings.HasPrefix(topic, prefix) {
+		return fmt.Sprintf("it gets no records, because its name does not begin with %q", prefix), nil
 	}
-	enabled, err := setting(ctx, client, kmsg.ConfigResourceTypeTopic, topic, Enable)
+	own, err := settings(ctx, client, kmsg.ConfigResourceTypeTopic, topic, Enable, "cleanup.policy")
 	switch {
+	case errors.Is(err, kerr.UnknownTopicOrPartition) && broker[autoCreate] == "true":
+		return "", nil
 	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.InvalidTopicException):
 		return "it does not exist", nil
 	case err != nil:
 		return "", fmt.Errorf("read the settings of topic %s: %w", topic, err)
-	case enabled != "true":
+	case own[Enable] != "true":
 		return "it gets no records without " + Enable + "=true", nil
+	case !strings.Contains(own["cleanup.policy"], "compact"):
+		return "", nil
 	}
-	return "", nil
+	copies, err := settings(ctx, client, kmsg.ConfigResourceTypeGroupConfig, group, CopyRecord)
+	if copies[CopyRecord] != "true" {
+		return "it is compacted, so it gets no records without " + CopyRecord + "=true", err
+	}
+	return "it is compacted, so it gets no records without a key", nil
 }
 
-// setting returns the value of one setting, or "" if the broker does not have it.
-func setting(ctx context.Context, client *kgo.Client, kind kmsg.ConfigResourceType, resource, name string) (string, error) {
+func isSupported(ctx context.Context, client *kgo.Client) (bool, error) {
+	versions := kmsg.NewPtrApiVersionsRequest()
+	versions.ClientSoftwareName, versions.ClientSoftwareVersion = "oncelog", "1"
+	response, err := versions.RequestWith(ctx, client)
+	if err != nil {
+		return false, err
+	}
+	for _, f := range response.FinalizedFeatures {
+		if f.Name == "share.version" {
+			return f.MaxVersionLevel >= 2, nil
+		}
+	}
+	return false, nil
+}
+
+// brokerSettings returns the settings about dead letters of the first broker that responds.
+func brokerSettings(ctx context.Context, client *kgo.Client) (found map[string]string, err error) {
+	metadata, err := kadm.NewClient(client).BrokerMetadata(ctx)
+	for _, b := range metadata.Brokers {
+		if found, err = settings(ctx, client, kmsg.ConfigResourceTypeBroker, fmt.Sprint(b.NodeID), namePrefix, autoCreate); err == nil {
+			break
+		}
+	}
+	return found, err
+}
+
+// settings returns the values of those named settings that the broker has.
+func settings(
+	ctx context.Context, client *kgo.Client, kind kmsg.ConfigResourceType, resource string, names ...string,
+) (map[string]string, error) {
 	request := kmsg.NewPtrDescribeConfigsRequest()
-	request.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: resource, ConfigNames: []string{name}}}
+	request.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: resource, ConfigNames: names}}
 	response, err := request.RequestWith(ctx, client)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
+	found := map[string]string{}
 	for _, r := range response.Resources {
 		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
-			return "", err
+			return nil, err
 		}
 		for _, c := range r.Configs {
-			if c.Name == name && c.Value != nil {
-				return *c.Value, nil
+			if c.Value != nil {
+				found[c.Name] = *c.Value
 			}
 		}
 	}
-	return "", nil
+	return found, nil
 }
