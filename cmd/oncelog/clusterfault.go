@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -48,6 +49,12 @@ func (a *app) fault(cmd *cobra.Command, act func(nodes []int32) local.Act) *cobr
 				return usage("name a broker by its node id, such as 1, not %q", arg)
 			}
 			nodes = append(nodes, int32(n))
+		}
+		if dir == "" && cmd.Flags().Changed("brokers") {
+			var err error
+			if dir, err = folderOfBrokers(a.client.brokers); err != nil {
+				return err
+			}
 		}
 		return a.act(cmd.Context(), dir, act(nodes))
 	}
@@ -135,6 +142,31 @@ func call(ctx context.Context, file local.Control, act local.Act) (now local.Now
 	defer response.Body.Close()
 	err = json.NewDecoder(io.LimitReader(response.Body, 1<<20)).Decode(&now)
 	return now, err
+}
+
+// folderOfBrokers returns the temporary folder of the cluster that has one of these addresses, as a broker or as its page.
+func folderOfBrokers(addresses []string) (dir string, err error) {
+	found, err := filepath.Glob(filepath.Join(os.TempDir(), devPrefix+"*", local.ControlFile))
+	if err != nil {
+		return "", err
+	}
+	for _, path := range found {
+		file, err := readClusterFile(filepath.Dir(path))
+		if err != nil {
+			continue // it has ended meanwhile, or belongs to another user
+		}
+		own := strings.Split(file.Bootstrap, ",")
+		if page, err := url.Parse(file.Control); err == nil {
+			own = append(own, page.Host)
+		}
+		for _, address := range own {
+			if slices.ContainsFunc(addresses, func(named string) bool { return local.Localhost(named) == local.Localhost(address) }) {
+				return filepath.Dir(path), nil
+			}
+		}
+	}
+	return "", usage("found no cluster at %s whose brokers can be killed or paused; if it has --log-dirs, pass that folder with --dir",
+		strings.Join(addresses, ","))
 }
 
 // readClusterFile finds the cluster that dir, or the only one that a temporary

@@ -359,3 +359,18 @@ func TestCommandsFindTheControlPortOfAProxy(t *testing.T) {
 		t.Errorf("the proxy has the rules %s", rules)
 	}
 }
+
+// -b must not be ignored in favor of the only cluster that has a temporary folder.
+func TestClusterCommandsFindTheClusterOfTheNamedBroker(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	temporary := start(t, "dev", "--port", "0", "--console-port", "0", "--faults")
+	named := start(t, "dev", "--port", "0", "--console-port", "0", "--faults", "--log-dirs", t.TempDir())
+	code, _, errOut := execute(t, "", "cluster", "kill", "1", "-b", named.Bootstrap)
+	if code != exitUsage || !strings.Contains(errOut, "--dir") {
+		t.Errorf("exit %d, %s", code, errOut)
+	}
+	code, out, errOut := execute(t, "", "cluster", "processes", "-b", temporary.Bootstrap)
+	if code != exitOK || !strings.Contains(out, "running") {
+		t.Errorf("exit %d, %s%s", code, out, errOut)
+	}
+}
