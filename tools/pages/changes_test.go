@@ -88,15 +88,15 @@ func TestADeadLetterWithoutACopyIsSentFromItsOriginal(t *testing.T) {
 			{Key: "__dlq.errors.offset", Value: []byte(offset)},
 		}}
 	}
-	store(t, b, kgo.KeyStringRecord("k", "broken"), letter("0"), letter("7"))
+	store(t, b, kgo.KeyStringRecord("k", "a\r\nbroken"), letter("0"), letter("7"))
 	tb := open(t, browser, b.Console+"/#view=records&record=dlq.packers:0@0", looks[2])
 	tb.press(t, "Edit and send again")
 	tb.dialogSays(t, "this is the original at offset 0")
-	tb.fillIn(t, "Value", "repaired")
+	tb.fillIn(t, "Value", "a\nrepaired")
 	tb.pressInDialog(t, "Send")
 	tb.dialogSays(t, "Sent to orders")
 	tb.pressInDialog(t, "Close")
-	if got := printed(t, b, "consume", "orders", "-e", "-f", `%k=%v\n`); got != "k=broken\nk=repaired\n" {
+	if got := printed(t, b, "consume", "orders", "-e", "-f", `%k=%v\n`); got != "k=a\r\nbroken\nk=a\r\nrepaired\n" {
 		t.Errorf("orders has %q", got)
 	}
 	tb = open(t, browser, b.Console+"/#view=records&record=dlq.packers:0@1", looks[2])

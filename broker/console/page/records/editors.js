@@ -27,6 +27,8 @@ export function partEditor(name, part, subjects, topic) {
   const message = make(h('input', { placeholder: 'the first one' })), messageField = labeled('Protobuf message', message)
   field.value = part?.text ?? ''
   const untouched = field.value
+  const hasCRLF = first === 'text' && part?.text.includes('\r') && untouched.replaceAll('\n', '\r\n') === part.text
+  const mixed = first === 'text' && part?.text.includes('\r') && !hasCRLF
 
   function update() {
     field.disabled = format.value === 'null'
@@ -42,7 +44,7 @@ export function partEditor(name, part, subjects, topic) {
     if (part?.cut) throw new Error(`The ${name.toLowerCase()} is too large to edit here. It can only be sent as it is.`)
     if (format.value === 'hex') return { base64: fromHex(field.value, `The ${name.toLowerCase()}`) }
     if (format.value === 'like') return { text: field.value, like: part.base64 }
-    if (format.value === 'text') return { text: field.value }
+    if (format.value === 'text') return { text: hasCRLF ? field.value.replaceAll('\n', '\r\n') : field.value }
     return { text: field.value, subject: format.value.slice('subject '.length), message: messageField.hidden ? '' : message.value.trim() }
   }
 
@@ -58,6 +60,7 @@ export function partEditor(name, part, subjects, topic) {
 
   const side = make(h('div', { class: 'side' }))
   side.append(labeled(`${name} format`, format), messageField)
+  if (mixed) side.append(make(h('p', { class: 'note' }, 'If you edit it, each CR or CRLF becomes LF.')))
   return { element: row(labeled(name, field, { class: 'wide' }), side), content, follow, field }
 }
 
