@@ -16,10 +16,12 @@ type GroupOverview struct {
 	Type    string `json:"type"` // "classic", "consumer" (KIP-848) or "share" (KIP-932)
 	State   string `json:"state"`
 	Members int    `json:"members"`
-	// Progress is "current" if no record is left after the committed offsets, and "behind" if Lag is positive. It is "partial" if
-	// Lag is 0 but Uncommitted is not, "none" if the group has committed nothing, and "unknown" if the lag cannot be computed.
+	// Progress is "current" if no record is left after the committed offsets, and "behind" if Lag is positive. If Lag is 0, it is
+	// "missed" if Deleted is positive, or else "partial" if Uncommitted is. It is "none" if the group has committed nothing, and
+	// "unknown" if the lag cannot be computed.
 	Progress    string `json:"progress"`
 	Lag         int64  `json:"lag"`             // the sum for the partitions with a committed offset; -1 for "none" and "unknown"
+	Deleted     int64  `json:"deleted"`         // the offsets that were deleted before the group committed them, which Lag does not count
 	Uncommitted int    `json:"uncommitted"`     // the partitions of its topics that are not empty and have no committed offset
 	Error       string `json:"error,omitempty"` // why the offsets are not known
 
@@ -176,11 +178,15 @@ func (p *groupPartition) measure(l *led) {
 	p.Blocked = p.Lag > 0 && l.LastStableOffset >= 0 && blocked >= l.LastStableOffset
 }
 
-// summarize sets Progress, Lag and Uncommitted from Offsets and Error.
+// summarize sets Progress, Lag, Deleted and Uncommitted from Offsets and Error.
 func (g *GroupOverview) summarize() {
-	g.Lag, g.Uncommitted = 0, 0
+	g.Lag, g.Deleted = 0, 0
+	g.Uncommitted = 0
 	committed := false
 	for _, p := range g.Offsets {
+		if p.Committed >= 0 {
+			g.Deleted += max(p.Start-p.Committed, 0)
+		}
 		switch {
 		case p.Committed >= 0 || p.End < 0:
 			committed = committed || p.Committed >= 0
@@ -196,6 +202,8 @@ func (g *GroupOverview) summarize() {
 		g.Progress, g.Lag = "none", -1
 	case g.Lag > 0:
 		g.Progress = "behind"
+	case g.Deleted > 0:
+		g.Progress = "missed"
 	case g.Uncommitted > 0:
 		g.Progress = "partial"
 	default:

@@ -100,6 +100,34 @@ func TestLagCountsWhatIsLeftToRead(t *testing.T) {
 	})
 }
 
+func TestAGroupWhoseRecordsWereDeletedIsNotCurrent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		succeed(t, r.broker.EnsureTopic(t.Context(), "orders", 1))
+		admin := connect(t, r.client()...)
+		writeTo(t, admin, 0, 8)
+		for _, c := range []struct {
+			committed, start int64
+			want             string
+		}{{2, 2, "{behind 6 0}"}, {2, 5, "{behind 3 3}"}, {2, 8, "{missed 0 6}"}, {8, 8, "{current 0 0}"}} {
+			commitAt(t, admin, "g", 0, c.committed)
+			before := kadm.Offsets{}
+			before.AddOffset("orders", 0, c.start, -1)
+			deleted, err := kadm.NewClient(admin).DeleteRecords(t.Context(), before)
+			succeed(t, errors.Join(err, deleted.Error()))
+			type summary struct {
+				Progress     string
+				Lag, Deleted int64
+			}
+			for _, path := range []string{"/api/overview", "/api/topic?name=orders"} {
+				if got := fetchJSON[struct{ Groups []summary }](t, r.page, path).Groups[0]; fmt.Sprint(got) != c.want {
+					t.Errorf("%s, %+v: %+v", path, c, got)
+				}
+			}
+		}
+	})
+}
+
 func TestGroupsOfEachKind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)

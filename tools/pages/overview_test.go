@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -101,4 +102,34 @@ func TestTheOverviewAndTheHistory(t *testing.T) {
 	tb.untilText(t, `[data-history=writer]`, "The client and its user are not known.")
 	check("any-broker")
 	tb.quiet(t)
+}
+
+// A record stays open while its topic is deleted, and created again with other records.
+func TestAnOpenedRecordNeverGetsAnotherHistory(t *testing.T) {
+	t.Parallel()
+	b := dev(t, "--topic", topic+":1")
+	store(t, b, &kgo.Record{Topic: topic, Value: []byte("old-value")})
+	tb := openFor(t, 3*patience, browse(t), b.Console+"/#view=records&topic=orders&record=orders:0@0", looks[2])
+	tb.untilText(t, `[data-history=copies]`, "No other record")
+
+	printed(t, b, "topic", "delete", topic)
+	tb.untilText(t, "#record-body", "This record was deleted")
+	tb.until(t, patience, "no history", `!document.querySelector('[data-history]')`)
+
+	printed(t, b, "topic", "create", topic, "-p", "1")
+	store(t, b, &kgo.Record{Topic: topic, Value: []byte("new-value")}, &kgo.Record{Topic: topic, Value: []byte("new-value")})
+	tb.untilText(t, "#record-brief", "are in the topic twice")
+	if body := eval[string](t, tb, `document.querySelector('#record-body').innerText`); !strings.Contains(body, "new-value") ||
+		!strings.Contains(body, "another one now has its offset") {
+		t.Errorf("the history of the new record is shown with: %s", body)
+	}
+
+	member := producer(t, b, "billing-1", kgo.ConsumerGroup("billing"), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit())
+	if err := member.CommitRecords(t.Context(), member.PollRecords(t.Context(), 1).Records()...); err != nil {
+		t.Fatal(err)
+	}
+	tb.untilText(t, `[data-history=groups] .note`, "is past it, but may have begun after it")
+	tb.press(t, "Empty")
+	tb.pressInDialog(t, "Delete all records")
+	tb.untilText(t, `#nav [aria-label=Groups]`, "missed up to 1")
 }

@@ -91,21 +91,29 @@ func (n *recordNarrator) record() {
 	n.recognized()
 }
 
-// again says why a batch is stored twice.
-func (n *recordNarrator) again(first, copied *stored, it string) {
-	why := fmt.Sprintf("The client sent %s again", it)
+// again says why a batch is stored twice. It reports whether that is known: otherwise the equal bytes are the only evidence of a retry.
+func (n *recordNarrator) again(first, copied *stored, it string) (known bool) {
+	why := ""
 	if a, b := n.storing(n.all, first), n.storing(n.all, copied); a >= 0 && b >= 0 {
 		why = n.whyAgain(a, b, it)
 	}
-	if n.b.producer >= 0 {
-		n.say("%s, but the partition no longer knew the producer, so it did not recognize the retry.", why)
-		return
+	switch {
+	case first.producer >= 0: // the sequence numbers are equal too
+		n.say("%s, but the partition no longer knew the producer, so it did not recognize the retry.", cmp.Or(why, clientSentAgain(it)))
+		return true
+	case why == "":
+		n.say("Probably the client sent %s again, and without a producer id the broker cannot recognize %[1]s. "+
+			"An application that sends %[1]s twice with the same timestamp also writes the same bytes.", it)
+	default:
+		n.say("%s, and without a producer id the broker cannot recognize %s.", why, it)
 	}
-	n.say("%s, and without a producer id the broker cannot recognize %s.", why, it)
 	n.advise(noID)
+	return why != ""
 }
 
-// whyAgain says why the batch of one event came again with another.
+func clientSentAgain(it string) string { return fmt.Sprintf("The client sent %s again", it) }
+
+// whyAgain says why the batch of one event came again with another, "" if no event shows it.
 func (n *narrator) whyAgain(first, second int, it string) string {
 	cause, faults := whySentAgain(n.all, first, second)
 	switch {
@@ -120,7 +128,7 @@ func (n *narrator) whyAgain(first, second int, it string) string {
 			return fmt.Sprintf("The broker answered %s although it had stored %s, the client sent %s again", o.CodeName(), it, it)
 		}
 	}
-	return fmt.Sprintf("The client sent %s again", it)
+	return ""
 }
 
 func byFault(e *event.Event) string {
@@ -139,7 +147,8 @@ func (n *recordNarrator) recognized() {
 	if len(retries) == 0 {
 		return
 	}
-	why := n.whyAgain(n.at, retries[0], event.Pronoun(n.b.first, n.b.last))
+	it := event.Pronoun(n.b.first, n.b.last)
+	why := cmp.Or(n.whyAgain(n.at, retries[0], it), clientSentAgain(it))
 	if len(retries) > 1 {
 		why += fmt.Sprintf(" %d times", len(retries))
 	}

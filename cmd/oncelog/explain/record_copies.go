@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -25,12 +26,14 @@ const (
 type recordCopies struct {
 	// Role is "copy" if an earlier record of the topic has the same key and value, and "original" if only later ones do. Otherwise
 	// it is "single" if the whole topic was compared, and "unknown" if not.
-	Role     string        `json:"role"`
-	Cause    string        `json:"cause,omitempty"` // "retry", "application", "aborted", "producers" or "unknown"
+	Role string `json:"role"`
+	// Cause is "retry", "likely_retry" if equal bytes are the only evidence, "application", "producers" or "unknown". It is "aborted"
+	// only if at most one of the equal records that were found is not aborted.
+	Cause    string        `json:"cause,omitempty"`
 	Text     string        `json:"text"`
 	Do       string        `json:"do,omitempty"`
 	Count    int           `json:"count"`             // of the other records with this key and value
-	Others   []recordPlace `json:"others,omitempty"`  // the first ten; Text is about the first
+	Others   []recordPlace `json:"others,omitempty"`  // at most ten, aborted ones last; Text is about the first
 	Compared int64         `json:"compared"`          // records
 	Complete bool          `json:"complete"`          // all records of the topic were compared
 	Stopped  string        `json:"stopped,omitempty"` // the error or the limit that ended the comparison
@@ -47,12 +50,19 @@ type twin struct {
 	batch      stored
 	epoch      int16
 	timestamp  int64
-	brokerTime bool // the broker has set the timestamp
-	headers    bool // they equal those of the record in question
+	brokerTime bool   // the broker has set the timestamp
+	headers    bool   // they equal those of the record in question
+	state      string // as in a recordOutcome
+}
+
+// An undecided holds the twins in a transaction whose marker has not been read yet.
+type undecided struct {
+	twins []twin // at most maxTwins
+	count int
 }
 
 func twinOf(partition int32, b record.Batch, r *record.Record) twin {
-	return twin{recordPlace{partition, r.Offset}, storedOf(b), b.ProducerEpoch(), r.Timestamp, b.LogAppendTime(), true}
+	return twin{recordPlace{partition, r.Offset}, storedOf(b), b.ProducerEpoch(), r.Timestamp, b.LogAppendTime(), true, "none"}
 }
 
 // compare orders records by offset within a partition, and by timestamp between partitions.
@@ -76,8 +86,9 @@ type comparison struct {
 	size    int64 // the average of a record in its batch, in bytes
 	buffers record.Buffers
 
-	twins           []twin // at most maxTwins; a resend comes first
-	count           int
+	twins           []twin               // at most maxTwins, sorted by rank
+	open            map[int64]*undecided // by producer id, in the partition that is being read
+	count, aborted  int                  // of all twins
 	earlier         bool
 	compared, bytes int64
 }
@@ -85,7 +96,7 @@ type comparison struct {
 var errTooMuch = fmt.Errorf("the limit of %d MiB was reached", maxComparedBytes>>20)
 
 func (h *historian) copies(ctx context.Context) *recordCopies {
-	c := &comparison{historian: h, buffers: record.Buffers{MaxBytes: maxComparedBatch}}
+	c := &comparison{historian: h, open: map[int64]*undecided{}, buffers: record.Buffers{MaxBytes: maxComparedBatch}}
 	searching, cancel := context.WithTimeout(ctx, compareTime)
 	defer cancel()
 	complete, err := c.search(searching)
@@ -99,15 +110,18 @@ func (h *historian) copies(ctx context.Context) *recordCopies {
 	n := h.part()
 	switch {
 	case c.count > 0 && c.earlier:
-		found.Role, found.Cause = "copy", c.explain(ctx, n)
+		found.Role, found.Cause = "copy", c.explain(n)
 	case c.count > 0:
-		found.Role, found.Cause = "original", c.explain(ctx, n)
+		found.Role, found.Cause = "original", c.explain(n)
 	case found.Complete:
 		found.Role = "single"
 		n.say("No other record in this topic has the same key and value.")
 	default:
 		found.Role = "unknown"
 		n.say("No copy was found, but only a part of the topic was compared.")
+	}
+	if found.Cause == "aborted" && !found.Complete {
+		n.say("Only a part of the topic was compared, so it may have other copies.")
 	}
 	n.b.first, n.b.last = h.b.first, h.b.first // the events name the first offset of the batch
 	n.recognized()
@@ -160,7 +174,7 @@ func (c *comparison) load(ctx context.Context) error {
 				for i := range c.record.Headers {
 					c.record.Headers[i].Value = bytes.Clone(r.Headers[i].Value)
 				}
-				found = true
+				c.own.state, found = c.stateOf(c.b), true
 			}
 		}
 		if found {
@@ -188,13 +202,15 @@ func (c *comparison) scan(ctx context.Context, partition int32, from, to int64) 
 			}
 		}
 	}
-	_, err := logread.Batches(ctx, c.client, c.detail, partition, from, func(b record.Batch) error {
+	ends, err := logread.Batches(ctx, c.client, c.detail, partition, from, func(b record.Batch) error {
 		switch {
 		case b.BaseOffset() > to:
 			return errEnough
 		case c.bytes > maxComparedBytes:
 			return errTooMuch
 		case b.IsControl():
+			marker := storedOf(b)
+			c.decide(b.ProducerID(), c.stateOf(&stored{transactional: true, marker: &marker}))
 			return nil
 		}
 		size := 0
@@ -210,6 +226,13 @@ func (c *comparison) scan(ctx context.Context, partition int32, from, to int64) 
 		c.bytes += int64(max(size, b.Size()))
 		return ctx.Err()
 	})
+	for _, producer := range slices.Sorted(maps.Keys(c.open)) {
+		if err == nil && c.open[producer].twins[0].Offset >= ends.LastStable {
+			c.decide(producer, "open")
+		} else {
+			c.decide(producer, "ended")
+		}
+	}
 	if errors.Is(err, errEnough) {
 		return nil
 	}
@@ -225,30 +248,70 @@ func (c *comparison) look(partition int32, b record.Batch, r *record.Record) {
 	c.count++
 	t := twin{recordPlace: recordPlace{partition, r.Offset}, batch: stored{first: b.BaseOffset(), crc: b.CRC()}, timestamp: r.Timestamp}
 	c.earlier = c.earlier || t.compare(c.own) < 0
-	best := len(c.twins) == 0 || c.rank(t) < c.rank(c.twins[0])
-	if !best && len(c.twins) == maxTwins {
+	if !b.IsTransactional() {
+		if t.state = "none"; len(c.twins) < maxTwins || c.rank(t) < c.rank(c.twins[maxTwins-1]) {
+			c.list(c.describe(partition, b, r))
+		}
 		return
 	}
-	t = twinOf(partition, b, r)
-	t.headers = slices.EqualFunc(r.Headers, c.record.Headers, func(a, b record.Header) bool {
-		return a.Key == b.Key && same(a.Value, b.Value)
-	})
-	if best {
-		c.twins = slices.Insert(c.twins[:min(len(c.twins), maxTwins-1)], 0, t)
-	} else {
-		c.twins = append(c.twins, t)
+	u := c.open[b.ProducerID()]
+	if u == nil {
+		u = new(undecided)
+		c.open[b.ProducerID()] = u
+	}
+	if u.count++; len(u.twins) < maxTwins {
+		u.twins = append(u.twins, c.describe(partition, b, r))
 	}
 }
 
-// rank is lowest for the twin that explains the most: a resend, and otherwise an earlier record.
-func (c *comparison) rank(t twin) int {
+// describe is twinOf with a comparison of the headers.
+func (c *comparison) describe(partition int32, b record.Batch, r *record.Record) twin {
+	t := twinOf(partition, b, r)
+	t.headers = slices.EqualFunc(r.Headers, c.record.Headers, func(a, b record.Header) bool {
+		return a.Key == b.Key && same(a.Value, b.Value)
+	})
+	return t
+}
+
+// decide lists the twins in the current transaction of a producer, with the state of that transaction.
+func (c *comparison) decide(producer int64, state string) {
+	u := c.open[producer]
+	if u == nil {
+		return
+	}
+	delete(c.open, producer)
+	if state == "aborted" {
+		c.aborted += u.count
+	}
+	for _, t := range u.twins {
+		t.state = state
+		c.list(t)
+	}
+}
+
+// list inserts a twin by its rank, and drops the last one beyond the limit.
+func (c *comparison) list(t twin) {
+	c.twins = append(c.twins, t)
+	slices.SortStableFunc(c.twins, func(a, b twin) int { return cmp.Compare(c.rank(a), c.rank(b)) })
+	c.twins = c.twins[:min(len(c.twins), maxTwins)]
+}
+
+// rank is lowest for the twin that explains the most. Those that read_committed consumers get come first, and aborted ones last.
+// Among each of them, a resend comes first, and then an earlier record.
+func (c *comparison) rank(t twin) (rank int) {
+	switch t.state {
+	case "open", "ended":
+		rank = 3
+	case "aborted":
+		rank = 6
+	}
 	switch {
 	case t.resends(c.own):
-		return 0
+		return rank
 	case t.compare(c.own) < 0:
-		return 1
+		return rank + 1
 	}
-	return 2
+	return rank + 2
 }
 
 // same is bytes.Equal, except that null differs from empty.

@@ -14,9 +14,10 @@ import (
 type groupReading struct {
 	Name string `json:"name"`
 	Type string `json:"type"`
-	// State is "past" if the group's offset is after the record, which does not prove that it was processed, and "set" if a client
-	// outside the group has put it there. It is "before" if the offset is not after the record, "rewound" if it was after it earlier,
-	// "none" without an offset in the partition, or "unknown".
+	// State is "past" if the group's offset is after the record, which does not prove that it was processed. Events can tell more:
+	// "passed" if a member has moved it there from before the record, "began_past" if its first known commit was already there, and
+	// "set" if a client outside the group has put it there. It is "before" if the offset is not after the record, "rewound" if it was
+	// after it earlier, "none" without an offset in the partition, or "unknown".
 	// Share groups also have "skipped" if they began after the record, and the states of Delivered.
 	State     string `json:"state"`
 	Committed int64  `json:"committed"` // its offset in the partition; -1 if there is none
@@ -82,28 +83,33 @@ func (h *historian) past(n *recordNarrator, p position, commits []int) (state st
 		return "past"
 	}
 	switch e := &h.all[commits[passed]]; {
-	case e.TransactionalID != "": // the event does not show whether the transaction was committed
 	case commits[passed] < h.at:
 		n.say("It committed an offset after this one before the record was written, so it may have skipped it.")
 		return "unknown"
-	case e.Generation < 0:
+	case e.Generation < 0 && e.TransactionalID == "":
 		n.say("The commit came from the client %s, which is no member of the group: a tool that moves offsets, "+
 			"or a consumer that assigns its own partitions.", e.Who())
 		return "set"
-	case passed == 0 && !h.joinedBefore(p.group.Name):
+	case passed == 0 && !h.ranSinceStoring(p.group.Name, commits[0]):
 		n.say("Its first known commit here, by %s, was already past the record. "+
 			"If it began with auto.offset.reset=latest, it has skipped the record.", e.Who())
-	default:
+		return "began_past"
+	case passed == 0:
+		n.say("It was running when the record was written, but its first known commit here, by %s, was already past the record.", e.Who())
+	case h.all[commits[passed-1]].Offset < h.LogStart:
+		n.say("The records at its earlier offset %d have been deleted. If that came first, auto.offset.reset may have skipped this record.",
+			h.all[commits[passed-1]].Offset)
+	case e.TransactionalID == "": // otherwise the event does not show whether the transaction was committed
 		n.say("Its member %s committed past the record at %s UTC.", e.Who(), second(e))
+		return "passed"
 	}
 	return "past"
 }
 
-// joinedBefore reports whether a group had members before the record was written.
-func (h *historian) joinedBefore(group string) bool {
-	return slices.ContainsFunc(h.all[:max(h.at, 0)], func(e event.Event) bool {
-		return e.Kind == event.Group && e.Group == group && (e.State == "Stable" || e.Assigned)
-	})
+// ranSinceStoring reports whether a group had its partitions before the record was written, and did not change until an event.
+func (h *historian) ranSinceStoring(group string, until int) bool {
+	last := lastBefore(h.all, until, func(e *event.Event) bool { return e.Kind == event.Group && e.Group == group })
+	return last >= 0 && last < h.at && (h.all[last].State == "Stable" || h.all[last].Assigned)
 }
 
 // notPast describes a consumer group that has no committed offset after the record.

@@ -2,6 +2,7 @@ package explain_test
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -85,7 +86,11 @@ func TestHistoryOfCopies(t *testing.T) {
 			for _, prefix := range []string{"a", "b", "c", "a"} {
 				s.sendValues(0, 1, numbered(prefix, 5000)...)
 			}
-		}, 1234, 16234, "retry", "without a producer id"},
+		}, 1234, 16234, "likely_retry", "without a producer id"},
+		{"the application repeats a record and its timestamp", func(s *stage) {
+			s.sendValues(0, 1, "a")
+			s.sendValues(0, 1, "a")
+		}, 0, 1, "likely_retry", "An application"},
 		{"twice in one batch", func(s *stage) { s.sendValues(0, 1, "a", "b", "a") }, 0, 2, "application", "one batch"},
 		{"again much later", func(s *stage) {
 			s.sendValues(0, 1000, "a")
@@ -125,6 +130,40 @@ func TestHistoryOfCopies(t *testing.T) {
 							!got.Complete || !strings.Contains(got.Text, c.says) || got.Do == "" {
 							t.Errorf("the %s: %+v", role, got)
 						}
+					}
+				}
+			})
+		})
+	}
+}
+
+// Aborted attempts explain a repetition only if at most one of the equal records is left for read_committed consumers.
+func TestAbortedAttemptsHideNoDuplicate(t *testing.T) {
+	for _, c := range []struct {
+		outcomes string // of one transaction after the other: aborted, committed or open
+		harmless bool
+	}{
+		{"acc", false}, {"cac", false}, {"cca", false}, {"aco", false}, {"aaaaaaaaaaaacc", false},
+		{"aac", true}, {"aaa", true}, {"aaaaaaaaaaaac", true},
+	} {
+		t.Run(c.outcomes, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newStage(t, 1, keepForever)
+				for _, outcome := range c.outcomes {
+					p := s.init("shop", "pay")
+					s.must(s.send(p))
+					if outcome != 'o' {
+						s.must(s.end(p, outcome == 'c'))
+					}
+					time.Sleep(time.Second)
+				}
+				for i := range c.outcomes {
+					got := s.historyOf(int64(2*i), nil).Copies // a marker follows each record
+					if (got.Cause == "aborted") != c.harmless || strings.Contains(got.Text, "can get it 2 times") == c.harmless {
+						t.Errorf("offset %d: %+v", 2*i, got)
+					}
+					if !c.harmless && c.outcomes[got.Others[0].Offset/2] == 'a' {
+						t.Errorf("offset %d is explained by an aborted record: %+v", 2*i, got)
 					}
 				}
 			})
@@ -210,14 +249,16 @@ func (s *stage) setOffset(group string, partition int32, offset int64) {
 	s.must(kadm.NewClient(s.client("admin")).CommitAllOffsets(s.t.Context(), group, offsets))
 }
 
-// member joins a group, and returns a function that reads and commits one record.
-func (s *stage) member(group string, from kgo.Offset) func() {
+// member joins a group, and returns a function that reads some records and commits them at once.
+func (s *stage) member(group string, from kgo.Offset) func(records int) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(s.servers[0].Address()), kgo.Dialer(s.servers[0].Dial), kgo.ClientID(group+"-1"),
 		kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(from), kgo.DisableAutoCommit())
 	s.must(err)
 	s.t.Cleanup(client.Close)
 	time.Sleep(10 * time.Second)
-	return func() { s.must(client.CommitRecords(s.t.Context(), client.PollRecords(s.t.Context(), 1).Records()...)) }
+	return func(n int) {
+		s.must(client.CommitRecords(s.t.Context(), client.PollRecords(s.t.Context(), n).Records()...))
+	}
 }
 
 func TestHistoryOfGroups(t *testing.T) {
@@ -227,11 +268,11 @@ func TestHistoryOfGroups(t *testing.T) {
 		s.setOffset("early", 0, 2)
 		billing := s.member("billing", kgo.NewOffset().AtStart())
 		s.sendValues(0, 1, "a", "b")
-		billing()
-		billing()
+		billing(1)
+		billing(1)
 		late := s.member("late", kgo.NewOffset().AtEnd())
 		s.sendValues(0, 1, "c")
-		late()
+		late(1)
 		s.member("busy", kgo.NewOffset().AtStart())
 		s.setOffset("by-hand", 0, 2)
 		s.setOffset("next", 0, 1)
@@ -240,8 +281,9 @@ func TestHistoryOfGroups(t *testing.T) {
 		s.setOffset("back", 0, 3)
 		s.setOffset("back", 0, 0)
 		want := map[string][2]string{
-			"billing": {"past", "member billing-1 committed"}, "late": {"past", "auto.offset.reset=latest"}, "by-hand": {"set", "no member"},
-			"next": {"before", "is its next"}, "back": {"rewound", "moved back"},
+			"billing": {"passed", "member billing-1 committed"}, "late": {"began_past", "auto.offset.reset=latest"},
+			"by-hand": {"set", "no member"},
+			"next":    {"before", "is its next"}, "back": {"rewound", "moved back"},
 			"early":     {"unknown", "before the record was written"},
 			"elsewhere": {"none", "no committed offset"}, "busy": {"none", "may have read it"}, "beyond": {"unknown", "beyond the end"},
 		}
@@ -255,11 +297,44 @@ func TestHistoryOfGroups(t *testing.T) {
 			}
 		}
 		for _, g := range s.historyOf(1, nil).Groups {
-			if g.Name == "billing" && g.Text != "Its committed offset is 2." {
+			if g.Name == "billing" && (g.State != "past" || g.Text != "Its committed offset is 2.") {
 				t.Errorf("without events: %+v", g)
 			}
 		}
 	})
+}
+
+// Only a group that was seen before and after a record has passed it.
+func TestHistoryOfGroupsThatMayHaveSkipped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 1, keepForever)
+		s.join("returned") // its session ends without a commit
+		s.setOffset("overtaken", 0, 0)
+		time.Sleep(time.Minute)
+		running := s.member("running", kgo.NewOffset().AtStart())
+		s.sendValues(0, 1, "a", "b")
+		time.Sleep(time.Second)
+		running(2)
+		s.must(s.deleteBefore(1))
+		returned, overtaken := s.member("returned", kgo.NewOffset().AtEnd()), s.member("overtaken", kgo.NewOffset().AtEnd())
+		s.sendValues(0, time.Now().UnixMilli(), "c")
+		returned(1)
+		overtaken(1)
+		got := map[string]string{}
+		for _, g := range s.historyOf(1, s.ring).Groups {
+			got[g.Name] = g.State
+		}
+		if want := "map[overtaken:past returned:began_past running:past]"; fmt.Sprint(got) != want {
+			t.Errorf("%v, want %s", got, want)
+		}
+	})
+}
+
+func (s *stage) deleteBefore(offset int64) error {
+	before := kadm.Offsets{}
+	before.AddOffset(topic, 0, offset, -1)
+	deleted, err := kadm.NewClient(s.client("admin")).DeleteRecords(s.t.Context(), before)
+	return errors.Join(err, deleted.Error())
 }
 
 func TestHistoryInAShareGroup(t *testing.T) {

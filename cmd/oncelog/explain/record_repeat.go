@@ -1,7 +1,6 @@
 package explain
 
 import (
-	"context"
 	"fmt"
 	"time"
 )
@@ -9,21 +8,44 @@ import (
 // ownKeys is what to do about records that an application sends again.
 const ownKeys = "if it must count once, give each record an id, and have consumers skip the ids that they have processed"
 
-// explain says why the record and its first twin are both stored, and returns the Cause of a recordCopies.
-func (c *comparison) explain(ctx context.Context, n *recordNarrator) (cause string) {
+// explain says why the record and its twins are stored, and returns the Cause of a recordCopies.
+func (c *comparison) explain(n *recordNarrator) (cause string) {
+	all, aborted := c.count+1, c.aborted
+	if c.own.state == "aborted" {
+		aborted++
+	}
 	first, second := c.twins[0], c.own
+	if all-aborted > 1 && second.state == "aborted" {
+		second = c.twins[1]
+		n.say("This record is aborted, but %s and %s repeat each other.", c.name(first), c.name(second))
+	} else if !first.headers {
+		defer n.say("Their headers differ.")
+	}
 	if first.compare(second) > 0 {
 		first, second = second, first
 	}
-	if first.resends(second) {
-		n.again(&first.batch, &second.batch, "it")
-		return "retry"
-	}
-	if !c.twins[0].headers {
-		defer n.say("Their headers differ.")
-	}
-	if c.aborted(ctx, n, first, second) {
+	if all-aborted <= 1 {
+		c.byAborts(n, first, second)
 		return "aborted"
+	}
+	cause = c.whyBoth(n, first, second)
+	if first.state == "ended" || second.state == "ended" {
+		n.say("One of them may be in an aborted transaction: its marker was not found.")
+	}
+	if aborted > 0 {
+		n.say("Aborts account for only %d of the %d equal records, so read_committed consumers can get it %d times.",
+			aborted, all, all-aborted)
+	}
+	return cause
+}
+
+// whyBoth explains two records of which neither is known to be aborted.
+func (c *comparison) whyBoth(n *recordNarrator, first, second twin) (cause string) {
+	if first.resends(second) {
+		if n.again(&first.batch, &second.batch, "it") {
+			return "retry"
+		}
+		return "likely_retry"
 	}
 	if first.Partition == second.Partition && first.batch.first == second.batch.first {
 		n.say("The application sent it twice: both records are in one batch, so this is no retry of the client.")
@@ -36,41 +58,19 @@ func (c *comparison) explain(ctx context.Context, n *recordNarrator) (cause stri
 	return c.withoutProducers(n, first, second)
 }
 
-// aborted reports whether one of two records is in an aborted transaction, and says so.
-func (c *comparison) aborted(ctx context.Context, n *recordNarrator, first, second twin) bool {
-	states := [2]string{c.transactionOf(ctx, first), c.transactionOf(ctx, second)}
+// byAborts explains two records of which at least one is in an aborted transaction.
+func (c *comparison) byAborts(n *recordNarrator, first, second twin) {
 	switch {
-	case states[0] == "aborted" && states[1] == "aborted":
+	case first.state == "aborted" && second.state == "aborted":
 		n.say("Both are in aborted transactions, so read_committed consumers get neither.")
-	case states[0] == "aborted":
+	case first.state == "aborted":
 		n.say("The transaction of %s was aborted, and the application sent the record again. read_committed consumers skip the aborted one.",
 			c.name(first))
-	case states[1] == "aborted":
+	default:
 		n.say("The application sent it again, but the transaction of %s was aborted. read_committed consumers skip the aborted one.",
 			c.name(second))
-	default:
-		if states[0] == "ended" || states[1] == "ended" {
-			n.say("One of them may be in an aborted transaction: its marker was not found.")
-		}
-		return false
 	}
 	n.advise("set isolation.level=read_committed: read_uncommitted consumers also get aborted records")
-	return true
-}
-
-// transactionOf returns the State of a recordOutcome for a twin.
-func (c *comparison) transactionOf(ctx context.Context, t twin) string {
-	switch {
-	case !t.batch.transactional:
-		return "none"
-	case t.recordPlace == c.own.recordPlace:
-		return c.stateOf(c.b)
-	}
-	s, err := ReadStretch(ctx, c.client, c.topic, t.Partition, t.Offset, t.Offset)
-	if err != nil || s.holding(t.Offset) == nil {
-		return "ended"
-	}
-	return s.stateOf(s.holding(t.Offset))
 }
 
 func (c *comparison) name(t twin) string {

@@ -56,9 +56,13 @@ export const byOffsets = 'Counted by offsets, so transaction markers, aborted re
 // progress describes how far a group has come.
 export function progress(group) {
   const uncommitted = group.uncommitted ? `No committed offset in ${counted(group.uncommitted, 'partition')} with records.` : ''
+  const missed = group.deleted ? `missed up to ${number(group.deleted)}` : ''
+  const deleted = missed && `${counted(group.deleted, 'offset')} after its commits ${group.deleted === 1 ? 'was' : 'were'} deleted. `
   const [style, text, title] = {
     current: ['soft', 'up to date', 'No record is left after its committed offsets.'],
-    behind: ['note behind', `${number(group.lag)}${group.uncommitted ? '+' : ''} behind`, `${byOffsets} ${uncommitted}`],
+    behind: ['note behind', `${number(group.lag)}${group.uncommitted ? '+' : ''} behind${missed && `, ${missed}`}`,
+      `${deleted}${byOffsets} ${uncommitted}`],
+    missed: ['note', missed, `${deleted}${byOffsets} ${uncommitted}`],
     partial: ['note', 'partly committed', uncommitted],
     none: ['soft', 'no commits', 'It has no committed offsets.'],
     unknown: ['note', 'lag unknown', group.error || 'The end of a log is not known, or an offset is beyond it.'],

@@ -56,7 +56,8 @@ function notes(o) {
   const held = (o.records ?? []).filter(r => r.state === 'acquired').reduce((sum, r) => sum + r.last - r.first + 1, 0)
   return [
     o.committed > o.end && 'The offset is beyond the end of the log.',
-    o.committed < o.start && `The offsets before ${number(o.start)} were deleted.`,
+    o.committed < o.start &&
+      `Not counted: ${counted(o.start - o.committed, 'offset')} deleted before the group committed that far.`,
     o.skipped > 0 && `Not counted: ${counted(o.skipped, 'offset')} with a transaction marker or an aborted record.`,
     o.blocked && 'read_committed consumers wait for an open transaction.',
     held > 0 && `Members hold ${o.more ? 'at least ' : ''}${counted(held, 'record')}.`,

@@ -13,21 +13,22 @@ const maxSameKey = 30
 const maxKey = 1000 // characters that fit into an address
 
 // showHistory draws the history of a record from /api/record into element, and its main points into brief, which lies above
-// a value that may be long. It returns a function that stops it.
-export function showHistory(element, record, brief) {
+// a value that may be long. It returns a function that stops it. The server finds a history by offset, and a topic can be created
+// again, so each response is shown only after confirm has resolved to true: the record is still stored there.
+export function showHistory(element, record, brief, confirm) {
   const points = brief.appendChild(make(h('div', { class: 'points' })))
   const facts = element.appendChild(make(h('div', { class: 'history facts' })))
-  const known = { history: null, error: null, copies: null, overview: null, sameKey: { records: [] } }
+  const known = { gone: false, history: null, error: null, copies: null, overview: null, sameKey: { records: [] } }
   function redraw() {
-    draw(facts, describe(record, known))
-    draw(points, known.history && mainPoints(known))
+    draw(facts, !known.gone && describe(record, known))
+    draw(points, known.history && !known.error && mainPoints(known))
   }
   points.addEventListener('click', ({ target }) => {
     const heading = facts.querySelector(`[data-history=${target.closest('[data-to]')?.dataset.to}] h3`)
     heading?.scrollIntoView({ block: 'start' })
     heading?.focus()
   })
-  const stops = [followHistory(record, known, redraw), findSameKey(record, known.sameKey, redraw)]
+  const stops = [followHistory(record, known, redraw, confirm), findSameKey(record, known.sameKey, redraw)]
   addEventListener('hashchange', redraw)
   redraw()
   return () => {
@@ -39,18 +40,21 @@ export function showHistory(element, record, brief) {
 }
 
 // followHistory asks again when the topic or a group has changed. It looks for copies again only when the topic has.
-function followHistory({ topic, partition, offset }, known, redraw) {
-  const size = () => known.overview?.topics.find(t => t.name === topic)?.records
-  let compared = null, comparing = null, busy = false, seen = null
+function followHistory({ topic, partition, offset }, known, redraw, confirm) {
+  const size = () => JSON.stringify(known.overview?.topics.find(t => t.name === topic))
+  let compared = null, comparing = null, busy = false, seen = null, turn = 0
   const { now, stop } = poll(() => {
     const copies = !compared || Date.now() - compared.at >= quietInterval && (compared.size !== size() || Boolean(known.copies.stopped))
     comparing = copies && { size: size(), at: Date.now() }
     busy = true
     return `api/history?${query({ topic, partition, offset, copies })}`
-  }, (history, error) => {
+  }, async (history, error) => {
+    const mine = ++turn, asked = comparing, gone = !await confirm()
+    if (mine !== turn) return
     busy = false
-    if (comparing && !error) [compared, known.copies] = [comparing, history.copies]
-    Object.assign(known, { history, error })
+    if (gone) compared = known.copies = history = null
+    else if (asked && !error) [compared, known.copies] = [asked, history.copies]
+    Object.assign(known, { gone, history, error })
     redraw()
   }, quietInterval)
   const stopOverview = onOverview(overview => {
@@ -62,6 +66,7 @@ function followHistory({ topic, partition, offset }, known, redraw) {
     redraw()
   })
   return () => {
+    turn++
     stop()
     stopOverview()
   }
@@ -124,7 +129,9 @@ function duplicates(record, copies) {
 }
 
 const readings = {
-  past: ['good', 'has committed past it'], before: ['note', 'has not committed it yet'], none: ['note', 'has not committed it'],
+  passed: ['good', 'has committed past it'], past: ['', 'has committed past it'],
+  began_past: ['note', 'is past it, but may have begun after it'],
+  before: ['note', 'has not committed it yet'], none: ['note', 'has not committed it'],
   set: ['', 'has an offset past it, set from outside the group'], rewound: ['note', 'was past it, and was moved back'],
   skipped: ['note', 'began after it'], unknown: ['note', 'may or may not have read it'],
 }
@@ -171,7 +178,7 @@ function groups(history, overview) {
       : !listed.size && h('p', {}, 'No group has offsets or members in this topic. Consumers without a group leave no trace.'),
     others.length > 0 && h('p', { class: 'soft' }, `No offsets in this topic: ${others.slice(0, 5).join(', ')}`,
       others.length > 5 ? ` and ${counted(others.length - 5, 'more group')}.` : '.'),
-    history.groups.some(g => ['past', 'set'].includes(g.state) && g.type !== 'share') &&
+    history.groups.some(g => ['passed', 'past', 'began_past', 'set'].includes(g.state) && g.type !== 'share') &&
       h('p', { class: 'soft small' }, 'A committed offset does not prove that the record was processed: a group can skip records.'))
 }
 

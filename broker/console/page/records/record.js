@@ -21,30 +21,40 @@ export function showRecord(element, { topic, partition, offset }) {
   const add = id => element.appendChild(make(h('div', { id })))
   const [title, brief, body, buttons, history] = ['record-title', 'record-brief', 'record-body', 'record-buttons', 'history'].map(add)
   const hex = new Set() // the parts that are shown in hex
-  let record = null, failure = '', copied = '', timer = 0, stopped = false, stopHistory = null, subjects = []
+  let record = null, failure = '', replaced = false, copied = '', timer = 0, stopped = false, stopHistory = null, subjects = []
 
   function draw() {
     if (!showsRecords()) return
     const look = { hex, copied, topic, subjects, pattern: patternOf(place().q) }
     show(title, head({ topic, partition, offset }, record))
-    show(body, failure && h('p', { class: 'bad', role: 'alert' }, failure), record && content(record, look))
+    show(body, failure && h('p', { class: 'bad', role: 'alert' }, failure),
+      replaced && !failure && h('p', { class: 'note', role: 'status' },
+        'The record that you opened was deleted, and another one now has its offset. This is the new record.'),
+      record && content(record, look))
   }
 
+  // load reads the record, and begins a new history if it has changed. It reports whether the record that is shown is stored.
   async function load() {
-    const before = record
-    try {
-      if (!before || !document.hidden) record = await ask('GET', `api/record?${new URLSearchParams({ topic, partition, offset })}`)
-      failure = ''
-    } catch (error) {
-      failure = `The record could not be read: ${error.message}`
-    }
-    if (stopped) return
+    const path = `api/record?${new URLSearchParams({ topic, partition, offset })}`
+    const [found, error] = await ask('GET', path).then(r => [r, null], e => [null, e.message])
+    if (stopped) return false
+    const before = record, other = Boolean(before && found) && identity(before) !== identity(found)
+    record = found ?? before
+    replaced ||= other
+    failure = found ? '' : `${before ? 'This record was deleted, or cannot be read now' : 'The record could not be read'}: ${error}`
     draw()
-    if (record?.state === 'open') timer = setTimeout(load, settleEvery)
-    if (!record || before && before.state === record.state) return
-    buttons.replaceChildren(recordButtons(record))
-    stopHistory?.()
-    stopHistory = showHistory(history, record, brief)
+    settleLater()
+    if (found && (!before || other || before.state !== found.state)) {
+      buttons.replaceChildren(recordButtons(record))
+      stopHistory?.()
+      stopHistory = showHistory(history, record, brief, load)
+    }
+    return Boolean(found)
+  }
+
+  function settleLater() {
+    clearTimeout(timer)
+    if (record?.state === 'open') timer = setTimeout(() => document.hidden ? settleLater() : load(), settleEvery)
   }
 
   body.addEventListener('click', async ({ target }) => {
@@ -67,6 +77,8 @@ export function showRecord(element, { topic, partition, offset }) {
     stopHistory?.()
   }
 }
+
+const identity = r => JSON.stringify([r.timestamp, r.digest, r.producer_id, r.sequence, r.headers])
 
 const head = ({ topic, partition, offset }, record) => [
   h('h2', { tabindex: -1 }, topic),
