@@ -11,7 +11,7 @@ import (
 
 // A follower may serve what it has applied, because that is committed and never cut. But a follower that is cut off, removed or
 // far behind would tell its readers "nothing new" for ever. So it serves only under a read lease: it asks the leader for its high
-// watermark, and may serve for readLeaseTime from the moment it asked, once it has applied that much.
+// watermark and log start offset, and may serve for readLeaseTime from the moment it asked, once it has applied that much.
 //
 // Only readers cause such requests, so a partition without readers on followers costs nothing. read_lease_call.go has the call
 // and the leader's part (docs/decisions/0208-follower-reads.md).
@@ -37,10 +37,15 @@ var (
 	errLeaseBehind      = errors.New("it is too far behind the leader")
 )
 
-// A leaseGrant is the leader's high watermark at some moment after asked.
+// A readRange is the part of a log that readers can get.
+type readRange struct{ logStart, highWatermark int64 }
+
+func (p *Partition) readRange() readRange { return readRange{p.StartOffset(), p.HighWatermark()} }
+
+// A leaseGrant is the leader's readRange at some moment after asked.
 type leaseGrant struct {
-	asked         time.Time
-	highWatermark int64
+	asked time.Time
+	readRange
 }
 
 // A readLease is a follower's permission to serve readers.
@@ -56,7 +61,7 @@ type readLease struct {
 }
 
 // checkLocked returns why the lease does not last for another margin, and whether waiting may change that.
-func (l *readLease) checkLocked(now time.Time, margin time.Duration, highWatermark int64) (pending bool, err error) {
+func (l *readLease) checkLocked(now time.Time, margin time.Duration, own readRange) (pending bool, err error) {
 	err = errLeaseUnconfirmed
 	if l.revoked {
 		err = errLeaseRevoked
@@ -65,7 +70,7 @@ func (l *readLease) checkLocked(now time.Time, margin time.Duration, highWaterma
 		if now.Add(margin).Sub(g.asked) >= readLeaseTime {
 			continue
 		}
-		if g.highWatermark <= highWatermark {
+		if g.highWatermark <= own.highWatermark && g.logStart <= own.logStart {
 			return false, nil
 		}
 		err = errLeaseBehind
@@ -74,11 +79,11 @@ func (l *readLease) checkLocked(now time.Time, margin time.Duration, highWaterma
 }
 
 // beginRenewal reports whether the caller must ask the leader of an epoch now.
-func (l *readLease) beginRenewal(now time.Time, epoch int32, highWatermark int64) bool {
+func (l *readLease) beginRenewal(now time.Time, epoch int32, own readRange) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	age, interval := now.Sub(l.asked), readLeaseRenewal
-	if _, err := l.checkLocked(now, 0, highWatermark); err != nil {
+	if _, err := l.checkLocked(now, 0, own); err != nil {
 		interval = readLeaseRetry
 	}
 	if l.asking || age < interval && epoch == l.epoch {
@@ -100,7 +105,7 @@ func (l *readLease) endRenewal(r leaseResponse) {
 	l.asking, l.revoked = false, r.verdict == leaseRevoked
 	l.grants = slices.DeleteFunc(l.grants, func(g leaseGrant) bool { return l.revoked || time.Since(g.asked) >= readLeaseTime })
 	if r.verdict == leaseGranted {
-		l.grants = append(l.grants, leaseGrant{l.asked, r.highWatermark})
+		l.grants = append(l.grants, leaseGrant{l.asked, r.readRange})
 	}
 	l.responded.signal()
 }
@@ -109,7 +114,7 @@ func (l *readLease) endRenewal(r leaseResponse) {
 // reader of many partitions calls RenewReadLease for all of them first, so that they share one request.
 func (p *Partition) RenewReadLease() {
 	g, l := p.group.Load(), p.Leadership()
-	if p.checkFollower(g, l) == nil && g.lease.beginRenewal(time.Now(), l.Epoch, p.HighWatermark()) {
+	if p.checkFollower(g, l) == nil && g.lease.beginRenewal(time.Now(), l.Epoch, p.readRange()) {
 		p.node.requestLease(l.Leader, g)
 	}
 }
@@ -124,7 +129,7 @@ func (p *Partition) CheckReadLease(ctx context.Context, margin time.Duration) er
 		if err := p.checkFollower(g, p.Leadership()); err != nil {
 			return err
 		}
-		responded, wait, err := g.lease.check(margin, p.HighWatermark())
+		responded, wait, err := g.lease.check(margin, p.readRange())
 		if wait <= 0 {
 			return err
 		}
@@ -142,11 +147,11 @@ func (p *Partition) CheckReadLease(ctx context.Context, margin time.Duration) er
 
 // check returns why the lease does not last for another margin. If wait is positive, the caller should check again after that
 // time, or when responded is closed or the high watermark moves.
-func (l *readLease) check(margin time.Duration, highWatermark int64) (responded <-chan struct{}, wait time.Duration, err error) {
+func (l *readLease) check(margin time.Duration, own readRange) (responded <-chan struct{}, wait time.Duration, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
-	pending, err := l.checkLocked(now, margin, highWatermark)
+	pending, err := l.checkLocked(now, margin, own)
 	if !pending {
 		return nil, 0, err
 	}

@@ -15,7 +15,7 @@ import (
 
 const (
 	leaseRequestSize  = groupIDSize + 4 // for each group: its id and generation
-	leaseResponseSize = 1 + 8           // for each group: the verdict and the high watermark
+	leaseResponseSize = 1 + 8 + 8       // for each group: the verdict, the log start offset and the high watermark
 	leaseCallTimeout  = time.Second
 )
 
@@ -27,8 +27,8 @@ const (
 )
 
 type leaseResponse struct {
-	verdict       byte
-	highWatermark int64
+	verdict byte
+	readRange
 }
 
 // requestLease queues a request for a group's read lease. One call to each leader is under way at a time, and the next one carries
@@ -93,7 +93,7 @@ func (n *Node) callForLeases(leader int32, groups []*group, responses []leaseRes
 	}
 	for i := range responses {
 		one := body[i*leaseResponseSize:]
-		responses[i] = leaseResponse{one[0], int64(be.Uint64(one[1:]))}
+		responses[i] = leaseResponse{one[0], readRange{int64(be.Uint64(one[1:])), int64(be.Uint64(one[9:]))}}
 	}
 	return nil
 }
@@ -110,7 +110,8 @@ func (n *Node) answerLeaseCall(from int32, body []byte) (response []byte, err er
 		if p := n.Partition(PartitionID{TopicID: [16]byte(one), Partition: int32(be.Uint32(one[16:]))}); p != nil {
 			r = p.grantLease(from, be.Uint32(one[groupIDSize:]))
 		}
-		response = be.AppendUint64(append(response, r.verdict), uint64(r.highWatermark))
+		response = be.AppendUint64(append(response, r.verdict), uint64(r.logStart))
+		response = be.AppendUint64(response, uint64(r.highWatermark))
 	}
 	return response, nil
 }
@@ -126,7 +127,7 @@ func (p *Partition) grantLease(node int32, generation uint32) leaseResponse {
 	}
 	g.transport.noteReaders(node)
 	g.sendCommitsForReaders()
-	return leaseResponse{leaseGranted, v.highWatermark}
+	return leaseResponse{leaseGranted, readRange{p.StartOffset(), v.highWatermark}}
 }
 
 // noteReaders records that a follower has readers for the time of a lease.

@@ -12,30 +12,33 @@ func TestReadLeaseCountsFromTheRequest(t *testing.T) {
 		var l readLease
 		want := func(when string, margin time.Duration, highWatermark int64, want error) {
 			t.Helper()
-			if _, _, err := l.check(margin, highWatermark); !errors.Is(err, want) {
+			if _, _, err := l.check(margin, readRange{0, highWatermark}); !errors.Is(err, want) {
 				t.Errorf("%s: %v, want %v", when, err, want)
 			}
 		}
 		renew := func(takes time.Duration, r leaseResponse) {
 			t.Helper()
-			if !l.beginRenewal(time.Now(), 1, 10) || l.beginRenewal(time.Now(), 1, 10) {
+			if !l.beginRenewal(time.Now(), 1, readRange{0, 10}) || l.beginRenewal(time.Now(), 1, readRange{0, 10}) {
 				t.Fatal("want exactly one request")
 			}
 			time.Sleep(takes)
 			l.endRenewal(r)
 		}
 		want("at first", 0, 0, errLeaseUnconfirmed)
-		renew(time.Second, leaseResponse{leaseGranted, 10})
+		renew(time.Second, leaseResponse{leaseGranted, readRange{0, 10}})
 		want("before it has applied as much as the leader", 0, 9, errLeaseBehind)
 		want("afterwards", 0, 10, nil)
 		want("with a margin beyond its end", 2*time.Second, 10, errLeaseUnconfirmed)
-		renew(time.Second, leaseResponse{leaseGranted, 20})
+		renew(time.Second, leaseResponse{leaseGranted, readRange{0, 20}})
 		want("behind the newest grant only", 0, 10, nil)
 		renew(time.Second, leaseResponse{})
 		want("3 s after the first request", 0, 10, errLeaseBehind)
 		want("after a request without a response", 0, 20, nil)
 		renew(0, leaseResponse{verdict: leaseRevoked})
 		want("revoked", 0, 20, errLeaseRevoked)
+		time.Sleep(time.Second)
+		renew(0, leaseResponse{leaseGranted, readRange{5, 20}})
+		want("before it has deleted what the leader has", 0, 20, errLeaseBehind)
 	})
 }
 

@@ -296,3 +296,14 @@ func TestConsumerInARackOutlivesEachBroker(t *testing.T) {
 		}
 	})
 }
+
+// An idle follower hears of a commit late, and a new log start does not move the high watermark.
+func TestFollowerServesNoDeletedRecordUnderANewLease(t *testing.T) {
+	inRacks(t, threeReplicas, func(s rackScene) {
+		s.write("second", 1)
+		time.Sleep(5 * time.Second)
+		s.deleteRecords(clusterClient(s.T, s.Cluster), 1)
+		s.wantFetch(2, fetchCall{rack: "b", offset: 0}, backToLeader)
+		s.wantFetch(2, fetchCall{rack: "b", offset: 1}, "[1=second]")
+	})
+}
