@@ -53,6 +53,7 @@ func (p *Partition) startDeadLetters() {
 
 // writeDeadLetters writes dead letters and archives their records, until there are no more or the partition is closed.
 func (p *Partition) writeDeadLetters() {
+	defer p.leader.releaseOriginals()
 	ctx := p.leader.ctx
 	w := letterWriter{p: p, source: deadletter.Source{Group: p.key.Group, Topic: p.log.Topic(), Partition: p.key.Partition}}
 	pause, reportAt := firstPause, time.Now().Add(firstReport)
@@ -81,6 +82,14 @@ func (p *Partition) writeDeadLetters() {
 		}
 		pause = min(2*pause, longestPause)
 		p.closeIfOutdated()
+	}
+}
+
+// releaseOriginals frees the batch that the last dead letters were copied from. If another task is using it, that one does so.
+func (l *Leader) releaseOriginals() {
+	if l.builders.TryAcquire(1) {
+		l.originals.Reset()
+		l.builders.Release(1)
 	}
 }
 
@@ -198,5 +207,5 @@ func (w *letterWriter) build(
 	if l := w.p.log.Leadership(); !l.Ready || l.Epoch != w.p.epoch { // after the view: a follower's log may lack the records
 		return deadletter.Letters{}, errors.New("this broker does not lead the partition")
 	}
-	return deadletter.Build(&view, w.source, target, due, options)
+	return w.p.leader.originals.Build(&view, w.source, target, due, options)
 }

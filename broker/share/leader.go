@@ -38,6 +38,7 @@ type Leader struct {
 	tasks sync.WaitGroup
 
 	writers, builders *semaphore.Weighted // bound the memory for dead letters
+	originals         deadletter.Reader   // belongs to the holder of builders
 
 	mu         sync.Mutex // guards the fields below; closeIdle takes that of a Partition after it
 	closed     bool

@@ -51,9 +51,9 @@ const (
 // The batch exceeds t.MaxBytes only if the headers of one dead letter do.
 //
 // Errors: those of log.View.Read that may pass.
-func Build(l Log, s Source, t Target, due []Span, o Options) (Letters, error) {
-	r := reader{log: l, decodes: t.Copy}
-	defer r.closeBatch()
+func (r *Reader) Build(l Log, s Source, t Target, due []Span, o Options) (Letters, error) {
+	r.log, r.decodes, r.isStale = l, t.Copy, true
+	defer func() { r.log = nil }()
 	b := builder{source: s, target: t, options: o, now: time.Now().UnixMilli(), batch: record.NewBuilder(record.NoProducer())}
 	for _, span := range due {
 		for offset := span.First; offset <= span.Last; offset++ {

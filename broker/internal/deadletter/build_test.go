@@ -3,6 +3,8 @@ package deadletter
 import (
 	"errors"
 	"fmt"
+	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -53,6 +55,8 @@ func describe(t *testing.T, l Letters) string {
 }
 
 func TestBuild(t *testing.T) {
+	var reader Reader // one for all cases: what it keeps must not change a result
+	defer reader.Reset()
 	large := strings.Repeat("x", 600<<10)
 	compacted, err := batchAt(10, record.CodecZstd, "d", "e", "f").Retain(func(r record.Record) bool { return r.Offset != 11 }, 0, nil)
 	if err != nil {
@@ -73,7 +77,7 @@ func TestBuild(t *testing.T) {
 		{[]Span{{21, 22, 1, true}}, 1000, Options{}, "21= | 21-21@0 the record is too large"},
 		{[]Span{{0, 2, 1, true}}, 1 << 20, Options{Single: true, Bare: true}, "0= | 0-0@0 the record is too large"},
 	} {
-		letters, err := Build(source, Source{"g", "t", 0}, Target{MaxBytes: c.maxBytes, Copy: true}, c.due, c.options)
+		letters, err := reader.Build(source, Source{"g", "t", 0}, Target{MaxBytes: c.maxBytes, Copy: true}, c.due, c.options)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -86,12 +90,33 @@ func TestBuild(t *testing.T) {
 // A read that may succeed later must not cost the dead letter its value.
 func TestBuildWithALogThatFails(t *testing.T) {
 	build := func(err error) (Letters, error) {
-		return Build(fakeLog{err: err}, Source{}, Target{MaxBytes: 1000, Copy: true}, []Span{{}}, Options{})
+		return new(Reader).Build(fakeLog{err: err}, Source{}, Target{MaxBytes: 1000, Copy: true}, []Span{{}}, Options{})
 	}
 	if _, err := build(log.ErrClosed); !errors.Is(err, log.ErrClosed) {
 		t.Errorf("got %v, want the error of the log", err)
 	}
 	if letters, err := build(log.ErrCorrupt); err != nil || describe(t, letters) != "0= | 0-0@0 the record is damaged" {
 		t.Errorf("got %+v, %v; want a dead letter without a value", letters, err)
+	}
+}
+
+// Each of these records needs a batch of dead letters of its own.
+func TestALargeBatchIsDecompressedOnce(t *testing.T) {
+	const records, size = 40, fullBytes
+	source := fakeLog{batches: []record.Batch{batchAt(0, record.CodecZstd, slices.Repeat([]string{strings.Repeat("a", size)}, records)...)}}
+	var reader Reader
+	defer reader.Reset()
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for offset := range int64(records) {
+		due := []Span{{First: offset, Last: records - 1}}
+		letters, err := reader.Build(source, Source{}, Target{MaxBytes: 2 * size, Copy: true}, due, Options{})
+		if err != nil || letters.Batch.Count() != 1 || len(letters.Batch) < size {
+			t.Fatalf("offset %d: %d bytes, %v", offset, len(letters.Batch), err)
+		}
+	}
+	runtime.ReadMemStats(&after)
+	if allocated := after.TotalAlloc - before.TotalAlloc; allocated > 15*records*size {
+		t.Errorf("allocated %d MB for a batch of %d MB", allocated>>20, records*size>>20)
 	}
 }

@@ -1,6 +1,7 @@
 package deadletter
 
 import (
+	"bytes"
 	"errors"
 	"iter"
 
@@ -21,12 +22,15 @@ type original struct {
 	missing    string // why there is no record; "": there is one
 }
 
-// A reader reads records by rising offsets. It holds one batch at a time.
-type reader struct {
+// A Reader reads records by rising offsets. It holds one batch at a time, and keeps it from one call of Build to the next,
+// because a compressed batch can be the source of many batches of dead letters. The zero value is ready for use.
+type Reader struct {
 	log     Log
 	decodes bool // keys and values are needed
+	isStale bool // the batch is from an earlier call of Build
 
 	batch   record.Batch
+	spare   []byte // for the next read
 	buffers record.Buffers
 	next    func() (record.Record, error, bool) // nil until the batch is decoded
 	stop    func()
@@ -34,8 +38,8 @@ type reader struct {
 }
 
 // at returns the record at an offset, which must be larger than that of the last call.
-func (r *reader) at(offset int64) (original, error) {
-	if len(r.batch) == 0 || offset > r.batch.LastOffset() {
+func (r *Reader) at(offset int64) (original, error) {
+	if r.isStale || len(r.batch) == 0 || offset > r.batch.LastOffset() {
 		if missing, err := r.readBatch(offset); missing != "" || err != nil {
 			return original{missing: missing}, err
 		}
@@ -52,9 +56,14 @@ func (r *reader) at(offset int64) (original, error) {
 }
 
 // readBatch reads the first batch that ends at or after an offset, or returns why there is none.
-func (r *reader) readBatch(offset int64) (missing string, err error) {
+func (r *Reader) readBatch(offset int64) (missing string, err error) {
+	read, err := r.log.Read(r.spare[:0], offset, r.log.HighWatermark(), 1, true)
+	r.isStale = false
+	if err == nil && len(r.batch) > 0 && bytes.HasPrefix(read, r.batch) && offset >= r.current.Offset {
+		r.spare = read
+		return "", nil
+	}
 	r.closeBatch()
-	read, err := r.log.Read(r.batch[:0], offset, r.log.HighWatermark(), 1, true)
 	r.batch = r.batch[:0]
 	switch {
 	case errors.Is(err, log.ErrOutOfRange), err == nil && len(read) == 0:
@@ -64,12 +73,13 @@ func (r *reader) readBatch(offset int64) (missing string, err error) {
 	case err != nil:
 		return "", err
 	}
+	r.spare = r.batch
 	r.batch = read[:record.Batch(read).Size()]
 	return "", nil
 }
 
 // decode finds an offset in the batch.
-func (r *reader) decode(offset int64) original {
+func (r *Reader) decode(offset int64) original {
 	if r.next == nil {
 		r.next, r.stop = iter.Pull2(r.batch.Records(&r.buffers))
 		r.current.Offset = -1
@@ -92,9 +102,15 @@ func (r *reader) decode(offset int64) original {
 }
 
 // closeBatch ends the decoding of the batch.
-func (r *reader) closeBatch() {
+func (r *Reader) closeBatch() {
 	if r.stop != nil {
 		r.stop()
 	}
 	r.next, r.stop = nil, nil
+}
+
+// Reset releases the memory of the reader.
+func (r *Reader) Reset() {
+	r.closeBatch()
+	*r = Reader{}
 }
