@@ -186,6 +186,26 @@ func TestAShareGroupThatBeginsAtTheEndIsExplained(t *testing.T) {
 	})
 }
 
+func TestAShareGroupWithADeadLetterTopicIsExplained(t *testing.T) {
+	onStage(t, func(s stage) {
+		s.produce(s.client(), 4)
+		settings := []kmsg.IncrementalAlterConfigsRequestResourceConfig{
+			{Name: "share.auto.offset.reset", Value: new("earliest")}, {Name: "errors.deadletterqueue.topic.name", Value: new("dlq.orders")},
+		}
+		request := kmsg.NewPtrIncrementalAlterConfigsRequest()
+		request.Resources = []kmsg.IncrementalAlterConfigsRequestResource{
+			{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "workers", Configs: settings},
+		}
+		if _, err := request.RequestWith(s.Context(), s.client()); err != nil {
+			s.Fatal(err)
+		}
+		s.member("share", "workers")
+		if missing := s.hasRead("workers"); !strings.HasSuffix(missing, "only when its dead letter is in dlq.orders") {
+			s.Error(missing)
+		}
+	})
+}
+
 // outcome waits for the transaction pay, and returns "committed", "aborted" or what is missing.
 func (s stage) outcome() string {
 	s.Helper()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -27,6 +28,8 @@ func (r *reading) reason(ctx context.Context) string {
 		return "" // what is missing is known all the same
 	case group.state == dead:
 		return r.noSuchGroup(ctx, r.group)
+	case len(clients) == 0 && group.kind == shareGroup:
+		return strings.TrimSuffix("it has no members; "+r.awaitsLetters(ctx), "; ")
 	case len(clients) == 0:
 		return "it has no members"
 	case group.state != stable:
@@ -39,6 +42,11 @@ func (r *reading) reason(ctx context.Context) string {
 	}
 	if reason := r.skipped(ctx, group.kind); reason != "" {
 		return reason
+	}
+	if group.kind == shareGroup {
+		if reason := r.awaitsLetters(ctx); reason != "" {
+			return reason
+		}
 	}
 	who := "its only member, " + clients[0] + ","
 	if len(clients) > 1 {

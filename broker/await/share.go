@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/oncelog/oncelog/broker/internal/fetching"
@@ -108,19 +107,35 @@ func skipDone(offset int64, done []fetching.Range) int64 {
 // beginsAtTheEnd explains why a share group has acknowledged nothing of a partition; "" if its start is not the cause.
 func (r *reading) beginsAtTheEnd(ctx context.Context, p place) string {
 	const setting = "share.auto.offset.reset"
-	request := kmsg.NewPtrDescribeConfigsRequest()
-	resource := protocol.Append(&request.Resources)
-	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeGroupConfig, r.group
-	resource.ConfigNames = []string{setting}
-	response, err := request.RequestWith(ctx, r.Client)
-	if err != nil || len(response.Resources) == 0 || kerr.ErrorForCode(response.Resources[0].ErrorCode) != nil {
-		return "" // the other reasons remain
-	}
-	if !slices.ContainsFunc(response.Resources[0].Configs, func(c kmsg.DescribeConfigsResponseResourceConfig) bool {
-		return c.Name == setting && protocol.ValueOr(c.Value, "") == "latest"
-	}) {
+	if r.groupSetting(ctx, setting) != "latest" {
 		return ""
 	}
 	return fmt.Sprintf("it has acknowledged nothing of %s, and with %s=latest it skips the records from before its first fetch: "+
 		"set it to earliest before the group starts, or wait for its members before you write", p, setting)
+}
+
+// awaitsLetters returns a reason that can apply to a share group with a dead-letter topic, and "" for any other group.
+func (r *reading) awaitsLetters(ctx context.Context) string {
+	if topic := r.groupSetting(ctx, "errors.deadletterqueue.topic.name"); topic != "" {
+		return "a record that it has given up counts only when its dead letter is in " + topic
+	}
+	return ""
+}
+
+// groupSetting returns a setting of the group. It is "" if the broker does not return it, because it only adds to a reason.
+func (r *reading) groupSetting(ctx context.Context, name string) string {
+	request := kmsg.NewPtrDescribeConfigsRequest()
+	resource := protocol.Append(&request.Resources)
+	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeGroupConfig, r.group
+	resource.ConfigNames = []string{name}
+	response, err := request.RequestWith(ctx, r.Client)
+	if err != nil || len(response.Resources) == 0 {
+		return ""
+	}
+	for _, c := range response.Resources[0].Configs {
+		if c.Name == name {
+			return protocol.ValueOr(c.Value, "")
+		}
+	}
+	return ""
 }

@@ -133,7 +133,8 @@ func (e *Event) delivery() string {
 func (e *Event) DeadLetters(records string) string {
 	switch {
 	case e.DeadLetterOffset < 0 && e.State == "archiving":
-		return "cannot write " + records + " to its dead-letter topic " + e.DeadLetterTopic + " yet, and keeps trying: " + e.Reason
+		return "cannot write " + records + " to its dead-letter topic " + e.DeadLetterTopic + " yet, and keeps trying: " +
+			strings.TrimSuffix(e.Reason, ".")
 	case e.DeadLetterOffset < 0:
 		return "could not write " + records + " to its dead-letter topic: " + e.Reason
 	}

@@ -2,6 +2,7 @@ package explain
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -41,6 +42,9 @@ func routine(all []event.Event, at int) bool {
 	case kerr.MemberIDRequired.Code, kerr.RebalanceInProgress.Code, kerr.CoordinatorNotAvailable.Code, kerr.CoordinatorLoadInProgress.Code,
 		kerr.NotCoordinator.Code, kerr.FetchSessionIDNotFound.Code, kerr.InvalidFetchSessionEpoch.Code:
 		return true
+	case kerr.GroupIDNotFound.Code: // tools try one kind of group after the other
+		describes := []kmsg.Key{kmsg.DescribeGroups, kmsg.ConsumerGroupDescribe, kmsg.ShareGroupDescribe}
+		return slices.Contains(describes, kmsg.Key(all[at].API))
 	}
 	created := createdSince(all, at)
 	return created >= 0 && created < at // the request itself has created the topic
