@@ -17,6 +17,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -137,8 +138,18 @@ func topicError(verb, topic string, err error, message string) error {
 		return nil
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
 		return statusError{http.StatusNotFound, fmt.Errorf("topic %s does not exist", topic)}
+	case errors.Is(firstCause(err), kerr.LeaderNotAvailable):
+		return fmt.Errorf("%s topic %s: one of its partitions has no leader", verb, topic)
 	case message != "":
 		return fmt.Errorf("%s topic %s: %s: %w", verb, topic, message, err)
 	}
-	return fmt.Errorf("%s topic %s: %w", verb, topic, err)
+	return fmt.Errorf("%s topic %s: %w", verb, topic, firstCause(err))
+}
+
+// firstCause returns the first error of a request that went to several brokers, without the client library's words around it.
+func firstCause(err error) error {
+	if several, ok := errors.AsType[*kadm.ShardErrors](err); ok && len(several.Errs) > 0 {
+		return several.Errs[0].Err
+	}
+	return err
 }

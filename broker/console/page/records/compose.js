@@ -7,6 +7,8 @@ import { checkbox, choice, labeled, openDialog, paragraph, row, setOptions } fro
 import { headersEditor, partEditor } from './editors.js'
 import { overview, refresh } from './nav.js'
 
+const maxHeaders = 1000 // as the server
+
 // sendNew opens the dialog for a new record.
 export async function sendNew(topic) {
   compose('Send a record', await overview(), topic, undefined, [])
@@ -30,6 +32,7 @@ export async function sendAgain(record) {
 function compose(title, cluster, first, record, notes, isDeadLetter) {
   const topics = cluster.topics.filter(one => !one.internal && one.name !== '_schemas'), subjects = cluster.subjects ?? []
   if (!topics.some(one => one.name === first)) throw new Error(`The page cannot send to ${first}.`)
+  if (record?.more_headers || record?.headers?.length > maxHeaders) throw new Error(`The page sends at most ${maxHeaders} headers.`)
   const topic = choice(topics.map(one => [one.name, one.name]), first), partition = choice([])
   const key = partEditor('Key', record && (record.key ?? null), subjects, first)
   const value = partEditor('Value', record && (record.value ?? null), subjects, first)

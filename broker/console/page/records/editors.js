@@ -4,7 +4,11 @@ import { h, make } from '../dom.js'
 import { button, choice, labeled, row } from './dialog.js'
 
 const hasSchema = part => ['avro', 'protobuf', 'json-schema'].includes(part?.format)
-const stored = part => part ? { base64: part.base64 ?? '' } : undefined
+
+function stored(part) {
+  if (part && atob(part.base64 ?? '').length !== part.size) throw new Error('The record is too large to send from the page.')
+  return part ? { base64: part.base64 ?? '' } : undefined
+}
 
 function fromHex(text, name) {
   const digits = text.replace(/\s/g, '')
