@@ -111,10 +111,13 @@ func TestAnOpenedRecordNeverGetsAnotherHistory(t *testing.T) {
 	store(t, b, &kgo.Record{Topic: topic, Value: []byte("old-value")})
 	tb := openFor(t, 3*patience, browse(t), b.Console+"/#view=records&topic=orders&record=orders:0@0", looks[2])
 	tb.untilText(t, `[data-history=copies]`, "No other record")
+	printed(t, b, "consume", topic, "-g", "audit", "-e")
+	tb.untilText(t, ".readers-of", "audit up to date")
 
 	printed(t, b, "topic", "delete", topic)
 	tb.untilText(t, "#record-body", "This record was deleted")
 	tb.until(t, patience, "no history", `!document.querySelector('[data-history]')`)
+	tb.untilText(t, ".readers-of", "audit lag unknown")
 
 	printed(t, b, "topic", "create", topic, "-p", "1")
 	store(t, b, &kgo.Record{Topic: topic, Value: []byte("new-value")}, &kgo.Record{Topic: topic, Value: []byte("new-value")})

@@ -53,8 +53,9 @@ export function bytes(n) {
 
 export const byOffsets = 'Counted by offsets, so transaction markers, aborted records and compacted records can be included.'
 
-// progress describes how far a group has come.
-export function progress(group) {
+// progress describes how far a group has come. error is that of a later request, after which the old lag no longer counts.
+export function progress(group, error) {
+  if (error) return h('span', { class: 'note', title: error }, 'lag unknown')
   const uncommitted = group.uncommitted ? `No committed offset in ${counted(group.uncommitted, 'partition')} with records.` : ''
   const missed = group.deleted ? `missed up to ${number(group.deleted)}` : ''
   const deleted = missed && `${counted(group.deleted, 'offset')} after its commits ${group.deleted === 1 ? 'was' : 'were'} deleted. `

@@ -12,14 +12,15 @@ export function showGroup(element, name) {
   title.append(groupButtons(name))
   element.append(title, facts)
   draw(facts, h('p', { class: 'soft' }, 'Loading…'))
-  return poll(() => `api/group?${query({ name })}`, (group, error) => draw(facts, problem(error, group), group && describe(group))).stop
+  const redraw = (group, error) => draw(facts, problem(error, group), group && describe(group, error))
+  return poll(() => `api/group?${query({ name })}`, redraw).stop
 }
 
-function describe(group) {
+function describe(group, error) {
   const offsets = group.offsets ?? [], clients = group.clients ?? [], share = group.type === 'share'
   const members = group.members < 0 ? 'members unknown' : group.members ? counted(group.members, 'member') : 'no members'
   return [
-    h('p', { 'data-key': 'summary' }, progress(group),
+    h('p', { 'data-key': 'summary' }, progress(group, error),
       h('span', { class: 'soft' }, ` · ${members} · ${kinds[group.type] ?? group.type}${group.state ? ` · state ${group.state}` : ''}`)),
     h('h3', { 'data-key': 'offsets' }, 'Offsets'),
     group.error ? h('p', { class: 'note' }, `The offsets are not known: ${group.error}`)

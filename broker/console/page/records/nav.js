@@ -86,8 +86,8 @@ function sections(all, wanted) {
         h('summary', { class: 'soft' }, counted(internal.length, 'internal topic')), list(internal, topic)),
     ]),
     section('Groups', all.groups.length, [
-      list(groups, g => g.name ? item('group', g.name, g.name, progress(g))
-        : h('li', {}, remark(['A group without a name: ', progress(g)]))),
+      list(groups, g => g.name ? item('group', g.name, g.name, progress(g, failure))
+        : h('li', {}, remark(['A group without a name: ', progress(g, failure)]))),
       !all.all_groups ? remark('Some groups may be missing.', 'note') : !groups.length && remark(none('No groups yet.')),
     ]),
     section('Schemas', all.subjects.length, [

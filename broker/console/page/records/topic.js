@@ -15,7 +15,7 @@ export function showTopic(element, name) {
   draw(facts, h('p', { class: 'soft' }, 'Loading…'))
   if (!name) return onOverview((all, error) => draw(facts, problem(error, all), all && allTopics(all)))
   let subjects = [], last = null
-  const redraw = () => last && draw(facts, problem(last.error, last.topic), last.topic && describe(last.topic, subjects))
+  const redraw = () => last && draw(facts, problem(last.error, last.topic), last.topic && describe(last.topic, subjects, last.error))
   const stopOverview = onOverview(all => {
     subjects = all?.subjects.filter(s => s.name === `${name}-key` || s.name === `${name}-value`) ?? []
     redraw()
@@ -40,7 +40,7 @@ const size = (records, stored, parts, atMost) => [
   ` · ${parts} · ${stored < 0 ? 'size unknown' : bytes(stored)}`,
 ]
 
-function describe(topic, subjects) {
+function describe(topic, subjects, error) {
   const settings = topic.settings ?? [], groups = topic.groups ?? []
   const compacted = settings.some(s => s.name === 'cleanup.policy' && s.value.includes('compact'))
   const link = g => h('a', { href: href({ group: g.name }) }, g.name)
@@ -50,7 +50,7 @@ function describe(topic, subjects) {
       subjects.map(s => [' · schema ', h('a', { href: href({ subject: s.name }) }, s.name)])),
     h('p', { class: 'readers-of', 'data-key': 'groups' },
       groups.length > 0 && h('span', { class: 'soft' }, 'Groups: '),
-      groups.slice(0, maxGroups).map(g => h('span', { 'data-key': `:${g.name}` }, link(g), ' ', progress(g), ' ')),
+      groups.slice(0, maxGroups).map(g => h('span', { 'data-key': `:${g.name}` }, link(g), ' ', progress(g, error), ' ')),
       groups.length > maxGroups && h('span', { class: 'soft' }, `and ${number(groups.length - maxGroups)} more`),
       !topic.all_groups ? h('span', { class: 'note' }, 'Some groups may be missing.')
         : !groups.length && h('span', { class: 'soft' }, 'No group has offsets or members in this topic.')),
@@ -59,7 +59,7 @@ function describe(topic, subjects) {
         'aborted records and compacted records. The size is that of one replica.'),
       table('Partitions', ['Partition', 'Start#', 'End#', 'Size#', 'Leader', 'Replicas', 'In sync'],
         (topic.logs ?? []).map(l => partition(topic, l))),
-      groups.length > maxGroups && table('Groups of the topic', ['Group', 'Lag'], groups.map(g => [link(g), progress(g)])),
+      groups.length > maxGroups && table('Groups of the topic', ['Group', 'Lag'], groups.map(g => [link(g), progress(g, error)])),
       topic.warnings?.map(text => h('p', { class: 'note' }, `Not known: ${text}`)),
       settings.length > 0 && table('Settings', ['Setting', 'Value', 'Source'], settings.map(s =>
         [s.changed ? h('b', {}, s.name) : s.name, h('span', { class: 'mono' }, s.value),
