@@ -39,13 +39,12 @@ func Batches(
 	if err != nil {
 		return Ends{}, err
 	}
-	starts, err := kadm.NewClient(client).ListStartOffsets(ctx, topic.Topic)
+	start, err := startOffset(ctx, client, topic.Topic, partition)
 	if err != nil {
-		return Ends{}, err
+		return Ends{}, fmt.Errorf("find the start of %s-%d: %w", topic.Topic, partition, err)
 	}
-	start, _ := starts.Lookup(topic.Topic, partition)
 	empty := false
-	for next := max(from, start.Offset); ; {
+	for next := max(from, start); ; {
 		answer, err := fetch(ctx, client, topic.ID, &p, next, logfetch.ReadUncommitted)
 		if err != nil {
 			return Ends{}, err
@@ -68,6 +67,22 @@ func Batches(
 		}
 		empty = len(answer.RecordBatches) == 0
 	}
+}
+
+// startOffset asks for one partition only, so that it does not depend on the leaders of the others.
+func startOffset(ctx context.Context, client *kgo.Client, topic string, partition int32) (int64, error) {
+	request, earliest := kmsg.NewPtrListOffsetsRequest(), kmsg.NewListOffsetsRequestTopicPartition()
+	earliest.Partition, earliest.Timestamp = partition, -2
+	request.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{earliest}}}
+	response, err := request.RequestWith(ctx, client)
+	if err != nil {
+		return 0, err
+	}
+	if len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
+		return 0, errors.New("the response does not have exactly this partition")
+	}
+	found := response.Topics[0].Partitions[0]
+	return found.Offset, kerr.ErrorForCode(found.ErrorCode)
 }
 
 func partitionOf(topic kadm.TopicDetail, partition int32) (kadm.PartitionDetail, error) {

@@ -193,6 +193,30 @@ func TestHistoryFindsNoFalseCopies(t *testing.T) {
 	})
 }
 
+func TestHistoryNeedsOnlyTheLeaderOfItsPartition(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 3, keepForever)
+		create := kmsg.NewPtrCreateTopicsRequest()
+		create.Topics = []kmsg.CreateTopicsRequestTopic{{
+			Topic: "apart", NumPartitions: -1, ReplicationFactor: -1,
+			ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1}}, {Partition: 1, Replicas: []int32{3}}},
+		}}
+		s.must(kerr.ErrorForCode(ask[*kmsg.CreateTopicsResponse](s, "admin", 1, create).Topics[0].ErrorCode))
+		time.Sleep(10 * time.Second)
+		s.must(s.send(sending{topic: "apart", id: -1, epoch: -1, first: -1}))
+		s.must(s.cluster.Kill(3))
+		time.Sleep(time.Minute)
+		var got explain.RecordHistory
+		w := s.getHistory("apart", 0, s.ring)
+		if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil || w.Code != http.StatusOK {
+			t.Fatalf("%d, %v: %s", w.Code, err, w.Body)
+		}
+		if got.Writer.Client != "app" || got.Copies.Role != "unknown" || got.Copies.Complete || got.Copies.Compared != 1 {
+			t.Errorf("%s", w.Body)
+		}
+	})
+}
+
 func TestWhyFindsTheCopyOfALargeBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, keepForever)

@@ -79,16 +79,13 @@ func ReadStretch(ctx context.Context, client *kgo.Client, topic string, partitio
 	case !ok:
 		return nil, noSuch("topic %s has no partition %d (it has 0-%d)", topic, partition, len(detail.Partitions)-1)
 	}
-	ends, err := admin.ListEndOffsets(ctx, topic)
-	if err != nil {
+	// This needs only the leader of this partition, whereas ListEndOffsets needs those of the whole topic.
+	ends, err := logread.Batches(ctx, client, detail, partition, 0, func(record.Batch) error { return errEnough })
+	if err != nil && !errors.Is(err, errEnough) {
 		return nil, err
 	}
-	end, _ := ends.Lookup(topic, partition)
-	if end.Err != nil {
-		return nil, fmt.Errorf("%s-%d: %w", topic, partition, end.Err)
-	}
 	s := &Stretch{topic: topic, partition: partition, detail: detail}
-	lowest = min(lowest, end.Offset)
+	lowest = min(lowest, ends.HighWatermark)
 	for before := int64(besides); ; before /= 8 { // large batches: begin nearer
 		err := s.read(ctx, client, max(lowest-before, 0), lowest, highest)
 		if err == nil && before == besides {
