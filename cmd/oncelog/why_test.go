@@ -79,7 +79,7 @@ func TestWhyARecordIsDuplicatedOrLost(t *testing.T) {
 		code      int
 		out, talk string
 	}{
-		{"orders:0@1", exitOK, "A copy of offset 0. The broker's answer was lost (fault 1, ", ""},
+		{"orders:0@1", exitOK, "A copy of offset 0. The broker's answer was lost (injected fault 1, ", ""},
 		{"orders:0@1 -o json", exitOK, `{"about":"orders:0@1","text":"A copy of offset 0. `, ""},
 		{"orders:0@9", exitFailed, "", "orders-0 has no offset 9 yet: the next record gets offset 2"},
 		{"orders:7@0", exitFailed, "", "topic orders has no partition 7 (it has only partition 0)"},
