@@ -325,7 +325,9 @@ func (c *permissionCluster) show(v reflect.Value) string {
 			}
 		case name == "TopicID":
 			all = append(all, "id:"+c.topics[field.Interface().([16]byte)])
-		case name == "Brokers" || name == "Nodes" || name == "NodeEndpoints" || name == "Configs":
+		case name == "Configs":
+			all = append(all, fmt.Sprintf("%s:%d", name, countSettings(field)))
+		case name == "Brokers" || name == "Nodes" || name == "NodeEndpoints":
 			all = append(all, fmt.Sprintf("%s:%d", name, field.Len()))
 		case field.Kind() == reflect.Slice && field.Type().Elem().Kind() == reflect.Struct:
 			var elements []string
@@ -369,4 +371,14 @@ func grantsOf(t *testing.T, text, principal string) (all []kmsg.CreateACLsReques
 		all = append(all, one)
 	}
 	return all
+}
+
+// countSettings counts the settings of a response, without the one that is newer than the recorded Kafka.
+func countSettings(configs reflect.Value) (n int) {
+	for i := range configs.Len() {
+		if name := configs.Index(i).FieldByName("Name"); !name.IsValid() || name.String() != "errors.deadletterqueue.group.enable" {
+			n++
+		}
+	}
+	return n
 }
