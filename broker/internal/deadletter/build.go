@@ -52,7 +52,8 @@ const (
 //
 // Errors: those of log.View.Read that may pass.
 func (r *Reader) Build(l Log, s Source, t Target, due []Span, o Options) (Letters, error) {
-	r.log, r.decodes, r.isStale = l, t.Copy, true
+	r.log, r.decodes = l, t.Copy
+	r.isStale = true
 	defer func() { r.log = nil }()
 	b := builder{source: s, target: t, options: o, now: time.Now().UnixMilli(), batch: record.NewBuilder(record.NoProducer())}
 	for _, span := range due {
