@@ -97,6 +97,35 @@ func TestFind(t *testing.T) {
 	find("age=42 -f %o", exitIncomplete, "0", "the search is incomplete: 1 match")
 }
 
+func TestFindInDecodedValues(t *testing.T) {
+	w := startWithSchemas(t)
+	for _, c := range []struct{ topic, file, schema, value, yes, not string }{
+		{"pb", "o.proto", `syntax = "proto3"; message Order { string order_id = 1; double price = 2; bytes blob = 3; int64 n = 4; }`,
+			`{"order_id":"pb-3","price":5,"blob":"eyJ0byI6Ik9zYWthIn0=","n":"9007199254740993"}`,
+			"order_id=pb-3 orderId=pb-3 price=5.0 osaka blob.to=Osaka n=9007199254740993", "order_id=pb price=50 n=9007199254740992"},
+		{"av", "o.avsc", `{"type":"record","name":"O","fields":[{"name":"price","type":"double"},{"name":"blob","type":"bytes"}]}`,
+			`{"price":12345678,"blob":"Gr\u00c3\u00bc\u00c3\u009fe"}`,
+			"price=12345678 price=12345678.0 price=1.2345678E7 grüße blob=Grüße", "price=12345679 blob=Grü"},
+		{"js", "o.json", `{"type":"object","properties":{"order_id":{"type":"string"}}}`, `{"order_id":"js-1","price":1.50}`,
+			"order_id=js-1 JS-1 price=1.5", "orderId=js-1 price=15"},
+	} {
+		file := filepath.Join(t.TempDir(), c.file)
+		if err := os.WriteFile(file, []byte(c.schema), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		w.run("", "topic create "+c.topic)
+		if code, _, said := execute(t, c.value+"\n", "produce", c.topic, "--schema", file, "-b", w.p.Bootstrap); code != exitOK {
+			t.Fatalf("produce %s: %s", c.topic, said)
+		}
+		for text := range strings.FieldsSeq(c.yes) {
+			wantFind(t, text+" -f %o", exitOK, "0", "1 match", "-t", c.topic, "-b", w.p.Bootstrap)
+		}
+		for text := range strings.FieldsSeq(c.not) {
+			wantFind(t, text, exitFailed, "", "0 matches", "-t", c.topic, "-b", w.p.Bootstrap)
+		}
+	}
+}
+
 // A search must not say "no" about topics that its user may not read, or even list.
 func TestFindReportsMissingPermissions(t *testing.T) {
 	t.Parallel()

@@ -116,6 +116,10 @@ func (c *chunk) readBatch(ctx context.Context, b record.Batch, state string, buf
 		if one.Offset < from {
 			return false
 		}
+		if !c.forward && r.until != nil && one.Timestamp > *r.until {
+			c.pass(one)
+			return false
+		}
 		c.searched.records++
 		c.searched.bytes += int64(len(encoded))
 		if !r.matcher.mayMatch(one, encoded) {

@@ -131,13 +131,30 @@ func (r *Run) findOffsets(ctx context.Context, partitions []*partition) {
 	r.listOffsets(ctx, partitions, latest, logfetch.ReadUncommitted, func(p *partition, offset int64) { p.end = offset })
 }
 
-// seekTime moves each partition to its first record after a time.
+// A table that begins at a time reads so many offsets beyond it, in all and at least in each partition.
+const lookAhead, minLookAhead = 20_000, 100
+
+// seekTime leaves out the records after a time. ListOffsets finds only the first of them, or a marker, and records with earlier
+// timestamps may follow it. So a search reads all records, and a table, which must appear quickly, some more.
 func (r *Run) seekTime(ctx context.Context, millis int64) {
+	if r.until = &millis; r.matcher.filters() {
+		return
+	}
+	var later []*partition
 	r.listOffsets(ctx, r.partitions, min(max(millis, -1), math.MaxInt64-1)+1, logfetch.ReadUncommitted, func(p *partition, offset int64) {
-		if offset >= 0 {
-			p.next = min(offset, p.end)
+		if offset >= 0 && offset < p.end {
+			p.next = offset
+			later = append(later, p)
 		}
 	})
+	slices.SortStableFunc(later, func(a, b *partition) int { return cmp.Compare(a.end-a.next, b.end-b.next) })
+	left := int64(lookAhead)
+	for i, p := range later {
+		more := min(max(left/int64(len(later)-i), minLookAhead), p.end-p.next)
+		p.next += more
+		left -= more
+		r.skipped = r.skipped || p.next < p.end
+	}
 	for _, p := range r.partitions {
 		if p.err != nil { // a later page would begin at the end
 			r.omit(p.topic.name+p.err.Error(), "%v was not searched: %v", p, p.err)

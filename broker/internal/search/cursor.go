@@ -11,12 +11,20 @@ import (
 // A position is the content of a cursor: the offset before which each partition continues. Timestamps would be shorter, but
 // they do not identify a position when they are out of order, or when records are deleted between two pages.
 //
-// A cursor is base64 of: a byte for omitted; then, for each topic with records left, a hash of its name and id, the number of
-// offsets and the offsets as varints; then a checksum.
+// A cursor is base64 of: a byte of flags, and the time if there is one; then, for each topic with records left, a hash of its
+// name and id, the number of offsets and the offsets as varints; then a checksum.
 type position struct {
-	omitted bool
-	offsets map[topicHash][]int64 // by partition
+	omitted, skipped bool
+	until            *int64
+	offsets          map[topicHash][]int64 // by partition
 }
+
+// The flags of a cursor.
+const (
+	omittedFlag = 1 << iota
+	skippedFlag
+	timeFlag
+)
 
 type topicHash [6]byte
 
@@ -29,7 +37,14 @@ func (t *topic) hash() topicHash {
 func (r *Run) cursor() string {
 	out := []byte{0}
 	if r.omitted {
-		out[0] = 1
+		out[0] |= omittedFlag
+	}
+	if r.skipped {
+		out[0] |= skippedFlag
+	}
+	if r.until != nil {
+		out[0] |= timeFlag
+		out = binary.AppendUvarint(out, uint64(max(*r.until, 0)))
 	}
 	byTopic := groupBy(r.partitions, func(p *partition) *topic { return p.topic })
 	for _, t := range r.topics {
@@ -63,7 +78,8 @@ func parseCursor(text string) (*position, error) {
 	if err != nil || body < 1 || binary.BigEndian.Uint32(raw[body:]) != crc32.ChecksumIEEE(raw[:body]) {
 		return nil, invalid
 	}
-	at := &position{omitted: raw[0] == 1, offsets: map[topicHash][]int64{}}
+	flags := raw[0]
+	at := &position{omitted: flags&omittedFlag != 0, skipped: flags&skippedFlag != 0, offsets: map[topicHash][]int64{}}
 	raw = raw[1:body]
 	number := func() int64 { // -1 if there is none
 		n, size := binary.Uvarint(raw)
@@ -72,6 +88,11 @@ func parseCursor(text string) (*position, error) {
 		}
 		raw = raw[size:]
 		return int64(n)
+	}
+	if flags&timeFlag != 0 {
+		if at.until = new(number()); *at.until < 0 {
+			return nil, invalid
+		}
 	}
 	for len(raw) > len(topicHash{}) {
 		hash := topicHash(raw)
@@ -95,6 +116,7 @@ func parseCursor(text string) (*position, error) {
 
 // resume moves the partitions to a position. Those that it omits have been read, or are newer than the first page.
 func (r *Run) resume(at *position) {
+	r.until, r.skipped = at.until, at.skipped
 	if at.omitted {
 		r.omit("earlier", "some records of earlier pages could not be searched")
 	}

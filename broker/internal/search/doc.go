@@ -11,6 +11,7 @@
 //	cluster.go  topics, leaders and offsets
 //	fetch.go    Fetch requests and their retries; ahead.go fetches the next chunk during a search
 //	cursor.go   the position between two pages
-//	match.go    decides whether a record matches; text.go compares texts, and fields.go walks JSON
+//	match.go    decides whether a record matches; text.go compares texts, fields.go fields, and walker.go walks JSON
+//	content.go  decodes keys and values: schemas, compression and UTF-16
 //	record.go   a record as JSON
 package search

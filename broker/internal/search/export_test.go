@@ -1,6 +1,7 @@
 package search
 
 const (
+	LookAhead    = lookAhead
 	PollTime     = pollTime
 	LargestMatch = matchOverhead + 3*briefText // with one header
 )

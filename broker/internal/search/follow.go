@@ -30,6 +30,13 @@ type Deleted struct {
 	Before    *int64 `json:"before,omitempty"`
 }
 
+// Outdated reports that a partition which the page could not read is back. Its earlier records are not reported as new:
+// only a new page shows them.
+type Outdated struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+}
+
 // A tail is a partition that is followed.
 type tail struct {
 	*partition
@@ -39,24 +46,35 @@ type tail struct {
 	// firstEnd is the end at which following began, while a transaction from before it may be open. Any page can show
 	// its records, so all markers are reported until then. Otherwise it is 0.
 	firstEnd int64
+
+	missed bool // the page has left out records because of an error
+	down   bool // its offsets could not be listed since then
 }
+
+// miss marks a partition of which the page has reported nothing.
+func (t *tail) miss() { t.next, t.missed, t.down = unknownEnd, true, true }
 
 // A follower is the state of Run.Follow.
 type follower struct {
 	*Run
-	report func(Event) error
-	tails  []*tail
-	warned []string // the warnings of the last poll, which are not repeated
+	report         func(Event) error
+	tails          []*tail
+	unlisted       map[string]bool // the topics whose partitions the page could not list
+	failures       warnings        // what this poll could not read
+	warned, failed []string        // the warnings and the failures of the last poll, which are not repeated
 }
 
 // Follow reports the matches among the records that were written after the run started, oldest first, until report or ctx
 // returns an error. It also reports the end of transactions, deletions, progress and warnings. The caller must call Page first.
 func (r *Run) Follow(ctx context.Context, report func(Event) error) error {
-	f := &follower{Run: r, report: report, warned: r.warnings.list()}
+	f := &follower{Run: r, report: report, warned: r.warnings.list(), unlisted: map[string]bool{}}
+	for _, t := range r.topics {
+		f.unlisted[t.name] = t.err != nil && !t.missing()
+	}
 	for _, p := range r.partitions {
-		t := &tail{partition: p, next: p.end, start: p.start, open: map[int64]bool{}}
-		if p.end == unknownEnd { // the page has reported nothing of it
-			t.next = 0
+		t := &tail{partition: p, next: p.end, start: p.start, open: map[int64]bool{}, missed: p.err != nil && p.next > p.start}
+		if p.end == unknownEnd {
+			t.miss()
 		} else if p.stable < p.end {
 			t.firstEnd = p.end
 		}
@@ -66,29 +84,43 @@ func (r *Run) Follow(ctx context.Context, report func(Event) error) error {
 		if !sleep.For(ctx, pollTime) {
 			return ctx.Err()
 		}
-		r.warnings, r.retried = warnings{}, retryTime // the next poll is the retry
+		r.warnings, f.failures, r.retried = warnings{}, warnings{}, retryTime // the next poll is the retry
 		clear(r.unreachable)
 		if err := cmp.Or(f.poll(ctx), ctx.Err()); err != nil {
 			return err
 		}
-		warned := f.warned
-		f.warned = r.warnings.list()
-		for _, text := range f.warned {
-			if slices.Contains(warned, text) {
-				continue
-			}
-			if err := report(Event{Warning: text}); err != nil {
+		for _, e := range f.warningEvents() {
+			if err := report(e); err != nil {
 				return err
 			}
 		}
 	}
 }
 
+// warningEvents returns how the warnings of a poll differ from those of the last one.
+func (f *follower) warningEvents() (events []Event) {
+	without := func(texts, others []string) []string {
+		return slices.DeleteFunc(slices.Clone(texts), func(text string) bool { return slices.Contains(others, text) })
+	}
+	warned, failed := f.warnings.list(), f.failures.list()
+	for _, text := range without(warned, f.warned) {
+		events = append(events, Event{Warning: text})
+	}
+	for _, text := range without(failed, f.failed) {
+		events = append(events, Event{Warning: text, Temporary: true})
+	}
+	for _, text := range without(f.failed, failed) {
+		events = append(events, Event{Resolved: text})
+	}
+	f.warned, f.failed = warned, failed
+	return events
+}
+
 // poll reports what has changed since the last poll.
 func (f *follower) poll(ctx context.Context) error {
 	topics, err := f.listTopics(ctx, f.query.Topics)
 	if err != nil {
-		f.warnings.add("metadata", "cannot check for new records: %v", err)
+		f.failures.add("metadata", "cannot check for new records: %v", err)
 		return nil
 	}
 	if err := f.updateTopics(topics); err != nil {
@@ -96,6 +128,9 @@ func (f *follower) poll(ctx context.Context) error {
 	}
 	f.findOffsets(ctx, f.partitions)
 	for _, t := range f.tails {
+		if err := f.checkReturn(t); err != nil {
+			return err
+		}
 		if err := f.checkStart(t); err != nil {
 			return err
 		}
@@ -122,7 +157,7 @@ func (f *follower) poll(ctx context.Context) error {
 	}
 	for _, t := range f.tails {
 		if t.err != nil && t.err != errDeleted {
-			f.warnOfFailure(t.partition)
+			f.warnOfFailure(&f.failures, t.partition)
 		} else if t.stable >= t.firstEnd && t.next >= t.end {
 			t.firstEnd = 0
 		}
@@ -158,14 +193,20 @@ func (f *follower) updateTopics(topics []*topic) error {
 	for _, t := range topics {
 		tails := known[t.name]
 		if t.err != nil && !t.missing() && len(tails) == 0 {
-			f.warnings.add(t.name, "topic %s was not searched: %v", t.name, t.err)
+			f.failures.add(t.name, "topic %s was not searched: %v", t.name, t.err)
 		}
 		for i, p := range f.partitionsOf(t) {
 			if i == len(tails) {
 				tails = append(tails, &tail{partition: p, open: map[int64]bool{}})
+				if f.unlisted[t.name] {
+					tails[i].miss()
+				}
 			}
 			tails[i].topic = t
 			tails[i].leader, tails[i].epoch = p.leader, p.epoch
+		}
+		if len(tails) > 0 || t.missing() {
+			delete(f.unlisted, t.name)
 		}
 		for _, one := range tails {
 			one.err, one.rank = t.err, len(f.tails)
@@ -173,6 +214,21 @@ func (f *follower) updateTopics(topics []*topic) error {
 		}
 	}
 	return nil
+}
+
+// checkReturn reports that a partition is back which the page could not read, and follows it from its end.
+func (f *follower) checkReturn(t *tail) error {
+	if t.down = t.down || t.err != nil; !t.missed || !t.down || t.err != nil {
+		return nil
+	}
+	t.missed = false
+	if t.next == unknownEnd {
+		t.next, t.start = t.end, t.partition.start
+	}
+	if t.stable < t.end {
+		t.firstEnd = t.end
+	}
+	return f.report(Event{Outdated: &Outdated{t.topic.name, t.number}})
 }
 
 // checkStart reports records that were deleted, or lost with a leader.

@@ -2,21 +2,26 @@ package search
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"encoding/binary"
 	"encoding/hex"
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
 // A matcher compares records with a query. A text such as a=b matches both as text and as a field, so base64 is found too.
 type matcher struct {
-	key   *string
-	text  *needle // nil: any
-	bytes []byte  // the text as hexadecimal digits, which is how binary data is shown; nil: it has other characters
-	field *field  // nil: the text names none
+	key     *string
+	text    *needle  // nil: any
+	bytes   []byte   // the text as hexadecimal digits, which is how binary data is shown; nil: it has other characters
+	integer *integer // nil: the text is none
+	field   *field   // nil: the text names none
+	unpacker
 }
 
 // minHex is the least number of digits that are also searched as bytes. Fewer would match most binary data.
@@ -27,7 +32,7 @@ func newMatcher(text string, key *string) *matcher {
 	if text == "" {
 		return m
 	}
-	m.text, m.field = newNeedle(text), parseField(text)
+	m.text, m.field, m.integer = newNeedle(text), parseField(text), parseInteger(text)
 	if decoded, err := hex.DecodeString(strings.ReplaceAll(text, "-", "")); err == nil && 2*len(decoded) >= minHex {
 		m.bytes = decoded
 	}
@@ -37,63 +42,21 @@ func newMatcher(text string, key *string) *matcher {
 // filters reports whether some records may not match.
 func (m *matcher) filters() bool { return m.key != nil || m.text != nil }
 
-// The names by which the path of a field can begin.
-const (
-	keyName     = "key"
-	valueName   = "value"
-	headersName = "headers"
-)
-
-// A content is a key, a value or the value of a header.
-type content struct {
-	name, header string // one of the names above; the header's key
-	stored       []byte
-	text         []byte // stored, or its JSON
-	format       string // of the schema; "": it was not decoded
-	schemaID     int32
-	err          error // of decoding
-}
-
-var errNoRegistry = errors.New("no schema registry was found")
-
-// namesSchema reports whether a key or value begins with a byte 0 and the id of a schema.
-func namesSchema(b []byte) bool {
-	const header = 5
-	return len(b) >= header && b[0] == 0 && int32(binary.BigEndian.Uint32(b[1:])) > 0
-}
-
 // mayMatch is a quick check of a record's encoded bytes. If it returns false, the record does not match.
 func (m *matcher) mayMatch(one *record.Record, encoded []byte) bool {
 	switch {
-	case namesSchema(one.Key):
+	case !m.filters() || isEncoded(one.Key) || mayHaveSchemaHeader(one, encoded):
 		return true
 	case m.key != nil && !(&content{stored: one.Key, text: one.Key}).equals(*m.key):
 		return false
-	case m.text == nil || namesSchema(one.Value) || bytes.IndexByte(encoded, '\\') >= 0:
+	case m.text == nil || isEncoded(one.Value) || bytes.IndexByte(encoded, '\\') >= 0:
+		return true
+	case m.integer.mayBeIn(encoded):
+		return true
+	case !m.text.ascii && !utf8.Valid(one.Key): // its last byte and the length of the value may look like one character
 		return true
 	}
 	return m.text.inPlain(encoded) || m.bytes != nil && bytes.Contains(encoded, m.bytes) || m.field != nil && m.field.mayBeIn(encoded)
-}
-
-// contentOf decodes a key or value if it begins with the id of a schema.
-func (r *Run) contentOf(ctx context.Context, t *topic, name string, b []byte) content {
-	c := content{name: name, stored: b, text: b}
-	if !namesSchema(b) {
-		return c
-	}
-	var json []byte
-	if c.err = errNoRegistry; r.Decode != nil {
-		json, c.format, c.err = r.Decode(ctx, t.name, t.id, name == keyName, b)
-	}
-	if c.err == nil && json != nil {
-		c.text = json
-	} else {
-		c.format = ""
-	}
-	if c.err != nil || json != nil {
-		c.schemaID = int32(binary.BigEndian.Uint32(b[1:]))
-	}
-	return c
 }
 
 // matches reports whether a record matches the query. It warns if the record might match after decoding.
@@ -102,23 +65,18 @@ func (r *Run) matches(ctx context.Context, p *partition, one *record.Record) boo
 	if !m.filters() {
 		return true
 	}
-	key := r.contentOf(ctx, p.topic, keyName, one.Key)
+	key := r.contentOf(ctx, p.topic, keyName, one.Key, one.Headers)
 	if m.key != nil && !key.equals(*m.key) {
 		if key.err != nil && !isHex(*m.key) {
 			r.warnOfUndecoded(p, one.Offset, &key)
 		}
 		return false
 	}
-	if m.text == nil || m.contains(&key) {
+	if m.text == nil || r.findIn(ctx, p.topic, &key) || slices.ContainsFunc(one.Headers, m.containsHeader) {
 		return true
 	}
-	for _, h := range one.Headers {
-		if m.containsHeader(h) {
-			return true
-		}
-	}
-	value := r.contentOf(ctx, p.topic, valueName, one.Value)
-	if m.contains(&value) {
+	value := r.contentOf(ctx, p.topic, valueName, one.Value, one.Headers)
+	if r.findIn(ctx, p.topic, &value) {
 		return true
 	}
 	if key.err != nil {
@@ -130,9 +88,34 @@ func (r *Run) matches(ctx context.Context, p *partition, one *record.Record) boo
 	return false
 }
 
+// findIn reports whether a key or value contains the text, as it is or unpacked. It sets c.err if a part could not be searched.
+func (r *Run) findIn(ctx context.Context, t *topic, c *content) bool {
+	const maxLayers = 3
+	inner := *c
+	for layer := 0; !r.matcher.contains(&inner); layer++ {
+		if !isEncoded(inner.stored) || ctx.Err() != nil {
+			return false
+		}
+		data, err := r.matcher.unpack(inner.stored)
+		if data != nil && layer == maxLayers {
+			data, err = nil, errors.New("it is compressed too many times")
+		}
+		if c.err = cmp.Or(c.err, err); data == nil {
+			return false
+		}
+		inner = r.contentOf(ctx, t, c.name, data, nil)
+		c.err = cmp.Or(c.err, inner.err)
+	}
+	return true
+}
+
 func (r *Run) warnOfUndecoded(p *partition, offset int64, c *content) {
+	schema := ""
+	if c.schemaID != 0 {
+		schema = fmt.Sprintf(" with schema %d", c.schemaID)
+	}
 	r.omit(p.topic.name+" "+c.name, "some %ss of %s could not be decoded, so only their bytes were searched; "+
-		"for example %v offset %d with schema %d: %v", c.name, p.topic.name, p, offset, c.schemaID, c.err)
+		"for example %v offset %d%s: %v", c.name, p.topic.name, p, offset, schema, c.err)
 }
 
 func isHex(text string) bool { return len(text)%2 == 0 && strings.Trim(text, "0123456789abcdef") == "" }
@@ -147,7 +130,10 @@ func (c *content) equals(text string) bool {
 }
 
 func (m *matcher) contains(c *content) bool {
-	if m.text.in(c.text) || m.bytes != nil && bytes.Contains(c.text, m.bytes) && !isText(c.text) {
+	if m.text.in(c.text) || m.integer.equals(c.text) || m.bytes != nil && bytes.Contains(c.text, m.bytes) && !isText(c.text) {
+		return true
+	}
+	if data := c.payload(); data != nil && (m.text.in(data) || m.bytes != nil && bytes.Contains(data, m.bytes)) {
 		return true
 	}
 	return m.field != nil && m.field.find(c) >= 0

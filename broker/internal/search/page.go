@@ -220,7 +220,7 @@ func (r *Run) end(more bool, err error) End {
 		p.pending, p.outcomes = nil, nil
 		if p.err != nil && (p.next > p.start || p.end == unknownEnd && p.next > 0) {
 			failed = true
-			r.warnOfFailure(p)
+			r.warnOfFailure(&r.warnings, p)
 		}
 	}
 	r.pending = 0
@@ -233,6 +233,8 @@ func (r *Run) end(more bool, err error) End {
 		end.Why, end.Next = fmt.Sprintf("limit reached: older records were not searched after %d results", r.query.Limit), r.cursor()
 	case failed || r.omitted:
 		end.Why = "some records could not be searched"
+	case r.skipped:
+		end.Why = "records that were written much later were not read; some may have an earlier timestamp"
 	default:
 		end.Complete = true
 	}
@@ -240,9 +242,9 @@ func (r *Run) end(more bool, err error) End {
 }
 
 // warnOfFailure names all partitions of p's topic that have p's error.
-func (r *Run) warnOfFailure(p *partition) {
+func (r *Run) warnOfFailure(w *warnings, p *partition) {
 	cause := p.topic.name + p.err.Error()
-	if slices.Contains(r.warnings.causes, cause) || r.warnings.more {
+	if slices.Contains(w.causes, cause) || w.more {
 		return
 	}
 	others := 0
@@ -258,5 +260,5 @@ func (r *Run) warnOfFailure(p *partition) {
 	if others > 0 {
 		which = fmt.Sprintf("%v and %d more of the topic's partitions", p, others)
 	}
-	r.warnings.add(cause, "cannot read %s: %v", which, p.err)
+	w.add(cause, "cannot read %s: %v", which, p.err)
 }

@@ -72,8 +72,8 @@ func (r *Run) recordOf(ctx context.Context, p *partition, b record.Batch, one *r
 		out.Stored = storedOf(out, one)
 		return out
 	}
-	out.Key = r.partOf(r.contentOf(ctx, p.topic, keyName, one.Key))
-	out.Value = r.partOf(r.contentOf(ctx, p.topic, valueName, one.Value))
+	out.Key = r.partOf(r.contentOf(ctx, p.topic, keyName, one.Key, one.Headers))
+	out.Value = r.partOf(r.contentOf(ctx, p.topic, valueName, one.Value, one.Headers))
 	out.Digest, out.Headers = digestOf(one.Key, one.Value), []Header{}
 	matched := r.matcher.text == nil
 	for _, h := range one.Headers {

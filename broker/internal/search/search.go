@@ -63,7 +63,7 @@ type Query struct {
 	AtOffset *int64 // requires one topic and a partition
 }
 
-// An Event is what a run reports. It has exactly one of its pointers, or a warning.
+// An Event is what a run reports. It has exactly one of its pointers, or one of its texts.
 type Event struct {
 	Record   *Record   `json:"record,omitempty"`
 	Live     bool      `json:"live,omitempty"` // the record was written after the run started
@@ -71,7 +71,11 @@ type Event struct {
 	End      *End      `json:"end,omitempty"`
 	Marker   *Marker   `json:"marker,omitempty"`
 	Deleted  *Deleted  `json:"deleted,omitempty"`
+	Outdated *Outdated `json:"outdated,omitempty"`
 	Warning  string    `json:"warning,omitempty"`
+	// Temporary marks a warning of something that cannot be read for now. Resolved repeats its text when that is over.
+	Temporary bool   `json:"temporary,omitempty"`
+	Resolved  string `json:"resolved,omitempty"`
 }
 
 // Progress describes how much a run has searched.
@@ -138,7 +142,9 @@ type Run struct {
 	pending    int          // the size of all pending matches
 	ahead      *readAhead   // nil: none
 	warnings   warnings
-	omitted    bool // an earlier page has left out records that no later page returns
+	omitted    bool   // an earlier page has left out records that no later page returns
+	until      *int64 // records with a later timestamp are left out; nil: none
+	skipped    bool   // some records after that time were not read
 
 	retried     time.Duration   // the time spent on retries
 	unreachable map[int32]error // by node id

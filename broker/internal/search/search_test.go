@@ -56,6 +56,77 @@ func TestJumpToATime(t *testing.T) {
 	})
 }
 
+// Markers have the broker's time, and the clocks of producers differ.
+func TestAJumpFindsEarlierTimesBehindLaterOnes(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.create("t", 1)
+		write := func(client *kgo.Client, millis int64) {
+			r := &kgo.Record{Topic: "t", Value: fmt.Append(nil, "v", millis), Timestamp: time.UnixMilli(millis)}
+			w.must(client.ProduceSync(w.Context(), r).FirstErr())
+		}
+		txn := w.begin("id")
+		write(txn, 1)
+		w.end(txn, kgo.TryCommit)
+		for _, millis := range []int64{2, 9, 3, 4, 8} {
+			write(w.Client, millis)
+		}
+		check := func(text, want string, complete bool) {
+			t.Helper()
+			first, page := w.page(Query{AtTime: new(int64(5)), Text: text, Limit: 1})
+			rest, end := w.page(Query{Cursor: page.Next, Text: text})
+			if w.same(valuesOf(append(first, rest...)), want); end.Complete != complete || complete != (end.Why == "") {
+				t.Errorf("%q ends with %+v", text, end)
+			}
+		}
+		check("", "v4 v3 v2 v1", true)
+		w.write(w.Client, "t", slices.Repeat([]string{"now"}, LookAhead)...)
+		write(w.Client, 5)
+		check("", "v4 v3 v2 v1", false)
+		check("v", "v5 v4 v3 v2 v1", true)
+	})
+}
+
+func TestFollowReportsAPartitionThatReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := brokertest.StartCluster(t, 3, brokertest.Options{})
+		w := worldAt(t, kgo.SeedBrokers(c.Addresses()...), kgo.Dialer(c.Network.Dial))
+		w.create("t", 3)
+		writeToAll := func(value string) {
+			for i := range int32(3) {
+				w.must(w.Client.ProduceSync(w.Context(), &kgo.Record{Topic: "t", Partition: i, Value: []byte(value)}).FirstErr())
+			}
+		}
+		writeToAll("old")
+		before := w.follow(Query{}, func() {})
+		w.same(before(), "old, old, old")
+		w.must(c.Kill(2))
+		time.Sleep(30 * time.Second)
+		during := w.follow(Query{}, func() {})
+		w.must(c.Start(w.Context(), 2))
+		time.Sleep(30 * time.Second)
+		for events, want := range map[string]string{before(): "", during(): "old, old, outdated t"} {
+			var others []string
+			warned, unresolved := 0, 0
+			for event := range strings.SplitSeq(events, ", ") {
+				if strings.HasPrefix(event, "temporary ") {
+					warned++
+					unresolved++
+				} else if strings.HasPrefix(event, "resolved ") {
+					unresolved--
+				} else {
+					others = append(others, event)
+				}
+			}
+			if w.same(strings.Join(others, ", "), want); unresolved != 0 || warned == 0 && want == "" {
+				t.Errorf("the warnings do not come and go: %s", events)
+			}
+		}
+		writeToAll("new")
+		w.same(before(), "new, new, new")
+		w.same(during(), "new, new, new")
+	})
+}
+
 func TestWhatCannotBeDecodedIsReported(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.create("t", 1)

@@ -45,7 +45,7 @@ func (n *needle) in(text []byte) bool {
 	if n.inPlain(text) {
 		return true
 	}
-	if bytes.IndexByte(text, '\\') < 0 || !startsLikeJSON(text) {
+	if bytes.IndexByte(text, '\\') < 0 || bytes.IndexByte(text, '"') < 0 && !bytes.Contains(text, []byte(`\u`)) {
 		return false
 	}
 	var scratch []byte
@@ -74,8 +74,8 @@ func (n *needle) inPlain(text []byte) bool {
 		}
 	}
 	overlap := utf8.UTFMax * (len(n.folded) + 1)
-	for ; ; text = text[window:] {
-		part := text[:min(len(text), window+overlap)]
+	for ; ; text = text[runeStart(text, window):] {
+		part := text[:runeStart(text, window+overlap)]
 		if bytes.Contains(n.fold(part), n.folded) {
 			return true
 		}
@@ -83,6 +83,14 @@ func (n *needle) inPlain(text []byte) bool {
 			return false
 		}
 	}
+}
+
+// runeStart returns the first index from i on that is not inside a character, or the length of text.
+func runeStart(text []byte, i int) int {
+	for last := i + utf8.UTFMax - 1; i < min(last, len(text)) && !utf8.RuneStart(text[i]); {
+		i++
+	}
+	return min(i, len(text))
 }
 
 // fold returns text in the case of n.folded. The result is valid until the next call.
@@ -172,15 +180,17 @@ func lowerASCII(scratch, text []byte) []byte {
 	return out
 }
 
-// appendFolded appends text with one case for each letter. Bytes that are not UTF-8 stay as they are.
+// appendFolded appends text with one case for each letter. It takes bytes that are not UTF-8 as Latin-1.
 func appendFolded(out, text []byte) []byte {
 	for i := 0; i < len(text); {
 		r, size := rune(text[i]), 1
 		if r >= utf8.RuneSelf {
-			r, size = utf8.DecodeRune(text[i:])
+			if r, size = utf8.DecodeRune(text[i:]); size == 1 {
+				r = rune(text[i])
+			}
 		}
 		switch {
-		case size > 1:
+		case r >= utf8.RuneSelf:
 			out = utf8.AppendRune(out, unicode.ToLower(unicode.ToUpper(r)))
 		case text[i]-'A' < 26:
 			out = append(out, text[i]+'a'-'A')

@@ -129,6 +129,12 @@ func (w *world) follow(q Query, between func()) func() string {
 			events <- fmt.Sprintf("deleted before %d", *e.Deleted.Before)
 		case e.Deleted != nil:
 			events <- "deleted " + e.Deleted.Topic
+		case e.Outdated != nil:
+			events <- "outdated " + e.Outdated.Topic
+		case e.Resolved != "":
+			events <- "resolved " + e.Resolved
+		case e.Temporary:
+			events <- "temporary " + e.Warning
 		case e.Warning != "":
 			events <- e.Warning
 		}

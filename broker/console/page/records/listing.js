@@ -12,18 +12,23 @@ class Run {
   end = null
   error = '' // why the stream broke, before or after its end
   warnings = []
+  failures = new Set() // what cannot be followed for now
   open = true
   #abort = new AbortController()
 
-  // on has the callbacks record, live, marker, deleted, end and change. None is called after close.
+  // on has the callbacks record, live, marker, deleted, outdated, end and change. None is called after close.
   constructor(params, on) {
     const each = message => {
       if (!this.open) return
-      this.warnings = [...this.warnings, ...message.end?.warnings ?? [], ...message.warning ? [message.warning] : []].slice(-maxWarnings)
+      const lasting = message.warning && !message.temporary ? [message.warning] : message.end?.warnings ?? []
+      this.warnings = [...this.warnings, ...lasting].slice(-maxWarnings)
       if (message.record) on[message.live ? 'live' : 'record'](message.record)
       else if (message.end) on.end(this.end = message.end)
       else if (message.marker) on.marker(message.marker)
       else if (message.deleted) on.deleted(message.deleted)
+      else if (message.outdated) on.outdated()
+      else if (message.temporary) this.failures.add(message.warning)
+      else if (message.resolved) this.failures.delete(message.resolved)
       else if (message.progress && !this.end) this.progress = message.progress
       on.change()
     }
@@ -53,6 +58,7 @@ export class Listing {
   truncated = false // whether older rows were dropped, so that the cursor no longer continues the last row
   held = 0 // how many new records wait above the page
   outdated = false // whether the rows may differ from the log in unknown ways
+  deleted = false // whether a topic was deleted, and no record has come since
   run = null // the latest request for older records
   follower = null // the request that reports new records, the ends of transactions, and deletions
   #earlier = [] // the ends of the requests before run
@@ -73,7 +79,10 @@ export class Listing {
   get page() { return this.rows.slice(this.from, this.from + pageSize) }
   get complete() { return Boolean(this.run.end?.complete) }
   get following() { return Boolean(this.follower.open && this.follower.end) }
-  get warnings() { return [...new Set([...this.#earlier, this.run, this.follower].flatMap(one => one.warnings))] }
+
+  get warnings() {
+    return [...new Set([...[...this.#earlier, this.run, this.follower].flatMap(one => one.warnings), ...this.follower.failures])]
+  }
 
   // searched is the number of records that all requests have read, and total how many there are at most.
   get searched() {
@@ -168,6 +177,7 @@ export class Listing {
       live: record => this.#arrive(record),
       marker: marker => this.#decide(marker),
       deleted: deleted => this.#remove(deleted),
+      outdated: () => { this.outdated = true },
       end: () => {
         ended?.()
         this.sleep()
@@ -184,6 +194,7 @@ export class Listing {
 
   // remove drops the rows of a topic that was deleted, or those before an offset.
   #remove({ topic, partition, before }) {
+    this.deleted ||= partition === undefined
     const stays = row => row.topic !== topic || partition !== undefined && (row.partition !== partition || row.offset >= before)
     const rest = this.rows.filter(stays), above = this.rows.slice(0, this.from).filter(stays).length
     if (rest.length === this.rows.length) return
@@ -194,6 +205,7 @@ export class Listing {
   }
 
   #arrive(record) {
+    this.deleted = false
     if (this.jumped) return
     if (this.dropped > 0) return this.dropped++
     if (this.rows.length > 0 && (this.from > 0 || this.#holds())) {

@@ -61,6 +61,9 @@ class Table {
     clearTimeout(this.#timer)
   }
 
+  // gone reports whether the topic was deleted, and not created again.
+  get gone() { return Boolean(this.where.topic) && this.listing.deleted && !this.topics?.has(this.where.topic) }
+
   // follow starts again if the address selects other records. Opening a record only redraws.
   #follow() {
     const before = this.where, where = place()

@@ -53,8 +53,9 @@ export function tools(table) {
 }
 
 // live says whether new records appear, and offers those that wait.
-function live({ listing, where, paused }) {
+function live({ listing, where, paused, gone }) {
   const { follower, held, dropped, from } = listing, soft = text => h('span', { class: 'soft' }, text)
+  if (gone) return soft('The topic was deleted')
   if (listing.jumped) {
     const start = where.offset !== null ? `offset ${where.offset}` : `${dayOf(where.time)} ${timeOf(where.time).slice(0, 8)}`
     return [soft(`Up to ${start}`), button('newest', 'Newest')]
@@ -66,30 +67,37 @@ function live({ listing, where, paused }) {
   const waiting = held > 0 ? button('newest', `↑ ${counted(held + dropped, 'new record')}`, { class: 'main' })
     : from + dropped > 0 && button('newest', 'Newest')
   if (!listing.following) return waiting
+  const state = paused ? 'Paused' : follower.failures.size > 0 ? 'New records may be missing' : 'Live'
   return [
     waiting,
-    h('span', { class: paused ? 'soft' : 'soft on-air', 'data-key': 'state' }, paused ? 'Paused' : 'Live'),
+    h('span', { class: state === 'Live' ? 'soft on-air' : 'soft', 'data-key': 'state' }, state),
     button('pause', paused ? 'Resume' : 'Pause'),
   ]
 }
 
 // pager says which rows are shown, or why there are none.
-export function pager({ listing, where }) {
+export function pager({ listing, where, gone }) {
   const { page, run, hasOlder } = listing, first = listing.dropped + listing.from + 1
-  if (page.length === 0 && listing.from === 0) return !where.q && h('p', { class: 'soft nothing' }, nothing(listing, where))
+  if (page.length === 0 && listing.from === 0) return !where.q && !gone && h('p', { class: 'soft nothing' }, nothing(listing, where))
   if (where.q && first === 1 && !hasOlder) return null
   const atStart = !hasOlder && listing.complete && !where.q
   const shown = page.length > 0 ? `Rows ${number(first)}–${number(first + page.length - 1)}` : run.running ? 'Loading…' : 'No rows'
   return [
-    h('span', { class: 'soft' }, shown, atStart && '. There are no older records.'),
+    h('span', { class: 'soft' }, shown, atStart && '. There are no older records.', !hasOlder && !where.q && leftOut(listing, '. ')),
     button('newer', 'Newer', { 'aria-disabled': first === 1 }),
     button('older', 'Older', { 'aria-disabled': !hasOlder || run.running }),
   ]
 }
 
-function nothing({ run, complete, jumped, warnings }, { topic, partition }) {
+// leftOut says why a table without warnings is not complete.
+function leftOut({ run: { end }, warnings }, before) {
+  return end?.why && !end.next && warnings.length === 0 ? `${before}${end.why[0].toUpperCase()}${end.why.slice(1)}.` : ''
+}
+
+function nothing(listing, { topic, partition }) {
+  const { run, complete, jumped, warnings } = listing
   if (run.running) return 'Loading…'
-  if (!complete || warnings.length > 0) return ''
+  if (!complete || warnings.length > 0) return leftOut(listing, 'No record was found. ')
   if (jumped) return 'There are no records that old.'
   const none = partition !== null ? 'This partition has no' : topic ? 'This topic has no' : 'There are no'
   return `${none} records. New ones appear here as they arrive.`

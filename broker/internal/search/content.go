@@ -1,0 +1,220 @@
+package search
+
+import (
+	"bytes"
+	"compress/gzip"
+	"compress/zlib"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
+
+	"github.com/oncelog/oncelog/protocol/record"
+)
+
+// The names by which the path of a field can begin.
+const (
+	keyName     = "key"
+	valueName   = "value"
+	headersName = "headers"
+)
+
+// The formats of schemas whose data is binary.
+const (
+	avroFormat     = "avro"
+	protobufFormat = "protobuf"
+)
+
+// A content is a key, a value or the value of a header.
+type content struct {
+	name, header string // one of the names above; the header's key
+	stored       []byte
+	text         []byte // stored, or its JSON
+	format       string // of the schema; "": it was not decoded
+	schemaID     int32
+	err          error // of decoding
+}
+
+// payload returns the binary data from which the text was decoded, or nil. It has the fields of type bytes as they were written.
+func (c *content) payload() []byte {
+	if c.format != avroFormat && c.format != protobufFormat {
+		return nil
+	}
+	return c.stored[schemaPrefix:]
+}
+
+var errNoRegistry = errors.New("no schema registry was found")
+
+// schemaPrefix is the size of a byte 0 and the id of a schema.
+const schemaPrefix = 5
+
+// namesSchema reports whether a key or value begins with a byte 0 and the id of a schema.
+func namesSchema(b []byte) bool {
+	return len(b) >= schemaPrefix && b[0] == 0 && int32(binary.BigEndian.Uint32(b[1:])) > 0
+}
+
+// schemaHeaders are the headers in which the serializers of Confluent and Apicurio can name a schema.
+var schemaHeaders = map[string][]string{
+	keyName:   {"__key_schema_id", "apicurio.key.globalId", "apicurio.key.contentId"},
+	valueName: {"__value_schema_id", "apicurio.value.globalId", "apicurio.value.contentId"},
+}
+
+// mayHaveSchemaHeader is a quick check for schemaHeaders in a record's encoded bytes, which end with the headers.
+func mayHaveSchemaHeader(one *record.Record, encoded []byte) bool {
+	rest := encoded[len(one.Key)+len(one.Value):]
+	return len(rest) > len("__key_schema_id") && (bytes.Contains(rest, []byte("_schema_id")) || bytes.Contains(rest, []byte("apicurio.")))
+}
+
+// contentOf decodes a key or value if it begins with the id of a schema.
+func (r *Run) contentOf(ctx context.Context, t *topic, name string, b []byte, headers []record.Header) content {
+	c := content{name: name, stored: b, text: b}
+	for _, h := range headers {
+		if b != nil && slices.Contains(schemaHeaders[name], h.Key) && !json.Valid(b) {
+			c.err = fmt.Errorf("its schema is named in the header %s, which oncelog does not resolve", h.Key)
+			return c
+		}
+	}
+	if !namesSchema(b) || fromUTF16(b) != nil {
+		return c
+	}
+	var decoded []byte
+	if c.err = errNoRegistry; r.Decode != nil {
+		decoded, c.format, c.err = r.Decode(ctx, t.name, t.id, name == keyName, b)
+	}
+	if c.err == nil && decoded != nil {
+		c.text = decoded
+	} else {
+		c.format = ""
+	}
+	if c.err != nil || decoded != nil {
+		c.schemaID = int32(binary.BigEndian.Uint32(b[1:]))
+	}
+	return c
+}
+
+// An integer is a number in the form of Kafka's LongSerializer and IntegerSerializer. A nil *integer equals nothing.
+type integer struct {
+	bytes  [8]byte
+	fits32 bool
+}
+
+func parseInteger(text string) *integer {
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil {
+		return nil
+	}
+	i := &integer{fits32: n == int64(int32(n))}
+	binary.BigEndian.PutUint64(i.bytes[:], uint64(n))
+	return i
+}
+
+func (i *integer) mayBeIn(encoded []byte) bool {
+	return i != nil && bytes.Contains(encoded, i.bytes[4:])
+}
+
+func (i *integer) equals(b []byte) bool {
+	return i != nil && (bytes.Equal(b, i.bytes[:]) || i.fits32 && bytes.Equal(b, i.bytes[4:]))
+}
+
+// isEncoded reports whether a key or value may contain text that its stored bytes do not show.
+func isEncoded(b []byte) bool {
+	if len(b) < 4 || b[0] == '{' && b[1] != 0 {
+		return false
+	}
+	return namesSchema(b) || utf16Order(b) != nil || compressionOf(b) != ""
+}
+
+// utf16Order returns the byte order if b begins like UTF-16: with a byte-order mark, or with two Latin characters.
+func utf16Order(b []byte) binary.ByteOrder {
+	switch {
+	case len(b) < 4 || len(b)%2 != 0:
+		return nil
+	case b[0] == 0xff && b[1] == 0xfe, b[0] >= '\t' && b[1] == 0 && b[2] >= '\t' && b[3] == 0:
+		return binary.LittleEndian
+	case b[0] == 0xfe && b[1] == 0xff, b[0] == 0 && b[1] >= '\t' && b[2] == 0 && b[3] >= '\t':
+		return binary.BigEndian
+	}
+	return nil
+}
+
+// fromUTF16 returns b as UTF-8, or nil if it is not text in UTF-16.
+func fromUTF16(b []byte) []byte {
+	order := utf16Order(b)
+	if order == nil {
+		return nil
+	}
+	text := make([]byte, 0, len(b)/2)
+	for ; len(b) > 0; b = b[2:] {
+		r := rune(order.Uint16(b))
+		if utf16.IsSurrogate(r) && len(b) >= 4 {
+			b = b[2:]
+			r = utf16.DecodeRune(r, rune(order.Uint16(b)))
+		}
+		text = utf8.AppendRune(text, r)
+	}
+	if text = bytes.TrimSuffix(bytes.TrimPrefix(text, []byte("\uFEFF")), []byte{0}); !isText(text) {
+		return nil
+	}
+	return text
+}
+
+// compressions are the first bytes of compressed data.
+var compressions = []struct{ magic, name string }{
+	{"\x1f\x8b\x08", "gzip"}, {"\x78\x9c", "zlib"}, {"\x78\x01", "zlib"}, {"\x78\xda", "zlib"},
+	{"\x28\xb5\x2f\xfd", "zstd"}, {"\x04\x22\x4d\x18", "lz4"}, {"\x82SNAPPY\x00", "snappy"}, {"\xff\x06\x00\x00sNaPpY", "snappy"},
+	{"PK\x03\x04", "zip"}, {"\xfd7zXZ\x00", "xz"}, {"BZh91AY&SY", "bzip2"},
+}
+
+// compressionOf returns the name of the compression with which b seems to begin, or "".
+func compressionOf(b []byte) string {
+	start := string(b[:min(len(b), 16)])
+	for _, c := range compressions {
+		if start != "" && start[0] == c.magic[0] && strings.HasPrefix(start, c.magic) {
+			return c.name
+		}
+	}
+	return ""
+}
+
+// maxUnpacked is how much of a compressed key or value is searched.
+const maxUnpacked = 4 << 20
+
+// An unpacker reads keys and values that their producer has compressed, or written in UTF-16.
+type unpacker struct {
+	gzip gzip.Reader // kept because it is large
+}
+
+// unpack removes one such encoding. It returns nil and no error if b has none. With an error, it may return the start of the data.
+func (u *unpacker) unpack(b []byte) (data []byte, err error) {
+	var reader io.Reader
+	name := compressionOf(b)
+	switch name {
+	case "":
+		return fromUTF16(b), nil
+	case "gzip":
+		reader, err = &u.gzip, u.gzip.Reset(bytes.NewReader(b))
+	case "zlib":
+		reader, err = zlib.NewReader(bytes.NewReader(b))
+	default:
+		return nil, fmt.Errorf("it is compressed with %s", name)
+	}
+	if err == nil {
+		data, err = io.ReadAll(io.LimitReader(reader, maxUnpacked+1))
+	}
+	switch {
+	case len(data) > maxUnpacked:
+		return data, fmt.Errorf("it is larger than %d MiB after decompression", maxUnpacked>>20)
+	case err != nil && name == "zlib": // other binary data often begins with the same two bytes
+		return nil, nil
+	case err != nil:
+		return data, fmt.Errorf("it cannot be decompressed: %w", err)
+	}
+	return data, nil
+}
