@@ -2,6 +2,7 @@ package search
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"sync"
 
@@ -130,8 +131,8 @@ func (c *chunk) readBatch(ctx context.Context, b record.Batch, state string, buf
 	}
 	for one, err := range b.Select(buffers, mayMatch) {
 		if err != nil {
-			r.omit(p.topic.name+" batch", "the batch at %v offset %d was not searched, and perhaps others: it is damaged, "+
-				"or larger than %d MiB after decompression (%v)", p, b.BaseOffset(), r.Limits.Batch>>20, err)
+			r.omit(p.topic.name+" batch", "the batch at %v offset %d was not searched, and perhaps others: %s",
+				p, b.BaseOffset(), r.whyUnread(b, err))
 			break
 		}
 		if r.matches(ctx, p, &one) {
@@ -147,6 +148,18 @@ func (c *chunk) readBatch(ctx context.Context, b record.Batch, state string, buf
 	if c.dropped != nil {
 		c.dropped.raw = record.Record{}
 	}
+}
+
+// whyUnread explains an error of a batch's records. Package record also calls a batch corrupt that only exceeds the limit.
+func (r *Run) whyUnread(b record.Batch, err error) string {
+	if b.Codec() == record.CodecNone {
+		return fmt.Sprintf("it is damaged (%v)", err)
+	}
+	why := fmt.Sprintf("it is larger than %d MiB after decompression, or it cannot be read", r.Limits.Batch>>20)
+	if r.Limits.Batch < ForCommand.Batch {
+		why += "; oncelog find reads larger batches"
+	}
+	return why
 }
 
 func (c *chunk) readMarker(b record.Batch) {

@@ -3,8 +3,8 @@ package search
 import (
 	"bytes"
 	"encoding/hex"
+	"encoding/json"
 	"math/bits"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,8 +25,6 @@ type field struct {
 	protobuf           *field
 	ignoresUnderscores bool
 }
-
-var jsonNumber = regexp.MustCompile(`^-?\d+(\.\d+)?([eE][-+]?\d+)?$`)
 
 // A depths has bit n set if the last n names that lead to a JSON value are the first n names of the path. Bit 0 is always set.
 type depths uint64
@@ -58,7 +56,7 @@ func parseField(text string) *field {
 func newField(name, value string) *field {
 	f := &field{path: appendFolded(nil, []byte(name+".")), starts: []int{0}, value: newNeedle(value)}
 	f.stem, f.integer = f.value, parseInteger(value)
-	if number, err := strconv.ParseFloat(value, 64); err == nil && jsonNumber.MatchString(value) {
+	if number, err := strconv.ParseFloat(value, 64); err == nil && json.Valid([]byte(value)) {
 		f.number, f.stem = &number, newNeedle(string(trimFraction([]byte(value))))
 	}
 	if decoded, err := hex.DecodeString(value); err == nil && value != "" {

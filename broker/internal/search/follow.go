@@ -52,7 +52,10 @@ type tail struct {
 }
 
 // miss marks a partition of which the page has reported nothing.
-func (t *tail) miss() { t.next, t.missed, t.down = unknownEnd, true, true }
+func (t *tail) miss() {
+	t.next = unknownEnd
+	t.missed, t.down = true, true
+}
 
 // A follower is the state of Run.Follow.
 type follower struct {
@@ -84,7 +87,8 @@ func (r *Run) Follow(ctx context.Context, report func(Event) error) error {
 		if !sleep.For(ctx, pollTime) {
 			return ctx.Err()
 		}
-		r.warnings, f.failures, r.retried = warnings{}, warnings{}, retryTime // the next poll is the retry
+		r.warnings, f.failures = warnings{}, warnings{}
+		r.retried = retryTime // the next poll is the retry
 		clear(r.unreachable)
 		if err := cmp.Or(f.poll(ctx), ctx.Err()); err != nil {
 			return err

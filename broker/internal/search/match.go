@@ -32,7 +32,8 @@ func newMatcher(text string, key *string) *matcher {
 	if text == "" {
 		return m
 	}
-	m.text, m.field, m.integer = newNeedle(text), parseField(text), parseInteger(text)
+	m.text, m.field = newNeedle(text), parseField(text)
+	m.integer = parseInteger(text)
 	if decoded, err := hex.DecodeString(strings.ReplaceAll(text, "-", "")); err == nil && 2*len(decoded) >= minHex {
 		m.bytes = decoded
 	}

@@ -2,6 +2,7 @@ package search
 
 import (
 	"bytes"
+	"encoding/base64"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -113,6 +114,24 @@ func TestALongTextIsCutAroundTheMatch(t *testing.T) {
 		if !part.Cut || len(part.Text) > briefText || !strings.Contains(part.Text, want) || !utf8.ValidString(part.Text) ||
 			!bytes.HasPrefix(value[part.From:], []byte(part.Text)) {
 			t.Errorf("%q: %+v", query, part)
+		}
+	}
+}
+
+func TestAWholeRecordIsBounded(t *testing.T) {
+	one := record.Record{
+		Key: bytes.Repeat([]byte{0xff}, wholeText), Value: bytes.Repeat([]byte("v"), wholeText+1), Headers: make([]record.Header, wholeHeaders+7),
+	}
+	builder := record.NewBuilder(record.NoProducer())
+	builder.Append(record.Record{})
+	r := &Run{matcher: newMatcher("", nil), query: Query{Form: Whole}}
+	got := r.recordOf(t.Context(), &partition{topic: new(topic)}, builder.Build(), &one)
+	if len(got.Headers) != wholeHeaders || got.MoreHeaders != 7 {
+		t.Errorf("%d headers and %d more", len(got.Headers), got.MoreHeaders)
+	}
+	for part, stored := range map[*Part][]byte{got.Key: one.Key, got.Value: one.Value} {
+		if !part.Cut || len(part.Text) != wholeText || *part.Base64 != base64.StdEncoding.EncodeToString(stored) {
+			t.Errorf("%s: cut %v, %d bytes of text, %d of base64", part.Format, part.Cut, len(part.Text), len(*part.Base64))
 		}
 	}
 }

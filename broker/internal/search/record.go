@@ -8,6 +8,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -19,6 +20,9 @@ import (
 
 // The form Brief has this many bytes of each text, and this many headers.
 const briefText, briefHeaders = 400, 16
+
+// The form Whole has this many bytes of a text that was not decoded, and this many headers. Its base64 is never cut.
+const wholeText, wholeHeaders = 4 << 20, 10_000
 
 // A Record is a record as the HTTP API returns it.
 type Record struct {
@@ -34,7 +38,7 @@ type Record struct {
 	Key         *Part    `json:"key"`
 	Value       *Part    `json:"value"` // nil: a tombstone
 	Headers     []Header `json:"headers"`
-	MoreHeaders int      `json:"more_headers,omitempty"` // how many the form Brief omits
+	MoreHeaders int      `json:"more_headers,omitempty"` // how many are omitted
 	Digest      string   `json:"digest"`                 // a hash of the stored key and value
 
 	Stored *kgo.Record `json:"-"` // the form Stored has this instead of the five fields above
@@ -76,8 +80,12 @@ func (r *Run) recordOf(ctx context.Context, p *partition, b record.Batch, one *r
 	out.Value = r.partOf(r.contentOf(ctx, p.topic, valueName, one.Value, one.Headers))
 	out.Digest, out.Headers = digestOf(one.Key, one.Value), []Header{}
 	matched := r.matcher.text == nil
+	most := briefHeaders
+	if r.query.Form == Whole {
+		most = wholeHeaders
+	}
 	for _, h := range one.Headers {
-		if r.query.Form == Brief && len(out.Headers) >= briefHeaders {
+		if len(out.Headers) >= most {
 			if matched || !r.matcher.containsHeader(h) {
 				out.MoreHeaders++
 				continue
@@ -132,19 +140,20 @@ func (r *Run) partOf(c content) *Part {
 		part.Error = c.err.Error()
 	}
 	most := briefText
+	if r.query.Form == Whole {
+		most, part.Base64 = wholeText, base64Of(c.stored)
+	}
 	switch {
 	case c.format != "":
 	case !isText(c.text):
-		part.Format, most = "bytes", briefText/2
+		part.Format, most = "bytes", most/2
 	case startsLikeJSON(c.text) && json.Valid(c.text):
 		part.Format = "json"
 	default:
 		part.Format = "text"
 	}
 	text := c.text
-	if r.query.Form == Whole {
-		part.Base64 = new(base64.StdEncoding.EncodeToString(c.stored))
-	} else if len(text) > most {
+	if len(text) > most && (r.query.Form != Whole || c.format == "") {
 		part.From, text = excerpt(text, r.matcher.locate(&c), most, part.Format != "bytes")
 		part.Cut = true
 	}
@@ -154,6 +163,17 @@ func (r *Run) partOf(c content) *Part {
 		part.Text = string(text)
 	}
 	return part
+}
+
+// base64Of encodes b without the second copy that EncodeToString makes.
+func base64Of(b []byte) *string {
+	var text strings.Builder
+	text.Grow(base64.StdEncoding.EncodedLen(len(b)))
+	var buffer [4 << 10]byte
+	for part := range slices.Chunk(b, len(buffer)/4*3) {
+		text.Write(base64.StdEncoding.AppendEncode(buffer[:0], part))
+	}
+	return new(text.String())
 }
 
 // excerpt returns at most size bytes of text that include those before the index end, and the index at which they start.

@@ -161,7 +161,10 @@ func TestABatchBeyondTheLimitIsReported(t *testing.T) {
 		w.Limits.Batch = 10_000
 		records, end := w.page(Query{Text: "needle"})
 		w.same(valuesOf(records), "new needle old needle")
-		w.wantIncomplete(end, "t-0 offset 1 was not searched")
+		w.wantIncomplete(end, "t-0 offset 1 was not searched, and perhaps others: it is larger than")
+		if strings.Contains(end.Warnings[0], "corrupt") {
+			t.Errorf("the batch is sound, but: %s", end.Warnings[0])
+		}
 		if _, err := w.Record(w.Context(), "t", 0, 1); err == nil || errors.Is(err, ErrNotFound) {
 			t.Errorf("the record is there, but: %v", err)
 		}

@@ -90,7 +90,7 @@ const head = ({ topic, partition, offset }, record) => [
 ]
 
 function content(record, look) {
-  const headers = record.headers ?? []
+  const headers = record.headers ?? [], all = headers.length + (record.more_headers ?? 0)
   return [
     section('key', record.key, look, 'This record has no key.'),
     section('value', record.value, look, 'This record has no value: it is a tombstone.'),
@@ -100,7 +100,7 @@ function content(record, look) {
         h('dt', {}, highlighted(visible(key), look.pattern)),
         h('dd', {}, value?.format === 'bytes' && soft('hex '), value ? drawn(value.text, look) : soft('null')),
       ])),
-      headers.length > maxHeaders && h('p', { class: 'note' }, `The first ${maxHeaders} of ${number(headers.length)} headers are shown.`)),
+      headers.length > maxHeaders && h('p', { class: 'note' }, `The first ${maxHeaders} of ${number(all)} headers are shown.`)),
   ]
 }
 
@@ -144,7 +144,8 @@ const button = (part, does, more, text) =>
 function textOf(record, name, inHex) {
   if (name === 'headers') return record.headers.map(({ key, value }) => `${key}: ${value?.text ?? ''}`).join('\n')
   const part = record[name]
-  return inHex || part.format === 'bytes' ? hexOf(atob(part.base64 ?? '')) : part.text
+  return inHex || part.format === 'bytes' ? hexOf(atob(part.base64 ?? ''))
+    : part.cut ? new TextDecoder().decode(Uint8Array.from(atob(part.base64 ?? ''), c => c.charCodeAt(0))) : part.text
 }
 
 // copy reports whether the text is in the clipboard. A page that is served over HTTP to another machine has no
