@@ -117,7 +117,8 @@ func TestAnOpenedRecordNeverGetsAnotherHistory(t *testing.T) {
 	printed(t, b, "topic", "delete", topic)
 	tb.untilText(t, "#record-body", "This record was deleted")
 	tb.until(t, patience, "no history", `!document.querySelector('[data-history]')`)
-	tb.untilText(t, ".readers-of", "audit lag unknown")
+	tb.untilText(t, "#topic-head", "does not exist")
+	tb.until(t, patience, "no old lag", `!document.querySelector('.readers-of')`)
 
 	printed(t, b, "topic", "create", topic, "-p", "1")
 	store(t, b, &kgo.Record{Topic: topic, Value: []byte("new-value")}, &kgo.Record{Topic: topic, Value: []byte("new-value")})

@@ -84,7 +84,7 @@ const head = ({ topic, partition, offset }, record) => [
   h('h2', { tabindex: -1 }, topic),
   h('a', { id: 'close-record', class: 'button', href: href({ ...place(), record: null }), title: 'Close (Esc)' }, 'Close'),
   h('p', { class: 'soft' }, `Partition ${partition}, offset ${offset}`,
-    record && [' · ', h('span', { class: 'when' }, `timestamp ${dayOf(record.timestamp)} ${timeOf(record.timestamp)}`), ' '],
+    record && [h('br'), h('span', { class: 'when' }, `Timestamp ${dayOf(record.timestamp)} ${timeOf(record.timestamp)}`), ' '],
     record && marks(record)),
   record && h('p', {}, h('a', { href: hrefInLog(record) }, 'Show in the log')),
 ]
