@@ -108,6 +108,8 @@ func TestThePageSendsARecordAsGiven(t *testing.T) {
 		{`{"topic": "orders", "partition": -1}`, 400, "has no partition -1"},
 		{`{"topic": "orders", "value": {}}`, 400, "the value: give either text or base64"},
 		{`{"topic": "orders", "value": "plain"}`, 400, "the body must be JSON"},
+		{`{"topic": "orders", "headers": {"a": "b"}}`, 400, "headers must be an array"},
+		{`{"topic": "orders", "headers": [` + strings.Repeat("{},", 1000) + `{}]}`, 400, "at most 1000 headers"},
 		{`{"topic": "orders"} {"topic": "orders"}`, 400, "more follows"},
 		{`{"topic": "orders", "value": {"text": "{}", "subject": "none"}}`, 400, "the value: "},
 		{`{"topic": "users", "value": {"text": "no key"}}`, 409, "only records with a key"},

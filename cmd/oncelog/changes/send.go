@@ -1,8 +1,10 @@
 package changes
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -16,11 +18,34 @@ const maxHeaders = 1000
 
 // A NewRecord is a record to send to an existing topic.
 type NewRecord struct {
-	Topic     string      `json:"topic"`
-	Partition *int32      `json:"partition,omitempty"` // nil: chosen by the key, as Java's producer does
-	Key       *Content    `json:"key,omitempty"`
-	Value     *Content    `json:"value,omitempty"` // nil: a tombstone
-	Headers   []NewHeader `json:"headers,omitempty"`
+	Topic     string     `json:"topic"`
+	Partition *int32     `json:"partition,omitempty"` // nil: chosen by the key, as Java's producer does
+	Key       *Content   `json:"key,omitempty"`
+	Value     *Content   `json:"value,omitempty"` // nil: a tombstone
+	Headers   NewHeaders `json:"headers,omitempty"`
+}
+
+// NewHeaders are the headers of a NewRecord.
+type NewHeaders []NewHeader
+
+// UnmarshalJSON stops at maxHeaders, because a header needs much more memory than its shortest text.
+func (h *NewHeaders) UnmarshalJSON(text []byte) error {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.DisallowUnknownFields()
+	if first, err := decoder.Token(); err != nil || first != nil && first != json.Delim('[') {
+		return errors.New("headers must be an array")
+	}
+	for decoder.More() {
+		if len(*h) == maxHeaders {
+			return fmt.Errorf("a record can have at most %d headers here", maxHeaders)
+		}
+		var one NewHeader
+		if err := decoder.Decode(&one); err != nil {
+			return err
+		}
+		*h = append(*h, one)
+	}
+	return nil
 }
 
 // A NewHeader is a header of a NewRecord.
@@ -97,9 +122,6 @@ func produce(ctx context.Context, client *kgo.Client, record *kgo.Record) error 
 }
 
 func (s *server) recordOf(ctx context.Context, asked *NewRecord) (record *kgo.Record, err error) {
-	if len(asked.Headers) > maxHeaders {
-		return nil, badRequest("a record can have at most %d headers here", maxHeaders)
-	}
 	record = &kgo.Record{Topic: asked.Topic}
 	if record.Key, err = s.bytesOf(ctx, asked.Topic, true, asked.Key); err != nil {
 		return nil, badRequest("the key: %w", err)
