@@ -89,6 +89,12 @@ func (l *lettering) rejectB(before func()) {
 func (l *lettering) wantLag(want int64) {
 	l.Helper()
 	groups, err := l.admin.DescribeShareGroupOffsets(l.Context(), "g")
+	for range 10 { // the client asks any broker for the coordinator, also one that was just killed
+		if err != nil {
+			time.Sleep(time.Second)
+			groups, err = l.admin.DescribeShareGroupOffsets(l.Context(), "g")
+		}
+	}
 	l.must(err)
 	if o, ok := groups["g"].Offsets.Lookup("t", 0); !ok || o.Err != nil || o.Lag != want {
 		l.Errorf("the group has %+v, want a lag of %d", o, want)
