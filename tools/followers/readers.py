@@ -43,6 +43,8 @@ def read_kafka_python(name: str, bootstrap: str, topic: str, rack: str) -> None:
         client_rack=rack,
         isolation_level="read_committed",
         auto_offset_reset="none",
+        # Version 3.0 can stay with a follower that refuses it until this time is over.
+        metadata_max_age_ms=20_000,
     )
     partition = kafka.TopicPartition(topic, 0)
     consumer.assign([partition])
