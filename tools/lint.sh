@@ -30,9 +30,12 @@ done
   "$cache/python/bin/ruff" format --no-cache --check . ../../tools/patterns
   "$cache/python/bin/mypy" --strict --ignore-missing-imports --no-error-summary --cache-dir="$cache/mypy" . ../../tools/patterns
 )
-"$cache/python/bin/ruff" check --no-cache --select E,F,I,B,UP ../../tools/{waits,followers}
-"$cache/python/bin/ruff" format --no-cache --check ../../tools/{waits,followers}
-"$cache/python/bin/mypy" --strict --ignore-missing-imports --no-error-summary --cache-dir="$cache/mypy" ../../tools/{waits,followers}
+(
+  cd ../../tools/followers # in examples/frameworks, the folder aiokafka would be taken for the package
+  "$cache/python/bin/ruff" check --no-cache --select E,F,I,B,UP . ../waits
+  "$cache/python/bin/ruff" format --no-cache --check . ../waits
+  "$cache/python/bin/mypy" --strict --ignore-missing-imports --no-error-summary --cache-dir="$cache/mypy" . ../waits
+)
 
 once js "prettier $prettier, eslint $eslint" js
 "$cache/js/node_modules/.bin/prettier" --log-level warn --check $(files '*.js' '*.ts')

@@ -60,7 +60,8 @@ func tryFault(ctx context.Context, c *cluster, fault string, names []string) err
 	return t.judge(ctx, fault)
 }
 
-// createTopic creates the topic with one partition, and returns one of its followers.
+// createTopic creates the topic with one partition, and returns a follower that is not the writer's transaction coordinator.
+// franz-go keeps asking a paused coordinator until its retries end, so the writer would stop.
 func createTopic(ctx context.Context, c *cluster, client *kgo.Client) (follower int32, err error) {
 	if _, err := c.command(ctx, "topic", "create", ordersTopic, "-p", "1", "-b", c.Bootstrap); err != nil {
 		return 0, err
@@ -76,8 +77,17 @@ func createTopic(ctx context.Context, c *cluster, client *kgo.Client) (follower 
 			return false, nil // this broker does not have the topic yet
 		}
 		leader := response.Topics[0].Partitions[0].Leader
+		find := kmsg.NewPtrFindCoordinatorRequest()
+		find.CoordinatorType, find.CoordinatorKey = 1, writerID // 1: of a transactional id
+		coordinator, err := find.RequestWith(ctx, client)
+		if err != nil {
+			return false, err
+		}
 		follower = leader%3 + 1
-		return leader > 0, nil
+		if follower == coordinator.NodeID {
+			follower = follower%3 + 1
+		}
+		return leader > 0 && coordinator.ErrorCode == 0, nil
 	})
 	return follower, err
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+const writerID = "writer" // its transactional id
+
 // A writer writes transactions of three records to one partition, and aborts each third one.
 type writer struct {
 	client *kgo.Client
@@ -19,7 +21,7 @@ type writer struct {
 }
 
 func newWriter(c *cluster, topic string) (*writer, error) {
-	client, err := c.client(kgo.DefaultProduceTopic(topic), kgo.TransactionalID("writer"), kgo.TransactionTimeout(5*time.Minute),
+	client, err := c.client(kgo.DefaultProduceTopic(topic), kgo.TransactionalID(writerID), kgo.TransactionTimeout(5*time.Minute),
 		kgo.ProducerLinger(0), kgo.RetryTimeout(*patience), kgo.MetadataMinAge(time.Second))
 	return &writer{client: client}, err
 }
