@@ -26,6 +26,7 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol"
 	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/protocol/iomutex"
 	"github.com/oncelog/oncelog/protocol/record"
 	"github.com/oncelog/oncelog/replication"
 	"github.com/oncelog/oncelog/replication/cluster"
@@ -97,8 +98,8 @@ type Broker struct {
 	markerSessions *txn.Sessions
 	serving        chan struct{}      // closed when other nodes may ask
 	following      atomic.Bool        // new topics are opened as the metadata brings them
-	clockTurn      chan struct{}      // full while somebody has the turn to follow the clock
-	clock          time.Duration      // how far the clock was ahead when this broker last followed it; belongs to who has the turn
+	clockMu        iomutex.Mutex      // held while the broker applies a change of the clock; guards clock
+	clock          time.Duration      // how far the clock was ahead when this broker last followed it
 	cancel         context.CancelFunc // of the background work
 	tasks          sync.WaitGroup
 	closed         chan struct{} // closed by the first Close
@@ -111,7 +112,7 @@ type Broker struct {
 // Errors: of the settings, all of them together; of the folder, when another
 // process has it or a newer program wrote it; of the listeners.
 func Open(ctx context.Context, cfg Config) (*Broker, error) {
-	b := &Broker{cfg: cfg.WithDefaults(), closed: make(chan struct{}), serving: make(chan struct{}), clockTurn: make(chan struct{}, 1), markerSessions: new(txn.Sessions), buffers: new(bufferPool), sessions: newSessionCache()}
+	b := &Broker{cfg: cfg.WithDefaults(), closed: make(chan struct{}), serving: make(chan struct{}), clockMu: iomutex.New(), markerSessions: new(txn.Sessions), buffers: new(bufferPool), sessions: newSessionCache()}
 	b.openFiles = b.fileCounter.count
 	b.logger = b.cfg.Logger
 	b.decompressing = record.NewBudget(decompressBudget)

@@ -110,12 +110,10 @@ func (b *Broker) moveClock(ctx context.Context, d time.Duration) error {
 
 // followClock does at once what is due since the clock was moved, and returns when that is done.
 func (b *Broker) followClock(ctx context.Context) error {
-	select {
-	case b.clockTurn <- struct{}{}:
-		defer func() { <-b.clockTurn }()
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := b.clockMu.LockContext(ctx); err != nil {
+		return err
 	}
+	defer b.clockMu.Unlock()
 	ahead := b.topics.load().image.Ahead()
 	passed := ahead - b.clock
 	b.clock = ahead

@@ -25,11 +25,11 @@ var layers = map[string][]string{
 	"protocol/lazy":            {},
 	"protocol/acl":             {},
 	"protocol/budget":          {},
+	"protocol/iomutex":         {},
 	"protocol":                 {"protocol"},
-	"log":                      {"protocol/record", "protocol/event", "protocol/lazy", "log"},
-	"replication":              {"protocol/record", "protocol/event", "protocol/lease", "protocol/memnet", "log", "replication"},
+	"log":                      {"protocol/record", "protocol/event", "protocol/lazy", "protocol/iomutex", "log"},
 	"replication/transport":    {"protocol", "replication/transport"},
-	"replication/shard":        {"protocol/record", "protocol/event", "log", "replication", "replication/shard"},
+	"replication/shard":        {"protocol/record", "protocol/event", "protocol/iomutex", "log", "replication", "replication/shard"},
 	"replication/cluster":      {"protocol/record", "protocol/acl", "log", "replication", "replication/shard", "replication/cluster"},
 	"txn":                      {"protocol", "log", "replication", "txn"},
 	"broker/group":             {"protocol", "log", "replication", "broker/group", "broker/internal/fetching"},
@@ -41,16 +41,18 @@ var layers = map[string][]string{
 	"broker":                   {"protocol", "log", "replication", "txn", "broker"},
 	"broker/share/store":       {"protocol", "replication/shard", "broker/share"},
 	"broker/auth":              {"protocol/lazy", "protocol/textfile"},
-	"broker/registry":          {"protocol/record", "broker/registry"},
+	"broker/registry":          {"protocol/record", "protocol/iomutex", "broker/registry"},
 	"broker/registry/store":    {"protocol/record", "replication/shard"},
 	"broker/registry/schema":   {"protocol/lazy", "broker/registry/schema"},
 	"broker/fault":             {"protocol"},
 	"broker/console":           {"protocol", "broker/logread", "broker/internal/search", "broker/fault", "broker/console", "broker/brokertest", "conformance/wire", "conformance/sharegroup"}, // it stands beside any broker, as a client; brokertest is for tests
 	"broker/proxy":             {"protocol", "broker/fault", "broker/proxy", "conformance/wire"},
 	"broker/brokertest/sim":    {"protocol", "log", "replication", "broker", "conformance/verify", "conformance/sharegroup"}, // tests only
-	"conformance":              {"protocol/freeport", "protocol/lazy", "protocol/textfile", "protocol/sleep", "conformance"},
 	"cmd":                      {"protocol", "log", "replication", "txn", "broker", "conformance", "cmd"},
 	"examples":                 {"broker"},
+
+	"replication": {"protocol/record", "protocol/event", "protocol/lease", "protocol/memnet", "protocol/iomutex", "log", "replication"},
+	"conformance": {"protocol/freeport", "protocol/lazy", "protocol/textfile", "protocol/sleep", "protocol/iomutex", "conformance"},
 
 	"broker/internal/deadletter": {"protocol/record", "log"},
 }

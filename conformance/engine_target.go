@@ -7,6 +7,8 @@ import (
 	"os"
 	"os/exec"
 	"time"
+
+	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 const (
@@ -17,11 +19,10 @@ const (
 
 // A target is the process behind the addresses, where the run may start it.
 //
-// All but command belongs to whoever has the turn; the others wait while one
-// worker starts it anew.
+// While one worker restarts it, the others wait for mu.
 type target struct {
 	command string
-	turn    chan struct{} // holds one token while somebody has the turn
+	mu      iomutex.Mutex // guards the fields below
 	cmd     *exec.Cmd
 	alive   *os.File      // at its end once no process holds the other side of the pipe
 	ended   chan struct{} // closed once cmd and what it started have ended
@@ -30,22 +31,19 @@ type target struct {
 }
 
 func newTarget(command string) *target {
-	return &target{command: command, turn: make(chan struct{}, 1)}
+	return &target{command: command, mu: iomutex.New()}
 }
-
-func (tg *target) take() { tg.turn <- struct{}{} }
-func (tg *target) give() { <-tg.turn }
 
 // generation counts the starts; a case that saw it change outlived a target.
 func (tg *target) generation() int {
-	tg.take()
-	defer tg.give()
+	tg.mu.Lock()
+	defer tg.mu.Unlock()
 	return tg.starts
 }
 
 func (tg *target) lost() bool {
-	tg.take()
-	defer tg.give()
+	tg.mu.Lock()
+	defer tg.mu.Unlock()
 	return tg.dead
 }
 
@@ -55,8 +53,8 @@ func (tg *target) lost() bool {
 // Errors: it died and was not started, as nothing says how or it failed.
 func (s *suite) revive(ctx context.Context, generation int) (died bool, err error) {
 	tg := s.target
-	tg.take()
-	defer tg.give()
+	tg.mu.Lock()
+	defer tg.mu.Unlock()
 	if tg.starts != generation {
 		return true, nil
 	}
@@ -81,8 +79,8 @@ func (s *suite) revive(ctx context.Context, generation int) (died bool, err erro
 
 // start runs the command for the first time.
 func (tg *target) start(ctx context.Context, config Config) (*cluster, error) {
-	tg.take()
-	defer tg.give()
+	tg.mu.Lock()
+	defer tg.mu.Unlock()
 	return tg.restart(ctx, config)
 }
 
@@ -140,8 +138,8 @@ func answers(ctx context.Context, config Config, ended <-chan struct{}) (*cluste
 
 // stop ends the target if this run started it.
 func (tg *target) stop() {
-	tg.take()
-	defer tg.give()
+	tg.mu.Lock()
+	defer tg.mu.Unlock()
 	tg.end()
 }
 

@@ -38,8 +38,8 @@ const (
 //
 // Errors: ErrMismatch, ErrCorrupt, ErrFailed, ErrClosed, those of the file system.
 func (l *Log) Append(entries []Entry) error {
-	l.writer.take()
-	defer l.writer.give()
+	l.writer.Lock()
+	defer l.writer.Unlock()
 	if err := l.checkUsable(); err != nil {
 		return err
 	}

@@ -59,8 +59,8 @@ func (l *Log) Applied() Boundary {
 //
 // Errors: ErrFailed, ErrClosed, ErrCorrupt, those of the file system. They do not stop the log.
 func (l *Log) NoteApplied(index uint64) error {
-	l.writer.take()
-	defer l.writer.give()
+	l.writer.Lock()
+	defer l.writer.Unlock()
 	if err := l.checkUsable(); err != nil {
 		return err
 	}
@@ -123,8 +123,8 @@ func (l *Log) newestConfiguration(b *Boundary, upTo uint64) error {
 // ForgetApplied takes the note back: the next start goes through all entries behind the
 // boundary. It is for a log that must be cut below what was applied.
 func (l *Log) ForgetApplied() error {
-	l.writer.take()
-	defer l.writer.give()
+	l.writer.Lock()
+	defer l.writer.Unlock()
 	return l.forgetApplied()
 }
 

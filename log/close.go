@@ -12,10 +12,10 @@ import (
 // Errors: those of the file system; the log is closed all the same.
 func (l *Log) Close() error {
 	l.closing.Store(true)
-	l.cleaner.take()
-	defer l.cleaner.give()
-	l.writer.take()
-	defer l.writer.give()
+	l.cleaner.Lock()
+	defer l.cleaner.Unlock()
+	l.writer.Lock()
+	defer l.writer.Unlock()
 	err := l.checkUsable()
 	if errors.Is(err, ErrClosed) {
 		return nil
@@ -43,10 +43,10 @@ func (l *Log) flushAtClose() error {
 	l.mu.Lock()
 	waiting := l.unsynced.rows || len(l.unsynced.segments) > 0
 	l.mu.Unlock()
-	l.syncer.take()
+	l.syncer.Lock()
 	all := flushed{base: active.base, position: active.size, rows: int64(active.rows), rowsAt: active.size}
 	done := l.f == all && !waiting
-	l.syncer.give()
+	l.syncer.Unlock()
 	if done {
 		return nil
 	}
@@ -56,8 +56,8 @@ func (l *Log) flushAtClose() error {
 	if err := l.writeIndexes(&active, l.view.Load().epochs); err != nil {
 		return err
 	}
-	l.syncer.take()
-	defer l.syncer.give()
+	l.syncer.Lock()
+	defer l.syncer.Unlock()
 	if err := l.syncOthers(l.view.Load()); err != nil {
 		return l.stopWrites(err)
 	}
@@ -79,16 +79,16 @@ func RemovedFolder(name string) (of string, removed bool) {
 // nobody takes the rest for a log after a crash.
 func (l *Log) Remove() error {
 	l.closing.Store(true)
-	l.cleaner.take()
-	defer l.cleaner.give()
-	l.writer.take()
+	l.cleaner.Lock()
+	defer l.cleaner.Unlock()
+	l.writer.Lock()
 	closed := error(ErrClosed)
 	if l.failed.Load() == nil {
 		l.failed.Store(&closed)
 	}
 	l.tasks.Wait()
 	l.releaseWriting(&l.w)
-	l.writer.give()
+	l.writer.Unlock()
 	err := l.handles.close()
 	gone, parent := l.dir+removedSuffix, filepath.Dir(l.dir)
 	for _, step := range []func() error{

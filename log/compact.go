@@ -50,8 +50,8 @@ func (p plan) dir(l *Log) string { return filepath.Join(l.dir, cleanName(p.gener
 // Errors: the context's, ErrFailed, ErrClosed, those of the file system. Only an error
 // while the result is committed stops the log.
 func (l *Log) Compact(ctx context.Context, limits CompactLimits) (CompactResult, error) {
-	l.cleaner.take()
-	defer l.cleaner.give()
+	l.cleaner.Lock()
+	defer l.cleaner.Unlock()
 	if err := l.checkUsable(); err != nil {
 		return CompactResult{}, err
 	}
@@ -146,8 +146,8 @@ func (l *Log) firstBatchAge(s *segment, c *Clock, now time.Time) time.Duration {
 }
 
 func (l *Log) generation() uint32 {
-	l.writer.take()
-	defer l.writer.give()
+	l.writer.Lock()
+	defer l.writer.Unlock()
 	return l.meta.generation
 }
 
@@ -158,8 +158,8 @@ func samePrefix(v *view, p plan) bool {
 
 // commitCompaction makes the output the clean prefix, by one rename of the meta file.
 func (l *Log) commitCompaction(p plan, output []*segment) error {
-	l.writer.take()
-	defer l.writer.give()
+	l.writer.Lock()
+	defer l.writer.Unlock()
 	if err := l.checkUsable(); err != nil {
 		return err
 	}

@@ -1,6 +1,10 @@
 package log
 
-import "log/slog"
+import (
+	"log/slog"
+
+	"github.com/oncelog/oncelog/protocol/iomutex"
+)
 
 // Empty is the log of a partition that was never written: it has no directory. It can be
 // read like any other, and refuses every change with ErrClosed. Its
@@ -8,7 +12,7 @@ import "log/slog"
 func Empty(cfg Config, leaderEpoch int32) *Log {
 	known := epochs(nil).assign(leaderEpoch, 0)
 	l := &Log{
-		logger: slog.New(slog.DiscardHandler), cfg: cfg.withDefaults(), writer: newTurn(), syncer: newTurn(), cleaner: newTurn(),
+		logger: slog.New(slog.DiscardHandler), cfg: cfg.withDefaults(), writer: iomutex.New(), syncer: iomutex.New(), cleaner: iomutex.New(),
 		state: state{producers: newProducers(), epochs: known},
 	}
 	refused := error(ErrClosed)

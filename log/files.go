@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/oncelog/oncelog/log/vfs"
+	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 // Names within a partition's directory. Those of segments are Kafka's, with
@@ -101,8 +102,8 @@ type handle struct {
 	used         uint64
 	discarded    bool // not in files: the last user closes it
 
-	syncing   turn  // to sync the file, and to see syncError
-	syncError error // of the first sync that failed
+	syncing   iomutex.Mutex // to sync the file, and to see syncError
+	syncError error         // of the first sync that failed
 }
 
 func newHandles(fs vfs.FS, report func(error), doubt func()) *handles {
@@ -113,8 +114,8 @@ func newHandles(fs vfs.FS, report func(error), doubt func()) *handles {
 // disk, even if another sync succeeds, so the log is marked. Linux reports the error only once;
 // every later Sync of the file returns it again.
 func (f *handle) Sync() error {
-	f.syncing.take()
-	defer f.syncing.give()
+	f.syncing.Lock()
+	defer f.syncing.Unlock()
 	if f.syncError != nil {
 		return f.syncError
 	}
@@ -174,7 +175,7 @@ func (h *handles) add(name string, file vfs.File, replace bool, discards uint64)
 	case shared != nil && !replace:
 		surplus = append(surplus, file)
 	case !replace && (h.discarding > 0 || h.discards != discards):
-		shared = &handle{File: file, onSyncFailed: h.onSyncFailed, name: name, discarded: true, syncing: newTurn()}
+		shared = &handle{File: file, onSyncFailed: h.onSyncFailed, name: name, discarded: true, syncing: iomutex.New()}
 	default:
 		if shared != nil {
 			shared.discarded = true
@@ -183,7 +184,7 @@ func (h *handles) add(name string, file vfs.File, replace bool, discards uint64)
 			}
 		}
 		delete(h.removeOnRelease, name)
-		shared = &handle{File: file, onSyncFailed: h.onSyncFailed, name: name, discarded: h.closed, syncing: newTurn()}
+		shared = &handle{File: file, onSyncFailed: h.onSyncFailed, name: name, discarded: h.closed, syncing: iomutex.New()}
 		if !h.closed {
 			h.files[name] = shared
 		}

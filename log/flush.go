@@ -80,8 +80,8 @@ func (l *Log) flush(active bool) error {
 // flush gets its turn: that one must not record as flushed what change failed to sync, or
 // has removed.
 func (l *Log) whileSyncer(change func() error) error {
-	l.syncer.take()
-	defer l.syncer.give()
+	l.syncer.Lock()
+	defer l.syncer.Unlock()
 	return l.stopWrites(change())
 }
 

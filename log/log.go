@@ -48,6 +48,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/log/vfs"
+	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 // Options are what Open needs besides the topic's settings.
@@ -65,8 +66,8 @@ type Options struct {
 // A Log is one replica of one topic partition.
 //
 // Changes hold writer, one at a time; a flush holds syncer, which is taken after writer.
-// Readers load view. writer and syncer are turns, not mutexes: they are held during disk
-// work, and only callers that change or flush the log wait there.
+// Readers load view. writer and syncer are held during disk I/O, so only callers
+// that change or flush the log wait for them.
 type Log struct {
 	dir     string
 	fs      vfs.FS // the first SyncDir also syncs the name of the directory
@@ -77,12 +78,12 @@ type Log struct {
 	removals   atomic.Uint64 // rises after each new view that lacks records or files of the one before
 	applied    atomic.Pointer[Boundary]
 	failed     atomic.Pointer[error] // the disk error that stopped all writes
-	writer     turn
+	writer     iomutex.Mutex
 	w          writing // guarded by writer
 	meta       meta    // as on disk; guarded by writer
-	syncer     turn
-	f          flushed // guarded by syncer
-	cleaner    turn    // one compaction at a time; taken before writer
+	syncer     iomutex.Mutex
+	f          flushed       // guarded by syncer
+	cleaner    iomutex.Mutex // one compaction at a time; taken before writer
 	tasks      sync.WaitGroup
 	closing    atomic.Bool // ends a compaction under way
 	syncFailed atomic.Bool // a sync failed; see rewrite_unsynced.go
@@ -94,14 +95,6 @@ type Log struct {
 	state    state
 	unsynced unsynced
 }
-
-// A turn is held by one goroutine at a time.
-type turn chan struct{}
-
-func newTurn() turn { return make(turn, 1) }
-
-func (t turn) take() { t <- struct{}{} }
-func (t turn) give() { <-t }
 
 // state is what follows from the rows stored so far.
 type state struct {

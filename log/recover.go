@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/oncelog/oncelog/log/vfs"
+	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 // formatText is the content of the format file, as older programs wrote it. A
@@ -30,14 +31,14 @@ func Open(dir string, cfg Config, opts Options) (*Log, error) {
 		fs:      opts.FS,
 		logger:  opts.Logger,
 		cfg:     cfg.withDefaults(),
-		writer:  newTurn(),
-		syncer:  newTurn(),
-		cleaner: newTurn(),
+		writer:  iomutex.New(),
+		syncer:  iomutex.New(),
+		cleaner: iomutex.New(),
 	}
 	l.handles = newHandles(l.fs, l.reportError, l.markSyncFailed)
-	l.writer.take()
+	l.writer.Lock()
 	err := l.recover(opts.RewriteUnsynced)
-	l.writer.give()
+	l.writer.Unlock()
 	if err == nil {
 		err = l.repairStart(opts.OnlyMember)
 	}

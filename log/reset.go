@@ -97,8 +97,8 @@ func (l *Log) ResetTo(s Snapshot) error {
 	if err != nil {
 		return err
 	}
-	l.writer.take()
-	defer l.writer.give()
+	l.writer.Lock()
+	defer l.writer.Unlock()
 	if err := l.checkUsable(); err != nil {
 		return err
 	}

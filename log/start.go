@@ -28,8 +28,8 @@ func LogStartOffset(payload []byte) (int64, error) {
 //
 // Errors: ErrFailed, ErrClosed, those of the file system.
 func (l *Log) ApplyStart(offset, highWatermark int64, applied uint64) error {
-	l.writer.take()
-	defer l.writer.give()
+	l.writer.Lock()
+	defer l.writer.Unlock()
 	if err := l.checkUsable(); err != nil {
 		return err
 	}

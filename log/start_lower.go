@@ -28,8 +28,8 @@ func (l *Log) repairStart(onlyMember string) error {
 		return l.ResetTo(Snapshot{Boundary: b, LogStart: v.start, Producers: newProducers().encode(), Epochs: v.epochs})
 	}
 	l.logger.Warn("the log ends below its start; lowering the log start", "dir", l.dir, "log_start", v.start, "log_end", v.end())
-	l.writer.take()
-	defer l.writer.give()
+	l.writer.Lock()
+	defer l.writer.Unlock()
 	if err := l.flush(true); err != nil { // or another power failure undoes the repair
 		return err
 	}

@@ -17,8 +17,8 @@ import (
 // Errors: ErrNotFound for an index at or below the boundary, ErrFailed,
 // ErrClosed, those of the file system (then the log takes no more changes).
 func (l *Log) TruncateSuffix(fromIndex uint64) error {
-	l.writer.take()
-	defer l.writer.give()
+	l.writer.Lock()
+	defer l.writer.Unlock()
 	if err := l.checkUsable(); err != nil {
 		return err
 	}

@@ -123,8 +123,8 @@ func (l *Log) retryRead(read func() error) error {
 			return err
 		}
 		if l.removals.Load() == before {
-			l.writer.take()
-			l.writer.give()
+			l.writer.Lock()
+			l.writer.Unlock()
 		}
 		if l.removals.Load() != before {
 			continue

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/oncelog/oncelog/log"
+	"github.com/oncelog/oncelog/protocol/iomutex"
 	"github.com/oncelog/oncelog/replication/transport"
 )
 
@@ -96,7 +97,7 @@ func startGroup(p *Partition, l *log.Log, v *slot) (*group, error) {
 	}
 	g.store = &store{
 		log:        l,
-		writer:     make(chan struct{}, 1),
+		writer:     iomutex.New(),
 		proposals:  book,
 		syncAlways: p.syncsAlways(),
 		config:     &p.config,

@@ -74,12 +74,10 @@ func (t *groupTransport) install(r *transport.Install) transport.Wait {
 			case <-ctx.Done():
 			}
 		})
-		select {
-		case t.staging <- struct{}{}:
-			defer func() { <-t.staging }()
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		if err := t.staging.LockContext(ctx); err != nil {
+			return nil, err
 		}
+		defer t.staging.Unlock()
 		if t.store.coversEntry(r.LastLogIndex, r.LastLogTerm) && r.Term == t.term() {
 			return &raft.InstallSnapshotResponse{Term: r.Term, Success: true}, nil
 		}

@@ -47,8 +47,8 @@ func (g *group) storeRound(r *round) {
 //
 // Errors: errNotLeader when nothing was stored or answered. The proposer is told of others.
 func (s *store) storeWithoutRaft(logs []*raft.Log, state *stateMachine) error {
-	s.writer <- struct{}{}
-	defer func() { <-s.writer }()
+	s.writer.Lock()
+	defer s.writer.Unlock()
 	if s.closed || s.log.LastTerm() != logs[0].Term {
 		return errNotLeader
 	}

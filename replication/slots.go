@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 
 	"github.com/oncelog/oncelog/log/vfs"
+	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 // The slot file. docs/format/slots.md has the byte boxes.
@@ -60,7 +61,7 @@ type slots struct {
 	free []*slot
 	used int64 // slots handed out or free
 
-	growing chan struct{} // holds one token: the right to grow and to see count
+	growing iomutex.Mutex // held while the file grows; guards count
 	count   int64         // slots the file has room for
 
 	sync           *vfs.SharedSync
@@ -87,7 +88,7 @@ func openSlots(fsys vfs.FS, dir string, synced bool) (*slots, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open slot file: %w", err)
 	}
-	s := &slots{file: file, byID: make(map[PartitionID]*slot), growing: make(chan struct{}, 1)}
+	s := &slots{file: file, byID: make(map[PartitionID]*slot), growing: iomutex.New()}
 	s.sync = vfs.NewSharedSync(func() error {
 		err := s.file.Sync()
 		if err != nil {
@@ -292,8 +293,8 @@ func (s *slots) allocate(id PartitionID) *slot {
 // writes are in place. A block whose first write fails may never take another one, even if
 // later syncs succeed.
 func (s *slots) grow(n int64) error {
-	s.growing <- struct{}{}
-	defer func() { <-s.growing }()
+	s.growing.Lock()
+	defer s.growing.Unlock()
 	for n >= s.count {
 		end := slotHeader + s.count*slotSize
 		if err := s.extend(make([]byte, slotGrow), end); err != nil {

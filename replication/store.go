@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/oncelog/oncelog/log"
+	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 // A command is one entry that the leader proposes, with the term and the ticket under
@@ -87,7 +88,7 @@ type store struct {
 
 	raftBehind atomic.Bool // entries were stored that Raft does not know of
 
-	writer   chan struct{} // holds a value while Raft's main goroutine or an append without Raft writes
+	writer   iomutex.Mutex // held while Raft's main goroutine or an append without Raft writes
 	closed   bool          // nothing is written any more; only the writer looks at it
 	onBehind func()        // called when Raft does not know the end of the log
 	synced   int64         // log end offset at the last sync for flush.messages
@@ -188,8 +189,8 @@ func (s *store) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l})
 // StoreLogs writes the entries of Raft, all or none, and reports to the proposer what
 // became of its proposals.
 func (s *store) StoreLogs(logs []*raft.Log) error {
-	s.writer <- struct{}{}
-	defer func() { <-s.writer }()
+	s.writer.Lock()
+	defer s.writer.Unlock()
 	if logs[0].Index <= s.log.LastIndex() {
 		s.onBehind()
 		return errRaftBehind
@@ -383,8 +384,8 @@ func (s *store) checkUncommitted(index uint64) error {
 
 // close waits for an append under way, and lets no other begin.
 func (s *store) close() {
-	s.writer <- struct{}{}
-	defer func() { <-s.writer }()
+	s.writer.Lock()
+	defer s.writer.Unlock()
 	s.closed = true
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/oncelog/oncelog/protocol/iomutex"
 	"github.com/oncelog/oncelog/replication/transport"
 )
 
@@ -58,7 +59,7 @@ type groupTransport struct {
 	onInformant  func()            // called when a forgetful replica has learned of another node to ask
 	consumer     chan raft.RPC
 	stop         chan struct{}
-	staging      chan struct{} // a token: one snapshot at a time
+	staging      iomutex.Mutex // held while a snapshot is staged
 	throttle     *throttle
 	markComplete func()    // saves in the slot that the log is complete again
 	completed    sync.Once // of markComplete
@@ -106,7 +107,7 @@ func newGroupTransport(
 		store:      s,
 		onProgress: matched,
 		onNewTerm:  see,
-		staging:    make(chan struct{}, 1),
+		staging:    iomutex.New(),
 		throttle:   th,
 		consumer:   make(chan raft.RPC, maxInLine),
 		stop:       make(chan struct{}),

@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/semaphore"
+
+	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 // What the brokers call the clients by which the page sends and reads, and the
@@ -61,7 +63,7 @@ type producer struct {
 	kind   producerKind
 	client *kgo.Client
 	rest   *time.Timer   // until it is dropped
-	turn   chan struct{} // full while somebody uses its transaction
+	txnMu  iomutex.Mutex // held while a request uses the transaction
 	open   bool          // a transaction is; it belongs to who has the turn
 }
 
@@ -149,7 +151,7 @@ func (c *clients) producer(kind producerKind) (*producer, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &producer{of: c, kind: kind, client: client, turn: make(chan struct{}, 1)}
+	p := &producer{of: c, kind: kind, client: client, txnMu: iomutex.New()}
 	p.rest = time.AfterFunc(producerRest, p.drop)
 	c.producers[kind] = p
 	return p, nil

@@ -168,10 +168,10 @@ func (s *Server) topicOverview(r *http.Request) (any, error) {
 
 // settings returns the configuration of a topic, with the changed settings first.
 func (s *Server) settings(ctx context.Context, topic string) (all []setting, err error) {
-	if err := s.takeTurn(ctx); err != nil {
+	if err := s.lockView(ctx); err != nil {
 		return nil, err
 	}
-	defer func() { <-s.turn }()
+	defer s.viewMu.Unlock()
 	if err := s.connectSurveyor(); err != nil {
 		return nil, err
 	}

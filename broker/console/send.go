@@ -213,12 +213,10 @@ func (p *producer) send(ctx context.Context, records []*kgo.Record) (sent []Sent
 // sendInTransaction begins a transaction if none is open, sends records, and ends it if
 // it is to end, or if a record failed.
 func (p *producer) sendInTransaction(ctx context.Context, records []*kgo.Record, end string) (sent Sent, err error) {
-	select {
-	case p.turn <- struct{}{}:
-		defer func() { <-p.turn }()
-	case <-ctx.Done():
+	if err := p.txnMu.LockContext(ctx); err != nil {
 		return Sent{}, errors.New("the transaction still waits for an answer to an earlier request: try again later")
 	}
+	defer p.txnMu.Unlock()
 	begins := !p.open
 	if begins {
 		if len(records) == 0 {

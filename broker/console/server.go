@@ -14,6 +14,7 @@ import (
 	"github.com/oncelog/oncelog/broker/console/page"
 	"github.com/oncelog/oncelog/broker/logread"
 	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 // A Config says what a Server shows.
@@ -83,12 +84,12 @@ type Server struct {
 	cancel  context.CancelFunc
 	finder  *finder
 
-	turn   chan struct{} // full while somebody has it
+	viewMu iomutex.Mutex // held while the cluster is queried; guards view
 	view   *view
 	idle   *time.Timer
 	newest atomic.Pointer[answer]
 
-	surveyor *surveyor     // belongs to the holder of turn, like view
+	surveyor *surveyor     // guarded by viewMu, like view
 	changes  atomic.Uint64 // counts the requests that may have changed the cluster
 }
 
@@ -112,7 +113,7 @@ const (
 
 // New makes a Server. It connects to nothing yet.
 func New(cfg Config) *Server {
-	s := &Server{cfg: cfg, mux: http.NewServeMux(), readers: make(chan struct{}, maxReaders), turn: make(chan struct{}, 1)}
+	s := &Server{cfg: cfg, mux: http.NewServeMux(), readers: make(chan struct{}, maxReaders), viewMu: iomutex.New()}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.begin = sync.OnceFunc(func() {
 		if cfg.Begin != nil {
@@ -187,7 +188,7 @@ func (s *Server) Close() {
 	if s.clients != nil {
 		s.clients.close()
 	}
-	s.turn <- struct{}{} // for ever
+	s.viewMu.Lock() // never unlocked
 	s.forget()
 }
 
@@ -216,20 +217,20 @@ func (s *Server) state(ctx context.Context) ([]byte, error) {
 	if known := s.fresh(); known != nil {
 		return known, nil
 	}
-	if err := s.takeTurn(ctx); err != nil {
+	if err := s.lockView(ctx); err != nil {
 		return nil, err
 	}
-	defer func() { <-s.turn }()
+	defer s.viewMu.Unlock()
 	if known := s.fresh(); known != nil {
 		return known, nil // somebody asked while this reader waited
 	}
 	return s.ask()
 }
 
-// takeTurn waits until the caller may ask the cluster. The caller must then receive from s.turn.
-func (s *Server) takeTurn(ctx context.Context) error {
+// lockView locks s.viewMu, unless ctx ends or the server is closed first. After success, the caller must unlock it.
+func (s *Server) lockView(ctx context.Context) error {
 	select {
-	case s.turn <- struct{}{}:
+	case s.viewMu <- struct{}{}:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
@@ -285,12 +286,11 @@ func (s *Server) connect() error {
 
 // rest forgets the cluster once nobody has asked for a while.
 func (s *Server) rest() {
-	select {
-	case s.turn <- struct{}{}:
-		s.forget()
-		<-s.turn
-	default: // somebody asks just now, and has set the timer again
+	if !s.viewMu.TryLock() {
+		return // a query is running, and has reset the timer
 	}
+	s.forget()
+	s.viewMu.Unlock()
 }
 
 func (s *Server) forget() {

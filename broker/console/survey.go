@@ -71,10 +71,10 @@ func (s *Server) connectSurveyor() error {
 // the caller looks for a name that may be new.
 func (s *Server) survey(ctx context.Context, contains func(*survey) bool) (*survey, error) {
 	called := time.Now()
-	if err := s.takeTurn(ctx); err != nil {
+	if err := s.lockView(ctx); err != nil {
 		return nil, err
 	}
-	defer func() { <-s.turn }()
+	defer s.viewMu.Unlock()
 	if err := s.connectSurveyor(); err != nil {
 		return nil, err
 	}

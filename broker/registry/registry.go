@@ -26,6 +26,7 @@ import (
 	"time"
 
 	"github.com/oncelog/oncelog/broker/registry/store"
+	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 // A Broker is what a registry needs of a broker.
@@ -41,8 +42,8 @@ type Broker interface {
 type Registry struct {
 	broker func() Broker
 	logger *slog.Logger
-	turn   chan struct{} // full while somebody has it
-	view   *view         // belongs to who has the turn
+	viewMu iomutex.Mutex // held while a request reads or changes the schemas
+	view   *view         // guarded by viewMu
 	large  chan struct{} // the semaphore of the slots
 }
 
@@ -50,7 +51,7 @@ type Registry struct {
 func New(broker func() Broker, logger *slog.Logger) *Registry {
 	return &Registry{
 		broker: broker, logger: logger, view: newView([16]byte{}),
-		turn: make(chan struct{}, 1), large: make(chan struct{}, slots),
+		viewMu: iomutex.New(), large: make(chan struct{}, slots),
 	}
 }
 
@@ -154,12 +155,10 @@ func acceptedType(accept string) string {
 
 // answer decides an answer, and stores the changes. If another registry has stored something meanwhile, it decides again.
 func (g *Registry) answer(ctx context.Context, broker Broker, to *route, asked *request, place *slot) (*response, error) {
-	select {
-	case g.turn <- struct{}{}:
-		defer func() { <-g.turn }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := g.viewMu.LockContext(ctx); err != nil {
+		return nil, err
 	}
+	defer g.viewMu.Unlock()
 	if err := g.exchange(ctx, broker, nil); err != nil {
 		return nil, err
 	}

@@ -25,12 +25,10 @@ func (s *start) over() bool {
 
 // whileRunning does something to a broker that runs, and that nobody starts or ends meanwhile.
 func (m *member) whileRunning(do func(*broker.Broker)) error {
-	select {
-	case m.turn <- struct{}{}:
-	default:
+	if !m.lifecycle.TryLock() {
 		return fmt.Errorf("broker %d is being started or stopped", m.id.Load())
 	}
-	defer func() { <-m.turn }()
+	defer m.lifecycle.Unlock()
 	b := m.alive()
 	if b == nil {
 		return fmt.Errorf("broker %d is not running", m.id.Load())
@@ -69,10 +67,10 @@ func (m *member) pause() error {
 
 // terminate ends the broker as SIGTERM would.
 func (m *member) terminate(ctx context.Context) error {
-	if err := m.acquireTurn(ctx); err != nil {
+	if err := m.lifecycle.LockContext(ctx); err != nil {
 		return fmt.Errorf("broker %d is being started: %w", m.id.Load(), err)
 	}
-	defer func() { <-m.turn }()
+	defer m.lifecycle.Unlock()
 	b := m.alive()
 	if b == nil {
 		return nil
@@ -100,10 +98,10 @@ func (m *member) begin() {
 // open opens the broker again in its folder, once faults of its disk let it. One that runs
 // is left alone.
 func (m *member) open(ctx context.Context) error {
-	if err := m.acquireTurn(ctx); err != nil {
+	if err := m.lifecycle.LockContext(ctx); err != nil {
 		return err
 	}
-	defer func() { <-m.turn }()
+	defer m.lifecycle.Unlock()
 	m.rig.mu.Lock()
 	closed := m.rig.closed
 	m.rig.mu.Unlock()

@@ -17,6 +17,7 @@ import (
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/log/vfs"
 	"github.com/oncelog/oncelog/protocol/event"
+	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 // A Rig holds the brokers that Open has opened. Any goroutine may use it; the zero value
@@ -37,13 +38,13 @@ type Rig struct {
 
 // A member is one broker, dead or alive, and its doors.
 type member struct {
-	rig      *Rig
-	id       atomic.Int32
-	config   broker.Config
-	disk     *vfs.Err
-	paused   gate          // of all connections
-	isolated gate          // of those with other brokers
-	turn     chan struct{} // full while somebody starts or ends the broker
+	rig       *Rig
+	id        atomic.Int32
+	config    broker.Config
+	disk      *vfs.Err
+	paused    gate          // of all connections
+	isolated  gate          // of those with other brokers
+	lifecycle iomutex.Mutex // held while the broker is started or stopped
 
 	mu     sync.Mutex     // guards the fields below
 	broker *broker.Broker // nil while it is dead
@@ -53,7 +54,7 @@ type member struct {
 
 // Open opens a broker as broker.Open does, with the rig in its doors.
 func (r *Rig) Open(ctx context.Context, config broker.Config) (*broker.Broker, error) {
-	m := &member{rig: r, turn: make(chan struct{}, 1)}
+	m := &member{rig: r, lifecycle: iomutex.New()}
 	config = config.WithDefaults()
 	m.disk = vfs.NewErr(config.FS)
 	if !r.Plain {
@@ -243,16 +244,6 @@ func (m *member) set(b *broker.Broker) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.broker = b
-}
-
-// acquireTurn waits for the turn to start or stop the broker.
-func (m *member) acquireTurn(ctx context.Context) error {
-	select {
-	case m.turn <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // emitState reports what a fault has done to the broker, which cannot report it itself.

@@ -5,13 +5,15 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+
+	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 // A SharedSync runs one sync for all that ask for it at the same time, as a
 // database's group commit does.
 type SharedSync struct {
-	run  func() error
-	turn chan struct{} // holds one token: the right to run
+	run     func() error
+	running iomutex.Mutex // held while run is running
 
 	mu      sync.Mutex // guards the fields below
 	waiting *syncRound // those whose sync has not begun; nil: nobody
@@ -25,11 +27,11 @@ type syncRound struct {
 
 // NewSharedSync makes calls of run shared.
 func NewSharedSync(run func() error) *SharedSync {
-	return &SharedSync{run: run, turn: make(chan struct{}, 1)}
+	return &SharedSync{run: run, running: iomutex.New()}
 }
 
 // Do returns when a run that began after the call has ended, with its error. The
-// first to ask leads: by the time the turn is free others have joined, and one
+// first to ask leads: by the time the previous run has ended others have joined, and one
 // run serves them all.
 func (s *SharedSync) Do() error {
 	s.mu.Lock()
@@ -44,13 +46,13 @@ func (s *SharedSync) Do() error {
 		<-round.done
 		return round.err
 	}
-	s.turn <- struct{}{}
+	s.running.Lock()
 	s.mu.Lock()
 	s.waiting = nil
 	s.mu.Unlock()
 	round.err = s.run()
 	close(round.done)
-	<-s.turn
+	s.running.Unlock()
 	return round.err
 }
 

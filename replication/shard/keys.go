@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"sync"
+
+	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 // keys are the keys held by updates of one term. Waiters of a key are served in
@@ -13,9 +15,9 @@ type keys struct {
 	held map[string]*key
 }
 
-// A key is held by whoever filled its turn.
+// A key is the lock of one record key.
 type key struct {
-	turn  chan struct{} // capacity 1
+	mu    iomutex.Mutex // held by the update that owns the key
 	users int           // holder and waiters; guarded by keys.mu
 }
 
@@ -24,14 +26,12 @@ type key struct {
 // Errors: ErrBusy with the cause when ctx ends, NotCoordinator when over closes.
 func (k *keys) hold(ctx context.Context, name string, over <-chan struct{}) (*key, error) {
 	slot := k.join(name)
-	select {
-	case slot.turn <- struct{}{}:
+	if slot.mu.TryLock() {
 		return slot, nil
-	default:
 	}
 	var err error
 	select {
-	case slot.turn <- struct{}{}:
+	case slot.mu <- struct{}{}:
 		return slot, nil
 	case <-over:
 		err = errNotCoordinator("leadership ended")
@@ -44,7 +44,7 @@ func (k *keys) hold(ctx context.Context, name string, over <-chan struct{}) (*ke
 
 // release lets the next one have a key that hold returned.
 func (k *keys) release(name string, slot *key) {
-	<-slot.turn
+	slot.mu.Unlock()
 	k.leave(name, slot)
 }
 
@@ -53,7 +53,7 @@ func (k *keys) join(name string) *key {
 	defer k.mu.Unlock()
 	slot := k.held[name]
 	if slot == nil {
-		slot = &key{turn: make(chan struct{}, 1)}
+		slot = &key{mu: iomutex.New()}
 		k.held[name] = slot
 	}
 	slot.users++

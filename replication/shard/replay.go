@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/oncelog/oncelog/protocol/iomutex"
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
@@ -20,17 +21,17 @@ const (
 
 // A replay is a view and how far it has come.
 //
-// One goroutine at a time holds turn. It reads the log and applies it to the view.
+// One goroutine at a time holds applying. It reads the log and applies it to the view.
 type replay[V View] struct {
 	over chan struct{} // closed when the view is dropped
 
-	turn    chan struct{} // capacity 1; its holder owns the fields below, up to persist
-	buf     []byte
-	buffers record.Buffers
-	records []record.Record // of the batch being applied
-	applied int64           // offset after the last applied batch
-	broken  error           // why the log could not be applied; ends this view
-	persist func(view V, next int64) error
+	applying iomutex.Mutex // guards the fields below, up to persist
+	buf      []byte
+	buffers  record.Buffers
+	records  []record.Record // of the batch being applied
+	applied  int64           // offset after the last applied batch
+	broken   error           // why the log could not be applied; ends this view
+	persist  func(view V, next int64) error
 
 	next atomic.Int64 // offset up to which the log is applied and persisted
 
@@ -39,7 +40,7 @@ type replay[V View] struct {
 }
 
 func newReplay[V View](view V, start int64, persist func(V, int64) error) *replay[V] {
-	r := &replay[V]{over: make(chan struct{}), turn: make(chan struct{}, 1), view: view, persist: persist}
+	r := &replay[V]{over: make(chan struct{}), applying: iomutex.New(), view: view, persist: persist}
 	if own, ok := any(view).(Resumer); ok {
 		start = own.Resume()
 	}
@@ -53,14 +54,14 @@ func (r *replay[V]) advance(ctx context.Context, p Partition) error {
 	target := p.HighWatermark()
 	for r.next.Load() < target {
 		select {
-		case r.turn <- struct{}{}:
+		case r.applying <- struct{}{}:
 		case <-r.over:
 			return errViewDropped
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
 		err := r.read(ctx, p)
-		<-r.turn
+		r.applying.Unlock()
 		if err != nil {
 			return err
 		}
@@ -75,12 +76,10 @@ func (r *replay[V]) applyAppended(b record.Batch, offset int64) {
 	if r.persist != nil || r.next.Load() != offset {
 		return
 	}
-	select {
-	case r.turn <- struct{}{}:
-	default:
+	if !r.applying.TryLock() {
 		return
 	}
-	defer func() { <-r.turn }()
+	defer r.applying.Unlock()
 	if r.broken != nil || r.applied != offset {
 		return
 	}
@@ -91,10 +90,10 @@ func (r *replay[V]) applyAppended(b record.Batch, offset int64) {
 	r.next.Store(r.applied)
 }
 
-// drop keeps the turn for good, so that nothing is applied any more.
+// drop locks applying and never unlocks it, so that nothing is applied any more.
 func (r *replay[V]) drop() {
 	close(r.over)
-	r.turn <- struct{}{}
+	r.applying.Lock()
 }
 
 // read applies everything up to the high watermark, and says so in next once it

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/oncelog/oncelog/protocol"
+	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 // A kind says what a frame carries.
@@ -83,10 +84,10 @@ func groupOf(b []byte) (g Group) {
 // take the turn, so a frame is never torn by another.
 type conn struct {
 	net.Conn
-	class  class
-	dialer hello // its greeting, if this node has accepted the connection
-	r      *bufio.Reader
-	turn   chan struct{} // holds one token: the right to write
+	class   class
+	dialer  hello // its greeting, if this node has accepted the connection
+	r       *bufio.Reader
+	writeMu iomutex.Mutex // held while a frame is written
 
 	once sync.Once
 	done chan struct{} // closed with the connection
@@ -103,7 +104,7 @@ func newReader(c net.Conn) *bufio.Reader {
 const readBuffer = 64 << 10
 
 func newConn(c net.Conn, r *bufio.Reader, class class) *conn {
-	return &conn{Conn: c, class: class, r: r, turn: make(chan struct{}, 1), done: make(chan struct{})}
+	return &conn{Conn: c, class: class, r: r, writeMu: iomutex.New(), done: make(chan struct{})}
 }
 
 // close ends the connection; the first reason counts.
@@ -127,11 +128,11 @@ func (c *conn) write(h header, parts ...[]byte) error {
 		return fmt.Errorf("frame of %d bytes on the %v connection, at most %d are allowed", h.size, c.class, limit)
 	}
 	select {
-	case c.turn <- struct{}{}:
+	case c.writeMu <- struct{}{}:
 	case <-c.done:
 		return c.err
 	}
-	defer func() { <-c.turn }()
+	defer c.writeMu.Unlock()
 	var head [headerSize]byte
 	buffers := make(net.Buffers, 0, 1+len(parts))
 	buffers = append(buffers, h.put(head[:0]))

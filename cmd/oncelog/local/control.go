@@ -14,6 +14,7 @@ import (
 
 	"github.com/oncelog/oncelog/broker/fault"
 	"github.com/oncelog/oncelog/protocol/httpaccess"
+	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 // ControlFile is where a Cluster says how oncelog cluster reaches it, in the folder of the data.
@@ -194,14 +195,14 @@ func WithToken(token string, h http.Handler) http.Handler {
 type control struct {
 	cluster *Cluster
 	path    string        // "" when the file is removed
-	turn    chan struct{} // full while somebody writes or removes the file
+	fileMu  iomutex.Mutex // held while the file is written or removed
 	file    Control       // this and path belong to who has the turn
 }
 
 // Publish lets oncelog cluster find the cluster, which serves Commands at a URL, by the
 // folder of its data. If it fails, the next Update tries again.
 func (c *Cluster) Publish(url, token string) error {
-	c.control = &control{cluster: c, path: filepath.Join(c.Dir, ControlFile), turn: make(chan struct{}, 1), file: Control{
+	c.control = &control{cluster: c, path: filepath.Join(c.Dir, ControlFile), fileMu: iomutex.New(), file: Control{
 		ClusterID: c.ID, Bootstrap: strings.Join(c.Bootstrap(), ","), PID: os.Getpid(), Control: url, PageID: c.PageID, Token: token,
 	}}
 	return c.control.write()
@@ -212,8 +213,8 @@ func (c *Cluster) Update() error { return c.control.write() }
 
 // write replaces the file as a whole: somebody may be reading it.
 func (c *control) write() error {
-	c.turn <- struct{}{}
-	defer func() { <-c.turn }()
+	c.fileMu.Lock()
+	defer c.fileMu.Unlock()
 	if c.path == "" {
 		return nil // it is removed
 	}
@@ -230,8 +231,8 @@ func (c *control) write() error {
 
 // close removes the file, and the temporary file that a failed write has left.
 func (c *control) close() error {
-	c.turn <- struct{}{}
-	defer func() { <-c.turn }()
+	c.fileMu.Lock()
+	defer c.fileMu.Unlock()
 	path := c.path
 	c.path = ""
 	var all []error

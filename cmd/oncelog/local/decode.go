@@ -14,6 +14,7 @@ import (
 	"github.com/oncelog/oncelog/broker/logread"
 	"github.com/oncelog/oncelog/broker/registry/schema"
 	"github.com/oncelog/oncelog/broker/registry/serde"
+	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 var formats = map[schema.Kind]string{schema.Avro: "avro", schema.Protobuf: "protobuf", schema.JSON: "json-schema"}
@@ -32,8 +33,8 @@ func DecoderOf(schemas *serde.Client) logread.Decoder {
 		longSize   = 8 // many numbers of Kafka's LongSerializer, such as times, begin like the id of a schema
 		outageTime = 5 * time.Second
 	)
-	converting := make(chan struct{}, 1) // a semaphore: the memory limit of a conversion is for one record
-	var last atomic.Pointer[outage]      // without it, binary data would wait for a timeout at each record
+	converting := iomutex.New()     // the memory limit of a conversion is for one record
+	var last atomic.Pointer[outage] // without it, binary data would wait for a timeout at each record
 	return func(ctx context.Context, topic string, topicID [16]byte, key bool, b []byte) ([]byte, string, error) {
 		if down := last.Load(); down != nil && time.Now().Before(down.until) {
 			return nil, "", down.err
@@ -48,8 +49,8 @@ func DecoderOf(schemas *serde.Client) logread.Decoder {
 			}
 			return nil, "", err
 		}
-		converting <- struct{}{}
-		defer func() { <-converting }()
+		converting.Lock()
+		defer converting.Unlock()
 		json, err := found.Decode(b[header:])
 		if err != nil {
 			return nil, "", fmt.Errorf("%w: %w", serde.ErrMismatch, err)

@@ -12,14 +12,15 @@ import (
 	"github.com/oncelog/oncelog/broker/registry/schema"
 	"github.com/oncelog/oncelog/broker/registry/serde"
 	"github.com/oncelog/oncelog/cmd/oncelog/changes"
+	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 // encoderOf returns an encoder for the records that the page sends. It converts one at a time, which bounds its memory.
 func encoderOf(registry http.Handler, own auth.Client) changes.Encoder {
-	converting := make(chan struct{}, 1) // a semaphore
+	converting := iomutex.New()
 	return func(ctx context.Context, topic string, key bool, content *changes.Content) ([]byte, error) {
-		converting <- struct{}{}
-		defer func() { <-converting }()
+		converting.Lock()
+		defer converting.Unlock()
 		client := serde.Within(registry, own.User, own.Password) // a new one, because a reset can change what an id means
 		chosen, id, err := schemaOf(ctx, client, serde.Place{Topic: topic, Key: key}, content)
 		if err != nil {

@@ -22,6 +22,7 @@ import (
 	"github.com/oncelog/oncelog/broker"
 	"github.com/oncelog/oncelog/broker/fixture"
 	"github.com/oncelog/oncelog/broker/logread"
+	"github.com/oncelog/oncelog/protocol/iomutex"
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
@@ -91,7 +92,7 @@ type wrongFixture struct{ error }
 // resets serves POST /api/reset, one after the other: two tests may ask at the same time. A request that waits has not read its
 // body, so only one fixture is in memory.
 func (c *Cluster) resets() http.HandlerFunc {
-	running := make(chan struct{}, 1)
+	running := iomutex.New()
 	return func(w http.ResponseWriter, r *http.Request) {
 		err := checkReset(r)
 		if err == nil {
@@ -115,16 +116,14 @@ func (c *Cluster) resets() http.HandlerFunc {
 	}
 }
 
-// resetAlone resets when it has the semaphore.
-func (c *Cluster) resetAlone(running chan struct{}, w http.ResponseWriter, r *http.Request) error {
+// resetAlone performs the reset while it holds running.
+func (c *Cluster) resetAlone(running iomutex.Mutex, w http.ResponseWriter, r *http.Request) error {
 	waiting, cancel := context.WithTimeout(r.Context(), ResetTime)
 	defer cancel()
-	select {
-	case running <- struct{}{}:
-		defer func() { <-running }()
-	case <-waiting.Done():
-		return fmt.Errorf("nothing was deleted, because another reset has not ended: %w", waiting.Err())
+	if err := running.LockContext(waiting); err != nil {
+		return fmt.Errorf("nothing was deleted, because another reset has not ended: %w", err)
 	}
+	defer running.Unlock()
 	limitReading(w)
 	if r.ContentLength < 0 || r.ContentLength > largeFixture || r.URL.Query().Has("fixture") {
 		defer CollectOften()()

@@ -10,6 +10,7 @@ import (
 	"github.com/oncelog/oncelog/broker/console"
 	"github.com/oncelog/oncelog/broker/registry"
 	"github.com/oncelog/oncelog/broker/registry/serde"
+	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
 // SchemaRegistry is one that asks any broker that runs.
@@ -34,13 +35,13 @@ func (c *Cluster) OpenRegistry(own auth.Client, logger *slog.Logger) {
 
 // TextOf returns the function with which the page decodes keys and values.
 func TextOf(schemas *serde.Client) console.Text {
-	converting := make(chan struct{}, 1) // a semaphore: the memory limit of a conversion is for one record
+	converting := iomutex.New() // the memory limit of a conversion is for one record
 	return func(topic string, life [16]byte, key bool, b []byte) []byte {
 		if len(b) == 0 || b[0] != 0 {
 			return b // it names no schema
 		}
-		converting <- struct{}{}
-		defer func() { <-converting }()
+		converting.Lock()
+		defer converting.Unlock()
 		if json, err := schemas.Decode(serde.Place{Topic: topic, Key: key, Life: life}, b); err == nil && json != nil {
 			return json
 		}
