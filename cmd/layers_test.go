@@ -25,7 +25,7 @@ var layers = map[string][]string{
 	"protocol/lazy":            {},
 	"protocol/acl":             {},
 	"protocol/budget":          {},
-	"protocol/iomutex":         {},
+	"protocol/iomutex":         {"protocol/iomutex"},
 	"protocol":                 {"protocol"},
 	"log":                      {"protocol/record", "protocol/event", "protocol/lazy", "protocol/iomutex", "log"},
 	"replication/transport":    {"protocol", "replication/transport"},
