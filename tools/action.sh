@@ -16,7 +16,7 @@ esac
 folder=$RUNNER_TEMP/oncelog
 if ! test -e "$folder/installed"; then # an earlier step may have done it
   mkdir -p "$folder"
-  gh release download $VERSION --repo "$repository" --pattern "oncelog_*_$archive" --pattern checksums.txt --clobber --dir "$folder"
+  gh release download ${VERSION:+"$VERSION"} --repo "$repository" --pattern "oncelog_*_$archive" --pattern checksums.txt --clobber --dir "$folder"
   (
     cd "$folder"
     shasum --algorithm 256 --check --ignore-missing checksums.txt

@@ -2,15 +2,16 @@
 # on a free port with its data in $scratch; stop_broker ends that one. Needs bin/oncelog (make build).
 # With KILL=seconds it is three brokers in three processes, one of which is killed and started again that often, each in turn,
 # so that always some partitions lose their leader. What they log is in $scratch/broker.log.
+# shellcheck shell=bash
 broker=; killer=
 oncelog=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)/bin/oncelog
 start_broker() { # [FLAG...]
   B=${BROKERS:-}
   test -z "$B" || return 0
-  : >"$scratch/banner.json"
+  : >"${scratch:?must name a temporary directory}/banner.json"
   test -z "${KILL:-}" || set -- --brokers 3 --processes "$@"
   "$oncelog" dev --headless --port 0 --log-dirs "$scratch/data" -o json "$@" >"$scratch/banner.json" 2>>"$scratch/broker.log" & broker=$!
-  local i; for i in $(seq 100); do test -s "$scratch/banner.json" && break; kill -0 "$broker"; sleep 0.1; done
+  for _ in $(seq 100); do test -s "$scratch/banner.json" && break; kill -0 "$broker"; sleep 0.1; done
   B=$(sed -nE 's/^[^[]*"bootstrap": *"([^"]*)".*/\1/p' "$scratch/banner.json" | head -1)
   test -z "${KILL:-}" || { kill_in_turn & killer=$!; }
 }
@@ -18,8 +19,10 @@ kill_in_turn() {
   local n=0
   while sleep "$KILL"; do
     n=$((n % 3 + 1)); echo "killed broker $n ($(date +%T))" >>"$scratch/kills.log"
-    "$oncelog" cluster kill $n --dir "$scratch/data" >/dev/null && sleep 2 && "$oncelog" cluster restart $n --dir "$scratch/data" >/dev/null ||
-      { echo "broker $n was not started again" >>"$scratch/kills.log"; return 1; }
+    if ! { "$oncelog" cluster kill $n --dir "$scratch/data" && sleep 2 && "$oncelog" cluster restart $n --dir "$scratch/data"; } >/dev/null; then
+      echo "broker $n was not started again" >>"$scratch/kills.log"
+      return 1
+    fi
   done
 }
 stop_broker() {

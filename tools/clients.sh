@@ -61,5 +61,5 @@ for log in "$scratch"/data/*/*.log; do
 done
 same "DumpLogSegments: the last batch has the last leader's epoch" "$epoch" "$(tail -1 <<<"$epochs")"
 same "DumpLogSegments: leader epochs rise" "$(sort -n <<<"$epochs")" "$epochs"
-test "$(uniq <<<"$epochs" | wc -l)" = 2 || { echo "FAIL DumpLogSegments: want batches of 2 leader epochs, got" $epochs; failures=$((failures + 1)); }
+test "$(uniq <<<"$epochs" | wc -l)" = 2 || { echo "FAIL DumpLogSegments: want batches of 2 leader epochs, got ${epochs//$'\n'/ }"; failures=$((failures + 1)); }
 test "$failures" = 0 || { echo "$failures failed; the broker said:"; tail -20 "$scratch/broker.log"; exit 1; }

@@ -1,23 +1,47 @@
 #!/bin/bash
-# lint.sh: checks the programs in examples/frameworks, examples/patterns, tools/waits and tools/followers, each with the usual tools of its language. Needs python3, npm, java and mvn; the tools come from
-# their registries into a cache outside of the repository. make check does the same for Go.
+# lint.sh: checks all shell scripts, and the programs in examples/frameworks, examples/patterns, tools/waits and tools/followers, each with
+# the usual tools of its language. make check does the same for Go. It installs the tools into a cache outside of the repository.
+# Needs python3, npm, java and mvn, and for ShellCheck either that version of it, or micromamba, or apt-get.
 set -euo pipefail
 cd "$(dirname "$0")/../examples/frameworks"
-ruff=0.17.8 mypy=2.5.0 prettier=3.10.3 eslint=10.17.0 format=1.25.2 # versions
+ruff=0.17.8 mypy=2.5.0 prettier=3.10.3 eslint=10.17.0 format=1.25.2 shellcheck=0.9.0 # versions
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/oncelog/lint
 mkdir -p "$cache"
-once() { # NAME VERSIONS COMMAND...: runs the command unless it has brought these versions
+once() { # NAME VERSIONS COMMAND...: runs the command unless it has already installed these versions
   test "$(cat "$cache/$1.version" 2>/dev/null)" = "$2" && return
   echo "lint: fetching $2"
   "${@:3}"
   echo "$2" >"$cache/$1.version"
 }
-python() { python3 -m venv --clear "$cache/python"; "$cache/python/bin/pip" install -q --disable-pip-version-check "ruff==$ruff" "mypy==$mypy"; }
-js() { npm install --prefix "$cache/js" --silent --no-audit --no-fund "prettier@$prettier" "eslint@$eslint" "@eslint/js@10"; }
-java() { mvn -q -B dependency:copy -Dartifact="com.google.googlejavaformat:google-java-format:$format:jar:all-deps" -DoutputDirectory="$cache/java"; }
+install_python() { python3 -m venv --clear "$cache/python"; "$cache/python/bin/pip" install -q --disable-pip-version-check "ruff==$ruff" "mypy==$mypy"; }
+install_js() { npm install --prefix "$cache/js" --silent --no-audit --no-fund "prettier@$prettier" "eslint@$eslint" "@eslint/js@10"; }
+install_java() { mvn -q -B dependency:copy -Dartifact="com.google.googlejavaformat:google-java-format:$format:jar:all-deps" -DoutputDirectory="$cache/java"; }
+install_shell() { # Debian 12 and Ubuntu 24.04 have this version
+  rm -rf "$cache/shell"
+  if [[ $(shellcheck --version 2>/dev/null) == *"version: $shellcheck"* ]]; then
+    mkdir -p "$cache/shell/bin"
+    cp "$(command -v shellcheck)" "$cache/shell/bin"
+  elif command -v micromamba >/dev/null; then
+    micromamba create -q -y -p "$cache/shell" -c conda-forge "shellcheck=$shellcheck"
+  elif command -v apt-get >/dev/null; then # unpacks the package without installing it
+    mkdir -p "$cache/shell/lists/partial"
+    local apt=(apt-get -qq -o "Dir::State::Lists=$cache/shell/lists" -o "Dir::Cache=$cache/shell" -o APT::Sandbox::User=root)
+    (cd "$cache/shell" && "${apt[@]}" update && "${apt[@]}" download "shellcheck=$shellcheck-*" && dpkg-deb -x ./*.deb . && mv usr/bin .)
+  else
+    echo "lint: install ShellCheck $shellcheck, or micromamba" >&2
+    return 1
+  fi
+}
 files() { git ls-files -- "$@"; }
+scripts() { # those named *.sh, and those with a shell in their first line
+  files '*.sh'
+  git grep -InE '^#!.*[/ ](ba)?sh( |$)' -- ':!*.sh' | awk -F : '$2 == 1 {print $1}'
+}
 
-once python "ruff $ruff, mypy $mypy" python
+once shell "shellcheck $shellcheck" install_shell
+(cd ../.. && scripts | xargs "$cache/shell/bin/shellcheck" --external-sources --source-path=SCRIPTDIR)
+
+once python "ruff $ruff, mypy $mypy" install_python
 "$cache/python/bin/ruff" check --no-cache --select E,F,I,B,UP --config 'src = []' . # the folder faststream is no package
 "$cache/python/bin/ruff" format --no-cache --check .
 files '*.py' | while read -r program; do # each is a program of its own; what its packages say of their types is not installed
@@ -37,15 +61,16 @@ done
   "$cache/python/bin/mypy" --strict --ignore-missing-imports --no-error-summary --cache-dir="$cache/mypy" . ../waits
 )
 
-once js "prettier $prettier, eslint $eslint" js
-"$cache/js/node_modules/.bin/prettier" --log-level warn --check $(files '*.js' '*.ts')
+once js "prettier $prettier, eslint $eslint" install_js
+files '*.js' '*.ts' | xargs "$cache/js/node_modules/.bin/prettier" --log-level warn --check
 cat >"$cache/js/eslint.config.mjs" <<'END'
 import js from '@eslint/js'
 const globals = { process: 'readonly', console: 'readonly' }
 export default [js.configs.recommended, { languageOptions: { globals } }]
 END
-"$cache/js/node_modules/.bin/eslint" --config "$cache/js/eslint.config.mjs" $(files '*.js')
+files '*.js' | xargs "$cache/js/node_modules/.bin/eslint" --config "$cache/js/eslint.config.mjs"
 
-once java "google-java-format $format" java
-java -jar "$cache/java/google-java-format-$format-all-deps.jar" --dry-run --set-exit-if-changed $(files '*.java') ../../tools/{waits,followers}/*.java
+once java "google-java-format $format" install_java
+files '*.java' ../../tools/{waits,followers}/*.java |
+  xargs java -jar "$cache/java/google-java-format-$format-all-deps.jar" --dry-run --set-exit-if-changed
 echo "lint: no problems"

@@ -21,7 +21,9 @@ warm_up() { # Kafka makes its coordinators' topics, which takes a busy machine l
   "$oncelog" conformance run -b "127.0.0.1:$PORT" --parallel 1 --traces "" txn/flow group/offset/1 share/join/1 >"$out/warm-up.txt" || true
 }
 for brokers in 1 3; do
-  BROKERS= start_broker --brokers $brokers $(test $brokers = 1 || echo --racks a,b,c)
+  flags=(--brokers "$brokers")
+  test $brokers = 1 || flags+=(--racks "a,b,c")
+  BROKERS='' start_broker "${flags[@]}"
   judge "oncelog, $brokers broker$(test $brokers = 1 || echo s)" "oncelog-$brokers" "$B"
   stop_broker; rm -rf "$scratch/data"; B=
 done
@@ -40,8 +42,10 @@ if test -n "$KAFKAS"; then
   kafka=$(KAFKA_VERSION=4.4.0 "$here/kafka/cluster.sh" "$PORT" "$scratch/kafka-cluster")
   warm_up
   judge "Apache Kafka 4.4.0, 3 brokers" kafka-cluster "127.0.0.1:$PORT"
+  # shellcheck disable=SC2086 # three pids
   "$here/kafka/down.sh" $kafka; kafka=
   export -f judge; export oncelog out
+  # shellcheck disable=SC2016 # guarded.sh sets these variables
   PORT=$PORT "$here/kafka/guarded.sh" bash -ec 'judge "Apache Kafka, with a login" kafka-login "$KAFKA" --command-config "$KAFKA_CLIENT"'
   columns+=("Apache Kafka 4.3.1, with a login=$out/kafka-login.json")
 fi

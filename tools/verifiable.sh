@@ -28,7 +28,7 @@ errors=$(jq -r 'select(.name == "producer_send_error") | .message' "$scratch/ack
 test -z "$errors" || fail "refused: $errors"
 test "$(wc -l <"$scratch/acked")" = "$records" || fail "want $records values acknowledged, got $(wc -l <"$scratch/acked")"
 repeated=$(cut -f3 "$scratch/consumed" | sort | uniq -d | head -3)
-test -z "$repeated" || fail "consumed more than once:" $repeated
+test -z "$repeated" || fail "consumed more than once: ${repeated//$'\n'/ }"
 difference=$(diff <(sort "$scratch/acked") <(sort "$scratch/consumed") | head -5) || fail "acknowledged (<) and consumed (>), as partition, offset, value:" $'\n'"$difference"
 disorder=$(awk '($1 in at) && $2 <= at[$1] {print "partition " $1 ": offset " $2 " after " at[$1]} {at[$1] = $2}' "$scratch/consumed" | head -3)
 test -z "$disorder" || fail "out of order: $disorder"

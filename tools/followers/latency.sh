@@ -44,7 +44,7 @@ if abs(share - (source == "follower")) > 0.01:
 
 echo "| broker | read from | p50, ms | p99, ms | records from followers |"
 echo "|---|---|---|---|---|"
-BROKERS= start_broker --brokers 3 --racks a,b,c --processes
+BROKERS='' start_broker --brokers 3 --racks a,b,c --processes
 measure oncelog "$B"
 stop_broker
 if test -z "${KAFKA:-}"; then

@@ -1,4 +1,5 @@
 # Sourced by the scripts here: builds one folder of Java against jars from Maven Central. Needs javac and mvn.
+# shellcheck shell=bash
 JVM_CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/oncelog-interop
 
 # jvm_build FOLDER VERSION [SOURCE...]: resolves FOLDER/pom.xml with Kafka's VERSION and compiles the sources (all of the folder's
@@ -15,7 +16,10 @@ jvm_build() {
     mv "$out/classpath.tmp" "$out/classpath.txt"; rm -rf "$out/classes"
   fi
   CP=$out/classes:$(cat "$out/classpath.txt")
-  local newest; newest=$(ls -t "${sources[@]}" | head -1)
+  local file newest=${sources[0]}
+  for file in "${sources[@]}"; do
+    if test "$file" -nt "$newest"; then newest=$file; fi
+  done
   if ! test "$out/classes/built" -nt "$newest"; then
     rm -rf "$out/classes"; mkdir "$out/classes"
     javac -Xlint:all,-processing --release 17 -cp "$CP" -d "$out/classes" "${sources[@]}"
@@ -25,4 +29,5 @@ jvm_build() {
 }
 
 # JVM_OPTS: small heaps, and slf4j-simple at WARN on stderr with the logger's name.
+# shellcheck disable=SC2034 # the scripts that source this file use it
 JVM_OPTS=(-Xmx256m -XX:+UseSerialGC -Dorg.slf4j.simpleLogger.defaultLogLevel=warn -Dorg.slf4j.simpleLogger.showThreadName=false)

@@ -5,4 +5,5 @@
 # GroupsCommand consumer.group.ConsumerGroupCommand EndToEndLatency VerifiableProducer VerifiableConsumer TransactionalMessageCopier
 # BrokerApiVersionsCommand FeatureCommand MetadataQuorumCommand LeaderElectionCommand reassign.ReassignPartitionsCommand; in kafka.admin: ConfigCommand; in kafka.tools: StorageTool.
 . "$(dirname "$0")/common.sh"
-exec java ${KAFKA_HEAP_OPTS:--Xmx512M} -XX:+UseG1GC $LOGCFG -cp "$CP" "$@"
+read -ra HEAP <<<"${KAFKA_HEAP_OPTS:--Xmx512M}"
+exec java "${HEAP[@]}" -XX:+UseG1GC "$LOGCFG" -cp "$CP" "$@"

@@ -1,6 +1,7 @@
 # Sourced by the scripts here: Apache Kafka from Maven Central, resolved once into a cache folder. Needs java and mvn.
 # Environment: KAFKA_VERSION (4.3.1; 3.9.2 works too), KAFKA_HEAP_OPTS, KAFKA_NUM_PARTITIONS, KAFKA_AUTO_CREATE,
 # KAFKA_FEATURES ('transaction.version=1': finalized at format), KAFKA_EXTRA ('a=b\nc=d': further server.properties lines).
+# shellcheck shell=bash
 HERE=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 KAFKA_VERSION=${KAFKA_VERSION:-4.3.1}
 CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/oncelog
@@ -23,17 +24,16 @@ resolve() {
 }
 resolve
 CP=$(cat "$BASE/classpath.txt")
-HEAP="${KAFKA_HEAP_OPTS:--Xmx1G -Xms1G}"   # the heap and GC settings of Kafka's own start script
-PERF="-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:+ExplicitGCInvokesConcurrent -Djava.awt.headless=true"
+read -ra HEAP <<<"${KAFKA_HEAP_OPTS:--Xmx1G -Xms1G}" # the heap and GC settings of Kafka's own start script
+PERF=(-server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:+ExplicitGCInvokesConcurrent -Djava.awt.headless=true)
 case $KAFKA_VERSION in
   3.*) LOGCFG="-Dlog4j.configuration=file:$HERE/tools-log4j.properties"; SRVLOG="-Dlog4j.configuration=file:$HERE/server-log4j.properties" ;;
   *)   LOGCFG="-Dlog4j2.configurationFile=file:$HERE/tools-log4j2.properties"; SRVLOG="-Dlog4j2.configurationFile=file:$HERE/server-log4j2.properties" ;;
 esac
-JMX=""
 format() { # SERVER.PROPERTIES LOGFILE
   local f; local args=()
   for f in ${KAFKA_FEATURES:-}; do args+=(--feature "$f"); done
-  java -Xmx256m $LOGCFG -cp "$CP" kafka.tools.StorageTool format -t "${KAFKA_CLUSTER_ID:-MkU3OEVBNTcwNTJENDM2Qk}" -c "$1" "${args[@]}" >"$2" 2>&1 || { cat "$2" >&2; exit 1; }
+  java -Xmx256m "$LOGCFG" -cp "$CP" kafka.tools.StorageTool format -t "${KAFKA_CLUSTER_ID:-MkU3OEVBNTcwNTJENDM2Qk}" -c "$1" "${args[@]}" >"$2" 2>&1 || { cat "$2" >&2; exit 1; }
 }
 write_props() { # ID PORT CPORT DATADIR VOTERS RF MINISR FILE
 cat > "$8" <<P
@@ -69,7 +69,7 @@ $(printf '%b' "${KAFKA_EXTRA:-}")
 P
 }
 launch() { # DIR, which has server.properties; sets PID
-  setsid nohup java $HEAP $PERF $SRVLOG -Dkafka.logs.dir="$1" -cp "$CP" kafka.Kafka "$1/server.properties" >"$1/out.log" 2>&1 </dev/null &
+  setsid nohup java "${HEAP[@]}" "${PERF[@]}" "$SRVLOG" -Dkafka.logs.dir="$1" -cp "$CP" kafka.Kafka "$1/server.properties" >"$1/out.log" 2>&1 </dev/null &
   PID=$!
   echo $PID > "$1/pid"
 }

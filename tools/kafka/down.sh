@@ -1,4 +1,11 @@
 #!/bin/bash
-# down.sh PID [PID...] : TERM, wait up to 30 s, then KILL.
-for p in "$@"; do kill -TERM $p 2>/dev/null; done
-for p in "$@"; do for i in $(seq 1 300); do kill -0 $p 2>/dev/null || break; sleep 0.1; done; kill -0 $p 2>/dev/null && kill -KILL $p; done; true
+# down.sh PID...: sends SIGTERM to the processes, and SIGKILL to each one that still runs after 30 s.
+kill -TERM "$@" 2>/dev/null
+for pid; do
+  for _ in $(seq 300); do
+    kill -0 "$pid" 2>/dev/null || continue 2
+    sleep 0.1
+  done
+  kill -KILL "$pid"
+done
+true

@@ -20,7 +20,7 @@ else
   timeout 900 "$root/bin/oncelog" serve -c "$scratch/server.properties" -o json >"$scratch/banner.json" 2>"$scratch/broker.log" & pid=$!
   for _ in $(seq 100); do test -s "$scratch/banner.json" && break; kill -0 "$pid" 2>/dev/null || { cat "$scratch/broker.log"; exit 1; }; sleep 0.1; done
 fi
-run=0; timeout 600 java -Xmx256m -XX:+UseSerialGC $LOGCFG -cp "$CP" "$golden/Tools.java" "127.0.0.1:$PORT" "$logs" "$scratch/files" "$steps" "$scratch/raw.txt" || run=$?
+run=0; timeout 600 java -Xmx256m -XX:+UseSerialGC "$LOGCFG" -cp "$CP" "$golden/Tools.java" "127.0.0.1:$PORT" "$logs" "$scratch/files" "$steps" "$scratch/raw.txt" || run=$?
 test -z "$RAW" || cp "$scratch/raw.txt" "$RAW"
 test "$run" = 0 || { echo "the steps stopped with $run; the broker said:"; tail -20 "$scratch/broker.log" "$scratch/kafka/out.log" 2>/dev/null; exit 1; }
 replace=(-replace "$scratch/files=<dir>" -replace "$logs=<log.dirs>" -replace "127.0.0.1:$PORT=<broker>")

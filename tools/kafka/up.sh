@@ -5,7 +5,7 @@ set -e
 . "$(dirname "$0")/common.sh"
 PORT=${1:?port}; CPORT=$((PORT+1)); DIR=${2:-$(mktemp -d)}
 mkdir -p "$DIR"
-write_props 1 $PORT $CPORT "$DIR/log" "1@127.0.0.1:$CPORT" 1 1 "$DIR/server.properties"
+write_props 1 "$PORT" $CPORT "$DIR/log" "1@127.0.0.1:$CPORT" 1 1 "$DIR/server.properties"
 [ -f "$DIR/log/meta.properties" ] || format "$DIR/server.properties" "$DIR/format.log"
 launch "$DIR"
 wait_started $PID "$DIR" || { "$HERE/down.sh" $PID; exit 1; }

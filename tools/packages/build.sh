@@ -23,7 +23,7 @@ snippet() { awk -v title="## $2" -v begin="\`\`\`$1" '/^## / {below = $0 == titl
 follow() {
   local file
   cp "$examples/$3" "$examples/shop.jsonl" .
-  file=$(awk -v title="## $2" '/^## / {below = $0 == title} below && /^Save/ {print}' "$page" | sed 's/^[^`]*`\([^`]*\)`.*/\1/')
+  file=$(awk -v title="## $2" '/^## / {below = $0 == title} below && /^Save/ {print}' "$page" | cut -d '`' -f 2)
   snippet "$1" "$2" >"$file"
   snippet sh "$2" >commands.sh
   sh -eux commands.sh

@@ -8,7 +8,7 @@ oncelog=${ONCELOG:-$PWD/../../bin/oncelog}
 requirements=../../examples/patterns/requirements.txt
 venv=${XDG_CACHE_HOME:-$HOME/.cache}/oncelog/patterns
 if ! cmp -s $requirements "$venv/requirements.txt"; then
-  echo "patterns: fetching" $(cat $requirements)
+  echo "patterns: fetching $(xargs <$requirements)"
   python3 -m venv --clear "$venv"
   "$venv/bin/pip" install -q --disable-pip-version-check -r $requirements
   cp $requirements "$venv"

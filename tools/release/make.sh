@@ -13,7 +13,7 @@ files() {
   tools/release/files.sh
   rm -rf dist/programs
   for program in dist/build/program_*/oncelog*; do # such as program_linux_amd64_v1/oncelog
-    target=$(sed 's|.*/program_\([a-z]*\)_\([a-z0-9]*\)_.*|\1-\2|' <<<"$program")
+    target=$(cut -d _ -f 2,3 <<<"$program" | tr _ -)
     mkdir -p "dist/programs/$target"
     cp "$program" "dist/programs/$target"
   done

@@ -10,7 +10,8 @@ mkfifo stop ready
 oncelog dev --until-eof --port 0 --console-port 0 -o json <stop >ready 2>broker.log &
 exec 3>stop 4<ready
 read -r banner <&4 || { cat broker.log >&2; exit 1; }
-address=$(sed 's/.*"bootstrap":"\([^"]*\)".*/\1/' <<<"$banner")
+address=${banner##*'"bootstrap":"'}
+address=${address%%'"'*}
 seq 3 | oncelog produce orders -b "$address"
 test "$(oncelog consume orders --exit-at-end -b "$address" | wc -l)" -eq 3
 exec 3>&-

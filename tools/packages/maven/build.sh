@@ -2,20 +2,21 @@
 # Called by ../build.sh: deploys the jar with the programs into the Maven repository dist/packages/maven. Projects then use it: one with Kafka's
 # client alone and the lines of docs/testing.md, one with Spring and one with Quarkus.
 set -euo pipefail
+: "${scratch:?}" "${examples:?}" # ../build.sh sets them
 cd "$(dirname "$0")"
 local=$CACHE/m2
 mvn() { command mvn -B -ntp -DfailIfNoTests -Dmaven.test.redirectTestOutputToFile=true -Dmaven.repo.local="$local" -Dstyle.color=never "$@"; }
 
 cp -r . "$scratch/maven"
 cd "$scratch/maven"
-sed -i.old "s/0-SNAPSHOT/$VERSION/" pom.xml */pom.xml
+sed -i.old "s/0-SNAPSHOT/$VERSION/" pom.xml ./*/pom.xml
 mvn -q deploy -DskipTests -DaltDeploymentRepository="dist::default::file://$DIST"
 
 files=$DIST/io/github/oncelog/oncelog-junit/$VERSION/oncelog-junit-$VERSION
-install="install:install-file -Dfile=$files.jar -DpomFile=$files.pom"
-echo "mvn $install" >"$scratch/install"
+install=(install:install-file "-Dfile=$files.jar" "-DpomFile=$files.pom")
+echo "mvn ${install[*]}" >"$scratch/install"
 rm -rf "$local/io/github/oncelog"
-mvn -q $install
+mvn -q "${install[@]}"
 
 # The page names the last release. The packages of a release must be those that it names.
 snippet xml Java >lines.xml

@@ -1,6 +1,7 @@
 #!/bin/bash
 # Called by ../build.sh: packs the package and one for each program, then installs them into an empty folder from a registry that has them.
 set -euo pipefail
+: "${scratch:?}" "${examples:?}" "${works:?}" "${npm:?}" # ../build.sh sets them
 cd "$(dirname "$0")"
 npm ci --silent
 npx eslint .
@@ -12,7 +13,7 @@ for folder in "$packed"/*/; do
   cp ../../../LICENSE "$folder"
   npm pack --silent --pack-destination "$DIST" "$folder" >/dev/null
 done
-main=$(ls "$DIST"/*.tgz | grep -v -e -linux- -e -darwin- -e -win32-)
+main=$(printf '%s\n' "$DIST"/*.tgz | grep -v -e -linux- -e -darwin- -e -win32-)
 own=$(ls "$DIST"/*"-$(node -p 'process.platform + "-" + process.arch')-"*.tgz)
 echo "npm install --save-dev $main $own" >"$scratch/install"
 
@@ -26,7 +27,7 @@ here=$PWD
 mkdir "$scratch/empty"
 cd "$scratch/empty"
 follow js JavaScript billing.mjs
-test "$(ls -d node_modules/"$npm"-* | wc -l)" -eq 1 # only this platform's
+test "$(find node_modules -maxdepth 1 -name "$npm-*" | wc -l)" -eq 1 # only this platform's
 PATH=$PWD/node_modules/.bin:$PATH "$works"
 cp "$here"/waits.js "$examples/again.test.mjs" .
 node --test again.test.mjs

@@ -1,6 +1,7 @@
 #!/bin/bash
 # Called by ../build.sh: builds a wheel for each program, then installs this machine's into a fresh virtualenv.
 set -euo pipefail
+: "${scratch:?}" "${examples:?}" "${works:?}" "${pypi:?}" "${repository:?}" # ../build.sh sets them
 cd "$(dirname "$0")"
 export PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_QUIET=1
 tools=$CACHE/python
@@ -33,6 +34,7 @@ grep '==' requirements.txt >"$scratch/constraints"
 echo "$pypi @ file://$wheel" >>"$scratch/constraints"
 export PIP_CONSTRAINT=$scratch/constraints
 python3 -m venv "$scratch/clean"
+# shellcheck source=/dev/null # the line above creates it
 . "$scratch/clean/bin/activate"
 mkdir "$scratch/empty"
 cd "$scratch/empty"
