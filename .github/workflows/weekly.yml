@@ -1,0 +1,58 @@
+# Once a week, this runs the targets that need other programs, or that take too long for .ci/run. tools/README.md describes them.
+# The runner has Java 17, Maven, Python, Node.js, Docker, OpenSSL and jq. The scripts fetch Kafka and the client libraries themselves.
+name: weekly
+on:
+  schedule:
+    - cron: "17 3 * * 1"
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  test:
+    strategy:
+      fail-fast: false
+      matrix:
+        # run is the command. apt lists the packages that it needs, and minutes is its timeout (30 by default).
+        include:
+          # Real clients and Kafka's tools
+          - run: make interop
+          - run: make interop LOGIN=SCRAM-SHA-512
+          - run: make tools reassign
+          - run: make registry
+          - run: make examples
+          - {run: make clients, apt: kcat}
+          - run: make streams
+          - run: make verifiable refused proxied
+          - {run: make kgo, minutes: 60}
+          - run: make waits
+          - run: make followers
+          - {run: make try, apt: sqlite3, minutes: 180}
+          - {run: make patterns ONLY=all, apt: postgresql redis-server, minutes: 180}
+          - run: make find-kafka
+          - run: make avro-compare protobuf-compare
+          - {run: make image containers, minutes: 45}
+          - {run: make packages, minutes: 45}
+          # Long runs
+          - {run: make fuzz, minutes: 60}
+          - run: make failover
+          - {run: make crash judge members, minutes: 120}
+          - {run: make sim LONG=1, minutes: 75}
+          - run: make chaos LONG=1
+          - run: make chaos MOVES=1 && make chaos GROUPS=1 && make chaos SHARES=1
+          - {run: make flood, minutes: 135}
+          - {run: make listeners, minutes: 45}
+          # The disk tests skip themselves unless they may mount file systems.
+          - {run: 'sudo env "PATH=$PATH" GOFLAGS=-buildvcs=false make fulldisk baddisk', minutes: 90}
+    name: ${{ matrix.run }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: ${{ matrix.minutes || 30 }}
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+        with: {go-version: "1.26"}
+      - if: matrix.apt
+        run: sudo apt-get update && sudo apt-get install -y --no-install-recommends ${{ matrix.apt }}
+      - run: ${{ matrix.run }}
+      - if: failure() # the simulation keeps its failed runs in out
+        uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
+        with: {name: "out-${{ strategy.job-index }}", path: out, if-no-files-found: ignore}
