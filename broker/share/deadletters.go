@@ -11,13 +11,14 @@ import (
 	"github.com/oncelog/oncelog/replication"
 )
 
-// A record of a group with a dead-letter topic is given up in three steps: the state Archiving is stored, the dead letter is
-// committed, and the state Archived is stored. A leader that finds the first state repeats the other two steps.
+// If a group has a dead-letter topic, a record is archived in three steps: the state Archiving is stored, the dead
+// letter is committed, and the state Archived is stored. A leader that finds the first state repeats the other two
+// steps.
 
 const (
 	// maxLetters is the largest number of dead letters in a batch.
 	maxLetters = 1000
-	// maxWriters is how many partitions of a broker hold a batch of dead letters at the same time.
+	// maxWriters is the number of partitions of a broker that may hold a batch of dead letters concurrently.
 	maxWriters = 8
 	// The pause after a failed attempt doubles from firstPause to longestPause.
 	firstPause   = 100 * time.Millisecond
@@ -27,7 +28,7 @@ const (
 	nextReport  = time.Minute
 )
 
-// Resume writes the dead letters that the stored state of a partition still requires, also if the group has no members.
+// Resume starts writing the dead letters that the stored state of a partition still requires, even if the group has no members.
 func (l *Leader) Resume(key delivery.Key, log *replication.Partition) {
 	p := l.Partition(key, log)
 	p.mu.Lock()
@@ -40,7 +41,7 @@ func (l *Leader) Resume(key delivery.Key, log *replication.Partition) {
 	}
 }
 
-// startDeadLetters starts the task that writes dead letters, if there are any and it is not running.
+// startDeadLetters starts the goroutine that writes dead letters, if any are due and it is not already running.
 func (p *Partition) startDeadLetters() {
 	p.mu.Lock()
 	starts := !p.writing && p.state != nil && len(p.state.Archiving(delivery.Limits{}, 1)) > 0
@@ -85,7 +86,8 @@ func (p *Partition) writeDeadLetters() {
 	}
 }
 
-// releaseOriginals frees the batch that the last dead letters were copied from. If another task is using it, that one does so.
+// releaseOriginals frees the cached batch that the last dead letters were copied from. If another goroutine is using
+// the batch, that goroutine frees it later.
 func (l *Leader) releaseOriginals() {
 	if l.builders.TryAcquire(1) {
 		l.originals.Reset()
@@ -93,7 +95,8 @@ func (l *Leader) releaseOriginals() {
 	}
 }
 
-// nextDeadLetters lists the first records that need dead letters. If there are none, it reports whether the partition may close.
+// nextDeadLetters returns the first records that need dead letters. If there are none, it clears p.writing, and idle
+// reports whether the partition may close.
 func (p *Partition) nextDeadLetters() (due []deadletter.Span, idle bool) {
 	s := p.leader.cfg.Settings(p.key.Group)
 	p.mu.Lock()
@@ -107,8 +110,8 @@ func (p *Partition) nextDeadLetters() (due []deadletter.Span, idle bool) {
 	return due, p.idle
 }
 
-// archive stores that records need no dead letters any more. It tries until that succeeds or the partition is closed, so that
-// the dead letters are not written again. It returns false if the leader is closed.
+// archive stores the state Archived for the records in done. It retries until that succeeds or the partition is closed,
+// so that the dead letters are not written again. It returns false if the leader is closed.
 func (p *Partition) archive(done []deadletter.Span) bool {
 	for {
 		stored := make(chan error, 1)
@@ -153,8 +156,8 @@ type letterWriter struct {
 	topic  string // the dead-letter topic of the last attempt
 }
 
-// write tries once to write dead letters for the first records of due. It returns the records that can be archived: their dead
-// letters are committed, or the topic has refused them. Both are reported.
+// write makes one attempt to write dead letters for the first records of due. It returns the records that can be
+// archived: their dead letters are committed, or the topic has rejected them. Both outcomes are reported.
 func (w *letterWriter) write(ctx context.Context, due []deadletter.Span) (done []deadletter.Span, err error) {
 	target, err := w.p.leader.cfg.DeadLetters.Target(ctx, w.source)
 	w.topic = target.Topic
@@ -172,7 +175,8 @@ func (w *letterWriter) write(ctx context.Context, due []deadletter.Span) (done [
 	return w.writeTo(ctx, target, due)
 }
 
-// writeTo writes one batch. If the topic refuses it, it tries the first record alone, and then without its key and value.
+// writeTo appends one batch of dead letters to target and returns the records that can be archived. If the topic
+// rejects the batch, it retries with the first record alone, and then, if that is too large, without its key and value.
 func (w *letterWriter) writeTo(ctx context.Context, target deadletter.Target, due []deadletter.Span) ([]deadletter.Span, error) {
 	var options deadletter.Options
 	for {
@@ -195,7 +199,8 @@ func (w *letterWriter) writeTo(ctx context.Context, target deadletter.Target, du
 	}
 }
 
-// build reads the log for one batch. Only one partition of a broker does so at a time, because a batch of the log may be large.
+// build reads the original records from the log and builds one batch of dead letters. Only one partition of a broker
+// does so at a time, because a batch of the log may be large.
 func (w *letterWriter) build(
 	ctx context.Context, target deadletter.Target, due []deadletter.Span, options deadletter.Options,
 ) (deadletter.Letters, error) {
@@ -204,7 +209,7 @@ func (w *letterWriter) build(
 	}
 	defer w.p.leader.builders.Release(1)
 	view := w.p.view()
-	if l := w.p.log.Leadership(); !l.Ready || l.Epoch != w.p.epoch { // after the view: a follower's log may lack the records
+	if l := w.p.log.Leadership(); !l.Ready || l.Epoch != w.p.epoch { // checked after taking the view: a follower's log may lack the records
 		return deadletter.Letters{}, errors.New("this broker does not lead the partition")
 	}
 	return w.p.leader.originals.Build(&view, w.source, target, due, options)

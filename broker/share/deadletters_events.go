@@ -6,7 +6,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// report reports the outcome of a batch whose base offset is base, or which was refused. It returns the records of the batch.
+// report emits events and log lines for a batch of dead letters that was appended at offset base, or rejected if
+// refusal is not nil. It returns the original records that the batch covers.
 func (w *letterWriter) report(l deadletter.Letters, t deadletter.Target, base int64, refusal *deadletter.Refusal) (all []deadletter.Span) {
 	cfg := &w.p.leader.cfg
 	for _, part := range l.Parts {
@@ -35,7 +36,7 @@ func (w *letterWriter) reportLoss(lost []deadletter.Span, reason string) {
 	w.p.leader.reportLoss(w.source, w.topic, lost, reason)
 }
 
-// reportDelay reports that dead letters cannot be written at present.
+// reportDelay logs and emits that the dead letters for due cannot be written at present.
 func (w *letterWriter) reportDelay(due []deadletter.Span, err error) {
 	cfg := &w.p.leader.cfg
 	cfg.Logger.Warn("dead letters of a share group cannot be written, trying again",
@@ -57,8 +58,8 @@ func (l *Leader) ReportDropped(key delivery.Key, topic string, dropped []deliver
 	l.reportLoss(source, l.cfg.Settings(key.Group).DeadLetterTopic, lost, reason)
 }
 
-// reportDisabled reports the records that were archived without dead letters because of share.version, although the group names
-// a dead-letter topic.
+// reportDisabled reports the records that were archived without dead letters because share.version is too low, although
+// the group has a dead-letter topic.
 func (p *Partition) reportDisabled(changes []delivery.Change) {
 	var lost []deadletter.Span
 	for _, c := range changes {
@@ -75,7 +76,7 @@ func (p *Partition) reportDisabled(changes []delivery.Change) {
 	}
 }
 
-// reportLoss logs, counts and emits that records get no dead letters in a topic. lost is in order and not empty.
+// reportLoss logs, counts and emits that the records in lost get no dead letters in topic. lost must be sorted and not empty.
 func (l *Leader) reportLoss(source deadletter.Source, topic string, lost []deadletter.Span, reason string) {
 	l.cfg.Logger.Error("records of a share group were given up without dead letters",
 		append(letterAttributes(source, lost), "dead_letter_topic", topic, "reason", reason)...)
@@ -98,7 +99,7 @@ func letterEvent(source deadletter.Source, s deadletter.Span, state delivery.Rec
 	return e
 }
 
-// letterAttributes names some records in a log line.
+// letterAttributes returns the log attributes that identify the records in spans.
 func letterAttributes(source deadletter.Source, spans []deadletter.Span) []any {
 	return []any{
 		"group", source.Group, "topic", source.Topic, "partition", source.Partition,

@@ -1,16 +1,17 @@
-// Package share is the side of share groups (KIP-932) that the leader of a partition has: it delivers records to the
-// members of a group, and holds their locks.
+// Package share implements the partition leader's side of share groups (KIP-932): it delivers records to the members of
+// a group and manages their acquisition locks.
 //
-// It promises that a record is given to one member at a time, and that what a member says of it is stored before it counts.
-// It does not know who is a member: whoever asks gets records, as in Kafka. Package delivery decides what happens to records.
+// It guarantees that a record is acquired by one member at a time, and that an acknowledgement is stored before it
+// takes effect. It does not check group membership: any client that fetches gets records, as in Kafka. Package delivery
+// decides the state transitions of records.
 //
-//	leader.go      the entry: a Leader has the partitions of all groups that read from this broker
-//	session.go     remembers what each member reads, and takes its records back when it has left
-//	partition.go   reads the state of a partition, and ends its locks
+//	leader.go      entry point: a Leader holds the partitions of all groups that read from this broker
+//	session.go     tracks the partitions that each member fetches, and releases its records when it leaves
+//	partition.go   loads the state of a partition, and expires its locks
 //	fetch.go       reads the log for a member
-//	save.go        has changes stored
+//	save.go        stores state changes
 //	deadletters.go writes the records that are given up to the dead-letter topic; deadletters_events.go reports that
-//	store.go       what is asked of the share coordinators; package store is one
-//	events.go      reports what becomes of records
-//	settings.go    what is asked of a group's settings
+//	store.go       the interface to the share coordinators, which package store implements
+//	events.go      reports the state changes of records
+//	settings.go    the group settings that a leader uses
 package share

@@ -14,12 +14,12 @@ var (
 	errIdle      = fmt.Errorf("the share group has no members on this broker: %w", kerr.NotLeaderForPartition)
 )
 
-// isTransient says that a Store may do later what it could not do now.
+// isTransient reports whether a Store call that failed with err may succeed if it is retried.
 func isTransient(err error) bool {
 	return isOneOf(err, kerr.CoordinatorNotAvailable, kerr.NotCoordinator, kerr.CoordinatorLoadInProgress)
 }
 
-// isOutdated says that the stored state is no longer the one that this leader knows.
+// isOutdated reports whether err means that this leader's copy of the stored state is stale.
 func isOutdated(err error) bool {
 	return isOneOf(err, kerr.FencedLeaderEpoch, kerr.FencedStateEpoch, kerr.InvalidRequest, kerr.UnknownTopicOrPartition, kerr.GroupIDNotFound)
 }
@@ -28,7 +28,8 @@ func isOneOf(err error, codes ...*kerr.Error) bool {
 	return slices.ContainsFunc(codes, func(code *kerr.Error) bool { return errors.Is(err, code) })
 }
 
-// storeError turns an error of a Store into one that clients of share groups know. Source: SharePartition.fetchPersisterError.
+// storeError converts an error of a Store into an error that share group clients understand. Source:
+// SharePartition.fetchPersisterError.
 func storeError(err error) error {
 	switch {
 	case err == nil, isOneOf(err, kerr.GroupIDNotFound, kerr.UnknownTopicOrPartition):

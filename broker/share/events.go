@@ -7,7 +7,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// emitAcquired reports that a member has got records.
+// emitAcquired emits an event for each range of records that the member of f has acquired.
 func (p *Partition) emitAcquired(f *Fetch, got []delivery.Batch) {
 	if f.Cause == nil {
 		return
@@ -19,7 +19,7 @@ func (p *Partition) emitAcquired(f *Fetch, got []delivery.Batch) {
 	}
 }
 
-// emitRenewed reports that a member has more time for some of its records.
+// emitRenewed emits an event for each range in acks whose lock the member has renewed.
 func (p *Partition) emitRenewed(cause *event.Event, member string, acks []delivery.Ack, s *Settings) {
 	for i := range acks {
 		acks[i].Each(func(first, last int64, typ int8) {
@@ -33,7 +33,7 @@ func (p *Partition) emitRenewed(cause *event.Event, member string, acks []delive
 	}
 }
 
-// eventsOf says what becomes of records once the changes are stored.
+// eventsOf returns the events to emit once the pending changes are stored, or nil if events are disabled.
 func (p *Partition) eventsOf(all []pending) (events []event.Event) {
 	if !p.leader.cfg.Events.On() {
 		return nil
@@ -51,8 +51,8 @@ func (p *Partition) eventsOf(all []pending) (events []event.Event) {
 	return events
 }
 
-// eventOf begins an event about records. Without a cause, it asks the leader for the client of the member: then the caller must not
-// hold the lock.
+// eventOf returns a delivery event for the records in b, based on cause. If cause is nil, it looks up the member's
+// client id in the leader, and the caller must not hold p.mu.
 func (p *Partition) eventOf(cause *event.Event, b delivery.Batch, member string) event.Event {
 	e := event.Of(event.Delivery)
 	if cause != nil {
@@ -67,14 +67,14 @@ func (p *Partition) eventOf(cause *event.Event, b delivery.Batch, member string)
 	return e
 }
 
-// emitStart reports where a group begins that is new to the partition.
+// emitStart emits the start offset that was chosen for a group that is new to the partition.
 func (p *Partition) emitStart(offset int64, reset string) {
 	e := StartEvent(p.key.Group, p.log.Topic(), p.key.Partition, offset)
 	e.Reason += fmt.Sprintf(" (share.auto.offset.reset=%s)", reset)
 	p.leader.cfg.Events.Add(&e)
 }
 
-// StartEvent says from where on a group delivers the records of a partition.
+// StartEvent returns the event that reports the offset at which a group starts consuming a partition.
 func StartEvent(group, topic string, partition int32, offset int64) event.Event {
 	e := event.Of(event.Group)
 	e.Group, e.Offset = group, offset

@@ -12,38 +12,40 @@ import (
 )
 
 const (
-	// firstBatchBytes is how large a batch is taken to be before one was read: batch.size of producers.
+	// firstBatchBytes is the assumed size of a batch until one has been read. It is the producers' default batch.size.
 	firstBatchBytes = 16 << 10
-	// skipBytes is how much of the log is read in vain between two records that a member gets, rather than to read again behind it:
-	// about as much as another read costs.
+	// skipBytes is the largest amount of unneeded log data that is read between two acquired records instead of starting
+	// another read. It is about the cost of another read.
 	skipBytes = 64 << 10
 )
 
-// A Fetch is what a member takes from one partition. It can be used again for the next one.
+// A Fetch holds the parameters and remaining limits of a member's fetch from one partition. It can be reused for the
+// next partition.
 type Fetch struct {
-	Settings  Settings // of its group
+	Settings  Settings // the group's settings
 	Member    string
 	Records   int64 // as in delivery.Demand
 	Exact     bool
 	BatchSize int64
 	MaxBytes  int
 	First     bool // one batch is delivered even if it is larger than MaxBytes
-	// Grow makes room for so many bytes behind b.
+	// Grow returns b with capacity for size more bytes.
 	Grow func(b []byte, size int) []byte
-	// Cause describes the request for events; nil: nobody listens.
+	// Cause describes the request for events. It is nil if events are disabled.
 	Cause *event.Event
 
 	found   []delivery.Found
 	aborted []log.AbortedTxn
 }
 
-// Reset returns an empty Fetch with the room of this one's lists.
+// Reset returns an empty Fetch that reuses the capacity of f's slices.
 func (f *Fetch) Reset() Fetch { return Fetch{found: f.found[:0], aborted: f.aborted[:0]} }
 
-// Read appends the batches to dst in which the member gets records, as they are stored, and lists these records. The fetch takes so
-// many records and bytes less then. Others may read at the same time: then each record is still given to one of them.
+// Read acquires records for the member of f. It appends the batches that contain them to dst, as they are stored, and
+// returns dst and the acquired ranges. It reduces f.Records and f.MaxBytes by the amount delivered. Read may be called
+// concurrently; each record is still acquired by only one member.
 //
-// Errors: those of log.Log.Read; why the partition is closed.
+// Errors: those of log.Log.Read; the error with which the partition was closed.
 func (p *Partition) Read(dst []byte, f *Fetch) ([]byte, []delivery.Batch, error) {
 	var all []delivery.Batch
 	next := int64(0)      // the offset after the last acquired record
@@ -54,9 +56,9 @@ func (p *Partition) Read(dst []byte, f *Fetch) ([]byte, []delivery.Batch, error)
 		d := f.demand(&view)
 		d.From = next
 		plan, size, err := p.plan(f, &d, view.StartOffset())
-		// A batch cannot be sent twice in a response, and later records must not overtake those that it still has.
+		// A batch cannot be sent twice in a response, and later records must not overtake its remaining records.
 		if err != nil || plan.IsEmpty() || plan.From <= lastSent {
-			return dst, all, errorOfNothing(all, err)
+			return dst, all, errorIfEmpty(all, err)
 		}
 		read, largest, err := f.read(dst, &view, plan, d.Below, size)
 		dst = read[:begin]
@@ -64,15 +66,15 @@ func (p *Partition) Read(dst []byte, f *Fetch) ([]byte, []delivery.Batch, error)
 			continue // the records were deleted meanwhile
 		}
 		if err != nil || len(read) == begin {
-			return dst, all, errorOfNothing(all, err)
+			return dst, all, errorIfEmpty(all, err)
 		}
 		got := p.acquire(plan, f, d, int64(len(read)-begin), largest)
 		if len(got) == 0 {
-			continue // others were faster, or the group must not see these records
+			continue // other members acquired these records first, or they are hidden from the group
 		}
 		dst = keepAcquired(read, begin, got)
 		if all == nil {
-			all = got // almost always
+			all = got // the common case
 		} else {
 			all = append(all, got...)
 		}
@@ -85,15 +87,15 @@ func (p *Partition) Read(dst []byte, f *Fetch) ([]byte, []delivery.Batch, error)
 	}
 }
 
-// errorOfNothing is the error of a Read. If the member has got records before it, these are the answer.
-func errorOfNothing(got []delivery.Batch, err error) error {
+// errorIfEmpty returns err if no records were acquired. Otherwise it returns nil, so that Read delivers the records.
+func errorIfEmpty(got []delivery.Batch, err error) error {
 	if len(got) > 0 {
 		return nil
 	}
 	return err
 }
 
-// take notes what the member gets.
+// take subtracts the acquired records and their size in bytes from the fetch's remaining limits.
 func (f *Fetch) take(got []delivery.Batch, size int) {
 	for _, b := range got {
 		f.Records -= b.Last - b.First + 1
@@ -102,9 +104,10 @@ func (f *Fetch) take(got []delivery.Batch, size int) {
 	f.First = false
 }
 
-// read appends the batches of a plan to dst, and lists them. It returns the bytes of the largest.
+// read appends the batches that cover plan to dst, and lists them in f.found. It also returns the size of the largest batch.
 //
-// size is about how many bytes they have. If they have more, it reads on: the member gets as many records as it takes.
+// size is an estimate of their total size. If it is too low, read continues up to f.MaxBytes, so that the member gets
+// as many records as it requested.
 func (f *Fetch) read(dst []byte, view *log.View, plan delivery.Plan, below int64, size int) (all []byte, largest int, err error) {
 	begin := len(dst)
 	f.found = f.found[:0]
@@ -124,7 +127,8 @@ func (f *Fetch) read(dst []byte, view *log.View, plan delivery.Plan, below int64
 	return dst, largest, nil
 }
 
-// readOnce appends batches to dst. If the group reads committed records only, it lists their aborted transactions.
+// readOnce appends about size bytes of batches between the offsets from and below to dst. If the group reads only
+// committed records, it stores their aborted transactions in f.aborted.
 func (f *Fetch) readOnce(dst []byte, view *log.View, from, below int64, size int) (read []byte, err error) {
 	f.aborted = f.aborted[:0]
 	if !f.Settings.ReadCommitted {
@@ -134,13 +138,13 @@ func (f *Fetch) readOnce(dst []byte, view *log.View, from, below int64, size int
 	return read, err
 }
 
-// view returns the partition's log as it is now.
+// view returns a view of the partition's log at the current high watermark.
 func (p *Partition) view() log.View {
 	highWatermark := p.log.HighWatermark() // first, so that the log reaches it
 	return p.log.Log().View(highWatermark)
 }
 
-// demand is what the member takes of a partition now.
+// demand returns the member's current limits for a partition, including the offset up to which its isolation level lets it read.
 func (f *Fetch) demand(view *log.View) delivery.Demand {
 	d := delivery.Demand{Limits: f.Settings.limits(), Records: f.Records, Exact: f.Exact, BatchSize: f.BatchSize}
 	if d.Below = view.HighWatermark(); f.Settings.ReadCommitted {
@@ -149,7 +153,8 @@ func (f *Fetch) demand(view *log.View) delivery.Demand {
 	return d
 }
 
-// plan chooses what to read from the log, and about how many bytes.
+// plan returns the offsets to read from the log and an estimate of their size in bytes. It first advances the state to
+// start, the log start offset, and sets d.Skip.
 func (p *Partition) plan(f *Fetch, d *delivery.Demand, start int64) (delivery.Plan, int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -162,7 +167,7 @@ func (p *Partition) plan(f *Fetch, d *delivery.Demand, start int64) (delivery.Pl
 	return plan, int(min(int64(f.MaxBytes), (plan.To-plan.From)*p.recordBytes+p.batchBytes)), nil
 }
 
-// examine lists the batches of the last read, and returns the bytes of the largest.
+// examine appends the offset range of each batch in records to f.found, and returns the size of the largest batch.
 func (f *Fetch) examine(records []byte) (largest int) {
 	for len(records) > 0 {
 		b := record.Batch(records)
@@ -173,7 +178,7 @@ func (f *Fetch) examine(records []byte) (largest int) {
 	return largest
 }
 
-// isAborted reports whether a batch of the last read holds records that the group must not see.
+// isAborted reports whether a batch of the last read contains records of an aborted transaction.
 func (f *Fetch) isAborted(b record.Batch) bool {
 	if !b.IsTransactional() || b.IsControl() {
 		return false
@@ -183,7 +188,8 @@ func (f *Fetch) isAborted(b record.Batch) bool {
 	})
 }
 
-// acquire gives the member what is still available of the records that were read.
+// acquire locks the records in f.found that are still available for the member, and returns their ranges. size and
+// largest, the bytes read and the size of the largest batch, update the partition's size estimates.
 func (p *Partition) acquire(plan delivery.Plan, f *Fetch, d delivery.Demand, size int64, largest int) []delivery.Batch {
 	lock := delivery.Lock{Member: f.Member, Until: time.Now().Add(f.Settings.LockDuration)}
 	records := f.found[len(f.found)-1].Last - f.found[0].First + 1
@@ -202,7 +208,7 @@ func (p *Partition) acquire(plan delivery.Plan, f *Fetch, d delivery.Demand, siz
 	return got
 }
 
-// keepAcquired removes the batches from begin on in which the member gets nothing.
+// keepAcquired removes from b[begin:], in place, the batches that contain none of the records in got.
 func keepAcquired(b []byte, begin int, got []delivery.Batch) []byte {
 	kept := begin
 	for at := begin; at < len(b); {
@@ -225,7 +231,7 @@ func keepAcquired(b []byte, begin int, got []delivery.Batch) []byte {
 	return b[:kept]
 }
 
-// Bytes is about how many bytes the group could be given now.
+// Bytes returns an estimate of the number of bytes that could be delivered to the group now, or 0 on an error.
 func (p *Partition) Bytes(f *Fetch) int64 {
 	view := p.view()
 	d := f.demand(&view)

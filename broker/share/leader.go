@@ -16,39 +16,39 @@ import (
 	"github.com/oncelog/oncelog/replication"
 )
 
-// A Config is what a Leader needs.
+// A Config holds the dependencies of a Leader.
 type Config struct {
 	Store       Store
 	DeadLetters deadletter.Writer // may be nil if no group has Settings.DeadLetters
 	Settings    func(group string) Settings
 	MaxSessions func() int      // group.share.max.share.sessions
-	Stopping    <-chan struct{} // closed when the broker begins to stop; nil: it is closed without notice
+	Stopping    <-chan struct{} // closed when the broker starts to shut down; nil if Close comes without notice
 	Logger      *slog.Logger
 	Events      event.Sink
 }
 
 // A Leader delivers the records of the partitions that this broker leads to the members of share groups.
 //
-// It has nothing before the first member comes, and forgets a group's partitions when its last member has left. Tasks store
-// changes and read the state of partitions; Close ends them.
+// It holds no state until the first member arrives, and drops a group's partitions when its last member has left.
+// Background goroutines store changes and load the state of partitions; Close stops them.
 type Leader struct {
 	cfg   Config
-	ctx   context.Context // of the tasks
+	ctx   context.Context // context of the background goroutines
 	end   context.CancelFunc
 	tasks sync.WaitGroup
 
 	writers, builders *semaphore.Weighted // bound the memory for dead letters
-	originals         deadletter.Reader   // belongs to the holder of builders
+	originals         deadletter.Reader   // guarded by builders
 
-	mu         sync.Mutex // guards the fields below; closeIdle takes that of a Partition after it
+	mu         sync.Mutex // guards the fields below; closeIdle locks Partition.mu after it
 	closed     bool
 	partitions map[delivery.Key]*Partition
 	sessions   map[sessionKey]*Session
-	members    map[string]int   // of each group: those with a session, or whose records are being taken back
-	conns      map[int64]string // the group whose session began last on a connection
+	members    map[string]int   // per group, the members that have a session or whose records are being released
+	conns      map[int64]string // per connection, the group of the session that started last
 }
 
-// NewLeader makes a Leader without groups.
+// NewLeader returns a Leader without groups.
 func NewLeader(cfg Config) *Leader {
 	ctx, end := context.WithCancel(context.Background())
 	return &Leader{
@@ -57,19 +57,20 @@ func NewLeader(cfg Config) *Leader {
 	}
 }
 
-// Close ends the tasks. Changes that are not stored yet are lost, as if the broker had stopped before.
+// Close stops the background goroutines and closes all partitions. Changes that are not yet stored are lost, as if the
+// broker had stopped earlier.
 func (l *Leader) Close() {
 	l.mu.Lock()
 	l.closed = true
 	l.mu.Unlock()
 	l.end()
 	l.tasks.Wait()
-	for _, p := range l.known() {
+	for _, p := range l.allPartitions() {
 		p.close(errNotLeader)
 	}
 }
 
-// start runs a task, unless the leader is closed.
+// start runs task in a goroutine that Close waits for, unless the leader is closed.
 func (l *Leader) start(task func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -78,8 +79,8 @@ func (l *Leader) start(task func()) {
 	}
 }
 
-// Partition returns what a group has of a partition that this broker leads. If it is new here, its state is read first:
-// until then it delivers nothing.
+// Partition returns a group's delivery state for a partition that this broker leads, creating it if necessary. A new
+// Partition loads its stored state in the background and delivers nothing until then.
 func (l *Leader) Partition(key delivery.Key, log *replication.Partition) *Partition {
 	epoch := log.Leadership().Epoch
 	for {
@@ -99,14 +100,14 @@ func (l *Leader) Partition(key delivery.Key, log *replication.Partition) *Partit
 	}
 }
 
-// find returns a partition that is known already, or nil.
+// find returns the Partition for key, or nil if there is none.
 func (l *Leader) find(key delivery.Key) *Partition {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.partitions[key]
 }
 
-// replace puts a partition in the place of another, unless somebody was faster.
+// replace registers next in place of known. It returns false if another goroutine has changed the entry first.
 func (l *Leader) replace(known, next *Partition) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -117,7 +118,7 @@ func (l *Leader) replace(known, next *Partition) bool {
 	return true
 }
 
-// forget removes a partition that is closed.
+// forget removes a closed partition from the leader.
 func (l *Leader) forget(p *Partition) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -126,15 +127,15 @@ func (l *Leader) forget(p *Partition) {
 	}
 }
 
-// known lists all partitions.
-func (l *Leader) known() []*Partition {
+// allPartitions returns the partitions of all groups.
+func (l *Leader) allPartitions() []*Partition {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Collect(maps.Values(l.partitions))
 }
 
-// Records lists what has become of a partition's records in a group: those before start are done with, and those behind the last
-// range were never delivered. ok is false if this broker does not know.
+// Records returns the states of a partition's records in a group. Records before start are complete, and records after
+// the last range were never delivered. ok is false if this broker has not loaded the state.
 func (l *Leader) Records(key delivery.Key) (start int64, ranges []delivery.Range, ok bool) {
 	p := l.find(key)
 	if p == nil {
@@ -148,9 +149,9 @@ func (l *Leader) Records(key delivery.Key) (start int64, ranges []delivery.Range
 	return p.state.Start(), p.state.Ranges(), true
 }
 
-// PassTime lets so much time go by at once for all locks on records.
+// PassTime advances the time of all record locks by d, and expires the locks that are then due.
 func (l *Leader) PassTime(d time.Duration) {
-	for _, p := range l.known() {
+	for _, p := range l.allPartitions() {
 		p.passTime(d)
 	}
 }

@@ -13,37 +13,38 @@ import (
 	"github.com/oncelog/oncelog/replication"
 )
 
-// A Partition is what a share group has of one partition that this broker leads.
+// A Partition is a share group's delivery state for one partition that this broker leads.
 //
-// Its state is read from the Store first, and counts for one leadership. A partition that is closed stays so: Leader.Partition
-// then makes another.
+// Its state is first loaded from the Store, and is valid for one leader epoch. A closed partition is never reopened:
+// Leader.Partition creates a new one.
 type Partition struct {
 	leader *Leader
 	key    delivery.Key
 	log    *replication.Partition
-	epoch  int32 // of the leadership
+	epoch  int32 // the leader epoch
 
 	mu      sync.Mutex          // guards the fields below
-	state   *delivery.Partition // nil until it is read, and when the partition is closed
+	state   *delivery.Partition // nil until it is loaded, and after the partition is closed
 	failure error               // why the partition is closed
-	changed chan struct{}       // closed when there may be more to deliver; nil: nobody waits
-	unsaved []pending           // in order
-	saving  bool                // a task stores them, or forgets the start
-	writing bool                // a task writes dead letters
+	changed chan struct{}       // closed when there may be more to deliver; nil if no caller waits
+	unsaved []pending           // changes waiting to be stored, in order
+	saving  bool                // a goroutine is storing them, or is running forgetStart
+	writing bool                // a goroutine is writing dead letters
 	resumed bool                // it may have been opened for its dead letters, and not by a member
 	idle    bool                // the group had no members: the partition may close once everything is stored
-	gone    bool                // and they will not come back on their connections
+	gone    bool                // idle, and the members' connections are closed too
 	unused  *delivery.Partition // the state that closeIdle keeps until the group is gone; then state is nil
-	alarm   *time.Timer         // ends locks
-	due     time.Time           // when it does; zero: it is not set
+	alarm   *time.Timer         // expires locks
+	due     time.Time           // when alarm fires; zero if it is not set
 
-	recordBytes, batchBytes int64 // about how large a record is, and a batch, as they were read last
+	recordBytes, batchBytes int64 // estimated sizes of a record and a batch, from the last read
 }
 
-// retryPause is how long a partition waits before it asks a Store again that could not answer.
+// retryPause is how long a partition waits before it retries a failed Store call.
 const retryPause = time.Second
 
-// load reads the state, and decides where a group begins that is new here.
+// load reads the stored state, retrying transient errors, and opens the partition for delivery. For a group that is new
+// to the partition, it chooses the start offset. On other errors it closes the partition.
 func (p *Partition) load() {
 	for {
 		state, err := p.read()
@@ -78,7 +79,7 @@ func (p *Partition) read() (*delivery.Partition, error) {
 		if snapshot.Start, err = p.firstOffset(); err != nil {
 			return nil, err
 		}
-		// It is stored at once: else the next leader could begin somewhere else, and leave records out.
+		// Store the start immediately. Otherwise the next leader could choose another start and skip records.
 		u := delivery.Update{Created: snapshot.Created, StateEpoch: snapshot.StateEpoch, LeaderEpoch: p.epoch}
 		u.Start, u.Complete = snapshot.Start, snapshot.Complete
 		if err := store.Write(ctx, p.key, u); err != nil {
@@ -89,8 +90,8 @@ func (p *Partition) read() (*delivery.Partition, error) {
 	return delivery.New(snapshot, p.epoch)
 }
 
-// forgetStart lets the group begin anew, because it has left before it used its start. Then the partition closes, or reads its state
-// again if a member has come meanwhile.
+// forgetStart removes the stored start offset of a group that left without using it, so that the next member chooses a
+// new one. It then closes the partition, or reloads its state if a member has arrived meanwhile.
 func (p *Partition) forgetStart(state *delivery.Partition) {
 	err := p.leader.cfg.Store.Forget(p.leader.ctx, p.key, state.Update(nil))
 	if err != nil {
@@ -106,7 +107,7 @@ func (p *Partition) forgetStart(state *delivery.Partition) {
 	}
 }
 
-// firstOffset is where share.auto.offset.reset lets the group begin.
+// firstOffset returns the start offset that share.auto.offset.reset selects for the group.
 func (p *Partition) firstOffset() (int64, error) {
 	reset, err := ParseOffsetReset(p.leader.cfg.Settings(p.key.Group).OffsetReset)
 	end := p.log.HighWatermark()
@@ -125,7 +126,8 @@ func (p *Partition) firstOffset() (int64, error) {
 	return offset, err
 }
 
-// open begins to deliver. It reports whether Leader.Resume was called meanwhile.
+// open installs the loaded state and wakes waiting fetches. It reports whether Leader.Resume was called while the state
+// was loading.
 func (p *Partition) open(state *delivery.Partition) (resumed bool) {
 	l := p.log.Log()
 	p.mu.Lock()
@@ -141,7 +143,8 @@ func (p *Partition) open(state *delivery.Partition) (resumed bool) {
 	return resumed
 }
 
-// isOver says that the next member needs another Partition.
+// isOver reports whether the partition is closed or is about to forget its unused start, so that the next member needs
+// a new Partition.
 func (p *Partition) isOver() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -154,7 +157,8 @@ func (p *Partition) isClosed() bool {
 	return p.failure != nil
 }
 
-// close ends the partition: its leadership is over, or its state cannot be used.
+// close closes the partition with the error why and removes it from the leader. It is called when the leadership has
+// ended or the state is unusable.
 func (p *Partition) close(why error) {
 	p.mu.Lock()
 	p.closeLocked(why)
@@ -168,7 +172,7 @@ func (p *Partition) closeLocked(why error) {
 	}
 	p.state, p.failure = nil, why
 	for i := range p.unsaved {
-		p.unsaved[i].tell(why)
+		p.unsaved[i].notify(why)
 	}
 	p.unsaved = nil
 	if p.alarm != nil {
@@ -177,7 +181,8 @@ func (p *Partition) closeLocked(why error) {
 	p.wakeLocked()
 }
 
-// Changed returns a channel that is closed when there may be more to deliver. Call it first, then look, then wait.
+// Changed returns a channel that is closed when there may be more to deliver. Call it before checking for records, then
+// wait on the channel.
 func (p *Partition) Changed() <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -194,11 +199,12 @@ func (p *Partition) wakeLocked() {
 	}
 }
 
-// Acknowledge does what a member says of its records. The channel gets nil when that is stored, or the reason why nothing was
-// done. cause describes the request for events; it can be nil.
+// Acknowledge applies a member's acknowledgements. The returned channel receives nil when they are stored, or the error
+// that prevented all of them. renews is true if the request may renew locks. cause describes the request for events and
+// may be nil.
 //
-// Errors: those of delivery.CheckAcks and delivery.Partition.Acknowledge; UNKNOWN_TOPIC_OR_PARTITION, when the group was given nothing
-// in this leadership; those of storeError.
+// Errors: those of delivery.CheckAcks and delivery.Partition.Acknowledge; UNKNOWN_TOPIC_OR_PARTITION, if nothing was
+// delivered to the group in this leader epoch; those of storeError.
 func (l *Leader) Acknowledge(key delivery.Key, member string, acks []delivery.Ack, renews bool, cause *event.Event) <-chan error {
 	done := make(chan error, 1)
 	r := pending{cause: cause, done: done}
@@ -208,7 +214,7 @@ func (l *Leader) Acknowledge(key delivery.Key, member string, acks []delivery.Ac
 		err = fmt.Errorf("nothing was delivered here since this broker leads the partition: %w", kerr.UnknownTopicOrPartition)
 	}
 	if err != nil {
-		r.tell(err)
+		r.notify(err)
 		return done
 	}
 	s := l.cfg.Settings(key.Group)
@@ -226,12 +232,12 @@ func (l *Leader) Acknowledge(key delivery.Key, member string, acks []delivery.Ac
 	return done
 }
 
-// limits are those that hold for each partition.
+// limits returns the settings that apply to each partition.
 func (s *Settings) limits() delivery.Limits {
 	return delivery.Limits{Deliveries: s.DeliveryLimit, Locks: int64(s.MaxLocks), DeadLetters: s.DeadLetters}
 }
 
-// release takes the records of a member back whose session has ended.
+// release releases the records held by the member whose session has ended.
 func (p *Partition) release(ended *Session, by delivery.Action) {
 	s := p.leader.cfg.Settings(p.key.Group)
 	cause := event.Of(event.Delivery)
@@ -241,7 +247,7 @@ func (p *Partition) release(ended *Session, by delivery.Action) {
 	})
 }
 
-// setAlarmLocked has expire called at a time, or earlier.
+// setAlarmLocked schedules a call of expire no later than at.
 func (p *Partition) setAlarmLocked(at time.Time) {
 	if !p.due.IsZero() && !at.Before(p.due) {
 		return
@@ -254,7 +260,7 @@ func (p *Partition) setAlarmLocked(at time.Time) {
 	p.alarm.Reset(time.Until(at))
 }
 
-// expire takes records back whose locks have ended.
+// expire releases the records whose locks have expired, and schedules the next expiry.
 func (p *Partition) expire() {
 	s := p.leader.cfg.Settings(p.key.Group)
 	p.change(pending{}, func() ([]delivery.Change, error) {

@@ -11,34 +11,35 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// A pending request has changes that must be stored before they count.
+// A pending is a request whose changes must be stored before they take effect.
 type pending struct {
 	changes []delivery.Change
-	cause   *event.Event // describes the request of a client; nil: there is none, or nobody listens
-	done    chan<- error // has room for the outcome; nil: nobody waits
+	cause   *event.Event // describes the client's request; nil if there is none or events are disabled
+	done    chan<- error // buffered, receives the result; nil if no caller waits
 }
 
-func (r *pending) tell(err error) {
+func (r *pending) notify(err error) {
 	if r.done != nil {
 		r.done <- err
 	}
 }
 
-// change begins a change of the state, and has it stored. begin runs with the lock, and only while there is a state.
+// change calls begin to start a state change, and queues the resulting changes to be stored. begin runs with p.mu held,
+// and only if the state is loaded. r.done receives the result.
 func (p *Partition) change(r pending, begin func() ([]delivery.Change, error)) {
 	p.mu.Lock()
 	starts, err := false, p.failure
 	if p.state != nil {
 		r.changes, err = begin()
 	} else if err == nil {
-		err = kerr.InvalidRecordState // the state is being read, so nobody has a record
+		err = kerr.InvalidRecordState // the state is still loading, so no member holds a record
 	}
 	if len(r.changes) > 0 {
 		p.unsaved = append(p.unsaved, r)
 		starts = !p.saving
 		p.saving = true
 	} else {
-		r.tell(err)
+		r.notify(err)
 	}
 	p.mu.Unlock()
 	if starts {
@@ -46,7 +47,8 @@ func (p *Partition) change(r pending, begin func() ([]delivery.Change, error)) {
 	}
 }
 
-// save stores changes, one Update after another, until there are no more. What comes meanwhile is stored together.
+// save stores the queued changes, one Update at a time, until none are left. Changes that arrive during a write are
+// combined into the next one.
 func (p *Partition) save() {
 	for {
 		all, changes, idle := p.nextChanges()
@@ -64,13 +66,13 @@ func (p *Partition) save() {
 			p.startDeadLetters()
 		}
 		for i := range all {
-			all[i].tell(storeError(err))
+			all[i].notify(storeError(err))
 		}
 	}
 }
 
-// nextChanges takes the requests that wait, and all their changes in order. If there are none, it says whether the partition
-// may close.
+// nextChanges dequeues the pending requests and returns them with all their changes, sorted by offset. If there are
+// none, it clears p.saving, and idle reports whether the partition may close.
 func (p *Partition) nextChanges() (all []pending, changes []delivery.Change, idle bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -90,7 +92,7 @@ func (p *Partition) nextChanges() (all []pending, changes []delivery.Change, idl
 	return all, changes, false
 }
 
-// store has changes count once they are stored, and reports them. If they cannot be, the records go back to their members.
+// store writes changes to the Store, then applies them and emits events. If the write fails, the records stay with their members.
 func (p *Partition) store(changes []delivery.Change, events []event.Event) error {
 	p.mu.Lock()
 	if p.state == nil {
@@ -106,14 +108,14 @@ func (p *Partition) store(changes []delivery.Change, events []event.Event) error
 	}
 	p.mu.Lock()
 	for i := range events {
-		if err == nil { // before the next member can get a record, so that events stand in order
+		if err == nil { // before the next member can acquire a record, so that events are in order
 			p.leader.cfg.Events.Add(&events[i])
 		}
 	}
 	if p.state != nil {
 		p.state.Settle(changes, err == nil)
 		if err != nil {
-			p.setAlarmLocked(time.Now().Add(retryPause)) // some locks may have ended meanwhile
+			p.setAlarmLocked(time.Now().Add(retryPause)) // some locks may have expired meanwhile
 		}
 		p.wakeLocked()
 	}

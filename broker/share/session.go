@@ -14,20 +14,20 @@ import (
 
 type sessionKey struct{ group, member string }
 
-// A Session remembers the partitions that a member reads from this broker, so that a request names only what changed. When it
-// ends, the member's records go to others.
+// A Session tracks the partitions that a member fetches from this broker, so that a request lists only the changes.
+// When it ends, the member's records are released.
 //
-// The leader's mutex guards it. While a request uses it, busy is set, and Partitions and answers belong to that request.
+// The leader's mutex guards it. While a request uses it, busy is set, and that request owns Partitions and responses.
 type Session struct {
 	key    sessionKey
 	client string        // the client id of the member, for events
-	conn   int64         // the connection that it ends with
-	epoch  int32         // that the next request must have
-	busy   chan struct{} // closed when the request that uses the session returns it; nil: none does
-	stop   func()        // ends that request's wait for records; nil: it waits for none
+	conn   int64         // the session ends when this connection closes
+	epoch  int32         // the epoch that the next request must have
+	busy   chan struct{} // closed when the current request returns the session; nil if it is not in use
+	stop   func()        // cancels that request's wait for records; nil if it does not wait
 
-	Partitions []SessionPartition // in the order in which Turns has put them
-	answers    int64              // how many were begun
+	Partitions []SessionPartition // in the round-robin order set by Turns
+	responses  int64              // number of responses started
 
 	index map[partitionKey]int // the positions in Partitions; empty until find needs them
 }
@@ -37,34 +37,35 @@ type partitionKey struct {
 	partition int32
 }
 
-// A SessionPartition is one that a member reads.
+// A SessionPartition is a partition that a member fetches in a session.
 type SessionPartition struct {
 	Topic     [16]byte
 	Partition int32
-	// Answer says that the next answer names the partition in any case: it is new, or had an error the last time.
-	Answer bool
-	gave   int64 // the last answer that had records of it; 0: none
+	// Answer is true if the next response must include the partition even without records: it is new, or had an error last time.
+	Answer       bool
+	lastResponse int64 // the number of the last response with records from it; 0 if none
 }
 
-// The epochs that are not those of a request in between.
+// The special epochs that open and close a session.
 const (
 	firstEpoch = 0
 	finalEpoch = -1
 )
 
-// IsFinal says that a request with this epoch ends the session.
+// IsFinal reports whether a request with this epoch ends the session.
 func IsFinal(epoch int32) bool { return epoch == finalEpoch }
 
-// A Caller is who sends a request of a session.
+// A Caller identifies the client and connection that sent a request.
 type Caller struct {
 	Client string // its client id
 	Conn   int64
 }
 
-// UseSession begins or continues the session of a member. Call ReturnSession after the answer, and CloseSession after that of a
-// final request. stop ends the request's wait for records. It is nil if the request is no ShareFetch: then it cannot begin a session.
+// UseSession starts or continues the session of a member and reserves it for one request. Call ReturnSession after the
+// response, and CloseSession after the response to a final request. stop cancels the request's wait for records. It is
+// nil if the request is not a ShareFetch; such a request cannot start a session.
 //
-// If an earlier request still waits for records, on another connection, that wait ends first.
+// If an earlier request on another connection is still waiting for records, that wait is canceled first.
 //
 // Errors: SHARE_SESSION_NOT_FOUND, INVALID_SHARE_SESSION_EPOCH, SHARE_SESSION_LIMIT_REACHED. Source:
 // SharePartitionManager.newContext, acknowledgeSessionUpdate.
@@ -82,7 +83,8 @@ func (l *Leader) UseSession(ctx context.Context, group, member string, epoch int
 	}
 }
 
-// takeSession is UseSession, unless another request uses the session: busy is closed when that has returned it.
+// takeSession is the non-blocking part of UseSession. If another request is using the session, it cancels that
+// request's wait and returns only busy, which is closed when the session is returned.
 func (l *Leader) takeSession(key sessionKey, epoch int32, from Caller, stop func()) (s *Session, busy <-chan struct{}, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -110,11 +112,11 @@ func (l *Leader) takeSession(key sessionKey, epoch int32, from Caller, stop func
 	return s, nil, nil
 }
 
-// beginSessionLocked begins a session in the place of the member's last one. What the member has from that, it keeps.
+// beginSessionLocked creates a session that replaces the member's previous one, if any. The member keeps its acquired records.
 func (l *Leader) beginSessionLocked(key sessionKey, from Caller) (*Session, error) {
 	if l.sessions[key] == nil {
-		if most := l.cfg.MaxSessions(); len(l.sessions) >= most {
-			return nil, fmt.Errorf("group.share.max.share.sessions is %d: %w", most, kerr.ShareSessionLimitReached)
+		if limit := l.cfg.MaxSessions(); len(l.sessions) >= limit {
+			return nil, fmt.Errorf("group.share.max.share.sessions is %d: %w", limit, kerr.ShareSessionLimitReached)
 		}
 		l.members[key.group]++
 	}
@@ -123,7 +125,7 @@ func (l *Leader) beginSessionLocked(key sessionKey, from Caller) (*Session, erro
 	return s, nil
 }
 
-// nextEpoch counts up from 1 and wraps to 1.
+// nextEpoch returns the session epoch after epoch, wrapping from math.MaxInt32 to 1.
 func nextEpoch(epoch int32) int32 {
 	if epoch == math.MaxInt32 {
 		return 1
@@ -159,17 +161,17 @@ func (s *Session) Remove(topic [16]byte, partition int32) {
 	delete(s.index, partitionKey{topic, partition})
 }
 
-// Turns puts the partitions into the order in which the next answer takes records from them: first come those that gave none for the
-// longest time. So none is left out for long, however few records the member takes.
+// Turns starts a new response and returns the partitions in round-robin order: those that have gone longest without
+// delivering records come first. No partition starves, however few records the member requests.
 func (s *Session) Turns() []SessionPartition {
-	s.answers++
+	s.responses++
 	clear(s.index)
-	slices.SortStableFunc(s.Partitions, func(a, b SessionPartition) int { return cmp.Compare(a.gave, b.gave) })
+	slices.SortStableFunc(s.Partitions, func(a, b SessionPartition) int { return cmp.Compare(a.lastResponse, b.lastResponse) })
 	return s.Partitions
 }
 
-// Gave notes that this answer has records of a partition.
-func (s *Session) Gave(p *SessionPartition) { p.gave = s.answers }
+// Gave records that the current response contains records from p, which moves p to the end of the next round-robin order.
+func (s *Session) Gave(p *SessionPartition) { p.lastResponse = s.responses }
 
 // find returns the position of a partition in Partitions, or -1.
 func (s *Session) find(topic [16]byte, partition int32) int {
@@ -187,12 +189,13 @@ func (s *Session) find(topic [16]byte, partition int32) int {
 	return -1
 }
 
-// CloseSession ends the session of a member, and gives its records to others. It is no error if there is none.
+// CloseSession ends the session of a member and releases its records. It does nothing if there is no such session.
 func (l *Leader) CloseSession(group, member string) {
 	l.closeSessions(func(s *Session) bool { return s.key == sessionKey{group, member} }, delivery.Left)
 }
 
-// EndConnection ends the sessions that began on a connection. If their group has no other members, it has left for good: see closeIdle.
+// EndConnection ends the sessions that were started on a connection. If their group has no other members, it counts as
+// gone: see closeIdle.
 func (l *Leader) EndConnection(conn int64) {
 	l.mu.Lock()
 	group, reads := l.conns[conn]
@@ -202,19 +205,19 @@ func (l *Leader) EndConnection(conn int64) {
 		return
 	}
 	l.closeSessions(func(s *Session) bool { return s.conn == conn }, delivery.Disconnected)
-	for _, p := range l.known() {
+	for _, p := range l.allPartitions() {
 		if p.key.Group == group {
 			l.closeIdle(p, true)
 		}
 	}
 }
 
-// closeSessions ends sessions. A partition may only close when all their members have given their records back: else it would
-// forget how often these were delivered.
+// closeSessions ends the sessions that match and releases their records. A partition may close only after all members
+// have released their records; otherwise their delivery counts would be lost.
 func (l *Leader) closeSessions(is func(*Session) bool, by delivery.Action) {
 	for _, ended := range l.removeSessions(is) {
 		var read []*Partition
-		for _, p := range l.known() {
+		for _, p := range l.allPartitions() {
 			if p.key.Group == ended.key.group {
 				p.release(ended, by)
 				read = append(read, p)
@@ -248,7 +251,7 @@ func (l *Leader) removeSessions(is func(*Session) bool) (removed []*Session) {
 	return removed
 }
 
-// clientOf is the client id of a member that has a session here, "" for others.
+// clientOf returns the client id of a member, or "" if it has no session on this broker.
 func (l *Leader) clientOf(group, member string) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -258,11 +261,12 @@ func (l *Leader) clientOf(group, member string) string {
 	return ""
 }
 
-// closeIdle closes a partition if no member of its group has a session here, and everything is written. A session cannot begin
-// meanwhile: else its member could have records that the next Partition does not know to be locked.
+// closeIdle closes a partition if no member of its group has a session here and everything is written. No session can
+// start meanwhile; otherwise its member could hold records whose locks the next Partition does not know about.
 //
-// If the group has not used its start, the partition waits until the last member has closed the connection, too. Then the start is
-// forgotten. Source: ShareSessionCache.checkAndNotifyListenersOnGroupEmpty.
+// If the group has not used its start offset, the partition waits until the last member has also closed its connection,
+// which the caller signals with gone. The start is then forgotten. Source:
+// ShareSessionCache.checkAndNotifyListenersOnGroupEmpty.
 func (l *Leader) closeIdle(p *Partition, gone bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -288,7 +292,8 @@ func (l *Leader) closeIdle(p *Partition, gone bool) {
 	}
 }
 
-// isStoppingLocked says that members leave because the broker stops. They come back, and then the group goes on where it began.
+// isStoppingLocked reports whether the broker is shutting down. Members that leave for this reason will return, so the
+// group keeps its start offset.
 func (l *Leader) isStoppingLocked() bool {
 	select {
 	case <-l.cfg.Stopping:

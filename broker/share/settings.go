@@ -11,7 +11,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
-// Settings are what the leader of a partition asks about a share group.
+// Settings are the share group settings that the leader of a partition uses.
 type Settings struct {
 	LockDuration  time.Duration // share.record.lock.duration.ms
 	DeliveryLimit int16         // share.delivery.count.limit
@@ -21,18 +21,19 @@ type Settings struct {
 	Renew         bool          // share.renew.acknowledge.enable
 
 	DeadLetterTopic string // errors.deadletterqueue.topic.name
-	DeadLetters     bool   // the group has such a topic, and share.version allows to write to it
+	DeadLetters     bool   // the group has a dead-letter topic, and share.version allows writing to it
 }
 
-// An OffsetReset says where a group begins on a partition of which nothing was delivered. The zero value is the end.
+// An OffsetReset specifies where a group starts on a partition from which nothing has been delivered. The zero value
+// means the latest offset.
 type OffsetReset struct {
 	Earliest   bool
 	ByDuration bool
-	Age        time.Duration // of the oldest records, if ByDuration
+	Age        time.Duration // age of the oldest record to deliver, if ByDuration
 }
 
-// ParseOffsetReset reads a value of share.auto.offset.reset: latest, earliest, or by_duration: and a duration as in ISO
-// 8601, such as by_duration:P1DT12H.
+// ParseOffsetReset parses a value of share.auto.offset.reset: latest, earliest, or by_duration: followed by an ISO 8601
+// duration, such as by_duration:P1DT12H.
 func ParseOffsetReset(value string) (OffsetReset, error) {
 	switch value {
 	case "latest":
@@ -51,7 +52,8 @@ func ParseOffsetReset(value string) (OffsetReset, error) {
 // isoDuration matches what java.time.Duration parses: a sign, then days, hours, minutes and seconds, each with a sign of its own.
 var isoDuration = lazy.Regexp(`(?i)^([-+]?)P(?:([-+]?\d+)D)?(?:T(?:([-+]?\d+)H)?(?:([-+]?\d+)M)?(?:([-+]?\d+(?:[.,]\d{0,9})?)S)?)?$`)
 
-// parseDuration parses a duration that is not negative. One of more than 292 years, which reaches before every record, is cut to that.
+// parseDuration parses a non-negative ISO 8601 duration. A duration of more than 292 years, which reaches back before
+// every record, is clamped to that.
 func parseDuration(text string) (time.Duration, error) {
 	parts := isoDuration().FindStringSubmatch(text)
 	if parts == nil || strings.ContainsAny(text[len(text)-1:], "PpTt") {
@@ -74,7 +76,7 @@ func parseDuration(text string) (time.Duration, error) {
 	switch {
 	case total < 0:
 		return 0, fmt.Errorf("duration %q is negative", text)
-	case total/float64(time.Second) >= math.MaxInt64: // the limit of Java
+	case total/float64(time.Second) >= math.MaxInt64: // Java's limit
 		return 0, fmt.Errorf("duration %q is too long", text)
 	case total >= math.MaxInt64:
 		return math.MaxInt64, nil

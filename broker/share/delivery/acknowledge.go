@@ -7,16 +7,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// What a member can say of a record. Source: ShareAcknowledgeRequest.
+// The acknowledge types. Source: ShareAcknowledgeRequest.
 const (
 	Gap     = 0 // there is no record at this offset
 	Accept  = 1
-	Release = 2 // somebody may try again
-	Reject  = 3 // nobody should try again
-	Renew   = 4 // it needs more time
+	Release = 2 // the record may be delivered again
+	Reject  = 3 // the record must not be delivered again
+	Renew   = 4 // the member needs more time
 )
 
-// An Ack is what a member says of the records from First to Last: one type for each of them, or one for all.
+// An Ack is a member's acknowledgement of the records from First to Last. Types has one type per record, or a single type for all.
 type Ack struct {
 	First, Last int64
 	Types       []int8
@@ -38,7 +38,7 @@ func (a *Ack) Each(fn func(first, last int64, typ int8)) {
 	}
 }
 
-// CheckAcks checks the form of what a request acknowledges on one partition. renews says whether the request may renew locks.
+// CheckAcks validates the form of a request's acknowledgements for one partition. renews is true if the request may renew locks.
 //
 // Errors: INVALID_REQUEST. Source: KafkaApis.validateAcknowledgementBatches.
 func CheckAcks(acks []Ack, renews bool) error {
@@ -62,11 +62,11 @@ func CheckAcks(acks []Ack, renews bool) error {
 	return nil
 }
 
-// Acknowledge begins what a member asks for its records, and returns the changes to store. Either all of it is done, or nothing.
-// Renewed records are locked until a new time; if that is zero, the group does not allow to renew.
+// Acknowledge starts applying a member's acknowledgements, and returns the changes to store. It applies all of them or
+// none. Renewed records are locked until the time until; the zero time means that the group does not allow renewal.
 //
-// Errors: INVALID_RECORD_STATE, when the member does not have a record, or no longer; INVALID_REQUEST, when nobody was ever
-// given it. What lies before Start is done with, and no error.
+// Errors: INVALID_RECORD_STATE, if the member does not hold a record; INVALID_REQUEST, if the record was never
+// delivered. Records before Start are already complete and cause no error.
 func (p *Partition) Acknowledge(member string, acks []Ack, l Limits, until time.Time) ([]Change, error) {
 	if err := p.checkLocks(member, acks, !until.IsZero()); err != nil {
 		return nil, err
@@ -90,7 +90,8 @@ func (p *Partition) Acknowledge(member string, acks []Ack, l Limits, until time.
 	return changes, nil
 }
 
-// checkLocks says whether a member has all records that it acknowledges.
+// checkLocks returns an error unless the member holds the lock on every record that it acknowledges. If renews is
+// false, a renewal is also an error.
 func (p *Partition) checkLocks(member string, acks []Ack, renews bool) error {
 	next := p.start
 	for _, a := range acks {
@@ -100,7 +101,7 @@ func (p *Partition) checkLocks(member string, acks []Ack, renews bool) error {
 		if len(p.runs) > 0 && a.Last >= p.end() {
 			return fmt.Errorf("offset %d was not delivered yet: %w", a.Last, kerr.InvalidRequest)
 		}
-		if len(p.runs) == 0 || a.First < next && next > p.start { // no record is locked, or this one is named twice
+		if len(p.runs) == 0 || a.First < next && next > p.start { // no record is locked, or this one is listed twice
 			return errNotLocked(member, a.First)
 		}
 		next = a.Last + 1
@@ -122,34 +123,35 @@ func errNotLocked(member string, offset int64) error {
 	return fmt.Errorf("member %s does not have the record at offset %d, or no longer: %w", member, offset, kerr.InvalidRecordState)
 }
 
-// A Change is a new state of records that is to be stored.
+// A Change is a new state for a range of records, which is to be stored.
 type Change struct {
 	Batch
-	Member string // who had the records
-	Action Action // what took them from the member
+	Member string // the member that held the records
+	Action Action // the cause of the change
 }
 
-// precedes says whether the next records have the same change.
+// precedes reports whether next is the same change for the immediately following offsets, so that the two can be merged.
 func (c Change) precedes(next Change) bool {
 	same := c.State == next.State && c.Deliveries == next.Deliveries && c.Member == next.Member && c.Action == next.Action
 	return same && c.Last+1 == next.First
 }
 
-// An Action is what takes records from a member, as events name it.
+// An Action is the reason why records leave a member, as it appears in events.
 type Action string
 
-// The actions that are no acknowledgement of the member.
+// The actions that are not acknowledgements.
 const (
-	Expired      Action = "expire" // its lock has ended
+	Expired      Action = "expire" // the lock has expired
 	Left         Action = "leave"
 	Disconnected Action = "disconnect"
 )
 
-// actions are the acknowledgements, by their types.
+// actions maps acknowledge types to actions.
 var actions = [...]Action{Gap: "gap", Accept: "accept", Release: "release", Reject: "reject"}
 
-// begin marks records whose new state is to be stored, and appends it to changes. Those that were delivered as often as they
-// may be are not available again.
+// begin marks the records from first to last that satisfy is as being stored, and appends their new state to changes.
+// Records that have reached the delivery limit are archived instead of becoming available. With l.DeadLetters, archived
+// records other than gaps become Archiving first.
 func (p *Partition) begin(
 	changes []Change, first, last int64, is func(*run) bool, state RecordState, by Action, l Limits,
 ) []Change {
@@ -171,12 +173,12 @@ func (p *Partition) begin(
 	return changes
 }
 
-// Release begins to take all records from a member that has Left or was Disconnected, and returns the changes to store.
+// Release starts releasing all records held by a member, and returns the changes to store. by is Left or Disconnected.
 func (p *Partition) Release(member string, by Action, l Limits) []Change {
 	return p.takeBack(func(r *run) bool { return r.isLocked() && r.member == member }, by, l)
 }
 
-// Expire begins to take back the records whose locks have ended, and returns the changes to store.
+// Expire starts releasing the records whose locks have expired at now, and returns the changes to store.
 func (p *Partition) Expire(now time.Time, l Limits) []Change {
 	return p.takeBack(func(r *run) bool { return r.isLocked() && !r.until.After(now) }, Expired, l)
 }
@@ -187,7 +189,7 @@ func (p *Partition) takeBack(is func(*run) bool, by Action, l Limits) []Change {
 	return changes
 }
 
-// NextExpiry is when the next lock ends. ok is false if there is none.
+// NextExpiry returns the time at which the next lock expires. ok is false if no record is locked.
 func (p *Partition) NextExpiry() (at time.Time, ok bool) {
 	for i := range p.runs {
 		if r := &p.runs[i]; r.isLocked() && (!ok || r.until.Before(at)) {
@@ -197,7 +199,7 @@ func (p *Partition) NextExpiry() (at time.Time, ok bool) {
 	return at, ok
 }
 
-// PassTime brings the end of all locks nearer.
+// PassTime moves the expiry of all locks earlier by d.
 func (p *Partition) PassTime(d time.Duration) {
 	for i := range p.runs {
 		if r := &p.runs[i]; r.state == Acquired {

@@ -9,78 +9,79 @@ import (
 type Limits struct {
 	Deliveries int16 // share.delivery.count.limit
 	Locks      int64 // share.partition.max.record.locks
-	// DeadLetters makes records that are given up Archiving, until Archive is called for them.
+	// DeadLetters keeps rejected or exhausted records in the state Archiving until Archive is called for them.
 	DeadLetters bool
 }
 
-// A Demand is what a member asks for.
+// A Demand holds the limits of a member's fetch.
 type Demand struct {
 	Limits
-	From      int64 // it gets records before this offset in the same answer already; 0: none
+	From      int64 // the current response already covers the offsets before this one; 0 if it is empty
 	Below     int64 // the offset up to which the group may read
-	Records   int64 // how many it takes
-	Exact     bool  // not one more than Records, else the batch with the last of them comes whole (share.acquire.mode)
-	BatchSize int64 // a range of acquired records ends with the batch that reaches this size; 0: it has no limit
-	// Skip is how many records of others may lie between two that it gets. They are read in vain.
+	Records   int64 // the number of records requested
+	Exact     bool  // never exceed Records; otherwise the last batch is delivered whole (share.acquire.mode)
+	BatchSize int64 // a range of acquired records ends with the batch that reaches this size; 0 means no limit
+	// Skip is the largest number of unavailable records between two acquired ones. They are read and discarded.
 	Skip int64
 }
 
-// A Plan says which records to read from the log for a member: those from From on, and before To.
+// A Plan is the range of offsets to read from the log for a member, from From up to but excluding To.
 type Plan struct {
 	From, To int64
-	Exact    bool // nothing else may be acquired, else the rest of the last batch too
-	Alone    bool // the answer must not have other records
+	Exact    bool // acquire only this range; otherwise also the rest of the last batch
+	Alone    bool // the response must not contain other records
 }
 
-// IsEmpty says that there is nothing to deliver.
+// IsEmpty reports whether there is nothing to deliver.
 func (p Plan) IsEmpty() bool { return p.From >= p.To }
 
-// Plan chooses the first records that are available. Some time may pass until they are acquired: meanwhile others may get
-// them.
+// Plan selects the first available records within the limits of d. It does not lock them, so other members may acquire
+// them before Acquire is called.
 func (p *Partition) Plan(d Demand) Plan {
 	plan := Plan{Exact: d.Exact}
-	planned, most := int64(0), d.Records
+	planned, limit := int64(0), d.Records
 	add := func(first, last int64) {
 		if plan.IsEmpty() {
 			plan.From = first
 		}
-		plan.To = min(last+1, first+most-planned, d.Below)
+		plan.To = min(last+1, first+limit-planned, d.Below)
 		planned += plan.To - first
 	}
 	isFar := func(first int64) bool { return !plan.IsEmpty() && first-plan.To > d.Skip }
 	for i := p.find(d.From); i < len(p.runs); i++ {
 		r := &p.runs[i]
 		first := max(r.first, d.From)
-		if first >= d.Below || planned >= most || isFar(first) {
+		if first >= d.Below || planned >= limit || isFar(first) {
 			return plan
 		}
 		if !r.isAvailable() {
 			continue
 		}
-		together := d.together(r)
-		alone := together < math.MaxInt64
-		if d.From > 0 && alone || planned > 0 && (alone != plan.Alone || together <= planned) {
+		perFetch := d.maxPerFetch(r)
+		alone := perFetch < math.MaxInt64
+		if d.From > 0 && alone || planned > 0 && (alone != plan.Alone || perFetch <= planned) {
 			plan.Exact = true
 			return plan
 		}
 		plan.Alone, plan.Exact = alone, plan.Exact || alone
-		most = min(most, together)
+		limit = min(limit, perFetch)
 		add(first, r.last)
 	}
 	first := max(p.end(), d.From)
 	last := min(d.Below, p.start+d.Locks) - 1
-	if first <= last && planned < most && !plan.Alone && !isFar(first) {
+	if first <= last && planned < limit && !plan.Alone && !isFar(first) {
 		add(first, last)
 	}
 	return plan
 }
 
-// together is with how many others a member gets the records of a run at most, itself included. A record that makes its consumer
-// fail takes the others with it. So records that came back often are delivered in ever smaller numbers, without others, and each
-// alone for the last time.
+// maxPerFetch returns the largest number of records that may be delivered in a fetch that includes records of r, or
+// math.MaxInt64 if there is no limit. A record that crashes its consumer also fails the records delivered with it. So
+// records that were often redelivered are delivered in ever smaller groups, apart from other records, and one at a time
+// on the last attempt.
 //
 // Source: SharePartition.acquireSubsetBatchRecords, throttleRecordsDeliveryLimit.
-func (l Limits) together(r *run) int64 {
+func (l Limits) maxPerFetch(r *run) int64 {
 	often := max(2, (l.Deliveries+1)/2)
 	switch {
 	case r.deliveries < often:
@@ -91,20 +92,21 @@ func (l Limits) together(r *run) int64 {
 	return max(1, r.cohort>>(r.deliveries-often+1))
 }
 
-// A Found batch is one of the log, as it was read for a plan.
+// A Found is the offset range of a batch that was read from the log for a plan.
 type Found struct {
 	First, Last int64
 	Hidden      bool // its transaction was aborted, and the group reads committed records only
 }
 
-// A Lock is who gets records, and for how long.
+// A Lock specifies the member that acquires records, and when its lock expires.
 type Lock struct {
 	Member string
 	Until  time.Time
 }
 
-// Acquire gives a member the records of a plan that are still available, and lists them. found has all batches that the log has
-// from plan.From on, up to some offset. What lies between them does not exist any more.
+// Acquire locks the records of plan that are still available for a member, and returns their ranges. found must list
+// all batches of the log from plan.From up to some offset. Offsets between these batches no longer exist and are
+// archived.
 func (p *Partition) Acquire(plan Plan, found []Found, d Demand, lock Lock) []Batch {
 	var got []Batch
 	next := plan.From
@@ -123,7 +125,7 @@ func (p *Partition) Acquire(plan Plan, found []Found, d Demand, lock Lock) []Bat
 			last = min(last, plan.To-1)
 		}
 		if end := p.end(); end >= p.start+d.Locks {
-			last = min(last, end-1) // no lock is left for a record that nobody was given yet
+			last = min(last, end-1) // the lock limit allows no record that was never delivered
 		}
 		got = p.acquire(got, b.First, max(b.First, plan.From), last, plan.Exact, d, lock)
 	}
@@ -136,11 +138,11 @@ func (p *Partition) Acquire(plan Plan, found []Found, d Demand, lock Lock) []Bat
 	return got
 }
 
-// acquire gives a member what is available from first to last, in the batch that begins at base, and appends it to got.
-// Records that came back often are only delivered if they are planned exactly.
+// acquire locks the available records from first to last, in the batch with base offset base, and appends their ranges
+// to got. Records that maxPerFetch throttles are acquired only if exact is true.
 func (p *Partition) acquire(got []Batch, base, first, last int64, exact bool, d Demand, lock Lock) []Batch {
 	p.cover(last)
-	fits := func(r *run) bool { return r.isAvailable() && (exact || d.together(r) == math.MaxInt64) }
+	fits := func(r *run) bool { return r.isAvailable() && (exact || d.maxPerFetch(r) == math.MaxInt64) }
 	p.update(first, last, fits, func(r *run) {
 		r.state, r.member = Acquired, lock.Member
 		r.until, r.held = lock.Until, d.DeadLetters
@@ -156,8 +158,8 @@ func (p *Partition) acquire(got []Batch, base, first, last int64, exact bool, d 
 	return got
 }
 
-// archive gives up records that nobody can get: the log does not have them, or the group must not see them. That is not
-// stored, because the next leader finds it out in the same way.
+// archive marks the available records from first to last as Archived. It is for records that the log lacks or that are
+// hidden from the group. The change is not stored, because the next leader detects them in the same way.
 func (p *Partition) archive(first, last int64) {
 	if first > last {
 		return

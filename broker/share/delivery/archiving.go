@@ -5,8 +5,9 @@ const DeadLetter Action = "dead-letter"
 
 func (r *run) isArchiving() bool { return r.state == Archiving && !r.storing }
 
-// Archiving lists the first records whose dead letters are to be written, at most limit of them. Their Action is "reject", or
-// DeadLetter if they have reached the delivery limit. For records that an earlier leader gave up, only the delivery count is known.
+// Archiving returns the first records whose dead letters are to be written, at most limit of them. Their Action is
+// "reject", or DeadLetter if they have reached the delivery limit. For records that an earlier leader gave up, only the
+// delivery count is known.
 func (p *Partition) Archiving(l Limits, limit int64) (due []Change) {
 	for i := 0; i < len(p.runs) && limit > 0; i++ {
 		r := &p.runs[i]
@@ -23,12 +24,13 @@ func (p *Partition) Archiving(l Limits, limit int64) (due []Change) {
 	return due
 }
 
-// Archive begins to archive those records from first to last that wait for their dead letters, and returns the changes to store.
+// Archive starts archiving the records from first to last that are waiting for their dead letters, and returns the
+// changes to store.
 func (p *Partition) Archive(first, last int64) []Change {
 	return p.begin(nil, first, last, (*run).isArchiving, Archived, DeadLetter, Limits{})
 }
 
-// holdsBefore reports whether a record before an offset needs a dead letter, or may come to need one.
+// holdsBefore reports whether a record before offset needs a dead letter, or may need one later.
 func (p *Partition) holdsBefore(offset int64) bool {
 	for i := 0; i < len(p.runs) && p.runs[i].first < offset; i++ {
 		if r := &p.runs[i]; r.state == Archiving || r.held {

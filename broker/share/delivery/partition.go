@@ -8,13 +8,14 @@ import (
 	"time"
 )
 
-// A Partition is what has become of the records of one partition in one share group, as its leader knows it.
+// A Partition is the leader's in-memory state of the records of one partition in one share group.
 //
-// It begins at the first record that is not done with, and ends before the first one that nobody was ever given. It holds
-// runs of records, not records: one consumer that accepts what it gets needs one run, however many records that are.
+// It extends from the first incomplete record up to the first record that was never delivered. It holds runs of
+// records, not single records: one consumer that accepts everything needs one run, regardless of the number of records.
 //
-// What must survive the leader is stored first. Acknowledge, Release and Expire return the changes, and nobody gets these
-// records until Settle says whether they were stored. A lock is never stored: the next leader does not know of it.
+// Changes that must survive a leader change are stored first. Acknowledge, Release and Expire return the changes, and
+// the records cannot be acquired until the caller passes the result of storing them to Settle. Locks are never stored,
+// so the next leader does not know about them.
 type Partition struct {
 	created                 int64
 	stateEpoch, leaderEpoch int32
@@ -24,17 +25,17 @@ type Partition struct {
 	runs  []run // in order and without gaps, from start on
 }
 
-// A run is a range of records that share their fate.
+// A run is a range of consecutive records with the same state.
 type run struct {
 	first, last int64
-	state       RecordState // what is stored, or Acquired
+	state       RecordState // the stored state, or Acquired
 	storing     bool        // another state is being stored
 	held        bool        // they are Acquired, and get dead letters if they are given up
 	rejected    bool        // they are Archiving, because a member has rejected them
 	deliveries  int16
-	cohort      int64     // how many records were delivered together at first, or are stored together; see Limits.together
-	member      string    // who has them, if they are Acquired
-	until       time.Time // when its lock ends
+	cohort      int64     // how many records were first delivered together, or are stored together; see Limits.maxPerFetch
+	member      string    // the lock holder, if they are Acquired
+	until       time.Time // when the lock expires
 }
 
 func (r *run) size() int64       { return r.last - r.first + 1 }
@@ -42,7 +43,7 @@ func (r *run) isAvailable() bool { return r.state == Available }
 func (r *run) isStoring() bool   { return r.storing }
 func (r *run) isLocked() bool    { return r.state == Acquired && !r.storing }
 
-// isComplete says that nobody will get these records any more.
+// isComplete reports whether records in this state are never delivered again.
 func (s RecordState) isComplete() bool { return s == Acknowledged || s == Archived }
 
 func (s RecordState) isStored() bool { return s == Available || s == Archiving || s.isComplete() }
@@ -52,7 +53,8 @@ func (r *run) equals(o *run) bool {
 		r.held == o.held && r.rejected == o.rejected && r.member == o.member && r.until.Equal(o.until)
 }
 
-// New goes on with a stored state as the leader of an epoch. The state must have a start.
+// New returns the Partition that continues the stored state s in the given leader epoch. It returns an error if s has
+// no start offset or has an invalid batch.
 func New(s Snapshot, leaderEpoch int32) (*Partition, error) {
 	p := &Partition{created: s.Created, stateEpoch: s.StateEpoch, leaderEpoch: leaderEpoch, unused: s.IsUnused(), start: s.Start}
 	if s.Start < 0 {
@@ -73,13 +75,13 @@ func New(s Snapshot, leaderEpoch int32) (*Partition, error) {
 	return p, nil
 }
 
-// IsUnused says that the group can begin somewhere else: see Snapshot.IsUnused.
+// IsUnused reports whether the group has not yet used its start offset: see Snapshot.IsUnused.
 func (p *Partition) IsUnused() bool { return p.unused }
 
-// Start is the first offset that is not done with.
+// Start returns the offset of the first incomplete record.
 func (p *Partition) Start() int64 { return p.start }
 
-// end is the first offset that nobody was ever given.
+// end returns the first offset that was never delivered.
 func (p *Partition) end() int64 {
 	if len(p.runs) == 0 {
 		return p.start
@@ -87,20 +89,20 @@ func (p *Partition) end() int64 {
 	return p.runs[len(p.runs)-1].last + 1
 }
 
-// cover adds records that nobody was given yet, up to last.
+// cover extends the runs with available, never delivered records up to and including last.
 func (p *Partition) cover(last int64) {
 	if end := p.end(); end <= last {
 		p.runs = append(p.runs, run{first: end, last: last})
 	}
 }
 
-// find returns the place of the first run that ends at or after an offset.
+// find returns the index of the first run that ends at or after offset.
 func (p *Partition) find(offset int64) int {
 	i, _ := slices.BinarySearchFunc(p.runs, offset, func(r run, offset int64) int { return cmp.Compare(r.last, offset) })
 	return i
 }
 
-// update changes the records from first to last for which is holds. Runs that reach beyond are cut.
+// update calls change for the records from first to last whose run satisfies is. Runs that extend beyond the range are split first.
 func (p *Partition) update(first, last int64, is func(*run) bool, change func(*run)) {
 	for i := p.find(first); i < len(p.runs) && p.runs[i].first <= last; i++ {
 		if is(&p.runs[i]) {
@@ -110,7 +112,7 @@ func (p *Partition) update(first, last int64, is func(*run) bool, change func(*r
 	}
 }
 
-// cut makes a run of its own of those records of run i that lie from first to last, and returns its place.
+// cut splits run i so that its records from first to last form a separate run, and returns that run's index.
 func (p *Partition) cut(i int, first, last int64) int {
 	whole := p.runs[i]
 	if last < whole.last {
@@ -129,7 +131,7 @@ func (p *Partition) cut(i int, first, last int64) int {
 	return i
 }
 
-// tidy moves the start past what is done with, joins runs of the same fate, and forgets at the end what nobody was given.
+// tidy advances the start past complete records, merges adjacent equal runs, and drops a trailing run that was never delivered.
 func (p *Partition) tidy() {
 	kept := p.runs[:0]
 	for i := range p.runs {
@@ -150,7 +152,7 @@ func (p *Partition) tidy() {
 	p.runs = kept
 }
 
-// Advance forgets what lies before the log start offset: it was deleted, so nobody will get it. Records that may still need
+// Advance discards the state of the deleted records before start, the log start offset. Records that may still need
 // dead letters are kept.
 func (p *Partition) Advance(start int64) {
 	if start <= p.start {
@@ -169,7 +171,7 @@ func (p *Partition) Advance(start int64) {
 	p.tidy()
 }
 
-// Update is what to store for some changes, which are in order.
+// Update returns the Update that stores changes, which must be sorted by offset.
 func (p *Partition) Update(changes []Change) Update {
 	u := Update{Created: p.created, StateEpoch: p.stateEpoch, LeaderEpoch: p.leaderEpoch, Start: p.start}
 	u.Batches = make([]Batch, 0, len(changes))
@@ -189,7 +191,8 @@ func (p *Partition) Update(changes []Change) Update {
 	return u
 }
 
-// Settle ends changes that were stored, or that could not be. Then the records go back to the members that have them.
+// Settle finishes changes after the attempt to store them. If stored is true, the records take their new state.
+// Otherwise they keep the old state and stay with their members.
 func (p *Partition) Settle(changes []Change, stored bool) {
 	p.unused = p.unused && !stored
 	for _, b := range changes {
@@ -209,14 +212,14 @@ func (p *Partition) Settle(changes []Change, stored bool) {
 	p.tidy()
 }
 
-// A Range is a run of records as people see it.
+// A Range is a run of records as it is shown to users.
 type Range struct {
 	Batch
-	Member string    // who has them, if State is Acquired
-	Until  time.Time // when its lock ends
+	Member string    // the lock holder, if State is Acquired
+	Until  time.Time // when the lock expires
 }
 
-// Ranges lists the records that were given to somebody, without those before Start.
+// Ranges returns the states of the records from Start to the last delivered record, merging adjacent ranges that look the same.
 func (p *Partition) Ranges() []Range {
 	all := make([]Range, 0, len(p.runs))
 	for _, r := range p.runs {
@@ -230,7 +233,7 @@ func (p *Partition) Ranges() []Range {
 	return all
 }
 
-// looksLike says that two ranges differ only in their offsets.
+// looksLike reports whether two ranges differ only in their offsets.
 func (r Range) looksLike(o Range) bool {
 	return r.State == o.State && r.Deliveries == o.Deliveries && r.Member == o.Member && r.Until.Equal(o.Until)
 }

@@ -15,7 +15,7 @@ import (
 // The leader of a partition reads its state when a member fetches. Dead letters must also be written if no member comes after a
 // failover, so the coordinator calls Config.Resume for each state that has records in the state Archiving.
 
-// resumeInterval is the time between two such calls.
+// resumeInterval is the time between two calls of Config.Resume.
 const resumeInterval = 2 * time.Second
 
 func isArchiving(b delivery.Batch) bool { return b.State == delivery.Archiving }
@@ -42,7 +42,7 @@ func (c *Coordinator) newView(epoch int32) *view {
 	return v
 }
 
-// wakeResume does not block.
+// wakeResume signals resumeArchiving to check for waiting records. It does not block.
 func (c *Coordinator) wakeResume() {
 	select {
 	case c.resume <- struct{}{}:
@@ -71,8 +71,8 @@ func (c *Coordinator) resumeArchiving() {
 	}
 }
 
-// archivingKeys lists the states with records that wait for their dead letters. complete is false if a partition that this node
-// leads could not be read.
+// archivingKeys returns the keys of the states with records that are waiting for dead letters. complete is false if a
+// partition that this node leads could not be read.
 func (c *Coordinator) archivingKeys() (keys []delivery.Key, complete bool) {
 	c.mu.RLock()
 	all := maps.Clone(c.partitions)

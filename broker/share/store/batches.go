@@ -7,11 +7,10 @@ import (
 	"github.com/oncelog/oncelog/broker/share/delivery"
 )
 
-// apply changes a state as an update says. It may write into the memory of the state's batches.
+// apply merges the update u into s. It may modify s.Batches in place.
 //
-// Updates may arrive in another order than they were made, and more than once. All orders lead to the same state: of two starts the
-// larger one counts, of two numbers of complete records that belong to the same start the larger one, and of two fates of a record
-// the later one.
+// Updates may arrive out of order and more than once. All orders lead to the same state: the larger start offset wins,
+// then the larger count of complete records for the same start, and for each record the later state.
 func apply(s *delivery.Snapshot, u *delivery.Update) {
 	s.LeaderEpoch = max(s.LeaderEpoch, u.LeaderEpoch)
 	switch {
@@ -26,8 +25,8 @@ func apply(s *delivery.Snapshot, u *delivery.Update) {
 	s.Batches = dropBefore(s.Batches, s.Start)
 }
 
-// put adds what b says of its offsets. The batches are in order and do not overlap, before and after; those that stand side by
-// side and have the same fate become one.
+// put merges b into all, keeping the later state for each offset, and returns the result. The batches are sorted and do
+// not overlap, before and after; adjacent batches with the same state are joined.
 func put(all []delivery.Batch, b delivery.Batch) []delivery.Batch {
 	first, _ := slices.BinarySearchFunc(all, b.First-1, func(old delivery.Batch, offset int64) int { return cmp.Compare(old.Last, offset) })
 	end := first
@@ -54,17 +53,17 @@ func put(all []delivery.Batch, b delivery.Batch) []delivery.Batch {
 	return slices.Replace(all, first, end, now...)
 }
 
-// isLater says whether a record had fate a after fate b: it is delivered once more each time, and nothing follows when it is
-// finished. Source: PersisterStateBatchCombiner.compareBatchDeliveryInfo.
+// isLater reports whether a is a later state of a record than b: the delivery count only increases, and no state
+// follows a final one. Source: PersisterStateBatchCombiner.compareBatchDeliveryInfo.
 func isLater(a, b delivery.Batch) bool {
 	return cmp.Or(cmp.Compare(a.Deliveries, b.Deliveries), cmp.Compare(a.State, b.State)) > 0
 }
 
-func haveSameFate(a, b delivery.Batch) bool {
+func haveSameState(a, b delivery.Batch) bool {
 	return a.State == b.State && a.Deliveries == b.Deliveries
 }
 
-// parts are batches in order.
+// parts is a sorted list of batches.
 type parts []delivery.Batch
 
 // add appends the offsets of b that lie from first to last, if there are any.
@@ -73,14 +72,14 @@ func (p *parts) add(b delivery.Batch, first, last int64) {
 	n := len(*p)
 	switch {
 	case b.First > b.Last:
-	case n > 0 && (*p)[n-1].Last+1 == b.First && haveSameFate((*p)[n-1], b):
+	case n > 0 && (*p)[n-1].Last+1 == b.First && haveSameState((*p)[n-1], b):
 		(*p)[n-1].Last = b.Last
 	default:
 		*p = append(*p, b)
 	}
 }
 
-// dropBefore forgets what is known of offsets before start.
+// dropBefore removes the offsets before start from the sorted batches, and returns the rest.
 func dropBefore(all []delivery.Batch, start int64) []delivery.Batch {
 	for len(all) > 0 && all[0].Last < start {
 		all = all[1:]

@@ -46,7 +46,7 @@ func TestLatestFateCounts(t *testing.T) {
 					t.Fatalf("offset %d is %v in %v, want %v", offset, b, s.Batches, model[offset])
 				}
 			}
-			if i > 0 && (s.Batches[i-1].Last >= b.First || s.Batches[i-1].Last == b.First-1 && haveSameFate(s.Batches[i-1], b)) {
+			if i > 0 && (s.Batches[i-1].Last >= b.First || s.Batches[i-1].Last == b.First-1 && haveSameState(s.Batches[i-1], b)) {
 				t.Fatalf("%v and %v overlap, or should be one", s.Batches[i-1], b)
 			}
 		}

@@ -16,18 +16,18 @@ import (
 	"github.com/oncelog/oncelog/replication/shard"
 )
 
-// Config is what a coordinator needs. Zero values are Kafka's defaults.
+// Config configures a Coordinator. Zero values select Kafka's defaults.
 type Config struct {
-	// Partitions is the number of partitions of __share_group_state. nil: 50
+	// Partitions returns the number of partitions of __share_group_state. If nil, it is 50
 	// (share.coordinator.state.topic.num.partitions).
 	Partitions func() int32
-	// Deleted says that a topic id belonged to a topic that was deleted. nil: none.
+	// Deleted reports whether a topic id belongs to a deleted topic. If nil, no topic counts as deleted.
 	Deleted func(topicID [16]byte) bool
-	// UpdatesPerSnapshot is how many changes of a partition are stored before its whole state is stored again. 0: 500;
-	// negative: none (share.coordinator.snapshot.update.records.per.snapshot).
+	// UpdatesPerSnapshot is the number of updates of a partition that are stored before its whole state is stored again.
+	// Zero means 500, and a negative value means none (share.coordinator.snapshot.update.records.per.snapshot).
 	UpdatesPerSnapshot int
-	PruneInterval      time.Duration // 0: 5 min (share.coordinator.state.topic.prune.interval.ms)
-	Logger             *slog.Logger  // nil: discard
+	PruneInterval      time.Duration // 5 min if zero (share.coordinator.state.topic.prune.interval.ms)
+	Logger             *slog.Logger  // nil discards the log
 	// Resume is called regularly with the partitions whose records wait for their dead letters. It may be nil.
 	Resume func(ctx context.Context, keys []delivery.Key)
 	// Dropped is called with such records when a request has deleted or replaced their state. It may be nil.
@@ -50,7 +50,7 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// A Kind says what a request is for. share.Store explains each.
+// A Kind is the operation of a request. share.Store describes each.
 type Kind int8
 
 // The kinds of requests.
@@ -65,8 +65,9 @@ const (
 	Forget
 )
 
-// A Request is a call of share.Store as the coordinator gets it, perhaps from another node. Initialize uses Created, StateEpoch
-// and Start of the update, and so does Reset; Delete uses Created, Read uses LeaderEpoch, and Write and Forget all.
+// A Request is a call of share.Store as the coordinator receives it, possibly from another node. Initialize and Reset
+// use Created, StateEpoch and Start of the update; Delete uses Created; Read uses LeaderEpoch; Write and Forget use all
+// fields.
 type Request struct {
 	Kind Kind
 	Key  delivery.Key
@@ -75,14 +76,14 @@ type Request struct {
 	WithBatches bool `json:",omitempty"`
 }
 
-// A Coordinator serves the partitions in share groups whose __share_group_state partition this node leads. All methods may be
-// called concurrently; the requests for one partition in one group are decided one after the other.
+// A Coordinator serves the partitions in share groups whose __share_group_state partition this node leads. All methods
+// may be called concurrently; the requests for one partition in one group are serialized.
 type Coordinator struct {
 	cfg    Config
-	ctx    context.Context // of the tasks
+	ctx    context.Context // context of the background goroutines
 	cancel context.CancelFunc
 	starts sync.Once
-	resume chan struct{} // full: records may wait for their dead letters
+	resume chan struct{} // signaled when records may be waiting for dead letters
 	tasks  sync.WaitGroup
 
 	mu         sync.RWMutex // guards the fields below
@@ -94,14 +95,14 @@ type Coordinator struct {
 type partition struct {
 	shard         *shard.Shard[*view]
 	deleteRecords DeleteRecords
-	snapshotAfter int                             // updates
+	snapshotAfter int                             // number of updates between snapshots
 	dropped       func(Request, []delivery.Batch) // may be nil
 }
 
-// DeleteRecords makes an offset the log start offset of a partition, and returns the new one.
+// DeleteRecords advances the log start offset of a partition to before, and returns the new log start offset.
 type DeleteRecords func(ctx context.Context, before int64) (int64, error)
 
-// New returns a coordinator that leads nothing yet, and needs nothing before it does.
+// New returns a coordinator that leads no partitions. It starts no goroutines until Lead is called.
 func New(cfg Config) *Coordinator {
 	c := &Coordinator{cfg: cfg.withDefaults(), resume: make(chan struct{}, 1), partitions: map[int32]*partition{}}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
@@ -129,7 +130,7 @@ func (c *Coordinator) Lead(number int32, p shard.Partition, deleteRecords Delete
 	})
 }
 
-// Resign stops serving a partition, when its replica leaves this node, and waits for what was under way.
+// Resign stops serving a partition whose replica is leaving this node, and waits for operations in progress.
 func (c *Coordinator) Resign(number int32) {
 	c.mu.Lock()
 	p := c.partitions[number]
@@ -153,14 +154,14 @@ func (c *Coordinator) Close() {
 	c.tasks.Wait()
 }
 
-// Partition is the partition of __share_group_state that holds the state of a partition in a share group.
+// Partition returns the partition of __share_group_state that holds the state for key.
 func (c *Coordinator) Partition(key delivery.Key) int32 {
 	return shard.PartitionFor(key.String(), c.cfg.Partitions())
 }
 
-// Do answers a request. Only Read and Summary return a state.
+// Do executes a request. Only Read and Summary return a state.
 //
-// Errors: those of share.Store; NotCoordinator, CoordinatorLoadInProgress and others that pass while a coordinator moves.
+// Errors: those of share.Store; NotCoordinator, CoordinatorLoadInProgress and other transient errors while a coordinator moves.
 func (c *Coordinator) Do(ctx context.Context, r Request) (delivery.Snapshot, error) {
 	name := r.Key.String()
 	p, err := c.find(name)
@@ -173,17 +174,17 @@ func (c *Coordinator) Do(ctx context.Context, r Request) (delivery.Snapshot, err
 	if r.Kind != Summary {
 		return p.update(ctx, name, r)
 	}
-	var answer delivery.Snapshot
+	var resp delivery.Snapshot
 	err = p.shard.Answer(ctx, func(v *view) {
-		answer = v.summary(r.Key)
+		resp = v.summary(r.Key)
 		if e := v.entries[r.Key]; e != nil && r.WithBatches {
-			answer.Batches = e.copied().Batches
+			resp.Batches = e.copied().Batches
 		}
 	})
-	return answer, err
+	return resp, err
 }
 
-// find returns the partition that serves a key here.
+// find returns the local partition that serves the key with the given name, or NotCoordinator if there is none.
 func (c *Coordinator) find(name string) (*partition, error) {
 	if len(name) > math.MaxInt16 { // a longer group id does not fit into a record's key
 		return nil, fmt.Errorf("the group id is too long for the state of a share group: %w", kerr.InvalidRequest)
@@ -197,11 +198,11 @@ func (c *Coordinator) find(name string) (*partition, error) {
 	return nil, fmt.Errorf("this broker does not lead partition %d of __share_group_state: %w", number, kerr.NotCoordinator)
 }
 
-// update decides a request and stores the change. name is that of the request's key.
-func (p *partition) update(ctx context.Context, name string, r Request) (answer delivery.Snapshot, err error) {
+// update decides a request and stores the resulting change. name is r.Key.String(). For a Read, it returns the state.
+func (p *partition) update(ctx context.Context, name string, r Request) (resp delivery.Snapshot, err error) {
 	var dropped []delivery.Batch
 	_, err = p.shard.Update(ctx, name, func(v *view, _ int32) (shard.Write, error) {
-		if ctx.Err() != nil { // who asked has given up
+		if ctx.Err() != nil { // the caller has given up
 			return shard.Write{}, context.Cause(ctx)
 		}
 		e := v.entries[r.Key]
@@ -210,8 +211,8 @@ func (p *partition) update(ctx context.Context, name string, r Request) (answer 
 			return shard.Write{}, err
 		}
 		if r.Kind == Read {
-			answer = e.copied()
-			answer.LeaderEpoch = r.LeaderEpoch
+			resp = e.copied()
+			resp.LeaderEpoch = r.LeaderEpoch
 		}
 		if change == nil {
 			return shard.Write{}, nil
@@ -225,5 +226,5 @@ func (p *partition) update(ctx context.Context, name string, r Request) (answer 
 	if err != nil {
 		return delivery.Snapshot{}, err
 	}
-	return answer, nil
+	return resp, nil
 }

@@ -8,12 +8,13 @@ import (
 	"github.com/oncelog/oncelog/broker/share/delivery"
 )
 
-// decide says which record a request needs, nil if none. e is the state of the partition, nil if it is not initialized. now is
-// the time in ms.
+// decide returns the record to store for a request, or nil if none is needed. e is the state of the partition, or nil
+// if it is not initialized. now is the time in ms.
 //
 // After updatesPerSnapshot updates, the whole state is stored again, so that a new coordinator has less to read.
 //
-// A request may arrive late, and again after its sender has sent newer ones. So it names the state that it changes.
+// A request may arrive late, or be repeated after its sender has sent newer ones. It therefore identifies the state
+// that it changes.
 //
 // Errors: InvalidRequest, FencedStateEpoch, FencedLeaderEpoch. Source: ShareCoordinatorShard.
 func decide(e *entry, r Request, updatesPerSnapshot int, now int64) (*Stored, error) {
@@ -27,7 +28,7 @@ func decide(e *entry, r Request, updatesPerSnapshot int, now int64) (*Stored, er
 	case e == nil:
 		return nil, fmt.Errorf("the state of %s is not initialized: %w", r.Key, kerr.InvalidRequest)
 	case r.Kind == Delete && r.Created != e.Created:
-		return nil, nil // what it means was deleted before, and there is a newer state
+		return nil, nil // that state was already deleted, and a newer one exists
 	case r.Kind == Delete:
 		return &Stored{Key: r.Key}, nil
 	case r.Kind == rewrite:
@@ -49,7 +50,8 @@ func (e *entry) nextSnapshot(key delivery.Key, s delivery.Snapshot) *Stored {
 	return &Stored{Key: key, SnapshotEpoch: e.epoch + 1, Snapshot: &s}
 }
 
-// decideInitialize makes a new state. No leader has read it, so LeaderEpoch is 0, which is below that of every leader.
+// decideInitialize returns the snapshot to store for Initialize or Reset, or nil if the request is a duplicate. No
+// leader has read the new state, so LeaderEpoch is 0, which is below that of every leader.
 func decideInitialize(e *entry, r Request, now int64) (*Stored, error) {
 	s := delivery.Snapshot{Created: now, StateEpoch: r.StateEpoch, Start: r.Start}
 	if r.Start < 0 {
@@ -58,8 +60,8 @@ func decideInitialize(e *entry, r Request, now int64) (*Stored, error) {
 	switch {
 	case e == nil && r.Created == 0:
 		return &Stored{Key: r.Key, Snapshot: &s}, nil
-	case e == nil, r.Created != e.Created && (e.LeaderEpoch > 0 || e.Start >= 0): // else its start was forgotten meanwhile
-		return nil, nil // it was done before
+	case e == nil, r.Created != e.Created && (e.LeaderEpoch > 0 || e.Start >= 0): // otherwise its start was forgotten meanwhile
+		return nil, nil // a duplicate request
 	case e.LeaderEpoch > 0 && r.StateEpoch < e.StateEpoch:
 		return nil, fmt.Errorf("state epoch %d of %s is fenced; the current epoch is %d: %w",
 			r.StateEpoch, r.Key, e.StateEpoch, kerr.FencedStateEpoch)
@@ -70,7 +72,8 @@ func decideInitialize(e *entry, r Request, now int64) (*Stored, error) {
 	return e.nextSnapshot(r.Key, s), nil
 }
 
-// decideForget removes the start that a leader has chosen, unless the group has used it, or another leader goes on with it.
+// decideForget returns a snapshot without the start offset that a leader has chosen. It returns nil if the group has
+// used the start, the state was replaced, or another leader has read it.
 func decideForget(e *entry, r Request, now int64) *Stored {
 	if e == nil || r.Created != e.Created || r.LeaderEpoch != e.LeaderEpoch || !e.IsUnused() {
 		return nil
@@ -80,7 +83,8 @@ func decideForget(e *entry, r Request, now int64) *Stored {
 	return e.nextSnapshot(r.Key, s)
 }
 
-// decideUpdate decides Read and Write: the state belongs to the newest leader that has read it.
+// decideUpdate returns the update to store for a Read or Write, or nil if none is needed. The newest leader that has
+// read the state owns it; other leaders are fenced.
 func decideUpdate(e *entry, r Request) (*delivery.Update, error) {
 	switch {
 	case r.LeaderEpoch < e.LeaderEpoch:

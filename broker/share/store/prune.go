@@ -13,13 +13,13 @@ import (
 	"github.com/oncelog/oncelog/broker/share/delivery"
 )
 
-// A partition of __share_group_state is not compacted: the newest update of a key says nothing without those before it.
-// Instead, the records before the oldest snapshot that is still needed are deleted.
+// A partition of __share_group_state is not compacted: the newest update of a key is meaningless without the earlier
+// ones. Instead, the records before the oldest snapshot that is still needed are deleted.
 
-// spareRecords is how many records that nobody needs may stay in a partition, however few the others are.
+// spareRecords is the number of obsolete records that may stay in a partition, however few records are live.
 const spareRecords = 1000
 
-// pruneRegularly deletes what no coordinator needs any more, until Close.
+// pruneRegularly prunes all partitions every PruneInterval, until Close.
 func (c *Coordinator) pruneRegularly() {
 	ticker := time.NewTicker(c.cfg.PruneInterval)
 	defer ticker.Stop()
@@ -41,7 +41,7 @@ func (c *Coordinator) pruneRegularly() {
 	}
 }
 
-// prune forgets the partitions of deleted topics, and deletes the records before the oldest snapshot.
+// prune deletes the states of deleted topics, rewrites very old snapshots, and then deletes the records before the oldest snapshot.
 func (c *Coordinator) prune(ctx context.Context, p *partition) error {
 	var changes []Request
 	if err := p.shard.View(ctx, func(v *view) { changes = v.outdated(c.cfg.Deleted) }); err != nil {
@@ -60,8 +60,8 @@ func (c *Coordinator) prune(ctx context.Context, p *partition) error {
 	return err
 }
 
-// outdated lists the partitions of deleted topics, to be forgotten, and those whose snapshot is so old that it keeps more
-// records than all states together need, to be stored again. The oldest snapshot comes first.
+// outdated returns a Delete request for each state of a deleted topic, and a rewrite request for each state whose
+// snapshot is so old that it retains more records than all states together need. The oldest snapshot comes first.
 func (v *view) outdated(deleted func(topicID [16]byte) bool) (changes []Request) {
 	keep := int64(spareRecords)
 	for _, e := range v.entries {
@@ -79,7 +79,7 @@ func (v *view) outdated(deleted func(topicID [16]byte) bool) (changes []Request)
 	return changes
 }
 
-// firstNeeded is the offset of the first record that a new coordinator must read.
+// firstNeeded returns the offset of the first record that a new coordinator must read.
 func (v *view) firstNeeded() int64 {
 	first := v.next
 	for _, e := range v.entries {

@@ -26,9 +26,9 @@ func TestScenarios(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t)
 			for _, s := range steps {
-				answer := w.run(s.Command)
+				resp := w.run(s.Command)
 				synctest.Wait()
-				s.Got = strings.Join(append([]string{answer}, w.news()...), "\n")
+				s.Got = strings.Join(append([]string{resp}, w.news()...), "\n")
 			}
 		})
 	})
@@ -103,12 +103,12 @@ func (w *world) run(command string) string {
 		return fmt.Sprintf("the log starts at %d", w.p.StartOffset())
 	case "repeat":
 		_, rest, _ := strings.Cut(command, ": ")
-		answer := ""
+		resp := ""
 		for range w.number(args, "0", 1) {
-			answer = w.run(rest)
+			resp = w.run(rest)
 		}
 		w.seen = w.p.EndOffset()
-		return answer
+		return resp
 	default:
 		w.Fatalf("unknown command %q", command)
 	}

@@ -12,10 +12,10 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// Numbers of the stored form, which is that of Kafka 4.3.1. docs/format/share-group-state.md has the byte boxes.
+// Constants of the stored format, which is that of Kafka 4.3.1. docs/format/share-group-state.md shows the byte layout.
 const (
 	snapshotKey  = 0 // the whole state, or a tombstone
-	updateKey    = 1 // a change of the state before it
+	updateKey    = 1 // a change to the preceding state
 	valueVersion = 0
 	tagComplete  = 0 // int32
 	// tagArchiving marks a batch in the state Archiving, which is stored as Available. A release without dead-letter topics skips
@@ -24,15 +24,15 @@ const (
 	batchBytes   = 8 + 8 + 1 + 2 + 1
 )
 
-// A Stored is one record of __share_group_state. Without Snapshot and Update it is a tombstone: the partition is forgotten.
+// A Stored is one record of __share_group_state. Without Snapshot and Update it is a tombstone, which deletes the state.
 type Stored struct {
 	Key           delivery.Key       `json:"-"`
-	SnapshotEpoch int32              // counts the snapshots of the key; that of an update is its snapshot's
+	SnapshotEpoch int32              // counts the snapshots of the key; an update has the epoch of its snapshot
 	Snapshot      *delivery.Snapshot `json:",omitempty"`
 	Update        *delivery.Update   `json:",omitempty"` // has neither Created nor StateEpoch
 }
 
-// encode is the record as it is appended.
+// encode returns s as a record of __share_group_state with the timestamp now.
 func (s *Stored) encode(now time.Time) record.Record {
 	r := record.Record{Timestamp: now.UnixMilli()}
 	kind := uint16(snapshotKey)
@@ -52,7 +52,7 @@ func (s *Stored) encode(now time.Time) record.Record {
 	return r
 }
 
-// encodeSnapshot writes a ShareSnapshotValue.
+// encodeSnapshot returns s.Snapshot encoded as a ShareSnapshotValue.
 func (s *Stored) encodeSnapshot(now time.Time) []byte {
 	b := make([]byte, 0, 64+batchBytes*len(s.Snapshot.Batches))
 	b = binary.BigEndian.AppendUint16(b, valueVersion)
@@ -61,11 +61,11 @@ func (s *Stored) encodeSnapshot(now time.Time) []byte {
 	b = binary.BigEndian.AppendUint32(b, uint32(s.Snapshot.LeaderEpoch))
 	b = binary.BigEndian.AppendUint64(b, uint64(s.Snapshot.Start))
 	b = binary.BigEndian.AppendUint64(b, uint64(s.Snapshot.Created))
-	b = binary.BigEndian.AppendUint64(b, uint64(now.UnixMilli())) // written
+	b = binary.BigEndian.AppendUint64(b, uint64(now.UnixMilli())) // write timestamp
 	return appendBatches(b, s.Snapshot.Batches, s.Snapshot.Complete)
 }
 
-// encodeUpdate writes a ShareUpdateValue.
+// encodeUpdate returns s.Update encoded as a ShareUpdateValue.
 func (s *Stored) encodeUpdate() []byte {
 	b := make([]byte, 0, 32+batchBytes*len(s.Update.Batches))
 	b = binary.BigEndian.AppendUint16(b, valueVersion)
@@ -75,7 +75,7 @@ func (s *Stored) encodeUpdate() []byte {
 	return appendBatches(b, s.Update.Batches, s.Update.Complete)
 }
 
-// appendBatches writes the end of both values.
+// appendBatches appends the state batches and the count of complete records, with which snapshot and update values both end.
 func appendBatches(b []byte, batches []delivery.Batch, complete int32) []byte {
 	b = binary.AppendUvarint(b, uint64(len(batches))+1)
 	for _, one := range batches {
@@ -96,7 +96,7 @@ func appendBatches(b []byte, batches []delivery.Batch, complete int32) []byte {
 	return binary.BigEndian.AppendUint32(append(b, 1, tagComplete, 4), uint32(complete))
 }
 
-// Decode reads a record of __share_group_state, ours or Kafka's.
+// Decode parses a record of __share_group_state written by oncelog or Kafka.
 func Decode(r record.Record) (Stored, error) {
 	key := kbin.Reader{Src: r.Key}
 	kind := key.Int16()
@@ -138,12 +138,13 @@ func (s *Stored) decodeValue(kind int16, b []byte) error {
 	return checkBatches(batches)
 }
 
-// readBatches reads the end of both values. It allocates no more than the bytes that are left can hold.
+// readBatches parses the state batches and the count of complete records (-1 if absent), with which snapshot and update
+// values both end. It allocates no more batches than the remaining bytes can hold.
 func readBatches(r *kbin.Reader) (batches []delivery.Batch, complete int32) {
 	count := int(r.Uvarint()) - 1
 	if count > len(r.Src)/batchBytes {
 		count = 0
-		r.Span(-1) // makes the reader one whose bytes are missing
+		r.Span(-1) // puts the reader into its error state
 	}
 	if count > 0 {
 		batches = make([]delivery.Batch, count)
@@ -182,7 +183,7 @@ func readTags(r *kbin.Reader, read func(tag uint32, value kbin.Reader)) {
 
 var errBatch = errors.New("a batch that ends before it begins, or whose state is not stored")
 
-// checkBatches says whether batches can be stored.
+// checkBatches returns errBatch if a batch has an invalid offset range or a state that cannot be stored.
 func checkBatches(batches []delivery.Batch) error {
 	for _, b := range batches {
 		switch b.State {

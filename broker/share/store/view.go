@@ -11,7 +11,7 @@ import (
 // Uninitialized is the state of a partition that was not initialized.
 var Uninitialized = delivery.Snapshot{Start: -1, Complete: -1}
 
-// A view is the state of all partitions that one partition of __share_group_state has. The shard's view lock guards it.
+// A view holds all states stored in one partition of __share_group_state. The shard's view lock guards it.
 type view struct {
 	entries map[delivery.Key]*entry
 	next    int64 // the offset after the last record
@@ -24,8 +24,8 @@ type view struct {
 type entry struct {
 	delivery.Snapshot
 	epoch   int32 // counts the snapshots that were stored
-	offset  int64 // of the newest of them; older records of the partition are not needed
-	updates int   // records since then
+	offset  int64 // offset of the newest snapshot; older records of this key are obsolete
+	updates int   // number of updates since that snapshot
 }
 
 var _ shard.View = (*view)(nil)
@@ -34,7 +34,7 @@ func newView(int32) *view {
 	return &view{entries: map[delivery.Key]*entry{}, archiving: map[delivery.Key]bool{}}
 }
 
-// Apply installs what was committed.
+// Apply applies a committed batch to the view.
 func (v *view) Apply(b shard.Batch) error {
 	for _, r := range b.Records {
 		s, err := Decode(r)
@@ -62,14 +62,15 @@ func (v *view) install(s Stored, offset int64) {
 	v.noteArchiving(&s)
 }
 
-// copied is the state in memory of its own.
+// copied returns a deep copy of the state.
 func (e *entry) copied() delivery.Snapshot {
 	s := e.Snapshot
 	s.Batches = slices.Clone(s.Batches)
 	return s
 }
 
-// summary is the state of a partition without its batches. People are told of a start once the group has used it, as in Kafka.
+// summary returns the state of a partition without its batches. As in Kafka, the start offset is reported only after
+// the group has used it.
 func (v *view) summary(key delivery.Key) delivery.Snapshot {
 	e := v.entries[key]
 	if e == nil {
