@@ -1,7 +1,6 @@
 package cmd_test
 
 import (
-	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -16,79 +15,75 @@ import (
 
 const promisesPage = "../docs/promises.md"
 
-// A promise is one row of the page.
+// The page has this many numbered guarantees, and after them this many named rules.
+const (
+	numberedPromises = 41
+	namedPromises    = 48
+)
+
+// A promise is one entry of the page.
 type promise struct {
-	rule, where string
-	conditions  []string
-	tests       []string
+	rule       string // its number or name
+	conditions []string
+	tests      []string // each a directory, a space and a test
 }
 
-var quoted = regexp.MustCompile("`([^`]+)`")
+var (
+	quoted      = regexp.MustCompile("`([^`]+)`")
+	promiseHead = regexp.MustCompile(`^([^*]+)\*\* \(([^)]+)\)\. `)
+)
 
-// promises reads the rows of the page.
+// promises returns the entries of the page, in their order.
 func promises(t *testing.T) (rows []promise) {
 	t.Helper()
 	page, err := os.ReadFile(promisesPage)
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, tables, _ := strings.Cut(string(page), "\n| number |") // the tables before it explain the conditions
-	for line := range strings.Lines(tables) {
-		cells := strings.Split(strings.TrimSpace(line), "|")
-		if len(cells) < 2 || cells[0] != "" || strings.HasPrefix(cells[1], "-") || strings.TrimSpace(cells[1]) == "number" {
-			continue
+	for _, entry := range strings.Split(string(page), "\n- **")[1:] {
+		head := promiseHead.FindStringSubmatch(entry)
+		if head == nil {
+			t.Fatalf("an entry must begin with its number or name, and its conditions: %s", entry)
 		}
-		if len(cells) != 7 {
-			t.Fatalf("a row of %d columns, want 5: %s", len(cells)-2, line)
-		}
-		row := promise{rule: strings.TrimSpace(cells[1]), where: strings.TrimSpace(cells[2])}
-		row.conditions = strings.Split(strings.TrimSpace(cells[3]), ", ")
-		for _, m := range quoted.FindAllStringSubmatch(cells[5], -1) {
-			row.tests = append(row.tests, m[1])
+		row := promise{rule: head[1], conditions: strings.Split(head[2], ", ")}
+		_, tests, _ := strings.Cut(entry, "\n  - Tests: ")
+		for _, m := range quoted.FindAllStringSubmatch(tests, -1) {
+			directory, names, _ := strings.Cut(m[1], " ")
+			for name := range strings.SplitSeq(names, " ") {
+				row.tests = append(row.tests, directory+" "+name)
+			}
 		}
 		rows = append(rows, row)
 	}
 	return rows
 }
 
-// rules lists every rule there is, in the order of the page.
-func rules() (all []string) {
-	for _, section := range []struct {
-		format string
-		count  int
-	}{{"3.%d", 10}, {"4.%d", 11}, {"%d", 41}, {"hard-%02d", 40}} {
-		for n := 1; n <= section.count; n++ {
-			all = append(all, fmt.Sprintf(section.format, n))
-		}
-	}
-	return slices.Insert(all, slices.Index(all, "hard-22")+1, "hard-22b")
-}
-
 func TestEveryRuleIsOnThePage(t *testing.T) {
-	var got []string
-	for _, row := range promises(t) {
-		got = append(got, row.rule)
-		place, reason, _ := strings.Cut(row.where, ": ")
-		switch {
-		case !slices.Contains([]string{"one", "partly", "three"}, place):
-			t.Errorf("%s applies to %q, want one, partly or three", row.rule, row.where)
-		case (place == "one") != (reason == ""):
-			t.Errorf("%s applies to %q: a reason belongs to what is not whole, and only there", row.rule, row.where)
-		case place != "three" && len(row.tests) == 0:
-			t.Errorf("%s applies to one node and names no test", row.rule)
-		}
+	rows := promises(t)
+	if len(rows) != numberedPromises+namedPromises {
+		t.Errorf("%d entries, want %d with numbers and %d with names", len(rows), numberedPromises, namedPromises)
 	}
-	if want := rules(); !slices.Equal(got, want) {
-		t.Errorf("rules %q\nwant %q", got, want)
+	seen := map[string]bool{}
+	for i, row := range rows {
+		if i < numberedPromises && row.rule != strconv.Itoa(i+1) {
+			t.Errorf("entry %d has the number %q", i+1, row.rule)
+		}
+		if seen[row.rule] {
+			t.Errorf("%s is on the page twice", row.rule)
+		}
+		seen[row.rule] = true
+		if len(row.tests) == 0 {
+			t.Errorf("%s names no test", row.rule)
+		}
 	}
 }
 
 func TestEveryPromiseStatesItsCondition(t *testing.T) {
-	known := []string{"none", "acks=all", "idempotent", "durable", "clean", "available"}
+	known := []string{"always", "acks=all", "idempotent", "durable", "clean", "available"}
 	for _, row := range promises(t) {
 		for _, condition := range row.conditions {
-			if !slices.Contains(known, condition) || condition == "none" && len(row.conditions) > 1 {
-				t.Errorf("%s has the conditions %q, want none or some of %q", row.rule, row.conditions, known[1:])
+			if !slices.Contains(known, condition) || condition == "always" && len(row.conditions) > 1 {
+				t.Errorf("%s has the conditions %q, want always or some of %q", row.rule, row.conditions, known[1:])
 			}
 		}
 	}

@@ -20,7 +20,6 @@ var page string
 type row struct {
 	*framework
 	Default, Safe judged
-	Commits       string // of oncelog, which judged the programs
 }
 
 // Helps says that the program with the change has a better guarantee.
@@ -54,7 +53,7 @@ func writePage(root string, all []*framework) error {
 func rowsOf(all []*framework) (rows []row) {
 	for _, f := range all {
 		if len(f.Verdicts) > 0 {
-			rows = append(rows, row{f, f.together("default"), f.together("safe"), strings.Join(f.commits(), ", ")})
+			rows = append(rows, row{f, f.together("default"), f.together("safe")})
 		}
 	}
 	return rows
@@ -68,16 +67,6 @@ func render(all []*framework) (string, error) {
 	var text strings.Builder
 	err = t.Execute(&text, rowsOf(all))
 	return text.String(), err
-}
-
-// commits are those that judged the framework.
-func (f *framework) commits() (all []string) {
-	for _, v := range f.Verdicts {
-		if !slices.Contains(all, v.Commit) {
-			all = append(all, v.Commit)
-		}
-	}
-	return all
 }
 
 // together joins the verdicts on one program.
