@@ -13,18 +13,18 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// AddPartitionsRequest stands for AddPartitionsToTxn, or for AddOffsetsToTxn: then the
-// participant is the __consumer_offsets partition of the group.
+// AddPartitionsRequest represents AddPartitionsToTxn or AddOffsetsToTxn. For the latter, the participant is the group's
+// __consumer_offsets partition.
 type AddPartitionsRequest struct {
 	TransactionalID string
 	ProducerID      int64
 	ProducerEpoch   int16
 	Participants    []Participant
-	Version         int16 // of that request; from v2 on, both know ProducerFenced
+	Version         int16 // of the request; from v2 on, both support ProducerFenced
 }
 
-// AddPartitions adds participants to the transaction of a producer, and begins it
-// if there is none. It waits, bounded, for markers of the transaction before.
+// AddPartitions adds participants to the transaction of a producer, starting one if none is open. It waits for a
+// limited time for the markers of the previous transaction.
 //
 // Errors: InvalidRequest, InvalidProducerIDMapping, ProducerFenced
 // (InvalidProducerEpoch below v2), ConcurrentTransactions, and those of finding
@@ -49,7 +49,8 @@ func (c *Coordinator) add(ctx context.Context, r AddPartitionsRequest, clientVer
 	})
 }
 
-// verify asks decideVerify about the present state, and stores nothing.
+// verify checks that each participant is in the producer's open transaction, and stores nothing. errs has one result
+// per participant; err is a failure of the whole request.
 func (c *Coordinator) verify(ctx context.Context, r AddPartitionsRequest) (errs []error, err error) {
 	p, err := c.find(r.TransactionalID)
 	if err != nil {
@@ -67,8 +68,9 @@ func (c *Coordinator) verify(ctx context.Context, r AddPartitionsRequest) (errs 
 	return errs, err
 }
 
-// retryAfterMarkers runs a request that belongs to the next transaction. If markers of the
-// previous one are still being written, it waits for them and runs the request again.
+// retryAfterMarkers calls do, a request that belongs to the next transaction of id, with a short timeout. If do fails
+// because the markers of the previous transaction are still being written, it waits for them and retries. It returns
+// the error as converted by wireError.
 func (p *partition) retryAfterMarkers(ctx context.Context, id string, do func(bound context.Context) error) error {
 	bound, cancel := p.withMaxWait(ctx)
 	defer cancel()
@@ -81,16 +83,15 @@ func (p *partition) retryAfterMarkers(ctx context.Context, id string, do func(bo
 	}
 }
 
-// An AddOrVerifyRequest comes before an append of transactional records: the
-// partitions must be in the open transaction of the producer (KIP-890 part 1).
+// An AddOrVerifyRequest precedes an append of transactional records, whose partitions must be in the producer's open
+// transaction (KIP-890 part 1).
 type AddOrVerifyRequest struct {
 	TransactionalID string
 	ProducerID      int64
 	ProducerEpoch   int16
 	Participants    []Participant
-	// API is kmsg.Produce or kmsg.TxnOffsetCommit, and Version that of the
-	// request. Produce 12 and TxnOffsetCommit 5 add the partitions, earlier ones
-	// find out whether they are in.
+	// API is kmsg.Produce or kmsg.TxnOffsetCommit, and Version is the request's version. From Produce 12 and
+	// TxnOffsetCommit 5 on, the partitions are added; earlier versions only verify them.
 	API     kmsg.Key
 	Version int16
 }
@@ -99,32 +100,30 @@ func (r AddOrVerifyRequest) adds() bool {
 	return r.API == kmsg.Produce && r.Version >= 12 || r.API == kmsg.TxnOffsetCommit && r.Version >= 5
 }
 
-// knowsAbortable says that the client knows TransactionAbortable.
+// knowsAbortable reports whether the request's version supports the error TransactionAbortable.
 func (r AddOrVerifyRequest) knowsAbortable() bool {
 	return r.API == kmsg.Produce && r.Version >= 11 || r.API == kmsg.TxnOffsetCommit && r.Version >= 4
 }
 
-// AddOrVerify makes sure, for each participant, that it is in the open transaction: it
-// returns nil, or the error with which the append must be answered. Kafka's
+// AddOrVerify ensures that each participant is in the open transaction, by adding or verifying it as the request's
+// version requires. For each participant, it returns nil or the error with which the append must fail. Kafka's
 // AddPartitionsToTxnManager does the same.
 //
-// Take replication's Guard of the producer id first, and append under it. The transaction
-// may end between the answer and the append, and the append must not open another one
-// (KAFKA-14884).
+// The caller must first take replication's Guard for the producer id, and append under it. The transaction may end
+// between this call and the append, and the append must not open another one (KAFKA-14884).
 //
-// Errors, by the version of the client's request: InvalidTxnState or TransactionAbortable;
-// InvalidProducerEpoch, never ProducerFenced; InvalidProducerIDMapping. For Produce:
-// NotEnoughReplicas when the coordinator cannot be asked, and for ConcurrentTransactions
-// below v12. For TxnOffsetCommit: CoordinatorLoadInProgress when it cannot be asked.
+// Errors, by the version of the client's request: InvalidTxnState or TransactionAbortable; InvalidProducerEpoch, never
+// ProducerFenced; InvalidProducerIDMapping. For Produce: NotEnoughReplicas when the coordinator is unreachable, and for
+// ConcurrentTransactions below v12. For TxnOffsetCommit: CoordinatorLoadInProgress when it is unreachable.
 func (c *Coordinator) AddOrVerify(ctx context.Context, r AddOrVerifyRequest) []error {
-	ask := AddPartitionsRequest{
+	req := AddPartitionsRequest{
 		TransactionalID: r.TransactionalID, ProducerID: r.ProducerID, ProducerEpoch: r.ProducerEpoch, Participants: r.Participants,
 	}
 	errs := make([]error, len(r.Participants))
 	var err error
 	if r.adds() {
-		err = c.add(ctx, ask, TV2)
-	} else if each, failed := c.verify(ctx, ask); failed != nil {
+		err = c.add(ctx, req, TV2)
+	} else if each, failed := c.verify(ctx, req); failed != nil {
 		err = failed
 	} else {
 		errs = each
@@ -135,7 +134,8 @@ func (c *Coordinator) AddOrVerify(ctx context.Context, r AddOrVerifyRequest) []e
 	return errs
 }
 
-// Translate turns the coordinator's answer into that of the append.
+// Translate converts the coordinator's error into the error for the client's Produce or TxnOffsetCommit response,
+// according to the request's version.
 //
 // Source: AddPartitionsToTxnManager and ReplicaManager of Kafka 4.3.1.
 func (r AddOrVerifyRequest) Translate(err error) error {
@@ -157,11 +157,11 @@ func (r AddOrVerifyRequest) Translate(err error) error {
 	return err
 }
 
-// A Translated error has another code than the coordinator's, because the client does not know that.
+// A Translated is an error whose code differs from the coordinator's, because the client does not support the original code.
 type Translated struct {
-	Code *kerr.Error // what the client gets
+	Code *kerr.Error // the code that the client gets
 	Was  *kerr.Error
-	seen string // what the coordinator saw
+	seen string // the coordinator's message
 }
 
 func (t *Translated) Error() string { return fmt.Sprintf("%s (%s): %v", t.seen, t.Was.Message, t.Code) }

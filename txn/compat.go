@@ -1,6 +1,6 @@
 package txn
 
-// This file has names that only programs written for earlier releases use.
+// This file contains names that only programs written for earlier releases use.
 
 import (
 	"context"
@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// PassTime makes the deadlines of the transactional ids that this node coordinates earlier by d.
-// Transactions whose timeout is then over are aborted, and ids that are then unused for too long expire.
+// PassTime makes the deadlines of the transactional ids that this node coordinates earlier by d. Transactions that have
+// then timed out are aborted, and ids that have then been unused for too long expire.
 //
 // Deprecated: Advance [Config.Ahead] and call [Coordinator.FollowClock].
 func (c *Coordinator) PassTime(ctx context.Context, d time.Duration) error {

@@ -17,39 +17,37 @@ import (
 )
 
 const (
-	// markerWait is how long a request waits before it is answered with
-	// CONCURRENT_TRANSACTIONS: for the markers of the previous transaction, or for
-	// another change of the same id to be stored. Kafka always sleeps 20 ms there
+	// markerWait is how long a request waits for the markers of the previous transaction, or for another change of the
+	// same id to be stored, before it fails with CONCURRENT_TRANSACTIONS. Kafka always sleeps 20 ms there
 	// (add.partitions.to.txn.retry.backoff.ms).
 	markerWait = 100 * time.Millisecond
 	// loadWait is added while the coordinator is loading: requests wait in its shard.
 	loadWait = 500 * time.Millisecond
 )
 
-// Config is what a coordinator needs. Zero values are Kafka's defaults.
+// Config configures a Coordinator. Zero values select Kafka's defaults.
 type Config struct {
 	Markers Markers
 	IDs     ProducerIDs
-	// Deleted says that a topic id belonged to a topic that was deleted. nil: none.
+	// Deleted reports whether a topic id belongs to a deleted topic. If nil, no topic counts as deleted.
 	Deleted func(topicID [16]byte) bool
-	// Partitions is the partition count of __transaction_state. nil: 50
-	// (transaction.state.log.num.partitions).
+	// Partitions returns the partition count of __transaction_state. If nil, it is 50 (transaction.state.log.num.partitions).
 	Partitions func() int32
-	// TransactionVersion is the finalized transaction.version: how this node
-	// itself ends transactions. nil: TV2.
+	// TransactionVersion returns the finalized transaction.version, which determines how the coordinator aborts
+	// transactions on its own initiative. If nil, it is TV2.
 	TransactionVersion func() int16
-	// Hold, if it is set, can delay a transaction whose end is decided. It is called before
-	// each marker, and without a participant before the transaction is complete. The
-	// coordinator waits until Hold returns, which it must do when ctx ends.
+	// Hold, if set, can delay a transaction whose end is decided. It is called before each marker, and with the zero
+	// Participant before the transaction is completed. The coordinator waits until Hold returns, which it must do when ctx
+	// ends.
 	Hold func(ctx context.Context, id string, at Participant)
-	// Ahead is how far the clock of the cluster is ahead of this machine's, which tests can change; FollowClock must be
-	// called then. nil: not at all.
+	// Ahead returns how far the cluster's clock is ahead of this machine's. Tests can change it, and FollowClock must then
+	// be called. If nil, the clocks are equal.
 	Ahead            func() time.Duration
-	MaxTimeout       time.Duration // 0: 15 min (transaction.max.timeout.ms)
-	IDExpiration     time.Duration // 0: 7 days (transactional.id.expiration.ms)
-	IDExpiryInterval time.Duration // 0: 1 h (transaction.remove.expired.transaction.cleanup.interval.ms)
-	Logger           *slog.Logger  // nil: discard
-	Events           event.Sink    // receives each change of state, fence and refusal
+	MaxTimeout       time.Duration // default 15 min (transaction.max.timeout.ms)
+	IDExpiration     time.Duration // default 7 days (transactional.id.expiration.ms)
+	IDExpiryInterval time.Duration // default 1 h (transaction.remove.expired.transaction.cleanup.interval.ms)
+	Logger           *slog.Logger  // nil discards the log
+	Events           event.Sink    // receives each state change, fence and rejection
 }
 
 func (c Config) withDefaults() Config {
@@ -72,9 +70,8 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// A Coordinator serves the transactional ids whose __transaction_state partition
-// this node leads. All methods may be called concurrently; the requests of one
-// transactional id are decided one after the other.
+// A Coordinator serves the transactional ids whose __transaction_state partition this node leads. All methods may be
+// called concurrently; the requests of one transactional id are serialized.
 type Coordinator struct {
 	cfg    Config
 	ids    *ids
@@ -85,7 +82,7 @@ type Coordinator struct {
 	closed     bool
 }
 
-// New returns a coordinator that leads nothing yet.
+// New returns a coordinator that leads no partitions; see Lead.
 func New(cfg Config) *Coordinator {
 	cfg = cfg.withDefaults()
 	return &Coordinator{cfg: cfg, ids: newIDs(cfg.IDs), logger: cfg.Logger, partitions: map[int32]*partition{}}
@@ -102,8 +99,7 @@ func (c *Coordinator) Lead(number int32, p shard.Partition) {
 	c.partitions[number] = openPartition(c, number, p)
 }
 
-// Resign stops serving a partition, when its replica leaves this node, and waits
-// for what was under way.
+// Resign stops serving a partition whose replica is leaving this node, and waits for operations in progress.
 func (c *Coordinator) Resign(number int32) {
 	c.mu.Lock()
 	p := c.partitions[number]
@@ -114,8 +110,7 @@ func (c *Coordinator) Resign(number int32) {
 	}
 }
 
-// Close stops serving and waits for every goroutine. Open transactions stay open
-// and prepared ones prepared, as the log has them.
+// Close stops serving and waits for every goroutine. Open and prepared transactions keep their state in the log.
 func (c *Coordinator) Close() {
 	c.mu.Lock()
 	all := c.partitions
@@ -130,15 +125,16 @@ func (c *Coordinator) Close() {
 	c.ids.close()
 }
 
-// Partition is the partition of __transaction_state that holds a transactional id.
+// Partition returns the partition of __transaction_state that stores a transactional id.
 func (c *Coordinator) Partition(id string) int32 {
 	return shard.PartitionFor(id, c.cfg.Partitions())
 }
 
-// now is the time by the clock of the cluster.
+// now returns the current time on the cluster's clock.
 func (c *Coordinator) now() time.Time { return time.Now().Add(c.cfg.Ahead()) }
 
-// find returns the partition that serves a transactional id here.
+// find returns the local partition that serves a transactional id. It returns InvalidRequest for an invalid id, and
+// NotCoordinator if this node does not serve it.
 func (c *Coordinator) find(id string) (*partition, error) {
 	if id == "" || len(id) > math.MaxInt16 { // a longer one does not fit into a record's key
 		return nil, fmt.Errorf("the transactional id has %d bytes; it must have 1 to 32,767: %w", len(id), kerr.InvalidRequest)
@@ -156,16 +152,16 @@ func (c *Coordinator) deleted(topicID [16]byte) bool {
 	return topicID != ([16]byte{}) && c.cfg.Deleted(topicID)
 }
 
-// InitProducerIDRequest is InitProducerId for a transactional id.
+// InitProducerIDRequest holds the fields of an InitProducerId request with a transactional id.
 type InitProducerIDRequest struct {
 	TransactionalID string
 	Timeout         time.Duration // of its transactions (transaction.timeout.ms)
-	ProducerID      int64         // what the client holds (KIP-360), or NoProducerID
+	ProducerID      int64         // the client's current id (KIP-360), or NoProducerID
 	ProducerEpoch   int16         // or NoProducerEpoch
 	Version         int16
 }
 
-// ProducerIDAndEpoch is what a producer stamps its batches with.
+// ProducerIDAndEpoch identifies a producer instance in its batches.
 type ProducerIDAndEpoch struct {
 	ID    int64
 	Epoch int16
@@ -173,7 +169,7 @@ type ProducerIDAndEpoch struct {
 
 var noProducer = ProducerIDAndEpoch{NoProducerID, NoProducerEpoch}
 
-// NewProducerID answers InitProducerId without a transactional id, on any node.
+// NewProducerID returns an unused producer id with epoch 0, for InitProducerId without a transactional id. It works on any node.
 //
 // Errors: CoordinatorLoadInProgress.
 func (c *Coordinator) NewProducerID(ctx context.Context) (ProducerIDAndEpoch, error) {
@@ -184,9 +180,9 @@ func (c *Coordinator) NewProducerID(ctx context.Context) (ProducerIDAndEpoch, er
 	return ProducerIDAndEpoch{ID: id}, nil
 }
 
-// InitProducerID gives a producer its id and epoch, and fences the ones before.
-// An open transaction is aborted first; meanwhile the answer is
-// ConcurrentTransactions. It does not wait for markers.
+// InitProducerID returns the producer id and epoch for a transactional id, and fences earlier producers. An open
+// transaction is aborted first; until that is complete, it returns ConcurrentTransactions. It does not wait for
+// markers.
 //
 // Errors: InvalidRequest, InvalidTransactionTimeout, ConcurrentTransactions,
 // ProducerFenced (InvalidProducerEpoch below v4), NotCoordinator,
@@ -220,18 +216,18 @@ func (c *Coordinator) InitProducerID(ctx context.Context, r InitProducerIDReques
 	return ProducerIDAndEpoch{out.producerID, out.producerEpoch}, nil
 }
 
-// EndTxnRequest is EndTxn.
+// EndTxnRequest holds the fields of an EndTxn request.
 type EndTxnRequest struct {
 	TransactionalID string
 	ProducerID      int64
 	ProducerEpoch   int16
-	Commit          bool // else abort
+	Commit          bool // false to abort
 	Version         int16
 }
 
-// EndTxn commits or aborts the open transaction. It returns once that is decided
-// and committed; the markers follow. From v5 on it returns what the next
-// transaction is stamped with (KIP-890), before -1 and -1.
+// EndTxn commits or aborts the open transaction. It returns once the decision is committed to the log; the markers are
+// written afterward. From v5 on, it returns the producer id and epoch for the next transaction (KIP-890); before v5,
+// both are -1.
 //
 // Errors: InvalidRequest, InvalidProducerIDMapping, ProducerFenced
 // (InvalidProducerEpoch below v2), InvalidTxnState, ConcurrentTransactions, and
@@ -258,8 +254,8 @@ func (c *Coordinator) EndTxn(ctx context.Context, r EndTxnRequest) (next Produce
 	return ProducerIDAndEpoch{out.producerID, out.producerEpoch}, nil
 }
 
-// updateForClient is update for a client's request: it waits, but not for ever, for
-// another change of the same id and for a coordinator that is loading.
+// updateForClient is like update, for a client's request. It waits only a limited time for another change of the same
+// id or for a loading coordinator, and converts errors with wireError.
 func (p *partition) updateForClient(ctx context.Context, id string, decide decider) (outcome, error) {
 	bound, cancel := p.withMaxWait(ctx)
 	defer cancel()
@@ -275,8 +271,9 @@ func (p *partition) withMaxWait(ctx context.Context) (context.Context, context.C
 	return context.WithTimeout(ctx, wait)
 }
 
-// wireError turns what the shard says into what a client of a transaction
-// coordinator understands, as Kafka's TransactionStateManager does.
+// wireError converts an error of the shard into one that a transactional client understands, as Kafka's
+// TransactionStateManager does. ctx is the request's context, and bound is the derived context with the wait limit,
+// whose expiry becomes ConcurrentTransactions.
 func wireError(ctx, bound context.Context, err error) error {
 	if err == nil {
 		return nil
@@ -296,10 +293,10 @@ func wireError(ctx, bound context.Context, err error) error {
 	return err
 }
 
-// fencedErrorFor returns the error code for a fenced producer that a client of this
-// version knows (KIP-588).
-func fencedErrorFor(knows, version int16, err error) error {
-	if version < knows && errors.Is(err, kerr.ProducerFenced) {
+// fencedErrorFor translates ProducerFenced to InvalidProducerEpoch if the request's version is below since, the first
+// version that supports ProducerFenced (KIP-588). It returns other errors unchanged.
+func fencedErrorFor(since, version int16, err error) error {
+	if version < since && errors.Is(err, kerr.ProducerFenced) {
 		return withCode(err, kerr.InvalidProducerEpoch)
 	}
 	return err

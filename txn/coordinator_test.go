@@ -137,8 +137,8 @@ func TestWaitForABlockOfProducerIDsIsShort(t *testing.T) {
 			}
 		}
 		close(held)
-		if p, err := w.c.NewProducerID(t.Context()); err != nil || p.ID != 1000 || w.ids.asked != 1 {
-			t.Errorf("%v, %v after %d questions, want the first id and one question", p, err, w.ids.asked)
+		if p, err := w.c.NewProducerID(t.Context()); err != nil || p.ID != 1000 || w.ids.req != 1 {
+			t.Errorf("%v, %v after %d questions, want the first id and one question", p, err, w.ids.req)
 		}
 	})
 }

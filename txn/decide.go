@@ -9,17 +9,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// errNeedProducerID says that the decision needs a producer id that nobody has
-// had: decide again with one.
+// errNeedProducerID means that the decision needs an unused producer id. The caller must repeat it with one.
 var errNeedProducerID = errors.New("a new producer id is needed")
 
-// An outcome is the result of a decision. The client gets it once next is
-// committed, or at once if next is nil.
+// An outcome is the result of a decision. The client gets it once next is committed, or immediately if next is nil.
 type outcome struct {
-	next          *Transaction // the state to store; nil: nothing changes
+	next          *Transaction // the state to store; nil if nothing changes
 	producerID    int64
 	producerEpoch int16
-	err           error      // answered although next was stored: the client asks again
+	err           error      // returned to the client although next was stored, so that it retries
 	reason        moveReason // of next
 }
 
@@ -39,11 +37,11 @@ const (
 	whyExpired  moveReason = "unused for transactional.id.expiration.ms"
 )
 
-// fences says that the client which holds the id may write no more, and did not
-// ask for that.
+// fences reports whether a change for this reason fences the current producer without its having requested that.
 func (w moveReason) fences() bool { return w == whyAnew || w == whyTimeout }
 
-// transitionTo is t in another state, with the fields that every move sets.
+// transitionTo returns a copy of t in the state to, with PrevProducerID and LastUpdate updated. It returns an error if
+// the transition is not allowed.
 //
 // Source: TransactionMetadata.prepareTransitionTo of Kafka 4.3.1.
 func (t *Transaction) transitionTo(to State, now time.Time) (*Transaction, error) {
@@ -60,8 +58,7 @@ func (t *Transaction) transitionTo(to State, now time.Time) (*Transaction, error
 // An initRequest is InitProducerId for a transactional id.
 type initRequest struct {
 	timeout time.Duration
-	// expectedID and expectedEpoch are what the client holds (KIP-360), or
-	// NoProducerID and NoProducerEpoch.
+	// expectedID and expectedEpoch are the client's current values (KIP-360), or NoProducerID and NoProducerEpoch.
 	expectedID    int64
 	expectedEpoch int16
 	// newID is an unused producer id, NoProducerID if there is none yet.
@@ -79,10 +76,10 @@ func (r initRequest) moveReason() moveReason {
 	return whyAnew
 }
 
-// decideInit decides InitProducerId. t is nil for an unknown transactional id.
-// An open transaction is fenced and aborted first, and the client is told to ask again.
-// A client that names another epoch than the present one is a zombie, and changes
-// nothing. Kafka 4.3.1 is less strict, and aborts for it.
+// decideInit returns the outcome of InitProducerId: the next state, and the producer id and epoch for the client. t is
+// nil for an unknown transactional id. An open transaction is first fenced and aborted, and the client must retry. A
+// client that sends an epoch other than the current one is a zombie, and changes nothing. Kafka 4.3.1 is less strict,
+// and aborts the transaction for it.
 //
 // Errors: ConcurrentTransactions, ProducerFenced, errNeedProducerID.
 // Source: KIP-98, KIP-360; prepareInitProducerIdTransit of Kafka 4.3.1.
@@ -97,7 +94,7 @@ func decideInit(t *Transaction, r initRequest) (outcome, error) {
 		}
 	}
 	if t.State.isPrepared() {
-		return outcome{}, errMarkersInFlight(t) // before any look at the id, which may be about to rotate
+		return outcome{}, errMarkersInFlight(t) // before checking the id, which may be about to rotate
 	}
 	if err := checkExpected(t, r); err != nil {
 		return outcome{}, err
@@ -114,12 +111,12 @@ func decideInit(t *Transaction, r initRequest) (outcome, error) {
 		fenced.reason = r.moveReason()
 		return fenced, nil
 	default:
-		return reinitialise(t, r)
+		return reinitialize(t, r)
 	}
 }
 
-// checkExpected fences a client that holds another producer id than the present
-// one, unless it repeats the request that rotated the id.
+// checkExpected returns ProducerFenced if the client holds a producer id other than the current one, unless it is
+// retrying the request that rotated the id.
 func checkExpected(t *Transaction, r initRequest) error {
 	switch {
 	case !r.expects(), t.ProducerEpoch == NoProducerEpoch, r.expectedID == t.ProducerID:
@@ -130,9 +127,9 @@ func checkExpected(t *Transaction, r initRequest) error {
 	return fmt.Errorf("the producer id is %d, but the transactional id has %d: %w", r.expectedID, t.ProducerID, kerr.ProducerFenced)
 }
 
-// reinitialise gives the next epoch, or the first of a new producer id after the
-// last epoch.
-func reinitialise(t *Transaction, r initRequest) (outcome, error) {
+// reinitialize returns the outcome that moves t to Empty with the next epoch, or with a new producer id if the epochs
+// are exhausted. A retry of the last bump gets the same epoch again, and any other stale epoch is fenced.
+func reinitialize(t *Transaction, r initRequest) (outcome, error) {
 	n, err := t.transitionTo(Empty, r.now)
 	if err != nil {
 		return outcome{}, err
@@ -157,8 +154,7 @@ func reinitialise(t *Transaction, r initRequest) (outcome, error) {
 	case r.expectedEpoch == t.ProducerEpoch && !t.isEpochExhausted():
 		n.ProducerEpoch, n.LastProducerEpoch = t.ProducerEpoch+1, t.ProducerEpoch
 	case r.expectedEpoch == t.LastProducerEpoch:
-		// The answer to the same request was lost. The producer id before stays
-		// known, so that this may be repeated again.
+		// The response to the same request was lost. Keep the previous producer id, so that the request can be retried again.
 		n.PrevProducerID = t.PrevProducerID
 		why = whyRepeated
 	default:
@@ -179,15 +175,14 @@ type addRequest struct {
 	now           time.Time
 }
 
-// decideAdd decides AddPartitionsToTxn, AddOffsetsToTxn and the implicit adds of
-// KIP-890.
+// decideAdd returns the outcome that adds participants to a transaction, starting one if necessary. It serves
+// AddPartitionsToTxn, AddOffsetsToTxn and the implicit adds of KIP-890.
 //
 // Errors: InvalidProducerIDMapping, ProducerFenced, ConcurrentTransactions.
 // Source: KIP-98; handleAddPartitionsToTransaction of Kafka 4.3.1.
 func decideAdd(t *Transaction, r addRequest) (outcome, error) {
 	if t != nil && t.State.isPrepared() {
-		// Before any look at the id: the next transaction may have the one that
-		// takes over when this one completes (KAFKA-18660).
+		// Checked before the producer id: the next transaction may use the id that takes over when this one completes (KAFKA-18660).
 		return outcome{}, errMarkersInFlight(t)
 	}
 	if err := checkProducer(t, r.producerID, r.producerEpoch); err != nil {
@@ -207,8 +202,8 @@ func decideAdd(t *Transaction, r addRequest) (outcome, error) {
 	return outcome{next: n, reason: whyAdded}, nil
 }
 
-// decideVerify says, for each participant, whether it is in the open transaction
-// of the producer: nil or TransactionAbortable. Nothing changes.
+// decideVerify returns, for each participant, nil if it is in the producer's open transaction and TransactionAbortable
+// otherwise. It changes nothing.
 //
 // Errors, for all of them: as decideAdd. Source: KIP-890 part 1;
 // handleVerifyPartitionsInTransaction of Kafka 4.3.1.
@@ -228,7 +223,8 @@ func decideVerify(t *Transaction, r addRequest) ([]error, error) {
 	return errs, nil
 }
 
-// checkProducer compares the holder of the transactional id with a request.
+// checkProducer returns InvalidProducerIDMapping unless t exists and has the given producer id, and ProducerFenced
+// unless it has the given epoch.
 func checkProducer(t *Transaction, producerID int64, epoch int16) error {
 	if err := checkMapping(t, producerID); err != nil {
 		return err
@@ -253,8 +249,8 @@ func errFenced(t *Transaction, epoch int16) error {
 	return fmt.Errorf("the producer epoch is %d, but the transactional id has %d: %w", epoch, t.ProducerEpoch, kerr.ProducerFenced)
 }
 
-// markersInFlight marks the refusals that end by themselves, when the markers of
-// the transaction before are written.
+// markersInFlight is the transient error for a request that arrives while the markers of the previous transaction are
+// being written.
 type markersInFlight struct{ state State }
 
 func (e *markersInFlight) Error() string {
@@ -265,18 +261,17 @@ func (e *markersInFlight) Unwrap() error { return kerr.ConcurrentTransactions }
 
 func errMarkersInFlight(t *Transaction) error { return &markersInFlight{t.State} }
 
-// A fenceRequest ends an open transaction against the will of its producer.
+// A fenceRequest aborts an open transaction without a request from its producer.
 type fenceRequest struct {
 	newID         int64 // as in initRequest
 	serverVersion int16
 	now           time.Time
 }
 
-// decideFence aborts an open transaction and bumps the epoch, once, so that its
-// producer can do no more in it: at timeout, or when another producer starts.
-// The state PrepareEpochFence between is never stored: the bump exists when the
-// abort is committed, and a failed append leaves nothing that would bump again
-// (KAFKA-9666, KAFKA-19367).
+// decideFence returns the outcome that aborts an open transaction and bumps the epoch once, which fences its producer.
+// It is used on a timeout, and when another producer starts. The intermediate state PrepareEpochFence is never stored:
+// the bump takes effect when the abort is committed, so a failed append cannot cause a second bump (KAFKA-9666,
+// KAFKA-19367).
 //
 // Errors: errNeedProducerID at the last epoch, so that the id rotates when the
 // abort completes (KAFKA-20090). Source: KIP-98, KIP-588, KIP-890.
@@ -301,8 +296,8 @@ func decideFence(t *Transaction, r fenceRequest) (outcome, error) {
 	return outcome{next: n, producerID: n.ProducerID, producerEpoch: n.ProducerEpoch}, nil
 }
 
-// decideComplete ends a prepared transaction whose markers are all committed. At
-// the last epoch of KIP-890 the new producer id takes over.
+// decideComplete returns the outcome that moves a prepared transaction, whose markers are all committed, to
+// CompleteCommit or CompleteAbort. If the epochs are exhausted under KIP-890, the new producer id takes over.
 func decideComplete(t *Transaction, now time.Time) (outcome, error) {
 	to := CompleteAbort
 	if t.State == PrepareCommit {
@@ -319,8 +314,8 @@ func decideComplete(t *Transaction, now time.Time) (outcome, error) {
 	return outcome{next: n, reason: whyMarkers}, nil
 }
 
-// isExpired says whether a transactional id unused for so long may be forgotten
-// (transactional.id.expiration.ms). Its state is then Dead, which is stored as a tombstone.
+// isExpired reports whether a transactional id may be removed: it has no unfinished transaction and has been idle for
+// at least expiration (transactional.id.expiration.ms). Its state then becomes Dead, which is stored as a tombstone.
 func (t *Transaction) isExpired(idle, expiration time.Duration) bool {
 	return isValidTransition(Dead, t.State) && idle >= expiration
 }

@@ -18,7 +18,7 @@ type endRequest struct {
 	now           time.Time
 }
 
-// goal returns the two states that lead to the end that the client asks for.
+// goal returns the Prepare and Complete states for the requested commit or abort.
 func (r endRequest) goal() (prepare, complete State) {
 	if r.commit {
 		return PrepareCommit, CompleteCommit
@@ -26,11 +26,10 @@ func (r endRequest) goal() (prepare, complete State) {
 	return PrepareAbort, CompleteAbort
 }
 
-// decideEnd decides EndTxn, by the protocol of the request's version.
+// decideEnd returns the outcome of EndTxn under the transaction protocol of the request's version.
 //
-// Errors: InvalidProducerIDMapping, ProducerFenced, InvalidTxnState,
-// ConcurrentTransactions while the same end is under way, errNeedProducerID.
-// Source: KIP-98, KIP-890; endTransaction of Kafka 4.3.1.
+// Errors: InvalidProducerIDMapping, ProducerFenced, InvalidTxnState, ConcurrentTransactions while the same end is in
+// progress, errNeedProducerID. Source: KIP-98, KIP-890; endTransaction of Kafka 4.3.1.
 func decideEnd(t *Transaction, r endRequest) (outcome, error) {
 	if t == nil {
 		return outcome{}, checkMapping(nil, r.producerID)
@@ -46,8 +45,8 @@ func decideEnd(t *Transaction, r endRequest) (outcome, error) {
 	return out, err
 }
 
-// decideEndV1 decides EndTxn below v5. The epoch stays, and a repeated end is answered like
-// the first.
+// decideEndV1 returns the outcome of EndTxn below v5. The epoch is unchanged, and a retry of a completed end succeeds
+// like the first request.
 func decideEndV1(t *Transaction, r endRequest) (outcome, error) {
 	if err := checkProducer(t, r.producerID, r.producerEpoch); err != nil {
 		return outcome{}, err
@@ -69,19 +68,17 @@ func decideEndV1(t *Transaction, r endRequest) (outcome, error) {
 	return outcome{}, errWrongState(t, prepare)
 }
 
-// endedV1 is the outcome of EndTxn below v5, whose answer has no producer id and epoch.
+// endedV1 returns the outcome that stores n for EndTxn below v5, whose response has no producer id and epoch.
 func endedV1(n *Transaction) outcome {
 	return outcome{next: n, producerID: NoProducerID, producerEpoch: NoProducerEpoch}
 }
 
-// decideEndV2 decides EndTxn from v5 on. Every end bumps the epoch, so an epoch names one transaction. A
-// request with the epoch before the present one repeats the last end; one with
-// the present epoch ends the next transaction, which may be empty: then only an
-// abort makes sense, and it bumps (KAFKA-18464).
+// decideEndV2 returns the outcome of EndTxn from v5 on. Every end bumps the epoch, so an epoch identifies one
+// transaction. A request with the previous epoch is a retry of the last end. A request with the current epoch ends the
+// next transaction; if that is empty, only an abort is valid, and it also bumps the epoch (KAFKA-18464).
 func decideEndV2(t *Transaction, r endRequest) (outcome, error) {
 	if t.State.isPrepared() {
-		// A repeat, or already the next transaction, or a zombie: all of them are
-		// judged when the markers are written, as in Kafka.
+		// A retry, the next transaction or a zombie: as in Kafka, they are told apart only after the markers are written.
 		return outcome{}, errMarkersInFlight(t)
 	}
 	prepare, complete := r.goal()
@@ -102,8 +99,8 @@ func decideEndV2(t *Transaction, r endRequest) (outcome, error) {
 	return outcome{}, errWrongState(t, prepare)
 }
 
-// repeatsLastEnd says whether EndTxn of KIP-890 has the producer id and the epoch of the
-// transaction that has just ended.
+// repeatsLastEnd reports whether an EndTxn of KIP-890 is a retry: it has the producer id and epoch of the transaction
+// that has just completed.
 func (t *Transaction) repeatsLastEnd(producerID int64, epoch int16) bool {
 	if t.State != CompleteCommit && t.State != CompleteAbort {
 		return false
@@ -117,10 +114,9 @@ func errWrongState(t *Transaction, wanted State) error {
 	return fmt.Errorf("the transaction is in state %v and cannot change to %v: %w", t.State, wanted, kerr.InvalidTxnState)
 }
 
-// prepareBumped moves to a Prepare* state of KIP-890: it carries the next epoch,
-// and so do its markers. At the last epoch a new producer id is set aside, which
-// takes over when the transaction completes (KAFKA-18660); the client is told
-// that id at once.
+// prepareBumped returns the outcome that moves t to the Prepare state to under KIP-890. That state and its markers
+// carry the next epoch. If the epochs are exhausted, newID is reserved to take over when the transaction completes
+// (KAFKA-18660), and is returned to the client immediately.
 func prepareBumped(t *Transaction, to State, newID int64, now time.Time) (outcome, error) {
 	n, err := t.transitionTo(to, now)
 	if err != nil {
@@ -133,7 +129,7 @@ func prepareBumped(t *Transaction, to State, newID int64, now time.Time) (outcom
 		return outcome{}, errNeedProducerID
 	}
 	if t.ProducerEpoch < math.MaxInt16 {
-		n.ProducerEpoch++ // at the largest there is nothing left but to end (KAFKA-20090)
+		n.ProducerEpoch++ // at the maximum, the transaction is aborted without a bump (KAFKA-20090)
 	}
 	n.LastProducerEpoch = t.ProducerEpoch
 	n.NextProducerID = NoProducerID

@@ -1,28 +1,26 @@
-// Package txn is the transaction coordinator: who may write under a transactional id, what
-// belongs to its transaction, and how the transaction ends.
+// Package txn is the transaction coordinator. It tracks which producer may write under a transactional id, which
+// partitions belong to its transaction, and how the transaction ends.
 //
-// It holds, for each partition of __transaction_state that this node leads, the state of every
-// transactional id. Each change of a state is a record in Kafka's own format, and is committed
-// before the client gets its answer. The one exception is the fence before an abort, which is in
-// memory only.
+// It holds, for each partition of __transaction_state that this node leads, the state of every transactional id. Each
+// state change is a record in Kafka's own format, and is committed before the client gets its response. The one
+// exception is the fence before an abort, which is in memory only.
 //
-// It promises that a transaction whose end was decided ends that way on every participant,
-// whatever fails meanwhile; that a fenced producer changes nothing; that an open transaction is
-// aborted within a second of its timeout; and that a pair of producer id and epoch is given once.
-// Both transaction protocols are served, chosen by the version of each request (KIP-98, KIP-360,
-// KIP-588, KIP-890).
+// It guarantees that a transaction whose end was decided ends that way on every participant, despite any failures; that
+// a fenced producer changes nothing; that an open transaction is aborted within a second of its timeout; and that each
+// pair of producer id and epoch is issued only once. Both transaction protocols are supported, selected by the version
+// of each request (KIP-98, KIP-360, KIP-588, KIP-890).
 //
-// It knows neither Kafka's requests, nor groups, nor Raft, nor where the leader of a participant is.
+// It does not depend on Kafka's request types, groups, Raft, or the location of a participant's leader.
 //
-//	coordinator.go        the entry: Config, InitProducerID, EndTxn; add.go adds partitions
-//	decide.go             pure functions that decide each request; decide_end.go those that end
-//	state.go              the states, and which may follow which
-//	partition.go          one partition of __transaction_state: stores each change, and forgets unused ids
-//	view.go               the states, as the records of the log say
-//	timeouts.go           aborts transactions whose time is over
+//	coordinator.go        entry point: Config, InitProducerID, EndTxn; add.go adds partitions
+//	decide.go             pure functions that decide each request; decide_end.go has those for EndTxn
+//	state.go              the states and their allowed transitions
+//	partition.go          one partition of __transaction_state: stores each change, and removes expired ids
+//	view.go               the states, built from the records of the log
+//	timeouts.go           aborts transactions that have timed out
 //	stored.go             the format of these records
 //	marker.go             writes the markers of a transaction to its participants
 //	ids.go                takes producer ids from blocks
 //	list.go               ListTransactions and DescribeTransactions
-//	events.go             reports what happened; force.go lets tests time out a transaction
+//	events.go             emits events; force.go lets tests time out a transaction
 package txn

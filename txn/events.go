@@ -9,9 +9,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// An eventEmitter reports what one term of the coordinator does to its transactional ids,
-// and which client asked for it. It remembers who holds each id, so that the event of a
-// fence can name the fenced client. It is not called while there is no event sink.
+// An eventEmitter emits the events of one coordinator term: the changes to its transactional ids, and the clients that
+// requested them. It tracks the client that holds each id, so that a fence event can name the fenced client. It is not
+// called while there is no event sink.
 type eventEmitter struct {
 	sink  event.Sink
 	epoch int32 // leader epoch of the term
@@ -20,19 +20,18 @@ type eventEmitter struct {
 	holders map[string]holder
 }
 
-// A holder is the client that was given the current epoch of a transactional id. The zero
-// value is one that this term does not know.
+// A holder is the client that was given the current epoch of a transactional id. The zero value is a client unknown to this term.
 type holder struct {
-	nobody bool // the epoch was made only to fence the ones before
-	client string
-	conn   int64
+	unowned bool // no client has the epoch; it was created only to fence earlier ones
+	client  string
+	conn    int64
 }
 
 func newEventEmitter(sink event.Sink, epoch int32) *eventEmitter {
 	return &eventEmitter{sink: sink, epoch: epoch, holders: map[string]holder{}}
 }
 
-// clientEvent starts an event that a client's request caused, if ctx belongs to one.
+// clientEvent returns a new event of the given kind, with the client's details if ctx belongs to a request.
 func clientEvent(ctx context.Context, kind event.Kind) event.Event {
 	if r := protocol.RequestFrom(ctx); r.Conn != nil {
 		return r.Event(kind)
@@ -40,8 +39,8 @@ func clientEvent(ctx context.Context, kind event.Kind) event.Event {
 	return event.Of(kind)
 }
 
-// emitMove reports a change of state whose record is committed at an offset, and the
-// client that it fences.
+// emitMove emits the events for a state change whose record was committed at offset, including a fence event if it
+// fences a client. before is the previous state, or nil.
 func (t *eventEmitter) emitMove(ctx context.Context, id string, before *Transaction, out outcome, offset int64) {
 	e := clientEvent(ctx, event.Transaction)
 	e.TransactionalID = id
@@ -59,24 +58,24 @@ func (t *eventEmitter) emitMove(ctx context.Context, id string, before *Transact
 	if before != nil {
 		e.From = before.State.String()
 	}
-	told := false
+	emitted := false
 	for _, p := range now.Participants {
 		if e.State == Ongoing.String() && !before.hasOne(p) {
 			e.Topic, e.Partition = p.Topic, p.Partition
 			t.sink.Add(&e)
-			e.From, told = e.State, true
+			e.From, emitted = e.State, true
 		}
 	}
-	if !told {
+	if !emitted {
 		t.sink.Add(&e)
 	}
 	t.recordHolder(&e, before, out)
 }
 
-// recordHolder records who has the id after a change of state, and reports the client that
-// was fenced.
+// recordHolder records which client holds the id after the state change moved, and emits a fence event if the change
+// fenced the previous holder.
 func (t *eventEmitter) recordHolder(moved *event.Event, before *Transaction, out outcome) {
-	now := holder{client: moved.Client, conn: moved.Conn, nobody: out.reason.fences() && out.err != nil || moved.Conn < 0}
+	now := holder{client: moved.Client, conn: moved.Conn, unowned: out.reason.fences() && out.err != nil || moved.Conn < 0}
 	t.mu.Lock()
 	last := t.holders[moved.TransactionalID]
 	switch {
@@ -86,7 +85,7 @@ func (t *eventEmitter) recordHolder(moved *event.Event, before *Transaction, out
 		t.holders[moved.TransactionalID] = now
 	}
 	t.mu.Unlock()
-	if !out.reason.fences() || last.nobody || before == nil {
+	if !out.reason.fences() || last.unowned || before == nil {
 		return
 	}
 	e := *moved
@@ -104,7 +103,7 @@ func (h holder) String() string {
 	return fmt.Sprintf("%s (connection %d)", h.client, h.conn)
 }
 
-// emitResumed reports the open transactions that a new leader of the coordinator continues.
+// emitResumed emits an event for each unfinished transaction that a new leader of the coordinator takes over.
 func (t *eventEmitter) emitResumed(open []preparedTxn) {
 	for _, one := range open {
 		e := event.Of(event.Transaction)
@@ -118,7 +117,7 @@ func (t *eventEmitter) emitResumed(open []preparedTxn) {
 	}
 }
 
-// emitMarker reports that a participant has its marker, or why it does not have it yet.
+// emitMarker emits an event that a participant's marker was written or, if err is not nil, is still outstanding.
 func (t *eventEmitter) emitMarker(id string, m Marker, err error) {
 	e := event.Of(event.Marker)
 	e.TransactionalID = id
@@ -137,7 +136,7 @@ func (t *eventEmitter) emitMarker(id string, m Marker, err error) {
 	t.sink.Add(&e)
 }
 
-// emitRefusal reports the error of a client's request, if there is one.
+// emitRefusal emits an event that a client's request was rejected, unless err is nil.
 func (c *Coordinator) emitRefusal(ctx context.Context, id string, p ProducerIDAndEpoch, err error) {
 	if err == nil || !c.cfg.Events.On() {
 		return

@@ -10,8 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Expire aborts the open transaction of a transactional id now, as its timeout does
-// later, and fences its producer.
+// Expire aborts the open transaction of a transactional id immediately, as if it had timed out, and fences its producer.
 //
 // Errors: TransactionalIDNotFound, InvalidTxnState when none is open, and those of finding
 // the coordinator.
@@ -37,7 +36,8 @@ func (c *Coordinator) Expire(ctx context.Context, id string) error {
 	return err
 }
 
-// LastTimeout looks at the open transactions that time out before limit, and returns the longest time until one does, or 0.
+// LastTimeout returns the longest remaining time until timeout among the open transactions that time out within limit,
+// or 0 if there are none.
 func (c *Coordinator) LastTimeout(ctx context.Context, limit time.Duration) (last time.Duration) {
 	for _, p := range c.openPartitions() {
 		_ = p.shard.View(ctx, func(v *view) { // it fails if this node is not the coordinator
@@ -52,9 +52,9 @@ func (c *Coordinator) LastTimeout(ctx context.Context, limit time.Duration) (las
 	return last
 }
 
-// FollowClock does at once what is due since the clock of the cluster was moved: it aborts transactions whose timeout is over, and
-// removes transactional ids that nobody has used for so long. It returns when the markers are written, but does not wait
-// long for them.
+// FollowClock immediately processes everything that is due after the cluster's clock was moved: it aborts transactions
+// that have timed out, and removes expired transactional ids. It waits for the abort markers, but only for a limited
+// time.
 func (c *Coordinator) FollowClock(ctx context.Context) {
 	var work sync.WaitGroup
 	for _, p := range c.openPartitions() {
@@ -62,17 +62,18 @@ func (c *Coordinator) FollowClock(ctx context.Context) {
 			for _, one := range p.findLate() {
 				work.Go(func() { p.abortLate(ctx, one) })
 			}
-			p.wakeTimeouts() // the next timeout is nearer
+			p.wakeTimeouts() // the next timeout is now closer
 			p.expireIDs()
 		})
 	}
 	work.Wait()
 }
 
-// lateMarkers bounds how long a late abort waits for its markers, which a fault may hold.
+// lateMarkers limits how long a late abort waits for its markers, which an injected fault may delay.
 const lateMarkers = time.Second
 
-// abortLate aborts a transaction whose time was over long ago. Its id expires as if it had been aborted then.
+// abortLate aborts a transaction that timed out during a clock move, and waits briefly for its markers. It then removes
+// the transactional id if that would have expired, had the abort happened on time.
 func (p *partition) abortLate(ctx context.Context, one timedOut) {
 	p.tryAbort(one)
 	ctx, cancel := context.WithTimeout(ctx, lateMarkers)

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// ProducerIDs grants blocks of producer ids, each once for ever.
+// ProducerIDs grants blocks of producer ids. No id is ever granted twice.
 type ProducerIDs interface {
 	// AllocateProducerIDs returns a block [first, first+n) that was never granted before.
 	// It returns after the grant is applied on this node, so a crash can waste a block but
@@ -19,43 +19,40 @@ type ProducerIDs interface {
 }
 
 const (
-	// idWait is how long a request waits for a block before it is told to ask again,
-	// here or at a broker that reaches the controller. Kafka answers so at once,
-	// which costs the first client of each broker a retry.
+	// idWait is how long a request waits for a block before the client is asked to retry, here or at a broker that can
+	// reach the controller. Kafka fails immediately, which costs the first client of each broker a retry.
 	idWait = 500 * time.Millisecond
-	// prefetchDivisor: the next block is requested when a tenth of the current one is
-	// left. Source: RPCProducerIdManager.PID_PREFETCH_THRESHOLD.
+	// prefetchDivisor sets when the next block is requested: when a tenth of the current one is left. Source:
+	// RPCProducerIdManager.PID_PREFETCH_THRESHOLD.
 	prefetchDivisor = 10
 )
 
 // ids hands out producer ids from granted blocks. Ids that are left when the process ends
 // are never used.
 //
-// Blocks are requested in the background, one at a time, and the next one before the
-// current one is used up. So a controller that is away for a while goes unnoticed, and a
-// request that gives up waiting takes no block with it.
+// Blocks are requested in the background, one at a time, and the next one before the current one is used up. So a short
+// outage of the controller goes unnoticed, and no block is lost when a client's request stops waiting.
 type ids struct {
 	source ProducerIDs
-	ctx    context.Context // of the request for a block; close ends it
+	ctx    context.Context // context of block requests; canceled by close
 	cancel context.CancelFunc
 	jobs   sync.WaitGroup
 
 	mu        sync.Mutex // guards the fields below
 	current   idBlock
 	nextBlock idBlock
-	request   *blockRequest // nil: no block is being requested
+	request   *blockRequest // nil if no block is being requested
 	closed    bool
 }
 
-// An idBlock is what is left of a block.
+// An idBlock is the unused remainder of a block.
 type idBlock struct {
 	next int64
 	left int32
 	size int32
 }
 
-// A blockRequest is a request for a block that is under way. err is set when done is
-// closed.
+// A blockRequest is a pending request for a block. err is set before done is closed.
 type blockRequest struct {
 	done chan struct{}
 	err  error
@@ -69,7 +66,7 @@ func newIDs(source ProducerIDs) *ids {
 	return i
 }
 
-// close ends the request for a block and waits for it. No id is given out after it.
+// close cancels the pending request for a block and waits for it. No ids are issued afterward.
 func (i *ids) close() {
 	i.mu.Lock()
 	i.closed = true
@@ -80,20 +77,19 @@ func (i *ids) close() {
 
 // nextID returns a producer id that was never returned before.
 //
-// Errors: CoordinatorLoadInProgress when no block can be had now, as Kafka
-// answers while it waits for one.
+// Errors: CoordinatorLoadInProgress if no block is available within idWait. Kafka returns the same error while it waits for one.
 func (i *ids) nextID(ctx context.Context) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, idWait)
 	defer cancel()
 	for {
-		id, asked := i.takeID()
-		if asked == nil {
+		id, req := i.takeID()
+		if req == nil {
 			return id, nil
 		}
 		select {
-		case <-asked.done:
-			if asked.err != nil {
-				return NoProducerID, fmt.Errorf("the broker got no new producer ids: %v: %w", asked.err, kerr.CoordinatorLoadInProgress)
+		case <-req.done:
+			if req.err != nil {
+				return NoProducerID, fmt.Errorf("the broker got no new producer ids: %v: %w", req.err, kerr.CoordinatorLoadInProgress)
 			}
 		case <-ctx.Done():
 			return NoProducerID, fmt.Errorf("the broker is waiting for new producer ids: %v: %w", context.Cause(ctx), kerr.CoordinatorLoadInProgress)
@@ -101,7 +97,7 @@ func (i *ids) nextID(ctx context.Context) (int64, error) {
 	}
 }
 
-// takeID returns an id or, if there is none, the request whose block will have some.
+// takeID returns the next unused id and a nil request. If no id is available, it returns the pending block request to wait for.
 func (i *ids) takeID() (int64, *blockRequest) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -119,33 +115,34 @@ func (i *ids) takeID() (int64, *blockRequest) {
 	return id, nil
 }
 
-// requestBlockLocked requests a block, unless that is under way already.
+// requestBlockLocked returns the pending request for a block, starting one in the background if there is none. After
+// close, it returns a failed request.
 func (i *ids) requestBlockLocked() *blockRequest {
 	if i.request != nil {
 		return i.request
 	}
-	asked := &blockRequest{done: make(chan struct{})}
+	req := &blockRequest{done: make(chan struct{})}
 	if i.closed {
-		asked.err = errIDsClosed
-		close(asked.done)
-		return asked
+		req.err = errIDsClosed
+		close(req.done)
+		return req
 	}
-	i.request = asked
-	i.jobs.Go(func() { i.fetchBlock(asked) })
-	return asked
+	i.request = req
+	i.jobs.Go(func() { i.fetchBlock(req) })
+	return req
 }
 
-// fetchBlock gets a block and keeps it.
-func (i *ids) fetchBlock(asked *blockRequest) {
+// fetchBlock allocates a block of ids, stores it as the next block, and completes the request with the result.
+func (i *ids) fetchBlock(req *blockRequest) {
 	first, n, err := i.source.AllocateProducerIDs(i.ctx)
 	if err == nil && n <= 0 {
 		err = fmt.Errorf("block of %d ids", n)
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if asked.err = err; err == nil {
+	if req.err = err; err == nil {
 		i.nextBlock = idBlock{next: first, left: n, size: n}
 	}
 	i.request = nil
-	close(asked.done)
+	close(req.done)
 }

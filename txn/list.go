@@ -13,19 +13,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// ListRequest stands for ListTransactions. An empty field filters nothing (KIP-664,
-// KIP-994, KIP-1152).
+// ListRequest holds the filters of ListTransactions. An empty field matches everything (KIP-664, KIP-994, KIP-1152).
 type ListRequest struct {
 	ProducerIDs []int64
 	States      []string      // Kafka's names
-	Duration    time.Duration // only transactions that began longer ago; negative: all
+	Duration    time.Duration // only transactions that started longer ago; all if negative
 	Pattern     string        // a regular expression for the whole transactional id
 }
 
-// ListReply is what ListTransactions tells.
+// ListReply is the result of ListTransactions.
 type ListReply struct {
 	UnknownStates []string
-	Transactions  []Listed // by transactional id
+	Transactions  []Listed // sorted by transactional id
 }
 
 // Listed is one transactional id of the list.
@@ -45,14 +44,14 @@ type listFilter struct {
 	now      time.Time
 }
 
-// List shows the transactional ids that this node coordinates.
+// List returns the transactional ids that this node coordinates and that match the filters of r.
 //
 // Errors: InvalidRegularExpression, CoordinatorLoadInProgress while any partition
 // is loading. Source: listTransactionStates of Kafka 4.3.1.
 func (c *Coordinator) List(ctx context.Context, r ListRequest) (ListReply, error) {
 	f := listFilter{ids: slices.Sorted(slices.Values(r.ProducerIDs)), byState: len(r.States) > 0, duration: r.Duration, now: c.now()}
 	reply := ListReply{UnknownStates: []string{}, Transactions: []Listed{}}
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(r.States))) { // Kafka makes a set of them
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(r.States))) { // Kafka removes duplicates
 		if s, ok := ParseState(name); ok {
 			f.states = append(f.states, s)
 		} else {
@@ -81,8 +80,8 @@ func (c *Coordinator) List(ctx context.Context, r ListRequest) (ListReply, error
 	return reply, nil
 }
 
-// includes compares like Kafka: an id that never had a transaction began at -1,
-// so a duration does not leave it out.
+// includes reports whether a transactional id passes all filters. As in Kafka, an id that never had a transaction has
+// the start time -1, so a duration filter does not exclude it.
 func (f listFilter) includes(id string, t *Transaction) bool {
 	_, listed := slices.BinarySearch(f.ids, t.ProducerID)
 	switch {

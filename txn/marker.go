@@ -14,10 +14,10 @@ const (
 	// markerBackoff doubles between attempts at one marker, up to markerBackoffMax.
 	markerBackoff    = 20 * time.Millisecond
 	markerBackoffMax = time.Second
-	// markersAtOnce bounds the markers of one transaction under way together.
-	markersAtOnce = 64
-	// maxIdleMarkerWorkers is how many goroutines of a leadership stay for the next
-	// transaction that ends: a new one first grows its stack, 4% of a commit.
+	// maxConcurrentMarkers limits the markers of one transaction that are written concurrently.
+	maxConcurrentMarkers = 64
+	// maxIdleMarkerWorkers is the number of goroutines per leadership that stay idle for the next transaction to end. A
+	// new goroutine must first grow its stack, which takes 4% of a commit.
 	maxIdleMarkerWorkers = 8
 )
 
@@ -27,26 +27,24 @@ type Marker struct {
 	ProducerID       int64
 	ProducerEpoch    int16
 	Commit           bool
-	TV2              bool  // by the rules of KIP-890 (WriteTxnMarkers v2 says it too)
+	TV2              bool  // use the rules of KIP-890 (WriteTxnMarkers v2 also has this field)
 	CoordinatorEpoch int32 // leader epoch of the __transaction_state partition
-	// CoordinatorPartition and Session number the link on which the marker is sent. A
-	// marker is sent again only in a later session, and a receiver that has accepted a
-	// session refuses the earlier ones of the same coordinator partition (Sessions).
-	// Without that, a late copy of a marker could end the next transaction of a TV1
-	// producer, which has the same epoch.
+	// CoordinatorPartition and Session identify the session in which the marker is sent. A marker is resent only in a
+	// later session, and a receiver that has accepted a session rejects earlier ones of the same coordinator partition
+	// (see Sessions). Otherwise, a late copy of a marker could end the next transaction of a TV1 producer, which has the
+	// same epoch.
 	CoordinatorPartition int32
 	Session              int64
-	// CoordinatorTopic is the id of __transaction_state, which Markers may add: once
-	// the topic is deleted and made again, coordinator epochs begin again.
+	// CoordinatorTopic is the topic id of __transaction_state, which Markers may fill in. Coordinator epochs restart if
+	// the topic is deleted and recreated.
 	CoordinatorTopic [16]byte
 }
 
-// Markers carries markers to the participants.
+// Markers delivers markers to the participants.
 //
-// WriteMarker returns nil once the partition's state says that the transaction is
-// over there and the entry that says so is committed. After any error the same
-// marker is sent again; it returns only when its own attempt can do nothing more,
-// unless ctx ended.
+// WriteMarker returns nil once the transaction has ended on the partition and the entry that ends it is committed.
+// After any error, the coordinator sends the same marker again. Unless ctx has ended, WriteMarker therefore returns
+// only when its attempt can no longer take effect.
 type Markers interface {
 	WriteMarker(ctx context.Context, m Marker) error
 }
@@ -56,7 +54,7 @@ type term struct {
 	partition    *partition
 	epoch        int32
 	previousDone <-chan struct{} // closed when all work of earlier terms has ended
-	ctx          context.Context // ended with the leadership
+	ctx          context.Context // canceled when the leadership ends
 	cancel       context.CancelFunc
 	jobs         sync.WaitGroup   // added to under the view lock, before cancel
 	done         chan struct{}    // closed when the leadership is over and its jobs have ended
@@ -88,19 +86,19 @@ func (p *partition) openTermLocked(epoch int32) *term {
 	return t
 }
 
-// emitResumedLocked reports the transactions that this term continues, before it does. Its
-// caller holds the view lock.
+// emitResumedLocked emits, in the background, events for the transactions that this term takes over. The term's marker
+// workers wait until that is done. The caller must hold the view lock.
 func (t *term) emitResumedLocked(open []preparedTxn) {
-	before, told := t.previousDone, make(chan struct{})
-	t.previousDone = told
+	before, emitted := t.previousDone, make(chan struct{})
+	t.previousDone = emitted
 	t.jobs.Go(func() {
-		defer close(told)
+		defer close(emitted)
 		t.events.emitResumed(open)
 		<-before
 	})
 }
 
-// closeLocked ends a term; its jobs end on their own. The caller holds the view lock.
+// closeLocked cancels a term without waiting for it; t.done is closed once its jobs have ended. The caller must hold the view lock.
 func (t *term) closeLocked() {
 	t.cancel()
 	t.partition.jobs.Go(func() {
@@ -110,8 +108,8 @@ func (t *term) closeLocked() {
 	})
 }
 
-// startMarkersLocked starts to write the markers of a prepared transaction. Its
-// caller holds the view lock.
+// startMarkersLocked hands a prepared transaction to an idle or new worker, which writes its markers and completes it.
+// The caller must hold the view lock.
 func (t *term) startMarkersLocked(id string, prepared *Transaction) {
 	e := preparedTxn{id, prepared}
 	select {
@@ -121,10 +119,10 @@ func (t *term) startMarkersLocked(id string, prepared *Transaction) {
 	}
 }
 
-// runMarkerWorker writes the markers of e, and then, unless enough workers are idle, those
-// of later transactions.
+// runMarkerWorker writes the markers of e and completes the transaction. It then does the same for later transactions,
+// until enough workers are idle or the term ends.
 func (t *term) runMarkerWorker(e preparedTxn) {
-	<-t.previousDone // one marker per participant is outstanding
+	<-t.previousDone // so that at most one marker per participant is outstanding
 	for {
 		t.writeMarkers(e.id, e.prepared)
 		if t.awaitHold(e.id, Participant{}) {
@@ -144,8 +142,7 @@ func (t *term) runMarkerWorker(e preparedTxn) {
 	}
 }
 
-// awaitHold waits until Config.Hold lets a transaction go on. It returns false if the term
-// ended first.
+// awaitHold blocks until Config.Hold, if set, lets a transaction continue. It returns false if the term ended first.
 func (t *term) awaitHold(id string, at Participant) bool {
 	hold := t.partition.c.cfg.Hold
 	if hold == nil {
@@ -155,10 +152,11 @@ func (t *term) awaitHold(id string, at Participant) bool {
 	return t.ctx.Err() == nil
 }
 
-// writeMarkers returns when every participant has its marker, or the term has ended.
+// writeMarkers writes the markers of a prepared transaction concurrently. It returns when every participant has its
+// marker, or the term has ended.
 func (t *term) writeMarkers(id string, prepared *Transaction) {
 	var group sync.WaitGroup
-	slots := make(chan struct{}, markersAtOnce)
+	slots := make(chan struct{}, maxConcurrentMarkers)
 	for i, p := range prepared.Participants {
 		m := Marker{
 			Participant: p, ProducerID: prepared.ProducerID, ProducerEpoch: prepared.ProducerEpoch,
@@ -178,9 +176,8 @@ func (t *term) writeMarkers(id string, prepared *Transaction) {
 	group.Wait()
 }
 
-// writeMarker sends one marker until it is answered, its topic is deleted, or the term has
-// ended. The end of the term does not cut an attempt short: the attempt must have ended
-// before the next leader sends the marker again.
+// writeMarker sends one marker, retrying with backoff until it is written, its topic is deleted, or the term has ended.
+// The end of the term does not cancel an attempt: the attempt must finish before the next leader resends the marker.
 func (t *term) writeMarker(id string, m Marker) {
 	p := t.partition
 	if !t.awaitHold(id, m.Participant) {
@@ -211,13 +208,13 @@ func (t *term) writeMarker(id string, m Marker) {
 	}
 }
 
-// newerSession is the present session if it is later than sent, else a new one.
+// newerSession returns a marker session number above sent: the current one if it is higher, otherwise a new one.
 func (p *partition) newerSession(sent int64) int64 {
 	p.session.CompareAndSwap(sent, sent+1)
 	return p.session.Load()
 }
 
-// complete stores that the transaction is complete, unless the term has ended.
+// complete stores that the transaction is complete, retrying until that succeeds or the term has ended.
 func (t *term) complete(id string, prepared *Transaction) {
 	for attempt := 0; t.ctx.Err() == nil; attempt++ {
 		err := t.partition.complete(t.ctx, id, prepared)
@@ -231,7 +228,7 @@ func (t *term) complete(id string, prepared *Transaction) {
 	}
 }
 
-// complete is decideComplete as an update.
+// complete stores the Complete state of the prepared transaction. It does nothing if the state of id has changed meanwhile.
 func (p *partition) complete(ctx context.Context, id string, prepared *Transaction) error {
 	_, err := p.shard.Update(ctx, id, func(v *view, _ int32) (shard.Write, error) {
 		if v.get(id) != prepared {
@@ -258,7 +255,7 @@ type Sessions struct {
 	newest map[coordinator]session
 }
 
-// A coordinator is a partition of one generation of __transaction_state.
+// A coordinator identifies a partition of one incarnation of __transaction_state.
 type coordinator struct {
 	topic     [16]byte
 	partition int32
@@ -269,8 +266,8 @@ type session struct {
 	number int64
 }
 
-// Accept admits a marker unless a later session of the same coordinator partition
-// was accepted before.
+// Accept records the session of a marker. It returns an error if a later session of the same coordinator partition was
+// already accepted.
 func (s *Sessions) Accept(m Marker) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

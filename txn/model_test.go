@@ -86,7 +86,7 @@ type model struct {
 	w       *world
 	ids     map[string]*modelled
 	held    bool
-	told    []ProducerIDAndEpoch // every producer that was ever told to a client
+	emitted []ProducerIDAndEpoch // every producer that was ever told to a client
 	markers map[string]bool      // that must have been written
 }
 
@@ -96,8 +96,8 @@ func (m *model) draw() (string, *modelled, ProducerIDAndEpoch) {
 	x, p := m.ids[id], noProducer
 	switch rapid.IntRange(0, 3).Draw(m.r, "who") {
 	case 0:
-		if len(m.told) > 0 {
-			p = rapid.SampledFrom(m.told).Draw(m.r, "told")
+		if len(m.emitted) > 0 {
+			p = rapid.SampledFrom(m.emitted).Draw(m.r, "told")
 		}
 	default:
 		if x.known {
@@ -122,11 +122,11 @@ func (m *model) tell(x *modelled, got ProducerIDAndEpoch, repeat bool) {
 	if x.known && got != x.holder {
 		m.r.Fatalf("told %v, want %v", got, x.holder)
 	}
-	if !repeat && slices.Contains(m.told, got) {
+	if !repeat && slices.Contains(m.emitted, got) {
 		m.r.Fatalf("%v was told before", got)
 	}
-	if !slices.Contains(m.told, got) {
-		m.told = append(m.told, got)
+	if !slices.Contains(m.emitted, got) {
+		m.emitted = append(m.emitted, got)
 	}
 }
 

@@ -18,15 +18,14 @@ import (
 // A partition is the coordinator of one __transaction_state partition on this
 // node, through all its leaderships.
 //
-// One goroutine follows the timeouts of transactions and one the expiry of ids,
-// which may take long. Each transaction that ends has one goroutine of its term
-// for its markers.
+// One goroutine handles the timeouts of transactions, and another the expiry of ids, which can be slow. Each ending
+// transaction has one goroutine of the current term for its markers.
 type partition struct {
 	c      *Coordinator
 	number int32
 	shard  *shard.Shard[*view]
 	logger *slog.Logger
-	ctx    context.Context // ended by close
+	ctx    context.Context // canceled by close
 	cancel context.CancelFunc
 	wake   chan struct{} // capacity 1
 	jobs   sync.WaitGroup
@@ -48,7 +47,7 @@ func openPartition(c *Coordinator, number int32, p shard.Partition) *partition {
 	return t
 }
 
-// close ends the partition's goroutines and waits for them.
+// close stops the partition's shard and goroutines and waits for them.
 func (p *partition) close() {
 	p.cancel()
 	p.shard.Close()
@@ -66,7 +65,7 @@ func (p *partition) startTermLocked(v *view, epoch int32) {
 
 func (p *partition) endTermLocked(v *view, _ int32) { v.unload() }
 
-// watchExpiry forgets what expires, until close.
+// watchExpiry periodically removes expired transactional ids, until close.
 func (p *partition) watchExpiry() {
 	ticker := time.NewTicker(p.c.cfg.IDExpiryInterval)
 	defer ticker.Stop()
@@ -99,8 +98,8 @@ func (p *partition) expireIDs() {
 	}
 }
 
-// expireID removes a transactional id that was not used for the expiration time. earlier is how long before its last record that
-// time began.
+// expireID removes a transactional id if it has been unused for the expiration time. earlier is added to the time since
+// its last record.
 func (p *partition) expireID(id string, earlier time.Duration) error {
 	_, err := p.shard.Update(p.ctx, id, func(v *view, _ int32) (shard.Write, error) {
 		e, now := v.entries[id], p.c.now()
@@ -112,12 +111,12 @@ func (p *partition) expireID(id string, earlier time.Duration) error {
 	return err
 }
 
-// A decider is a pure decision: the present state (nil: unknown id), a producer
-// id nobody has had or NoProducerID, and the time.
+// A decider is a pure decision function. It receives the current state (nil for an unknown id), an unused producer id
+// or NoProducerID, and the time.
 type decider func(t *Transaction, newID int64, now time.Time) (outcome, error)
 
-// update decides, stores and installs one change of state. If the decision needs a
-// producer id, update gets one and decides again.
+// update runs decide on the state of id, and stores and applies the resulting change. If the decision needs a new
+// producer id, update gets one and runs it again.
 func (p *partition) update(ctx context.Context, id string, decide decider) (outcome, error) {
 	for newID := NoProducerID; ; {
 		var out outcome
@@ -138,13 +137,13 @@ func (p *partition) update(ctx context.Context, id string, decide decider) (outc
 	}
 }
 
-// encodeMove puts one record into a batch of its own. Its event is emitted when it is
-// committed.
+// encodeMove returns the write that stores out.next for id, or a tombstone if it is nil. The write emits its event when
+// it is committed.
 func (p *partition) encodeMove(ctx context.Context, v *view, id string, out outcome, now time.Time) shard.Write {
 	w := shard.Write{Records: []record.Record{encode(id, out.next, now)}}
 	if p.c.cfg.Events.On() {
-		before, tell := v.get(id), v.term.events
-		w.Committed = func(offset int64) { tell.emitMove(ctx, id, before, out, offset) }
+		before, emitter := v.get(id), v.term.events
+		w.Committed = func(offset int64) { emitter.emitMove(ctx, id, before, out, offset) }
 	}
 	return w
 }

@@ -2,8 +2,8 @@ package txn
 
 import "github.com/twmb/franz-go/pkg/kbin"
 
-// A reader decodes Kafka's stored records. It compares every length with the bytes that are
-// left. Once bytes were missing, everything that it returns is zero.
+// A reader decodes Kafka's stored records. It checks every length against the remaining bytes. After reading past the
+// end, it returns only zero values.
 type reader struct {
 	kbin.Reader
 	flexible bool // compact lengths and tagged fields (KIP-482)
@@ -11,7 +11,7 @@ type reader struct {
 
 func readerOf(b []byte) reader { return reader{Reader: kbin.Reader{Src: b}} }
 
-// cut makes the reader one whose bytes are missing.
+// cut puts the reader into its error state, as if the input were truncated.
 func (r *reader) cut() { r.Span(-1) }
 
 func (r *reader) text() string {
@@ -21,8 +21,8 @@ func (r *reader) text() string {
 	return r.String()
 }
 
-// count is the length of an array, 0 for null. It is at most what the bytes that
-// are left can hold, as an element has at least so many.
+// count reads the length of an array, or 0 for null. It fails if the remaining bytes cannot hold that many elements of
+// at least elementBytes each.
 func (r *reader) count(elementBytes int) int {
 	var n int
 	if r.flexible {
@@ -37,7 +37,7 @@ func (r *reader) count(elementBytes int) int {
 	return max(n, 0)
 }
 
-// tags is how many tagged fields follow.
+// tags reads the number of tagged fields that follow. It returns 0 if the format is not flexible.
 func (r *reader) tags() int {
 	if !r.flexible {
 		return 0
@@ -50,7 +50,7 @@ func (r *reader) tags() int {
 	return n
 }
 
-// tag is one tagged field.
+// tag reads one tagged field, and returns its tag and a reader for its value.
 func (r *reader) tag() (tag uint32, value reader) {
 	tag = r.Uvarint()
 	return tag, readerOf(r.Span(int(r.Uvarint())))

@@ -130,11 +130,11 @@ func (w *world) run(line string) string {
 		if c.name == "offsets" {
 			api = kmsg.TxnOffsetCommit
 		}
-		var told []string
+		var emitted []string
 		for _, err := range w.c.AddOrVerify(ctx, AddOrVerifyRequest{id, p.ID, p.Epoch, c.participants(), api, version}) {
-			told = append(told, answer(noProducer, err))
+			emitted = append(emitted, answer(noProducer, err))
 		}
-		return strings.Join(told, ", ")
+		return strings.Join(emitted, ", ")
 	case "describe":
 		t, err := w.c.Describe(ctx, id)
 		if err != nil {

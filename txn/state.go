@@ -15,7 +15,7 @@ type State int8
 
 // The states of a transactional id.
 const (
-	Empty             State = 0 // no transaction since the producer was initialised
+	Empty             State = 0 // no transaction since the producer was initialized
 	Ongoing           State = 1 // has participants, not ended
 	PrepareCommit     State = 2 // will be committed; markers are being written
 	PrepareAbort      State = 3 // will be aborted; markers are being written
@@ -36,7 +36,7 @@ var stateNames = [...]string{
 	PrepareEpochFence: "PrepareEpochFence",
 }
 
-// String is Kafka's name of the state, as ListTransactions shows it.
+// String returns Kafka's name for the state, as ListTransactions shows it.
 func (s State) String() string {
 	if s < 0 || int(s) >= len(stateNames) {
 		return fmt.Sprintf("State(%d)", int8(s))
@@ -44,7 +44,7 @@ func (s State) String() string {
 	return stateNames[s]
 }
 
-// ParseState finds a state by Kafka's name for it.
+// ParseState returns the state with the given Kafka name, and reports whether there is one.
 func ParseState(name string) (State, bool) {
 	i := slices.Index(stateNames[:], name)
 	return State(i), i >= 0
@@ -64,19 +64,19 @@ var validPreviousStates = [...][]State{
 	PrepareEpochFence: {Ongoing},
 }
 
-// isValidTransition says whether a transactional id may change from one state to another.
+// isValidTransition reports whether a transactional id may change from the state before to the state to.
 func isValidTransition(to, before State) bool {
 	return slices.Contains(validPreviousStates[to], before)
 }
 
-// isPrepared says that the end is decided and markers are on their way.
+// isPrepared reports whether s is PrepareCommit or PrepareAbort: the end is decided and markers are being written.
 func (s State) isPrepared() bool { return s == PrepareCommit || s == PrepareAbort }
 
-// isFinished says that no transaction is open or ending.
+// isFinished reports whether s is Empty or a Complete state, so that no transaction is open or ending.
 func (s State) isFinished() bool { return s == Empty || s == CompleteCommit || s == CompleteAbort }
 
 const (
-	// NoProducerID and NoProducerEpoch say "none", in records and on the wire.
+	// NoProducerID and NoProducerEpoch mean "none", in records and on the wire.
 	NoProducerID    = int64(-1)
 	NoProducerEpoch = int16(-1)
 	// LastEpoch is the largest epoch a client may hold. The one above it exists
@@ -97,12 +97,12 @@ const (
 // A Participant is a partition that holds records of a transaction. Two
 // partitions of the same name and different topic ids are different.
 type Participant struct {
-	TopicID   [16]byte // zero: not known (a record that Kafka wrote)
+	TopicID   [16]byte // zero if unknown (in a record that Kafka wrote)
 	Topic     string
 	Partition int32
 }
 
-// String is topic-partition.
+// String returns the participant in the form topic-partition.
 func (p Participant) String() string { return fmt.Sprintf("%s-%d", p.Topic, p.Partition) }
 
 func compareParticipants(a, b Participant) int {
@@ -120,10 +120,10 @@ type Transaction struct {
 	State         State
 	ProducerID    int64
 	ProducerEpoch int16
-	// LastProducerEpoch is the epoch before the present one if the same producer
-	// asked for the bump (KIP-360), NoProducerEpoch if another producer did.
+	// LastProducerEpoch is the previous epoch if the same producer requested the bump (KIP-360), and NoProducerEpoch if
+	// another producer did.
 	LastProducerEpoch int16
-	// PrevProducerID is the producer id before the last move.
+	// PrevProducerID is the producer id before the last state change.
 	PrevProducerID int64
 	// NextProducerID replaces ProducerID when a Prepare* completes whose epoch
 	// was the last (KIP-890), NoProducerID otherwise.
@@ -136,7 +136,7 @@ type Transaction struct {
 	ClientVersion int16
 }
 
-// has says whether every one of ps is in the transaction.
+// has reports whether all of ps are participants of the transaction.
 func (t *Transaction) has(ps []Participant) bool {
 	for _, p := range ps {
 		if !t.hasOne(p) {
@@ -151,15 +151,15 @@ func (t *Transaction) hasOne(p Participant) bool {
 	return ok
 }
 
-// union is the sorted set of the participants of t and ps.
+// union returns the participants of t and ps, sorted and without duplicates.
 func (t *Transaction) union(ps []Participant) []Participant {
 	all := slices.Concat(t.Participants, ps)
 	slices.SortFunc(all, compareParticipants)
 	return slices.Compact(all)
 }
 
-// isEpochExhausted says that the epoch cannot be given to a client again after a bump.
+// isEpochExhausted reports whether the epoch has reached LastEpoch, so that a bumped epoch cannot be given to a client.
 func (t *Transaction) isEpochExhausted() bool { return t.ProducerEpoch >= LastEpoch }
 
-// timeoutMs is the timeout as stored, in ms.
+// timeoutMs returns the timeout in ms, as it is stored.
 func (t *Transaction) timeoutMs() int32 { return int32(t.Timeout / time.Millisecond) }

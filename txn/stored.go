@@ -14,22 +14,21 @@ const (
 	valueVersion = 1
 )
 
-// Tags of the stored form. The first three are those of Kafka 4.3.1, whose reader
-// skips the others. docs/format/transaction-state.md has the byte boxes.
+// Tags of the stored format. The first three are those of Kafka 4.3.1, whose reader skips the others.
+// docs/format/transaction-state.md shows the byte layout.
 const (
 	tagPrevProducerID = 0 // int64
 	tagNextProducerID = 1 // int64
 	tagClientVersion  = 2 // int16
-	// tagLastProducerEpoch (int16) is where Kafka keeps the field from 4.4 on
-	// (KAFKA-20357): a repeated InitProducerId is known after a failover.
+	// tagLastProducerEpoch (int16) is where Kafka stores the field from 4.4 on (KAFKA-20357), so that a retried
+	// InitProducerId is recognized after a failover.
 	tagLastProducerEpoch = 4
-	// tagTopicID (topic entry, 16 bytes) is our own: no marker reaches a topic
-	// that was created again under the name.
+	// tagTopicID (topic entry, 16 bytes) is specific to oncelog. It keeps markers from reaching a topic that was recreated
+	// under the same name.
 	tagTopicID = 10_000
 )
 
-// encode is the record that stores t for a transactional id; a nil t is its
-// tombstone.
+// encode returns the record that stores t for a transactional id, or a tombstone if t is nil.
 func encode(id string, t *Transaction, now time.Time) record.Record {
 	key := make([]byte, 0, 4+len(id))
 	key = binary.BigEndian.AppendUint16(key, keyVersion)
@@ -41,7 +40,7 @@ func encode(id string, t *Transaction, now time.Time) record.Record {
 	return r
 }
 
-// encodeValue writes a TransactionLogValue.
+// encodeValue returns t encoded as a TransactionLogValue.
 func encodeValue(t *Transaction) []byte {
 	b := make([]byte, 0, 128+4*len(t.Participants))
 	b = binary.BigEndian.AppendUint16(b, valueVersion)
@@ -77,7 +76,7 @@ func encodeValue(t *Transaction) []byte {
 	return b
 }
 
-// appendParticipants writes sorted participants, grouped by topic.
+// appendParticipants appends the encoding of the sorted participants to b, grouped by topic.
 func appendParticipants(b []byte, ps []Participant) []byte {
 	topics := 0
 	for rest := ps; len(rest) > 0; rest = rest[ofOneTopic(rest):] {
@@ -103,7 +102,7 @@ func appendParticipants(b []byte, ps []Participant) []byte {
 	return b
 }
 
-// ofOneTopic is how many participants at the start of ps are of one topic.
+// ofOneTopic returns the number of leading participants of ps that belong to the same topic.
 func ofOneTopic(ps []Participant) int {
 	n := slices.IndexFunc(ps, func(p Participant) bool { return p.Topic != ps[0].Topic || p.TopicID != ps[0].TopicID })
 	if n < 0 {
@@ -112,7 +111,7 @@ func ofOneTopic(ps []Participant) int {
 	return n
 }
 
-// Decode reads a record of __transaction_state, ours or Kafka's: t is nil for a tombstone.
+// Decode parses a record of __transaction_state written by oncelog or Kafka. t is nil for a tombstone.
 func Decode(r record.Record) (id string, t *Transaction, err error) {
 	key := readerOf(r.Key)
 	if version := key.Int16(); version != keyVersion {
@@ -172,7 +171,7 @@ func decodeValue(b []byte) (*Transaction, error) {
 	return t, nil
 }
 
-// participants reads the topics of a value.
+// participants reads the topics and partitions of a value, and returns them sorted and without duplicates.
 func (r *reader) participants() []Participant {
 	var ps []Participant
 	for range r.count(1) {

@@ -13,33 +13,35 @@ import (
 )
 
 const (
-	// abortRetry is when the abort of a timed-out transaction, or the search for
-	// such ones, is tried again.
+	// abortRetry is the delay before a failed abort of a timed-out transaction, or a failed search for such transactions, is retried.
 	abortRetry = 500 * time.Millisecond
-	// abortsAtOnce bounds the aborts under way together in one partition.
-	abortsAtOnce = 64
+	// maxConcurrentAborts limits the concurrent aborts in one partition.
+	maxConcurrentAborts = 64
 )
 
-// updateTimeout is called for each stored change of a transaction: its begin, a further partition, its end. Each of them sets
-// LastUpdate. Adding the same partition again, or records to it, stores nothing. As in Kafka, the timeout counts from the begin.
+// updateTimeout schedules the timeout of a transaction that has just started, and cancels it when the transaction is no
+// longer open. It is called for each stored change: the start, an added partition, the end. Each of them sets
+// LastUpdate. Adding the same partition again, or records to it, stores nothing. As in Kafka, the timeout counts from
+// the start.
 func (v *view) updateTimeout(e *entry, now time.Time) {
 	switch {
 	case e.txn.State != Ongoing:
 		v.cancelTimeout(e)
-	case e.heapIndex < 0: // it has just begun: each open transaction is in the heap
+	case e.heapIndex < 0: // it has just started: every open transaction is in the heap
 		v.scheduleTimeout(e, e.timesOutAt(now, 0))
 	}
 }
 
-// resumeTimeout lets a new leader go on with a timeout. It has only the stored times, StartTime and LastUpdate.
+// resumeTimeout schedules the remaining timeout of an open transaction on a new leader, which has only the stored
+// times, StartTime and LastUpdate.
 func (v *view) resumeTimeout(e *entry, now time.Time) {
 	if e.txn.State == Ongoing {
 		v.scheduleTimeout(e, e.timesOutAt(now, now.Sub(time.UnixMilli(e.txn.StartTime))))
 	}
 }
 
-// timesOutAt is when the coordinator aborts a transaction that was open for so long before now. As the clocks
-// of two leaders may differ, open can be negative.
+// timesOutAt returns when a transaction times out if it has already been open for the duration open at now; the result
+// is never before now. open can be negative, because the clocks of two leaders may differ, and then counts as zero.
 func (e *entry) timesOutAt(now time.Time, open time.Duration) time.Time {
 	left := e.txn.Timeout - max(open, 0)
 	return now.Add(max(left, 0))
@@ -50,7 +52,7 @@ func (v *view) scheduleTimeout(e *entry, due time.Time) {
 	v.cancelTimeout(e)
 	e.due = due
 	heap.Push(&v.due, e)
-	if v.nextLook.IsZero() || due.Before(v.nextLook) {
+	if v.nextCheck.IsZero() || due.Before(v.nextCheck) {
 		v.term.partition.wakeTimeouts()
 	}
 }
@@ -68,12 +70,12 @@ func (p *partition) wakeTimeouts() {
 	}
 }
 
-// watchTimeouts aborts what times out, until close. It sleeps until the next time in the heap of the view, where each
-// open transaction is from its begin to its end.
+// watchTimeouts aborts transactions as they time out, until close. It sleeps until the earliest time in the view's
+// heap, which contains every open transaction.
 func (p *partition) watchTimeouts() {
 	var aborts sync.WaitGroup
 	defer aborts.Wait()
-	slots := make(chan struct{}, abortsAtOnce)
+	slots := make(chan struct{}, maxConcurrentAborts)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -102,8 +104,8 @@ func (p *partition) watchTimeouts() {
 	}
 }
 
-// findTimedOut asks the view for the transactions that have timed out, and when to look again.
-// Zero means when a term or a transaction begins, which wakes watchTimeouts.
+// findTimedOut returns the transactions that have timed out, and when to check again. A zero next means that no check
+// is needed until a new term or transaction wakes watchTimeouts.
 func (p *partition) findTimedOut() (over []timedOut, next time.Time) {
 	err := p.shard.View(p.ctx, func(v *view) { over, next = v.takeTimedOut(p.c.now()) })
 	if err != nil && (!errors.Is(err, kerr.NotCoordinator) || errors.Is(err, shard.ErrFenced)) {
@@ -112,8 +114,8 @@ func (p *partition) findTimedOut() (over []timedOut, next time.Time) {
 	return over, next
 }
 
-// takeTimedOut lists the transactions that have timed out, and schedules them again in
-// case their abort fails. next is when to look again, zero if nothing is open.
+// takeTimedOut returns the transactions that have timed out, and reschedules them in case their abort fails. next is
+// when to check again, or zero if no transaction is open.
 func (v *view) takeTimedOut(now time.Time) (timedOut []timedOut, next time.Time) {
 	for len(v.due) > 0 && !v.due[0].due.After(now) {
 		e := v.due[0]
@@ -124,12 +126,12 @@ func (v *view) takeTimedOut(now time.Time) (timedOut []timedOut, next time.Time)
 	if len(v.due) > 0 {
 		next = v.due[0].due
 	}
-	v.nextLook = next
+	v.nextCheck = next
 	return timedOut, next
 }
 
-// findLate lists, after a move of the clock, the transactions that have timed out and whose abort is not complete. Among them are
-// those that watchTimeouts has found first, so it counts from StartTime itself.
+// findLate returns, after a clock move, the transactions that have timed out and whose abort is not complete. It
+// computes timeouts from StartTime, so that it includes those that watchTimeouts has already found.
 func (p *partition) findLate() (late []timedOut) {
 	_ = p.shard.View(p.ctx, func(v *view) { // watchTimeouts looks again if this fails
 		now := p.c.now()
@@ -149,25 +151,26 @@ func (p *partition) findLate() (late []timedOut) {
 	return late
 }
 
-// A timedOut is one transaction whose time is over.
+// A timedOut identifies a transaction that has timed out.
 type timedOut struct {
 	id            string
 	producerID    int64
 	producerEpoch int16
 	start         int64
-	late          time.Duration // since its time was over
+	late          time.Duration // time since it timed out
 }
 
 func newTimedOut(e *entry) timedOut {
 	return timedOut{id: e.id, producerID: e.txn.ProducerID, producerEpoch: e.txn.ProducerEpoch, start: e.txn.StartTime}
 }
 
-// is says whether t is still that transaction, and open.
+// is reports whether t is the transaction that o identifies and is still open.
 func (o timedOut) is(t *Transaction) bool {
 	return t != nil && t.State == Ongoing && t.ProducerID == o.producerID && t.ProducerEpoch == o.producerEpoch && t.StartTime == o.start
 }
 
-// tryAbort aborts a transaction that timed out. It stays due until that succeeds.
+// tryAbort makes one attempt to abort a timed-out transaction, and logs the result. After a failure, the transaction
+// stays scheduled for a retry.
 func (p *partition) tryAbort(o timedOut) {
 	aborted, err := p.abortTimedOut(p.ctx, o)
 	switch {

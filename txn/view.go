@@ -7,23 +7,22 @@ import (
 	"github.com/oncelog/oncelog/replication/shard"
 )
 
-// A view is the state of every transactional id of one partition, as the log
-// tells it, and what its leader must do about it and when. All of it is guarded
-// by the shard's view lock.
+// A view is the state of every transactional id of one partition, built from the log, plus the leader's pending
+// timeouts and markers. The shard's view lock guards all of it.
 type view struct {
-	entries  map[string]*entry
-	term     *term // nil until the view is complete and this node leads
-	due      dueHeap
-	nextLook time.Time // when watchTimeouts looks next without being woken; zero: never
+	entries   map[string]*entry
+	term      *term // nil until the view is complete and this node leads
+	due       dueHeap
+	nextCheck time.Time // when watchTimeouts next checks without being woken; zero for never
 }
 
-// An entry is one transactional id. Times are monotonic and this leader's own, by the clock of the cluster.
+// An entry is one transactional id. Its times are monotonic, local to this leader, and on the cluster's clock.
 type entry struct {
 	id          string
 	txn         *Transaction // never changed in place
-	lastMove    time.Time    // of its last record: a change of state, or another partition
+	lastMove    time.Time    // time of its last record: a state change or an added partition
 	due         time.Time    // when an open transaction times out
-	heapIndex   int          // place in the heap of timeouts, -1 outside
+	heapIndex   int          // index in the heap of timeouts, or -1
 	markersDone chan struct{}
 }
 
@@ -31,7 +30,7 @@ var _ shard.View = (*view)(nil)
 
 func newView(int32) *view { return &view{entries: map[string]*entry{}} }
 
-// get is the state of a transactional id, nil if it is unknown.
+// get returns the state of a transactional id, or nil if it is unknown.
 func (v *view) get(id string) *Transaction {
 	if e := v.entries[id]; e != nil {
 		return e.txn
@@ -39,7 +38,7 @@ func (v *view) get(id string) *Transaction {
 	return nil
 }
 
-// Apply installs what was committed. On the leader, it also begins the work that follows: timeouts and markers.
+// Apply applies a committed batch to the view. On the leader, it also schedules timeouts and starts writing markers.
 func (v *view) Apply(b shard.Batch) error {
 	for _, r := range b.Records {
 		id, t, err := Decode(r)
@@ -74,7 +73,7 @@ func (v *view) install(id string, t *Transaction) {
 	v.resumeMarkers(e)
 }
 
-// load prepares the view for a leader. The timeouts of open transactions go on.
+// load activates the view for the term t: it resumes the timeouts of open transactions and the markers of prepared ones.
 func (v *view) load(t *term) {
 	v.term = t
 	now := t.partition.c.now()
@@ -85,20 +84,21 @@ func (v *view) load(t *term) {
 	}
 }
 
-// unload is the end of a leadership.
+// unload deactivates the view when the leadership ends: it closes the term, drops all timeouts, and wakes the callers
+// that wait for markers.
 func (v *view) unload() {
 	v.term.closeLocked()
 	v.term = nil
 	v.due = nil
-	v.nextLook = time.Time{}
+	v.nextCheck = time.Time{}
 	for _, e := range v.entries {
 		e.heapIndex = -1
 		e.signalMarkersDone()
 	}
 }
 
-// resumeMarkers starts to write the markers of a prepared transaction. If the transaction
-// is no longer prepared, it wakes those that wait for the markers.
+// resumeMarkers starts writing the markers of a prepared transaction. If the transaction is not prepared, it wakes the
+// callers that wait for its markers.
 func (v *view) resumeMarkers(e *entry) {
 	if !e.txn.State.isPrepared() {
 		e.signalMarkersDone()
@@ -107,8 +107,8 @@ func (v *view) resumeMarkers(e *entry) {
 	v.term.startMarkersLocked(e.id, e.txn)
 }
 
-// inFlight is closed when the markers in flight are written or the leadership is
-// over. It is nil if there are none.
+// inFlight returns a channel that is closed when the pending markers of id are written or the leadership ends. It
+// returns nil if no markers are pending.
 func (v *view) inFlight(id string) <-chan struct{} {
 	e := v.entries[id]
 	if e == nil || v.term == nil || !e.txn.State.isPrepared() {
@@ -127,7 +127,7 @@ func (e *entry) signalMarkersDone() {
 	}
 }
 
-// unfinished lists the transactions that are open or ending.
+// unfinished returns the transactions that are open or ending.
 func (v *view) unfinished() []preparedTxn {
 	var all []preparedTxn
 	for id, e := range v.entries {
@@ -138,7 +138,7 @@ func (v *view) unfinished() []preparedTxn {
 	return all
 }
 
-// expiredIDs lists the transactional ids that were not used for the expiration time.
+// expiredIDs returns the transactional ids that have been unused for the expiration time.
 func (v *view) expiredIDs(now time.Time, expiration time.Duration) []string {
 	var ids []string
 	for id, e := range v.entries {

@@ -38,7 +38,7 @@ type world struct {
 	ids     *fakeIDs
 	seen    int // batches of the log already shown
 	events  *event.Ring
-	told    uint64 // the newest event already shown
+	emitted uint64 // the newest event already shown
 }
 
 func newWorld(t tester, change func(*Config)) *world {
@@ -104,7 +104,7 @@ func (w *world) heard() []string {
 	markers := 0 // at the end of lines
 	for {
 		var some [64]event.Event
-		n, dropped := w.events.Read(w.told, some[:])
+		n, dropped := w.events.Read(w.emitted, some[:])
 		if n == 0 {
 			return append(lines, refused...)
 		}
@@ -122,7 +122,7 @@ func (w *world) heard() []string {
 			}
 			slices.Sort(lines[len(lines)-markers:])
 		}
-		w.told = some[n-1].N
+		w.emitted = some[n-1].N
 	}
 }
 
@@ -166,16 +166,16 @@ func show(t *Transaction) string {
 
 // fakeIDs grants blocks of three.
 type fakeIDs struct {
-	mu    sync.Mutex
-	next  int64
-	fail  error
-	asked int
-	held  chan struct{} // not nil: granting waits until it is closed
+	mu   sync.Mutex
+	next int64
+	fail error
+	req  int
+	held chan struct{} // not nil: granting waits until it is closed
 }
 
 func (f *fakeIDs) AllocateProducerIDs(ctx context.Context) (int64, int32, error) {
 	f.mu.Lock()
-	f.asked++
+	f.req++
 	held := f.held
 	f.mu.Unlock()
 	if held != nil {

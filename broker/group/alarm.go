@@ -16,12 +16,12 @@ func (a *alarm) wakeBy(deadline time.Time) {
 	}
 }
 
-// isLate says that the timer does not fire by the next deadline.
+// isLate reports whether there is a next deadline and the timer is unset or would fire after it.
 func (a *alarm) isLate() bool {
 	return !a.nextDeadline.IsZero() && (a.timerAt.IsZero() || a.nextDeadline.Before(a.timerAt))
 }
 
-// set sets the timer to the next deadline, unless it fires before.
+// set schedules fire for the next deadline, unless the timer already fires by then.
 func (a *alarm) set(now time.Time, fire func()) {
 	if !a.isLate() {
 		return

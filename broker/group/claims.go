@@ -12,7 +12,8 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/fetching"
 )
 
-// ClaimsOfGroup lists the members of a group of any type, with their partitions. It is for the broker's own use.
+// ClaimsOfGroup returns the members of a group of any type, each with the partitions that it may be fetching. It is for
+// the broker's internal use.
 //
 // Errors: those of the shard.
 func (c *Coordinator) ClaimsOfGroup(ctx context.Context, id string) (claims []fetching.Claim, err error) {
@@ -31,7 +32,8 @@ func (c *Coordinator) ClaimsOfGroup(ctx context.Context, id string) (claims []fe
 	return claims, err
 }
 
-// ClaimsOfClients lists the members with some client ids in all groups that this node coordinates. It is for the broker's own use.
+// ClaimsOfClients returns the members whose client id is in clients, with their partitions, from all groups that this
+// node coordinates. It is for the broker's internal use.
 //
 // Errors: those of the shard while one of its partitions loads.
 func (c *Coordinator) ClaimsOfClients(ctx context.Context, clients map[string]bool) (claims []fetching.Claim, err error) {
@@ -66,7 +68,8 @@ func (g *group) appendClaims(claims []fetching.Claim, wanted func(client string)
 	return claims
 }
 
-// partitionsOf returns the partitions that a member may be fetching. An assignment in another format has none.
+// partitionsOf returns the partitions that a member may be fetching: its assignment or, during a rebalance, all
+// partitions of its subscribed topics. It returns none for an assignment that it cannot parse.
 func (g *group) partitionsOf(m *member) (partitions []fetching.Partition) {
 	if g.state != Stable { // a cooperative member continues to fetch
 		topics := map[string]struct{}{}
@@ -105,7 +108,7 @@ func (g *consumerGroup) appendClaims(claims []fetching.Claim, wanted func(client
 	return claims
 }
 
-// namePartitions leaves out the partitions of deleted topics.
+// namePartitions converts held to partitions identified by topic name, omitting those of deleted topics.
 func namePartitions(held consumer.Holdings, topics Topics) (partitions []fetching.Partition) {
 	for _, p := range held {
 		if name, _, exists := topics.ByID(p.Topic); exists {

@@ -17,20 +17,20 @@ import (
 	"github.com/oncelog/oncelog/replication/shard"
 )
 
-// A commit is the part of an OffsetCommit or TxnOffsetCommit that can be stored:
-// what it wants to write, and where the answer to each of it goes.
+// A commit is the valid part of an OffsetCommit or TxnOffsetCommit request: the offsets to write, and pointers to their
+// error codes in the response.
 type commit struct {
 	partitions []partition
 	offsets    []committed
-	codes      []*int16 // into the response, of all partitions that exist
+	codes      []*int16 // error codes in the response, for all partitions that exist
 }
 
-// add checks one partition; what is refused is answered at once. As in Kafka, a refusal of
-// the whole commit replaces the answer for metadata that is too long. Any offset may be
-// committed, a negative one too: kafkajs commits -1 or -2 to begin again at the end
-// or the start.
+// add validates the offset o for partition index of a topic with count partitions. It adds a valid offset to the
+// commit, and otherwise sets *code. As in Kafka, a rejection of the whole commit overrides the error for metadata that
+// is too long. Any offset may be committed, even a negative one: kafkajs commits -1 or -2 to restart at the end or the
+// start.
 //
-// Errors into code: OffsetMetadataTooLarge, UnknownTopicOrPartition.
+// Errors, stored in code: OffsetMetadataTooLarge, UnknownTopicOrPartition.
 func (b *commit) add(config *Config, topic string, id [16]byte, count, index int32, o committed, metadata *string, code *int16) {
 	if metadata != nil {
 		o.metadata = *metadata
@@ -49,13 +49,13 @@ func (b *commit) add(config *Config, topic string, id [16]byte, count, index int
 	b.offsets = append(b.offsets, o)
 }
 
-// tooLong compares as Kafka does, in UTF-16 code units. No string of the stored
-// form may be longer than an int16 says.
+// tooLong reports whether s is longer than limit UTF-16 code units, which is how Kafka counts, or has more bytes than
+// the int16 length of the stored format allows.
 func tooLong(s string, limit int) bool {
 	return len(s) > math.MaxInt16 || len(s) > limit && len(utf16.Encode([]rune(s))) > limit
 }
 
-// ofMember says who commits, for a group of the new protocol.
+// ofMember returns the committing member and the partitions in the form that a group of the new protocol validates.
 func (b *commit) ofMember(memberID string, instance *string, epoch int32, version int16) consumer.Commit {
 	c := consumer.Commit{MemberID: memberID, InstanceID: instance, Epoch: epoch, Version: version}
 	for i, p := range b.partitions {
@@ -64,14 +64,14 @@ func (b *commit) ofMember(memberID string, instance *string, epoch int32, versio
 	return c
 }
 
-// refuse answers every partition that exists with an error.
+// refuse sets err as the response's error code for every partition that exists.
 func (b *commit) refuse(err *kerr.Error) {
 	for _, code := range b.codes {
 		*code = err.Code
 	}
 }
 
-// encode is the record batch of the commit, with a time by the coordinator's clock.
+// encode returns the offset records to append for the commit, with the coordinator's time now as their commit time.
 func (b *commit) encode(group string, now time.Time) (w shard.Write, err error) {
 	w.Records = make([]record.Record, len(b.offsets))
 	for i, o := range b.offsets {
@@ -83,9 +83,8 @@ func (b *commit) encode(group string, now time.Time) (w shard.Write, err error) 
 	return w, nil
 }
 
-// OffsetCommit stores offsets: of a member in its generation, or, with
-// generation -1, of a standalone consumer in a group that nobody is in. It
-// counts as a heartbeat. It is answered once the offsets are committed.
+// OffsetCommit stores offsets for a member in its generation or, with generation -1, for a standalone consumer in an
+// empty group. It counts as a heartbeat. It returns once the offsets are committed.
 //
 // Errors, per partition: UnknownTopicID, UnknownTopicOrPartition,
 // OffsetMetadataTooLarge, InvalidCommitOffsetSize,
@@ -128,8 +127,8 @@ func (c *Coordinator) OffsetCommit(ctx context.Context, req *kmsg.OffsetCommitRe
 	return nil
 }
 
-// unknownGroup says whether a commit may make its group: a standalone one may. Older
-// versions of the requests do not have GROUP_ID_NOT_FOUND.
+// unknownGroup returns the error for a commit to a group that does not exist, or nil for a standalone commit (negative
+// generation), which creates the group. hasNotFound is false for older request versions, which lack GROUP_ID_NOT_FOUND.
 func unknownGroup(generation int32, hasNotFound bool) error {
 	switch {
 	case generation < 0:
@@ -141,7 +140,8 @@ func unknownGroup(generation int32, hasNotFound bool) error {
 	}
 }
 
-// readCommit checks the topics and partitions of a request and lays out resp.
+// readCommit validates the topics and partitions of a request, adds an entry for each to resp, and returns the offsets
+// that can be stored.
 func (c *Coordinator) readCommit(req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse) *commit {
 	expireMs := int64(-1)
 	if req.RetentionTimeMillis >= 0 && req.Version <= 4 {
@@ -149,28 +149,28 @@ func (c *Coordinator) readCommit(req *kmsg.OffsetCommitRequest, resp *kmsg.Offse
 	}
 	b := &commit{}
 	resp.Topics = make([]kmsg.OffsetCommitResponseTopic, len(req.Topics))
-	for i, asked := range req.Topics {
+	for i, requested := range req.Topics {
 		topic := &resp.Topics[i]
 		topic.Default()
-		topic.Topic, topic.TopicID = asked.Topic, asked.TopicID
-		name, id, count, unknown := c.topic(asked.Topic, asked.TopicID, req.Version >= 10)
-		topic.Partitions = make([]kmsg.OffsetCommitResponseTopicPartition, len(asked.Partitions))
-		for j, p := range asked.Partitions {
-			answer := &topic.Partitions[j]
-			answer.Default()
-			answer.Partition = p.Partition
+		topic.Topic, topic.TopicID = requested.Topic, requested.TopicID
+		name, id, count, unknown := c.topic(requested.Topic, requested.TopicID, req.Version >= 10)
+		topic.Partitions = make([]kmsg.OffsetCommitResponseTopicPartition, len(requested.Partitions))
+		for j, p := range requested.Partitions {
+			result := &topic.Partitions[j]
+			result.Default()
+			result.Partition = p.Partition
 			if unknown != nil {
-				answer.ErrorCode = unknown.Code
+				result.ErrorCode = unknown.Code
 				continue
 			}
 			o := committed{offset: p.Offset, leaderEpoch: p.LeaderEpoch, expireMs: expireMs}
-			b.add(&c.config, name, id, count, p.Partition, o, p.Metadata, &answer.ErrorCode)
+			b.add(&c.config, name, id, count, p.Partition, o, p.Metadata, &result.ErrorCode)
 		}
 	}
 	return b
 }
 
-// topic finds a topic by its id or its name.
+// topic looks up a topic by id if byID is set, otherwise by name. It returns the topic's name, id and number of partitions.
 //
 // Errors: UnknownTopicID, UnknownTopicOrPartition.
 func (c *Coordinator) topic(name string, id [16]byte, byID bool) (string, [16]byte, int32, *kerr.Error) {
@@ -188,8 +188,8 @@ func (c *Coordinator) topic(name string, id [16]byte, byID bool) (string, [16]by
 	return name, id, count, nil
 }
 
-// update appends what decide returns for a group. It waits no longer than
-// OffsetCommitTimeout for others that write to the same group.
+// update calls decide under the view lock and appends the records that it returns for a group. It waits at most
+// OffsetCommitTimeout for other writers of the same group.
 func (c *Coordinator) update(ctx context.Context, group string, decide func(v *view, now time.Time) (shard.Write, error)) error {
 	s, err := c.partitionOf(group)
 	if err != nil {
@@ -201,14 +201,12 @@ func (c *Coordinator) update(ctx context.Context, group string, decide func(v *v
 	return err
 }
 
-// TxnOffsetCommit stores offsets inside a producer's transaction: nobody sees
-// them before its marker. From version 3 on it may carry the member and
-// generation, which fences a zombie (KIP-447).
+// TxnOffsetCommit stores offsets as part of a producer's transaction: they are not visible until its commit marker.
+// From version 3 on, the request may carry the member and generation, which fences zombies (KIP-447).
 //
-// Errors, per partition: UnknownTopicID, UnknownTopicOrPartition, OffsetMetadataTooLarge,
-// InvalidGroupID, IllegalGeneration, GroupIDNotFound and StaleMemberEpoch (v6+),
-// UnknownMemberID, FencedInstanceID, whatever Config.Verify answers, InvalidProducerEpoch and
-// those of the shard.
+// Errors, per partition: UnknownTopicID, UnknownTopicOrPartition, OffsetMetadataTooLarge, InvalidGroupID,
+// IllegalGeneration, GroupIDNotFound and StaleMemberEpoch (v6+), UnknownMemberID, FencedInstanceID, those of
+// Config.Verify, InvalidProducerEpoch and those of the shard.
 func (c *Coordinator) TxnOffsetCommit(ctx context.Context, req *kmsg.TxnOffsetCommitRequest, resp *kmsg.TxnOffsetCommitResponse) error {
 	b := c.readTxnCommit(req, resp)
 	if len(b.codes) == 0 {
@@ -218,7 +216,7 @@ func (c *Coordinator) TxnOffsetCommit(ctx context.Context, req *kmsg.TxnOffsetCo
 		c.emitRefusal(ctx, req.Group, req.MemberID, req.Generation, req, err)
 		refused := c.commitError(err)
 		if req.Version < 2 && refused == kerr.CoordinatorLoadInProgress {
-			refused = kerr.CoordinatorNotAvailable // old clients know no other
+			refused = kerr.CoordinatorNotAvailable // old clients do not handle CoordinatorLoadInProgress
 		}
 		b.refuse(refused)
 		return nil
@@ -251,13 +249,14 @@ func (c *Coordinator) txnCommit(ctx context.Context, req *kmsg.TxnOffsetCommitRe
 	}
 }
 
-// maxVerifications is how often a commit is verified again when a marker comes between the
-// transaction coordinator's answer and the append.
+// maxVerifications limits the attempts to verify a commit when a marker arrives between the transaction coordinator's
+// response and the append.
 const maxVerifications = 3
 
-// verifiedCommit asks the transaction coordinator once and appends.
+// verifiedCommit verifies the transaction with its coordinator once, validates the member, and appends the offsets as a
+// transactional batch.
 func (c *Coordinator) verifiedCommit(ctx context.Context, req *kmsg.TxnOffsetCommitRequest, b *commit, s *servedPartition) error {
-	if err := s.shard.Answer(ctx, func(*view) {}); err != nil { // only a leader gives a guard
+	if err := s.shard.Answer(ctx, func(*view) {}); err != nil { // only a leader can issue a guard
 		return err
 	}
 	guard, err := c.config.Verify(ctx, req, s.index, s.shard.Guard)
@@ -294,22 +293,22 @@ func (c *Coordinator) verifiedCommit(ctx context.Context, req *kmsg.TxnOffsetCom
 func (c *Coordinator) readTxnCommit(req *kmsg.TxnOffsetCommitRequest, resp *kmsg.TxnOffsetCommitResponse) *commit {
 	b := &commit{}
 	resp.Topics = make([]kmsg.TxnOffsetCommitResponseTopic, len(req.Topics))
-	for i, asked := range req.Topics {
+	for i, requested := range req.Topics {
 		topic := &resp.Topics[i]
 		topic.Default()
-		topic.Topic, topic.TopicID = asked.Topic, asked.TopicID
-		name, id, count, unknown := c.topic(asked.Topic, asked.TopicID, req.Version >= 6)
-		topic.Partitions = make([]kmsg.TxnOffsetCommitResponseTopicPartition, len(asked.Partitions))
-		for j, p := range asked.Partitions {
-			answer := &topic.Partitions[j]
-			answer.Default()
-			answer.Partition = p.Partition
+		topic.Topic, topic.TopicID = requested.Topic, requested.TopicID
+		name, id, count, unknown := c.topic(requested.Topic, requested.TopicID, req.Version >= 6)
+		topic.Partitions = make([]kmsg.TxnOffsetCommitResponseTopicPartition, len(requested.Partitions))
+		for j, p := range requested.Partitions {
+			result := &topic.Partitions[j]
+			result.Default()
+			result.Partition = p.Partition
 			if unknown != nil {
-				answer.ErrorCode = unknown.Code
+				result.ErrorCode = unknown.Code
 				continue
 			}
 			o := committed{offset: p.Offset, leaderEpoch: p.LeaderEpoch, expireMs: -1}
-			b.add(&c.config, name, id, count, p.Partition, o, p.Metadata, &answer.ErrorCode)
+			b.add(&c.config, name, id, count, p.Partition, o, p.Metadata, &result.ErrorCode)
 		}
 	}
 	return b

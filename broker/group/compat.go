@@ -1,6 +1,6 @@
 package group
 
-// This file has names that only programs written for earlier releases use.
+// This file contains names that only programs written for earlier releases use.
 
 import (
 	"context"
@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// PassTime makes the deadlines of the groups that this node coordinates earlier by d.
-// Members whose session is then over are removed, and rebalances whose time is over end.
+// PassTime makes the deadlines of the groups that this node coordinates earlier by d. Members whose session has then
+// expired are removed, and rebalances that have timed out end.
 //
 // Deprecated: Advance [Config.Ahead] and call [Coordinator.FollowClock], which keeps the members that are alive.
 func (c *Coordinator) PassTime(ctx context.Context, d time.Duration) error {

@@ -16,77 +16,75 @@ import (
 	"github.com/oncelog/oncelog/replication/shard"
 )
 
-// Config of a Coordinator. Zero values are the documented defaults.
+// Config configures a Coordinator. Zero values select the documented defaults.
 type Config struct {
-	// Partitions returns the number of partitions of __consumer_offsets (offsets.topic.num.partitions):
-	// the topic may be deleted and made again with another number. nil: 50.
+	// Partitions returns the number of partitions of __consumer_offsets (offsets.topic.num.partitions), which can change
+	// if the topic is deleted and recreated. If nil, it is 50.
 	Partitions func() int32
-	// Topics looks topics up. Required.
+	// Topics looks up topics. It is required.
 	Topics Topics
-	// Verify asks the transaction coordinator, for TxnOffsetCommit. Required if
-	// that is served.
+	// Verify checks a TxnOffsetCommit with the transaction coordinator. It is required to serve that request.
 	Verify VerifyFunc
 
-	// Ahead is how far the clock of the cluster is ahead of this machine's, which tests can change; FollowClock must be called
-	// then. nil: not at all.
+	// Ahead returns how far the cluster's clock is ahead of this machine's. Tests can change it, and FollowClock must then
+	// be called. If nil, the clocks are equal.
 	Ahead func() time.Duration
-	// WasReset reports whether a reset has deleted all groups since the broker started. nil: never.
+	// WasReset reports whether a reset has deleted all groups since the broker started. It may be nil.
 	WasReset func() bool
 
-	SessionTimeoutMin     time.Duration // 0: 6 s (group.min.session.timeout.ms)
-	SessionTimeoutMax     time.Duration // 0: 30 min (group.max.session.timeout.ms)
-	InitialRebalanceDelay time.Duration // 0: 3 s; negative: none (group.initial.rebalance.delay.ms)
-	MaxSize               int           // members of a group; 0: no bound but that of MaxMetadataSize (group.max.size)
-	MaxMetadataSize       int           // bytes of protocol metadata held for a group; 0: 64 MiB
-	NewMemberJoinTimeout  time.Duration // a new member waits this long in its first JoinGroup; 0: 5 min, as Kafka
+	SessionTimeoutMin     time.Duration // default 6 s (group.min.session.timeout.ms)
+	SessionTimeoutMax     time.Duration // default 30 min (group.max.session.timeout.ms)
+	InitialRebalanceDelay time.Duration // default 3 s; none if negative (group.initial.rebalance.delay.ms)
+	MaxSize               int           // members per group; by default only MaxMetadataSize limits them (group.max.size)
+	MaxMetadataSize       int           // bytes of protocol metadata held for a group; default 64 MiB
+	NewMemberJoinTimeout  time.Duration // how long a new member waits in its first JoinGroup; default 5 min, as in Kafka
 
-	OffsetMetadataMaxSize         int           // bytes; 0: 4096 (offset.metadata.max.bytes)
-	OffsetsRetention              time.Duration // 0: 7 days (offsets.retention.minutes)
-	OffsetsRetentionCheckInterval time.Duration // 0: 10 min (offsets.retention.check.interval.ms)
-	OffsetCommitTimeout           time.Duration // waiting for a busy group; 0: 5 s (offsets.commit.timeout.ms)
+	OffsetMetadataMaxSize         int           // bytes; default 4096 (offset.metadata.max.bytes)
+	OffsetsRetention              time.Duration // default 7 days (offsets.retention.minutes)
+	OffsetsRetentionCheckInterval time.Duration // default 10 min (offsets.retention.check.interval.ms)
+	OffsetCommitTimeout           time.Duration // longest wait for a busy group; default 5 s (offsets.commit.timeout.ms)
 
 	Consumer ConsumerConfig // for groups of the new protocol (KIP-848), and share groups
 	Share    ShareConfig    // for share groups (KIP-932)
 
-	Logger *slog.Logger // nil: discard
+	Logger *slog.Logger // nil discards the log
 	Events event.Sink   // receives the groups' events; the zero value drops them
 }
 
-// A ConsumerConfig is what groups of the new protocol need. Without Topics, their requests are
-// refused.
+// A ConsumerConfig configures groups of the new protocol. If Topics is nil, their requests are rejected.
 type ConsumerConfig struct {
-	// Topics returns the metadata of this moment.
+	// Topics returns the current topic metadata.
 	Topics func() consumer.Topics
-	// TopicNames lists the topics that regular expressions of a client may match. ctx is that of its
-	// request, but does not end with it.
+	// TopicNames returns the topics that a client's regular expressions may match. ctx has the values of the client's
+	// request, but is not canceled with it.
 	TopicNames func(ctx context.Context) []string
-	// Settings returns the settings in force for a group. nil: Kafka's defaults.
+	// Settings returns the effective settings of a group. If nil, Kafka's defaults apply.
 	Settings func(group string) consumer.Config
 }
 
-// A ShareConfig is what only share groups need. Without States, their requests are refused.
+// A ShareConfig configures share groups. If States is nil, their requests are rejected.
 type ShareConfig struct {
-	// Settings returns the settings in force for a group. nil: Kafka's defaults.
+	// Settings returns the effective settings of a group. If nil, Kafka's defaults apply.
 	Settings func(group string) consumer.Config
 	States   ShareStates
 }
 
-// ShareStates keeps how far share groups have come on each partition. Its methods may be called concurrently, and return an
-// error for each partition, in their order.
+// ShareStates stores the progress of share groups on each partition. Its methods may be called concurrently, and return
+// one error per partition, in the same order.
 type ShareStates interface {
-	// Initialize lets groups begin at an offset. -1 is where share.auto.offset.reset says.
+	// Initialize sets the group's start offsets. An offset of -1 leaves the choice to share.auto.offset.reset.
 	Initialize(ctx context.Context, group string, epoch int32, starts []ShareStart) []error
 	Delete(ctx context.Context, group string, partitions []consumer.Partition) []error
 }
 
-// A ShareStart says at which offset a share group begins on a partition.
+// A ShareStart is the offset at which a share group starts on a partition.
 type ShareStart struct {
 	consumer.Partition
 	Offset int64
-	Anew   bool // also if the group has begun there already
+	Anew   bool // reset the state even if the group has already started there
 }
 
-// settings are those in force for a group of the new protocol, or for a share group.
+// settings returns the effective settings of a group of the new protocol or, if share is set, of a share group.
 func (c *Config) settings(id string, share bool) consumer.Config {
 	of := c.Consumer.Settings
 	if share {
@@ -114,27 +112,26 @@ type Topics interface {
 	ByName(name string) (id [16]byte, partitions int32, ok bool)
 	// ByID returns the name and the number of partitions of a topic.
 	ByID(id [16]byte) (name string, partitions int32, ok bool)
-	// Deleted says that a topic id is known to be dead.
+	// Deleted reports whether id is known to belong to a deleted topic.
 	Deleted(id [16]byte) bool
 }
 
-// A VerifyFunc makes sure that a partition of __consumer_offsets belongs to the open
-// transaction of a TxnOffsetCommit: versions below 5 verify, version 5 adds it (KIP-890).
-// guard starts a verification guard on the partition. The function calls it before it asks
-// the transaction coordinator, and returns what it got.
+// A VerifyFunc ensures that a partition of __consumer_offsets belongs to the open transaction of a TxnOffsetCommit:
+// versions below 5 verify this, and version 5 adds the partition (KIP-890). guard starts a verification guard on the
+// partition. The function calls guard before it contacts the transaction coordinator, and returns the resulting Guard.
 //
 // Its error is a wire error that fits the request's version.
 type VerifyFunc func(
 	ctx context.Context, req *kmsg.TxnOffsetCommitRequest, partition int32, guard func(producerID int64) shard.Guard,
 ) (shard.Guard, error)
 
-// ClientInfo is what a group remembers of the client that a member is.
+// ClientInfo identifies the client of a member.
 type ClientInfo struct {
 	ID   string // client.id
 	Host string // as Kafka prints it, with a leading slash: /127.0.0.1
 }
 
-// withDefaults fills in what is zero and checks the rest.
+// withDefaults returns c with defaults for its zero fields, or an error if c is invalid.
 func (c Config) withDefaults() (Config, error) {
 	c.SessionTimeoutMin = cmp.Or(c.SessionTimeoutMin, 6*time.Second)
 	c.SessionTimeoutMax = cmp.Or(c.SessionTimeoutMax, 30*time.Minute)

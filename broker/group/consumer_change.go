@@ -9,25 +9,26 @@ import (
 	"github.com/oncelog/oncelog/replication/shard"
 )
 
-// env is what a decision about a group of the new protocol, or a share group, knows beside the group.
-// g is nil for a new group, which has the settings of the new protocol.
+// env returns the time, topics and settings for a decision about a group of the new protocol or a share group. g is nil
+// for a new group, which gets the settings of the new protocol.
 func (c *Coordinator) env(id string, g *consumerGroup, now time.Time) consumer.Env {
 	e := consumer.Env{Now: now, Topics: c.config.Consumer.Topics(), Config: c.config.settings(id, g != nil && g.Share)}
 	e.TopicsChanged = g == nil || g.topicsVersion != e.Topics.Version()
 	return e
 }
 
-// A consumerDecision decides about a group of the new protocol, which is nil if there is none. It
-// runs under the view lock. before are records to store first.
+// A consumerDecision computes a change to g, a group of the new protocol, which is nil if the group does not exist. It
+// runs under the view lock. The records in before are stored ahead of the outcome's.
 type consumerDecision func(v *view, g *consumerGroup, env consumer.Env) (before []record.Record, out consumer.Outcome, err error)
 
-// changeConsumer makes a decision, stores its records, and does what follows from them.
+// changeConsumer runs decide on a group and stores the resulting records. It then starts the follow-up work (resolving
+// regular expressions, starting a downgraded classic group) and emits events.
 //
 // Errors: those of the decision and of the shard.
 func (s *servedPartition) changeConsumer(ctx context.Context, id string, decide consumerDecision) error {
 	var at *view
 	var out consumer.Outcome
-	var told consumerStory
+	var report consumerReport
 	bounded, cancel := limitWait(ctx, s.c.config.OffsetCommitTimeout)
 	defer cancel()
 	_, err := s.shard.Update(bounded, id, func(v *view, _ int32) (w shard.Write, err error) {
@@ -38,7 +39,7 @@ func (s *servedPartition) changeConsumer(ctx context.Context, id string, decide 
 			return shard.Write{}, err
 		}
 		g.noteTopics(out, env)
-		told = s.c.storyOfLocked(v, id, out, env)
+		report = s.c.startReportLocked(v, id, out, env)
 		if w.Records, err = appendConsumer(w.Records, out.Records, now); err != nil {
 			return shard.Write{}, err
 		}
@@ -58,24 +59,24 @@ func (s *servedPartition) changeConsumer(ctx context.Context, id string, decide 
 			next = s.startClassicLocked(v, g, out)
 		}
 		s.findPatternsLocked(ctx, v, id, out.Resolve)
-		told.endLocked(v, id)
+		report.endLocked(v, id)
 	})
 	s.appendPending(at, id, next)
 	if served {
-		s.c.emitConsumerChange(id, told, out)
+		s.c.emitConsumerChange(id, report, out)
 	}
 	return nil
 }
 
-// noteTopics notes that the group's hash of its topics is up to date.
+// noteTopics records the metadata version for which the group's topic hash is up to date, if the decision has compared them.
 func (g *consumerGroup) noteTopics(out consumer.Outcome, env consumer.Env) {
 	if g != nil && out.TopicsCompared {
 		g.topicsVersion = env.Topics.Version()
 	}
 }
 
-// findPatternsLocked looks for the topics of regular expressions in the background, since that may take
-// long.
+// findPatternsLocked matches regular expressions against the topic names and stores the result in the group. It does so
+// in the background, because matching can be slow.
 func (s *servedPartition) findPatternsLocked(ctx context.Context, v *view, id string, patterns []string) {
 	g := v.consumers[id]
 	if g == nil || g.resolving || len(patterns) == 0 {
@@ -106,7 +107,7 @@ func (s *servedPartition) setConsumerTimerLocked(v *view, g *consumerGroup) {
 	}
 }
 
-// retryRemoval is how soon members are removed after that has failed.
+// retryRemoval is the delay before a failed removal of members is retried.
 const retryRemoval = time.Second
 
 // removeOverdue removes the members of a group whose deadlines have passed.

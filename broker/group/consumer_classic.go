@@ -14,21 +14,21 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// This file serves the requests of classic members in groups of the new protocol. The group may
-// become a classic one at any moment; then the member is told to join again.
+// This file serves the requests of classic members in groups of the new protocol. The group may become a classic group
+// at any moment; the member must then rejoin.
 
-// joinConsumer lets a classic member join a group of the new protocol. A group without members becomes a
-// classic one, which the member then joins.
+// joinConsumer handles the JoinGroup of a classic member in a group of the new protocol. If the group is empty, it
+// becomes a classic group, which the member then joins.
 func (s *servedPartition) joinConsumer(
 	ctx context.Context, client ClientInfo, req *kmsg.JoinGroupRequest,
-) (answer kmsg.JoinGroupResponse, err error) {
+) (result kmsg.JoinGroupResponse, err error) {
 	if s.c.config.Consumer.Topics == nil {
-		return answer, kerr.InconsistentGroupProtocol
+		return result, kerr.InconsistentGroupProtocol
 	}
 	unknown, classic := req.MemberID == "", false
-	asked := *req
+	requested := *req
 	if unknown {
-		asked.MemberID = newUUID()
+		requested.MemberID = newUUID()
 	}
 	decide := func(_ *view, g *consumerGroup, env consumer.Env) (none []record.Record, out consumer.Outcome, err error) {
 		switch classic = g == nil || g.Size() == 0; {
@@ -37,28 +37,28 @@ func (s *servedPartition) joinConsumer(
 		case classic:
 			return nil, consumer.Outcome{Records: g.Tombstones()}, nil
 		}
-		if err := g.CheckJoin(&asked, env); err != nil {
+		if err := g.CheckJoin(&requested, env); err != nil {
 			return nil, out, err
 		}
 		if unknown && req.InstanceID == nil && req.Version >= 4 {
-			answer = joinRefused(asked.MemberID, kerr.MemberIDRequired) // KIP-394
+			result = joinRefused(requested.MemberID, kerr.MemberIDRequired) // KIP-394
 			return nil, out, nil
 		}
-		out, answer, err = g.Join(&asked, unknown, consumer.Client(client), env)
+		out, result, err = g.Join(&requested, unknown, consumer.Client(client), env)
 		return nil, out, err
 	}
 	err = s.changeConsumer(ctx, req.Group, decide)
 	switch {
 	case err != nil:
-		return answer, err
+		return result, err
 	case classic:
 		return s.c.join(ctx, client, req)
-	case answer.ErrorCode != 0:
-		return answer, nil
+	case result.ErrorCode != 0:
+		return result, nil
 	}
 	err = s.viewConsumer(ctx, req.Group, func(g *consumerGroup, now time.Time) error {
-		if m := g.Member(asked.MemberID); m != nil {
-			d := g.of(m.ID)
+		if m := g.Member(requested.MemberID); m != nil {
+			d := g.deadlinesOf(m.ID)
 			d.join, d.sync = time.Time{}, now.Add(millis(m.RebalanceTimeout))
 			g.wakeBy(d.sync)
 			g.renewSession(m, s.c.config.Consumer.Settings(req.Group), now)
@@ -66,15 +66,16 @@ func (s *servedPartition) joinConsumer(
 		return nil
 	})
 	if errors.Is(err, errNoConsumerGroup) {
-		err = nil // the member has made it a classic one
+		err = nil // this join has downgraded the group to a classic group
 	}
-	return answer, err
+	return result, err
 }
 
-// errNoConsumerGroup says that the group has become a classic one meanwhile, or is gone.
+// errNoConsumerGroup means that the group has meanwhile become a classic group or was deleted.
 var errNoConsumerGroup = fmt.Errorf("the group has changed its protocol: %w", kerr.RebalanceInProgress)
 
-// viewConsumer runs fn under the view lock, and returns its error or the shard's.
+// viewConsumer runs fn on a group of the new protocol under the view lock. It returns the error of the shard or of fn,
+// or errNoConsumerGroup if there is no such group.
 func (s *servedPartition) viewConsumer(ctx context.Context, group string, fn func(*consumerGroup, time.Time) error) error {
 	result := errNoConsumerGroup
 	err := s.shard.Answer(ctx, func(v *view) {
@@ -86,34 +87,35 @@ func (s *servedPartition) viewConsumer(ctx context.Context, group string, fn fun
 	return cmp.Or(err, result)
 }
 
-// heartbeatConsumer answers the Heartbeat of a classic member.
+// heartbeatConsumer handles the Heartbeat of a classic member in a group of the new protocol, and renews its session.
 func (s *servedPartition) heartbeatConsumer(ctx context.Context, req *kmsg.HeartbeatRequest) error {
 	return s.viewConsumer(ctx, req.Group, func(g *consumerGroup, now time.Time) error {
 		err := g.ClassicHeartbeat(req)
 		if err == nil || errors.Is(err, kerr.RebalanceInProgress) {
-			g.of(req.MemberID).beat(ctx, now)
+			g.deadlinesOf(req.MemberID).beat(ctx, now)
 			g.renewSession(g.Member(req.MemberID), s.c.config.Consumer.Settings(req.Group), now)
 		}
 		return g.awaitJoin(req.MemberID, err, now)
 	})
 }
 
-// syncConsumer answers the SyncGroup of a classic member.
-func (s *servedPartition) syncConsumer(ctx context.Context, req *kmsg.SyncGroupRequest) (answer kmsg.SyncGroupResponse, err error) {
+// syncConsumer handles the SyncGroup of a classic member in a group of the new protocol, and returns its assignment.
+func (s *servedPartition) syncConsumer(ctx context.Context, req *kmsg.SyncGroupRequest) (result kmsg.SyncGroupResponse, err error) {
 	err = s.viewConsumer(ctx, req.Group, func(g *consumerGroup, now time.Time) (err error) {
-		if answer, err = g.Sync(req, s.c.config.Consumer.Topics()); err == nil {
-			g.of(req.MemberID).sync = time.Time{}
+		if result, err = g.Sync(req, s.c.config.Consumer.Topics()); err == nil {
+			g.deadlinesOf(req.MemberID).sync = time.Time{}
 			g.renewSession(g.Member(req.MemberID), s.c.config.Consumer.Settings(req.Group), now)
 		}
 		return g.awaitJoin(req.MemberID, err, now)
 	})
-	return answer, err
+	return result, err
 }
 
-// awaitJoin gives a classic member its rebalance timeout to join again, if err tells it to.
+// awaitJoin starts a classic member's deadline to rejoin, its rebalance timeout, if err is RebalanceInProgress and no
+// such deadline is set. It returns err.
 func (g *consumerGroup) awaitJoin(memberID string, err error, now time.Time) error {
 	if errors.Is(err, kerr.RebalanceInProgress) {
-		if d := g.of(memberID); d.join.IsZero() {
+		if d := g.deadlinesOf(memberID); d.join.IsZero() {
 			d.join = now.Add(millis(g.Member(memberID).RebalanceTimeout))
 			g.wakeBy(d.join)
 		}
@@ -121,20 +123,21 @@ func (g *consumerGroup) awaitJoin(memberID string, err error, now time.Time) err
 	return err
 }
 
-// leaveConsumer removes members of either protocol.
+// leaveConsumer handles a LeaveGroup for a group of the new protocol. It removes members of either protocol and returns
+// a result for each.
 func (s *servedPartition) leaveConsumer(
 	ctx context.Context, group string, members []kmsg.LeaveGroupRequestMember,
-) (answers []kmsg.LeaveGroupResponseMember, err error) {
+) (results []kmsg.LeaveGroupResponseMember, err error) {
 	err = s.changeConsumer(ctx, group, func(_ *view, g *consumerGroup, env consumer.Env) ([]record.Record, consumer.Outcome, error) {
 		if g == nil {
 			return nil, consumer.Outcome{}, errNoConsumerGroup
 		}
 		var out consumer.Outcome
-		out, answers = g.Leave(members, env)
+		out, results = g.Leave(members, env)
 		return nil, out, nil
 	})
 	if errors.Is(err, errNoConsumerGroup) {
 		return s.c.leave(ctx, group, members)
 	}
-	return answers, err
+	return results, err
 }

@@ -6,21 +6,22 @@ import (
 	"github.com/oncelog/oncelog/broker/group/consumer"
 )
 
-// A consumerStory is what the events tell of a change of a group of the new protocol.
-type consumerStory struct {
+// A consumerReport collects the data for the events about one change of a group of the new protocol.
+type consumerReport struct {
 	from, to string // the states of the group
 	epoch    int32  // its new epoch, or generation
 	upgraded bool   // it was a classic group
 	notes    []consumer.Note
 }
 
-// storyOfLocked begins the story of a decision, before that is applied.
-func (c *Coordinator) storyOfLocked(v *view, id string, out consumer.Outcome, env consumer.Env) (s consumerStory) {
+// startReportLocked returns the first part of the report for a decision: the group's current state and the notes about
+// its members. It must be called before the decision is applied.
+func (c *Coordinator) startReportLocked(v *view, id string, out consumer.Outcome, env consumer.Env) (s consumerReport) {
 	s.from = stateOf(v, id)
 	old := v.groups[id]
 	s.upgraded = old != nil && old.state != Empty && len(out.Records) > 0
 	if !c.config.Events.On() || s.upgraded || out.Classic != nil {
-		return s // everybody keeps what they have
+		return s // no assignment changes
 	}
 	g := consumer.New(id)
 	if now := v.consumers[id]; now != nil {
@@ -30,8 +31,8 @@ func (c *Coordinator) storyOfLocked(v *view, id string, out consumer.Outcome, en
 	return s
 }
 
-// endLocked notes what the group has become.
-func (s *consumerStory) endLocked(v *view, id string) {
+// endLocked completes the report with the group's state and epoch after the change.
+func (s *consumerReport) endLocked(v *view, id string) {
 	s.to = stateOf(v, id)
 	if g := v.consumers[id]; g != nil {
 		s.epoch = g.Epoch
@@ -40,7 +41,7 @@ func (s *consumerStory) endLocked(v *view, id string) {
 	}
 }
 
-// stateOf names the state of a group of either kind.
+// stateOf returns the name of the state of a group of any type, or "Dead" if it does not exist.
 func stateOf(v *view, id string) string {
 	if g := v.consumers[id]; g != nil {
 		return g.State().String()
@@ -51,21 +52,21 @@ func stateOf(v *view, id string) string {
 	return Dead.String()
 }
 
-// emitConsumerChange reports what has become of the members, and a new epoch or state of the group.
-func (c *Coordinator) emitConsumerChange(id string, told consumerStory, out consumer.Outcome) {
+// emitConsumerChange logs a new group epoch, and emits events for the changes of members and of the group's epoch or state.
+func (c *Coordinator) emitConsumerChange(id string, report consumerReport, out consumer.Outcome) {
 	if out.Reason != "" {
-		c.logger.Info("group epoch begins", "group", id, "epoch", told.epoch, "reason", out.Reason)
+		c.logger.Info("group epoch begins", "group", id, "epoch", report.epoch, "reason", out.Reason)
 	}
 	if !c.config.Events.On() {
 		return
 	}
 	emit := func(from, to, reason string) {
-		e := groupEvent(id, from, to, told.epoch, reason)
+		e := groupEvent(id, from, to, report.epoch, reason)
 		c.config.Events.Add(&e)
 	}
 	emitNotes := func(state string) {
-		for _, n := range told.notes {
-			e := groupEvent(id, state, state, told.epoch, n.Text)
+		for _, n := range report.notes {
+			e := groupEvent(id, state, state, report.epoch, n.Text)
 			e.Client = n.ClientID
 			e.Member = n.Member
 			e.Replaces = n.Replaces
@@ -74,26 +75,26 @@ func (c *Coordinator) emitConsumerChange(id string, told consumerStory, out cons
 		}
 	}
 	switch {
-	case told.upgraded:
-		emit(told.from, told.to, "it uses the new protocol, because "+out.Reason)
+	case report.upgraded:
+		emit(report.from, report.to, "it uses the new protocol, because "+out.Reason)
 	case out.Classic != nil:
-		emit(told.from, told.to, "it uses the classic protocol again, because "+out.Reason)
+		emit(report.from, report.to, "it uses the classic protocol again, because "+out.Reason)
 	case len(out.Removed) > 0:
-		emitNotes(told.from)
-		emit(told.from, told.to, "members left")
+		emitNotes(report.from)
+		emit(report.from, report.to, "members left")
 	case out.Reason != "":
-		emit(told.from, told.to, out.Reason)
-		emitNotes(told.to)
+		emit(report.from, report.to, out.Reason)
+		emitNotes(report.to)
 	default:
-		emitNotes(told.to)
-		if told.from != told.to {
-			emit(told.from, told.to, cmp.Or(reached[told.to], "its members have changed"))
+		emitNotes(report.to)
+		if report.from != report.to {
+			emit(report.from, report.to, cmp.Or(stateReasons[report.to], "its members have changed"))
 		}
 	}
 }
 
-// reached says what a state means that a group enters without a new epoch.
-var reached = map[string]string{
+// stateReasons has the event text for each state that a group can enter without a new epoch.
+var stateReasons = map[string]string{
 	consumer.Empty.String():       "it is a new share group",
 	consumer.Reconciling.String(): "the partitions are assigned anew",
 	consumer.Stable.String():      "every member has its partitions",

@@ -17,22 +17,21 @@ const (
 	shareType    = "share"    // (KIP-932)
 )
 
-// A consumerGroup is a group of the new protocol or a share group: what the log says of it, and what
-// only its coordinator knows. The view lock guards it.
+// A consumerGroup is a group of the new protocol or a share group: its state from the log, plus the coordinator's
+// in-memory state. The view lock guards it.
 type consumerGroup struct {
 	*consumer.Group
 	deadlines consumer.Table[*memberDeadlines] // by member id; empty unless this node coordinates
 	alarm
 
-	// topicsVersion is that of the cluster metadata with which the group's own hash of its topics
-	// was compared last; -1 is never.
+	// topicsVersion is the version of the cluster metadata that the group's topic hash was last compared with, or -1 if it never was.
 	topicsVersion int64
-	resolving     bool // the topics of its regular expressions are being looked for
-	// retryStates is when the state of a share group's partitions may be stored again, after that has failed.
+	resolving     bool // its regular expressions are being matched in the background
+	// retryStates is the earliest time to retry a failed initialization of a share group's partitions.
 	retryStates time.Time
 }
 
-// kind is the group's type.
+// kind returns the group's type on the wire: "share" or "consumer".
 func (g *consumerGroup) kind() string {
 	if g.Share {
 		return shareType
@@ -40,13 +39,13 @@ func (g *consumerGroup) kind() string {
 	return consumerType
 }
 
-// memberDeadlines say when a member is removed; zero is never.
+// memberDeadlines are the times at which a member is removed. A zero time is not set.
 type memberDeadlines struct {
-	pulse
-	session time.Time // unless it is heard of
-	revoke  time.Time // unless it has given back the partitions that others are to get
-	join    time.Time // a classic member, unless it joins again
-	sync    time.Time // a classic member, unless it asks for its assignment
+	liveness
+	session time.Time // unless it sends a heartbeat
+	revoke  time.Time // unless it has revoked the partitions that move to other members
+	join    time.Time // for a classic member, unless it rejoins
+	sync    time.Time // for a classic member, unless it sends SyncGroup
 }
 
 // each calls f for every deadline that is set, with the reason for the removal.
@@ -70,7 +69,7 @@ func newConsumerGroup(id string) *consumerGroup {
 	return &consumerGroup{Group: consumer.New(id), topicsVersion: -1}
 }
 
-// sessionTimeout is that of a member: its own if it is a classic one, else the group's.
+// sessionTimeout returns a member's session timeout: its own for a classic member, otherwise the group's.
 func sessionTimeout(m *consumer.Member, settings consumer.Config) time.Duration {
 	if m.Classic != nil {
 		return millis(m.Classic.SessionTimeout)
@@ -78,8 +77,9 @@ func sessionTimeout(m *consumer.Member, settings consumer.Config) time.Duration 
 	return settings.SessionTimeout
 }
 
-// of returns the deadlines of a member, which the caller may change if it calls wakeBy for them.
-func (g *consumerGroup) of(id string) *memberDeadlines {
+// deadlinesOf returns the deadlines of a member, creating the entry if necessary. The caller must call wakeBy for each
+// deadline that it sets.
+func (g *consumerGroup) deadlinesOf(id string) *memberDeadlines {
 	d := g.deadlines.Get(id)
 	if d == nil {
 		d = &memberDeadlines{}
@@ -88,14 +88,14 @@ func (g *consumerGroup) of(id string) *memberDeadlines {
 	return d
 }
 
-// renewSession starts a member's session again.
+// renewSession restarts a member's session timeout.
 func (g *consumerGroup) renewSession(m *consumer.Member, settings consumer.Config, now time.Time) {
-	d := g.of(m.ID)
+	d := g.deadlinesOf(m.ID)
 	d.session = now.Add(sessionTimeout(m, settings))
 	g.wakeBy(d.session)
 }
 
-// startSessions begins the sessions of all members, when this node starts to coordinate.
+// startSessions starts the session and revocation timeouts of all members when this node becomes the coordinator.
 func (g *consumerGroup) startSessions(settings consumer.Config, now time.Time) {
 	for _, m := range g.Members() {
 		g.renewSession(m, settings, now)
@@ -103,10 +103,11 @@ func (g *consumerGroup) startSessions(settings consumer.Config, now time.Time) {
 	}
 }
 
-// setRevocation gives a member its rebalance timeout to give partitions back. A static
-// member that stops for a while has none to give back; it keeps its place for its session.
+// setRevocation sets the deadline by which a member must revoke partitions, its rebalance timeout from now. It clears
+// the deadline if the member has nothing to revoke or is a classic member. A static member that has left temporarily
+// has nothing to revoke; it keeps its place until its session expires.
 func (g *consumerGroup) setRevocation(m *consumer.Member, now time.Time) {
-	d := g.of(m.ID)
+	d := g.deadlinesOf(m.ID)
 	d.revoke = time.Time{}
 	if len(m.Revoking) > 0 && m.Classic == nil {
 		d.revoke = now.Add(millis(m.RebalanceTimeout))
@@ -114,7 +115,7 @@ func (g *consumerGroup) setRevocation(m *consumer.Member, now time.Time) {
 	}
 }
 
-// applied sets the deadlines that follow from a record, which IsOfMember.
+// applied updates a member's deadlines after the record r was applied. r.IsOfMember must be true.
 func (g *consumerGroup) applied(r consumer.Record, settings consumer.Config, now time.Time) {
 	m := g.Member(r.Name)
 	switch {
@@ -123,7 +124,7 @@ func (g *consumerGroup) applied(r consumer.Record, settings consumer.Config, now
 	case g.deadlines.Get(m.ID) == nil:
 		g.renewSession(m, settings, now)
 		if m.Classic == nil { // a classic member may have joined before its group was converted
-			g.of(m.ID).joined = fetching.Now()
+			g.deadlinesOf(m.ID).joined = fetching.Now()
 		}
 	}
 	if m != nil && r.Kind == consumer.KindCurrent {
@@ -131,11 +132,11 @@ func (g *consumerGroup) applied(r consumer.Record, settings consumer.Config, now
 	}
 }
 
-// overdue are the members that have to be removed now, and why.
+// overdue returns the reason for removal of each member whose deadline has passed, by member id.
 func (g *consumerGroup) overdue(now time.Time) map[string]string {
 	why := map[string]string{}
 	for _, m := range g.Members() {
-		g.of(m.ID).each(func(deadline time.Time, reason string) {
+		g.deadlinesOf(m.ID).each(func(deadline time.Time, reason string) {
 			if why[m.ID] == "" && !deadline.After(now) {
 				why[m.ID] = reason
 			}
@@ -144,7 +145,7 @@ func (g *consumerGroup) overdue(now time.Time) map[string]string {
 	return why
 }
 
-// findNextDeadline computes the next deadline, but none before earliest.
+// findNextDeadline sets g.nextDeadline to the first deadline of any member, but not before earliest.
 func (g *consumerGroup) findNextDeadline(earliest time.Time) {
 	g.nextDeadline = time.Time{}
 	for _, e := range g.deadlines {
@@ -157,7 +158,7 @@ func (g *consumerGroup) findNextDeadline(earliest time.Time) {
 	}
 }
 
-// What follows is what offsets need of a group; see offsetGroup.
+// The following methods implement offsetGroup.
 
 func (g *consumerGroup) groupID() string { return g.ID }
 
@@ -181,8 +182,8 @@ func (g *consumerGroup) checkOffsetDelete() *kerr.Error {
 	return nil
 }
 
-// expired says whether an offset is past its retention, which begins with its commit. Source:
-// ConsumerGroup.offsetExpirationCondition.
+// expired reports whether an offset has outlived its retention, counted from its commit. Offsets of subscribed topics
+// never expire. Source: ConsumerGroup.offsetExpirationCondition.
 func (g *consumerGroup) expired(p partition, c committed, now time.Time, retention time.Duration) bool {
 	if g.subscribes(p.topic) {
 		return false
@@ -197,7 +198,7 @@ func (g *consumerGroup) deletion(now time.Time) (records []record.Record) {
 	return records
 }
 
-// appendConsumer appends the records of a decision to those of the log.
+// appendConsumer encodes the records of a decision as log records with the timestamp now, and appends them to the slice to.
 func appendConsumer(to []record.Record, records []consumer.Record, now time.Time) ([]record.Record, error) {
 	to = slices.Grow(to, len(records))
 	var encoder consumer.Encoder

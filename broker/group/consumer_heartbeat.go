@@ -18,9 +18,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// ConsumerGroupHeartbeat lets a client join a group of the new protocol, stay in it, or leave it
-// (KIP-848). A heartbeat that changes nothing is answered from memory; any other once its records
-// are committed.
+// ConsumerGroupHeartbeat lets a client join a group of the new protocol, stay in it, or leave it (KIP-848). A heartbeat
+// that changes nothing is served from memory; any other returns once its records are committed.
 //
 // Errors: InvalidRequest, UnsupportedAssignor, GroupIDNotFound, those of consumer.Group.Heartbeat
 // and those of the shard. All of them are in resp; the returned error is ctx's.
@@ -28,32 +27,32 @@ func (c *Coordinator) ConsumerGroupHeartbeat(
 	ctx context.Context, client ClientInfo, req *kmsg.ConsumerGroupHeartbeatRequest,
 	resp *kmsg.ConsumerGroupHeartbeatResponse,
 ) error {
-	answer, err := c.consumerHeartbeat(ctx, client, req)
+	result, err := c.consumerHeartbeat(ctx, client, req)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	if err != nil {
 		c.emitRefusal(ctx, req.Group, req.MemberID, req.MemberEpoch, nil, err)
-		answer = kmsg.NewConsumerGroupHeartbeatResponse()
-		answer.ErrorCode, answer.ErrorMessage = c.clientError(err).Code, protocol.Message(err)
+		result = kmsg.NewConsumerGroupHeartbeatResponse()
+		result.ErrorCode, result.ErrorMessage = c.clientError(err).Code, protocol.Message(err)
 	}
-	answer.Version = resp.Version
-	*resp = answer
+	result.Version = resp.Version
+	*resp = result
 	return nil
 }
 
 func (c *Coordinator) consumerHeartbeat(
 	ctx context.Context, client ClientInfo, req *kmsg.ConsumerGroupHeartbeatRequest,
-) (answer kmsg.ConsumerGroupHeartbeatResponse, err error) {
+) (result kmsg.ConsumerGroupHeartbeatResponse, err error) {
 	if c.config.Consumer.Topics == nil {
-		return answer, kerr.UnsupportedVersion
+		return result, kerr.UnsupportedVersion
 	}
 	if err := consumer.CheckHeartbeat(req, c.config.Consumer.Settings(req.Group).Assignors); err != nil {
-		return answer, err
+		return result, err
 	}
 	s, err := c.partitionOf(req.Group)
 	if err != nil {
-		return answer, err
+		return result, err
 	}
 	if req.MemberID == "" {
 		req.MemberID = newUUID()
@@ -61,11 +60,11 @@ func (c *Coordinator) consumerHeartbeat(
 	err = s.serveHeartbeat(ctx, memberHeartbeat{
 		group: req.Group, member: req.MemberID, epoch: req.MemberEpoch,
 		decide: func(g *consumer.Group, env consumer.Env) (out consumer.Outcome, err error) {
-			out, answer, err = g.Heartbeat(req, consumer.Client(client), env)
+			out, result, err = g.Heartbeat(req, consumer.Client(client), env)
 			return out, err
 		},
 	})
-	return answer, err
+	return result, err
 }
 
 // A memberHeartbeat is a heartbeat of a member of a group of the new protocol, or of a share group.
@@ -73,14 +72,15 @@ type memberHeartbeat struct {
 	group, member string
 	epoch         int32
 	share         bool
-	// decide decides the heartbeat, and keeps the answer to it.
+	// decide processes the heartbeat and saves the response for the caller.
 	decide func(*consumer.Group, consumer.Env) (consumer.Outcome, error)
 }
 
-// serveHeartbeat has a heartbeat decided, and returns when the answer may go out.
+// serveHeartbeat processes a heartbeat, from memory if possible and otherwise by storing its records, and renews the
+// member's session. It returns when the response may be sent.
 func (s *servedPartition) serveHeartbeat(ctx context.Context, h memberHeartbeat) error {
 	if h.epoch > 0 {
-		if done, err := s.answerHeartbeat(ctx, h); done || err != nil {
+		if done, err := s.tryHeartbeat(ctx, h); done || err != nil {
 			return err
 		}
 	}
@@ -105,8 +105,9 @@ func (s *servedPartition) serveHeartbeat(ctx context.Context, h memberHeartbeat)
 	return err
 }
 
-// afterReset replaces GroupIDNotFound in the response to a member by UnknownMemberID, once the cluster was reset. Kafka never
-// deletes a group that has members, so clients treat the first error as fatal. After the second, they join again.
+// afterReset replaces GroupIDNotFound with UnknownMemberID if the cluster has been reset, and returns other errors
+// unchanged. Kafka never deletes a group that has members, so clients treat the first error as fatal. After the second,
+// they rejoin.
 func (c *Coordinator) afterReset(err error) error {
 	if errors.Is(err, kerr.GroupIDNotFound) && c.config.WasReset() {
 		return fmt.Errorf("a reset has deleted the group; the member must join again: %w", kerr.UnknownMemberID)
@@ -121,8 +122,9 @@ func newUUID() string {
 	return base64.RawURLEncoding.EncodeToString(u[:])
 }
 
-// answerHeartbeat answers a heartbeat if that changes nothing, which is the rule.
-func (s *servedPartition) answerHeartbeat(ctx context.Context, h memberHeartbeat) (done bool, err error) {
+// tryHeartbeat serves a heartbeat from memory and renews the session if the heartbeat needs no records, which is the
+// common case. done reports whether it did so.
+func (s *servedPartition) tryHeartbeat(ctx context.Context, h memberHeartbeat) (done bool, err error) {
 	failed := s.shard.Answer(ctx, func(v *view) {
 		g := v.consumers[h.group]
 		if g == nil || g.Share != h.share {
@@ -136,33 +138,34 @@ func (s *servedPartition) answerHeartbeat(ctx context.Context, h memberHeartbeat
 		}
 		done = true
 		g.noteTopics(out, env)
-		g.of(h.member).beat(ctx, now)
+		g.deadlinesOf(h.member).beat(ctx, now)
 		g.renewSession(g.Member(h.member), env.Config, now)
 		s.findPatternsLocked(ctx, v, h.group, out.Resolve)
 	})
 	return done, errors.Join(failed, err)
 }
 
-// renewConsumerSession starts the session of a member again.
+// renewConsumerSession records a heartbeat and restarts the session timeout of a member of a share group or a group of
+// the new protocol.
 func (s *servedPartition) renewConsumerSession(ctx context.Context, group, memberID string) {
 	_ = s.shard.View(ctx, func(v *view) { // if it fails, the next coordinator starts new sessions
 		if g := v.consumers[group]; g != nil && g.Member(memberID) != nil {
 			now := v.now()
-			g.of(memberID).beat(ctx, now)
+			g.deadlinesOf(memberID).beat(ctx, now)
 			g.renewSession(g.Member(memberID), s.c.config.settings(group, g.Share), now)
 			v.wake(g)
 		}
 	})
 }
 
-// A consumerBase is the group that a member joins, and the records that make it if it is new.
+// A consumerBase is the group that a member joins, with the records that create it if it is new.
 type consumerBase struct {
 	group   *consumer.Group
 	records []consumer.Record
 }
 
-// groupFor finds the group of a heartbeat. A member that joins makes it, or converts a classic
-// group, whose tombstone is then in before.
+// groupFor returns the group that a heartbeat addresses. For a joining member, it creates the group or upgrades a
+// classic group, whose tombstone is then returned in before.
 //
 // Errors: GroupIDNotFound. Source: GroupMetadataManager.getOrMaybeCreateConsumerGroup.
 func (v *view) groupFor(h memberHeartbeat, g *consumerGroup, env consumer.Env) (base consumerBase, before []record.Record, err error) {
@@ -187,7 +190,8 @@ func (v *view) groupFor(h memberHeartbeat, g *consumerGroup, env consumer.Env) (
 	return base, before, err
 }
 
-// notFound says in Kafka's words, which its tools print, that there is no group of a type with this id.
+// notFound returns the GroupIDNotFound error for an id that is unknown or is not a group of type kind. It uses Kafka's
+// wording, which Kafka's tools print.
 func (v *view) notFound(id, kind string) error {
 	why := "Group %s not found."
 	if v.find(id) != nil {
@@ -196,7 +200,7 @@ func (v *view) notFound(id, kind string) error {
 	return fmt.Errorf(why+": %w", protocol.Shorten(id, math.MaxInt8), kerr.GroupIDNotFound)
 }
 
-// viewGroup runs fn on a group of the new protocol or on a share group.
+// viewGroup runs fn under the view lock on the group with the given id and kind (consumerType or shareType).
 //
 // Errors: InvalidGroupID, GroupIDNotFound, also for a group of another type, and those of the shard.
 func (c *Coordinator) viewGroup(ctx context.Context, id, kind string, fn func(*consumer.Group)) error {
@@ -230,23 +234,23 @@ func (c *Coordinator) ConsumerGroupDescribe(
 }
 
 func refusedConsumerGroup(id string, err error) kmsg.ConsumerGroupDescribeResponseGroup {
-	answer := kmsg.NewConsumerGroupDescribeResponseGroup()
-	answer.Group = id
-	answer.ErrorCode, answer.ErrorMessage = protocol.Code(err), protocol.Message(err)
-	return answer
+	result := kmsg.NewConsumerGroupDescribeResponseGroup()
+	result.Group = id
+	result.ErrorCode, result.ErrorMessage = protocol.Code(err), protocol.Message(err)
+	return result
 }
 
 func (c *Coordinator) describeConsumer(ctx context.Context, id string) kmsg.ConsumerGroupDescribeResponseGroup {
-	answer := kmsg.NewConsumerGroupDescribeResponseGroup()
+	result := kmsg.NewConsumerGroupDescribeResponseGroup()
 	err := error(kerr.UnsupportedVersion)
 	if c.config.Consumer.Topics != nil {
 		err = c.viewGroup(ctx, id, consumerType, func(g *consumer.Group) {
-			answer = g.Describe(c.config.Consumer.Topics(), c.config.Consumer.Settings(id).Assignors[0])
+			result = g.Describe(c.config.Consumer.Topics(), c.config.Consumer.Settings(id).Assignors[0])
 		})
 	}
 	if err != nil {
-		answer = refusedConsumerGroup(id, err)
-		answer.ErrorCode = c.clientError(err).Code
+		result = refusedConsumerGroup(id, err)
+		result.ErrorCode = c.clientError(err).Code
 	}
-	return answer
+	return result
 }

@@ -58,7 +58,7 @@ type modern struct {
 	instance *string
 	epoch    int32
 	has      int // partitions that it was told to have
-	told     int // those that it has told of
+	report   int // those that it has told of
 }
 
 func (w *world) modern(id string) *modern { return &modern{w: w, id: id} }
@@ -76,14 +76,14 @@ func (c *modern) beat() *kerr.Error {
 		req.SubscribedTopicNames = []string{"orders"}
 		req.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 	}
-	if c.told != c.has {
+	if c.report != c.has {
 		req.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{{TopicID: c.w.topics.ids["orders"], Partitions: make([]int32, 0, c.has)}}
 		for _, m := range c.w.members() {
 			if m.MemberID == c.id {
 				req.Topics[0].Partitions = append(req.Topics[0].Partitions, m.Assignment.TopicPartitions[0].Partitions[:c.has]...)
 			}
 		}
-		c.told = c.has
+		c.report = c.has
 	}
 	if err := c.w.c.ConsumerGroupHeartbeat(context.Background(), ClientInfo{"new", "/10.0.0.2"}, req, resp); err != nil {
 		c.w.t.Error(err)
@@ -153,7 +153,7 @@ func TestMembersAreRemovedInTime(t *testing.T) {
 		want(t, "b joins", b.beat(), nil)
 		// a is told to give partitions back, and only says that it lives.
 		want(t, "a learns of b", a.beat(), nil)
-		a.told = a.has
+		a.report = a.has
 		time.Sleep(9 * time.Second)
 		want(t, "a lives", a.beat(), nil)
 		time.Sleep(1100 * time.Millisecond)

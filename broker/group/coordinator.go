@@ -1,16 +1,14 @@
-// Package group is the coordinator of consumer groups and share groups: who is a member,
-// which generation and assignment they are in, and the offsets that consumer groups committed,
-// inside transactions and outside. Package consumer decides for groups of the new protocol and for
-// share groups; the files share*.go have what only share groups need.
+// Package group is the coordinator of consumer groups and share groups. It manages their members, generations and
+// assignments, and the offsets that consumer groups commit, inside and outside transactions. Package consumer has the
+// decision logic for groups of the new protocol and for share groups; the files share*.go contain the code specific to
+// share groups.
 //
-// Each partition of __consumer_offsets that this node leads is a shard: what the
-// log holds up to the high watermark is the state, everything stored in Kafka's
-// own form. Membership beyond the last stable generation lives in memory, as in
-// Kafka; after a change of coordinator the members of the last stable generation
-// are there again, with fresh sessions.
+// Each partition of __consumer_offsets that this node leads is a shard: its state is the content of the log up to the
+// high watermark, stored in Kafka's own format. Membership changes since the last stable generation are kept only in
+// memory, as in Kafka; a new coordinator restores the members of the last stable generation, with fresh sessions.
 //
-// The package knows nothing of sockets, raft or the transaction coordinator.
-// Pending transactional offsets are settled by the marker that replay meets.
+// The package does not depend on sockets, Raft or the transaction coordinator. Pending transactional offsets are
+// committed or aborted when their marker is replayed.
 package group
 
 import (
@@ -32,16 +30,16 @@ import (
 // A Coordinator serves the groups of the __consumer_offsets partitions that this
 // node leads. Its methods may be called concurrently.
 //
-// mu guards the fields below it. It may be taken under a view lock, never the other way round.
+// mu guards the fields below it. It may be acquired under a view lock, never the other way around.
 type Coordinator struct {
 	config Config
 	logger *slog.Logger
 
-	ctx    context.Context // of timers and sweeps; ended by Close
+	ctx    context.Context // context of timers and sweeps; canceled by Close
 	cancel context.CancelFunc
 	work   sync.WaitGroup // timers and sweeps; Add only while not closed
 
-	stateTurns turns // of share groups whose partitions get a state, or lose it
+	stateLocks groupLocks // serializes, per share group, the initialization and deletion of partition states
 
 	mu     sync.Mutex // guards the fields below
 	closed bool
@@ -67,8 +65,7 @@ func New(config Config) (*Coordinator, error) {
 	return c, nil
 }
 
-// Close gives up all partitions, answers everybody who waits with
-// NOT_COORDINATOR, and waits for the coordinator's goroutines.
+// Close stops serving all partitions, fails all waiting requests with NOT_COORDINATOR, and waits for the coordinator's goroutines.
 func (c *Coordinator) Close() {
 	c.mu.Lock()
 	c.closed = true
@@ -82,14 +79,14 @@ func (c *Coordinator) Close() {
 	c.work.Wait()
 }
 
-// Partition is the partition of __consumer_offsets that holds a group.
+// Partition returns the partition of __consumer_offsets that stores a group.
 func (c *Coordinator) Partition(group string) int32 {
 	return shard.PartitionFor(group, c.config.Partitions())
 }
 
-// Lead starts to serve a partition of __consumer_offsets whose replica is p. It
-// returns at once and follows p's leadership from then on: requests are answered
-// NOT_COORDINATOR while another node leads, COORDINATOR_LOAD_IN_PROGRESS during replay.
+// Lead starts serving a partition of __consumer_offsets whose local replica is p. It returns immediately and follows
+// p's leadership from then on: requests fail with NOT_COORDINATOR while another node leads, and with
+// COORDINATOR_LOAD_IN_PROGRESS during replay.
 func (c *Coordinator) Lead(index int32, p shard.Partition) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -109,7 +106,7 @@ func (c *Coordinator) Lead(index int32, p shard.Partition) error {
 	return nil
 }
 
-// Resign stops serving a partition. Requests that wait are answered with NOT_COORDINATOR.
+// Resign stops serving a partition. Waiting requests fail with NOT_COORDINATOR.
 func (c *Coordinator) Resign(index int32) {
 	c.mu.Lock()
 	s := c.served[index]
@@ -120,7 +117,7 @@ func (c *Coordinator) Resign(index int32) {
 	}
 }
 
-// runInBackground runs a task in the background, unless the coordinator is closed.
+// runInBackground runs task in a goroutine that Close waits for, unless the coordinator is closed.
 func (c *Coordinator) runInBackground(task func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -129,9 +126,9 @@ func (c *Coordinator) runInBackground(task func()) {
 	}
 }
 
-// partitionOf is the partition that serves a group.
+// partitionOf returns the local partition of __consumer_offsets that serves a group.
 //
-// Errors: InvalidGroupID for an id that no record can hold; NotCoordinator.
+// Errors: InvalidGroupID for an id that is too long to store; NotCoordinator.
 func (c *Coordinator) partitionOf(group string) (*servedPartition, error) {
 	if len(group) > math.MaxInt16 {
 		return nil, fmt.Errorf("the group id has %d bytes, but the limit is 32,767: %w", len(group), kerr.InvalidGroupID)
@@ -145,17 +142,17 @@ func (c *Coordinator) partitionOf(group string) (*servedPartition, error) {
 	return nil, fmt.Errorf("this broker does not lead partition %d of __consumer_offsets: %w", index, kerr.NotCoordinator)
 }
 
-// now is the time by the clock of the cluster.
+// now returns the current time on the cluster's clock.
 func (c *Coordinator) now() time.Time { return time.Now().Add(c.config.Ahead()) }
 
-// allServed are all partitions of this moment, by index.
+// allServed returns the partitions that are currently served, sorted by index.
 func (c *Coordinator) allServed() []*servedPartition {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.SortedFunc(maps.Values(c.served), func(a, b *servedPartition) int { return int(a.index - b.index) })
 }
 
-// runCleanup removes expired offsets and groups now and then, until Close.
+// runCleanup periodically removes expired offsets and groups, until Close.
 func (c *Coordinator) runCleanup() {
 	ticker := time.NewTicker(c.config.OffsetsRetentionCheckInterval)
 	defer ticker.Stop()
@@ -176,8 +173,8 @@ func (s *servedPartition) logSweepError(err error) {
 	s.logBackgroundError("offsets could not be removed", err, "partition", s.index)
 }
 
-// logBackgroundError logs why something could not be done in the background. A later request or round
-// does it, or another coordinator.
+// logBackgroundError logs the failure of a background task, unless err is nil or is caused by shutdown or a change of
+// coordinator. A later request, a later sweep or another coordinator repeats the task.
 func (s *servedPartition) logBackgroundError(what string, err error, about ...any) {
 	if err != nil && s.c.ctx.Err() == nil && !errors.Is(err, kerr.NotCoordinator) && !errors.Is(err, kerr.CoordinatorLoadInProgress) {
 		s.c.logger.Warn(what, append(about, "err", err)...)

@@ -14,14 +14,14 @@ import (
 
 // OffsetDelete removes offsets of partitions that no member consumes.
 //
-// Errors: InvalidGroupID, GroupIDNotFound, NonEmptyGroup and those of the shard
-// for the whole; per partition GroupSubscribedToTopic, UnknownTopicOrPartition.
+// Errors: InvalidGroupID, GroupIDNotFound, NonEmptyGroup and those of the shard for the whole request; per partition
+// GroupSubscribedToTopic, UnknownTopicOrPartition.
 func (c *Coordinator) OffsetDelete(ctx context.Context, req *kmsg.OffsetDeleteRequest, resp *kmsg.OffsetDeleteResponse) error {
 	if req.Group == "" {
 		resp.ErrorCode = kerr.InvalidGroupID.Code
 		return nil
 	}
-	answers := make([]kmsg.OffsetDeleteResponseTopic, len(req.Topics))
+	results := make([]kmsg.OffsetDeleteResponseTopic, len(req.Topics))
 	err := c.update(ctx, req.Group, func(v *view, now time.Time) (shard.Write, error) {
 		g := v.find(req.Group)
 		if g == nil {
@@ -31,8 +31,8 @@ func (c *Coordinator) OffsetDelete(ctx context.Context, req *kmsg.OffsetDeleteRe
 			return shard.Write{}, err
 		}
 		var records []record.Record
-		for i, asked := range req.Topics {
-			records = append(records, c.deleteOffsetsLocked(v, g, asked, &answers[i], now)...)
+		for i, requested := range req.Topics {
+			records = append(records, c.deleteOffsetsLocked(v, g, requested, &results[i], now)...)
 		}
 		return shard.Write{Records: records}, nil
 	})
@@ -40,37 +40,37 @@ func (c *Coordinator) OffsetDelete(ctx context.Context, req *kmsg.OffsetDeleteRe
 		resp.ErrorCode = c.clientError(err).Code
 		return nil
 	}
-	resp.Topics = answers
+	resp.Topics = results
 	return nil
 }
 
-// deleteOffsetsLocked answers one topic of an OffsetDelete and returns its tombstones.
+// deleteOffsetsLocked fills in the response for one topic of an OffsetDelete, and returns the tombstones to append.
 func (c *Coordinator) deleteOffsetsLocked(
-	v *view, g offsetGroup, asked kmsg.OffsetDeleteRequestTopic, answer *kmsg.OffsetDeleteResponseTopic, now time.Time,
+	v *view, g offsetGroup, requested kmsg.OffsetDeleteRequestTopic, result *kmsg.OffsetDeleteResponseTopic, now time.Time,
 ) []record.Record {
-	*answer = kmsg.NewOffsetDeleteResponseTopic()
-	answer.Topic = asked.Topic
-	_, _, count, unknown := c.topic(asked.Topic, [16]byte{}, false)
+	*result = kmsg.NewOffsetDeleteResponseTopic()
+	result.Topic = requested.Topic
+	_, _, count, unknown := c.topic(requested.Topic, [16]byte{}, false)
 	var records []record.Record
-	for _, a := range asked.Partitions {
-		p := partition{asked.Topic, a.Partition}
+	for _, a := range requested.Partitions {
+		p := partition{requested.Topic, a.Partition}
 		one := kmsg.NewOffsetDeleteResponseTopicPartition()
 		one.Partition = a.Partition
 		_, stable := v.offsets.stable[g.groupID()][p]
 		switch {
 		case unknown != nil || p.index < 0 || p.index >= count:
 			one.ErrorCode = kerr.UnknownTopicOrPartition.Code
-		case g.subscribes(asked.Topic):
+		case g.subscribes(requested.Topic):
 			one.ErrorCode = kerr.GroupSubscribedToTopic.Code
 		case stable || v.offsets.isPending(g.groupID(), p):
 			records = append(records, offsetTombstone(g.groupID(), p, now))
 		}
-		answer.Partitions = append(answer.Partitions, one)
+		result.Partitions = append(result.Partitions, one)
 	}
 	return records
 }
 
-// DeleteGroups deletes groups that nobody is in, with all their offsets.
+// DeleteGroups deletes empty groups with all their offsets.
 //
 // Errors, per group: GroupIDNotFound, NonEmptyGroup, those of the shard and, for a share group, of the share coordinator.
 func (c *Coordinator) DeleteGroups(ctx context.Context, req *kmsg.DeleteGroupsRequest, resp *kmsg.DeleteGroupsResponse) error {
@@ -80,14 +80,14 @@ func (c *Coordinator) DeleteGroups(ctx context.Context, req *kmsg.DeleteGroupsRe
 			continue
 		}
 		seen[id] = true
-		answer := kmsg.NewDeleteGroupsResponseGroup()
-		answer.Group = id
+		result := kmsg.NewDeleteGroupsResponseGroup()
+		result.Group = id
 		if err := c.deleteGroup(ctx, id); err != nil {
 			known := c.clientError(err)
-			answer.ErrorCode = known.Code
-			answer.ErrorMessage = &known.Description
+			result.ErrorCode = known.Code
+			result.ErrorMessage = &known.Description
 		}
-		resp.Groups = append(resp.Groups, answer)
+		resp.Groups = append(resp.Groups, result)
 	}
 	return nil
 }
@@ -110,7 +110,7 @@ func (c *Coordinator) deleteGroup(ctx context.Context, id string) error {
 		now := v.now()
 		records, more := all.tombstonesLocked(v, g, now)
 		if !more {
-			// Even if the log holds none: it says that the group was deleted.
+			// Write the tombstone even if the log has no group record: it records that the group was deleted.
 			records = append(records, g.deletion(now)...)
 		}
 		return records, more, nil

@@ -18,9 +18,9 @@ import (
 // classicType is the type of classic groups, on the wire.
 const classicType = "classic"
 
-// DescribeGroups describes classic groups with their members; metadata and assignments
-// only of a stable one. An unknown group, or one of the new protocol, is Dead, and from
-// version 6 on also GroupIDNotFound (KIP-1043).
+// DescribeGroups describes classic groups and their members. It includes the protocol and the members' metadata only
+// for a stable group. An unknown group, or a group of the new protocol, is reported as Dead, and from version 6 on also
+// as GroupIDNotFound (KIP-1043).
 //
 // Errors, per group: GroupIDNotFound and those of the shard.
 func (c *Coordinator) DescribeGroups(ctx context.Context, req *kmsg.DescribeGroupsRequest, resp *kmsg.DescribeGroupsResponse) error {
@@ -36,38 +36,38 @@ func (c *Coordinator) DescribeGroups(ctx context.Context, req *kmsg.DescribeGrou
 }
 
 func (c *Coordinator) describe(ctx context.Context, id string, version int16) kmsg.DescribeGroupsResponseGroup {
-	answer := kmsg.NewDescribeGroupsResponseGroup()
-	answer.Group = id
+	result := kmsg.NewDescribeGroupsResponseGroup()
+	result.Group = id
 	s, err := c.partitionOf(id)
 	if err == nil {
 		err = s.shard.Answer(ctx, func(v *view) {
 			if g := v.groups[id]; g != nil {
-				g.describe(&answer)
+				g.describe(&result)
 				return
 			}
-			answer.State = Dead.String()
+			result.State = Dead.String()
 			if version >= 6 {
-				answer.ErrorCode = kerr.GroupIDNotFound.Code
+				result.ErrorCode = kerr.GroupIDNotFound.Code
 				why := "Group %s not found."
 				if v.consumers[id] != nil {
 					why = "Group %s is not a classic group."
 				}
-				answer.ErrorMessage = new(protocol.Shorten(fmt.Sprintf(why, id), math.MaxInt16-64))
+				result.ErrorMessage = new(protocol.Shorten(fmt.Sprintf(why, id), math.MaxInt16-64))
 			}
 		})
 	}
 	if err != nil {
 		known := c.clientError(err)
-		answer.ErrorCode, answer.ErrorMessage = known.Code, &known.Description
+		result.ErrorCode, result.ErrorMessage = known.Code, &known.Description
 	}
-	return answer
+	return result
 }
 
-func (g *group) describe(answer *kmsg.DescribeGroupsResponseGroup) {
-	answer.State = g.state.String()
-	answer.ProtocolType = g.protocolType
+func (g *group) describe(result *kmsg.DescribeGroupsResponseGroup) {
+	result.State = g.state.String()
+	result.ProtocolType = g.protocolType
 	if g.state == Stable {
-		answer.Protocol = *g.protocol
+		result.Protocol = *g.protocol
 	}
 	g.each(func(m *member) {
 		e := kmsg.NewDescribeGroupsResponseGroupMember()
@@ -77,11 +77,11 @@ func (g *group) describe(answer *kmsg.DescribeGroupsResponseGroup) {
 		if g.state == Stable {
 			e.ProtocolMetadata = m.metadata(*g.protocol)
 		}
-		answer.Members = append(answer.Members, e)
+		result.Members = append(result.Members, e)
 	})
 }
 
-// nameFilter returns a function that reports whether a name is among names, in any case of letters. No names select all.
+// nameFilter returns a function that reports whether a name is in names, ignoring case. An empty list matches every name.
 func nameFilter(names []string) func(string) bool {
 	set := map[string]bool{}
 	for _, name := range names {
@@ -90,8 +90,8 @@ func nameFilter(names []string) func(string) bool {
 	return func(name string) bool { return len(set) == 0 || set[strings.ToLower(name)] }
 }
 
-// ListGroups lists the groups that this node coordinates, of the states (v4+)
-// and types (v5+) asked for, in any case of letters; none asked for means all.
+// ListGroups lists the groups that this node coordinates, filtered by the requested states (v4+) and types (v5+),
+// ignoring case. An empty filter matches all groups.
 //
 // Errors: those of the shard while one of its partitions loads.
 func (c *Coordinator) ListGroups(ctx context.Context, req *kmsg.ListGroupsRequest, resp *kmsg.ListGroupsResponse) error {

@@ -10,13 +10,14 @@ import (
 	"github.com/oncelog/oncelog/replication/shard"
 )
 
-// errNewProtocol says that a request of a classic member is about a group of the new protocol.
+// errNewProtocol means that a classic member's request addresses a group of the new protocol.
 var errNewProtocol = errors.New("the group uses the new protocol")
 
-// errShareGroup says that a request of a classic member is about a share group.
+// errShareGroup means that a classic member's request addresses a share group.
 var errShareGroup = fmt.Errorf("the group is a share group: %w", kerr.UnknownMemberID)
 
-// otherProtocol says why a group has no classic members of its own; nil if it may have them.
+// otherProtocol returns errShareGroup or errNewProtocol if id is a group of that type, and nil if it is a classic group
+// or does not exist.
 func (v *view) otherProtocol(id string) error {
 	switch g := v.consumers[id]; {
 	case g == nil:
@@ -27,13 +28,12 @@ func (v *view) otherProtocol(id string) error {
 	return errNewProtocol
 }
 
-// appendError is the answer to a member when a record could not be stored.
-// Source: GroupMetadataManager.appendGroupMetadataErrorToResponseError,
-// CoordinatorOperationExceptionHelper.
+// appendError maps the error of a failed append to the error code for the member. Source:
+// GroupMetadataManager.appendGroupMetadataErrorToResponseError, CoordinatorOperationExceptionHelper.
 func appendError(err error) *kerr.Error {
 	var known *kerr.Error
 	if !errors.As(err, &known) {
-		// A context that ended, or a group that was busy too long.
+		// The context ended, or the group was busy for too long.
 		return kerr.CoordinatorNotAvailable
 	}
 	switch known {
@@ -48,8 +48,8 @@ func appendError(err error) *kerr.Error {
 	}
 }
 
-// clientError is appendError for an answer. Unknown errors are logged, since the client is
-// not told their text.
+// clientError maps err to the error code for a response, like appendError. It logs unexpected errors, because the
+// client does not receive their text.
 func (c *Coordinator) clientError(err error) *kerr.Error {
 	var known *kerr.Error
 	ended := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, shard.ErrBusy)
@@ -59,7 +59,7 @@ func (c *Coordinator) clientError(err error) *kerr.Error {
 	return appendError(err)
 }
 
-// refusal is clientError with the text of err, unless the client gets another code.
+// refusal is like clientError, but returns err itself, with its text, if the error code is unchanged.
 func (c *Coordinator) refusal(err error) error {
 	known := c.clientError(err)
 	if errors.Is(err, known) {
@@ -68,8 +68,8 @@ func (c *Coordinator) refusal(err error) error {
 	return known
 }
 
-// commitError is wire for OffsetCommit and TxnOffsetCommit: a request
-// that is too large as one batch is told so.
+// commitError is like clientError, for OffsetCommit and TxnOffsetCommit: it returns InvalidCommitOffsetSize if the
+// offsets do not fit into one batch.
 func (c *Coordinator) commitError(err error) *kerr.Error {
 	if errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) {
 		return kerr.InvalidCommitOffsetSize

@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// groupEvent starts an event about a group that goes from one state to another, or stays in its state.
+// groupEvent returns an event for a group's transition between the states from and to, which may be equal.
 func groupEvent(id, from, to string, generation int32, reason string) event.Event {
 	e := event.Of(event.Group)
 	e.Group = id
@@ -23,8 +23,8 @@ func groupEvent(id, from, to string, generation int32, reason string) event.Even
 	return e
 }
 
-// emitGroupEvent reports the state that the group has entered, or still has. m is the
-// member that caused it, nil for none.
+// emitGroupEvent emits an event for the group's transition from the state from to its current state. m is the member
+// that caused it, or nil. reason is a format for args.
 func (t transition) emitGroupEvent(from State, m *member, reason string, args ...any) {
 	if !t.config.Events.On() {
 		return
@@ -36,8 +36,8 @@ func (t transition) emitGroupEvent(from State, m *member, reason string, args ..
 	t.config.Events.Add(&e)
 }
 
-// emitMemberEvent reports what happened to a member, or to a client that was about to become one. id
-// is its own; replaces is the member whose place it takes, "" for none.
+// emitMemberEvent emits an event about the member or joining client with the given id. m supplies the client id and may
+// be nil. replaces is the id of the member that it replaces, or "".
 func (t transition) emitMemberEvent(m *member, id, replaces, reason string) {
 	if !t.config.Events.On() {
 		return
@@ -51,13 +51,13 @@ func (t transition) emitMemberEvent(m *member, id, replaces, reason string) {
 	t.config.Events.Add(&e)
 }
 
-// emitMemberRemoved reports that a member is no longer in the group.
+// emitMemberRemoved emits an event that a member is removed from the group, with the reason why.
 func (t transition) emitMemberRemoved(id, why string) {
 	t.emitMemberEvent(t.members[id], id, "", fmt.Sprintf("member %s is removed: %s", id, why))
 }
 
-// refusal says what is wrong with a request of a member, in the words of this
-// moment: its error code alone names neither what came nor what was expected.
+// refusal wraps the error code for a member's request in a message with the group's current state, because the code
+// alone shows neither the received nor the expected value. It returns nil if err is nil.
 func (g *group) refusal(err *kerr.Error, memberID string, generation int32) error {
 	switch err {
 	case nil:
@@ -76,9 +76,9 @@ func (g *group) refusal(err *kerr.Error, memberID string, generation int32) erro
 	return err
 }
 
-// emitRefusal reports that a request about a group was refused. A member that is asked to
-// join again is normal, and no refusal unless it loses a commit. within is the
-// transactional commit, or nil.
+// emitRefusal emits an event for a group request that was rejected with err. It skips nil and the errors of a normal
+// rejoin (MemberIDRequired, and RebalanceInProgress unless it fails an OffsetCommit). within is the transactional
+// commit, or nil.
 func (c *Coordinator) emitRefusal(
 	ctx context.Context, group, member string, generation int32, within *kmsg.TxnOffsetCommitRequest, err error,
 ) {
@@ -102,8 +102,8 @@ func (c *Coordinator) emitRefusal(
 	c.config.Events.Add(&e)
 }
 
-// emitCommits reports the offsets that were stored. With a transactional id they count
-// once its transaction is committed. generation is -1 if the client is no member of the group.
+// emitCommits emits an event for each stored offset. With a transactional id, the offsets take effect once the
+// transaction commits. generation is -1 if the client is not a member of the group.
 func (b *commit) emitCommits(
 	ctx context.Context, c *Coordinator, group string, generation int32, transactionalID string, producerID int64, epoch int16,
 ) {

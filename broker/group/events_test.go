@@ -70,11 +70,11 @@ func TestTheStoryOfAGroupOfTheNewProtocolIsTold(t *testing.T) {
 	})
 }
 
-func stories(ring *event.Ring) (told []string) {
+func stories(ring *event.Ring) (report []string) {
 	all := make([]event.Event, 100)
 	n, _ := ring.Read(0, all)
 	for _, e := range all[:n] {
-		told = append(told, fmt.Sprintf("%v %s %s %d %s", e.Kind, e.From, e.State, e.Generation, e.Reason))
+		report = append(report, fmt.Sprintf("%v %s %s %d %s", e.Kind, e.From, e.State, e.Generation, e.Reason))
 	}
-	return told
+	return report
 }

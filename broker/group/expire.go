@@ -16,9 +16,9 @@ import (
 // maxTombstoneBytes bounds the batch of tombstones that one update appends.
 const maxTombstoneBytes = 256 << 10
 
-// expired says whether an offset of the group is past its retention, which begins when the group
-// becomes empty. For a standalone consumer, and for a topic that no member consumes any more, it begins
-// with the commit. Source: OffsetExpirationCondition, KIP-211.
+// expired reports whether an offset of the group has outlived its retention, which starts when the group becomes empty.
+// For a standalone consumer, and for a topic that no member consumes any more, it starts at the commit. Source:
+// OffsetExpirationCondition, KIP-211.
 func (g *group) expired(p partition, c committed, now time.Time, retention time.Duration) bool {
 	since := c.commitMs
 	switch {
@@ -33,8 +33,8 @@ func (g *group) expired(p partition, c committed, now time.Time, retention time.
 	return c.isOlder(since, now, retention)
 }
 
-// isOlder says whether the retention is over that began at since, in ms of the Unix epoch. An offset
-// may have a time of its own.
+// isOlder reports whether the retention period that started at since (Unix ms) has ended. If the offset has its own
+// expiry time, that applies instead.
 func (c committed) isOlder(since int64, now time.Time, retention time.Duration) bool {
 	if c.expireMs >= 0 {
 		return now.UnixMilli() >= c.expireMs
@@ -42,16 +42,15 @@ func (c committed) isOlder(since int64, now time.Time, retention time.Duration) 
 	return now.UnixMilli()-since >= retention.Milliseconds()
 }
 
-// A DeletedTopic is a topic that is no more.
+// A DeletedTopic identifies a topic that was deleted.
 type DeletedTopic struct {
 	Name string
 	ID   [16]byte
 }
 
-// TopicsDeleted removes the offsets that were committed for these topics, so that a topic
-// that is created again under the same name has none of them, and what share groups know of them. Partitions of
-// __consumer_offsets that this node does not coordinate are left to their coordinator. One
-// that is loading looks for deleted topics at its end.
+// TopicsDeleted removes the committed offsets and the share group state of the given topics, so that a topic that is
+// recreated under the same name starts without them. It skips partitions of __consumer_offsets that another node
+// coordinates, and those that are loading, which check for deleted topics when they finish.
 func (c *Coordinator) TopicsDeleted(ctx context.Context, topics []DeletedTopic) error {
 	byName := make(map[string][16]byte, len(topics))
 	for _, t := range topics {
@@ -80,8 +79,8 @@ func (s *servedPartition) removeExpired(ctx context.Context) error {
 	}})
 }
 
-// forgetDeletedTopics removes what groups hold of topics that may have been deleted while no node
-// coordinated the groups.
+// forgetDeletedTopics removes the offsets and share group state of deleted topics, which may have been deleted while no
+// node coordinated the groups.
 func (s *servedPartition) forgetDeletedTopics(ctx context.Context) error {
 	return errors.Join(s.sweep(ctx, sweep{removes: s.ofDeletedTopic}), s.deleteStatesOfDeletedTopics(ctx))
 }
@@ -90,15 +89,15 @@ func (s *servedPartition) ofDeletedTopic(_ offsetGroup, _ partition, o committed
 	return o.topicID != [16]byte{} && s.c.config.Topics.Deleted(o.topicID)
 }
 
-// A sweep removes offsets, and perhaps the groups that are left with none.
+// A sweep selects offsets to remove and, if groups is set, also removes the groups that are left without offsets.
 type sweep struct {
 	removes func(g offsetGroup, p partition, c committed) bool
 	groups  bool
 }
 
-// tombstonesLocked are what sw removes of a group now, at most about maxTombstoneBytes of them;
-// more says that there is more to remove. The offset of a partition does not expire while a transaction
-// has one pending for it, and so the group stays. Source: OffsetMetadataManager.cleanupExpiredOffsets.
+// tombstonesLocked returns up to about maxTombstoneBytes of tombstones for the offsets of g that sw removes, and for
+// the group itself if it expires. more reports whether more remain. An offset does not expire while a transaction has a
+// pending offset for its partition, and so the group stays too. Source: OffsetMetadataManager.cleanupExpiredOffsets.
 func (sw sweep) tombstonesLocked(v *view, g offsetGroup, now time.Time) (records []record.Record, more bool) {
 	size, left := 0, false
 	for p, c := range v.offsets.all(g.groupID()) {
@@ -119,16 +118,16 @@ func (sw sweep) tombstonesLocked(v *view, g offsetGroup, now time.Time) (records
 	return records, false
 }
 
-// An offsetGroup is a group of either kind, as far as its offsets need it.
+// An offsetGroup is the interface through which offsets are expired and deleted for a group of any type.
 type offsetGroup interface {
 	groupID() string
-	vacant() bool    // nobody is in it or about to join
+	vacant() bool    // it has no members and none is about to join
 	mayExpire() bool // it is deleted when it is vacant and has no offsets
 	subscribes(topic string) bool
 	expired(p partition, c committed, now time.Time, retention time.Duration) bool
 	checkDelete() *kerr.Error
 	checkOffsetDelete() *kerr.Error
-	deletion(now time.Time) []record.Record // tombstones of all but its offsets
+	deletion(now time.Time) []record.Record // tombstones for everything but its offsets
 }
 
 func (g *group) groupID() string { return g.id }
@@ -139,11 +138,11 @@ func (g *group) deletion(now time.Time) []record.Record {
 	return []record.Record{metadataTombstone(g.id, now)}
 }
 
-// vacant says that nobody is in the group or about to join.
+// vacant reports whether the group has no members and none is about to join.
 func (g *group) vacant() bool { return g.state == Empty && len(g.pendingJoin) == 0 }
 
-// sweep removes from every group of the partition what sw says, one group at a
-// time, so that nobody waits long for the view lock.
+// sweep applies sw to every group of the partition. It handles one group at a time, so that it does not hold the view
+// lock for long.
 func (s *servedPartition) sweep(ctx context.Context, sw sweep) error {
 	var ids []string
 	err := s.shard.View(ctx, func(v *view) {
@@ -163,7 +162,7 @@ func (s *servedPartition) sweep(ctx context.Context, sw sweep) error {
 	return nil
 }
 
-// forgetVacant drops a group of which neither the log nor a member knows.
+// forgetVacant drops g from memory if it has no members, no offsets and no record in the log, and reports whether it did.
 func (v *view) forgetVacant(g *group) (forgotten bool) {
 	if !g.vacant() || g.stored || v.offsets.has(g.id) {
 		return false
@@ -172,8 +171,8 @@ func (v *view) forgetVacant(g *group) (forgotten bool) {
 	return true
 }
 
-// removeFrom appends the tombstones that choose returns, batch by batch while it
-// says that there are more. choose is not called for a group that is gone.
+// removeFrom appends the tombstones that choose returns for a group, batch by batch, until choose reports that there
+// are no more. choose is not called if the group does not exist.
 func (s *servedPartition) removeFrom(
 	ctx context.Context, id string, choose func(v *view, g offsetGroup) (records []record.Record, more bool, err error),
 ) error {

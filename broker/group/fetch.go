@@ -13,34 +13,33 @@ import (
 	"github.com/oncelog/oncelog/protocol/budget"
 )
 
-// OffsetFetch returns the committed offsets of one group (v1-7) or several (v8+):
-// of the partitions asked for, or of all when topics are null. An unknown group
-// has none; that is no error.
+// OffsetFetch returns the committed offsets of one group (v1-7) or several (v8+), for the requested partitions, or for
+// all if the topic list is null. An unknown group has no offsets, which is not an error.
 //
 // Errors, per group: those of the shard, and of a member of the new protocol UnknownMemberID and
 // StaleMemberEpoch (v9); per partition: UnstableOffsetCommit when
 // RequireStable is set and a transaction is open there (KIP-447), UnknownTopicID (v10).
 func (c *Coordinator) OffsetFetch(ctx context.Context, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) error {
 	if req.Version >= 8 {
-		fetched := budget.Map(ctx, req.Groups, func(asked kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup {
-			return c.fetchGroup(ctx, asked, req.RequireStable, req.Version >= 10)
-		}, func(asked kmsg.OffsetFetchRequestGroup, err error) kmsg.OffsetFetchResponseGroup {
-			return kmsg.OffsetFetchResponseGroup{Group: asked.Group, ErrorCode: protocol.Code(err)}
+		fetched := budget.Map(ctx, req.Groups, func(requested kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup {
+			return c.fetchGroup(ctx, requested, req.RequireStable, req.Version >= 10)
+		}, func(requested kmsg.OffsetFetchRequestGroup, err error) kmsg.OffsetFetchResponseGroup {
+			return kmsg.OffsetFetchResponseGroup{Group: requested.Group, ErrorCode: protocol.Code(err)}
 		})
-		resp.Groups = append(resp.Groups, fetched...) // after those that the caller has refused
+		resp.Groups = append(resp.Groups, fetched...) // after the groups that the caller has already rejected
 		return ctx.Err()
 	}
-	asked := kmsg.NewOffsetFetchRequestGroup()
-	asked.Group = req.Group
+	requested := kmsg.NewOffsetFetchRequestGroup()
+	requested.Group = req.Group
 	if req.Topics != nil {
-		asked.Topics = make([]kmsg.OffsetFetchRequestGroupTopic, len(req.Topics))
+		requested.Topics = make([]kmsg.OffsetFetchRequestGroupTopic, len(req.Topics))
 	}
 	for i, t := range req.Topics {
-		asked.Topics[i].Topic, asked.Topics[i].Partitions = t.Topic, t.Partitions
+		requested.Topics[i].Topic, requested.Topics[i].Partitions = t.Topic, t.Partitions
 	}
-	got := c.fetchGroup(ctx, asked, req.RequireStable, false)
+	got := c.fetchGroup(ctx, requested, req.RequireStable, false)
 	if got.ErrorCode != 0 && req.Version < 2 {
-		got.Topics = failFetch(asked, got.ErrorCode) // version 1 has no other place for it
+		got.Topics = failFetch(requested, got.ErrorCode) // version 1 has no top-level error code
 	} else {
 		resp.ErrorCode = got.ErrorCode
 	}
@@ -55,10 +54,10 @@ func (c *Coordinator) OffsetFetch(ctx context.Context, req *kmsg.OffsetFetchRequ
 	return ctx.Err()
 }
 
-// failFetch answers every requested partition with an error.
-func failFetch(asked kmsg.OffsetFetchRequestGroup, code int16) []kmsg.OffsetFetchResponseGroupTopic {
+// failFetch returns response topics in which every requested partition has the error code.
+func failFetch(requested kmsg.OffsetFetchRequestGroup, code int16) []kmsg.OffsetFetchResponseGroupTopic {
 	var topics []kmsg.OffsetFetchResponseGroupTopic
-	for _, t := range asked.Topics {
+	for _, t := range requested.Topics {
 		topic := kmsg.NewOffsetFetchResponseGroupTopic()
 		topic.Topic, topic.TopicID = t.Topic, t.TopicID
 		for _, index := range t.Partitions {
@@ -71,7 +70,7 @@ func failFetch(asked kmsg.OffsetFetchRequestGroup, code int16) []kmsg.OffsetFetc
 	return topics
 }
 
-// noOffset is the answer for a partition without a committed offset.
+// noOffset returns the response entry for a partition without a committed offset.
 func noOffset(index int32) kmsg.OffsetFetchResponseGroupTopicPartition {
 	p := kmsg.NewOffsetFetchResponseGroupTopicPartition()
 	p.Partition = index
@@ -82,32 +81,32 @@ func noOffset(index int32) kmsg.OffsetFetchResponseGroupTopicPartition {
 }
 
 func (c *Coordinator) fetchGroup(
-	ctx context.Context, asked kmsg.OffsetFetchRequestGroup, requireStable, byID bool,
+	ctx context.Context, requested kmsg.OffsetFetchRequestGroup, requireStable, byID bool,
 ) kmsg.OffsetFetchResponseGroup {
-	answer := kmsg.NewOffsetFetchResponseGroup()
-	answer.Group = asked.Group
-	s, err := c.partitionOf(asked.Group)
+	result := kmsg.NewOffsetFetchResponseGroup()
+	result.Group = requested.Group
+	s, err := c.partitionOf(requested.Group)
 	if err == nil {
 		var refused error
 		err = s.shard.Answer(ctx, func(v *view) {
-			if g := v.consumers[asked.Group]; g != nil {
-				if refused = g.CheckFetch(asked.MemberID, asked.MemberEpoch); refused != nil {
+			if g := v.consumers[requested.Group]; g != nil {
+				if refused = g.CheckFetch(requested.MemberID, requested.MemberEpoch); refused != nil {
 					return
 				}
 			}
-			f := offsetFetch{c: c, v: v, group: asked.Group, requireStable: requireStable, byID: byID}
-			if asked.Topics == nil {
-				answer.Topics = f.all()
+			f := offsetFetch{c: c, v: v, group: requested.Group, requireStable: requireStable, byID: byID}
+			if requested.Topics == nil {
+				result.Topics = f.all()
 			} else {
-				answer.Topics = f.some(asked.Topics)
+				result.Topics = f.some(requested.Topics)
 			}
 		})
 		err = cmp.Or(err, refused)
 	}
 	if err != nil {
-		answer.ErrorCode = c.clientError(err).Code
+		result.ErrorCode = c.clientError(err).Code
 	}
-	return answer
+	return result
 }
 
 // An offsetFetch reads the offsets of one group, under the view lock.
@@ -119,10 +118,10 @@ type offsetFetch struct {
 	byID          bool
 }
 
-// some answers the partitions asked for, in their order.
-func (f offsetFetch) some(asked []kmsg.OffsetFetchRequestGroupTopic) []kmsg.OffsetFetchResponseGroupTopic {
-	topics := make([]kmsg.OffsetFetchResponseGroupTopic, 0, len(asked))
-	for _, t := range asked {
+// some returns the committed offsets of the requested partitions, in request order.
+func (f offsetFetch) some(requested []kmsg.OffsetFetchRequestGroupTopic) []kmsg.OffsetFetchResponseGroupTopic {
+	topics := make([]kmsg.OffsetFetchResponseGroupTopic, 0, len(requested))
+	for _, t := range requested {
 		topic := kmsg.NewOffsetFetchResponseGroupTopic()
 		topic.Topic, topic.TopicID = t.Topic, t.TopicID
 		name, known := t.Topic, true
@@ -144,7 +143,7 @@ func (f offsetFetch) some(asked []kmsg.OffsetFetchRequestGroupTopic) []kmsg.Offs
 	return topics
 }
 
-// all answers every partition with a committed offset, in order of topic and partition.
+// all returns all committed offsets of the group, sorted by topic and partition.
 func (f offsetFetch) all() []kmsg.OffsetFetchResponseGroupTopic {
 	topics := []kmsg.OffsetFetchResponseGroupTopic{}
 	partitions := make([]partition, 0, len(f.v.offsets.stable[f.group]))
@@ -166,7 +165,7 @@ func (f offsetFetch) all() []kmsg.OffsetFetchResponseGroupTopic {
 			if f.byID {
 				id, _, ok := f.c.config.Topics.ByName(p.topic)
 				if !ok {
-					continue // the topic has no id to be named by
+					continue // the topic has no id to identify it in the response
 				}
 				topic.TopicID = id
 			}
@@ -178,30 +177,31 @@ func (f offsetFetch) all() []kmsg.OffsetFetchResponseGroupTopic {
 	return topics
 }
 
-// one answers one partition of a topic; id is zero when it was asked by name.
+// one returns the response entry with the committed offset of one partition. id is the topic id, or zero if the request
+// names the topic.
 func (f offsetFetch) one(p partition, id [16]byte) kmsg.OffsetFetchResponseGroupTopicPartition {
-	answer := noOffset(p.index)
+	result := noOffset(p.index)
 	if f.requireStable && f.v.offsets.isPending(f.group, p) {
-		answer.ErrorCode = kerr.UnstableOffsetCommit.Code
-		return answer
+		result.ErrorCode = kerr.UnstableOffsetCommit.Code
+		return result
 	}
 	o, ok := f.v.offsets.stable[f.group][p]
 	if !ok || f.outdated(o, id) {
-		return answer
+		return result
 	}
-	answer.Offset = o.offset
-	answer.LeaderEpoch = o.leaderEpoch
-	answer.Metadata = &o.metadata
-	return answer
+	result.Offset = o.offset
+	result.LeaderEpoch = o.leaderEpoch
+	result.Metadata = &o.metadata
+	return result
 }
 
-// outdated says that an offset was committed for an older topic of the same name. If the
-// client asked by name, the offset counts unless its topic is known to be deleted: the
-// metadata here may be behind.
-func (f offsetFetch) outdated(o committed, asked [16]byte) bool {
+// outdated reports whether an offset was committed for an earlier topic of the same name. The second argument is the
+// requested topic id. If it is zero, the offset is valid unless its topic is known to be deleted, because this node's
+// metadata may be stale.
+func (f offsetFetch) outdated(o committed, requested [16]byte) bool {
 	var none [16]byte
 	if o.topicID == none {
 		return false
 	}
-	return asked != none && asked != o.topicID || f.c.config.Topics.Deleted(o.topicID)
+	return requested != none && requested != o.topicID || f.c.config.Topics.Deleted(o.topicID)
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// consumerProtocol is the protocol type of consumers; only its metadata is understood.
+// consumerProtocol is the protocol type of consumers, the only type whose metadata the coordinator parses.
 const consumerProtocol = "consumer"
 
-// A group is a classic group or, without protocol type and members, a mere
-// holder of offsets. The view lock guards it; a transition changes it.
+// A group is a classic group or, if it has no protocol type and no members, only a container for offsets. The view lock
+// guards it; a transition changes it.
 type group struct {
 	id           string
 	state        State
@@ -26,31 +26,31 @@ type group struct {
 	leader       string  // member id; "" for none
 
 	members map[string]*member
-	order   []string          // ids of members, oldest first: leadership passes in this order
+	order   []string          // member ids, oldest first; leadership passes in this order
 	static  map[string]string // instance id -> member id
 	joining int               // members with a waiting JoinGroup
 
-	pendingJoin map[string]time.Time // ids given out by MEMBER_ID_REQUIRED -> when they are forgotten
+	pendingJoin map[string]time.Time // ids issued with MEMBER_ID_REQUIRED -> when they expire
 	pendingSync map[string]struct{}  // members of this generation that have not sent SyncGroup
 
-	// subscribed holds the topics of all members in this generation; nil when
-	// the metadata does not say (another protocol type, or unreadable).
+	// subscribed holds the topics of all members in this generation. It is nil if they are unknown: the protocol type is
+	// different, or the metadata cannot be parsed.
 	subscribed map[string]struct{}
 
 	rebalance    rebalanceTimer
 	syncDeadline time.Time // when members in pendingSync are removed; zero is never
-	newMember    bool      // a member joined during the initial delay, which is therefore prolonged
-	sessionsEnd  time.Time // no member was in the group after this, but for the time that a move of the clock adds to sessions
+	newMember    bool      // a member joined during the initial delay, which is therefore extended
+	sessionsEnd  time.Time // the latest end of any member's session, ignoring extensions by a clock move
 	alarm
 
-	stored bool // the log holds the group or offsets of it: only a tombstone ends it
+	stored bool // the log contains the group or its offsets, so only a tombstone deletes it
 }
 
 // A rebalanceTimer ends the join phase.
 type rebalanceTimer struct {
 	deadline  time.Time     // zero is never
 	initial   bool          // group.initial.rebalance.delay.ms of a group that was empty
-	delay     time.Duration // the initial delay that runs
+	delay     time.Duration // the current initial delay
 	remaining time.Duration // how much longer the initial delay may grow
 }
 
@@ -68,7 +68,7 @@ func newGroup(id string, stateSince int64) *group {
 	}
 }
 
-// enterState enters a state at a time in ms of the Unix epoch. An illegal move is our bug.
+// enterState moves the group to the state to at the time nowMs (Unix ms). It panics on an illegal transition, which is a bug.
 func (g *group) enterState(to State, nowMs int64) {
 	if !g.state.mayEnter(to) {
 		panic(fmt.Sprintf("group %q: illegal move from %v to %v", g.id, g.state, to))
@@ -87,8 +87,7 @@ func (g *group) each(f func(*member)) {
 	}
 }
 
-// add puts a member into the group; the first one decides the protocol type
-// and leads.
+// add adds a member to the group. The first member determines the protocol type and becomes the leader.
 func (g *group) add(m *member, protocolType string) {
 	if len(g.members) == 0 {
 		g.protocolType = protocolType
@@ -107,8 +106,8 @@ func (g *group) add(m *member, protocolType string) {
 	delete(g.pendingJoin, m.id)
 }
 
-// remove takes a member or a pending member id out of the group. What the
-// member still waits for is answered with UNKNOWN_MEMBER_ID.
+// remove removes a member or a pending member id from the group. The member's waiting JoinGroup or SyncGroup fails with
+// UNKNOWN_MEMBER_ID.
 func (g *group) remove(id string) {
 	delete(g.pendingJoin, id)
 	delete(g.pendingSync, id)
@@ -116,8 +115,8 @@ func (g *group) remove(id string) {
 	if m == nil {
 		return
 	}
-	g.answerJoin(m, joinRefused("", kerr.UnknownMemberID))
-	m.answerSync(syncRefused(kerr.UnknownMemberID))
+	g.completeJoinRequest(m, joinRefused("", kerr.UnknownMemberID))
+	m.completeSyncRequest(syncRefused(kerr.UnknownMemberID))
 	delete(g.members, id)
 	g.order = slices.DeleteFunc(g.order, func(o string) bool { return o == id })
 	if m.isStatic() {
@@ -131,12 +130,12 @@ func (g *group) remove(id string) {
 	}
 }
 
-// replaceStatic gives a static member a new member id; whoever still uses the
-// old one is fenced. Everything else about the member stays.
+// replaceStatic gives a static member a new member id and fences the client that still uses the old one. The member is
+// otherwise unchanged.
 func (g *group) replaceStatic(m *member, id string) {
 	fenced := joinRefused(m.id, kerr.FencedInstanceID)
-	g.answerJoin(m, fenced)
-	m.answerSync(syncRefused(kerr.FencedInstanceID))
+	g.completeJoinRequest(m, fenced)
+	m.completeSyncRequest(syncRefused(kerr.FencedInstanceID))
 	g.order[slices.Index(g.order, m.id)] = id
 	delete(g.members, m.id)
 	if _, ok := g.pendingSync[m.id]; ok {
@@ -151,16 +150,16 @@ func (g *group) replaceStatic(m *member, id string) {
 	g.static[*m.instanceID] = id
 }
 
-// awaitJoin lets a member's JoinGroup wait. An older JoinGroup of the member,
-// left behind by a lost connection, is told to come again.
+// awaitJoin registers wait as the channel for the response to a member's JoinGroup. An older JoinGroup of the member,
+// left over from a lost connection, fails with REBALANCE_IN_PROGRESS.
 func (g *group) awaitJoin(m *member, wait chan<- kmsg.JoinGroupResponse) {
-	g.answerJoin(m, joinRefused(m.id, kerr.RebalanceInProgress))
+	g.completeJoinRequest(m, joinRefused(m.id, kerr.RebalanceInProgress))
 	m.join = wait
 	g.joining++
 }
 
-// answerJoin gives a waiting JoinGroup its answer, if one waits.
-func (g *group) answerJoin(m *member, resp kmsg.JoinGroupResponse) bool {
+// completeJoinRequest sends resp to the member's waiting JoinGroup, and reports whether there was one.
+func (g *group) completeJoinRequest(m *member, resp kmsg.JoinGroupResponse) bool {
 	if m.join == nil {
 		return false
 	}
@@ -170,10 +169,10 @@ func (g *group) answerJoin(m *member, resp kmsg.JoinGroupResponse) bool {
 	return true
 }
 
-// allJoined says that every member waits in JoinGroup and no id given out is outstanding.
+// allJoined reports whether every member is waiting in JoinGroup and no issued member id is pending.
 func (g *group) allJoined() bool { return len(g.members) == g.joining && len(g.pendingJoin) == 0 }
 
-// rebalanceTimeout is the longest of the members.
+// rebalanceTimeout returns the longest rebalance timeout of any member.
 func (g *group) rebalanceTimeout() time.Duration {
 	var longest time.Duration
 	for _, m := range g.members {
@@ -182,8 +181,8 @@ func (g *group) rebalanceTimeout() time.Duration {
 	return longest
 }
 
-// supportsAny says whether a joining member has a protocol that all present
-// members support. Source: ClassicGroup.supportsProtocols.
+// supportsAny reports whether a joining member has the group's protocol type and a protocol that all current members
+// support. An empty group accepts any non-empty values. Source: ClassicGroup.supportsProtocols.
 func (g *group) supportsAny(protocolType string, protocols []kmsg.JoinGroupRequestProtocol) bool {
 	if g.state == Empty {
 		return protocolType != "" && len(protocols) > 0
@@ -192,7 +191,7 @@ func (g *group) supportsAny(protocolType string, protocols []kmsg.JoinGroupReque
 		slices.ContainsFunc(protocols, func(p kmsg.JoinGroupRequestProtocol) bool { return g.allSupport(p.Name) })
 }
 
-// allSupport says that every member knows the protocol.
+// allSupport reports whether every member supports the protocol.
 func (g *group) allSupport(protocol string) bool {
 	for _, m := range g.members {
 		if !m.supports(protocol) {
@@ -202,8 +201,8 @@ func (g *group) allSupport(protocol string) bool {
 	return true
 }
 
-// selectProtocol counts one vote of each member, for the first of its protocols
-// that all support. Among equals the oldest member's vote decides.
+// selectProtocol returns the protocol with the most votes. Each member votes for the first of its protocols that all
+// members support. The oldest member's preference breaks ties.
 func (g *group) selectProtocol() string {
 	votes := map[string]int{}
 	best := ""
@@ -225,8 +224,8 @@ func (g *group) selectProtocol() string {
 	return best
 }
 
-// electJoined makes sure that the leader waits in JoinGroup, passing the
-// leadership on if need be. False if nobody does.
+// electJoined ensures that the leader is a member that is waiting in JoinGroup, choosing the oldest such member if
+// necessary. It returns false if no member is waiting.
 func (g *group) electJoined() bool {
 	if m := g.members[g.leader]; m != nil && m.join != nil {
 		return true
@@ -240,7 +239,7 @@ func (g *group) electJoined() bool {
 	return false
 }
 
-// checkMember says whether a request comes from a present member.
+// checkMember returns an error unless id, and instanceID if it is set, identify a current member.
 //
 // Errors: UnknownMemberID, FencedInstanceID (another member id has taken over
 // the instance id). Source: ClassicGroup.validateMember.
@@ -260,8 +259,8 @@ func (g *group) checkMember(id string, instanceID *string) *kerr.Error {
 	return nil
 }
 
-// checkCommit says whether offsets may be committed. A transactional commit
-// without member id is not tied to a member (KIP-447).
+// checkCommit returns an error unless the member may commit offsets in the given generation. A transactional commit
+// without a member id is not tied to a member (KIP-447).
 //
 // Errors: UnknownMemberID, FencedInstanceID, IllegalGeneration,
 // RebalanceInProgress. Source: ClassicGroup.validateOffsetCommit.
@@ -286,7 +285,7 @@ func (g *group) checkCommit(id string, instanceID *string, generation int32, tra
 	return nil
 }
 
-// checkSync says whether a SyncGroup fits the group's generation.
+// checkSync returns an error unless a SyncGroup comes from a current member and matches the group's generation and protocol.
 //
 // Errors: UnknownMemberID, FencedInstanceID, IllegalGeneration,
 // InconsistentGroupProtocol.
@@ -297,14 +296,14 @@ func (g *group) checkSync(req *kmsg.SyncGroupRequest) *kerr.Error {
 	if req.Generation != g.generation {
 		return kerr.IllegalGeneration
 	}
-	differs := func(asked *string, have string) bool { return asked != nil && have != "" && *asked != have }
+	differs := func(requested *string, have string) bool { return requested != nil && have != "" && *requested != have }
 	if differs(req.ProtocolType, g.protocolType) || g.protocol != nil && differs(req.Protocol, *g.protocol) {
 		return kerr.InconsistentGroupProtocol
 	}
 	return nil
 }
 
-// checkDelete says whether the group may be deleted: only if nobody is in it.
+// checkDelete returns an error unless the group is empty and so may be deleted.
 func (g *group) checkDelete() *kerr.Error {
 	switch g.state {
 	case Dead:
@@ -316,8 +315,8 @@ func (g *group) checkDelete() *kerr.Error {
 	}
 }
 
-// checkOffsetDelete says whether single offsets may be deleted: in an active
-// group only if its subscriptions can be read.
+// checkOffsetDelete returns an error unless individual offsets may be deleted. In an active group, that requires the
+// consumer protocol type, whose subscriptions can be parsed.
 func (g *group) checkOffsetDelete() *kerr.Error {
 	if g.state == Dead {
 		return kerr.GroupIDNotFound
@@ -328,8 +327,7 @@ func (g *group) checkOffsetDelete() *kerr.Error {
 	return nil
 }
 
-// subscribes says whether a member consumes the topic, assuming so for
-// consumers whose metadata cannot be read.
+// subscribes reports whether any member subscribes to the topic. It assumes so for consumers whose metadata cannot be parsed.
 func (g *group) subscribes(topic string) bool {
 	if g.subscribed == nil {
 		return g.protocolType == consumerProtocol
@@ -338,8 +336,8 @@ func (g *group) subscribes(topic string) bool {
 	return ok
 }
 
-// subscriptions reads the topics of all members from the chosen protocol's
-// metadata, nil if that cannot be done. Source: ClassicGroup.computeSubscribedTopics.
+// subscriptions returns the topics of all members, parsed from the selected protocol's metadata, or nil if they cannot
+// be determined. Source: ClassicGroup.computeSubscribedTopics.
 func (g *group) subscriptions() map[string]struct{} {
 	if g.protocolType != consumerProtocol {
 		return nil
@@ -359,8 +357,8 @@ func (g *group) subscriptions() map[string]struct{} {
 	return topics
 }
 
-// readSubscription adds the topics of a ConsumerProtocolSubscription, whose
-// versions all begin alike: version int16, topics [string].
+// readSubscription adds the topics of an encoded ConsumerProtocolSubscription to topics, and reports whether it could
+// parse them. All versions start the same way: version int16, topics [string].
 func readSubscription(b []byte, topics map[string]struct{}) bool {
 	r := kbin.Reader{Src: b}
 	r.Int16()

@@ -156,10 +156,10 @@ func subscription(topic string) []byte {
 }
 
 // An answer is an error or nil for success, delivered later.
-type answer <-chan *kerr.Error
+type result <-chan *kerr.Error
 
 // later runs f in a goroutine of the bubble.
-func later(f func() *kerr.Error) answer {
+func later(f func() *kerr.Error) result {
 	ch := make(chan *kerr.Error, 1)
 	go func() { ch <- f() }()
 	return ch
@@ -396,13 +396,13 @@ func want(t *testing.T, what string, got, want *kerr.Error) {
 }
 
 // wantAnswer waits for an answer and checks it.
-func wantAnswer(t *testing.T, what string, a answer, wanted *kerr.Error) {
+func wantAnswer(t *testing.T, what string, a result, wanted *kerr.Error) {
 	t.Helper()
 	want(t, what, <-a, wanted)
 }
 
 // wantNone checks that an answer has not come yet.
-func wantNone(t *testing.T, what string, a answer) {
+func wantNone(t *testing.T, what string, a result) {
 	t.Helper()
 	synctest.Wait()
 	select {
@@ -415,11 +415,11 @@ func wantNone(t *testing.T, what string, a answer) {
 // stable brings clients into one stable generation.
 func (w *world) stable(clients ...*client) {
 	w.t.Helper()
-	answers := make([]answer, len(clients))
+	results := make([]result, len(clients))
 	for i, c := range clients {
-		answers[i] = later(c.enter)
+		results[i] = later(c.enter)
 	}
-	for i, a := range answers {
+	for i, a := range results {
 		wantAnswer(w.t, fmt.Sprintf("client %d enters", i), a, nil)
 	}
 }

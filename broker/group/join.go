@@ -10,11 +10,11 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/fetching"
 )
 
-// maxPendingJoin bounds the member ids that a group has given out and not seen again.
+// maxPendingJoin limits the member ids that a group has issued and whose clients have not yet rejoined.
 const maxPendingJoin = 10_000
 
-// join handles a JoinGroup: it is answered through wait, now or at the end of
-// the join phase.
+// join handles a JoinGroup. The response is sent on wait, immediately or at the end of the join phase. It returns the
+// record to append, if any.
 func (t transition) join(req *kmsg.JoinGroupRequest, client ClientInfo, wait chan<- kmsg.JoinGroupResponse) *pendingRecord {
 	switch {
 	case !t.accepts(req):
@@ -30,7 +30,8 @@ func (t transition) join(req *kmsg.JoinGroupRequest, client ClientInfo, wait cha
 	return nil
 }
 
-// accepts says whether the group has room. Source: GroupMetadataManager.acceptJoiningMember.
+// accepts reports whether the join stays within the group's limits on members, pending member ids and metadata size.
+// Source: GroupMetadataManager.acceptJoiningMember.
 func (t transition) accepts(req *kmsg.JoinGroupRequest) bool {
 	m := t.members[req.MemberID]
 	held := metadataBytes(req.Protocols)
@@ -55,9 +56,8 @@ func (t transition) accepts(req *kmsg.JoinGroupRequest) bool {
 	}
 }
 
-// joinUnknown handles a client that has no member id yet. From version 4 on a dynamic
-// member is first given its id and asked to come again (KIP-394), so that one
-// that never hears the answer leaves nothing behind.
+// joinUnknown handles a JoinGroup without a member id. From version 4 on, a dynamic member first receives its id and
+// must rejoin with it (KIP-394), so that a client that never gets the response leaves no member behind.
 func (t transition) joinUnknown(req *kmsg.JoinGroupRequest, client ClientInfo, wait chan<- kmsg.JoinGroupResponse) *pendingRecord {
 	if req.InstanceID != nil {
 		id := newMemberID(*req.InstanceID)
@@ -77,7 +77,7 @@ func (t transition) joinUnknown(req *kmsg.JoinGroupRequest, client ClientInfo, w
 	return nil
 }
 
-// joinKnown handles a client that has a member id: a new one, or that of a member.
+// joinKnown handles a JoinGroup with a member id, which is either newly issued or that of a current member.
 func (t transition) joinKnown(req *kmsg.JoinGroupRequest, client ClientInfo, wait chan<- kmsg.JoinGroupResponse) *pendingRecord {
 	if _, ok := t.pendingJoin[req.MemberID]; ok && req.InstanceID == nil {
 		return t.addMember(req.MemberID, req, client, wait)
@@ -88,21 +88,21 @@ func (t transition) joinKnown(req *kmsg.JoinGroupRequest, client ClientInfo, wai
 	}
 	m := t.members[req.MemberID]
 	switch {
-	case t.state == Empty: // has no members, so checkMember has refused
+	case t.state == Empty: // it has no members, so checkMember has already failed
 		wait <- joinRefused(req.MemberID, kerr.UnknownMemberID)
 		return nil
 	case m.matches(req.Protocols) && (t.state == CompletingRebalance || t.state == Stable && m.id != t.leader):
-		wait <- t.joined(m) // the first answer was lost, or nothing changed and the generation goes on
+		wait <- t.joined(m) // the first response was lost, or nothing changed and the generation continues
 		return nil
 	}
 	t.update(m, req, wait)
 	return t.rebalanceOrComplete("member " + m.id + " joins again" + reasonOf(req))
 }
 
-// addMember takes a new member in.
+// addMember adds a new member whose JoinGroup waits on wait, and starts a rebalance or completes the current join phase if it can.
 func (t transition) addMember(id string, req *kmsg.JoinGroupRequest, client ClientInfo, wait chan<- kmsg.JoinGroupResponse) *pendingRecord {
 	m := &member{
-		pulse:            pulse{joined: fetching.Now()},
+		liveness:         liveness{joined: fetching.Now()},
 		id:               id,
 		instanceID:       req.InstanceID,
 		clientID:         client.ID,
@@ -121,7 +121,7 @@ func (t transition) addMember(id string, req *kmsg.JoinGroupRequest, client Clie
 	return t.rebalanceOrComplete("member " + id + " joins" + reasonOf(req))
 }
 
-// update takes over what a member says of itself and lets its JoinGroup wait.
+// update copies the protocols and timeouts of req to the member, and registers wait for the response to its JoinGroup.
 func (t transition) update(m *member, req *kmsg.JoinGroupRequest, wait chan<- kmsg.JoinGroupResponse) {
 	m.protocols = cloneProtocols(req.Protocols)
 	m.rebalanceTimeout = rebalanceTimeoutOf(req)
@@ -129,9 +129,9 @@ func (t transition) update(m *member, req *kmsg.JoinGroupRequest, wait chan<- km
 	t.awaitJoin(m, wait)
 }
 
-// rejoinStatic lets a static member that lost its member id take its old place.
-// If the group is stable and the choice of protocol stays, the generation goes
-// on: only the new id is stored (KIP-345).
+// rejoinStatic lets a static member that has lost its member id replace its previous instance m under the new id. If
+// the group is stable and the selected protocol is unchanged, the generation continues and only the new id is stored
+// (KIP-345). Otherwise the group rebalances.
 func (t transition) rejoinStatic(m *member, id string, req *kmsg.JoinGroupRequest, wait chan<- kmsg.JoinGroupResponse) *pendingRecord {
 	before := replacement{
 		oldID: m.id, newID: id, oldLeader: t.leader, skipAssignment: req.Version >= 9,
@@ -157,7 +157,7 @@ func (t transition) rejoinStatic(m *member, id string, req *kmsg.JoinGroupReques
 	}
 }
 
-// reasonOf is the client's own reason (KIP-800).
+// reasonOf returns the client's reason for joining (KIP-800) as a suffix for a message, or "" if it gave none.
 func reasonOf(req *kmsg.JoinGroupRequest) string {
 	if req.Reason == nil || *req.Reason == "" {
 		return ""
@@ -167,7 +167,7 @@ func reasonOf(req *kmsg.JoinGroupRequest) string {
 
 func millis(ms int32) time.Duration { return time.Duration(ms) * time.Millisecond }
 
-// rebalanceTimeoutOf is the session timeout in version 0, which has no other.
+// rebalanceTimeoutOf returns the rebalance timeout of req. Version 0 has none and uses the session timeout.
 func rebalanceTimeoutOf(req *kmsg.JoinGroupRequest) time.Duration {
 	if req.Version == 0 {
 		return millis(req.SessionTimeoutMillis)

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// A waitLimit is a context that ends after a time, like that of context.WithTimeout. But its timer
-// starts when somebody first waits for the context. A change of a group rarely has to wait, and the
-// timer would take 6 % of the time of an offset commit.
+// A waitLimit is a context with a timeout, like that of context.WithTimeout, but its timer starts only at the first
+// call of Done or Err. A change of a group rarely has to wait, and the timer would take 6 % of the time of an offset
+// commit.
 type waitLimit struct {
 	context.Context
 	limit time.Duration
@@ -18,8 +18,8 @@ type waitLimit struct {
 	cancel  context.CancelFunc
 }
 
-// limitWait returns a context that ends after limit, and a function that the caller must call when it
-// no longer needs the context.
+// limitWait returns a context that ends limit after the first call of its Done or Err method, and a cancel function
+// that the caller must call when it no longer needs the context.
 func limitWait(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	l := &waitLimit{Context: ctx, limit: limit}
 	return l, l.release
@@ -34,7 +34,7 @@ func (l *waitLimit) Done() <-chan struct{} { return l.begin().Done() }
 
 func (l *waitLimit) Err() error { return l.begin().Err() }
 
-// released is the limited context of those that were released before anybody waited.
+// released is the canceled context used by a waitLimit that is released before its timer has started.
 var released = func() context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()

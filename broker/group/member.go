@@ -23,23 +23,22 @@ type member struct {
 	// isNew is true until the member's first rebalance is complete. Waiting in
 	// JoinGroup counts as being alive only for a member that is not new.
 	isNew bool
-	pulse
-	// deadline is when the member is removed unless it is heard of; zero while
-	// it waits for an answer.
+	liveness
+	// deadline is when the member is removed unless its session is renewed. It is zero while the member waits for a response.
 	deadline time.Time
 
-	join chan<- kmsg.JoinGroupResponse // room for one answer; nil unless a JoinGroup waits
-	sync chan<- kmsg.SyncGroupResponse // room for one answer; nil unless a SyncGroup waits
+	join chan<- kmsg.JoinGroupResponse // buffered for one response; nil unless a JoinGroup waits
+	sync chan<- kmsg.SyncGroupResponse // buffered for one response; nil unless a SyncGroup waits
 }
 
-// isStatic says that the member has a group.instance.id.
+// isStatic reports whether the member has a group.instance.id.
 func (m *member) isStatic() bool { return m.instanceID != nil }
 
-// isWaiting says that the member waits for an answer of ours, so its session cannot
-// expire.
+// isWaiting reports whether the member is not new and is waiting for a JoinGroup or SyncGroup response, so that its
+// session cannot expire.
 func (m *member) isWaiting() bool { return !m.isNew && (m.join != nil || m.sync != nil) }
 
-// metadata is the member's metadata for a protocol, nil if it does not support it.
+// metadata returns the member's metadata for a protocol, or nil if it does not support the protocol.
 func (m *member) metadata(protocol string) []byte {
 	for _, p := range m.protocols {
 		if p.Name == protocol {
@@ -49,19 +48,19 @@ func (m *member) metadata(protocol string) []byte {
 	return nil
 }
 
-// supports says that the member knows the protocol.
+// supports reports whether the member supports the protocol.
 func (m *member) supports(protocol string) bool {
 	return slices.ContainsFunc(m.protocols, func(p kmsg.JoinGroupRequestProtocol) bool { return p.Name == protocol })
 }
 
-// matches says that nothing changed: same protocols, same order, same metadata.
+// matches reports whether protocols equals the member's protocols, including their order and metadata.
 func (m *member) matches(protocols []kmsg.JoinGroupRequestProtocol) bool {
 	return slices.EqualFunc(m.protocols, protocols, func(a, b kmsg.JoinGroupRequestProtocol) bool {
 		return a.Name == b.Name && bytes.Equal(a.Metadata, b.Metadata)
 	})
 }
 
-// metadataBytes is what the member's protocols hold in memory.
+// metadataBytes returns the total size of the names and metadata of protocols.
 func metadataBytes(protocols []kmsg.JoinGroupRequestProtocol) int {
 	n := 0
 	for _, p := range protocols {
@@ -70,8 +69,8 @@ func metadataBytes(protocols []kmsg.JoinGroupRequestProtocol) int {
 	return n
 }
 
-// answerSync gives a waiting SyncGroup its answer, if one waits.
-func (m *member) answerSync(resp kmsg.SyncGroupResponse) bool {
+// completeSyncRequest sends resp to the member's waiting SyncGroup, and reports whether there was one.
+func (m *member) completeSyncRequest(resp kmsg.SyncGroupResponse) bool {
 	if m.sync == nil {
 		return false
 	}
@@ -80,7 +79,7 @@ func (m *member) answerSync(resp kmsg.SyncGroupResponse) bool {
 	return true
 }
 
-// joinRefused is the answer to a JoinGroup that failed.
+// joinRefused returns a JoinGroup response with the error err.
 func joinRefused(memberID string, err *kerr.Error) kmsg.JoinGroupResponse {
 	resp := kmsg.NewJoinGroupResponse()
 	resp.MemberID = memberID
@@ -88,7 +87,7 @@ func joinRefused(memberID string, err *kerr.Error) kmsg.JoinGroupResponse {
 	return resp
 }
 
-// syncRefused is the answer to a SyncGroup that failed.
+// syncRefused returns a SyncGroup response with the error err.
 func syncRefused(err *kerr.Error) kmsg.SyncGroupResponse {
 	resp := kmsg.NewSyncGroupResponse()
 	resp.ErrorCode = err.Code

@@ -20,16 +20,16 @@ import (
 // be stored, and those of the shard. All of them
 // are in resp; the returned error is ctx's.
 func (c *Coordinator) JoinGroup(ctx context.Context, client ClientInfo, req *kmsg.JoinGroupRequest, resp *kmsg.JoinGroupResponse) error {
-	answer, err := c.join(ctx, client, req)
+	result, err := c.join(ctx, client, req)
 	if err != nil {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		answer = joinRefused("", c.clientError(err))
+		result = joinRefused("", c.clientError(err))
 	}
-	c.emitRefusal(ctx, req.Group, req.MemberID, -1, nil, kerr.ErrorForCode(answer.ErrorCode))
-	answer.Version = resp.Version
-	*resp = answer
+	c.emitRefusal(ctx, req.Group, req.MemberID, -1, nil, kerr.ErrorForCode(result.ErrorCode))
+	result.Version = resp.Version
+	*resp = result
 	return nil
 }
 
@@ -65,12 +65,11 @@ func (c *Coordinator) join(ctx context.Context, client ClientInfo, req *kmsg.Joi
 	if err != nil {
 		return none, err
 	}
-	return awaitAnswer(ctx, wait, gone)
+	return awaitResponse(ctx, wait, gone)
 }
 
-// storable says that a GroupMetadataValue can hold the names in a request: their
-// lengths are an int16 there, and a member id adds a UUID to the client's or
-// instance id.
+// storable reports whether the names in a request fit into a GroupMetadataValue. Their lengths are stored as int16, and
+// a member id adds a UUID to the client id or instance id.
 func storable(client ClientInfo, req *kmsg.JoinGroupRequest) bool {
 	const longest = math.MaxInt16 - 64
 	for _, p := range req.Protocols {
@@ -81,9 +80,9 @@ func storable(client ClientInfo, req *kmsg.JoinGroupRequest) bool {
 	return len(client.ID) <= longest && len(req.ProtocolType) <= longest && (req.InstanceID == nil || len(*req.InstanceID) <= longest)
 }
 
-// awaitAnswer returns the answer, or an error when this node stops coordinating or ctx
-// ends.
-func awaitAnswer[R any](ctx context.Context, wait <-chan R, gone <-chan struct{}) (none R, err error) {
+// awaitResponse blocks until it receives a response from wait. It returns NotCoordinator if gone is closed first, or
+// ctx's error if ctx ends first.
+func awaitResponse[R any](ctx context.Context, wait <-chan R, gone <-chan struct{}) (none R, err error) {
 	select {
 	case r := <-wait:
 		return r, nil
@@ -99,22 +98,22 @@ func awaitAnswer[R any](ctx context.Context, wait <-chan R, gone <-chan struct{}
 	}
 }
 
-// SyncGroup hands the leader's assignment in, and out to everyone. It blocks
-// until the leader's is stored.
+// SyncGroup accepts the leader's assignment and returns each member's part of it. It blocks until the leader's
+// assignment is stored.
 //
 // Errors: InvalidGroupID, UnknownMemberID, FencedInstanceID, IllegalGeneration,
 // InconsistentGroupProtocol, RebalanceInProgress and those of the shard.
 func (c *Coordinator) SyncGroup(ctx context.Context, req *kmsg.SyncGroupRequest, resp *kmsg.SyncGroupResponse) error {
-	answer, err := c.sync(ctx, req)
+	result, err := c.sync(ctx, req)
 	if err != nil {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		answer = syncRefused(c.clientError(err))
+		result = syncRefused(c.clientError(err))
 	}
-	c.emitRefusal(ctx, req.Group, req.MemberID, req.Generation, nil, kerr.ErrorForCode(answer.ErrorCode))
-	answer.Version = resp.Version
-	*resp = answer
+	c.emitRefusal(ctx, req.Group, req.MemberID, req.Generation, nil, kerr.ErrorForCode(result.ErrorCode))
+	result.Version = resp.Version
+	*resp = result
 	return nil
 }
 
@@ -141,11 +140,11 @@ func (c *Coordinator) sync(ctx context.Context, req *kmsg.SyncGroupRequest) (non
 	if err != nil {
 		return none, err
 	}
-	return awaitAnswer(ctx, wait, gone)
+	return awaitResponse(ctx, wait, gone)
 }
 
-// Heartbeat keeps a member's session. While the partition loads it answers
-// success, so that members do not leave for that.
+// Heartbeat renews the session of a classic member. While the partition is loading it responds with success, so that
+// members do not leave the group.
 //
 // Errors: InvalidGroupID, UnknownMemberID, FencedInstanceID, IllegalGeneration,
 // RebalanceInProgress and those of the shard.
@@ -186,11 +185,11 @@ func (c *Coordinator) heartbeat(ctx context.Context, req *kmsg.HeartbeatRequest)
 	return refused
 }
 
-// LeaveGroup removes members: one by its member id before version 3, several
-// from then on, static ones by their instance id too (KIP-345).
+// LeaveGroup removes members from a group: a single member by its member id before version 3, and from then on several,
+// including static members by their instance id (KIP-345).
 //
-// Errors: InvalidGroupID and those of the shard; per member UnknownMemberID and
-// FencedInstanceID, which before version 3 stand for the whole.
+// Errors: InvalidGroupID and those of the shard; per member UnknownMemberID and FencedInstanceID, which are top-level
+// errors before version 3.
 func (c *Coordinator) LeaveGroup(ctx context.Context, req *kmsg.LeaveGroupRequest, resp *kmsg.LeaveGroupResponse) error {
 	members := req.Members
 	if req.Version < 3 {
@@ -198,23 +197,23 @@ func (c *Coordinator) LeaveGroup(ctx context.Context, req *kmsg.LeaveGroupReques
 		m.MemberID = req.MemberID
 		members = []kmsg.LeaveGroupRequestMember{m}
 	}
-	answers, err := c.leave(ctx, req.Group, members)
+	results, err := c.leave(ctx, req.Group, members)
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case err != nil:
 		resp.ErrorCode = c.clientError(err).Code
 	case req.Version < 3:
-		resp.ErrorCode = answers[0].ErrorCode
+		resp.ErrorCode = results[0].ErrorCode
 	default:
-		resp.Members = answers
+		resp.Members = results
 	}
 	return nil
 }
 
 func (c *Coordinator) leave(
 	ctx context.Context, group string, members []kmsg.LeaveGroupRequestMember,
-) (answers []kmsg.LeaveGroupResponseMember, err error) {
+) (results []kmsg.LeaveGroupResponseMember, err error) {
 	if group == "" {
 		return nil, kerr.InvalidGroupID
 	}
@@ -223,7 +222,7 @@ func (c *Coordinator) leave(
 		return nil, err
 	}
 	_, err = s.runTransition(ctx, group, false, func(t transition) (next *pendingRecord) {
-		answers, next = t.leave(members)
+		results, next = t.leave(members)
 		return next
 	})
 	if errors.Is(err, errNewProtocol) {
@@ -231,13 +230,13 @@ func (c *Coordinator) leave(
 	}
 	if errors.Is(err, kerr.UnknownMemberID) {
 		for _, m := range members {
-			answer := kmsg.NewLeaveGroupResponseMember()
-			answer.MemberID = m.MemberID
-			answer.InstanceID = m.InstanceID
-			answer.ErrorCode = kerr.UnknownMemberID.Code
-			answers = append(answers, answer)
+			result := kmsg.NewLeaveGroupResponseMember()
+			result.MemberID = m.MemberID
+			result.InstanceID = m.InstanceID
+			result.ErrorCode = kerr.UnknownMemberID.Code
+			results = append(results, result)
 		}
-		return answers, nil
+		return results, nil
 	}
-	return slices.Clip(answers), err
+	return slices.Clip(results), err
 }

@@ -9,13 +9,13 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// forUpgrade is a classic group as one of the new protocol takes it over.
+// forUpgrade returns the classic group in the form that consumer.Upgrade converts to the new protocol.
 func (g *group) forUpgrade() consumer.ClassicGroup {
 	old := consumer.ClassicGroup{ID: g.id, ProtocolType: g.protocolType, Generation: g.generation}
 	if g.protocol != nil {
 		old.Protocol = *g.protocol
 	} else {
-		old.Protocol = g.selectProtocol() // nobody has an assignment yet
+		old.Protocol = g.selectProtocol() // no member has an assignment yet
 	}
 	g.each(func(m *member) {
 		one := consumer.ClassicMember{
@@ -31,7 +31,7 @@ func (g *group) forUpgrade() consumer.ClassicGroup {
 	return old
 }
 
-// classicRecord stores the classic group that a group of the new protocol becomes.
+// classicRecord returns the group metadata record for the classic group that results from a downgrade.
 func classicRecord(next *consumer.ClassicGroup, now time.Time) (record.Record, error) {
 	v := kmsg.NewGroupMetadataValue()
 	v.Version = groupMetadataValueVersion
@@ -58,8 +58,8 @@ func classicRecord(next *consumer.ClassicGroup, now time.Time) (record.Record, e
 	return metadataRecord(next.ID, v, now)
 }
 
-// startClassicLocked begins the sessions of a group that has just become a classic one, and a rebalance if it
-// needs one.
+// startClassicLocked starts the sessions of a group that was just downgraded to a classic group, and a rebalance if it
+// needs one. It returns the record to append, if any.
 func (s *servedPartition) startClassicLocked(v *view, g *group, out consumer.Outcome) (next *pendingRecord) {
 	now := v.now()
 	t := transition{g, &s.c.config, now}

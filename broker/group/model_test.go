@@ -20,7 +20,7 @@ type modelled struct {
 	config Config
 	now    time.Time
 
-	stores []*pendingRecord // wanted by turns, not reported yet
+	stores []*pendingRecord // wanted by transitions, not reported yet
 	joins  []*joining
 	syncs  []*syncing
 	known  []identity // whoever was given a member id, most of them gone by now
@@ -42,9 +42,9 @@ type syncing struct {
 	generation int32
 }
 
-func (m *modelled) turn() transition { return transition{m.g, &m.config, m.now} }
+func (m *modelled) transition() transition { return transition{m.g, &m.config, m.now} }
 
-// did notes what a turn wants stored.
+// did notes the record that a transition returns.
 func (m *modelled) did(s *pendingRecord) {
 	if s != nil {
 		m.stores = append(m.stores, s)
@@ -80,7 +80,7 @@ func (m *modelled) join(*rapid.T) {
 	}
 	j := &joining{make(chan kmsg.JoinGroupResponse, 1), req.InstanceID}
 	m.joins = append(m.joins, j)
-	m.did(m.turn().join(req, ClientInfo{ID: "c"}, j.wait))
+	m.did(m.transition().join(req, ClientInfo{ID: "c"}, j.wait))
 }
 
 func (m *modelled) sync(*rapid.T) {
@@ -98,7 +98,7 @@ func (m *modelled) sync(*rapid.T) {
 	}
 	s := &syncing{make(chan kmsg.SyncGroupResponse, 1), who.generation}
 	m.syncs = append(m.syncs, s)
-	m.did(m.turn().sync(req, s.wait))
+	m.did(m.transition().sync(req, s.wait))
 }
 
 func (m *modelled) heartbeat(*rapid.T) {
@@ -107,24 +107,24 @@ func (m *modelled) heartbeat(*rapid.T) {
 	req.MemberID = who.id
 	req.InstanceID = who.instance
 	req.Generation = who.generation
-	_ = m.turn().heartbeat(req)
+	_ = m.transition().heartbeat(req)
 }
 
 func (m *modelled) leave(*rapid.T) {
 	who := m.anyone()
-	asked := kmsg.NewLeaveGroupRequestMember()
-	asked.MemberID, asked.InstanceID = who.id, who.instance
+	requested := kmsg.NewLeaveGroupRequestMember()
+	requested.MemberID, requested.InstanceID = who.id, who.instance
 	if who.instance != nil && rapid.Bool().Draw(m.T, "by instance alone") {
-		asked.MemberID = ""
+		requested.MemberID = ""
 	}
-	_, s := m.turn().leave([]kmsg.LeaveGroupRequestMember{asked})
+	_, s := m.transition().leave([]kmsg.LeaveGroupRequestMember{requested})
 	m.did(s)
 }
 
 func (m *modelled) pass(*rapid.T) {
 	m.now = m.now.Add(time.Duration(rapid.IntRange(0, 8000).Draw(m.T, "ms")) * time.Millisecond)
 	if !m.g.nextDeadline.IsZero() && !m.g.nextDeadline.After(m.now) {
-		m.did(m.turn().handleDeadlines())
+		m.did(m.transition().handleDeadlines())
 	}
 }
 
@@ -144,10 +144,10 @@ func (m *modelled) appended(*rapid.T) {
 func (m *modelled) finish(i int, err error) {
 	s := m.stores[i]
 	m.stores = append(m.stores[:i], m.stores[i+1:]...)
-	if !m.turn().isOutdated(s) {
-		m.turn().groupMetadata(s)
+	if !m.transition().isOutdated(s) {
+		m.transition().groupMetadata(s)
 	}
-	m.did(m.turn().recordAppended(s, err))
+	m.did(m.transition().recordAppended(s, err))
 }
 
 // check holds after every step.
@@ -252,7 +252,7 @@ func TestAnyOrderOfEvents(t *testing.T) {
 				break
 			}
 			m.now = m.g.nextDeadline
-			m.did(m.turn().handleDeadlines())
+			m.did(m.transition().handleDeadlines())
 			m.check(rt)
 		}
 		m.collect()

@@ -5,30 +5,29 @@ import (
 	"maps"
 )
 
-// A partition names a topic partition of committed offsets.
+// A partition identifies the topic partition of a committed offset.
 type partition struct {
 	topic string
 	index int32
 }
 
-// A committed offset as the log holds it.
+// A committed is a committed offset as stored in the log.
 type committed struct {
 	recordOffset int64 // of its record in __consumer_offsets
 	offset       int64
-	leaderEpoch  int32 // -1: not told
+	leaderEpoch  int32 // -1 if the client sent none
 	metadata     string
-	commitMs     int64    // in ms of the Unix epoch, by the clock of the coordinator that wrote it
-	expireMs     int64    // -1: offsets.retention.minutes applies
-	topicID      [16]byte // zero: written before topic ids were kept
+	commitMs     int64    // Unix ms, on the clock of the coordinator that wrote it
+	expireMs     int64    // -1 if offsets.retention.minutes applies
+	topicID      [16]byte // zero if it was written before topic ids were stored
 }
 
-// perPartition are the offsets of one group.
+// perPartition holds the offsets of one group.
 type perPartition map[partition]committed
 
-// offsets are all offsets of one __consumer_offsets partition. Stable ones are
-// what consumers see; pending ones belong to open transactions. It changes only
-// by records and markers read back from the log up to the high watermark.
-// Source: OffsetMetadataManager.
+// offsets holds all offsets of one __consumer_offsets partition. Stable offsets are visible to consumers; pending
+// offsets belong to open transactions. It is changed only by records and markers replayed from the log up to the high
+// watermark. Source: OffsetMetadataManager.
 type offsets struct {
 	stable  map[string]perPartition           // by group
 	pending map[int64]map[string]perPartition // by producer id, then group
@@ -70,7 +69,7 @@ func (o offsets) addPending(producerID int64, group string, p partition, c commi
 	groups[group][p] = c
 }
 
-// remove takes an offset away, pending ones included: a tombstone was read.
+// remove deletes the stable and pending offsets of a group's partition when its tombstone is replayed.
 func (o offsets) remove(group string, p partition) {
 	dropOffset(o.stable, group, p)
 	if o.open[group][p] == 0 {
@@ -85,7 +84,7 @@ func (o offsets) remove(group string, p partition) {
 	}
 }
 
-// dropOffset removes a partition and, with its last one, the group.
+// dropOffset deletes a group's entry for p, and the group's map if it becomes empty.
 func dropOffset[M ~map[partition]V, V any](groups map[string]M, group string, p partition) {
 	delete(groups[group], p)
 	if len(groups[group]) == 0 {
@@ -93,9 +92,8 @@ func dropOffset[M ~map[partition]V, V any](groups map[string]M, group string, p 
 	}
 }
 
-// endTransaction ends a producer's transaction. On commit a pending offset becomes stable
-// only if its record is newer than that of the stable one: a plain commit may have come in
-// between.
+// endTransaction commits or discards a producer's pending offsets. On commit, a pending offset becomes stable only if
+// its record is newer than that of the stable offset, because a non-transactional commit may have happened in between.
 func (o offsets) endTransaction(producerID int64, commit bool) {
 	for group, pending := range o.pending[producerID] {
 		for p, c := range pending {
@@ -110,13 +108,13 @@ func (o offsets) endTransaction(producerID int64, commit bool) {
 	delete(o.pending, producerID)
 }
 
-// isPending says that an open transaction holds an offset of the partition.
+// isPending reports whether an open transaction has a pending offset of the group for p.
 func (o offsets) isPending(group string, p partition) bool { return o.open[group][p] > 0 }
 
-// hasPending says that an open transaction holds an offset of the group.
+// hasPending reports whether an open transaction has any pending offset of the group.
 func (o offsets) hasPending(group string) bool { return len(o.open[group]) > 0 }
 
-// has says that the group has any offset, stable or pending.
+// has reports whether the group has any offset, stable or pending.
 func (o offsets) has(group string) bool { return len(o.stable[group]) > 0 || o.hasPending(group) }
 
 // all yields the partitions of a group that have a stable or a pending offset,

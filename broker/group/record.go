@@ -11,7 +11,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// Versions written, those of Kafka 4.3. Source: GroupCoordinatorRecordHelpers.
+// The versions that are written, which are those of Kafka 4.3. Source: GroupCoordinatorRecordHelpers.
 const (
 	offsetCommitKeyVersion    = 1
 	groupMetadataKeyVersion   = 2
@@ -21,8 +21,8 @@ const (
 	flexibleValueVersion      = 4 // of committed offsets; they end with tags
 )
 
-// offsetKey is the key of a committed offset. The names in it fit: Coordinator.of
-// judges group ids, and topics have short ones.
+// offsetKey returns the record key of a committed offset. The names always fit: Coordinator.partitionOf rejects long
+// group ids, and topic names are short.
 func offsetKey(group string, p partition) []byte {
 	k := kmsg.NewOffsetCommitKey()
 	k.Version = offsetCommitKeyVersion
@@ -32,7 +32,7 @@ func offsetKey(group string, p partition) []byte {
 	return k.AppendTo(nil)
 }
 
-// offsetRecord commits an offset.
+// offsetRecord returns the record that stores a committed offset.
 //
 // Errors: protocol.ErrTooLong. A record without a value would remove the offset.
 func offsetRecord(group string, p partition, c committed, now time.Time) (record.Record, error) {
@@ -49,7 +49,7 @@ func offsetRecord(group string, p partition, c committed, now time.Time) (record
 	return record.Record{Timestamp: now.UnixMilli(), Key: offsetKey(group, p), Value: value}, err
 }
 
-// offsetTombstone removes an offset.
+// offsetTombstone returns the record that deletes a committed offset.
 func offsetTombstone(group string, p partition, now time.Time) record.Record {
 	return record.Record{Timestamp: now.UnixMilli(), Key: offsetKey(group, p)}
 }
@@ -60,7 +60,7 @@ func metadataKey(group string) []byte {
 	return k.AppendTo(nil)
 }
 
-// metadataRecord stores the durable part of a group.
+// metadataRecord returns the record that stores a classic group's metadata.
 //
 // Errors: protocol.ErrTooLong. A record without a value would delete the group.
 func metadataRecord(group string, v kmsg.GroupMetadataValue, now time.Time) (record.Record, error) {
@@ -68,15 +68,15 @@ func metadataRecord(group string, v kmsg.GroupMetadataValue, now time.Time) (rec
 	return record.Record{Timestamp: now.UnixMilli(), Key: metadataKey(group), Value: value}, err
 }
 
-// metadataTombstone deletes a group.
+// metadataTombstone returns the record that deletes a classic group.
 func metadataTombstone(group string, now time.Time) record.Record {
 	return record.Record{Timestamp: now.UnixMilli(), Key: metadataKey(group)}
 }
 
-// recordSize is about what a record takes in a batch, in bytes.
+// recordSize returns the approximate size of a record in a batch, in bytes.
 func recordSize(r record.Record) int { return len(r.Key) + len(r.Value) + 32 }
 
-// keyVersion is the int16 that begins every key and says what the record is.
+// keyVersion returns the int16 at the start of a key, which identifies the record type.
 func keyVersion(key []byte) (int16, error) {
 	if len(key) < 2 {
 		return 0, fmt.Errorf("key of %d bytes in __consumer_offsets", len(key))
@@ -84,8 +84,8 @@ func keyVersion(key []byte) (int16, error) {
 	return int16(binary.BigEndian.Uint16(key)), nil
 }
 
-// checkValue refuses a value newer than newest, and a committed offset whose tags
-// cannot all be there: kmsg would count through 2^32 of them.
+// checkValue rejects a value whose version is above newest, and a committed offset that claims more tagged fields than
+// it can contain, because kmsg would loop over up to 2^32 of them.
 func checkValue(value []byte, newest int16) error {
 	if len(value) < 2 {
 		return fmt.Errorf("value of %d bytes", len(value))
@@ -97,7 +97,7 @@ func checkValue(value []byte, newest int16) error {
 	if version < flexibleValueVersion {
 		return nil
 	}
-	rest := value[min(len(value), 2+8+4):] // behind version, offset and leader epoch
+	rest := value[min(len(value), 2+8+4):] // after version, offset and leader epoch
 	size, n := binary.Uvarint(rest)
 	if end := uint64(n) + max(size, 1) - 1 + 8; n <= 0 || size > uint64(len(rest)) || end > uint64(len(rest)) {
 		return fmt.Errorf("value of %d bytes is cut short", len(value))
@@ -107,7 +107,7 @@ func checkValue(value []byte, newest int16) error {
 	return nil
 }
 
-// decodeOffset reads a committed offset; tombstone is true when there is no value.
+// decodeOffset parses the record of a committed offset. tombstone is true if the record has no value.
 func decodeOffset(r record.Record) (group string, p partition, c committed, tombstone bool, err error) {
 	k := kmsg.NewOffsetCommitKey()
 	if err := k.ReadFrom(r.Key); err != nil {
@@ -143,8 +143,8 @@ func decodeOffset(r record.Record) (group string, p partition, c committed, tomb
 	return k.Group, p, c, false, nil
 }
 
-// decodeGroup reads a group; nil when it was deleted. Its members have no
-// session yet: they begin when this node starts to coordinate.
+// decodeGroup parses the record of a classic group. g is nil for a tombstone. The members have no sessions yet; these
+// start when this node becomes the coordinator.
 func decodeGroup(r record.Record) (id string, g *group, err error) {
 	k := kmsg.NewGroupMetadataKey()
 	if err := k.ReadFrom(r.Key); err != nil {

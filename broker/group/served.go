@@ -12,8 +12,8 @@ import (
 	"github.com/oncelog/oncelog/replication/shard"
 )
 
-// startCoordinatingLocked runs when this node becomes the coordinator: every member gets a new
-// session.
+// startCoordinatingLocked is called when this node becomes the coordinator. It starts a new session for every member,
+// sets the groups' timers, and starts the cleanup of deleted topics.
 func (s *servedPartition) startCoordinatingLocked(v *view, epoch int32) {
 	v.coordinating, v.config = true, &s.c.config
 	v.wake = func(g *consumerGroup) { s.setConsumerTimerLocked(v, g) }
@@ -47,8 +47,8 @@ func (s *servedPartition) startCoordinatingLocked(v *view, epoch int32) {
 	s.c.runInBackground(func() { s.logSweepError(s.forgetDeletedTopics(s.c.ctx)) })
 }
 
-// stopCoordinatingLocked runs when this node is no longer the coordinator. It runs under the
-// view lock.
+// stopCoordinatingLocked is called under the view lock when this node stops being the coordinator. It stops the groups'
+// timers and wakes waiting requests.
 func (s *servedPartition) stopCoordinatingLocked(v *view, epoch int32) {
 	v.coordinating = false
 	close(v.stopped)
@@ -61,9 +61,9 @@ func (s *servedPartition) stopCoordinatingLocked(v *view, epoch int32) {
 	s.c.logger.Debug("group coordinator unloaded", "partition", s.index, "leader_epoch", epoch)
 }
 
-// runTransition makes one transition of a group and then appends the record that it
-// returns. A group that does not exist is made if create says so. The returned channel is
-// closed when this node no longer coordinates the group.
+// runTransition runs step on a classic group under the view lock, and then appends the record that step returns. If
+// create is set, it creates a group that does not exist. The returned channel is closed when this node no longer
+// coordinates the group.
 //
 // Errors: errNewProtocol, errShareGroup, UnknownMemberID if there is no group, and those of the shard.
 func (s *servedPartition) runTransition(
@@ -88,7 +88,7 @@ func (s *servedPartition) runTransition(
 		at, next = v, step(transition{g, &s.c.config, now})
 		s.setTimerLocked(v, g, now)
 		if !known {
-			v.forgetVacant(g) // the join was refused
+			v.forgetVacant(g) // the join was rejected
 		}
 	})
 	if err := cmp.Or(err, other); err != nil {
@@ -101,8 +101,8 @@ func (s *servedPartition) runTransition(
 	return at.stopped, nil
 }
 
-// appendPending appends the records that transitions return, until they return none. It
-// does not depend on a client's context: a client that goes away has still joined.
+// appendPending appends next and any records that the resulting transitions return. It does not use a client's context:
+// a client that disconnects has still joined.
 func (s *servedPartition) appendPending(at *view, id string, next *pendingRecord) {
 	for next != nil {
 		next = s.appendOnce(at, id, next)
@@ -140,7 +140,7 @@ func (s *servedPartition) setTimerLocked(v *view, g *group, now time.Time) {
 	g.set(now, func() { s.c.runInBackground(func() { s.handleDeadlines(v, g) }) })
 }
 
-// handleDeadlines handles the deadlines of a group that have passed.
+// handleDeadlines processes the expired deadlines of a classic group, resets its timer, and appends any resulting record.
 func (s *servedPartition) handleDeadlines(at *view, g *group) {
 	var next *pendingRecord
 	s.whileServed(at, func(v *view) {
@@ -155,12 +155,11 @@ func (s *servedPartition) handleDeadlines(at *view, g *group) {
 	s.appendPending(at, g.id, next)
 }
 
-// viewRetry is how soon a look at the view that failed is tried again.
+// viewRetry is the delay before a failed access to the view is retried.
 const viewRetry = 250 * time.Millisecond
 
-// whileServed runs fn under the view lock, as often as it takes to get there. It
-// is false, and fn did not run, when this node coordinates by that view no more:
-// the next coordinator starts fresh sessions.
+// whileServed runs fn once under the view lock, retrying until it can access the view. It returns false without running
+// fn if at is no longer this node's active view; the next coordinator starts fresh sessions.
 func (s *servedPartition) whileServed(at *view, fn func(v *view)) bool {
 	for {
 		found := false

@@ -18,47 +18,47 @@ import (
 func (c *Coordinator) ShareGroupHeartbeat(
 	ctx context.Context, client ClientInfo, req *kmsg.ShareGroupHeartbeatRequest, resp *kmsg.ShareGroupHeartbeatResponse,
 ) error {
-	answer, err := c.shareHeartbeat(ctx, client, req)
+	result, err := c.shareHeartbeat(ctx, client, req)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	if err != nil {
 		c.emitRefusal(ctx, req.GroupID, req.MemberID, req.MemberEpoch, nil, err)
-		answer = kmsg.NewShareGroupHeartbeatResponse()
-		answer.ErrorCode, answer.ErrorMessage = c.clientError(err).Code, protocol.Message(err)
+		result = kmsg.NewShareGroupHeartbeatResponse()
+		result.ErrorCode, result.ErrorMessage = c.clientError(err).Code, protocol.Message(err)
 	}
-	answer.Version = resp.Version
-	*resp = answer
+	result.Version = resp.Version
+	*resp = result
 	return nil
 }
 
 func (c *Coordinator) shareHeartbeat(
 	ctx context.Context, client ClientInfo, req *kmsg.ShareGroupHeartbeatRequest,
-) (answer kmsg.ShareGroupHeartbeatResponse, err error) {
+) (result kmsg.ShareGroupHeartbeatResponse, err error) {
 	if c.config.Share.States == nil {
-		return answer, kerr.UnsupportedVersion
+		return result, kerr.UnsupportedVersion
 	}
 	if err := consumer.CheckShareHeartbeat(req); err != nil {
-		return answer, err
+		return result, err
 	}
 	s, err := c.partitionOf(req.GroupID)
 	if err != nil {
-		return answer, err
+		return result, err
 	}
 	if err := s.initializeFor(ctx, req); err != nil {
-		return answer, err
+		return result, err
 	}
 	err = s.serveHeartbeat(ctx, memberHeartbeat{
 		group: req.GroupID, member: req.MemberID, epoch: req.MemberEpoch, share: true,
 		decide: func(g *consumer.Group, env consumer.Env) (out consumer.Outcome, err error) {
-			out, answer, err = g.ShareHeartbeat(req, consumer.Client(client), env)
+			out, result, err = g.ShareHeartbeat(req, consumer.Client(client), env)
 			return out, err
 		},
 	})
-	return answer, err
+	return result, err
 }
 
-// shareGroup finds a share group. If there is none and create is true, it returns a new one.
+// shareGroup returns the share group with the given id. If no group has the id and create is true, it returns a new one.
 //
 // Errors: GroupIDNotFound, also for a group of another type. Source: GroupMetadataManager.getOrMaybeCreateShareGroup.
 func (v *view) shareGroup(id string, create bool) (*consumer.Group, error) {
@@ -77,20 +77,20 @@ func (v *view) shareGroup(id string, create bool) (*consumer.Group, error) {
 func (c *Coordinator) ShareGroupDescribe(
 	ctx context.Context, req *kmsg.ShareGroupDescribeRequest, resp *kmsg.ShareGroupDescribeResponse,
 ) error {
-	resp.Groups = budget.Map(ctx, req.GroupIDs, func(id string) (answer kmsg.ShareGroupDescribeResponseGroup) {
-		err := c.viewGroup(ctx, id, shareType, func(g *consumer.Group) { answer = g.DescribeShare(c.config.Consumer.Topics()) })
+	resp.Groups = budget.Map(ctx, req.GroupIDs, func(id string) (result kmsg.ShareGroupDescribeResponseGroup) {
+		err := c.viewGroup(ctx, id, shareType, func(g *consumer.Group) { result = g.DescribeShare(c.config.Consumer.Topics()) })
 		if err != nil {
-			answer = refusedShareGroup(id, err)
-			answer.ErrorCode = c.clientError(err).Code
+			result = refusedShareGroup(id, err)
+			result.ErrorCode = c.clientError(err).Code
 		}
-		return answer
+		return result
 	}, refusedShareGroup)
 	return ctx.Err()
 }
 
 func refusedShareGroup(id string, err error) kmsg.ShareGroupDescribeResponseGroup {
-	answer := kmsg.NewShareGroupDescribeResponseGroup()
-	answer.GroupID = id
-	answer.ErrorCode, answer.ErrorMessage = protocol.Code(err), protocol.Message(err)
-	return answer
+	result := kmsg.NewShareGroupDescribeResponseGroup()
+	result.GroupID = id
+	result.ErrorCode, result.ErrorMessage = protocol.Code(err), protocol.Message(err)
+	return result
 }

@@ -12,9 +12,10 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// This file changes where share groups are on partitions. Only the share coordinator knows the offsets.
+// This file changes the start offsets of share groups. Only the share coordinator stores these offsets.
 
-// SharePartitions are the partitions on which a share group has a place. A group that does not exist has none.
+// SharePartitions returns the partitions for which a share group has initialized state. It returns none for a group
+// that does not exist.
 //
 // Errors: InvalidGroupID and those of the shard.
 func (c *Coordinator) SharePartitions(ctx context.Context, id string) (partitions []consumer.Partition, err error) {
@@ -25,8 +26,8 @@ func (c *Coordinator) SharePartitions(ctx context.Context, id string) (partition
 	return partitions, err
 }
 
-// requireNobody refuses to move a group while it has members.
-func requireNobody(g *consumer.Group) error {
+// requireEmpty returns NonEmptyGroup if the group has members.
+func requireEmpty(g *consumer.Group) error {
 	if g.Size() > 0 {
 		return kerr.NonEmptyGroup
 	}
@@ -45,12 +46,12 @@ func (c *Coordinator) AlterShareGroupOffsets(
 		return err
 	}
 	starts, refused := c.shareStarts(req)
-	end, err := s.c.stateTurns.take(ctx, req.GroupID)
+	unlock, err := s.c.stateLocks.lock(ctx, req.GroupID)
 	if err != nil {
 		return err
 	}
-	defer end()
-	failed, err := s.initialize(ctx, req.GroupID, starts, requireNobody)
+	defer unlock()
+	failed, err := s.initialize(ctx, req.GroupID, starts, requireEmpty)
 	if err != nil {
 		return c.refusal(err)
 	}
@@ -59,19 +60,20 @@ func (c *Coordinator) AlterShareGroupOffsets(
 		topic.Topic = t.Topic
 		topic.TopicID, _, _ = c.config.Topics.ByName(t.Topic)
 		for _, p := range t.Partitions {
-			answer := protocol.Append(&topic.Partitions)
-			answer.Partition = p.Partition
+			result := protocol.Append(&topic.Partitions)
+			result.Partition = p.Partition
 			err := refused[partition{t.Topic, p.Partition}]
 			if failure := failed[consumer.Partition{Topic: topic.TopicID, Index: p.Partition}]; err == nil && failure != nil {
 				err = c.clientError(failure)
 			}
-			answer.ErrorCode, answer.ErrorMessage = protocol.Code(err), protocol.Message(err)
+			result.ErrorCode, result.ErrorMessage = protocol.Code(err), protocol.Message(err)
 		}
 	}
 	return nil
 }
 
-// shareStarts finds the partitions of a request, and says which of them do not exist. If one is named twice, the last offset counts.
+// shareStarts returns the start offsets that a request sets, and an error for each partition that does not exist. If a
+// partition is listed twice, the last offset wins.
 func (c *Coordinator) shareStarts(req *kmsg.AlterShareGroupOffsetsRequest) (starts []ShareStart, refused map[partition]error) {
 	refused = map[partition]error{}
 	at := map[consumer.Partition]int{}
@@ -94,7 +96,8 @@ func (c *Coordinator) shareStarts(req *kmsg.AlterShareGroupOffsetsRequest) (star
 	return starts, refused
 }
 
-// DeleteShareGroupOffsets forgets where a share group that nobody is in was on some topics. It begins there anew.
+// DeleteShareGroupOffsets deletes the state of an empty share group for the requested topics, so that the group starts
+// afresh on them.
 //
 // Errors: InvalidGroupID, GroupIDNotFound, NonEmptyGroup and those of the shard; per topic UnknownTopicOrPartition and those
 // of the share coordinator. Source: GroupMetadataManager.sharePartitionsEligibleForOffsetDeletion.
@@ -113,11 +116,11 @@ func (c *Coordinator) DeleteShareGroupOffsets(
 	}
 	failed, err := s.deleteStates(ctx, req.GroupID, func(g *consumer.Group) (chosen []consumer.Partition, _ error) {
 		for _, p := range g.States().All() {
-			if _, asked := deleted[p.Topic]; asked {
+			if _, requested := deleted[p.Topic]; requested {
 				chosen, deleted[p.Topic] = append(chosen, p), nil
 			}
 		}
-		return chosen, requireNobody(g)
+		return chosen, requireEmpty(g)
 	})
 	if err != nil {
 		return c.refusal(err)
@@ -126,25 +129,25 @@ func (c *Coordinator) DeleteShareGroupOffsets(
 		deleted[p.Topic] = c.clientError(err)
 	}
 	for _, t := range req.Topics {
-		answer := protocol.Append(&resp.Topics)
-		answer.Topic = t.Topic
+		result := protocol.Append(&resp.Topics)
+		result.Topic = t.Topic
 		id, _, exists := c.config.Topics.ByName(t.Topic)
 		err := deleted[id]
 		switch {
 		case !exists:
 			err = kerr.UnknownTopicOrPartition
 		case err == nil:
-			answer.TopicID = id
+			result.TopicID = id
 		}
-		answer.ErrorCode, answer.ErrorMessage = protocol.Code(err), protocol.Message(err)
+		result.ErrorCode, result.ErrorMessage = protocol.Code(err), protocol.Message(err)
 	}
 	return nil
 }
 
-// errNoShareOffsets has Kafka's words, which its tools print.
+// errNoShareOffsets uses Kafka's wording, which Kafka's tools print.
 var errNoShareOffsets = fmt.Errorf("%s: %w", "There is no offset information to delete.", kerr.UnknownTopicOrPartition)
 
-// shareCoordinator finds the partition that serves a share group.
+// shareCoordinator returns the local partition of __consumer_offsets that serves a share group.
 //
 // Errors: InvalidGroupID, NotCoordinator.
 func (c *Coordinator) shareCoordinator(group string) (*servedPartition, error) {

@@ -15,19 +15,20 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// This file has the state of partitions stored and deleted that the share coordinator keeps for share groups. The group's log
-// says first what is going to happen, so that the next coordinator of the group can finish it.
+// This file initializes and deletes the partition state that the share coordinator keeps for share groups. The intent
+// is first written to the group's log, so that the group's next coordinator can finish the operation.
 
-// stateRetry is how soon a state is stored again after that has failed. Members wait for it in their heartbeats.
+// stateRetry is the delay before a failed initialization is retried. Members wait for it in their heartbeats.
 const stateRetry = 5 * time.Second
 
-// stateErrors say why the state of partitions could not be stored or deleted.
+// stateErrors holds the error for each partition whose state could not be stored or deleted.
 type stateErrors map[consumer.Partition]error
 
-// initializeFor has the state of partitions stored that no member can have without it, but the sender of a heartbeat subscribes
-// to. So a member gets its partitions when it joins. In Kafka, it gets them one heartbeat later.
+// initializeFor initializes the share state of the partitions that the sender of a heartbeat subscribes to and that
+// have none yet, because only initialized partitions can be assigned. A member therefore gets its partitions when it
+// joins. In Kafka, it gets them one heartbeat later.
 //
-// If that fails, the member goes on with other partitions.
+// If the initialization of a partition fails, the member continues with the other partitions.
 //
 // Errors: those of the shard, and of noteStates.
 func (s *servedPartition) initializeFor(ctx context.Context, req *kmsg.ShareGroupHeartbeatRequest) error {
@@ -39,12 +40,12 @@ func (s *servedPartition) initializeFor(ctx context.Context, req *kmsg.ShareGrou
 	if err := s.shard.Answer(ctx, look); err != nil || len(missing) == 0 {
 		return err
 	}
-	end, err := s.c.stateTurns.take(ctx, req.GroupID)
+	unlock, err := s.c.stateLocks.lock(ctx, req.GroupID)
 	if err != nil {
 		return err
 	}
-	defer end()
-	if err := s.shard.Answer(ctx, look); err != nil || len(missing) == 0 { // another member has waited for the same
+	defer unlock()
+	if err := s.shard.Answer(ctx, look); err != nil || len(missing) == 0 { // another member may have initialized them meanwhile
 		return err
 	}
 	failed, err := s.initialize(ctx, req.GroupID, missing, func(*consumer.Group) error { return nil })
@@ -60,12 +61,13 @@ func (s *servedPartition) initializeFor(ctx context.Context, req *kmsg.ShareGrou
 	})
 }
 
-// withoutState returns the partitions whose state has to be stored for a member. One that was added to a topic of the group
-// begins at offset 0, whatever share.auto.offset.reset says. Source: GroupMetadataManager.buildInitializeShareGroupStateRequest.
+// withoutState returns the partitions whose state must be initialized for a member, with their start offsets. A
+// partition that was added to a topic that the group already reads starts at offset 0, regardless of
+// share.auto.offset.reset. Source: GroupMetadataManager.buildInitializeShareGroupStateRequest.
 func (v *view) withoutState(req *kmsg.ShareGroupHeartbeatRequest, topics consumer.Topics, now time.Time) (starts []ShareStart) {
 	g, err := v.shareGroup(req.GroupID, req.MemberEpoch == 0)
 	if err != nil {
-		return nil // the heartbeat is going to be refused
+		return nil // the heartbeat will be rejected
 	}
 	if known := v.consumers[req.GroupID]; known != nil && now.Before(known.retryStates) {
 		return nil
@@ -88,8 +90,9 @@ func (v *view) withoutState(req *kmsg.ShareGroupHeartbeatRequest, topics consume
 	return starts
 }
 
-// initialize asks the share coordinator to store the state of partitions. check can reject the group, which may be new.
-// The caller has the group's turn.
+// initialize calls the share coordinator to initialize the state of partitions, records this in the group's log, and
+// returns the errors per partition. check can reject the group, which may be new. The caller must hold the group's lock
+// in stateLocks.
 //
 // Errors: those of check, GroupIDNotFound for a group of another type, and those of the shard.
 func (s *servedPartition) initialize(
@@ -112,17 +115,17 @@ func (s *servedPartition) initialize(
 	return s.finish(ctx, id, consumer.StateStored, partitions, s.c.config.Share.States.Initialize(bounded, id, epoch, starts))
 }
 
-// deleteStates has the state of the partitions deleted that choose returns.
+// deleteStates deletes a share group's state for the partitions that choose returns, and returns the errors per partition.
 //
 // Errors: those of choose, GroupIDNotFound if there is no share group, and those of the shard.
 func (s *servedPartition) deleteStates(
 	ctx context.Context, id string, choose func(*consumer.Group) ([]consumer.Partition, error),
 ) (stateErrors, error) {
-	end, err := s.c.stateTurns.take(ctx, id)
+	unlock, err := s.c.stateLocks.lock(ctx, id)
 	if err != nil {
 		return nil, err
 	}
-	defer end()
+	defer unlock()
 	var partitions []consumer.Partition
 	err = s.noteStates(ctx, id, consumer.StateDeleting, func(g *consumer.Group) (_ []consumer.Partition, err error) {
 		partitions, err = choose(g)
@@ -136,7 +139,7 @@ func (s *servedPartition) deleteStates(
 	return s.finish(ctx, id, consumer.StateDeleted, partitions, s.c.config.Share.States.Delete(bounded, id, partitions))
 }
 
-// deleteAllStates has all states of a group deleted, if it is a share group that nobody is in.
+// deleteAllStates deletes the state of all partitions of an empty share group. It does nothing for other types of groups.
 //
 // Errors: NonEmptyGroup, and those of the shard and the share coordinator.
 func (s *servedPartition) deleteAllStates(ctx context.Context, id string) error {
@@ -149,12 +152,13 @@ func (s *servedPartition) deleteAllStates(ctx context.Context, id string) error 
 		return err
 	}
 	failed, err := s.deleteStates(ctx, id, func(g *consumer.Group) ([]consumer.Partition, error) {
-		return g.States().All(), requireNobody(g)
+		return g.States().All(), requireEmpty(g)
 	})
 	return cmp.Or(err, failed.any())
 }
 
-// finish notes the last step of partitions for which the share coordinator returned no error.
+// finish records in the log that the partitions whose entry in errs is nil have reached step, and returns the errors of
+// the other partitions.
 func (s *servedPartition) finish(
 	ctx context.Context, id string, step consumer.StateStep, partitions []consumer.Partition, errs []error,
 ) (stateErrors, error) {
@@ -168,12 +172,13 @@ func (s *servedPartition) finish(
 		}
 	}
 	if len(done) == 0 {
-		return failed, nil // there may be no group either
+		return failed, nil // the group may not exist either
 	}
 	return failed, s.noteStates(ctx, id, step, func(*consumer.Group) ([]consumer.Partition, error) { return done, nil })
 }
 
-// noteStates writes to the log which step the partitions that choose returns have reached. The first step creates the group.
+// noteStates records in the log that the partitions returned by choose have reached step. The first step, StateStoring,
+// creates the group if necessary.
 func (s *servedPartition) noteStates(
 	ctx context.Context, id string, step consumer.StateStep, choose func(*consumer.Group) ([]consumer.Partition, error),
 ) error {
@@ -191,7 +196,7 @@ func (s *servedPartition) noteStates(
 	return s.changeConsumer(ctx, id, decide)
 }
 
-// deleteStatesOfDeletedTopics has the state deleted that share groups have on partitions of deleted topics.
+// deleteStatesOfDeletedTopics deletes the state that share groups have for partitions of deleted topics.
 func (s *servedPartition) deleteStatesOfDeletedTopics(ctx context.Context) error {
 	deleted := func(g *consumer.Group) (gone []consumer.Partition, _ error) {
 		for _, p := range g.States().All() {
@@ -219,7 +224,7 @@ func (s *servedPartition) deleteStatesOfDeletedTopics(ctx context.Context) error
 	return err
 }
 
-// any is one of the errors; nil if there are none.
+// any returns an arbitrary one of the errors, or nil if there are none.
 func (e stateErrors) any() error {
 	for _, err := range e {
 		return err

@@ -17,18 +17,18 @@ import (
 
 // heldStates is a share coordinator in memory.
 type heldStates struct {
-	mu     sync.Mutex
-	starts map[consumer.Partition]int64
-	failed error         // what it answers instead
-	slow   time.Duration // how long it takes to store
-	asked  int
+	mu        sync.Mutex
+	starts    map[consumer.Partition]int64
+	failed    error         // what it answers instead
+	slow      time.Duration // how long it takes to store
+	requested int
 }
 
 func (h *heldStates) Initialize(_ context.Context, _ string, _ int32, starts []ShareStart) []error {
 	time.Sleep(h.slow) // in a bubble
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.asked++
+	h.requested++
 	errs := make([]error, len(starts))
 	for i, s := range starts {
 		if errs[i] = h.failed; errs[i] != nil {
@@ -154,8 +154,8 @@ func TestMembersOfAShareGroupHaveTheSamePartitions(t *testing.T) {
 		if got := w.p.EndOffset(); got != end {
 			t.Errorf("heartbeats without a change stored %d records", got-end)
 		}
-		if states.asked != 1 {
-			t.Errorf("the share coordinator was asked %d times, want once", states.asked)
+		if states.requested != 1 {
+			t.Errorf("the share coordinator was asked %d times, want once", states.requested)
 		}
 	})
 }
@@ -189,16 +189,16 @@ func TestShareGroupIsThereAfterARestart(t *testing.T) {
 func TestStateIsStoredOnceForAllMembers(t *testing.T) {
 	shareGroups(t, func(w *world, states *heldStates) {
 		states.slow = time.Second
-		answers := map[*sharer]answer{}
+		results := map[*sharer]result{}
 		for _, id := range []string{"a", "b", "c"} {
 			one := w.sharer(id)
-			answers[one] = later(one.beat)
+			results[one] = later(one.beat)
 		}
-		for one, a := range answers {
+		for one, a := range results {
 			wantAnswer(t, one.id+" joins", a, nil)
 		}
-		if states.asked != 1 {
-			t.Errorf("the share coordinator was asked %d times, want once", states.asked)
+		if states.requested != 1 {
+			t.Errorf("the share coordinator was asked %d times, want once", states.requested)
 		}
 	})
 }
@@ -210,8 +210,8 @@ func TestMembersWaitForTheShareCoordinator(t *testing.T) {
 		a := w.sharer("a")
 		want(t, "a joins", a.beat(), nil)
 		want(t, "heartbeat", a.beat(), nil)
-		if len(a.has) != 0 || states.asked != 1 {
-			t.Errorf("a has %v, and the share coordinator was asked %d times; want none and once", a.has, states.asked)
+		if len(a.has) != 0 || states.requested != 1 {
+			t.Errorf("a has %v, and the share coordinator was asked %d times; want none and once", a.has, states.requested)
 		}
 		states.failed = nil
 		time.Sleep(stateRetry)
@@ -278,10 +278,10 @@ func TestAlterShareGroupOffsets(t *testing.T) {
 			req, resp := kmsg.NewPtrAlterShareGroupOffsetsRequest(), kmsg.NewPtrAlterShareGroupOffsetsResponse()
 			req.GroupID = "g"
 			for _, topic := range topics {
-				asked := kmsg.NewAlterShareGroupOffsetsRequestTopic()
-				asked.Topic = topic
-				asked.Partitions = []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{Partition: 1, StartOffset: start}, {Partition: 7}}
-				req.Topics = append(req.Topics, asked)
+				requested := kmsg.NewAlterShareGroupOffsetsRequestTopic()
+				requested.Topic = topic
+				requested.Partitions = []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{Partition: 1, StartOffset: start}, {Partition: 7}}
+				req.Topics = append(req.Topics, requested)
 			}
 			if err := w.c.AlterShareGroupOffsets(context.Background(), req, resp); err != nil {
 				errors.As(err, &group)

@@ -9,8 +9,8 @@ type State int8
 // States of a classic group.
 const (
 	Empty               State = iota // no members; there may be offsets
-	PreparingRebalance               // members are asked to join again
-	CompletingRebalance              // everyone joined; the leader's assignment is awaited
+	PreparingRebalance               // members must rejoin
+	CompletingRebalance              // all members have joined; waiting for the leader's assignment
 	Stable                           // every member has its assignment
 	Dead                             // deleted, or this node no longer coordinates it
 )
@@ -24,10 +24,10 @@ var validPreviousStates = [...][]State{
 	Dead:                {Stable, PreparingRebalance, CompletingRebalance, Empty, Dead},
 }
 
-// mayEnter says whether a group in state s may move to state to.
+// mayEnter reports whether a group in state s may move to the state to.
 func (s State) mayEnter(to State) bool { return slices.Contains(validPreviousStates[to], s) }
 
 var stateNames = [...]string{"Empty", "PreparingRebalance", "CompletingRebalance", "Stable", "Dead"}
 
-// String is the name on the wire.
+// String returns the state's name on the wire.
 func (s State) String() string { return stateNames[s] }

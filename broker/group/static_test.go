@@ -155,7 +155,7 @@ func TestStaticMemberStopsWhileItRevokes(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		want(t, "a must give partitions back", a.beat(), nil)
 		w.wantConsumer(consumer.Reconciling, 3, 2)
-		a.epoch, a.told = -2, a.has
+		a.epoch, a.report = -2, a.has
 		want(t, "a stops for a while", a.beat(), nil)
 		for _, members := range []int{2, 2, 2, 2, 1} { // the rebalance timeout is 10 s, the session 45 s
 			for range 2 {

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// recordKind says which step waits for a GroupMetadataValue.
+// recordKind identifies the step that is waiting for a GroupMetadataValue to be stored.
 type recordKind int8
 
 const (
@@ -17,9 +17,8 @@ const (
 	recordReplaced                   // a static member's new member id; its JoinGroup waits
 )
 
-// A pendingRecord is a GroupMetadataValue that a transition wants to append. The caller
-// appends it after it has released the view lock, and reports the result with
-// transition.recordAppended. By then the group may have moved on: see
+// A pendingRecord is a GroupMetadataValue that a transition needs appended. The caller appends it after releasing the
+// view lock, and reports the result with transition.recordAppended. The group may have changed by then: see
 // transition.isOutdated.
 type pendingRecord struct {
 	kind       recordKind
@@ -28,18 +27,18 @@ type pendingRecord struct {
 	replaced   replacement       // recordReplaced
 }
 
-// A replacement remembers a static member as it was, to undo it when the append fails.
+// A replacement saves the previous state of a static member, to restore it if the append fails.
 type replacement struct {
 	oldID, newID     string
 	oldLeader        string
-	skipAssignment   bool // the request's version knows SkipAssignment
+	skipAssignment   bool // the request's version supports SkipAssignment
 	protocols        []kmsg.JoinGroupRequestProtocol
 	rebalanceTimeout time.Duration
 	sessionTimeout   time.Duration
 }
 
-// isOutdated says that the group has moved on, so s must not be written: a later
-// generation stores itself.
+// isOutdated reports whether the group has changed since s was created, so that s must not be written. A later
+// generation writes its own record.
 func (t transition) isOutdated(s *pendingRecord) bool {
 	if t.generation != s.generation {
 		return true
@@ -54,7 +53,7 @@ func (t transition) isOutdated(s *pendingRecord) bool {
 	}
 }
 
-// groupMetadata is the durable part of the group, as s describes it.
+// groupMetadata returns the value to store for s: the group's durable state, with the new assignment if s has one.
 func (t transition) groupMetadata(s *pendingRecord) kmsg.GroupMetadataValue {
 	v := kmsg.NewGroupMetadataValue()
 	v.Version = groupMetadataValueVersion
@@ -81,7 +80,8 @@ func (t transition) groupMetadata(s *pendingRecord) kmsg.GroupMetadataValue {
 	return v
 }
 
-// recordAppended continues after the append of s succeeded or failed.
+// recordAppended finishes the step that waited for s, responding to the waiting members. err is the result of the
+// append. It returns the next record to append, if any.
 func (t transition) recordAppended(s *pendingRecord, err error) *pendingRecord {
 	if t.isOutdated(s) {
 		return nil
@@ -93,32 +93,32 @@ func (t transition) recordAppended(s *pendingRecord, err error) *pendingRecord {
 		t.resetAssignment(appendError(err))
 		return t.prepareRebalance("the assignment could not be stored")
 	case s.kind == recordReplaced && err == nil:
-		t.answerReplaced(s.replaced)
+		t.confirmReplaced(s.replaced)
 	case s.kind == recordReplaced:
 		t.undoReplaced(s.replaced, appendError(err))
 	}
 	return nil
 }
 
-// answerReplaced lets the static member go on in the current generation. A
-// leader that cannot be told to skip the assignment is not told that it leads:
-// it would send an assignment made for nothing (KIP-814).
-func (t transition) answerReplaced(r replacement) {
+// confirmReplaced responds to the JoinGroup of a replaced static member, which continues in the current generation. If
+// the member is the leader but its version lacks SkipAssignment, the response does not name it as leader, because it
+// would compute a useless assignment (KIP-814).
+func (t transition) confirmReplaced(r replacement) {
 	m := t.members[r.newID]
 	resp := t.joined(m)
 	resp.SkipAssignment = r.skipAssignment && m.id == t.leader
 	if !r.skipAssignment {
 		resp.LeaderID, resp.Members = r.oldLeader, nil
 	}
-	if t.answerJoin(m, resp) {
+	if t.completeJoinRequest(m, resp) {
 		t.renewSession(m)
 	}
 }
 
-// undoReplaced gives the place back to the old member id.
+// undoReplaced fails the JoinGroup of a replaced static member with err, and restores its old member id and settings.
 func (t transition) undoReplaced(r replacement, err *kerr.Error) {
 	m := t.members[r.newID]
-	t.answerJoin(m, joinRefused("", err))
+	t.completeJoinRequest(m, joinRefused("", err))
 	m.protocols = r.protocols
 	m.rebalanceTimeout = r.rebalanceTimeout
 	m.sessionTimeout = r.sessionTimeout
@@ -126,7 +126,8 @@ func (t transition) undoReplaced(r replacement, err *kerr.Error) {
 	t.renewSession(m)
 }
 
-// sync handles a SyncGroup. The leader's carries the assignment of everyone.
+// sync handles a SyncGroup, whose response is sent on wait. For the leader's request, which carries all assignments, it
+// returns the record to append.
 func (t transition) sync(req *kmsg.SyncGroupRequest, wait chan<- kmsg.SyncGroupResponse) *pendingRecord {
 	if err := t.checkSync(req); err != nil {
 		wait <- syncRefused(err)
@@ -135,7 +136,7 @@ func (t transition) sync(req *kmsg.SyncGroupRequest, wait chan<- kmsg.SyncGroupR
 	m := t.members[req.MemberID]
 	switch t.state {
 	case CompletingRebalance:
-		m.answerSync(syncRefused(kerr.RebalanceInProgress)) // left behind by a lost connection
+		m.completeSyncRequest(syncRefused(kerr.RebalanceInProgress)) // left over from a lost connection
 		m.sync = wait
 		t.synced(m.id)
 		if m.id != t.leader {
@@ -157,7 +158,7 @@ func (t transition) sync(req *kmsg.SyncGroupRequest, wait chan<- kmsg.SyncGroupR
 	return nil
 }
 
-// synced notes that a member sent its SyncGroup of this generation.
+// synced records that a member has sent its SyncGroup for this generation.
 func (t transition) synced(id string) {
 	delete(t.pendingSync, id)
 	if len(t.pendingSync) == 0 {
@@ -165,7 +166,7 @@ func (t transition) synced(id string) {
 	}
 }
 
-// heartbeat keeps a member's session and tells it of a rebalance.
+// heartbeat validates a Heartbeat and renews the member's session. It returns RebalanceInProgress if the member must rejoin.
 //
 // Errors: UnknownMemberID, FencedInstanceID, IllegalGeneration, RebalanceInProgress.
 func (t transition) heartbeat(req *kmsg.HeartbeatRequest) *kerr.Error {
@@ -182,43 +183,44 @@ func (t transition) heartbeat(req *kmsg.HeartbeatRequest) *kerr.Error {
 	return nil
 }
 
-// leave removes those of the given members that exist and returns an answer
-// for each. A static member may be named by its instance id alone (KIP-345).
+// leave removes the given members and starts or completes a rebalance. It returns a result for each member, and the
+// record to append, if any. A static member may be identified by its instance id alone (KIP-345).
 func (t transition) leave(members []kmsg.LeaveGroupRequestMember) ([]kmsg.LeaveGroupResponseMember, *pendingRecord) {
-	answers := make([]kmsg.LeaveGroupResponseMember, 0, len(members))
+	results := make([]kmsg.LeaveGroupResponseMember, 0, len(members))
 	left := false
-	for _, asked := range members {
-		answer := kmsg.NewLeaveGroupResponseMember()
-		answer.MemberID, answer.InstanceID = asked.MemberID, asked.InstanceID
-		if id, err := t.leaving(asked); err != nil {
-			answer.ErrorCode = err.Code
+	for _, requested := range members {
+		result := kmsg.NewLeaveGroupResponseMember()
+		result.MemberID, result.InstanceID = requested.MemberID, requested.InstanceID
+		if id, err := t.leaving(requested); err != nil {
+			result.ErrorCode = err.Code
 		} else {
-			logLeave(t.config.Logger, t.id, id, asked.Reason)
+			logLeave(t.config.Logger, t.id, id, requested.Reason)
 			t.emitMemberRemoved(id, "it left")
 			t.remove(id)
 			t.noteSessionEnd(t.now)
 			left = true
 		}
-		answers = append(answers, answer)
+		results = append(results, result)
 	}
 	if !left || t.state == Empty {
-		return answers, nil
+		return results, nil
 	}
-	return answers, t.rebalanceOrComplete("members left")
+	return results, t.rebalanceOrComplete("members left")
 }
 
-// leaving is the id of the member, pending or not, that is asked to leave.
-func (t transition) leaving(asked kmsg.LeaveGroupRequestMember) (string, *kerr.Error) {
-	if asked.MemberID == "" {
-		if asked.InstanceID != nil {
-			if id, ok := t.static[*asked.InstanceID]; ok {
+// leaving returns the id of the member or pending member that an entry of a LeaveGroup identifies, or an error if it is
+// unknown or fenced.
+func (t transition) leaving(requested kmsg.LeaveGroupRequestMember) (string, *kerr.Error) {
+	if requested.MemberID == "" {
+		if requested.InstanceID != nil {
+			if id, ok := t.static[*requested.InstanceID]; ok {
 				return id, nil
 			}
 		}
 		return "", kerr.UnknownMemberID
 	}
-	if _, ok := t.pendingJoin[asked.MemberID]; ok {
-		return asked.MemberID, nil
+	if _, ok := t.pendingJoin[requested.MemberID]; ok {
+		return requested.MemberID, nil
 	}
-	return asked.MemberID, t.checkMember(asked.MemberID, asked.InstanceID)
+	return requested.MemberID, t.checkMember(requested.MemberID, requested.InstanceID)
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// FollowClock does at once what is due since the clock of the cluster was moved (Config.Ahead). Members whose clients are gone are
-// removed, and offsets and groups expire. Members that are alive stay: see pulse. Rebalances go on, because the members that are
-// missing need their time.
+// FollowClock immediately processes everything that is due after the cluster's clock was moved (Config.Ahead). Members
+// whose clients have disconnected are removed, and offsets and groups expire. Live members stay: see liveness.
+// Rebalances continue, because the missing members need time to rejoin.
 func (c *Coordinator) FollowClock(ctx context.Context) error {
 	var errs []error
 	for _, s := range c.allServed() {
@@ -30,18 +30,19 @@ func (c *Coordinator) FollowClock(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// followClockLocked moves the clock of a view to that of the cluster. It returns what handles the groups with deadlines that have passed.
+// followClockLocked advances a view's clock to that of the cluster and adjusts the deadlines. It returns functions that
+// handle the expired deadlines, which the caller must run after releasing the lock.
 func (s *servedPartition) followClockLocked(v *view) (late []func()) {
 	d := s.c.config.Ahead() - v.ahead
 	if d <= 0 {
-		return nil // it began to coordinate since, or a reset has just deleted its groups
+		return nil // this node became the coordinator after the move, or a reset has just deleted its groups
 	}
 	v.ahead += d
 	now := v.now()
 	for _, g := range v.groups {
 		handle := func() { s.handleDeadlines(v, g) }
 		for _, m := range g.members {
-			s.moveSession(v, &m.pulse, &m.deadline, d, handle)
+			s.moveSession(v, &m.liveness, &m.deadline, d, handle)
 		}
 		g.moveDeadlines(d)
 		late = append(late, handle)
@@ -49,7 +50,7 @@ func (s *servedPartition) followClockLocked(v *view) (late []func()) {
 	for _, g := range v.consumers {
 		handle := func() { s.removeOverdue(v, g) }
 		for _, e := range g.deadlines {
-			s.moveSession(v, &e.Value.pulse, &e.Value.session, d, handle)
+			s.moveSession(v, &e.Value.liveness, &e.Value.session, d, handle)
 			for _, deadline := range []*time.Time{&e.Value.revoke, &e.Value.join, &e.Value.sync} {
 				move(deadline, d)
 			}
@@ -64,9 +65,10 @@ func (s *servedPartition) followClockLocked(v *view) (late []func()) {
 	return late
 }
 
-// moveSession sets when the session of a member ends now that the clock was moved by d. If it goes on only because the client may
-// be alive, it ends with the connection, unless the client is heard before. remove then removes the member.
-func (s *servedPartition) moveSession(v *view, p *pulse, end *time.Time, d time.Duration, remove func()) {
+// moveSession updates *end, the end of a member's session, after the clock was moved by d. If the session is extended
+// only because the client may be alive, a goroutine watches the connection, and calls remove if it closes before the
+// next heartbeat.
+func (s *servedPartition) moveSession(v *view, p *liveness, end *time.Time, d time.Duration, remove func()) {
 	before, now := *end, v.now()
 	*end = p.endAfterMove(before, d, now)
 	if p.gone == nil || before.After(now) || !end.After(now) {
@@ -79,8 +81,9 @@ func (s *servedPartition) moveSession(v *view, p *pulse, end *time.Time, d time.
 	}
 }
 
-// watchConnection ends the session of a member when its connection ends, until the client is heard or the session is over.
-func (s *servedPartition) watchConnection(at *view, p *pulse, end *time.Time, remove func()) {
+// watchConnection expires a member's session and calls remove if its connection closes. It returns once the client has
+// sent a heartbeat or the extended session has ended.
+func (s *servedPartition) watchConnection(at *view, p *liveness, end *time.Time, remove func()) {
 	for {
 		var gone <-chan struct{}
 		var left time.Duration
@@ -111,8 +114,8 @@ func (s *servedPartition) watchConnection(at *view, p *pulse, end *time.Time, re
 	}
 }
 
-// moveDeadlines gives members the time that is left to them in a rebalance. Only the delay before a group's first rebalance is
-// over sooner: it waits for nobody in particular.
+// moveDeadlines postpones the group's join and sync deadlines by d, so that members keep their remaining time in a
+// rebalance. The initial rebalance delay is not postponed, because it waits for no particular member.
 func (g *group) moveDeadlines(d time.Duration) {
 	for id, deadline := range g.pendingJoin {
 		g.pendingJoin[id] = deadline.Add(d)
@@ -124,7 +127,7 @@ func (g *group) moveDeadlines(d time.Duration) {
 	g.timerAt = time.Time{}
 }
 
-// move makes a deadline later, if there is one.
+// move adds d to *deadline, unless that is zero.
 func move(deadline *time.Time, d time.Duration) {
 	if !deadline.IsZero() {
 		*deadline = deadline.Add(d)

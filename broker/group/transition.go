@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A transition is one step of one group at one moment, made under the view lock. It
-// answers waiting members, sets deadlines, and returns the record that must be appended,
-// if any. It neither blocks nor appends. Source: GroupMetadataManager's classic part.
+// A transition is one step of one group at one moment, performed under the view lock. It responds to waiting members,
+// sets deadlines, and returns the record that must be appended, if any. It neither blocks nor appends. Source:
+// GroupMetadataManager's classic part.
 type transition struct {
 	*group
 	config *Config
@@ -23,25 +23,25 @@ type transition struct {
 
 func (t transition) nowMs() int64 { return t.now.UnixMilli() }
 
-// renewSession starts a member's session again.
+// renewSession restarts a member's session timeout.
 func (t transition) renewSession(m *member) { t.setSessionDeadline(m, m.sessionTimeout) }
 
-// setSessionDeadline removes the member after timeout, unless it is heard of before.
+// setSessionDeadline schedules the member's removal after timeout, unless its session is renewed first.
 func (t transition) setSessionDeadline(m *member, timeout time.Duration) {
 	m.deadline = t.now.Add(timeout)
 	t.wakeBy(m.deadline)
 	t.noteSessionEnd(m.deadline)
 }
 
-// noteSessionEnd notes that a member is in the group until end.
+// noteSessionEnd raises g.sessionsEnd to end, a time until which some member is in the group.
 func (g *group) noteSessionEnd(end time.Time) {
 	if end.After(g.sessionsEnd) {
 		g.sessionsEnd = end
 	}
 }
 
-// rebalanceOrComplete reacts to a change of members: a new rebalance begins, or
-// the one that runs may be over.
+// rebalanceOrComplete starts a rebalance after a membership change or, if one is being prepared, completes its join
+// phase if all members have joined.
 func (t transition) rebalanceOrComplete(reason string) *pendingRecord {
 	if t.state.mayEnter(PreparingRebalance) {
 		return t.prepareRebalance(reason)
@@ -49,8 +49,7 @@ func (t transition) rebalanceOrComplete(reason string) *pendingRecord {
 	return t.maybeCompleteJoin()
 }
 
-// maybeCompleteJoin ends the join phase if everyone is there. The initial delay
-// of a group that was empty is waited out all the same.
+// maybeCompleteJoin ends the join phase if all members have joined. A group that was empty still waits for its initial delay.
 func (t transition) maybeCompleteJoin() *pendingRecord {
 	if t.state != PreparingRebalance || t.previous == Empty || !t.allJoined() {
 		return nil
@@ -58,8 +57,8 @@ func (t transition) maybeCompleteJoin() *pendingRecord {
 	return t.completeJoin()
 }
 
-// prepareRebalance begins a rebalance: members learn of it by heartbeat and
-// have the longest of their rebalance timeouts to join again.
+// prepareRebalance starts a rebalance. Members learn of it from their heartbeats, and must rejoin within the longest of
+// their rebalance timeouts.
 func (t transition) prepareRebalance(reason string) *pendingRecord {
 	if t.state == CompletingRebalance {
 		t.resetAssignment(kerr.RebalanceInProgress)
@@ -90,8 +89,9 @@ func (t transition) setRebalanceTimer(d time.Duration) {
 	t.wakeBy(t.rebalance.deadline)
 }
 
-// completeJoin ends the join phase with those who came: dynamic members who did
-// not are removed, static ones keep their place until their session ends.
+// completeJoin ends the join phase, starts the next generation and responds to the waiting JoinGroups. Dynamic members
+// that have not rejoined are removed; static members keep their place until their session expires. It returns a record
+// to append if the group is now empty.
 func (t transition) completeJoin() *pendingRecord {
 	t.rebalance = rebalanceTimer{}
 	t.each(func(m *member) {
@@ -102,8 +102,8 @@ func (t transition) completeJoin() *pendingRecord {
 		}
 	})
 	if len(t.members) > 0 && !t.electJoined() {
-		// Only static members are left and none came. Kafka waits a further
-		// rebalance timeout; at least a little, so that 0 does not spin.
+		// Only static members are left and none has rejoined. Kafka waits for another rebalance timeout; use a minimum so
+		// that a timeout of 0 does not spin.
 		t.setRebalanceTimer(max(t.rebalanceTimeout(), 100*time.Millisecond))
 		return nil
 	}
@@ -124,7 +124,7 @@ func (t transition) completeJoin() *pendingRecord {
 	t.config.Logger.Info("group generation begins", "group", t.id, "generation", t.generation,
 		"members", len(t.members), "protocol", *t.protocol, "leader", t.leader)
 	t.each(func(m *member) {
-		t.answerJoin(m, t.joined(m))
+		t.completeJoinRequest(m, t.joined(m))
 		t.renewSession(m)
 		m.isNew = false
 		t.pendingSync[m.id] = struct{}{}
@@ -134,8 +134,8 @@ func (t transition) completeJoin() *pendingRecord {
 	return nil
 }
 
-// joined is the answer to a member of the current generation. The leader is
-// told the members, from whose metadata it assigns.
+// joined returns the JoinGroup response for a member of the current generation. The leader's response lists all members
+// with their metadata.
 func (t transition) joined(m *member) kmsg.JoinGroupResponse {
 	resp := kmsg.NewJoinGroupResponse()
 	resp.Generation = t.generation
@@ -149,7 +149,7 @@ func (t transition) joined(m *member) kmsg.JoinGroupResponse {
 	return resp
 }
 
-// protocolTypeOf is the nullable wire form.
+// protocolTypeOf returns s in its nullable wire form: nil if it is empty.
 func protocolTypeOf(s string) *string {
 	if s == "" {
 		return nil
@@ -168,21 +168,21 @@ func (t transition) memberList() []kmsg.JoinGroupResponseMember {
 	return list
 }
 
-// resetAssignment tells everyone who waits for an assignment that none comes.
+// resetAssignment clears all assignments and fails every waiting SyncGroup with err.
 func (t transition) resetAssignment(err *kerr.Error) {
 	t.each(func(m *member) {
 		m.assignment = nil
-		if m.answerSync(syncRefused(err)) {
+		if m.completeSyncRequest(syncRefused(err)) {
 			t.renewSession(m)
 		}
 	})
 }
 
-// assign hands out the leader's assignment: the generation is stable.
+// assign installs the leader's assignment, responds to the waiting SyncGroups and makes the group Stable.
 func (t transition) assign(assignment map[string][]byte) {
 	t.each(func(m *member) {
 		m.assignment = assignment[m.id]
-		if m.answerSync(t.assigned(m)) {
+		if m.completeSyncRequest(t.assigned(m)) {
 			t.renewSession(m)
 		}
 	})
@@ -190,7 +190,7 @@ func (t transition) assign(assignment map[string][]byte) {
 	t.emitGroupEvent(t.previous, nil, "every member has its assignment")
 }
 
-// assigned is the answer to a SyncGroup in a stable generation.
+// assigned returns the SyncGroup response with a member's assignment.
 func (t transition) assigned(m *member) kmsg.SyncGroupResponse {
 	resp := kmsg.NewSyncGroupResponse()
 	resp.ProtocolType = protocolTypeOf(t.protocolType)
@@ -199,7 +199,7 @@ func (t transition) assigned(m *member) kmsg.SyncGroupResponse {
 	return resp
 }
 
-// handleDeadlines handles every deadline that has passed, and computes the next one.
+// handleDeadlines handles every deadline that has passed, and computes the next one. It returns the record to append, if any.
 func (t transition) handleDeadlines() (last *pendingRecord) {
 	keep := func(s *pendingRecord) {
 		if s != nil {
@@ -211,9 +211,9 @@ func (t transition) handleDeadlines() (last *pendingRecord) {
 		if due(m.deadline) {
 			at := t
 			if len(t.members) == 1 {
-				at.now = m.deadline // since then, nobody is in the group
+				at.now = m.deadline // the group has been empty since then
 				if t.sessionsEnd.Before(at.now) {
-					at.now = t.sessionsEnd // a move of the clock prolonged the session, and the client was not heard again
+					at.now = t.sessionsEnd // a clock move extended the session, and the client sent no further heartbeat
 				}
 			}
 			keep(at.expireSession(m))
@@ -248,10 +248,10 @@ func (t transition) handleDeadlines() (last *pendingRecord) {
 	return last
 }
 
-// expireSession removes a member that was not heard of.
+// expireSession removes a member whose session has timed out and rebalances the group, unless the member is waiting for a response.
 func (t transition) expireSession(m *member) *pendingRecord {
 	if m.isWaiting() {
-		m.deadline = time.Time{} // its answer starts the session again
+		m.deadline = time.Time{} // the response restarts the session
 		return nil
 	}
 	t.config.Logger.Info("member removed: its session expired", "group", t.id, "member_id", m.id, "session_timeout", m.sessionTimeout)
@@ -260,7 +260,7 @@ func (t transition) expireSession(m *member) *pendingRecord {
 	return t.afterRemoval("session of member " + m.id + " expired")
 }
 
-// afterRemoval goes on after a member left for good.
+// afterRemoval starts a rebalance after a member was removed, or completes the join phase if all remaining members have joined.
 func (t transition) afterRemoval(reason string) *pendingRecord {
 	switch {
 	case t.state == Stable || t.state == CompletingRebalance:
@@ -272,7 +272,7 @@ func (t transition) afterRemoval(reason string) *pendingRecord {
 	}
 }
 
-// dropPendingMember drops a member id that was given out and never used.
+// dropPendingMember drops a member id that was issued but never used, and completes the join phase if all members have now joined.
 func (t transition) dropPendingMember(id string) *pendingRecord {
 	t.remove(id)
 	if t.state == PreparingRebalance && t.allJoined() {
@@ -281,8 +281,8 @@ func (t transition) dropPendingMember(id string) *pendingRecord {
 	return nil
 }
 
-// expireSync removes members that joined but did not send SyncGroup within the
-// rebalance timeout (KAFKA-13337).
+// expireSync removes members that joined but did not send SyncGroup within the rebalance timeout, and starts a
+// rebalance (KAFKA-13337).
 func (t transition) expireSync() *pendingRecord {
 	t.syncDeadline = time.Time{}
 	if len(t.pendingSync) == 0 || t.state != CompletingRebalance && t.state != Stable {
@@ -296,8 +296,7 @@ func (t transition) expireSync() *pendingRecord {
 	return t.prepareRebalance("members did not sync in time")
 }
 
-// expireRebalance ends the join phase, or prolongs the initial delay while new
-// members keep coming, up to the rebalance timeout.
+// expireRebalance ends the join phase, or extends the initial delay while new members keep arriving, up to the rebalance timeout.
 func (t transition) expireRebalance() *pendingRecord {
 	r := t.rebalance
 	if !r.initial || !t.newMember || r.remaining == 0 {
@@ -311,7 +310,7 @@ func (t transition) expireRebalance() *pendingRecord {
 	return nil
 }
 
-// newMemberID makes an id no other member has: client or instance id and a UUID.
+// newMemberID returns a unique member id: prefix, which is the client id or instance id, followed by a random UUID.
 func newMemberID(prefix string) string {
 	var u [16]byte
 	rand.Read(u[:]) // never fails, by its contract
@@ -319,7 +318,7 @@ func newMemberID(prefix string) string {
 	return fmt.Sprintf("%s-%x-%x-%x-%x-%x", prefix, u[:4], u[4:6], u[6:8], u[8:10], u[10:])
 }
 
-// cloneProtocols copies what a request holds only while it is handled.
+// cloneProtocols returns a deep copy of protocols, whose memory is valid only while the request is handled.
 func cloneProtocols(protocols []kmsg.JoinGroupRequestProtocol) []kmsg.JoinGroupRequestProtocol {
 	protocols = slices.Clone(protocols)
 	for i := range protocols {
@@ -328,7 +327,7 @@ func cloneProtocols(protocols []kmsg.JoinGroupRequestProtocol) []kmsg.JoinGroupR
 	return protocols
 }
 
-// logLeave is how a member's own goodbye is recorded (KIP-800).
+// logLeave logs that a member has left, with the reason that it gave (KIP-800).
 func logLeave(logger *slog.Logger, group, memberID string, reason *string) {
 	why := "not provided"
 	if reason != nil {

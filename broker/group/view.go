@@ -12,23 +12,22 @@ import (
 	"github.com/oncelog/oncelog/replication/shard"
 )
 
-// A view is what the coordinator knows of one __consumer_offsets partition: the
-// offsets and the durable part of the groups, both a function of the log up to
-// the high watermark, and, once live, the membership, which is in memory only.
-// The shard's view lock guards it: a method of another type that gets a view and ends in
-// Locked runs under that lock.
+// A view is the coordinator's state for one __consumer_offsets partition. The offsets and the durable part of the
+// groups are a function of the log up to the high watermark; once the view is live, it also holds the membership, which
+// is only in memory. The shard's view lock guards it: a method of another type that takes a view and ends in Locked
+// runs under that lock.
 type view struct {
 	offsets      offsets
 	groups       map[string]*group         // classic groups, and those that only hold offsets
 	consumers    map[string]*consumerGroup // groups of the new protocol, and share groups; no id is in both maps
-	coordinating bool                      // this node coordinates; the groups' members are real
+	coordinating bool                      // this node is the coordinator, so the members have live sessions
 	config       *Config                   // set once live
 	wake         func(*consumerGroup)      // sets the timer of a group; set once live
-	stopped      chan struct{}             // closed when this node coordinates no more
+	stopped      chan struct{}             // closed when this node stops being the coordinator
 	logger       *slog.Logger
 	replaced     *group        // the classic group that a group of the new protocol has replaced in the batch being applied
 	unknown      int           // records of a kind this version does not know
-	ahead        time.Duration // of the clock by which deadlines and what is stored have their times
+	ahead        time.Duration // offset of the clock used for deadlines and stored timestamps
 }
 
 func newView(logger *slog.Logger) *view {
@@ -73,10 +72,10 @@ func (v *view) Apply(b shard.Batch) error {
 	return nil
 }
 
-// now is the time by the clock of the cluster.
+// now returns the current time on the cluster's clock.
 func (v *view) now() time.Time { return time.Now().Add(v.ahead) }
 
-// isConsumerRecord says that a record belongs to a group of the new protocol.
+// isConsumerRecord reports whether a record belongs to a group of the new protocol or a share group.
 func isConsumerRecord(r record.Record) bool {
 	kind, err := keyVersion(r.Key)
 	return err == nil && consumer.Kind(kind).Knows()
@@ -99,7 +98,7 @@ func (v *view) applyOffset(b shard.Batch, r record.Record) error {
 	return nil
 }
 
-// holdOffsets makes sure that committed offsets have a group.
+// holdOffsets ensures that a group exists for stored offsets, creating an empty classic group if necessary.
 func (v *view) holdOffsets(id string) {
 	if v.consumers[id] != nil {
 		return
@@ -110,7 +109,7 @@ func (v *view) holdOffsets(id string) {
 	v.groups[id].stored = true
 }
 
-// find finds a group of either kind; nil if there is none.
+// find returns the group of any type with the given id, or nil if there is none.
 func (v *view) find(id string) offsetGroup {
 	if g := v.consumers[id]; g != nil {
 		return g
@@ -121,9 +120,9 @@ func (v *view) find(id string) offsetGroup {
 	return nil
 }
 
-// applyGroup installs a group as stored. While live the memory is ahead of the
-// log: then a record only says that there is one, and a tombstone ends the group
-// unless someone has joined meanwhile. upgrade says that one of the new protocol follows.
+// applyGroup applies a classic group's metadata record or tombstone. In a live view, memory is ahead of the log: a
+// record then only marks an existing group as stored, and a tombstone deletes the group unless a member has joined
+// meanwhile. upgrade is true if a group of the new protocol replaces it in the same batch.
 func (v *view) applyGroup(r record.Record, upgrade bool) error {
 	id, stored, err := decodeGroup(r)
 	if err != nil {
@@ -148,7 +147,7 @@ func (v *view) applyGroup(r record.Record, upgrade bool) error {
 	return nil
 }
 
-// onlyHoldsOffsets says that nobody has ever joined the group, as far as is known.
+// onlyHoldsOffsets reports whether no member is known to have ever joined the group.
 func (g *group) onlyHoldsOffsets() bool { return g.protocolType == "" && g.vacant() }
 
 // applyConsumer installs a record of a group of the new protocol, which replaces a classic group, or of a share group.
@@ -180,10 +179,9 @@ func (v *view) applyConsumer(decoder *consumer.Decoder, r record.Record) error {
 	return nil
 }
 
-// endSessionsOfDeparted ends the sessions of classic members that had left their group when the batch
-// replaced it by one of the new protocol, but not yet when this was decided. It looks at the members
-// behind the whole batch: a static member that joins by the new protocol is at first a copy of the
-// classic one whose place it takes.
+// endSessionsOfDeparted expires the sessions of classic members that left their group after its upgrade to the new
+// protocol was decided, but before the batch was applied. It examines the members after the whole batch, because a
+// static member that joins with the new protocol starts as a copy of the classic member that it replaces.
 func (v *view) endSessionsOfDeparted() {
 	if v.replaced == nil || !v.coordinating {
 		return
@@ -194,20 +192,20 @@ func (v *view) endSessionsOfDeparted() {
 	}
 	for _, m := range g.Members() {
 		if m.Classic != nil && v.replaced.members[m.ID] == nil {
-			g.of(m.ID).session = now
+			g.deadlinesOf(m.ID).session = now
 			g.wakeBy(now)
 		}
 	}
 	v.wake(g)
 }
 
-// newConsumerGroup makes a group of the new protocol. Members of a classic group that wait are told
-// to join again.
+// newConsumerGroup creates and registers a group of the new protocol. It discards a classic group with the same id,
+// whose waiting members get REBALANCE_IN_PROGRESS.
 func (v *view) newConsumerGroup(id string) *consumerGroup {
 	if old := v.groups[id]; old != nil {
 		old.each(func(m *member) {
-			old.answerJoin(m, joinRefused(m.id, kerr.RebalanceInProgress))
-			m.answerSync(syncRefused(kerr.RebalanceInProgress))
+			old.completeJoinRequest(m, joinRefused(m.id, kerr.RebalanceInProgress))
+			m.completeSyncRequest(syncRefused(kerr.RebalanceInProgress))
 		})
 		v.discard(old)
 		v.replaced = old
@@ -217,7 +215,7 @@ func (v *view) newConsumerGroup(id string) *consumerGroup {
 	return g
 }
 
-// discard forgets a group.
+// discard stops a classic group's timer, marks it Dead and removes it from the view.
 func (v *view) discard(g *group) {
 	g.stop()
 	g.enterState(Dead, g.stateSince)

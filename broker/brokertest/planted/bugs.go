@@ -216,8 +216,8 @@ var brokerBugs = []Bug{
 	{
 		Name: "fenced-told", Does: "old clients of the coordinator are told PRODUCER_FENCED, which they do not know",
 		Edits: []Edit{
-			{File: "txn/coordinator.go", Is: `	if version < knows && errors.Is(err, kerr.ProducerFenced) {`,
-				Becomes: `	if version < knows && errors.Is(err, kerr.ProducerFenced) && !BUG {`},
+			{File: "txn/coordinator.go", Is: `	if version < since && errors.Is(err, kerr.ProducerFenced) {`,
+				Becomes: `	if version < since && errors.Is(err, kerr.ProducerFenced) && !BUG {`},
 		},
 	},
 	{

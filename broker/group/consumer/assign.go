@@ -12,7 +12,7 @@ const (
 	RangeAssignor   = "range"
 )
 
-// sameTopics says that all members subscribe to the same topics.
+// sameTopics reports whether all members subscribe to the same topics.
 func sameTopics(members []assignee) bool {
 	for _, m := range members[1:] {
 		if !slices.Equal(m.topics, members[0].topics) {
@@ -22,8 +22,8 @@ func sameTopics(members []assignee) bool {
 	return true
 }
 
-// assignRanges gives each member a range of partitions of each topic, so that the same partitions of
-// topics of one size come together. Source: RangeAssignor.
+// assignRanges gives each member a contiguous range of each topic's partitions, so that topics of equal size are
+// co-partitioned. The result is indexed like members. Source: RangeAssignor.
 func assignRanges(members []assignee) [][]Partition {
 	order := make([]int, len(members))
 	for i := range order {
@@ -65,8 +65,8 @@ func assignRanges(members []assignee) [][]Partition {
 	return targets
 }
 
-// assignUniformly gives every member the same number of partitions, as far as subscriptions allow,
-// and moves as few as possible. Source: UniformAssignor.
+// assignUniformly gives every member the same number of partitions, as far as subscriptions allow, and moves as few as
+// possible. The result is indexed like members. Source: UniformAssignor.
 func assignUniformly(members []assignee) [][]Partition {
 	if len(members) == 0 {
 		return nil
@@ -83,8 +83,8 @@ func assignUniformly(members []assignee) [][]Partition {
 	return targets
 }
 
-// assignSame assigns to members that all subscribe to the same topics. Source:
-// UniformHomogeneousAssignmentBuilder.
+// assignSame computes the uniform assignment for members that all subscribe to the same topics. Members keep their
+// current partitions up to their quota. Source: UniformHomogeneousAssignmentBuilder.
 func assignSame(members []assignee) [][]Partition {
 	sizes, total := map[TopicID]int32{}, 0
 	for _, t := range members[0].topics {
@@ -93,21 +93,21 @@ func assignSame(members []assignee) [][]Partition {
 	}
 	quota, extra := total/len(members), total%len(members)
 	targets, taken := make([][]Partition, len(members)), map[Partition]bool{}
-	room := make([]int, len(members))
+	remaining := make([]int, len(members))
 	for i, m := range members {
-		most, hasExtra := quota, extra > 0
+		limit, hasExtra := quota, extra > 0
 		if hasExtra {
-			most++
+			limit++
 		}
-		targets[i] = make([]Partition, 0, most)
+		targets[i] = make([]Partition, 0, limit)
 		for _, p := range m.has {
-			if p.Index < sizes[p.Topic] && len(targets[i]) < most && !taken[p] {
+			if p.Index < sizes[p.Topic] && len(targets[i]) < limit && !taken[p] {
 				targets[i], taken[p] = append(targets[i], p), true
 			}
 		}
-		room[i] = most - len(targets[i])
-		if room[i] > 0 && hasExtra && len(members)-i > extra {
-			room[i]-- // a later member may have one partition more already
+		remaining[i] = limit - len(targets[i])
+		if remaining[i] > 0 && hasExtra && len(members)-i > extra {
+			remaining[i]-- // a later member may have one partition more already
 			hasExtra = false
 		}
 		if hasExtra {
@@ -121,30 +121,30 @@ func assignSame(members []assignee) [][]Partition {
 			if taken[p] {
 				continue
 			}
-			for room[i] == 0 {
+			for remaining[i] == 0 {
 				i++
 			}
 			targets[i] = append(targets[i], p)
-			room[i]--
+			remaining[i]--
 		}
 	}
 	return targets
 }
 
-// A mixed assigns to members that subscribe to different topics.
+// A mixed is the state of a uniform assignment to members that subscribe to different topics.
 type mixed struct {
 	members     []assignee
 	subscribers map[TopicID][]int // positions in members
 	owner       map[Partition]int // position of the member that gets the partition
-	load        []int             // partitions of each member
+	load        []int             // number of partitions of each member
 }
 
-// maxBalanceRounds is how often all topics are balanced at most. Source:
+// maxBalanceRounds limits the number of balancing passes over all topics. Source:
 // UniformHeterogeneousAssignmentBuilder.MAX_ITERATION_COUNT.
 const maxBalanceRounds = 16
 
-// assignMixed first leaves every partition where it is, then gives the others to the members with
-// the fewest, then moves partitions from the members with the most. Source:
+// assignMixed computes the uniform assignment for members with different subscriptions. It keeps the current owners,
+// gives unowned partitions to the least loaded members, and then moves partitions away from the most loaded. Source:
 // UniformHeterogeneousAssignmentBuilder.
 func assignMixed(members []assignee) [][]Partition {
 	x := &mixed{members: members, subscribers: map[TopicID][]int{}, owner: map[Partition]int{}, load: make([]int, len(members))}
@@ -172,8 +172,8 @@ func assignMixed(members []assignee) [][]Partition {
 	return targets
 }
 
-// init finds the subscribers and the present owners. It returns the topics in the order in which
-// they are assigned: those with the most partitions per subscriber first.
+// init records the subscribers of each topic and the current owners. It returns the topics in assignment order: those
+// with the most partitions per subscriber first.
 func (x *mixed) init() []Topic {
 	var topics []Topic
 	for i, m := range x.members {
@@ -215,8 +215,8 @@ func (x *mixed) leastLoaded(topic TopicID) int {
 	return slices.MinFunc(x.subscribers[topic], func(a, b int) int { return cmp.Compare(x.load[a], x.load[b]) })
 }
 
-// balance moves partitions of a topic from the most loaded of its subscribers to the least loaded,
-// until that makes no difference.
+// balance moves partitions of a topic from its most loaded subscriber to its least loaded, until their loads differ by
+// at most one. It reports whether it moved any.
 func (x *mixed) balance(t Topic) (moved bool) {
 	has := map[int][]Partition{}
 	for index := range t.Partitions {

@@ -8,11 +8,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// protocolType is the protocol type of consumers, the only one that this kind of group takes.
+// protocolType is the protocol type of consumers, the only one that these groups accept.
 const protocolType = "consumer"
 
-// Join decides a JoinGroup of a classic member, which is answered at once: nobody waits for the
-// others. The request names a member id; joins says that it was given anew for this request.
+// Join decides the JoinGroup of a classic member. The response is immediate and does not wait for other members. The
+// request must have a member id; joins is true if that id was generated for this request.
 //
 // Errors: InconsistentGroupProtocol, and those of Heartbeat. Source:
 // GroupMetadataManager.classicGroupJoinToConsumerGroup.
@@ -27,16 +27,16 @@ func (g *Group) Join(req *kmsg.JoinGroupRequest, joins bool, client Client, env 
 	if err != nil {
 		return Outcome{}, resp, err
 	}
-	var said kmsg.ConsumerMemberMetadata
-	if err := readSubscription(&said, req.Protocols[0].Metadata); err != nil {
+	var reported kmsg.ConsumerMemberMetadata
+	if err := readSubscription(&reported, req.Protocols[0].Metadata); err != nil {
 		return Outcome{}, resp, fmt.Errorf("the metadata of protocol %q is no subscription: %w",
 			req.Protocols[0].Name, kerr.InconsistentGroupProtocol)
 	}
-	now, changed, err := c.updateMember(was, was.classicSubscription(req, said, client))
+	now, changed, err := c.updateMember(was, was.classicSubscription(req, reported, client))
 	if err != nil {
 		return Outcome{}, resp, err
 	}
-	owned := c.named(said.OwnedPartitions)
+	owned := c.named(reported.OwnedPartitions)
 	if replaced != nil && replaced.Classic == nil && c.becomesClassic(nil) {
 		stale := c.AssignmentEpoch < c.Epoch
 		if !stale {
@@ -53,7 +53,7 @@ func (g *Group) Join(req *kmsg.JoinGroupRequest, joins bool, client Client, env 
 	return c.out, resp, nil
 }
 
-// CheckJoin says whether a classic member may join, before it is given a member id.
+// CheckJoin returns an error if a classic member may not join. It is called before the member is given a member id.
 //
 // Errors: GroupMaxSizeReached, InconsistentGroupProtocol.
 func (g *Group) CheckJoin(req *kmsg.JoinGroupRequest, env Env) error {
@@ -64,7 +64,8 @@ func (g *Group) CheckJoin(req *kmsg.JoinGroupRequest, env Env) error {
 	return c.checkProtocols(req)
 }
 
-// checkProtocols says whether the group takes a classic member with these protocols.
+// checkProtocols returns InconsistentGroupProtocol unless the migration policy admits classic members and the request
+// has a protocol that all classic members support.
 func (c *change) checkProtocols(req *kmsg.JoinGroupRequest) error {
 	if m := c.env.Config.Migration; !m.Upgrade && !m.Downgrade {
 		return fmt.Errorf("group.consumer.migration.policy does not let classic members join: %w", kerr.InconsistentGroupProtocol)
@@ -76,17 +77,17 @@ func (c *change) checkProtocols(req *kmsg.JoinGroupRequest) error {
 	return nil
 }
 
-// maxSubscription bounds the metadata of a classic member, which takes a multiple of that when it is read.
+// maxSubscription limits the size of a classic member's metadata, which takes several times as much memory when parsed.
 const maxSubscription = 1 << 20
 
-func readSubscription(said *kmsg.ConsumerMemberMetadata, metadata []byte) error {
+func readSubscription(reported *kmsg.ConsumerMemberMetadata, metadata []byte) error {
 	if len(metadata) > maxSubscription {
 		return fmt.Errorf("it has %d bytes", len(metadata))
 	}
-	return said.ReadFrom(metadata)
+	return reported.ReadFrom(metadata)
 }
 
-// allSupport says that every classic member has the protocol.
+// allSupport reports whether every classic member supports the protocol.
 func (g *Group) allSupport(protocol string) bool {
 	for _, e := range g.members {
 		if m := e.Value; m.Classic != nil && !slices.ContainsFunc(m.Classic.Protocols, func(p Protocol) bool { return p.Name == protocol }) {
@@ -96,18 +97,18 @@ func (g *Group) allSupport(protocol string) bool {
 	return true
 }
 
-// classicSubscription is what a classic member says of itself.
-func (m *Member) classicSubscription(req *kmsg.JoinGroupRequest, said kmsg.ConsumerMemberMetadata, client Client) Subscription {
+// classicSubscription returns m's subscription, updated from a classic JoinGroup request and its parsed metadata.
+func (m *Member) classicSubscription(req *kmsg.JoinGroupRequest, reported kmsg.ConsumerMemberMetadata, client Client) Subscription {
 	s := *m.Subscription
 	s.ClientID = client.ID
 	s.ClientHost = client.Host
 	s.Pattern = ""
-	s.Topics = sortedSet(said.Topics)
+	s.Topics = sortedSet(reported.Topics)
 	if req.InstanceID != nil {
 		s.InstanceID = req.InstanceID
 	}
-	if said.Rack != nil && *said.Rack != "" {
-		s.RackID = said.Rack
+	if reported.Rack != nil && *reported.Rack != "" {
+		s.RackID = reported.Rack
 	}
 	if req.RebalanceTimeoutMillis != -1 {
 		s.RebalanceTimeout = req.RebalanceTimeoutMillis
@@ -119,10 +120,10 @@ func (m *Member) classicSubscription(req *kmsg.JoinGroupRequest, said kmsg.Consu
 	return s
 }
 
-// named finds partitions by the names of their topics.
-func (c *change) named(said []kmsg.ConsumerMemberMetadataOwnedPartition) []Partition {
+// named converts owned partitions from topic names to topic ids, omitting unknown topics.
+func (c *change) named(reported []kmsg.ConsumerMemberMetadataOwnedPartition) []Partition {
 	owned := []Partition{}
-	for _, t := range said {
+	for _, t := range reported {
 		if topic, ok := c.env.Topics.ByName(t.Topic); ok {
 			for _, index := range t.Partitions {
 				owned = append(owned, Partition{topic.ID, index})
@@ -132,7 +133,7 @@ func (c *change) named(said []kmsg.ConsumerMemberMetadataOwnedPartition) []Parti
 	return owned
 }
 
-// classicMember finds the classic member that a request comes from.
+// classicMember returns the classic member that sent a request, after validating its instance id and generation.
 //
 // Errors: UnknownMemberID, FencedInstanceID, IllegalGeneration.
 func (g *Group) classicMember(id string, instance *string, generation int32) (*Member, error) {
@@ -155,7 +156,7 @@ func (g *Group) classicMember(id string, instance *string, generation int32) (*M
 	return m, nil
 }
 
-// Sync answers the SyncGroup of a classic member. It changes nothing: Join has assigned.
+// Sync returns the response to a classic member's SyncGroup, with the assignment that Join has computed. It changes nothing.
 //
 // Errors: UnknownMemberID, FencedInstanceID, IllegalGeneration, InconsistentGroupProtocol,
 // RebalanceInProgress if there is a newer target assignment. Source:
@@ -182,11 +183,10 @@ func rebalancing(m *Member) error {
 	return fmt.Errorf("member %s must join again to get its new assignment: %w", m.ID, kerr.RebalanceInProgress)
 }
 
-// ClassicHeartbeat answers the Heartbeat of a classic member.
+// ClassicHeartbeat validates the Heartbeat of a classic member, and returns the error for its response.
 //
-// Errors: UnknownMemberID, FencedInstanceID, IllegalGeneration; RebalanceInProgress if the member
-// must give partitions back, or can get others. Source:
-// GroupMetadataManager.classicGroupHeartbeatToConsumerGroup.
+// Errors: UnknownMemberID, FencedInstanceID, IllegalGeneration; RebalanceInProgress if the member must revoke
+// partitions or can get new ones. Source: GroupMetadataManager.classicGroupHeartbeatToConsumerGroup.
 func (g *Group) ClassicHeartbeat(req *kmsg.HeartbeatRequest) error {
 	m, err := g.classicMember(req.MemberID, req.InstanceID, req.Generation)
 	if err != nil {
@@ -198,27 +198,27 @@ func (g *Group) ClassicHeartbeat(req *kmsg.HeartbeatRequest) error {
 	return nil
 }
 
-// Leave decides a LeaveGroup, which may name static members by their instance ids alone. Source:
-// GroupMetadataManager.classicGroupLeaveToConsumerGroup.
+// Leave decides a LeaveGroup. It returns the outcome that removes the members, and a result for each. Static members
+// may be identified by their instance ids alone. Source: GroupMetadataManager.classicGroupLeaveToConsumerGroup.
 func (g *Group) Leave(members []kmsg.LeaveGroupRequestMember, env Env) (Outcome, []kmsg.LeaveGroupResponseMember) {
-	answers := make([]kmsg.LeaveGroupResponseMember, 0, len(members))
+	results := make([]kmsg.LeaveGroupResponseMember, 0, len(members))
 	gone := map[string]string{}
-	for _, asked := range members {
-		answer := kmsg.NewLeaveGroupResponseMember()
-		answer.MemberID, answer.InstanceID = asked.MemberID, asked.InstanceID
-		m := g.members.Get(asked.MemberID)
-		if asked.InstanceID != nil {
-			m = g.staticMember(asked.InstanceID)
+	for _, requested := range members {
+		result := kmsg.NewLeaveGroupResponseMember()
+		result.MemberID, result.InstanceID = requested.MemberID, requested.InstanceID
+		m := g.members.Get(requested.MemberID)
+		if requested.InstanceID != nil {
+			m = g.staticMember(requested.InstanceID)
 		}
 		switch {
 		case m == nil:
-			answer.ErrorCode = kerr.UnknownMemberID.Code
-		case asked.MemberID != "" && asked.MemberID != m.ID:
-			answer.ErrorCode = kerr.FencedInstanceID.Code
+			result.ErrorCode = kerr.UnknownMemberID.Code
+		case requested.MemberID != "" && requested.MemberID != m.ID:
+			result.ErrorCode = kerr.FencedInstanceID.Code
 		default:
 			gone[m.ID] = "it left"
 		}
-		answers = append(answers, answer)
+		results = append(results, result)
 	}
-	return g.Remove(gone, env), answers
+	return g.Remove(gone, env), results
 }

@@ -15,7 +15,7 @@ const valueVersion = 0
 
 var errTooLong = errors.New("a name is longer than 32,767 bytes")
 
-// An Encoder encodes records into one buffer. The zero value is ready.
+// An Encoder encodes records into one buffer. The zero value is ready to use.
 type Encoder struct{ buf []byte }
 
 // firstBuffer is enough for the records of a member that joins.
@@ -38,13 +38,13 @@ func (e *Encoder) Encode(r Record) (key, value []byte, err error) {
 	return key, value, nil
 }
 
-// taken returns what was appended to the buffer, which goes on behind it.
+// taken returns b, which was appended to e.buf, with its capacity clipped, and advances e.buf past it.
 func (e *Encoder) taken(b []byte) []byte {
 	e.buf = b[len(b):]
 	return b[:len(b):len(b)]
 }
 
-// Key returns the key of a record whose names fit, as those in the log do.
+// Key returns the encoded key of a record. The names must fit into a key, as those read from the log do.
 func (r Record) Key() []byte { return r.appendKey(nil) }
 
 func (r Record) appendKey(b []byte) []byte {
@@ -63,16 +63,16 @@ func appendKeyString(b []byte, s string) []byte {
 	return append(binary.BigEndian.AppendUint16(b, uint16(len(s))), s...)
 }
 
-// Knows says whether records whose keys have this version belong to a group of the new protocol or to a share group.
+// Knows reports whether the key version k belongs to a record of a group of the new protocol or of a share group.
 func (k Kind) Knows() bool {
 	return k >= KindGroup && k <= KindCurrent || k >= firstShareKind && k <= KindPattern
 }
 
-// A Decoder decodes records. Those that follow each other mostly have the same group and member, and
-// then share these strings. The zero value is ready.
+// A Decoder decodes records. Consecutive records usually have the same group and member, and then share these strings.
+// The zero value is ready to use.
 type Decoder struct{ group, name string }
 
-// Decode reads a record whose key has a kind that Knows.
+// Decode parses a record's key and value. The key must have a kind for which Kind.Knows is true.
 func (d *Decoder) Decode(key, value []byte) (Record, error) {
 	k := readerOf(key)
 	r := recordOf(Kind(k.Int16()))
@@ -181,7 +181,7 @@ func (v *Subscription) appendTo(b []byte) []byte {
 	return appendTag(b, append(c, 0))
 }
 
-// byTopic cuts sorted partitions into those of each topic.
+// byTopic splits sorted partitions into one slice per topic.
 func byTopic[P located](all []P) (topics [][]P) {
 	for len(all) > 0 {
 		topic, n := all[0].partition().Topic, 1
@@ -195,11 +195,10 @@ func byTopic[P located](all []P) (topics [][]P) {
 
 func appendInt32(b []byte, v int32) []byte { return binary.BigEndian.AppendUint32(b, uint32(v)) }
 
-// appendLength appends the length of a string or a list.
+// appendLength appends the length of a compact string or array: n+1 as a uvarint.
 func appendLength(b []byte, n int) []byte { return binary.AppendUvarint(b, uint64(n)+1) }
 
-// appendString appends a string of any length. kbin's function drops one above 32,767 bytes, which
-// a client can send.
+// appendString appends a compact string of any length. kbin's function drops strings above 32,767 bytes, which a client can send.
 func appendString(b []byte, s string) []byte { return append(appendLength(b, len(s)), s...) }
 
 func appendNullable(b []byte, s *string) []byte {
@@ -225,7 +224,7 @@ func appendIndexes[P located](b []byte, partitions []P) []byte {
 	return b
 }
 
-// appendTag appends the tagged fields of a struct that has only tag 0.
+// appendTag appends a tagged-field section that contains only field, with tag 0.
 func appendTag(b, field []byte) []byte {
 	b = append(b, 1, 0)
 	return append(binary.AppendUvarint(b, uint64(len(field))), field...)

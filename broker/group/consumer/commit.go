@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// A Commit says who wants to commit offsets of which partitions.
+// A Commit identifies the member and the partitions of an offset commit.
 type Commit struct {
 	MemberID      string
 	InstanceID    *string
@@ -16,8 +16,8 @@ type Commit struct {
 	Partitions    []Partition
 }
 
-// CheckCommit says whether offsets may be committed. A member with an older epoch may commit for
-// the partitions that it has had since then.
+// CheckCommit returns an error unless the offsets may be committed. A member with an older epoch may commit for
+// partitions that it has held since that epoch.
 //
 // Errors: GroupIDNotFound for a share group, UnknownMemberID, UnsupportedVersion; StaleMemberEpoch, or IllegalGeneration for a classic
 // member and for TxnOffsetCommit below version 6. Source: ConsumerGroup.validateOffsetCommit, KIP-1319.
@@ -45,7 +45,7 @@ func (g *Group) CheckCommit(r Commit) error {
 	return m.stale(r.Epoch, r.Transactional && r.Version < 6)
 }
 
-// hadSince says that the member has had all partitions since an epoch.
+// hadSince reports whether the member has held all the partitions since epoch or earlier.
 func (m *Member) hadSince(epoch int32, partitions []Partition) bool {
 	for _, p := range partitions {
 		since, ok := m.Assigned.since(p)
@@ -67,8 +67,8 @@ func (m *Member) stale(epoch int32, asGeneration bool) error {
 	return fmt.Errorf("member %s sent epoch %d, but has %d: %w", m.ID, epoch, m.Epoch, code)
 }
 
-// CheckFetch says whether a member may read the committed offsets. A request without a member is
-// an admin's. A share group has no offsets, and everybody may learn that.
+// CheckFetch returns an error unless the member may read the committed offsets. A request without a member comes from
+// an admin client and is allowed. So is any request for a share group, which has no offsets.
 //
 // Errors: UnknownMemberID, StaleMemberEpoch, IllegalGeneration for a classic member. Source:
 // ConsumerGroup.validateOffsetFetch.

@@ -9,12 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// An Env is what a decision knows beside the group.
+// An Env holds the inputs of a decision other than the group and the request.
 type Env struct {
 	Now    time.Time
 	Topics Topics
 	Config Config
-	// TopicsChanged says that Topics may differ from what MetadataHash was computed from.
+	// TopicsChanged is true if Topics may differ from the metadata that MetadataHash was computed from.
 	TopicsChanged bool
 }
 
@@ -22,9 +22,9 @@ type Env struct {
 type Topics interface {
 	ByName(name string) (Topic, bool)
 	ByID(id TopicID) (Topic, bool)
-	// Racks are the racks of a partition's replicas.
+	// Racks returns the racks of a partition's replicas.
 	Racks(t Topic, partition int32) []string
-	// Version rises with each change.
+	// Version returns a number that increases with each change.
 	Version() int64
 }
 
@@ -35,23 +35,22 @@ type Topic struct {
 	Partitions int32
 }
 
-// Config holds the settings in force for one group.
+// Config holds the effective settings of one group.
 type Config struct {
 	HeartbeatInterval  time.Duration
 	SessionTimeout     time.Duration
 	AssignmentInterval time.Duration // the shortest time between two target assignments
 	MaxSize            int           // members
 	MaxMetadataSize    int           // bytes of all subscriptions
-	Assignors          []string      // the names of those that members may choose; the first is the default
+	Assignors          []string      // the assignors that members may choose; the first is the default
 	Migration          Migration
-	ClassicMaxSize     int // of a classic group that this one becomes
+	ClassicMaxSize     int // the largest classic group that this one may be downgraded to
 }
 
-// A Migration says which groups may change their protocol while they have members. Source:
-// ConsumerGroupMigrationPolicy.
+// A Migration specifies which groups may change their protocol while they have members. Source: ConsumerGroupMigrationPolicy.
 type Migration struct{ Upgrade, Downgrade bool }
 
-// A Client is what a group remembers of the connection of a member.
+// A Client identifies the client of a member.
 type Client struct {
 	ID   string // client.id
 	Host string // as Kafka prints it, with a leading slash
@@ -60,19 +59,18 @@ type Client struct {
 // An Outcome is the result of a decision.
 type Outcome struct {
 	Records []Record
-	// Classic is the classic group that this one becomes; nil if it stays. The caller stores it
-	// behind Records.
+	// Classic is the classic group that this one is downgraded to, or nil. The caller stores it after Records.
 	Classic *ClassicGroup
-	// Resolve are regular expressions whose topics the caller must find; see Resolve.
+	// Resolve lists the regular expressions that the caller must match against the topics; see Group.Resolve.
 	Resolve []string
-	Reason  string // why the group epoch rose; "" if it did not
-	// Removed says why members are removed, by their ids.
+	Reason  string // why the group epoch increased; "" if it did not
+	// Removed maps the id of each removed member to the reason.
 	Removed map[string]string
-	// TopicsCompared says that Env.Topics are what MetadataHash was computed from.
+	// TopicsCompared is true if Env.Topics was found to match MetadataHash.
 	TopicsCompared bool
 }
 
-// A change is a decision in the making: the group as it will be, and the records for that.
+// A change is a decision in progress: the group as it will be, and the records that produce it.
 type change struct {
 	*Group // the caller's until the first record, then a copy
 	env    Env
@@ -80,7 +78,7 @@ type change struct {
 	out    Outcome
 }
 
-// put adds a record and applies it. Without a value it is a tombstone.
+// put adds a record to the outcome and applies it to a private copy of the group. A nil v makes it a tombstone.
 func (c *change) put(kind Kind, name string, v Value) {
 	if !c.copied {
 		c.Group, c.copied = c.clone(), true
@@ -91,14 +89,14 @@ func (c *change) put(kind Kind, name string, v Value) {
 	c.out.Records = append(c.out.Records, r)
 }
 
-// bumpEpoch starts a new group epoch.
+// bumpEpoch increments the group epoch, storing hash as the new metadata hash and reason in the outcome.
 func (c *change) bumpEpoch(hash int64, reason string) {
 	c.put(KindGroup, "", GroupValue{Epoch: c.Epoch + 1, MetadataHash: hash})
 	c.out.Reason = reason
 }
 
-// Heartbeat decides a ConsumerGroupHeartbeat of a member that joins, stays or leaves. The
-// request has passed CheckHeartbeat and names a member id.
+// Heartbeat decides a ConsumerGroupHeartbeat of a member that joins, stays or leaves. It returns the records to store
+// and the response, and does not modify g. The request must have passed CheckHeartbeat and have a member id.
 //
 // Errors: GroupMaxSizeReached, UnknownMemberID, FencedMemberEpoch, UnreleasedInstanceID,
 // FencedInstanceID, InvalidRegularExpression. Source: GroupMetadataManager.consumerGroupHeartbeat.
@@ -125,7 +123,8 @@ func (g *Group) Heartbeat(
 	return c.out, resp, nil
 }
 
-// heartbeat takes a member to its next step. owned are the partitions that it says it has, nil if it does not say.
+// heartbeat updates a member's subscription and the target assignment, and reconciles the member. It returns the member
+// before and after. owned lists the partitions that the member reports, or is nil if it reports none.
 func (c *change) heartbeat(req *kmsg.ConsumerGroupHeartbeatRequest, client Client, owned []Partition) (was, now *Member, err error) {
 	was, err = c.subscriber(req.MemberID, req.InstanceID, req.MemberEpoch == joinEpoch, false, func(m *Member) error {
 		return m.checkEpoch(req.MemberEpoch, owned)
@@ -141,7 +140,7 @@ func (c *change) heartbeat(req *kmsg.ConsumerGroupHeartbeatRequest, client Clien
 	return was, c.reconcile(now, changed, owned), nil
 }
 
-// checkFull refuses a further member of a full group.
+// checkFull returns GroupMaxSizeReached if the group is full and id is not already a member.
 func (c *change) checkFull(id string) error {
 	if len(c.members) >= c.env.Config.MaxSize && c.members.Get(id) == nil {
 		return fmt.Errorf("the group has %d members, its maximum: %w", len(c.members), kerr.GroupMaxSizeReached)
@@ -149,7 +148,8 @@ func (c *change) checkFull(id string) error {
 	return nil
 }
 
-// subscriber finds the member of a request, or makes it when it joins. check judges its epoch.
+// subscriber returns the member that sent a request. If joins is set, it may return a new member or replace a static
+// one. classic is true for a request of the classic protocol. check validates the member's epoch.
 //
 // Errors: GroupMaxSizeReached, UnknownMemberID, UnreleasedInstanceID, FencedInstanceID, and those of check.
 func (c *change) subscriber(id string, instance *string, joins, classic bool, check func(*Member) error) (*Member, error) {
@@ -173,8 +173,8 @@ func (c *change) subscriber(id string, instance *string, joins, classic bool, ch
 	return &m, check(&m)
 }
 
-// replaceStatic gives the place of a static member to a new one with the same instance id: its
-// subscription, its target assignment and its partitions.
+// replaceStatic replaces a static member with a new member that has the given id and inherits its subscription, target
+// assignment and partitions. classic is true if the new member uses the classic protocol.
 //
 // Errors: UnreleasedInstanceID unless the old one has left, or one of them is a classic member.
 func (c *change) replaceStatic(old *Member, id string, classic bool) (*Member, error) {
@@ -199,8 +199,9 @@ func (g *Group) unknownMember(id string) error {
 		id, g.Epoch, len(g.members), kerr.UnknownMemberID)
 }
 
-// checkEpoch says whether a request comes from the member as the group knows it. The previous
-// epoch is accepted if the answer with the new one may have been lost.
+// checkEpoch returns FencedMemberEpoch unless epoch is the member's current epoch or the join epoch. The previous epoch
+// is also accepted if the member reports only assigned partitions, because the response with the new epoch may have
+// been lost.
 func (m *Member) checkEpoch(epoch int32, owned []Partition) error {
 	if epoch == joinEpoch || epoch == m.Epoch || epoch < m.Epoch && epoch == m.PreviousEpoch && m.hasAll(owned) {
 		return nil
@@ -209,7 +210,7 @@ func (m *Member) checkEpoch(epoch int32, owned []Partition) error {
 		m.ID, epoch, m.Epoch, kerr.FencedMemberEpoch)
 }
 
-// hasAll says that a member named its partitions, and has them all.
+// hasAll reports whether owned is not nil and all its partitions are assigned to the member.
 func (m *Member) hasAll(owned []Partition) bool {
 	for _, p := range owned {
 		if !m.Assigned.has(p) {
@@ -219,8 +220,7 @@ func (m *Member) hasAll(owned []Partition) bool {
 	return owned != nil
 }
 
-// subscriptionAfter is what a member says of itself after a heartbeat, which names only what has
-// changed.
+// subscriptionAfter returns the member's subscription with the changes of a heartbeat applied. A heartbeat omits unchanged fields.
 func (m *Member) subscriptionAfter(req *kmsg.ConsumerGroupHeartbeatRequest, client Client) Subscription {
 	s := *m.Subscription
 	s.ClientID = client.ID
@@ -247,8 +247,8 @@ func (m *Member) subscriptionAfter(req *kmsg.ConsumerGroupHeartbeatRequest, clie
 	return s
 }
 
-// updateMember stores what a member says of itself, and starts a new group epoch if the target
-// assignment must change. changed says that the member subscribes to something else.
+// updateMember stores a member's subscription s, and bumps the group epoch if the target assignment must change. It
+// returns the updated member; changed reports whether its subscribed topics or pattern changed.
 func (c *change) updateMember(was *Member, s Subscription) (now *Member, changed bool, err error) {
 	if c.members.Get(was.ID) == nil || !was.Subscription.Equal(s) {
 		c.put(KindMember, was.ID, new(s))
@@ -283,7 +283,7 @@ func bumpReason(was *Member, s Subscription, subscription bool) string {
 	return fmt.Sprintf("member %s changes its subscription", was.ID)
 }
 
-// metadataSize is about how many bytes the subscriptions of all members take.
+// metadataSize returns the approximate size in bytes of all members' subscriptions.
 func (g *Group) metadataSize() (size int) {
 	for _, e := range g.members {
 		m := e.Value

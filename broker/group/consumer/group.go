@@ -1,13 +1,12 @@
-// Package consumer decides what happens in a consumer group of the new protocol (KIP-848):
-// who is a member, at which epoch, and which partitions it has. A share group (KIP-932) is such a
-// group with fewer rules: its members need not give up a partition before others get it. What is
-// different there is in the files share*.go.
+// Package consumer has the decision logic for consumer groups of the new protocol (KIP-848): their members, epochs and
+// assignments. A share group (KIP-932) is such a group with fewer rules: its members need not revoke a partition before
+// other members get it. The differences are in the files share*.go.
 //
-// A Group is a function of its records in __consumer_offsets. A decision reads the group
-// and a request, changes neither, and returns records and an answer. The answer counts once
-// the records are committed. Applying a record cannot fail.
+// A Group is a function of its records in __consumer_offsets. A decision reads the group and a request, modifies
+// neither, and returns records and a response. The response is valid once the records are committed. Applying a record
+// cannot fail.
 //
-// The package reads no clock. It knows nothing of timers, sockets or the log.
+// The package reads no clock and does not depend on timers, sockets or the log.
 package consumer
 
 import (
@@ -21,10 +20,10 @@ import (
 const (
 	joinEpoch        = 0
 	leaveEpoch       = -1
-	leaveStaticEpoch = -2 // a static member leaves, and means to come back
+	leaveStaticEpoch = -2 // a static member leaves and intends to return
 )
 
-// A TopicID identifies a topic through all its names.
+// A TopicID is the unique id of a topic.
 type TopicID = [16]byte
 
 // A Partition is one partition of a topic.
@@ -35,7 +34,7 @@ type Partition struct {
 
 func (p Partition) partition() Partition { return p }
 
-// located is a Partition, or what a member holds of one.
+// located is implemented by Partition and Holding.
 type located interface{ partition() Partition }
 
 func comparePartitions(a, b Partition) int {
@@ -45,22 +44,22 @@ func comparePartitions(a, b Partition) int {
 	return cmp.Compare(a.Index, b.Index)
 }
 
-// A Group is a group as its records say. Only Apply changes it.
+// A Group is the state of a group, built from its records. Only Apply changes it.
 type Group struct {
 	ID    string
 	Share bool  // it is a share group
-	Epoch int32 // rises when members, subscriptions or topics change
+	Epoch int32 // increases when members, subscriptions or topics change
 	// MetadataHash is computed from the topics that the members subscribe to.
 	MetadataHash int64
 	// AssignmentEpoch is the group epoch that the target assignment was computed for.
 	AssignmentEpoch int32
-	// AssignedAt is when that was, in ms of the Unix epoch; 0 is unknown.
+	// AssignedAt is when it was computed, in Unix ms, or 0 if unknown.
 	AssignedAt int64
 
 	members  Table[*Member]
 	targets  Table[[]Partition]   // by member id; sorted, never changed
 	static   map[string]string    // instance id -> member id
-	owners   map[Partition]string // see ownersOfPartitions; nil until they are asked for
+	owners   map[Partition]string // see ownersOfPartitions; nil until first needed
 	patterns map[string]Resolved  // by regular expression
 	states   States               // of a share group
 	// subscribers counts the members of each regular expression.
@@ -73,8 +72,7 @@ func New(id string) *Group {
 	return &Group{ID: id, Epoch: 1, AssignmentEpoch: 1}
 }
 
-// set sets an entry of a map that is nil while it is empty: most groups are small, and need few of
-// their maps.
+// set stores value under key in *m, allocating the map if it is nil. Most groups are small and need few of their maps.
 func set[K comparable, V any](m *map[K]V, key K, value V) {
 	if *m == nil {
 		*m = map[K]V{}
@@ -82,7 +80,7 @@ func set[K comparable, V any](m *map[K]V, key K, value V) {
 	(*m)[key] = value
 }
 
-// clone copies the tables and maps; what is in them never changes.
+// clone returns a copy of g with its own tables and maps. Their values are immutable and are shared.
 func (g *Group) clone() *Group {
 	c := *g
 	c.members = slices.Clone(g.members)
@@ -94,28 +92,27 @@ func (g *Group) clone() *Group {
 	return &c
 }
 
-// A Member is one consumer of the group. Neither it nor what it points to ever changes: a record
-// replaces them.
+// A Member is one consumer of the group. It and the values that it points to are immutable: a record replaces them.
 type Member struct {
 	ID string
 	*Subscription
 	*Current
 }
 
-// A Subscription is what a member says of itself.
+// A Subscription holds the topics and other metadata that a member reports about itself.
 type Subscription struct {
 	InstanceID       *string // group.instance.id of a static member
 	RackID           *string
 	ClientID         string
 	ClientHost       string
 	Topics           []string // sorted
-	Pattern          string   // a regular expression; "" is none
+	Pattern          string   // a regular expression, or ""
 	RebalanceTimeout int32    // ms
-	Assignor         *string  // the one that it prefers
+	Assignor         *string  // its preferred server-side assignor
 	Classic          *Classic // nil for a member of the new protocol
 }
 
-// Classic is what else is known of a member that uses the classic protocol.
+// Classic holds the additional metadata of a member that uses the classic protocol.
 type Classic struct {
 	SessionTimeout int32 // ms
 	Protocols      []Protocol
@@ -127,40 +124,40 @@ type Protocol struct {
 	Metadata []byte
 }
 
-// Current is how far a member has come on its way to the target assignment.
+// Current is a member's current assignment and its progress toward the target assignment.
 type Current struct {
 	Epoch         int32
-	PreviousEpoch int32 // accepted once more, in case the answer with Epoch was lost
+	PreviousEpoch int32 // still accepted, in case the response with Epoch was lost
 	State         MemberState
 	Assigned      Holdings
-	Revoking      Holdings // that the member must give back
+	Revoking      Holdings // partitions that the member must revoke
 }
 
-// A MemberState says what a member waits for. Source: org.apache.kafka.coordinator.group.modern.MemberState.
+// A MemberState is the reconciliation state of a member. Source: org.apache.kafka.coordinator.group.modern.MemberState.
 type MemberState int8
 
 // States of a member.
 const (
 	MemberStable         MemberState = 0 // it has its target assignment
-	UnrevokedPartitions  MemberState = 1 // it must give partitions back
-	UnreleasedPartitions MemberState = 2 // others have not yet given back what it will get
+	UnrevokedPartitions  MemberState = 1 // it must revoke partitions
+	UnreleasedPartitions MemberState = 2 // it waits for other members to revoke its new partitions
 )
 
-// What a member is before a record says more. Source: ConsumerGroupMember.Builder.
+// The initial values of a member, until records replace them. Source: ConsumerGroupMember.Builder.
 var (
 	initialSubscription = &Subscription{RebalanceTimeout: -1}
 	initialCurrent      = &Current{PreviousEpoch: -1}
 )
 
-// newMember returns a member that no record knows.
+// newMember returns a member with the initial subscription and no assignment.
 func newMember(id string) Member {
 	return Member{ID: id, Subscription: initialSubscription, Current: initialCurrent}
 }
 
-// isReconciledTo says that the member has the target assignment of an epoch.
+// isReconciledTo reports whether the member is stable at the given assignment epoch.
 func (m *Member) isReconciledTo(epoch int32) bool { return m.State == MemberStable && m.Epoch == epoch }
 
-// Equal says whether two subscriptions need the same record.
+// Equal reports whether two subscriptions would be stored as the same record.
 func (s Subscription) Equal(o Subscription) bool {
 	return equalPointers(s.InstanceID, o.InstanceID) && equalPointers(s.RackID, o.RackID) && equalPointers(s.Assignor, o.Assignor) &&
 		s.ClientID == o.ClientID && s.ClientHost == o.ClientHost && s.Pattern == o.Pattern && s.RebalanceTimeout == o.RebalanceTimeout &&
@@ -183,10 +180,10 @@ func (c Current) equal(o Current) bool {
 		slices.Equal(c.Assigned, o.Assigned) && slices.Equal(c.Revoking, o.Revoking)
 }
 
-// Member finds a member; nil if there is none.
+// Member returns the member with the given id, or nil if there is none.
 func (g *Group) Member(id string) *Member { return g.members.Get(id) }
 
-// Members are all members, by id.
+// Members returns all members, sorted by id.
 func (g *Group) Members() []*Member {
 	all := make([]*Member, 0, len(g.members))
 	for _, e := range g.members {
@@ -195,10 +192,10 @@ func (g *Group) Members() []*Member {
 	return all
 }
 
-// Size is the number of members.
+// Size returns the number of members.
 func (g *Group) Size() int { return len(g.members) }
 
-// staticMember finds the member of an instance id; nil if there is none.
+// staticMember returns the member with the given instance id, or nil if instance is nil or unknown.
 func (g *Group) staticMember(instance *string) *Member {
 	if instance == nil {
 		return nil
@@ -206,11 +203,11 @@ func (g *Group) staticMember(instance *string) *Member {
 	return g.members.Get(g.static[*instance])
 }
 
-// Target is the target assignment of a member, sorted.
+// Target returns the target assignment of a member, sorted.
 func (g *Group) Target(memberID string) []Partition { return g.targets.Get(memberID) }
 
-// ownersOfPartitions says who has a partition, or has not given it back yet. It is nil while the
-// group has had one member only, who waits for nobody.
+// ownersOfPartitions returns the id of the member that is assigned, or is still revoking, each partition. It builds the
+// map on first use, and returns nil while the group has had only one member, which never waits for another.
 func (g *Group) ownersOfPartitions() map[Partition]string {
 	if g.owners == nil && len(g.members) > 1 {
 		g.owners = map[Partition]string{}
@@ -227,12 +224,12 @@ type State int8
 // States of a group. Source: ConsumerGroup.ConsumerGroupState, ShareGroup.ShareGroupState.
 const (
 	Empty       State = iota // no members
-	Assigning                // the target assignment must be computed anew
+	Assigning                // the target assignment must be recomputed
 	Reconciling              // members move to the target assignment
 	Stable                   // every member has its target assignment
 )
 
-// String is the name on the wire.
+// String returns the state's name on the wire.
 func (s State) String() string { return [...]string{"Empty", "Assigning", "Reconciling", "Stable"}[s] }
 
 // State computes the group's state.
@@ -241,7 +238,7 @@ func (g *Group) State() State {
 	case len(g.members) == 0:
 		return Empty
 	case g.Share:
-		return Stable // its members have their partitions as soon as they hear of them
+		return Stable // its members need no reconciliation
 	case g.Epoch > g.AssignmentEpoch:
 		return Assigning
 	}

@@ -13,7 +13,7 @@ type Holding struct {
 // Holdings are sorted by partition, and never change.
 type Holdings []Holding
 
-// since finds the epoch in which the member got a partition.
+// since returns the epoch in which the member got a partition. ok is false if h does not contain it.
 func (h Holdings) since(p Partition) (epoch int32, ok bool) {
 	i, ok := slices.BinarySearchFunc(h, p, func(held Holding, p Partition) int { return comparePartitions(held.Partition, p) })
 	if !ok {
@@ -27,7 +27,7 @@ func (h Holdings) has(p Partition) bool {
 	return ok
 }
 
-// partitions returns them without their epochs.
+// partitions returns the held partitions without their epochs.
 func (h Holdings) partitions() []Partition {
 	list := make([]Partition, len(h))
 	for i, held := range h {
@@ -36,7 +36,7 @@ func (h Holdings) partitions() []Partition {
 	return list
 }
 
-// split returns those that keep chooses, and the others.
+// split returns the holdings for which keep is true, and the others.
 func (h Holdings) split(keep func(Partition) bool) (kept, others Holdings) {
 	for _, held := range h {
 		if keep(held.Partition) {
@@ -48,7 +48,7 @@ func (h Holdings) split(keep func(Partition) bool) (kept, others Holdings) {
 	return kept, others
 }
 
-// and returns the holdings of both, which have no partition in common.
+// and returns the sorted union of h and o, which must be disjoint.
 func (h Holdings) and(o Holdings) Holdings {
 	switch {
 	case len(h) == 0:
@@ -59,7 +59,7 @@ func (h Holdings) and(o Holdings) Holdings {
 	return slices.Concat(h, o).sorted()
 }
 
-// sorted sorts new holdings.
+// sorted sorts h in place and returns it. Use it only on newly built holdings.
 func (h Holdings) sorted() Holdings {
 	slices.SortFunc(h, func(a, b Holding) int { return comparePartitions(a.Partition, b.Partition) })
 	return h

@@ -10,7 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// leave decides the heartbeat of a member that leaves, for good or to come back.
+// leave decides the heartbeat of a leaving member. It removes the member, except that a static member that intends to
+// return keeps its assignment.
 //
 // Errors: UnknownMemberID, FencedInstanceID. Source: GroupMetadataManager.consumerGroupLeave.
 func (c *change) leave(req *kmsg.ConsumerGroupHeartbeatRequest) error {
@@ -32,13 +33,13 @@ func (c *change) leave(req *kmsg.ConsumerGroupHeartbeatRequest) error {
 	away.Epoch, away.Revoking = leaveStaticEpoch, nil
 	away.Assigned = slices.Clone(m.Assigned)
 	for i := range away.Assigned {
-		away.Assigned[i].Since = 0 // whoever comes back may commit offsets for them at once
+		away.Assigned[i].Since = 0 // the returning instance may commit offsets for them immediately
 	}
 	c.put(KindCurrent, m.ID, new(away))
 	return nil
 }
 
-// checkInstance finds the static member that a request names.
+// checkInstance returns the static member with the given instance id, and verifies that its member id is id.
 //
 // Errors: UnknownMemberID, FencedInstanceID.
 func (g *Group) checkInstance(id, instance string) (*Member, error) {
@@ -52,16 +53,17 @@ func (g *Group) checkInstance(id, instance string) (*Member, error) {
 	return m, nil
 }
 
-// Remove decides that members are removed, each for a reason, such as that its session is over.
-// Those that are in the group no more are passed over.
+// Remove returns the outcome that removes members from the group. why maps their ids to the reasons, such as an expired
+// session. Ids that are no longer in the group are ignored.
 func (g *Group) Remove(why map[string]string, env Env) Outcome {
 	c := &change{Group: g, env: env}
 	c.removeMembers(why)
 	return c.out
 }
 
-// removeMembers removes members. If only classic members are left, the group becomes a classic
-// one. Source: GroupMetadataManager.consumerGroupFenceMembers.
+// removeMembers removes the members whose ids are the keys of why, and bumps the group epoch. If only classic members
+// are left, it downgrades the group instead, if that is allowed. Source:
+// GroupMetadataManager.consumerGroupFenceMembers.
 func (c *change) removeMembers(why map[string]string) {
 	var gone []*Member
 	reason := ""
@@ -90,7 +92,7 @@ func (c *change) removeMembers(why map[string]string) {
 	c.bumpEpoch(c.metadataHash(), reason)
 }
 
-// dropMember deletes all records of a member.
+// dropMember adds tombstones for all records of a member.
 func (c *change) dropMember(id string) {
 	c.put(KindCurrent, id, nil)
 	c.put(KindTarget, id, nil)

@@ -10,14 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A ClassicGroup is a classic group of consumers that was, or will be, one of the new protocol.
+// A ClassicGroup is a classic consumer group that is the input of an upgrade to the new protocol, or the result of a downgrade.
 type ClassicGroup struct {
 	ID           string
 	ProtocolType string
 	Protocol     string // the assignor that the members use
 	Generation   int32
 	Members      []ClassicMember
-	Rebalance    bool // its members must join again
+	Rebalance    bool // its members must rejoin
 }
 
 // A ClassicMember is a member of a ClassicGroup.
@@ -28,11 +28,11 @@ type ClassicMember struct {
 	ClientHost       string
 	RebalanceTimeout int32 // ms
 	Classic
-	Assignment []byte // as SyncGroup gives it
+	Assignment []byte // encoded as in SyncGroup
 }
 
-// Upgrade makes a classic group one of the new protocol, in which its members go on with what they
-// have. The caller stores the records behind a tombstone of the classic group.
+// Upgrade converts a classic group to a group of the new protocol, in which the members keep their assignments. It
+// returns the new group and its records, which the caller stores after a tombstone for the classic group.
 //
 // Errors: GroupIDNotFound if the settings forbid it, or the group cannot be converted. Source:
 // GroupMetadataManager.convertToConsumerGroup, ConsumerGroup.fromClassicGroup.
@@ -62,9 +62,9 @@ func Upgrade(old ClassicGroup, env Env) (*Group, []Record, error) {
 var errCustomAssignor = errors.New("it uses an assignor that stores data of its own")
 
 func (c *change) upgradeMember(m ClassicMember, old ClassicGroup) error {
-	var said kmsg.ConsumerMemberMetadata
+	var reported kmsg.ConsumerMemberMetadata
 	at := slices.IndexFunc(m.Protocols, func(p Protocol) bool { return p.Name == old.Protocol })
-	if at < 0 || readSubscription(&said, m.Protocols[at].Metadata) != nil {
+	if at < 0 || readSubscription(&reported, m.Protocols[at].Metadata) != nil {
 		return fmt.Errorf("the subscription of member %s cannot be read", m.ID)
 	}
 	var assigned Holdings
@@ -86,11 +86,11 @@ func (c *change) upgradeMember(m ClassicMember, old ClassicGroup) error {
 	}
 	assigned = slices.Compact(assigned.sorted())
 	s := Subscription{
-		InstanceID: m.InstanceID, ClientID: m.ClientID, ClientHost: m.ClientHost, Topics: sortedSet(said.Topics),
+		InstanceID: m.InstanceID, ClientID: m.ClientID, ClientHost: m.ClientHost, Topics: sortedSet(reported.Topics),
 		RebalanceTimeout: m.RebalanceTimeout, Classic: &m.Classic,
 	}
-	if said.Rack != nil && *said.Rack != "" {
-		s.RackID = said.Rack
+	if reported.Rack != nil && *reported.Rack != "" {
+		s.RackID = reported.Rack
 	}
 	c.put(KindMember, m.ID, new(s))
 	c.put(KindTarget, m.ID, Target(assigned.partitions()))
@@ -98,8 +98,8 @@ func (c *change) upgradeMember(m ClassicMember, old ClassicGroup) error {
 	return nil
 }
 
-// becomesClassic says that without the members that are gone, only classic ones are left, and that
-// the group may become a classic one. Source: GroupMetadataManager.validateOnlineDowngradeWithFencedMembers.
+// becomesClassic reports whether only classic members remain once the members in gone are removed, and the settings
+// allow a downgrade to a classic group. Source: GroupMetadataManager.validateOnlineDowngradeWithFencedMembers.
 func (c *change) becomesClassic(gone []*Member) bool {
 	left := len(c.members) - len(gone)
 	if left == 0 || left > c.env.Config.ClassicMaxSize || !c.env.Config.Migration.Downgrade {
@@ -113,8 +113,9 @@ func (c *change) becomesClassic(gone []*Member) bool {
 	return true
 }
 
-// downgrade makes the group a classic one. Every member keeps its target assignment until it joins
-// again. Source: GroupMetadataManager.convertToClassicGroup, ClassicGroup.fromConsumerGroup.
+// downgrade converts the group, without the members in gone, to a classic group: it adds tombstones for all its records
+// and sets the outcome's Classic. Every member keeps its target assignment until it rejoins. Source:
+// GroupMetadataManager.convertToClassicGroup, ClassicGroup.fromConsumerGroup.
 func (c *change) downgrade(gone []*Member, reason string) {
 	next := &ClassicGroup{ID: c.ID, ProtocolType: protocolType, Generation: c.Epoch, Rebalance: true}
 	var stay []*Member
@@ -140,7 +141,7 @@ func (c *change) downgrade(gone []*Member, reason string) {
 	c.out.Classic, c.out.Reason = next, reason
 }
 
-// classicAssignment is the assignment of a classic member in the version of its subscription.
+// classicAssignment encodes partitions as a classic member's assignment, using the version of its encoded subscription.
 func classicAssignment(partitions []Partition, subscription []byte, topics Topics) []byte {
 	a := kmsg.ConsumerMemberAssignment{}
 	if len(subscription) >= 2 {

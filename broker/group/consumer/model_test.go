@@ -374,7 +374,7 @@ func TestUniformAssignment(t *testing.T) {
 		targets := assignUniformly(members)
 		given := map[Partition]bool{}
 		least := total
-		most := 0
+		limit := 0
 		kept := 0
 		for i, m := range members {
 			for _, p := range targets[i] {
@@ -386,7 +386,7 @@ func TestUniformAssignment(t *testing.T) {
 					kept++
 				}
 			}
-			least, most = min(least, len(targets[i])), max(most, len(targets[i]))
+			least, limit = min(least, len(targets[i])), max(limit, len(targets[i]))
 		}
 		if len(given) != total {
 			t.Fatalf("%d of %d partitions are assigned", len(given), total)
@@ -394,8 +394,8 @@ func TestUniformAssignment(t *testing.T) {
 		if !same {
 			return
 		}
-		if most-least > 1 {
-			t.Fatalf("members have %d to %d partitions", least, most)
+		if limit-least > 1 {
+			t.Fatalf("members have %d to %d partitions", least, limit)
 		}
 		keep := 0 // nobody can keep more than the larger share
 		for _, m := range members {

@@ -7,16 +7,17 @@ import (
 	"strings"
 )
 
-// A Note tells what a decision does to one member.
+// A Note describes the effect of a decision on one member.
 type Note struct {
 	Member   string
 	ClientID string
-	Replaces string // the member whose place it takes
+	Replaces string // the member that it replaces
 	Gets     bool   // it gets partitions
-	Text     string // the same for people
+	Text     string // a human-readable description
 }
 
-// Notes tells what a decision does to the members of the group, which has not applied it yet.
+// Notes describes the effects of the outcome out on the members: removals, replacements and assignment changes. It must
+// be called before the outcome is applied to g.
 func (g *Group) Notes(out Outcome, topics Topics) []Note {
 	var notes []Note
 	for _, id := range slices.Sorted(maps.Keys(out.Removed)) {
@@ -54,8 +55,8 @@ func (g *Group) Notes(out Outcome, topics Topics) []Note {
 	return notes
 }
 
-// moves notes which partitions a member gets and gives up in its next step. There is no text if there
-// are none.
+// moves returns a note about the partitions that a member gains and loses when its assignment becomes next. The note's
+// Text is empty if nothing changes.
 func (m *Member) moves(next *Current, topics Topics) Note {
 	if next.Epoch == leaveStaticEpoch {
 		return Note{Text: "has stopped, and has the time of its session to come back to its partitions"}
@@ -63,19 +64,19 @@ func (m *Member) moves(next *Current, topics Topics) Note {
 	had := m.Assigned.and(m.Revoking)
 	has := next.Assigned.and(next.Revoking)
 	var texts []string
-	tell := func(what string, names []string) {
+	add := func(what string, names []string) {
 		if len(names) > 0 {
 			texts = append(texts, what+" "+joinNames(names))
 		}
 	}
-	tell("has given up", namesWithout(had, has, topics))
-	tell("must give up", namesWithout(next.Revoking, m.Revoking, topics))
+	add("has given up", namesWithout(had, has, topics))
+	add("must give up", namesWithout(next.Revoking, m.Revoking, topics))
 	gets := namesWithout(has, had, topics)
-	tell("gets", gets)
+	add("gets", gets)
 	return Note{Gets: len(gets) > 0, Text: strings.Join(texts, ", and ")}
 }
 
-// namesWithout names the partitions that only the first of two sets has.
+// namesWithout returns, as topic-index strings, the partitions of existing topics that are in of but not in others.
 func namesWithout(of, others Holdings, topics Topics) (names []string) {
 	for _, p := range of.partitions() {
 		if t, exists := topics.ByID(p.Topic); exists && !others.has(p) {
@@ -85,7 +86,7 @@ func namesWithout(of, others Holdings, topics Topics) (names []string) {
 	return names
 }
 
-// maxNames bounds how many partitions a note names.
+// maxNames limits the number of partitions that a note lists.
 const maxNames = 5
 
 func joinNames(names []string) string {

@@ -10,24 +10,25 @@ import (
 )
 
 const (
-	// patternRest is the shortest time between two searches for the topics of a group's regular
-	// expressions. Source: GroupMetadataManager.REGEX_BATCH_REFRESH_MIN_INTERVAL_MS.
+	// patternRest is the minimum time between two resolutions of a group's regular expressions. Source:
+	// GroupMetadataManager.REGEX_BATCH_REFRESH_MIN_INTERVAL_MS.
 	patternRest = 10 * time.Second
-	// patternRefresh is the longest (group.consumer.regex.refresh.interval.ms).
+	// patternRefresh is the maximum time between them (group.consumer.regex.refresh.interval.ms).
 	patternRefresh = 10 * time.Minute
 )
 
-// A patternChange says what has happened to the regular expression of a member.
+// A patternChange describes how the regular expression of a member has changed.
 type patternChange int8
 
 const (
 	patternSame     patternChange = iota
 	patternNew                    // its topics are not known yet
-	patternResolved               // the topics are known, or it has none any more
+	patternResolved               // its topics are known, or the member no longer has an expression
 )
 
-// updatePattern handles the regular expression of a member, which is stored already. Topics are
-// looked for later, outside of the decision, since that may take long.
+// updatePattern handles a change of a member's regular expression from was to now; the new subscription is already
+// stored. It validates a new expression, deletes an unused one, and lists in the outcome the expressions to resolve.
+// Matching happens later, outside the decision, because it can be slow.
 //
 // Errors: InvalidRegularExpression. Source: GroupMetadataManager.maybeUpdateRegularExpressions.
 func (c *change) updatePattern(was, now string) (patternChange, error) {
@@ -51,7 +52,8 @@ func (c *change) updatePattern(was, now string) (patternChange, error) {
 	return change, nil
 }
 
-// unresolved are all regular expressions of the group, if it is time to look for their topics.
+// unresolved returns all regular expressions of the group if they are due to be matched against the topics again, and
+// nil otherwise.
 func (c *change) unresolved() []string {
 	if len(c.subscribers) == 0 {
 		return nil
@@ -69,12 +71,13 @@ func (c *change) unresolved() []string {
 	return slices.Sorted(maps.Keys(c.subscribers))
 }
 
-// Match finds the topics that regular expressions match as a whole. It may take long.
+// Match returns, for each pattern, the topics whose whole name matches it, stamped with the metadata version and the
+// time now. It can be slow.
 func Match(patterns []string, topics []string, version int64, now time.Time) map[string]Resolved {
 	found := make(map[string]Resolved, len(patterns))
 	for _, pattern := range patterns {
 		r := Resolved{Topics: []string{}, Version: version, Time: now.UnixMilli()}
-		if whole, err := compile(pattern); err == nil { // updatePattern has refused a wrong one
+		if whole, err := compile(pattern); err == nil { // updatePattern has rejected invalid ones
 			for _, topic := range topics {
 				if whole.MatchString(topic) {
 					r.Topics = append(r.Topics, topic)
@@ -87,8 +90,8 @@ func Match(patterns []string, topics []string, version int64, now time.Time) map
 	return found
 }
 
-// Resolve decides what follows from the topics that Match has found. Source:
-// GroupMetadataManager.handleRegularExpressionsResult.
+// Resolve returns the outcome that stores the results of Match, and that bumps the group epoch if the matched topics or
+// their metadata have changed. Source: GroupMetadataManager.handleRegularExpressionsResult.
 func (g *Group) Resolve(found map[string]Resolved, env Env) Outcome {
 	c := &change{Group: g, env: env}
 	changed := false

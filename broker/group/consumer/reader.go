@@ -11,7 +11,7 @@ import (
 
 var errMalformed = errors.New("it is cut short or malformed")
 
-// A reader reads the fields of a key or a value. After an error it returns zeros; end tells.
+// A reader reads the fields of a key or a value. After an error it returns zero values, and end returns the error.
 type reader struct{ kbin.Reader }
 
 func readerOf(b []byte) *reader { return &reader{kbin.Reader{Src: b}} }
@@ -23,8 +23,8 @@ func (r *reader) end() error {
 	return nil
 }
 
-// length reads the length of a list or a string, -1 for null. An element takes a byte at
-// least, so nobody allocates more than the value has.
+// length reads the length of a compact array or string, or -1 for null. It fails on a length above the remaining bytes,
+// since each element takes at least one byte; this bounds allocations.
 func (r *reader) length() int {
 	n := int(r.Uvarint())
 	if n > len(r.Src)+1 {
@@ -34,7 +34,7 @@ func (r *reader) length() int {
 	return n - 1
 }
 
-// bytes returns a part of what is read, nil for null.
+// bytes reads a compact byte string, or nil for null. The result aliases the input.
 func (r *reader) bytes() []byte {
 	n := r.length()
 	if n < 0 {
@@ -52,7 +52,7 @@ func (r *reader) nullable() *string {
 	return nil
 }
 
-// keyString returns last if that is what it reads.
+// keyString reads a string with an int16 length. If it equals last, it returns last to avoid an allocation.
 func (r *reader) keyString(last string) string {
 	if b := r.Span(int(r.Int16())); string(b) != last {
 		return string(b)
@@ -69,7 +69,7 @@ func (r *reader) strings() []string {
 	return list
 }
 
-// int32s are numbers as they are stored.
+// int32s is an array of big-endian int32 values in their stored form.
 type int32s []byte
 
 func (s int32s) len() int { return len(s) / 4 }
@@ -81,8 +81,8 @@ func (r *reader) int32s() int32s {
 	return int32s(r.Span(4 * max(n, 0)))
 }
 
-// tags reads tagged fields. read reads the one with tag 0, of which r then holds no more than that;
-// others are of a newer version.
+// tags reads a tagged-field section. If read is not nil, it is called for the field with tag 0, with r limited to that
+// field. Other tags belong to newer versions and are skipped.
 func (r *reader) tags(read func()) {
 	for range r.Uvarint() {
 		tag := r.Uvarint()
@@ -144,8 +144,8 @@ func (r *reader) target() Target {
 	return v
 }
 
-// held reads partitions with the epochs in which the member got them. A record of Kafka 4.2 or
-// older has none: the member's epoch stands for them. Source: Utils.assignmentFromTopicPartitions.
+// held reads partitions with the epochs in which the member got them. Records of Kafka 4.2 and older have no such
+// epochs, and memberEpoch is used instead. Source: Utils.assignmentFromTopicPartitions.
 func (r *reader) held(memberEpoch int32) Holdings {
 	var held Holdings
 	for range r.length() {

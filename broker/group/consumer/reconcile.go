@@ -4,9 +4,9 @@ import (
 	"slices"
 )
 
-// reconcile moves a member towards its target assignment: first it gives back what others are
-// to get, then it gets what others have given back. owned are the partitions that it says it
-// has, nil if it does not say; changed says that it subscribes to something else.
+// reconcile moves a member one step toward its target assignment, and returns the updated member. The member first
+// revokes the partitions that move to other members, and then gets those that other members have revoked. owned lists
+// the partitions that it reports, or is nil if it reports none; changed is true if its subscription has changed.
 //
 // Source: CurrentAssignmentBuilder.
 func (c *change) reconcile(m *Member, changed bool, owned []Partition) *Member {
@@ -30,13 +30,14 @@ func (c *change) reconcile(m *Member, changed bool, owned []Partition) *Member {
 	return c.members.Get(m.ID)
 }
 
-// ownsAny says that a member may still use one of the partitions: it names one, or none at all.
+// ownsAny reports whether a member may still be using one of the partitions in of: owned contains one of them, or is
+// nil because the member did not report its partitions.
 func ownsAny(owned []Partition, of Holdings) bool {
 	return owned == nil || slices.ContainsFunc(owned, of.has)
 }
 
-// dropUnsubscribed takes the partitions of topics from a member that it does not subscribe to any
-// more.
+// dropUnsubscribed returns the member's assignment without the topics that it no longer subscribes to. Their partitions
+// are marked for revocation if the member may still own them.
 func (c *change) dropUnsubscribed(m *Member, owned []Partition) Current {
 	next := *m.Current
 	subscribed := c.subscribedTopics(m)
@@ -52,8 +53,9 @@ func (c *change) dropUnsubscribed(m *Member, owned []Partition) Current {
 	return next
 }
 
-// nextAssignment is the member's next step. It stays in its epoch until it has given everything
-// back that it must; then it gets the new epoch and what is free of its target assignment.
+// nextAssignment returns the member's next assignment on the way to its target. The member stays in its epoch until it
+// has revoked all partitions that it must; it then gets the new epoch and the target partitions that no other member
+// owns.
 func (c *change) nextAssignment(m *Member, owned []Partition) Current {
 	subscribed := c.subscribedTopics(m)
 	target := c.targets.Get(m.ID)
@@ -82,7 +84,7 @@ func (c *change) nextAssignment(m *Member, owned []Partition) Current {
 	return next
 }
 
-// waitsForOthers says that others have partitions that the target assignment gives to a member.
+// waitsForOthers reports whether other members still own partitions of m's target assignment.
 func (g *Group) waitsForOthers(m *Member) bool {
 	owners := g.ownersOfPartitions()
 	return slices.ContainsFunc(g.targets.Get(m.ID), func(p Partition) bool { return owners[p] != "" && owners[p] != m.ID })

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// A Kind says what a record holds. It is the version of the record's key; see Record.number for share groups. Source:
+// A Kind is the type of a record. It is the version of the record's key; see Record.number for share groups. Source:
 // CoordinatorRecordType.
 type Kind int16
 
@@ -28,15 +28,15 @@ type Record struct {
 	Kind  Kind
 	Share bool // the group is a share group
 	Group string
-	Name  string // the member id or the regular expression; "" for a kind of which a group has one
+	Name  string // the member id or the regular expression; "" for kinds with one record per group
 	Value Value
 }
 
-// IsOfMember says that a record may begin or end the session of a member, or what the member must
-// do in time.
+// IsOfMember reports whether r is a member's subscription or current assignment, and so may affect the member's session
+// or deadlines.
 func (r Record) IsOfMember() bool { return r.Kind == KindMember || r.Kind == KindCurrent }
 
-// A Value is what a record stores.
+// A Value is the content of a record.
 type Value interface {
 	appendTo(b []byte) []byte
 	applyTo(g *Group, name string)
@@ -48,23 +48,23 @@ type GroupValue struct {
 	MetadataHash int64
 }
 
-// A TargetsValue says for which group epoch the target assignment was computed, and when.
+// A TargetsValue records the group epoch and the time for which the target assignment was computed.
 type TargetsValue struct {
 	Epoch int32
-	Time  int64 // ms of the Unix epoch
+	Time  int64 // Unix ms
 }
 
 // A Target is the target assignment of one member, sorted.
 type Target []Partition
 
-// Resolved are the topics that a regular expression matched.
+// Resolved holds the topics that a regular expression matched.
 type Resolved struct {
 	Topics  []string // sorted
 	Version int64    // of the cluster metadata
-	Time    int64    // ms of the Unix epoch
+	Time    int64    // Unix ms
 }
 
-// Apply changes the group as a committed record says.
+// Apply applies a committed record or tombstone to the group.
 func (g *Group) Apply(r Record) {
 	if r.Value != nil {
 		r.Value.applyTo(g, r.Name)
@@ -118,7 +118,7 @@ func (g *Group) countPattern(pattern string, by int) {
 
 func (v *Current) applyTo(g *Group, name string) { g.setCurrent(g.memberOrNew(name), v) }
 
-// memberOrNew returns a copy of a member.
+// memberOrNew returns a copy of the member with the given id, or a new member if there is none.
 func (g *Group) memberOrNew(id string) Member {
 	if m := g.members.Get(id); m != nil {
 		return *m
@@ -126,7 +126,7 @@ func (g *Group) memberOrNew(id string) Member {
 	return newMember(id)
 }
 
-// setCurrent moves a member on, and with it the partitions that it has.
+// setCurrent stores m with the current assignment c, and updates the owners of its partitions.
 func (g *Group) setCurrent(m Member, c *Current) {
 	g.release(&m)
 	m.Current = c
@@ -136,7 +136,7 @@ func (g *Group) setCurrent(m Member, c *Current) {
 	g.members.Set(m.ID, &m)
 }
 
-// own notes that a member has its partitions.
+// own records m as the owner of its assigned and revoking partitions.
 func (g *Group) own(m *Member) {
 	for _, holdings := range [...]Holdings{m.Assigned, m.Revoking} {
 		for _, held := range holdings {
@@ -145,7 +145,7 @@ func (g *Group) own(m *Member) {
 	}
 }
 
-// release takes all partitions from a member, except those that another has already.
+// release removes m as the owner of its partitions, except those that another member already owns.
 func (g *Group) release(m *Member) {
 	for _, holdings := range [...]Holdings{m.Assigned, m.Revoking} {
 		for _, held := range holdings {
@@ -169,7 +169,7 @@ func (g *Group) removeMember(id string) {
 	}
 }
 
-// Tombstones delete everything that the log holds of the group. Source:
+// Tombstones returns the tombstones that delete all records of the group. Source:
 // ConsumerGroup.createGroupTombstoneRecords, ShareGroup.createGroupTombstoneRecords.
 func (g *Group) Tombstones() []Record {
 	var all []Record

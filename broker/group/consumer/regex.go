@@ -11,13 +11,11 @@ import (
 	"unicode/utf8"
 )
 
-// maxRegexSize bounds a regular expression, counted with its repetitions written out: a short one
-// could take minutes for each topic. Go's parser also refuses repetitions in repetitions that make
-// more than 1000 copies.
+// maxRegexSize limits the size of a regular expression with its repetitions expanded, because a short expression could
+// otherwise take minutes per topic. Go's parser also rejects nested repetitions that produce more than 1000 copies.
 const maxRegexSize = 10_000
 
-// compile compiles a regular expression that matches names of topics as a whole. It has the syntax of
-// RE2/J, which Kafka uses.
+// compile compiles a regular expression so that it matches whole topic names. It accepts the syntax of RE2/J, which Kafka uses.
 func compile(expression string) (*regexp.Regexp, error) {
 	if len(expression) > maxRegexSize {
 		return nil, errTooLarge
@@ -46,8 +44,8 @@ func compile(expression string) (*regexp.Regexp, error) {
 
 var errTooLarge = errors.New("it is too large")
 
-// keepASCII takes the other characters out of all classes: names of topics have none, and \p{L} alone
-// has hundreds of ranges of them. It returns the size of the expression.
+// keepASCII removes the non-ASCII ranges from all character classes of re: topic names are ASCII, and \p{L} alone has
+// hundreds of such ranges. It returns the size of the expression with repetitions expanded, capped at maxRegexSize+1.
 func keepASCII(re *syntax.Regexp) int {
 	size := 1
 	switch re.Op {
@@ -70,9 +68,9 @@ func keepASCII(re *syntax.Regexp) int {
 	return min(size, maxRegexSize+1)
 }
 
-// fromRE2J translates an expression of RE2/J 1.8 for Go's parser, which descends from the same code.
-// They differ in escapes: Go knows more names of character classes, in any spelling, and does not let
-// a character that is not ASCII be escaped.
+// fromRE2J translates an expression of RE2/J 1.8 for Go's parser, which descends from the same code. They differ in
+// escapes: Go accepts more names of character classes, in any spelling, and does not allow escaping a non-ASCII
+// character.
 func fromRE2J(expression string) (string, error) {
 	var out strings.Builder
 	for {
@@ -101,7 +99,7 @@ func fromRE2J(expression string) (string, error) {
 	}
 }
 
-// className is the name of a character class at the beginning of s: {Greek}, {^Greek} or L.
+// className returns the name of the Unicode class at the start of s, which is written as {Greek}, {^Greek} or L.
 func className(s string) string {
 	if rest, ok := strings.CutPrefix(s, "{"); ok {
 		name, _, _ := strings.Cut(rest, "}")
@@ -111,7 +109,7 @@ func className(s string) string {
 	return s[:size]
 }
 
-// classNames are the Unicode categories and scripts that RE2/J 1.8 knows.
+// classNames are the Unicode categories and scripts that RE2/J 1.8 supports.
 var classNames = strings.Fields("Any " +
 	"C Cc Cf Co Cs L Ll Lm Lo Lt Lu M Mc Me Mn N Nd Nl No P Pc Pd Pe Pf Pi Po Ps S Sc Sk Sm So Z Zl Zp Zs " +
 	"Arabic Armenian Avestan Balinese Bamum Batak Bengali Bopomofo Brahmi Braille Buginese Buhid " +

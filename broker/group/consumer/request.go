@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// CheckHeartbeat checks a request by itself.
+// CheckHeartbeat validates the fields of a request, without looking at the group. assignors lists the supported assignors.
 //
 // Errors: InvalidRequest, UnsupportedAssignor. Source:
 // GroupCoordinatorService.throwIfConsumerGroupHeartbeatRequestIsInvalid.
@@ -47,7 +47,7 @@ func invalid(why string) error { return fmt.Errorf("%s: %w", why, kerr.InvalidRe
 
 func blank(s string) bool { return strings.TrimSpace(s) == "" }
 
-// ownedPartitions are those that a member says it has; nil if it does not say.
+// ownedPartitions returns the partitions that a heartbeat reports as owned, or nil if it omits them.
 func ownedPartitions(req *kmsg.ConsumerGroupHeartbeatRequest) []Partition {
 	if req.Topics == nil {
 		return nil
@@ -80,7 +80,7 @@ func indexes[P located](partitions []P) []int32 {
 	return list
 }
 
-// Describe describes the group. Source: ConsumerGroup.asDescribedGroup.
+// Describe returns the group's entry for a ConsumerGroupDescribe response. Source: ConsumerGroup.asDescribedGroup.
 func (g *Group) Describe(topics Topics, defaultAssignor string) kmsg.ConsumerGroupDescribeResponseGroup {
 	d := kmsg.NewConsumerGroupDescribeResponseGroup()
 	d.Group = g.ID
@@ -100,7 +100,7 @@ func (g *Group) Describe(topics Topics, defaultAssignor string) kmsg.ConsumerGro
 		if m.Classic != nil {
 			e.MemberType = 0
 		}
-		held := m.Assigned.and(m.Revoking) // a member has what it must give back until it says otherwise
+		held := m.Assigned.and(m.Revoking) // a member owns revoking partitions until it confirms their revocation
 		e.Assignment.TopicPartitions = describeTopics(held.partitions(), topics)
 		e.TargetAssignment.TopicPartitions = describeTopics(g.targets.Get(m.ID), topics)
 		d.Members = append(d.Members, e)
@@ -122,7 +122,7 @@ func describeTopics(partitions []Partition, topics Topics) []kmsg.AssignmentTopi
 	return list
 }
 
-// sortedSet returns the strings in order, each once.
+// sortedSet returns a sorted copy of list without duplicates.
 func sortedSet(list []string) []string {
 	list = slices.Clone(list)
 	slices.Sort(list)

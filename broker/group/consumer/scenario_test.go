@@ -38,8 +38,8 @@ func TestScenarios(t *testing.T) {
 		p.group.Share = strings.HasSuffix(t.Name(), "/share")
 		for _, s := range steps {
 			p.news = nil
-			answer := p.run(scenario.Args(s.Command))
-			s.Got = strings.Join(append([]string{answer}, p.news...), "\n")
+			result := p.run(scenario.Args(s.Command))
+			s.Got = strings.Join(append([]string{result}, p.news...), "\n")
 		}
 	})
 }

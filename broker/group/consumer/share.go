@@ -14,7 +14,7 @@ func NewShare(id string) *Group {
 	return g
 }
 
-// CheckShareHeartbeat checks a request by itself.
+// CheckShareHeartbeat validates the fields of a request, without looking at the group.
 //
 // Errors: InvalidRequest. Source: GroupCoordinatorService.throwIfShareGroupHeartbeatRequestIsInvalid.
 func CheckShareHeartbeat(req *kmsg.ShareGroupHeartbeatRequest) error {
@@ -33,8 +33,8 @@ func CheckShareHeartbeat(req *kmsg.ShareGroupHeartbeatRequest) error {
 	return nil
 }
 
-// ShareHeartbeat decides a ShareGroupHeartbeat of a member that joins, stays or leaves. The request
-// has passed CheckShareHeartbeat.
+// ShareHeartbeat decides a ShareGroupHeartbeat of a member that joins, stays or leaves. It returns the records to store
+// and the response, and does not modify g. The request must have passed CheckShareHeartbeat.
 //
 // Errors: GroupMaxSizeReached, UnknownMemberID, FencedMemberEpoch. Source: GroupMetadataManager.shareGroupHeartbeat.
 func (g *Group) ShareHeartbeat(
@@ -64,7 +64,7 @@ func (g *Group) ShareHeartbeat(
 	return c.out, resp, nil
 }
 
-// asConsumer is the heartbeat of a consumer that says the same.
+// asConsumer converts a share group heartbeat to the equivalent consumer group heartbeat.
 func asConsumer(req *kmsg.ShareGroupHeartbeatRequest) *kmsg.ConsumerGroupHeartbeatRequest {
 	same := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	same.MemberID, same.MemberEpoch = req.MemberID, req.MemberEpoch
@@ -72,8 +72,8 @@ func asConsumer(req *kmsg.ShareGroupHeartbeatRequest) *kmsg.ConsumerGroupHeartbe
 	return same
 }
 
-// takeTarget gives a member of a share group its target assignment. It waits for nobody, since others may have the same
-// partitions. Source: ShareGroupAssignmentBuilder.
+// takeTarget returns the current assignment that gives a share group member its target partitions of the topics that it
+// subscribes to. It waits for no other member, since members may share partitions. Source: ShareGroupAssignmentBuilder.
 func (c *change) takeTarget(m *Member) Current {
 	next := Current{Epoch: c.AssignmentEpoch, PreviousEpoch: m.Epoch}
 	if m.Epoch == next.Epoch {
@@ -88,11 +88,11 @@ func (c *change) takeTarget(m *Member) Current {
 	return next
 }
 
-// States lists the partitions whose state the share coordinator stores for the group.
+// States returns the partitions whose state the share coordinator stores for the group.
 func (g *Group) States() States { return g.states }
 
-// WithoutState are the partitions that the sender of a heartbeat subscribes to, but that no member can have yet: the share
-// coordinator must have their state first. Source: GroupMetadataManager.subscribedTopicsChangeMap.
+// WithoutState returns the partitions that the sender of a heartbeat subscribes to, but that cannot be assigned until
+// the share coordinator has initialized their state. Source: GroupMetadataManager.subscribedTopicsChangeMap.
 func (g *Group) WithoutState(req *kmsg.ShareGroupHeartbeatRequest, topics Topics) (missing []Partition) {
 	names := sortedSet(req.SubscribedTopicNames)
 	if m := g.members.Get(req.MemberID); m != nil && req.SubscribedTopicNames == nil {
@@ -112,23 +112,24 @@ func (g *Group) WithoutState(req *kmsg.ShareGroupHeartbeatRequest, topics Topics
 	return missing
 }
 
-// A StateStep says what happens to the state of a partition in the share coordinator.
+// A StateStep is a step in the initialization or deletion of a partition's state in the share coordinator.
 type StateStep int8
 
-// Steps of a state.
+// The values of StateStep.
 const (
-	StateStoring  StateStep = iota // it is going to be stored, perhaps anew
+	StateStoring  StateStep = iota // it is about to be initialized or reset
 	StateStored                    // members can get the partition with their next heartbeats
-	StateDeleting                  // it is going to be deleted
+	StateDeleting                  // it is about to be deleted
 	StateDeleted
 )
 
-// NoteStates decides what the group notes of a step of the state of some partitions.
+// NoteStates returns the outcome that records that the share state of partitions has reached step. It bumps the group
+// epoch if the group has members and more partitions can now be assigned.
 func (g *Group) NoteStates(partitions []Partition, step StateStep, env Env) Outcome {
 	c := &change{Group: g, env: env}
 	partitions = sortedPartitions(partitions)
 	if step == StateStoring {
-		partitions = without(partitions, g.states.Initialized) // the old state counts until there is a new one
+		partitions = without(partitions, g.states.Initialized) // the old state stays valid until there is a new one
 	}
 	next := States{
 		Unsure:      without(g.states.Unsure, partitions),
@@ -157,7 +158,7 @@ func (g *Group) NoteStates(partitions []Partition, step StateStep, env Env) Outc
 	return c.out
 }
 
-// sortedPartitions are the partitions of all lists in order, each once.
+// sortedPartitions returns the sorted union of the lists, without duplicates.
 func sortedPartitions(lists ...[]Partition) []Partition {
 	all := slices.Concat(lists...)
 	slices.SortFunc(all, comparePartitions)
@@ -169,12 +170,12 @@ func contains(sorted []Partition, p Partition) bool {
 	return ok
 }
 
-// without are the partitions of a list that are not in the other, which is sorted.
+// without returns the partitions of list that are not in others, which must be sorted.
 func without(list, others []Partition) []Partition {
 	return slices.DeleteFunc(slices.Clone(list), func(p Partition) bool { return contains(others, p) })
 }
 
-// DescribeShare describes a share group. Source: ShareGroup.asDescribedGroup.
+// DescribeShare returns the group's entry for a ShareGroupDescribe response. Source: ShareGroup.asDescribedGroup.
 func (g *Group) DescribeShare(topics Topics) kmsg.ShareGroupDescribeResponseGroup {
 	d := kmsg.NewShareGroupDescribeResponseGroup()
 	d.GroupID = g.ID

@@ -2,21 +2,22 @@ package consumer
 
 import "slices"
 
-// assignShared gives every member of a share group the same number of partitions, as far as subscriptions allow. If there are
-// more members than partitions, several members have the same one. Source: SimpleAssignor.
+// assignShared distributes partitions evenly among the members of a share group, as far as subscriptions allow. If
+// there are more members than partitions, several members share one. The result is indexed like members. Source:
+// SimpleAssignor.
 func assignShared(members []assignee, partitions []Partition) [][]Partition {
 	targets := make([][]Partition, len(members))
-	everybody := make([]int, len(members))
+	all := make([]int, len(members))
 	for i := range members {
-		everybody[i] = i
+		all[i] = i
 	}
 	if sameTopics(members) {
-		s := &sharing{members: members, targets: targets, takers: everybody}
+		s := &sharing{members: members, targets: targets, takers: all}
 		s.share(slices.DeleteFunc(slices.Clone(partitions), func(p Partition) bool { return !members[0].subscribes(p) }))
 	} else {
 		for _, of := range byTopic(partitions) {
 			s := &sharing{members: members, targets: targets}
-			s.takers = slices.DeleteFunc(slices.Clone(everybody), func(i int) bool { return !members[i].subscribes(of[0]) })
+			s.takers = slices.DeleteFunc(slices.Clone(all), func(i int) bool { return !members[i].subscribes(of[0]) })
 			s.share(of)
 		}
 	}
@@ -32,15 +33,16 @@ func (a *assignee) subscribes(p Partition) bool { return containsTopic(a.topics,
 type sharing struct {
 	members []assignee
 	targets [][]Partition // of all members
-	takers  []int         // positions of those who subscribe
+	takers  []int         // indexes of the subscribing members
 
 	times        int   // how many members get each partition
 	quota, extra int   // how many partitions each taker gets, and how many takers get one more
-	load         []int // partitions of each taker
-	holders      []int // takers of each partition
+	load         []int // number of partitions of each taker
+	holders      []int // number of takers of each partition
 }
 
-// share gives the partitions, which are sorted, to the takers. First, everybody keeps what they have.
+// share distributes the sorted partitions among the takers. Takers first keep their previous partitions, up to their
+// quota; the rest go to the least loaded.
 func (s *sharing) share(partitions []Partition) {
 	if len(partitions) == 0 || len(s.takers) == 0 {
 		return
@@ -69,7 +71,7 @@ func (s *sharing) share(partitions []Partition) {
 	}
 }
 
-// give gives a partition to a taker, unless either has enough.
+// give assigns p, the partition with index at, to a taker, unless the taker has reached its quota or p has enough holders.
 func (s *sharing) give(taker int, p Partition, at int) {
 	switch load := s.load[taker]; {
 	case s.holders[at] == s.times || load > s.quota || load == s.quota && s.extra == 0:
@@ -83,8 +85,8 @@ func (s *sharing) give(taker int, p Partition, at int) {
 	s.targets[i] = append(s.targets[i], p)
 }
 
-// leastLoaded finds the taker with the fewest partitions that does not have p; -1 if all have it. If a partition is for one
-// taker only, the caller knows that nobody has it.
+// leastLoaded returns the taker with the fewest partitions that does not have p, or -1 if all have it. If each
+// partition goes to only one taker, the caller must ensure that p is unassigned.
 func (s *sharing) leastLoaded(p Partition) int {
 	best := -1
 	for taker, i := range s.takers {

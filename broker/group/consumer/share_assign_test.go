@@ -44,9 +44,9 @@ func sharedPartitions(t *rapid.T) (partitions []Partition) {
 
 func checkShared(t *rapid.T, members []assignee, partitions []Partition) {
 	holders := map[Partition]int{}
-	least, most := len(partitions), 0
+	least, limit := len(partitions), 0
 	for _, m := range members {
-		least, most = min(least, len(m.has)), max(most, len(m.has))
+		least, limit = min(least, len(m.has)), max(limit, len(m.has))
 		if len(slices.Compact(slices.Clone(m.has))) < len(m.has) {
 			t.Fatalf("a member has a partition twice: %v", m.has)
 		}
@@ -54,8 +54,8 @@ func checkShared(t *rapid.T, members []assignee, partitions []Partition) {
 			holders[p]++
 		}
 	}
-	if most-least > 1 || least == 0 && len(partitions) > 0 {
-		t.Fatalf("%d members have between %d and %d of %d partitions", len(members), least, most, len(partitions))
+	if limit-least > 1 || least == 0 && len(partitions) > 0 {
+		t.Fatalf("%d members have between %d and %d of %d partitions", len(members), least, limit, len(partitions))
 	}
 	if len(holders) != len(partitions) {
 		t.Fatalf("%d of %d partitions have a member", len(holders), len(partitions))

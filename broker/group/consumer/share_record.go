@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Share groups have records of their own. They hold the same as those of other groups, but under other numbers, and some
-// of them in another form.
+// Share groups have their own record types. They hold the same data as those of other groups, but have different key
+// versions, and some have a different encoding.
 
 // shareKinds are the kinds of records of a share group, in the order of their numbers.
 var shareKinds = [...]Kind{KindMember, KindGroup, KindTargets, KindTarget, KindCurrent, KindStates}
@@ -14,7 +14,7 @@ var shareKinds = [...]Kind{KindMember, KindGroup, KindTargets, KindTarget, KindC
 // firstShareKind is the number of the first of them.
 const firstShareKind Kind = 10
 
-// number is the version of the record's key.
+// number returns the version of the record's key, which differs from its Kind in share groups.
 func (r Record) number() Kind {
 	if r.Share {
 		return firstShareKind + Kind(slices.Index(shareKinds[:], r.Kind))
@@ -22,7 +22,7 @@ func (r Record) number() Kind {
 	return r.Kind
 }
 
-// recordOf begins a record whose key has this version.
+// recordOf returns a Record with the Kind and Share fields that correspond to the key version number.
 func recordOf(number Kind) Record {
 	if at := int(number - firstShareKind); at >= 0 && at < len(shareKinds) {
 		return Record{Share: true, Kind: shareKinds[at]}
@@ -30,7 +30,7 @@ func recordOf(number Kind) Record {
 	return Record{Kind: number}
 }
 
-// A shareValue is a value that has another form in a share group.
+// A shareValue is a value that has a different encoding in a share group.
 type shareValue interface{ appendShared(b []byte) []byte }
 
 func (r Record) appendValue(b []byte) []byte {
@@ -61,7 +61,7 @@ func (v *Subscription) appendShared(b []byte) []byte {
 	return append(b, 0)
 }
 
-// shareValue reads a value of a share group.
+// shareValue reads the value of a share group record of the given kind.
 func (r *reader) shareValue(kind Kind) Value {
 	switch kind {
 	case KindGroup:
@@ -88,14 +88,14 @@ func (r *reader) shareValue(kind Kind) Value {
 	return r.value(kind)
 }
 
-// States list the partitions whose state the share coordinator stores for a group.
+// States lists the partitions whose state the share coordinator stores for a group.
 type States struct {
 	Unsure      []Partition // sorted; their state is being stored or deleted, or that failed
-	Initialized []Partition // sorted; members can have these
+	Initialized []Partition // sorted; these can be assigned to members
 	names       map[TopicID]string
 }
 
-// All are the partitions that may have a state.
+// All returns the sorted partitions that may have a state: the initialized and the unsure ones.
 func (v States) All() []Partition { return sortedPartitions(v.Unsure, v.Initialized) }
 
 func (v States) applyTo(g *Group, _ string) { g.states = v }

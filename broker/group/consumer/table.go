@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// A Table finds values by name, as a map does. It is a sorted list: most groups have one member or a
-// few, and a map would take more memory for them, and more time to copy.
+// A Table maps names to values. It is a sorted slice: most groups have only a few members, for which a map would take
+// more memory and more time to copy.
 type Table[V any] []Named[V]
 
 // A Named is an entry of a Table.
@@ -28,7 +28,7 @@ func (t Table[V]) Get(name string) V {
 	return none
 }
 
-// Set gives a name a value.
+// Set inserts or replaces the value for name.
 func (t *Table[V]) Set(name string, value V) {
 	at, ok := t.find(name)
 	if !ok {
@@ -37,14 +37,14 @@ func (t *Table[V]) Set(name string, value V) {
 	(*t)[at].Value = value
 }
 
-// Delete removes a name, if it is there.
+// Delete removes the entry for name, if there is one.
 func (t *Table[V]) Delete(name string) {
 	if at, ok := t.find(name); ok {
 		*t = slices.Delete(*t, at, at+1)
 	}
 }
 
-// names are all names, in order.
+// names returns all names, sorted.
 func (t Table[V]) names() []string {
 	all := make([]string, len(t))
 	for i, e := range t {

@@ -6,10 +6,11 @@ import (
 	"slices"
 )
 
-// updateTargets computes the target assignment of the group epoch, unless it is there, or the
-// last one is too new: then a later heartbeat computes it, for all changes until then. A group whose members
-// have all left does not wait, which Kafka's does: who starts again within a second would get nothing for
-// five. Source: GroupMetadataManager.maybeUpdateTargetAssignment, TargetAssignmentBuilder.
+// updateTargets computes and stores the target assignment for the group epoch. It does nothing if the assignment is up
+// to date, or if the last one is more recent than AssignmentInterval; a later heartbeat then computes it for all
+// changes so far. Unlike in Kafka, a group whose members have all left does not wait: a client that restarts within a
+// second would get no partitions for five seconds. Source: GroupMetadataManager.maybeUpdateTargetAssignment,
+// TargetAssignmentBuilder.
 func (c *change) updateTargets() {
 	if c.AssignmentEpoch >= c.Epoch {
 		return
@@ -29,7 +30,7 @@ func (c *change) updateTargets() {
 	c.put(KindTargets, "", TargetsValue{Epoch: c.Epoch, Time: now})
 }
 
-// assign computes what each member should have.
+// assign runs the group's assignor and returns the target partitions of each member, indexed like members.
 func (c *change) assign(members []assignee) [][]Partition {
 	if c.Share {
 		return assignShared(members, c.states.Initialized)
@@ -40,7 +41,7 @@ func (c *change) assign(members []assignee) [][]Partition {
 	return assignUniformly(members)
 }
 
-// preferredAssignor is the assignor that most members prefer; "" if none prefers one.
+// preferredAssignor returns the assignor that most members prefer, or "" if no member has a preference.
 func (g *Group) preferredAssignor() string {
 	var votes Table[int]
 	for _, e := range g.members {
@@ -61,7 +62,7 @@ func (g *Group) preferredAssignor() string {
 type assignee struct {
 	id       string
 	instance *string
-	topics   []Topic     // that it subscribes to, by id
+	topics   []Topic     // its subscribed topics, sorted by id
 	has      []Partition // its last target assignment
 }
 
@@ -76,7 +77,7 @@ func (c *change) assignees() []assignee {
 
 func compareTopics(a, b Topic) int { return bytes.Compare(a.ID[:], b.ID[:]) }
 
-// topicNames are the topics that a member subscribes to, by name or by its regular expression.
+// topicNames returns the sorted names of the topics that a member subscribes to, by name or by its regular expression.
 // Some of them may not exist.
 func (g *Group) topicNames(m *Member) []string {
 	matched := g.patterns[m.Pattern].Topics
@@ -86,7 +87,7 @@ func (g *Group) topicNames(m *Member) []string {
 	return sortedSet(slices.Concat(m.Topics, matched))
 }
 
-// subscribedTopics are the topics that a member subscribes to and that exist, by id.
+// subscribedTopics returns the existing topics that a member subscribes to, sorted by id.
 func (c *change) subscribedTopics(m *Member) []Topic {
 	names := c.topicNames(m)
 	topics := make([]Topic, 0, len(names))
@@ -99,13 +100,13 @@ func (c *change) subscribedTopics(m *Member) []Topic {
 	return topics
 }
 
-// containsTopic looks for a topic in topics by id.
+// containsTopic reports whether topics, which must be sorted by id, contains the topic id.
 func containsTopic(topics []Topic, id TopicID) bool {
 	_, ok := slices.BinarySearchFunc(topics, Topic{ID: id}, compareTopics)
 	return ok
 }
 
-// IsSubscribed says whether a member subscribes to a topic.
+// IsSubscribed reports whether any member subscribes to the topic.
 func (g *Group) IsSubscribed(topic string) bool {
 	for _, e := range g.members {
 		if _, ok := slices.BinarySearch(g.topicNames(e.Value), topic); ok {
@@ -115,8 +116,8 @@ func (g *Group) IsSubscribed(topic string) bool {
 	return false
 }
 
-// metadataHash changes when the subscribed topics change: their ids, their partitions, or the
-// racks of these. It is not Kafka's hash; only the group itself compares it. Source: KIP-1101.
+// metadataHash returns a hash of the subscribed topics: their ids, partition counts and the racks of their partitions.
+// It differs from Kafka's hash; only the group itself compares it. Source: KIP-1101.
 func (c *change) metadataHash() int64 {
 	var names, last []string
 	for _, e := range c.members {

@@ -190,12 +190,13 @@ func wirePartitions(list []Partition) []kmsg.ConsumerGroupHeartbeatRequestTopic 
 
 // subscription is the metadata of a classic member.
 func (w *world) subscription(topics []string, owned []Partition) []byte {
-	said := kmsg.ConsumerMemberMetadata{Version: 1, Topics: topics}
+	reported := kmsg.ConsumerMemberMetadata{Version: 1, Topics: topics}
 	for _, of := range byTopic(slices.SortedFunc(slices.Values(owned), comparePartitions)) {
 		t, _ := w.topics.ByID(of[0].Topic)
-		said.OwnedPartitions = append(said.OwnedPartitions, kmsg.ConsumerMemberMetadataOwnedPartition{Topic: t.Name, Partitions: indexes(of)})
+		reported.OwnedPartitions = append(reported.OwnedPartitions,
+			kmsg.ConsumerMemberMetadataOwnedPartition{Topic: t.Name, Partitions: indexes(of)})
 	}
-	return said.AppendTo(nil)
+	return reported.AppendTo(nil)
 }
 
 func (w *world) joinRequest(id string, instance *string, topics []string, owned []Partition) *kmsg.JoinGroupRequest {
