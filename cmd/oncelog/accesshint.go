@@ -11,8 +11,8 @@ import (
 
 const skipCheck = "; for a test, --tls-insecure skips the check"
 
-// accessHint says what to do if a broker is there, but TLS or the login does not work; "" for
-// other errors.
+// accessHint returns advice for the user if err shows that a broker was reached but TLS or the login failed. It returns
+// "" for other errors.
 func accessHint(err error) string {
 	var (
 		invalid x509.CertificateInvalidError

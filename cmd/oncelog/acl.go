@@ -15,7 +15,7 @@ import (
 )
 
 func (a *app) aclCommand() *cobra.Command {
-	return a.family(&cobra.Command{
+	return a.commandGroup(&cobra.Command{
 		Use: "acl", Short: "Grant, list and remove permissions (ACLs)",
 		Long: `Grant, list and remove permissions. A broker asks for them if it has an authorizer:
 oncelog dev --acl, or authorizer.class.name in the configuration of oncelog serve.
@@ -30,7 +30,7 @@ with * stands for all names that begin so.`,
 	}, a.aclList(), a.aclAdd(), a.aclRemove())
 }
 
-// An aclRow is one rule.
+// An aclRow is one ACL rule, as the acl commands print it.
 type aclRow struct {
 	Principal  string `json:"principal"`
 	Permission string `json:"permission"`
@@ -63,15 +63,15 @@ func (a *app) aclList() *cobra.Command {
 		RunE: a.readWithClient(func(ctx context.Context, client *kgo.Client, _ []string) error {
 			req := kmsg.NewPtrDescribeACLsRequest()
 			req.ResourceType, req.ResourcePatternType, req.Operation, req.PermissionType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny, kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
-			answer, err := req.RequestWith(ctx, client)
+			resp, err := req.RequestWith(ctx, client)
 			if err == nil {
-				err = aclError("list permissions", answer.ErrorCode, answer.ErrorMessage)
+				err = aclError("list permissions", resp.ErrorCode, resp.ErrorMessage)
 			}
 			if err != nil {
 				return err
 			}
 			var rules []acl.Rule
-			for _, of := range answer.Resources {
+			for _, of := range resp.Resources {
 				for _, one := range of.ACLs {
 					rules = append(rules, acl.Rule{
 						Resource: acl.ResourceType(of.ResourceType), Pattern: acl.Pattern(of.ResourcePatternType), Name: of.ResourceName,
@@ -84,7 +84,7 @@ func (a *app) aclList() *cobra.Command {
 	}
 }
 
-// aclFlags are those of add and remove.
+// aclFlags holds the flags that acl add and acl remove share.
 type aclFlags struct {
 	deny, literal bool
 	host          string
@@ -120,11 +120,11 @@ Who may read, write, delete or alter may also describe.`,
 						Principal: r.Principal, Host: r.Host, Operation: kmsg.ACLOperation(r.Operation), PermissionType: kmsg.ACLPermissionType(r.Permission),
 					})
 				}
-				answer, err := req.RequestWith(ctx, client)
+				resp, err := req.RequestWith(ctx, client)
 				if err != nil {
 					return err
 				}
-				for _, one := range answer.Results {
+				for _, one := range resp.Results {
 					if err := aclError("add a permission", one.ErrorCode, one.ErrorMessage); err != nil {
 						return err
 					}
@@ -152,11 +152,11 @@ func (a *app) aclRemove() *cobra.Command {
 						Principal: &r.Principal, Host: &r.Host, Operation: kmsg.ACLOperation(r.Operation), PermissionType: kmsg.ACLPermissionType(r.Permission),
 					})
 				}
-				answer, err := req.RequestWith(ctx, client)
+				resp, err := req.RequestWith(ctx, client)
 				if err != nil {
 					return err
 				}
-				for i, one := range answer.Results {
+				for i, one := range resp.Results {
 					if err := aclError("remove a permission", one.ErrorCode, one.ErrorMessage); err != nil {
 						return err
 					}
@@ -170,7 +170,8 @@ func (a *app) aclRemove() *cobra.Command {
 	})
 }
 
-// rules reads USER OPERATIONS RESOURCE...
+// rules parses the arguments USER OPERATION[,OPERATION...] RESOURCE... and returns one ACL rule for each combination of
+// operation and resource.
 func (f *aclFlags) rules(args []string) (rules []acl.Rule, err error) {
 	r := acl.Rule{Principal: args[0], Host: f.host, Permission: acl.Allow}
 	if !strings.Contains(r.Principal, ":") {

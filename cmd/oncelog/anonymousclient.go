@@ -15,11 +15,12 @@ import (
 	"github.com/oncelog/oncelog/protocol/pages"
 )
 
-// An anonymousClient sends each request to the broker at this address as the first one of a new connection, with or without TLS.
-// Package kgo cannot do this: it begins with its own ApiVersions, and a broker with logins answers only one.
+// An anonymousClient is the address of a broker. It sends each request as the first request of a new connection, with
+// or without TLS. Package kgo cannot do this: it starts with its own ApiVersions request, and a broker that requires a
+// login responds to only one.
 type anonymousClient string
 
-// maxAnonymousResponse bounds a response in bytes. The requests name no topics.
+// maxAnonymousResponse is the maximum size of a response in bytes. The requests name no topics.
 const maxAnonymousResponse = 1 << 20
 
 func (c anonymousClient) Request(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
@@ -29,7 +30,8 @@ func (c anonymousClient) Request(ctx context.Context, request kmsg.Request) (kms
 	}
 	response, errTLS := c.exchange(ctx, request, true)
 	if remote := new(net.OpError); errors.As(errTLS, &remote) && remote.Op == "remote error" {
-		return nil, fmt.Errorf("it refuses a client without a certificate (%w)", remote.Err) // these commands have no flag for one
+		// these commands have no flag for a client certificate
+		return nil, fmt.Errorf("it refuses a client without a certificate (%w)", remote.Err)
 	}
 	if errTLS != nil {
 		return nil, fmt.Errorf("no response to %s: %w", kmsg.NameForKey(request.Key()), withoutAddress(err))
@@ -65,7 +67,7 @@ func (c anonymousClient) exchange(ctx context.Context, request kmsg.Request, sec
 	return response, protocol.Decode(response, body)
 }
 
-// isDialError reports whether no connection was made.
+// isDialError reports whether err is a failure to establish a connection.
 func isDialError(err error) bool {
 	var network *net.OpError
 	return errors.As(err, &network) && network.Op == "dial"

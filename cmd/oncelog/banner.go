@@ -12,16 +12,17 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// A bannerNode is one broker of the banner for programs.
+// A bannerNode describes one broker in the JSON form of the banner.
 type bannerNode struct {
 	NodeID    json.Number `json:"node_id"`
 	Bootstrap string      `json:"bootstrap"`
 	LogDirs   string      `json:"log_dirs"`
 	HTTP      string      `json:"http,omitempty"`
-	PID       int         `json:"pid,omitempty"` // of a process of its own
+	PID       int         `json:"pid,omitempty"` // set if the broker runs in its own process
 }
 
-// banner says where the brokers are: in a box for people, in one JSON line for programs.
+// banner prints the addresses of the started brokers and their HTTP servers: as text under the given title, or as one
+// JSON line if the output format is json.
 func (s *localBrokers) banner(title string, security *devSecurity) {
 	took := time.Since(s.began).Round(100 * time.Microsecond)
 	if s.app.format != "json" {
@@ -63,7 +64,7 @@ func (s *localBrokers) bannerNodes() (all []bannerNode) {
 	return all
 }
 
-// faultControl is where oncelog fault sends rules, "" if there are no faults.
+// faultControl returns the address to which oncelog fault sends rules, or "" if fault injection is disabled.
 func (s *localBrokers) faultControl() string {
 	if s.cluster.Nodes[0].Public == "" {
 		return ""
@@ -74,7 +75,7 @@ func (s *localBrokers) faultControl() string {
 func (s *localBrokers) writeBanner(title string, took time.Duration, security *devSecurity) {
 	out, bootstrap := s.app.out, strings.Join(s.cluster.Bootstrap(), ",")
 	fmt.Fprintln(out, title)
-	fmt.Fprintf(out, "  Kafka      %-24s (%s, speaking Kafka %s)\n", bootstrap, protocol.Count(len(s.cluster.Nodes), "broker"), speaks)
+	fmt.Fprintf(out, "  Kafka      %-24s (%s, speaking Kafka %s)\n", bootstrap, protocol.Count(len(s.cluster.Nodes), "broker"), kafkaRelease)
 	if page := s.pageURL(); page != "" {
 		fmt.Fprintf(out, "  Console    %s\n", page)
 	}
@@ -86,7 +87,7 @@ func (s *localBrokers) writeBanner(title string, took time.Duration, security *d
 		if control != defaultConsole {
 			where = " --control " + control
 		}
-		fmt.Fprintf(out, "  Faults     on the page, or: %s fault add lose-answer api=Produce%s\n", typed(os.Args[0]), where)
+		fmt.Fprintf(out, "  Faults     on the page, or: %s fault add lose-answer api=Produce%s\n", commandName(os.Args[0]), where)
 	}
 	for _, n := range s.cluster.Nodes {
 		if url := n.URL(); url != "" {
@@ -97,9 +98,10 @@ func (s *localBrokers) writeBanner(title string, took time.Duration, security *d
 	fmt.Fprintf(out, "Ready in %v.  (Ctrl-C to stop)\n", took)
 }
 
-// typed is what people type to run this program, such as bin/oncelog in a clone. Packages start it by its whole
-// path, and have a command of their own that is called oncelog.
-func typed(started string) string {
+// commandName returns the command that the user types to run this program, given os.Args[0]: a relative path such as
+// bin/oncelog unchanged, and "oncelog" for an absolute path. Packages start the program by its absolute path, from a
+// wrapper command named oncelog.
+func commandName(started string) string {
 	if filepath.IsAbs(started) {
 		return "oncelog"
 	}

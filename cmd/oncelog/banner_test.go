@@ -13,7 +13,7 @@ func TestCommandsAreNamedAsTheyWereTyped(t *testing.T) {
 		"./oncelog":   "./oncelog",
 		filepath.Join(t.TempDir(), "site-packages", "bin", "oncelog"): "oncelog",
 	} {
-		if got := typed(started); got != want {
+		if got := commandName(started); got != want {
 			t.Errorf("typed(%q) = %q, want %q", started, got, want)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 func (a *app) benchCommand() *cobra.Command {
-	return a.family(&cobra.Command{
+	return a.commandGroup(&cobra.Command{
 		Use:   "bench",
 		Short: "Measure the speed of any broker, and check the data",
 		Long: `Measure any Kafka-compatible broker with one client and one set of settings, and
@@ -45,7 +45,7 @@ func (a *app) benchRun(kind bench.Kind, short, example string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: string(kind), Short: short, Example: example,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			// A number of records is an end of its own, unless both were asked for.
+			// --records alone ends the run; the duration applies too only if both flags were given.
 			if cmd.Flags().Changed("records") && !cmd.Flags().Changed("duration") {
 				s.Duration = 0
 			}
@@ -86,7 +86,8 @@ func (a *app) benchRun(kind bench.Kind, short, example string) *cobra.Command {
 	return cmd
 }
 
-// bench runs one benchmark and prints its report, also of a run that failed.
+// bench runs one benchmark and prints its report, even if the run failed. It returns an error if the run was
+// interrupted, had errors or found wrong data.
 func (a *app) bench(ctx context.Context, kind bench.Kind, s bench.Settings) error {
 	report, err := bench.Run(ctx, bench.Options{
 		Kind: kind, Settings: s, Brokers: a.client.brokers, Client: "oncelog " + version,
@@ -96,7 +97,7 @@ func (a *app) bench(ctx context.Context, kind bench.Kind, s bench.Settings) erro
 		return usage("%w", err)
 	}
 	if report.Schema == 0 {
-		return err // there was no run
+		return err // the run did not start
 	}
 	if a.format == "json" {
 		err = errors.Join(err, a.printJSON(report))

@@ -8,23 +8,23 @@ import (
 	"strings"
 )
 
-// fileURL is the address of a file, for browsers and terminals.
+// fileURL returns the absolute file:// URL of the named file, for browsers and terminals.
 func fileURL(name string) (string, error) {
 	name, err := filepath.Abs(name)
 	if err != nil {
 		return "", err
 	}
-	if name = filepath.ToSlash(name); !strings.HasPrefix(name, "/") { // C:/
+	if name = filepath.ToSlash(name); !strings.HasPrefix(name, "/") { // a Windows path such as C:/
 		name = "/" + name
 	}
 	return (&url.URL{Scheme: "file", Path: name}).String(), nil
 }
 
-// openers are the programs that open an address as the user has chosen, by system.
+// openers maps an operating system to the command that opens a URL in the user's default application.
 var openers = map[string][]string{"darwin": {"open"}, "windows": {"rundll32", "url.dll,FileProtocolHandler"}}
 
-// browse opens an address in the user's browser. It does not wait for it. Where there is none,
-// such as on a server, the address that was printed has to do.
+// browse opens a URL in the user's browser and does not wait for the browser. Errors are ignored: without a browser,
+// such as on a server, the user still has the printed URL.
 func browse(address string) {
 	command, known := openers[runtime.GOOS]
 	if !known {

@@ -11,7 +11,7 @@ import (
 	"github.com/oncelog/oncelog/conformance/nemesis"
 )
 
-// chaosBrokers are brokers whom one more can join.
+// chaosBrokers extends the broker processes of a chaos run so that one more broker can join and leave.
 type chaosBrokers struct {
 	*processes.Brokers
 	app  *app
@@ -23,9 +23,9 @@ var _ nemesis.Members = (*chaosBrokers)(nil)
 // joinerID is the node id of the broker that joins the others.
 const joinerID = chaosBrokerCount + 1
 
-// Add starts a broker that joins the others, with the configuration that cluster
-// add prints, or once more one that did not come to serve. A broker that was
-// removed comes back as the same one, with all that its folder holds.
+// Add starts an additional broker with the configuration that cluster add prints, waits until it serves, and returns
+// its node id. If an earlier attempt did not get that far, Add starts the same broker again. A broker that was removed
+// comes back with the same id and the contents of its directory.
 func (c *chaosBrokers) Add(ctx context.Context) (int32, error) {
 	if !slices.Contains(c.Nodes(), joinerID) {
 		joiner, err := c.joiner(ctx)
@@ -46,7 +46,7 @@ func (c *chaosBrokers) joiner(ctx context.Context) (*local.Node, error) {
 		return nil, err
 	}
 	defer client.Close()
-	properties, err := joining{host: "localhost", id: joinerID, port: 1}.properties(ctx, client) // the plan chooses the ports
+	properties, err := joinConfig{host: "localhost", id: joinerID, port: 1}.properties(ctx, client) // the plan chooses the ports
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +59,7 @@ func (c *chaosBrokers) joiner(ctx context.Context) (*local.Node, error) {
 	return n, nil
 }
 
-// Remove does what cluster remove --drain does, and ends the process.
+// Remove drains and unregisters the broker, as cluster remove --drain does, and then terminates its process.
 func (c *chaosBrokers) Remove(ctx context.Context, node int32) error {
 	client, err := c.Client()
 	if err != nil {
@@ -67,7 +67,7 @@ func (c *chaosBrokers) Remove(ctx context.Context, node int32) error {
 	}
 	defer client.Close()
 	r := removal{app: c.app, client: client, admin: kadm.NewClient(client), id: node}
-	if _, err := r.take(ctx, true); err != nil {
+	if _, err := r.unregister(ctx, true); err != nil {
 		return err
 	}
 	if !c.Ended(node) {

@@ -10,25 +10,25 @@ import (
 	"slices"
 )
 
-// A replicaReport is what a comparison of the replicas found, after a run.
+// A replicaReport is the result of comparing the replicas after a run.
 type replicaReport struct {
 	Partitions int `json:"partitions"`
-	Settled    int `json:"settled"`   // whose replicas ended with the same entry
-	Entries    int `json:"entries"`   // above the boundaries
-	Records    int `json:"records"`   // below
-	Installed  int `json:"installed"` // how often a follower was given its leader's boundary
+	Settled    int `json:"settled"`   // partitions whose replicas end with the same entry
+	Entries    int `json:"entries"`   // Raft entries compared above the boundaries
+	Records    int `json:"records"`   // records compared below the boundaries
+	Installed  int `json:"installed"` // how often a follower installed its leader's boundary
 
 	differences []string
 }
 
-// compareReplicas holds the replicas of every partition against each other, in the
-// folders of brokers that have ended (promise 23).
+// compareReplicas compares the replicas of every partition in the data directories of the stopped brokers below dir,
+// and returns the totals and the differences (promise 23).
 func compareReplicas(ctx context.Context, dir string) (r replicaReport, err error) {
-	folders, err := brokerFolders(dir)
+	dirs, err := brokerDirs(dir)
 	if err != nil {
 		return r, err
 	}
-	err = compareAll(ctx, folders, func(c comparison) error {
+	err = compareAll(ctx, dirs, func(c comparison) error {
 		r.Partitions++
 		r.Entries += c.Entries
 		r.Records += c.Records
@@ -47,8 +47,8 @@ func compareReplicas(ctx context.Context, dir string) (r replicaReport, err erro
 	return r, err
 }
 
-// brokerFolders lists the data folders of a run: 1, 2 and so on.
-func brokerFolders(dir string) ([]string, error) {
+// brokerDirs returns the paths of the brokers' data directories below dir, which are named 1, 2 and so on.
+func brokerDirs(dir string) ([]string, error) {
 	all, err := filepath.Glob(filepath.Join(dir, "[0-9]*"))
 	if err != nil {
 		return nil, err
@@ -59,8 +59,8 @@ func brokerFolders(dir string) ([]string, error) {
 	}), nil
 }
 
-// countInstalled counts in the brokers' logs how often a follower was given its
-// leader's boundary, because it had been away for longer than its leader kept.
+// countInstalled scans the brokers' *.log files in dir and returns how often a follower installed its leader's boundary
+// (a Raft snapshot) because the leader no longer had the entries that the follower had missed.
 func countInstalled(dir string) (n int, err error) {
 	logs, err := filepath.Glob(filepath.Join(dir, "*.log"))
 	if err != nil {
@@ -76,7 +76,7 @@ func countInstalled(dir string) (n int, err error) {
 		lines.Buffer(nil, 1<<20)
 		for lines.Scan() {
 			var line struct {
-				Installed *int64 `json:"log_end_before"` // which no other line has
+				Installed *int64 `json:"log_end_before"` // no other log line has this field
 			}
 			if json.Unmarshal(lines.Bytes(), &line) == nil && line.Installed != nil {
 				n++

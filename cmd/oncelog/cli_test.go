@@ -310,11 +310,11 @@ func TestDumpOffline(t *testing.T) {
 	}
 	p.kill()
 	code, out, errOut := 0, "", ""
-	folders, err := filepath.Glob(filepath.Join(dir, "*-0"))
+	dirs, err := filepath.Glob(filepath.Join(dir, "*-0"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, folder := range folders {
+	for _, folder := range dirs {
 		if code, out, errOut = execute(t, "", "log", "dump", folder, "--deep"); strings.Contains(out, "first-line") {
 			break
 		}
@@ -433,7 +433,7 @@ func TestRefusalsNameWhatWasAskedFor(t *testing.T) {
 	var told strings.Builder // by consume without -e, which waits for the topic
 	a := &app{err: &told, client: clientFlags{brokers: []string{p.Bootstrap}, timeout: time.Minute}}
 	err := a.connected(t.Context(), func(ctx context.Context, client *kgo.Client) error {
-		return a.tellMissing(ctx, client, []string{"orders", "none"})
+		return a.warnMissing(ctx, client, []string{"orders", "none"})
 	})
 	if want := "topic none does not exist; see oncelog topic list\n  waiting until it is created\n"; err != nil || told.String() != want {
 		t.Errorf("%v, %q; want %q", err, told.String(), want)

@@ -26,7 +26,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
-// clientFlags say how to reach a cluster; every client command has them.
+// clientFlags holds the flags that configure the connection to a cluster. Every client command has them.
 type clientFlags struct {
 	brokers  []string
 	timeout  time.Duration
@@ -39,11 +39,11 @@ type clientFlags struct {
 	user     string
 	password string
 
-	file  string           // of --command-config
-	flags []*pflag.FlagSet // of all commands, each with -b
+	file  string           // the value of --command-config
+	flags []*pflag.FlagSet // the flag sets of all commands; each has -b
 }
 
-// clientFlagsOn adds the connection flags to cmd and everything below it.
+// clientFlagsOn adds the connection flags to cmd and its subcommands, and returns cmd.
 func (a *app) clientFlagsOn(cmd *cobra.Command) *cobra.Command {
 	f, c := cmd.PersistentFlags(), &a.client
 	c.flags = append(c.flags, f)
@@ -53,8 +53,8 @@ func (a *app) clientFlagsOn(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// family is a command that holds others, which all connect to a cluster and print tables or JSON.
-func (a *app) family(cmd *cobra.Command, below ...*cobra.Command) *cobra.Command {
+// commandGroup adds the given subcommands to cmd, gives them all the connection flags and the output format flag, and returns cmd.
+func (a *app) commandGroup(cmd *cobra.Command, below ...*cobra.Command) *cobra.Command {
 	a.formatFlag(cmd)
 	cmd.AddCommand(below...)
 	return a.clientFlagsOn(cmd)
@@ -83,9 +83,9 @@ func (c *clientFlags) tlsOn(f *pflag.FlagSet) {
 	f.BoolVar(&c.insecure, "tls-insecure", false, "do not verify the broker's certificate; implies --tls")
 }
 
-// options turns the flags into client options.
+// options returns the Kafka client options that correspond to the flags.
 func (c *clientFlags) options() ([]kgo.Opt, error) {
-	secure, login, err := c.access() // first: the file may name the brokers
+	secure, login, err := c.access() // first, because the file may name the brokers
 	if err != nil {
 		return nil, err
 	}
@@ -98,10 +98,10 @@ func (c *clientFlags) options() ([]kgo.Opt, error) {
 		kgo.SeedBrokers(c.brokers...),
 		kgo.ClientID("oncelog"),
 		kgo.RetryTimeout(c.timeout),
-		kgo.MetadataMinAge(250 * time.Millisecond), // a lost request waits so long before it is sent again; 5 s by default
+		kgo.MetadataMinAge(250 * time.Millisecond), // the delay before a lost request is retried; 5 s by default
 		kgo.RecordDeliveryTimeout(c.timeout),
 		kgo.DialTimeout(min(c.timeout, 5*time.Second)),
-		kgo.RequestTimeoutOverhead(max(c.timeout/4, 100*time.Millisecond)), // then another broker is asked
+		kgo.RequestTimeoutOverhead(max(c.timeout/4, 100*time.Millisecond)), // after that, the client tries another broker
 	}
 	if secure != nil {
 		opts = append(opts, kgo.DialTLSConfig(secure))
@@ -112,8 +112,8 @@ func (c *clientFlags) options() ([]kgo.Opt, error) {
 	return opts, nil
 }
 
-// access is how to connect with TLS and how to log in; nil where the flags and the file of
-// --command-config say nothing.
+// access returns the TLS configuration and the SASL mechanism from the flags or, failing that, from the
+// --command-config file. Each is nil if it is not configured.
 func (c *clientFlags) access() (*tls.Config, sasl.Mechanism, error) {
 	configured, err := c.readFile()
 	if err != nil {
@@ -133,7 +133,8 @@ func (c *clientFlags) access() (*tls.Config, sasl.Mechanism, error) {
 	return secure, login, err
 }
 
-// readFile reads the file of --command-config. It names the brokers if -b does not.
+// readFile parses the --command-config file, and returns an empty configuration if there is none. Unless -b was given,
+// it also sets c.brokers to the file's bootstrap servers.
 func (c *clientFlags) readFile() (*auth.Client, error) {
 	if c.file == "" {
 		return new(auth.Client), nil
@@ -164,7 +165,7 @@ func (c *clientFlags) readFile() (*auth.Client, error) {
 	return configured, nil
 }
 
-// mechanismOf is how a client logs in; nil: it does not.
+// mechanismOf returns the SASL mechanism with the credentials of c, or nil if c configures no supported mechanism.
 func mechanismOf(c *auth.Client) sasl.Mechanism {
 	switch c.Mechanism {
 	case auth.Plain:
@@ -215,7 +216,7 @@ func (c *clientFlags) tlsConfig() (*tls.Config, error) {
 	return config, nil
 }
 
-// readPEM reads a file of certificates or keys. Behind a byte-order mark, the first would be missed.
+// readPEM reads a file of certificates or keys and returns it as plain UTF-8. A byte-order mark would hide the first PEM block.
 func readPEM(name string) ([]byte, error) {
 	content, err := os.ReadFile(name)
 	if err != nil {
@@ -246,8 +247,8 @@ func (c *clientFlags) sasl() (sasl.Mechanism, error) {
 	return login, nil
 }
 
-// dial makes a client that has reached a broker, so that a wrong address is
-// told at once and by its name.
+// dial creates a Kafka client from the flags and the extra options, and pings a broker, so that a wrong address or
+// login is reported immediately.
 func (a *app) dial(ctx context.Context, extra ...kgo.Opt) (*kgo.Client, error) {
 	opts, err := a.client.options()
 	if err != nil {
@@ -269,32 +270,34 @@ func (a *app) dial(ctx context.Context, extra ...kgo.Opt) (*kgo.Client, error) {
 	return client, nil
 }
 
-// runWithAdmin makes a command of what it does with an administration client and its arguments.
+// runWithAdmin returns a cobra RunE function that connects to the cluster and calls do with an admin client and the
+// command's arguments.
 func (a *app) runWithAdmin(do func(context.Context, *kadm.Client, []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		return a.admin(cmd.Context(), func(ctx context.Context, admin *kadm.Client) error { return do(ctx, admin, args) })
 	}
 }
 
-// runWithClient makes a command of what it does with a client and its arguments.
+// runWithClient returns a cobra RunE function that connects to the cluster and calls do with a client and the command's arguments.
 func (a *app) runWithClient(do func(context.Context, *kgo.Client, []string) error, extra ...kgo.Opt) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		return a.connected(cmd.Context(), func(ctx context.Context, client *kgo.Client) error { return do(ctx, client, args) }, extra...)
 	}
 }
 
-// admin runs do with an administration client.
+// admin connects to the cluster and calls do with an admin client, bounded by --timeout.
 func (a *app) admin(ctx context.Context, do func(context.Context, *kadm.Client) error) error {
 	return a.connected(ctx, func(ctx context.Context, client *kgo.Client) error { return do(ctx, a.adminOf(client)) })
 }
 
 func (a *app) adminOf(client *kgo.Client) *kadm.Client {
 	admin := kadm.NewClient(client)
-	admin.SetTimeoutMillis(int32((a.client.timeout - min(a.client.timeout/10, time.Second)).Milliseconds())) // so that its answer is not missed
+	// so that the broker responds before the client gives up
+	admin.SetTimeoutMillis(int32((a.client.timeout - min(a.client.timeout/10, time.Second)).Milliseconds()))
 	return admin
 }
 
-// connected runs do with a client, bounded by --timeout.
+// connected connects to the cluster, calls do with the client and a context that is bounded by --timeout, and closes the client.
 func (a *app) connected(ctx context.Context, do func(context.Context, *kgo.Client) error, extra ...kgo.Opt) error {
 	client, err := a.dial(ctx, extra...)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 )
 
 func (a *app) clockCommand() *cobra.Command {
-	var f controlFlags // of the page
+	var f controlFlags // address and token of the console page
 	cmd := &cobra.Command{
 		Use:   "clock [+TIME]",
 		Short: "Let an hour or a week go by at once in a development broker",
@@ -47,7 +47,7 @@ func (a *app) clock(ctx context.Context, f *controlFlags, args []string) error {
 		}
 		method, body = http.MethodPost, fmt.Appendf(nil, `{"by":%q}`, by)
 	}
-	response, err := f.askPage(ctx, method, "/api/clock", body)
+	response, err := f.requestPage(ctx, method, "/api/clock", body)
 	if err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func (a *app) clock(ctx context.Context, f *controlFlags, args []string) error {
 	return err
 }
 
-// inDays writes a time with days: 8d1h0m0s, or 8d.
+// inDays formats a duration with days as the largest unit, such as 8d1h0m0s or 8d.
 func inDays(d time.Duration) string {
 	const day = 24 * time.Hour
 	if d < day {

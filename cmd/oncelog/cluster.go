@@ -17,7 +17,7 @@ import (
 )
 
 func (a *app) clusterCommand() *cobra.Command {
-	return a.family(&cobra.Command{
+	return a.commandGroup(&cobra.Command{
 		Use:   "cluster",
 		Short: "Show, add, remove, kill, pause and partition brokers",
 		Long: `Show, add and remove the brokers of any cluster.
@@ -27,7 +27,7 @@ Kill, pause and partition the brokers of oncelog dev, if it runs with --faults o
 	}, append(a.faultCommands(), a.clusterStatus(), a.clusterAdd(), a.clusterRemove())...)
 }
 
-// A clusterBroker is one broker as status shows it.
+// A clusterBroker is one broker as cluster status shows it.
 type clusterBroker struct {
 	ID         int32  `json:"node_id"`
 	Address    string `json:"address"`
@@ -35,31 +35,32 @@ type clusterBroker struct {
 	Controller bool   `json:"controller"`
 	Leaders    int    `json:"leaders"`
 	Replicas   int    `json:"replicas"`
-	// Fenced says that the broker is registered and does not answer.
+	// Fenced reports whether the broker is registered but does not respond.
 	Fenced bool `json:"fenced"`
-	// Quorum is its part in the metadata: leader, voter, observer; Lag is how many
-	// records of it the broker lacks, -1 if the leader has not heard of it.
+	// Quorum is the broker's role in the metadata quorum: leader, voter or observer. Lag is the number of metadata records
+	// that the broker lacks, or -1 if the leader has not heard from it.
 	Quorum string `json:"quorum,omitempty"`
 	Lag    int64  `json:"lag"`
 }
 
-// A clusterStatus is what Metadata tells of a cluster, internal topics too.
+// A clusterStatus summarizes the metadata of a cluster, including internal topics.
 type clusterStatus struct {
 	ClusterID  string          `json:"cluster_id"`
 	Controller int32           `json:"controller"`
 	Brokers    []clusterBroker `json:"brokers"`
 	Partitions int             `json:"partitions"`
-	// Quorum is why nothing is known of the metadata's followers; empty: it is.
+	// Quorum is the reason why the state of the metadata quorum is unknown. It is empty if the state is known.
 	Quorum          string   `json:"quorum_error,omitempty"`
 	Leaderless      []string `json:"without_leader"`
 	UnderReplicated []string `json:"under_replicated"`
 	// Silent lists the brokers that did not respond to this command. Their replicas count as not in sync.
 	Silent []int32 `json:"not_responding,omitempty"`
 
-	replicas map[int32]int // by broker
+	replicas map[int32]int // number of replicas by broker
 }
 
-// statusOf counts what the metadata says, brokers in the order of their ids.
+// statusOf summarizes the metadata: the leaders and replicas of each broker, in order of id, and the partitions that
+// are leaderless or under-replicated.
 func statusOf(meta kadm.Metadata) (clusterStatus, error) {
 	s := clusterStatus{ClusterID: meta.Cluster, Controller: meta.Controller, Brokers: []clusterBroker{}, Leaderless: []string{}, UnderReplicated: []string{}}
 	leaders, replicas := map[int32]int{}, map[int32]int{}
@@ -97,7 +98,8 @@ func statusOf(meta kadm.Metadata) (clusterStatus, error) {
 	return s, nil
 }
 
-// addFenced lists the brokers that are registered and silent.
+// addFenced merges the brokers of a DescribeCluster response into s: it marks the fenced ones, and adds those that the
+// metadata did not list.
 func (s *clusterStatus) addFenced(brokers []kmsg.DescribeClusterResponseBroker) {
 	for _, b := range brokers {
 		if at := slices.IndexFunc(s.Brokers, func(have clusterBroker) bool { return have.ID == b.NodeID }); at >= 0 {
@@ -113,7 +115,7 @@ func (s *clusterStatus) addFenced(brokers []kmsg.DescribeClusterResponseBroker) 
 	slices.SortFunc(s.Brokers, func(a, b clusterBroker) int { return cmp.Compare(a.ID, b.ID) })
 }
 
-// addQuorum says how far each broker is behind the metadata.
+// addQuorum sets each broker's role in the metadata quorum, and its lag behind the end of the metadata log.
 func (s *clusterStatus) addQuorum(state kmsg.DescribeQuorumResponseTopicPartition) {
 	end := int64(0)
 	for _, m := range state.CurrentVoters {
@@ -123,7 +125,7 @@ func (s *clusterStatus) addQuorum(state kmsg.DescribeQuorumResponseTopicPartitio
 		for _, m := range members {
 			at := slices.IndexFunc(s.Brokers, func(b clusterBroker) bool { return b.ID == m.ReplicaID })
 			if at < 0 {
-				continue // a controller that is no broker, as Kafka has them
+				continue // a dedicated controller, as Kafka can have
 			}
 			b := &s.Brokers[at]
 			b.Quorum, b.Lag = role, end-m.LogEndOffset
@@ -137,26 +139,25 @@ func (s *clusterStatus) addQuorum(state kmsg.DescribeQuorumResponseTopicPartitio
 	}
 }
 
-// statusPatience is how long status waits for a broker before it asks another:
-// one that was stopped still takes connections.
-const statusPatience = time.Second
+// statusTimeout is how long status waits for a broker before it tries another. A paused broker still accepts connections.
+const statusTimeout = time.Second
 
 func (a *app) clusterStatus() *cobra.Command {
 	return &cobra.Command{
 		Use: "status", Short: "Show brokers, and partitions without leader or replicas",
 		RunE: a.readWithClient(func(ctx context.Context, client *kgo.Client, _ []string) error {
-			status, err := askStatus(ctx, client)
+			status, err := fetchStatus(ctx, client)
 			if err != nil {
 				return err
 			}
 			return a.printStatus(status)
-		}, kgo.RequestTimeoutOverhead(statusPatience)),
+		}, kgo.RequestTimeoutOverhead(statusTimeout)),
 	}
 }
 
-// askStatus asks for all that status shows. A broker of an older version is not
-// asked for what it does not tell.
-func askStatus(ctx context.Context, client *kgo.Client) (clusterStatus, error) {
+// fetchStatus requests the metadata, the quorum state and the fenced brokers, and returns the status that cluster
+// status prints. It omits information that an older broker cannot provide.
+func fetchStatus(ctx context.Context, client *kgo.Client) (clusterStatus, error) {
 	meta, err := kadm.NewClient(client).Metadata(ctx)
 	if err != nil {
 		return clusterStatus{}, err
@@ -212,7 +213,7 @@ func (a *app) printStatus(s clusterStatus) error {
 	return err
 }
 
-// someOf lists partitions for people: how many, and the first few.
+// someOf formats a list of partition names as their count and the first ten names, or as "none".
 func someOf(names []string) string {
 	const shown = 10
 	switch n := len(names); {

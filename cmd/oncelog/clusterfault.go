@@ -20,7 +20,8 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
 )
 
-// faultCommands show the brokers of dev --faults and dev --processes, and act on them.
+// faultCommands returns the subcommands of cluster that list, kill, pause and partition the brokers of dev --faults and
+// dev --processes.
 func (a *app) faultCommands() []*cobra.Command {
 	return []*cobra.Command{
 		a.fault(&cobra.Command{Use: "processes", Short: "Show the brokers that these commands can break, and broken links"},
@@ -38,7 +39,8 @@ func (a *app) faultCommands() []*cobra.Command {
 	}
 }
 
-// fault makes a command of an act, whose arguments are brokers.
+// fault completes cmd as a fault command and returns it. When run, the command parses its arguments as node ids and
+// applies act(nodes) to the running dev cluster, which --dir or -b selects.
 func (a *app) fault(cmd *cobra.Command, act func(nodes []int32) local.Act) *cobra.Command {
 	var dir string
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -52,7 +54,7 @@ func (a *app) fault(cmd *cobra.Command, act func(nodes []int32) local.Act) *cobr
 		}
 		if dir == "" && cmd.Flags().Changed("brokers") {
 			var err error
-			if dir, err = folderOfBrokers(a.client.brokers); err != nil {
+			if dir, err = dirOfBrokers(a.client.brokers); err != nil {
 				return err
 			}
 		}
@@ -81,13 +83,13 @@ func (a *app) linkFault(name, short string) *cobra.Command {
 	return cmd
 }
 
-// act does something to a cluster and prints how it is then.
+// act applies a fault action to the dev cluster whose data is in dir, and prints the resulting state of its brokers and links.
 func (a *app) act(ctx context.Context, dir string, act local.Act) error {
 	file, err := readClusterFile(dir)
 	if err != nil {
 		return err
 	}
-	now, err := call(ctx, file, act)
+	now, err := sendAct(ctx, file, act)
 	if err != nil {
 		return err
 	}
@@ -109,9 +111,9 @@ func (a *app) printNow(now local.Now) error {
 	return err
 }
 
-// call asks the process that started a cluster to do something; without act.Do it only
-// tells how things are.
-func call(ctx context.Context, file local.Control, act local.Act) (now local.Now, err error) {
+// sendAct sends act to the control endpoint of the oncelog dev process that file describes, and returns the resulting
+// state of the cluster. If act.Do is empty, it only reads the state.
+func sendAct(ctx context.Context, file local.Control, act local.Act) (now local.Now, err error) {
 	method, body := http.MethodGet, []byte(nil)
 	if act.Do != "" {
 		if body, err = json.Marshal(act); err != nil {
@@ -119,7 +121,7 @@ func call(ctx context.Context, file local.Control, act local.Act) (now local.Now
 		}
 		method = http.MethodPost
 	}
-	if file.PageID != "" { // a process that was killed leaves its file, and another one may have its port now
+	if file.PageID != "" { // a killed process leaves its file behind, and another process may have its port now
 		if err := confirmID(ctx, file.Control, file.PageID); errors.Is(err, errNoPage) {
 			return now, failed(exitUnreachable, "process %d of oncelog dev does not answer: %w", file.PID, err)
 		} else if err != nil {
@@ -136,7 +138,7 @@ func call(ctx context.Context, file local.Control, act local.Act) (now local.Now
 		return now, failed(exitFailed, "the cluster of this folder is not running: "+
 			"its port now belongs to a process that refuses the token in %s", local.ControlFile)
 	}
-	if err := refusalIn(response); err != nil {
+	if err := responseError(response); err != nil {
 		return now, err
 	}
 	defer response.Body.Close()
@@ -144,8 +146,9 @@ func call(ctx context.Context, file local.Control, act local.Act) (now local.Now
 	return now, err
 }
 
-// folderOfBrokers returns the temporary folder of the cluster that has one of these addresses, as a broker or as its page.
-func folderOfBrokers(addresses []string) (dir string, err error) {
+// dirOfBrokers returns the temporary directory of the running dev cluster that has a broker or its console page at one
+// of the addresses.
+func dirOfBrokers(addresses []string) (dir string, err error) {
 	found, err := filepath.Glob(filepath.Join(os.TempDir(), devPrefix+"*", local.ControlFile))
 	if err != nil {
 		return "", err
@@ -153,7 +156,7 @@ func folderOfBrokers(addresses []string) (dir string, err error) {
 	for _, path := range found {
 		file, err := readClusterFile(filepath.Dir(path))
 		if err != nil {
-			continue // it has ended meanwhile, or belongs to another user
+			continue // the cluster has stopped meanwhile, or belongs to another user
 		}
 		own := strings.Split(file.Bootstrap, ",")
 		if page, err := url.Parse(file.Control); err == nil {
@@ -169,8 +172,8 @@ func folderOfBrokers(addresses []string) (dir string, err error) {
 		strings.Join(addresses, ","))
 }
 
-// readClusterFile finds the cluster that dir, or the only one that a temporary
-// folder holds, is of.
+// readClusterFile reads the control file of the dev cluster in dir. If dir is empty, it looks in the temporary
+// directories, where exactly one cluster must be running.
 func readClusterFile(dir string) (f local.Control, err error) {
 	found := []string{filepath.Join(dir, local.ControlFile)}
 	if dir == "" {
@@ -183,11 +186,11 @@ func readClusterFile(dir string) (f local.Control, err error) {
 		return f, usage("found no running cluster whose brokers can be killed or paused. " +
 			"Start one with oncelog dev --brokers 3, and --faults or --processes, or pass the folder of its data with --dir")
 	case len(found) > 1:
-		var folders []string
+		var dirs []string
 		for _, file := range found {
-			folders = append(folders, filepath.Dir(file))
+			dirs = append(dirs, filepath.Dir(file))
 		}
-		return f, usage("several clusters are running; choose one with --dir: %s", strings.Join(folders, " "))
+		return f, usage("several clusters are running; choose one with --dir: %s", strings.Join(dirs, " "))
 	}
 	text, err := os.ReadFile(found[0])
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Only the leader of a partition knows which replicas are in sync; other brokers of oncelog list those that they can reach.
-// Operators decide by cluster status whether the next disk may be replaced, so it asks every broker.
+// Only the leader of a partition knows which replicas are in sync; other oncelog brokers list the replicas that they
+// can reach. Operators use cluster status to decide whether the next disk may be replaced, so it queries every broker.
 
 // A partitionName identifies a partition in Metadata responses.
 type partitionName struct {
@@ -22,8 +22,9 @@ type partitionName struct {
 // brokerViews contains each broker's view of the partitions. A broker that did not respond is missing.
 type brokerViews map[int32]map[partitionName]kmsg.MetadataResponseTopicPartition
 
-// askEachBroker requests the metadata of all topics from each broker concurrently.
-func askEachBroker(ctx context.Context, client *kgo.Client, brokers []int32) brokerViews {
+// fetchBrokerViews requests the metadata of all topics from each broker concurrently. Brokers that do not respond are
+// missing from the result.
+func fetchBrokerViews(ctx context.Context, client *kgo.Client, brokers []int32) brokerViews {
 	var mu sync.Mutex
 	var requests sync.WaitGroup
 	views := brokerViews{}
@@ -53,9 +54,9 @@ func askEachBroker(ctx context.Context, client *kgo.Client, brokers []int32) bro
 // confirmPartitions replaces the leaders and in-sync replicas in meta with confirmed ones, and returns the brokers that did not respond.
 // It asks twice: a leader learns that a replica has lost its data only when that replica's broker has started.
 func confirmPartitions(ctx context.Context, client *kgo.Client, meta kadm.Metadata) (silent []int32) {
-	first := askEachBroker(ctx, client, meta.Brokers.NodeIDs())
+	first := fetchBrokerViews(ctx, client, meta.Brokers.NodeIDs())
 	responded := slices.DeleteFunc(meta.Brokers.NodeIDs(), func(id int32) bool { return first[id] == nil })
-	second := askEachBroker(ctx, client, responded)
+	second := fetchBrokerViews(ctx, client, responded)
 	for _, topic := range meta.Topics {
 		for id, p := range topic.Partitions {
 			topic.Partitions[id] = confirmPartition(p, first, second)

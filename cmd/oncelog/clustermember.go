@@ -17,15 +17,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A joining says how to start one more broker.
-type joining struct {
+// A joinConfig holds the parameters of a broker that is to join a cluster.
+type joinConfig struct {
 	host, dir string
 	id        int32
 	port      int
 }
 
 func (a *app) clusterAdd() *cobra.Command {
-	j := joining{}
+	j := joinConfig{}
 	cmd := &cobra.Command{
 		Use: "add", Short: "Print the configuration with which a new broker joins the cluster",
 		Long: `Print the configuration of one more broker. Start it on its machine:
@@ -58,8 +58,9 @@ New topics get replicas on it. Move existing ones with kafka-reassign-partitions
 	return cmd
 }
 
-// properties are what the new broker is started with.
-func (j joining) properties(ctx context.Context, client *kgo.Client) (map[string]string, error) {
+// properties queries the cluster and returns the configuration with which the new broker joins it. If j has no node id
+// or port, it chooses one above those in use.
+func (j joinConfig) properties(ctx context.Context, client *kgo.Client) (map[string]string, error) {
 	meta, err := kadm.NewClient(client).BrokerMetadata(ctx)
 	if err != nil {
 		return nil, err
@@ -70,12 +71,12 @@ func (j joining) properties(ctx context.Context, client *kgo.Client) (map[string
 	}
 	var ids []int32
 	var servers []string
-	port := 0 // above those of all brokers
+	port := 0 // above the ports of all brokers
 	for _, b := range meta.Brokers {
 		ids = append(ids, b.NodeID)
 		port = max(port, int(b.Port)+1)
 	}
-	for _, node := range quorum.Nodes { // those too that do not answer now
+	for _, node := range quorum.Nodes { // includes the brokers that are down
 		ids = append(ids, node.NodeID)
 		for _, l := range node.Listeners {
 			servers = append(servers, net.JoinHostPort(l.Host, strconv.Itoa(int(l.Port))))
@@ -101,7 +102,8 @@ func (j joining) properties(ctx context.Context, client *kgo.Client) (map[string
 	}, nil
 }
 
-// describeQuorum asks the metadata's leader about those that follow it. The answer has one partition.
+// describeQuorum sends DescribeQuorum for the metadata partition. Without an error, the response has exactly one topic
+// with one partition.
 func describeQuorum(ctx context.Context, client *kgo.Client) (*kmsg.DescribeQuorumResponse, error) {
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}

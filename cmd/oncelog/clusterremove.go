@@ -20,7 +20,7 @@ import (
 
 func (a *app) clusterRemove() *cobra.Command {
 	var drain bool
-	var patience time.Duration
+	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use: "remove BROKER", Short: "Remove a broker; --drain moves its replicas first",
 		Example: "  oncelog cluster remove 3 --drain",
@@ -34,18 +34,18 @@ func (a *app) clusterRemove() *cobra.Command {
 				return err
 			}
 			defer client.Close()
-			ctx, cancel := context.WithTimeout(cmd.Context(), patience)
+			ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
 			defer cancel()
 			r := removal{app: a, client: client, admin: kadm.NewClient(client), id: int32(id)}
 			return r.run(ctx, drain)
 		},
 	}
 	cmd.Flags().BoolVar(&drain, "drain", false, "first move its replicas to the other brokers")
-	cmd.Flags().DurationVar(&patience, "drain-timeout", time.Hour, "stop waiting after this time; moves that have begun continue")
+	cmd.Flags().DurationVar(&timeout, "drain-timeout", time.Hour, "stop waiting after this time; moves that have begun continue")
 	return cmd
 }
 
-// A removal takes one broker off.
+// A removal removes one broker from a cluster.
 type removal struct {
 	app    *app
 	client *kgo.Client
@@ -54,7 +54,7 @@ type removal struct {
 }
 
 func (r removal) run(ctx context.Context, drain bool) error {
-	held, err := r.take(ctx, drain)
+	held, err := r.unregister(ctx, drain)
 	if err != nil {
 		return err
 	}
@@ -65,8 +65,9 @@ func (r removal) run(ctx context.Context, drain bool) error {
 	return r.app.print(row, []string{"BROKER", "MOVED", ""}, [][]string{text(r.id, held, "taken off; its process can be ended")})
 }
 
-// take takes the broker off, and returns how many replicas it held.
-func (r removal) take(ctx context.Context, drain bool) (held int, err error) {
+// unregister removes the broker from the cluster and returns the number of replicas that it held. If it holds any,
+// unregister first moves them to other brokers if drain is set, and fails otherwise.
+func (r removal) unregister(ctx context.Context, drain bool) (held int, err error) {
 	moves, held, err := r.plan(ctx, drain)
 	switch {
 	case held > 0 && !drain:
@@ -93,37 +94,38 @@ func (r removal) take(ctx context.Context, drain bool) (held int, err error) {
 	return held, nil
 }
 
-// roomPatience is how long a drain without room waits for brokers that are
-// registered and not heard: one that has just joined is heard by each of the others
-// in its own time.
-const roomPatience = 30 * time.Second
+// missingBrokerTimeout is how long a drain with too few target brokers waits for registered brokers to appear in the
+// metadata. Each broker learns of a newly joined broker at a different time.
+const missingBrokerTimeout = 30 * time.Second
 
-// plan decides where the replicas go (see drainOf).
+// plan returns the reassignments that move all replicas off the broker (see drainOf), and the number of replicas that
+// it holds. If drain is set and there are too few other brokers, it retries for up to missingBrokerTimeout while more
+// may appear.
 func (r removal) plan(ctx context.Context, drain bool) (moves kadm.AlterPartitionAssignmentsReq, held int, err error) {
-	for began, said := time.Now(), false; ; {
+	for began, warned := time.Now(), false; ; {
 		under, err := r.reassignments(ctx)
 		if err != nil {
 			return nil, 0, err
 		}
-		meta, err := r.metadata(ctx) // later: a move that ends meanwhile is known of
+		meta, err := r.metadata(ctx) // second, so that it reflects a move that ends between the two requests
 		if err != nil {
 			return nil, 0, err
 		}
-		moves, held, noRoom := drainOf(meta, under, r.id)
-		if noRoom == nil || !drain || time.Since(began) > roomPatience || !r.roomMayCome(ctx, meta) {
-			return moves, held, noRoom
+		moves, held, errNoTarget := drainOf(meta, under, r.id)
+		if errNoTarget == nil || !drain || time.Since(began) > missingBrokerTimeout || !r.moreBrokersExpected(ctx, meta) {
+			return moves, held, errNoTarget
 		}
-		if !said {
-			fmt.Fprintf(r.app.err, "%v\nmore brokers may be registered than are heard: asking again for %v\n", noRoom, roomPatience)
-			said = true
+		if !warned {
+			fmt.Fprintf(r.app.err, "%v\nmore brokers may be registered than are heard: asking again for %v\n", errNoTarget, missingBrokerTimeout)
+			warned = true
 		}
-		if !sleep.For(ctx, moveLook) {
-			return nil, held, errors.Join(noRoom, ctx.Err())
+		if !sleep.For(ctx, movePollInterval) {
+			return nil, held, errors.Join(errNoTarget, ctx.Err())
 		}
 	}
 }
 
-// reassignments are all partitions that are moving. kadm lists none unless their topics are named.
+// reassignments returns all partition reassignments in progress. (kadm lists only those of named topics.)
 func (r removal) reassignments(ctx context.Context) (kadm.ListPartitionReassignmentsResponses, error) {
 	resp, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, r.client)
 	if err == nil {
@@ -144,8 +146,8 @@ func (r removal) reassignments(ctx context.Context) (kadm.ListPartitionReassignm
 	return under, nil
 }
 
-// metadata is the controller's own: another broker may not know yet of replicas that
-// were moved just now.
+// metadata returns the brokers and replica assignments from the controller, and waits for one to be elected if
+// necessary. Another broker may not yet know of replicas that have just moved.
 func (r removal) metadata(ctx context.Context) (meta kadm.Metadata, err error) {
 	controller := int32(-1)
 	for {
@@ -156,15 +158,15 @@ func (r removal) metadata(ctx context.Context) (meta kadm.Metadata, err error) {
 		if controller = any.Controller; controller >= 0 {
 			break
 		}
-		if !sleep.For(ctx, moveLook) { // another is elected
+		if !sleep.For(ctx, movePollInterval) { // an election is in progress
 			return meta, fmt.Errorf("the cluster has no controller: %w", ctx.Err())
 		}
 	}
-	answer, err := r.client.Broker(int(controller)).RetriableRequest(ctx, kmsg.NewPtrMetadataRequest())
+	response, err := r.client.Broker(int(controller)).RetriableRequest(ctx, kmsg.NewPtrMetadataRequest())
 	if err != nil {
 		return meta, err
 	}
-	resp := answer.(*kmsg.MetadataResponse)
+	resp := response.(*kmsg.MetadataResponse)
 	meta.Controller, meta.Topics = resp.ControllerID, kadm.TopicDetails{}
 	for _, b := range resp.Brokers {
 		meta.Brokers = append(meta.Brokers, kadm.BrokerDetail{NodeID: b.NodeID})
@@ -182,16 +184,16 @@ func (r removal) metadata(ctx context.Context) (meta kadm.Metadata, err error) {
 	return meta, nil
 }
 
-// roomMayCome says whether more brokers are registered than the metadata tells of.
-// The controller knows; while none is found that says it is one, they may be.
-func (r removal) roomMayCome(ctx context.Context, meta kadm.Metadata) bool {
+// moreBrokersExpected reports whether the controller has a registered broker, other than the one being removed, that
+// meta does not list. It also returns true if the controller cannot be queried or has changed.
+func (r removal) moreBrokersExpected(ctx context.Context, meta kadm.Metadata) bool {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.IncludeFencedBrokers, req.EndpointType = true, 1
-	answer, err := r.client.Broker(int(meta.Controller)).RetriableRequest(ctx, req)
+	response, err := r.client.Broker(int(meta.Controller)).RetriableRequest(ctx, req)
 	if err != nil {
 		return true
 	}
-	resp := answer.(*kmsg.DescribeClusterResponse)
+	resp := response.(*kmsg.DescribeClusterResponse)
 	if resp.ErrorCode != 0 || resp.ControllerID != meta.Controller {
 		return true
 	}
@@ -200,10 +202,10 @@ func (r removal) roomMayCome(ctx context.Context, meta kadm.Metadata) bool {
 	})
 }
 
-// drainOf decides where the replicas of a broker go: each to the broker with the
-// fewest that holds none of that partition, in the place that it had. Of partitions
-// that are moving already it counts where they go; those that leave the broker
-// anyway, as when a drain is asked for again, are let be.
+// drainOf returns the reassignments that move all replicas off broker id, and the number of replicas that it holds.
+// Each replica goes to the least loaded broker that has no replica of the partition, and keeps its position in the
+// replica list. For the reassignments in progress (under), it starts from their target, and skips those that already
+// leave the broker, as when a drain is repeated. It returns an error if there are too few other brokers.
 func drainOf(meta kadm.Metadata, under kadm.ListPartitionReassignmentsResponses, id int32) (moves kadm.AlterPartitionAssignmentsReq, held int, err error) {
 	load := map[int32]int{}
 	for _, b := range meta.Brokers {
@@ -249,38 +251,39 @@ func drainOf(meta kadm.Metadata, under kadm.ListPartitionReassignmentsResponses,
 	return moves, held, err
 }
 
-// leastLoaded is the broker with the fewest replicas that is not among those; -1: none.
-func leastLoaded(load map[int32]int, among []int32) int32 {
+// leastLoaded returns the broker in load with the fewest replicas that is not in exclude, or -1 if there is none.
+func leastLoaded(load map[int32]int, exclude []int32) int32 {
 	best := int32(-1)
 	for _, id := range slices.Sorted(maps.Keys(load)) {
-		if !slices.Contains(among, id) && (best < 0 || load[id] < load[best]) {
+		if !slices.Contains(exclude, id) && (best < 0 || load[id] < load[best]) {
 			best = id
 		}
 	}
 	return best
 }
 
-// moveLook is how often the progress of moves is asked for.
-const moveLook = 500 * time.Millisecond
+// movePollInterval is the interval at which the progress of reassignments is polled.
+const movePollInterval = 500 * time.Millisecond
 
-// move has the replicas leave the broker, and waits for it: held, of which moves are
-// those that nobody has told to. Others may come meanwhile, as those of a new topic.
+// move submits the reassignments in moves and blocks until the broker has no replicas left, printing the progress. held
+// is the initial number of replicas, including those that are already moving. Replicas that arrive meanwhile, such as
+// those of a new topic, are moved too.
 func (r removal) move(ctx context.Context, moves kadm.AlterPartitionAssignmentsReq, held int) error {
-	for left, said := held, -1; ; {
+	for left, reported := held, -1; ; {
 		if len(moves) > 0 {
-			answers, err := r.admin.AlterPartitionAssignments(ctx, moves)
-			if err := errors.Join(err, answers.Error()); err != nil {
+			results, err := r.admin.AlterPartitionAssignments(ctx, moves)
+			if err := errors.Join(err, results.Error()); err != nil {
 				return fmt.Errorf("move the replicas of broker %d: %w", r.id, err)
 			}
 		}
-		if held = max(held, left); left != said {
+		if held = max(held, left); left != reported {
 			fmt.Fprintf(r.app.err, "moved %d of %d replicas\n", held-left, held)
-			said = left
+			reported = left
 		}
 		if left == 0 {
 			return nil
 		}
-		if !sleep.For(ctx, moveLook) {
+		if !sleep.For(ctx, movePollInterval) {
 			return fmt.Errorf("%d of %d replicas of broker %d are not moved yet; the moves continue, see kafka-reassign-partitions --list: %w", left, held, r.id, ctx.Err())
 		}
 		var err error

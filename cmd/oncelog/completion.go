@@ -19,8 +19,8 @@ const completionTime = 2 * time.Second
 // A lister lists names for the shell to complete.
 type lister func(context.Context) ([]string, error)
 
-// completeOn lets the shell complete what the usage lines of all commands name: topics,
-// partitions, groups, transactional ids and demos.
+// completeOn registers shell completion on cmd and all its subcommands, for the arguments in their usage lines and for
+// flags: topics, partitions, groups, transactional ids and demos.
 func (a *app) completeOn(cmd *cobra.Command) error {
 	for _, below := range cmd.Commands() {
 		if err := a.completeOn(below); err != nil {
@@ -28,14 +28,14 @@ func (a *app) completeOn(cmd *cobra.Command) error {
 		}
 	}
 	words := strings.Fields(cmd.Use)[1:]
-	if len(words) > 0 && cmd.ValidArgsFunction == nil && cmd.Name() != "create" { // whose names are new
+	if len(words) > 0 && cmd.ValidArgsFunction == nil && cmd.Name() != "create" { // create takes new names
 		cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 			last := words[len(words)-1]
 			switch {
 			case len(args) < len(words):
-				return complete(cmd, a.lists(cmd, words[len(args)]))
+				return complete(cmd, a.listerFor(cmd, words[len(args)]))
 			case strings.Contains(last, "..."):
-				return complete(cmd, a.lists(cmd, last))
+				return complete(cmd, a.listerFor(cmd, last))
 			}
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
@@ -58,8 +58,9 @@ func (a *app) completeOn(cmd *cobra.Command) error {
 	return failed
 }
 
-// lists finds what a word of a usage line stands for, nil for a file or a new name.
-func (a *app) lists(cmd *cobra.Command, word string) lister {
+// listerFor returns the lister that completes a placeholder of cmd's usage line, such as TOPIC. It returns nil for a
+// file or a new name.
+func (a *app) listerFor(cmd *cobra.Command, word string) lister {
 	switch {
 	case strings.Contains(word, "TOPIC:PARTITION"):
 		return a.names(partitionNames)
@@ -87,7 +88,8 @@ func (a *app) lists(cmd *cobra.Command, word string) lister {
 	return nil
 }
 
-// complete asks for names. A shell shows no errors while somebody types.
+// complete calls list with a timeout and returns the names as shell completions; a nil list selects the shell's
+// default. Errors go only to the debug log, because a shell shows none while the user types.
 func complete(cmd *cobra.Command, list lister) ([]string, cobra.ShellCompDirective) {
 	if list == nil {
 		return nil, cobra.ShellCompDirectiveDefault
@@ -102,11 +104,11 @@ func complete(cmd *cobra.Command, list lister) ([]string, cobra.ShellCompDirecti
 	return names, cobra.ShellCompDirectiveNoFileComp
 }
 
-// names makes a lister of what it asks an administration client for.
-func (a *app) names(ask func(context.Context, *kadm.Client) ([]string, error)) lister {
+// names returns a lister that connects to the cluster and calls list with an admin client.
+func (a *app) names(list func(context.Context, *kadm.Client) ([]string, error)) lister {
 	return func(ctx context.Context) (names []string, err error) {
 		err = a.admin(ctx, func(ctx context.Context, admin *kadm.Client) (err error) {
-			names, err = ask(ctx, admin)
+			names, err = list(ctx, admin)
 			return err
 		})
 		return names, err

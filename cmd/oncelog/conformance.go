@@ -26,7 +26,7 @@ func (a *app) conformanceCommand() *cobra.Command {
 	return cmd
 }
 
-// A caseRow is one case as list shows it.
+// A caseRow is one case as conformance list shows it.
 type caseRow struct {
 	ID          string `json:"id"`
 	Level       string `json:"level"`
@@ -53,21 +53,21 @@ func (a *app) conformanceList() *cobra.Command {
 	}
 }
 
-// judgeFlags are the flags of run.
-type judgeFlags struct {
+// suiteFlags holds the flags of conformance run.
+type suiteFlags struct {
 	conformance.Config
 	filter     []string
 	shard      string
 	expect     string
 	strictSkip bool
 	dryRun     bool
-	files      map[string]*string // where the report goes, by form
+	files      map[string]*string // report file names by format
 
-	registryURL string // judge this instead of a broker
+	registryURL string // test this schema registry instead of a broker
 }
 
 func (a *app) conformanceRun() *cobra.Command {
-	var f judgeFlags
+	var f suiteFlags
 	cmd := &cobra.Command{
 		Use:   "run [ID...]",
 		Short: "Run the cases against a broker",
@@ -87,7 +87,7 @@ did not run because the broker died, or a case was skipped and you passed
   oncelog conformance run --json r.json --junit r.xml --html r.html --md r.md`,
 		RunE: func(cmd *cobra.Command, ids []string) error {
 			f.Filter = append(f.filter, ids...)
-			return a.judge(cmd.Context(), f)
+			return a.runSuite(cmd.Context(), f)
 		},
 	}
 	flags := cmd.Flags()
@@ -118,8 +118,8 @@ did not run because the broker died, or a case was skipped and you passed
 	return cmd
 }
 
-// config completes the Config by the flags that are no part of it.
-func (f *judgeFlags) config() (conformance.Config, error) {
+// config returns the suite's configuration after parsing --shard and the --expect file into it.
+func (f *suiteFlags) config() (conformance.Config, error) {
 	var err error
 	if f.shard != "" {
 		if f.Shard, err = conformance.ParseShard(f.shard); err != nil {
@@ -139,10 +139,11 @@ func (f *judgeFlags) config() (conformance.Config, error) {
 	return f.Config, nil
 }
 
-// judge runs the suite; the text report streams as the cases end.
-func (a *app) judge(ctx context.Context, f judgeFlags) error {
+// runSuite runs the conformance suite against a broker or a schema registry, writes the reports, and returns an error
+// with the exit code for the result. The text report is printed as the cases finish.
+func (a *app) runSuite(ctx context.Context, f suiteFlags) error {
 	if f.registryURL != "" {
-		return a.judgeRegistry(ctx, f)
+		return a.runRegistrySuite(ctx, f)
 	}
 	config, err := f.config()
 	if err != nil {
@@ -166,7 +167,7 @@ func (a *app) judge(ctx context.Context, f judgeFlags) error {
 		return r.WriteText(a.out)
 	}
 	r, err := conformance.Run(ctx, config)
-	if r.Schema != 0 { // a run that was stopped has a report, too
+	if r.Schema != 0 { // an interrupted run has a report, too
 		if a.format == "json" {
 			err = errors.Join(err, r.WriteJSON(a.out))
 		}
@@ -175,10 +176,11 @@ func (a *app) judge(ctx context.Context, f judgeFlags) error {
 	if err != nil {
 		return a.suiteError(ctx, err)
 	}
-	return judged(r, f.strictSkip)
+	return reportError(r, f.strictSkip)
 }
 
-// suiteAccess completes how to connect. A file of --command-config may name the brokers.
+// suiteAccess sets the TLS configuration and the login in config from the client flags. The --command-config file may
+// also supply the brokers.
 func (a *app) suiteAccess(config *conformance.Config) (err error) {
 	a.client.brokers = config.Brokers
 	config.TLS, config.Login, err = a.client.access()
@@ -186,8 +188,8 @@ func (a *app) suiteAccess(config *conformance.Config) (err error) {
 	return err
 }
 
-// write writes the report to the files that were asked for.
-func (f *judgeFlags) write(r conformance.Report) error {
+// write writes the report to each file that the flags name, in that flag's format.
+func (f *suiteFlags) write(r conformance.Report) error {
 	var errs []error
 	for form, name := range f.files {
 		if *name != "" {
@@ -197,7 +199,7 @@ func (f *judgeFlags) write(r conformance.Report) error {
 	return errors.Join(errs...)
 }
 
-// terminal is standard error where it is a terminal that somebody looks at.
+// terminal returns standard error if it is an interactive terminal and the variable CI is not set. Otherwise it returns nil.
 func (a *app) terminal() io.Writer {
 	if file, ok := a.err.(*os.File); ok && term.IsTerminal(int(file.Fd())) && os.Getenv("CI") == "" {
 		return file
@@ -205,8 +207,9 @@ func (a *app) terminal() io.Writer {
 	return nil
 }
 
-// judged is the exit code of a report.
-func judged(r conformance.Report, strictSkip bool) error {
+// reportError returns the exit error for a report: exitFailed if the report is not OK, exitIncomplete if cases did not
+// run or, with strictSkip, were skipped, and nil otherwise.
+func reportError(r conformance.Report, strictSkip bool) error {
 	switch {
 	case !r.OK():
 		return failed(exitFailed, "%s", r.Summary())
@@ -216,7 +219,8 @@ func judged(r conformance.Report, strictSkip bool) error {
 	return nil
 }
 
-// suiteError tells a mistake of the caller from a broker that is not there.
+// suiteError converts an error of the conformance suite into one with the right exit code and a hint. It distinguishes
+// usage errors from a broker that cannot be reached.
 func (a *app) suiteError(ctx context.Context, err error) error {
 	switch {
 	case err == nil:

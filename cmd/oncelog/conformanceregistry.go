@@ -10,7 +10,7 @@ import (
 	"github.com/oncelog/oncelog/conformance/schemas"
 )
 
-// casesWith lists the rules that some ids are for: those of schema registries, or those of brokers.
+// casesWith returns all schema registry cases if any of the ids has the registry prefix, and all broker cases otherwise.
 func casesWith(ids []string) []conformance.Case {
 	if slices.ContainsFunc(ids, func(id string) bool { return strings.HasPrefix(id, schemas.Prefix) }) {
 		return schemas.Cases()
@@ -18,9 +18,9 @@ func casesWith(ids []string) []conformance.Case {
 	return conformance.Cases()
 }
 
-// judgeRegistry runs the rules for schema registries.
-func (a *app) judgeRegistry(ctx context.Context, f judgeFlags) error {
-	client, err := a.client.forRegistry(true) // the login can be for no other server
+// runRegistrySuite runs the conformance cases for schema registries against --registry-url, and writes the reports.
+func (a *app) runRegistrySuite(ctx context.Context, f suiteFlags) error {
+	client, err := a.client.forRegistry(true) // the login can only be meant for this registry
 	if err != nil {
 		return err
 	}
@@ -41,5 +41,5 @@ func (a *app) judgeRegistry(ctx context.Context, f judgeFlags) error {
 	if err = errors.Join(err, f.write(r)); err != nil {
 		return err
 	}
-	return judged(r, f.strictSkip)
+	return reportError(r, f.strictSkip)
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/oncelog/oncelog/conformance/report"
 )
 
-// conformanceReport turns a report that was written as JSON into other forms.
+// conformanceReport returns the command that converts a JSON report to another format.
 func (a *app) conformanceReport() *cobra.Command {
 	var form string
 	cmd := &cobra.Command{
@@ -36,7 +36,7 @@ func (a *app) conformanceReport() *cobra.Command {
 	return cmd
 }
 
-// conformanceDiff compares two runs.
+// conformanceDiff returns the command that compares the reports of two runs.
 func (a *app) conformanceDiff() *cobra.Command {
 	var markdown bool
 	cmd := &cobra.Command{
@@ -86,7 +86,7 @@ func (a *app) diff(changes []report.Change, markdown bool) error {
 	return nil
 }
 
-// conformanceMatrix holds several targets side by side.
+// conformanceMatrix returns the command that prints the reports of several brokers side by side as a Markdown table.
 func (a *app) conformanceMatrix() *cobra.Command {
 	return &cobra.Command{
 		Use:     "matrix NAME=FILE...",
@@ -114,7 +114,7 @@ func (a *app) conformanceMatrix() *cobra.Command {
 	}
 }
 
-// conformanceExplain tells of one rule.
+// conformanceExplain returns the command that describes conformance rules.
 func (a *app) conformanceExplain() *cobra.Command {
 	return &cobra.Command{
 		Use:     "explain ID...",
@@ -149,7 +149,7 @@ func (a *app) conformanceExplain() *cobra.Command {
 	}
 }
 
-// conformanceRecord makes a recording of a broker.
+// conformanceRecord returns the command that records a broker's responses to the conformance cases.
 func (a *app) conformanceRecord() *cobra.Command {
 	var config conformance.Config
 	var to string
@@ -195,7 +195,7 @@ Exit code 1: the broker broke a rule; the recording says which.`,
 	return cmd
 }
 
-// writeRecording puts a recording into the one that the file holds.
+// writeRecording writes a recording to the named file. If the file exists, it merges the new recording into the old one.
 func writeRecording(name string, recording conformance.Recording) error {
 	switch file, err := os.Open(name); {
 	case err == nil:

@@ -20,7 +20,7 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// consoleFlags say of which brokers to show a page, and where.
+// consoleFlags holds the flags of the console command.
 type consoleFlags struct {
 	listen   string
 	registry registryFlags
@@ -50,7 +50,8 @@ or if the cluster has permissions. The printed address contains the token.`,
 	return a.clientFlagsOn(cmd)
 }
 
-// runConsole serves the page until ctx ends. A wrong address is told at once.
+// runConsole serves the read-only console page for a cluster until ctx is done. It connects first, so that a wrong
+// address is reported immediately.
 func (a *app) runConsole(ctx context.Context, f *consoleFlags) (err error) {
 	options, err := a.client.options()
 	if err != nil {
@@ -81,7 +82,7 @@ func (a *app) runConsole(ctx context.Context, f *consoleFlags) (err error) {
 	forget := shareToken(a.logger(false), f.listen, l.Addr().String(), token)
 	defer func() { err = errors.Join(err, forget()) }()
 	config := console.Config{
-		Client: options, Command: typed(os.Args[0]), Why: explain.Handler(options, nil), Wait: await.Handler(options, nil), Token: token,
+		Client: options, Command: commandName(os.Args[0]), Why: explain.Handler(options, nil), Wait: await.Handler(options, nil), Token: token,
 	}
 	config.History = explain.RecordHistories(options, nil)
 	config.Fixture = changes.FixtureHandler(options)
@@ -105,7 +106,7 @@ func (a *app) runConsole(ctx context.Context, f *consoleFlags) (err error) {
 	return err
 }
 
-// pageAt is the address to open, with the token if there is one.
+// pageAt returns the URL of a console page with the token as a query parameter, or url unchanged if the token is empty.
 func pageAt(url, token string) string {
 	if token == "" {
 		return url
@@ -113,8 +114,9 @@ func pageAt(url, token string) string {
 	return url + "/?token=" + token
 }
 
-// locatePage reads the address of a page as people have it: host:port, a URL that a broker has printed, with the token of the page,
-// or one that a browser shows, such as http://localhost:10092/#topics. Of several addresses, it takes the first.
+// locatePage parses the address of a console page and returns its base URL and the token in its query, if any. It
+// accepts host:port, a URL that a broker printed, or a URL from a browser, such as http://localhost:10092/#topics. Of
+// several comma-separated addresses, it uses the first.
 func locatePage(address string) (page *url.URL, token string, err error) {
 	first, _, _ := strings.Cut(strings.TrimSpace(address), ",")
 	if !strings.Contains(first, "://") {
@@ -130,7 +132,7 @@ func locatePage(address string) (page *url.URL, token string, err error) {
 	return &url.URL{Scheme: page.Scheme, Host: page.Host, Path: strings.TrimSuffix(page.Path, "/")}, page.Query().Get("token"), nil
 }
 
-// pageURL is where the page is, empty when there is none.
+// pageURL returns the URL of the console page, including its token, or "" if no page is served.
 func (s *localBrokers) pageURL() string {
 	if s.console == nil {
 		return ""
@@ -138,7 +140,7 @@ func (s *localBrokers) pageURL() string {
 	return pageAt("http://"+local.Localhost(s.servers[0].listener.Addr().String()), s.token)
 }
 
-// besidePage serves what the node serves itself, and the page.
+// besidePage returns a handler that routes /metrics, /healthz and /readyz to node, and all other paths to page.
 func besidePage(node http.Handler, page http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	for _, path := range []string{"/metrics", "/healthz", "/readyz"} {

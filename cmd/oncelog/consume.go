@@ -62,7 +62,7 @@ UTF-8, the order of headers, or a header without a value.`,
 			if err := f.checkShare(cmd.Flags()); err != nil {
 				return err
 			}
-			f.form()
+			f.applyJSONAlias()
 			return explainDeleted(a.consume(cmd.Context(), topics, &f))
 		},
 	})
@@ -78,14 +78,14 @@ UTF-8, the order of headers, or a header without a value.`,
 	return cmd
 }
 
-// form takes -o json as other commands do: here it would be an offset.
-func (f *consumeFlags) form() {
+// applyJSONAlias treats -o json as --json, as other commands do. In this command, -o is otherwise short for --offset.
+func (f *consumeFlags) applyJSONAlias() {
 	if f.offset == "json" {
 		f.offset, f.json = "start", true
 	}
 }
 
-// start turns --offset into the client's offset.
+// start parses --offset into the offset at which the client starts to consume.
 func (f *consumeFlags) start() (kgo.Offset, error) {
 	none := kgo.NewOffset()
 	switch {
@@ -123,7 +123,7 @@ func (f *consumeFlags) options(topics []string) ([]kgo.Opt, error) {
 		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
 	if f.control || f.exit {
-		// An end may lie behind a control record, so -e has to see them.
+		// The last record before the end may be a control record, so -e has to see them.
 		opts = append(opts, kgo.KeepControlRecords())
 	}
 	if f.group != "" {
@@ -154,7 +154,7 @@ func (a *app) consume(ctx context.Context, topics []string, f *consumeFlags) err
 		opts = append(opts, ends.options()...)
 	}
 	if f.share != "" {
-		opts = append(opts, kgo.ShareAckCallback(a.tellNotAccepted))
+		opts = append(opts, kgo.ShareAckCallback(a.warnNotAccepted))
 		if err := a.placeShareGroup(ctx, f); err != nil {
 			return err
 		}
@@ -164,7 +164,7 @@ func (a *app) consume(ctx context.Context, topics []string, f *consumeFlags) err
 		return err
 	}
 	defer client.Close()
-	if err := a.tellMissing(ctx, client, topics); err != nil {
+	if err := a.warnMissing(ctx, client, topics); err != nil {
 		return err
 	}
 	out := bufio.NewWriter(a.out)
@@ -172,21 +172,22 @@ func (a *app) consume(ctx context.Context, topics []string, f *consumeFlags) err
 		err = out.Flush()
 	}
 	if f.group != "" || f.share != "" {
-		if err == nil { // what was not printed is not committed
+		if err == nil { // do not commit records that were not printed
 			err = f.commitLast(client)
 		}
 		client.AllowRebalance()
 	}
 	if err == nil && f.exit && !f.uncommitted && ctx.Err() == nil {
-		if err := a.tellWaiting(ctx, client, topics); err != nil { // all that was asked for is printed
+		if err := a.reportWaiting(ctx, client, topics); err != nil { // all requested records have been printed
 			fmt.Fprintf(a.err, "cannot tell whether records wait for a transaction: %s\n", explain.PrintableLines(err.Error()))
 		}
 	}
 	return err
 }
 
-// tellMissing says which topics do not exist. The client waits until somebody creates them.
-func (a *app) tellMissing(ctx context.Context, client *kgo.Client, topics []string) error {
+// warnMissing prints a warning on standard error for each of the topics that does not exist. The consumer waits until
+// they are created.
+func (a *app) warnMissing(ctx context.Context, client *kgo.Client, topics []string) error {
 	ctx, cancel := context.WithTimeout(ctx, a.client.timeout)
 	defer cancel()
 	found, err := a.adminOf(client).ListTopicsWithInternal(ctx, topics...)
@@ -198,14 +199,14 @@ func (a *app) tellMissing(ctx context.Context, client *kgo.Client, topics []stri
 	return err
 }
 
-// commitLast commits what was printed last, also after an interrupt.
+// commitLast commits the records that were printed last. It uses its own timeout, so that it also works after an interrupt.
 func (f *consumeFlags) commitLast(client *kgo.Client) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	return f.commit(ctx, client)
 }
 
-// commit tells the group what was printed.
+// commit commits the offsets of the polled records or, in a share group, accepts the records.
 func (f *consumeFlags) commit(ctx context.Context, client *kgo.Client) error {
 	if f.share != "" {
 		client.MarkAcks(kgo.AckAccept)
@@ -214,14 +215,15 @@ func (f *consumeFlags) commit(ctx context.Context, client *kgo.Client) error {
 	return client.CommitUncommittedOffsets(ctx)
 }
 
-// poll prints records until a bound is reached or ctx ends, which is no error.
+// poll fetches records and prints them to out until --count or ends is reached, or until ctx is done, which is not an
+// error. In a group, it commits after each poll.
 func (f *consumeFlags) poll(ctx context.Context, client *kgo.Client, out *bufio.Writer, ends *remaining) error {
 	printed := 0
 	for !ends.reached() {
-		fetches := client.PollRecords(ctx, f.count-printed) // what is polled is committed, so no more than is printed
+		fetches := client.PollRecords(ctx, f.count-printed) // polled records are committed, so poll no more than will be printed
 		for iter := fetches.RecordIter(); !iter.Done(); {
 			record := iter.Next()
-			if !ends.has(record) || record.Attrs.IsControl() && !f.control {
+			if !ends.observe(record) || record.Attrs.IsControl() && !f.control {
 				continue
 			}
 			if err := f.write(out, record, ""); err != nil {

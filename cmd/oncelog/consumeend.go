@@ -11,28 +11,29 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// partitionOf names a partition.
+// A partitionOf identifies a partition.
 type partitionOf struct {
 	topic     string
 	partition int32
 }
 
-// remaining tracks, for --exit-at-end, which partitions still have records below the
-// end that they had at the start. A nil one has no bound.
+// remaining tracks, for --exit-at-end, which partitions still have records below the end offset that they had when the
+// command started. A nil *remaining has no bound.
 //
 // A member of a group reads only the partitions that the group assigns to it, from the
 // offsets that the group has committed.
 type remaining struct {
 	ends, starts, oldest kadm.ListedOffsets
-	reset                kgo.Offset // stands for starts, where the group has committed nothing
+	reset                kgo.Offset // the --offset position, resolved in starts; used where the group has committed nothing
 	group                bool
-	stop                 context.CancelFunc // ends a poll that waits for more records
+	stop                 context.CancelFunc // cancels a poll that waits for more records
 
 	mu       sync.Mutex           // guards assigned: the client assigns partitions while records are read
-	assigned map[partitionOf]bool // true for those with records still to read
+	assigned map[partitionOf]bool // true if the partition still has records to read
 }
 
-// remaining asks for the present end of each partition, and where the flags start.
+// remaining lists the current end offsets of the topics and the start offsets that the flags select, and returns the
+// tracker for --exit-at-end. The tracker calls stop if a rebalance leaves nothing to read.
 func (f *consumeFlags) remaining(ctx context.Context, admin *kadm.Client, topics []string, stop context.CancelFunc) (*remaining, error) {
 	r := &remaining{group: f.group != "", stop: stop, assigned: map[partitionOf]bool{}}
 	list := admin.ListCommittedOffsets
@@ -89,7 +90,7 @@ func (f *consumeFlags) startsOf(ctx context.Context, admin *kadm.Client, topics 
 	return starts, nil
 }
 
-// assign adds a partition that is read from an offset on.
+// assign adds a partition that is read from the given offset, and records whether it has anything to read before its end offset.
 func (r *remaining) assign(topic string, partition int32, from kgo.Offset) {
 	end, _ := r.ends.Lookup(topic, partition)
 	start, ok := r.starts.Lookup(topic, partition)
@@ -100,7 +101,8 @@ func (r *remaining) assign(topic string, partition int32, from kgo.Offset) {
 	r.assigned[partitionOf{topic, partition}] = ok && start.Offset < end.Offset
 }
 
-// options let the group say which partitions this member reads, and from where.
+// options returns the client options that keep r up to date with the partitions and offsets that the group assigns to
+// this member. It returns nil without a group.
 func (r *remaining) options() []kgo.Opt {
 	if !r.group {
 		return nil
@@ -135,7 +137,8 @@ func (r *remaining) stopAtEndLocked() {
 	}
 }
 
-// atEndLocked says that nothing is left to read. A member without partitions waits for some.
+// atEndLocked reports whether all assigned partitions have been read to their end. It returns false if none is
+// assigned, because the member is then waiting for an assignment.
 func (r *remaining) atEndLocked() bool {
 	for _, open := range r.assigned {
 		if open {
@@ -145,9 +148,9 @@ func (r *remaining) atEndLocked() bool {
 	return len(r.assigned) > 0
 }
 
-// has notes that a record was seen and says whether to print it. A group's member prints
-// all that it has fetched: it commits that.
-func (r *remaining) has(record *kgo.Record) bool {
+// observe notes that a record was fetched and reports whether to print it, which is the case if it lies before the end
+// offset. A group member prints every record that it fetched, because it commits them all.
+func (r *remaining) observe(record *kgo.Record) bool {
 	if r == nil {
 		return true
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/oncelog/oncelog/conformance/sharegroup"
 )
 
-// checkShare refuses flags that say what a share group decides itself.
+// checkShare rejects flags that cannot be used with --share, and normalizes --offset for a share group.
 func (f *consumeFlags) checkShare(flags *pflag.FlagSet) error {
 	if f.share == "" {
 		return nil
@@ -32,7 +32,8 @@ func (f *consumeFlags) checkShare(flags *pflag.FlagSet) error {
 	return nil
 }
 
-// shareOptions ask for no more records than are printed: each delivery counts.
+// shareOptions returns the client options for consuming the topics in a share group. They fetch no more records than
+// will be printed, because each delivery is counted.
 func (f *consumeFlags) shareOptions(topics []string) []kgo.Opt {
 	options := []kgo.Opt{kgo.ShareGroup(f.share), kgo.ConsumeTopics(topics...), kgo.MaxConcurrentFetches(0)}
 	if f.count > 0 {
@@ -41,7 +42,8 @@ func (f *consumeFlags) shareOptions(topics []string) []kgo.Opt {
 	return options
 }
 
-// placeShareGroup changes where the group begins in partitions that are new to it, if --offset says so.
+// placeShareGroup sets the share group's offset reset policy, which applies to partitions that are new to the group,
+// from --offset. It does nothing if the flag was not given.
 func (a *app) placeShareGroup(ctx context.Context, f *consumeFlags) error {
 	if f.offset == "" {
 		return nil
@@ -52,8 +54,9 @@ func (a *app) placeShareGroup(ctx context.Context, f *consumeFlags) error {
 	})
 }
 
-// tellNotAccepted says which printed records the group delivers again.
-func (a *app) tellNotAccepted(_ *kgo.Client, results kgo.ShareAckResults) {
+// warnNotAccepted prints a warning for each partition whose acknowledgment failed, because its printed records may be
+// delivered again.
+func (a *app) warnNotAccepted(_ *kgo.Client, results kgo.ShareAckResults) {
 	for _, r := range results {
 		if r.Err != nil {
 			why := explain.PrintableLines(r.Err.Error())

@@ -15,12 +15,12 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// countedAtMost bounds the records that are read only to be counted.
-const countedAtMost = 10_000
+// maxCounted is the maximum number of records that are read only to be counted.
+const maxCounted = 10_000
 
-// tellWaiting says on standard error which records a reader of committed ones does not
-// get yet, and which transaction they wait for.
-func (a *app) tellWaiting(ctx context.Context, client *kgo.Client, topics []string) error {
+// reportWaiting prints on standard error how many records of the topics a read_committed consumer cannot read yet, and
+// which open transaction blocks them.
+func (a *app) reportWaiting(ctx context.Context, client *kgo.Client, topics []string) error {
 	ctx, cancel := context.WithTimeout(ctx, a.client.timeout)
 	defer cancel()
 	admin := a.adminOf(client)
@@ -52,11 +52,11 @@ func (a *app) tellWaiting(ctx context.Context, client *kgo.Client, topics []stri
 	waiting := map[string]int64{}
 	for _, t := range open {
 		if first, _ := stable.Lookup(t.Topic, t.Partition); t.FirstOffset != first.Offset {
-			continue // it waits itself
+			continue // itself behind an earlier open transaction
 		}
 		end, _ := ends.Lookup(t.Topic, t.Partition)
 		n := end.Offset - t.FirstOffset
-		if n <= countedAtMost {
+		if n <= maxCounted {
 			if n, err = countRecords(ctx, client, details[t.Topic], t.Partition, t.FirstOffset); err != nil {
 				return err
 			}
@@ -73,13 +73,13 @@ func recordsWait(n int64) string {
 	switch {
 	case n == 1:
 		return "1 record waits"
-	case n > countedAtMost:
-		return fmt.Sprintf("about %d records wait", n) // markers are among them
+	case n > maxCounted:
+		return fmt.Sprintf("about %d records wait", n) // the count includes markers
 	}
 	return fmt.Sprintf("%d records wait", n)
 }
 
-// countRecords counts what is stored from an offset on, without the markers.
+// countRecords reads a partition from the given offset to its end and returns the number of records, excluding transaction markers.
 func countRecords(ctx context.Context, client *kgo.Client, topic kadm.TopicDetail, partition int32, from int64) (n int64, err error) {
 	_, err = logread.Batches(ctx, client, topic, partition, from, func(b record.Batch) error {
 		if !b.IsControl() {

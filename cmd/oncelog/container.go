@@ -12,15 +12,14 @@ import (
 	"strings"
 )
 
-// A containerNetwork is the network of a container that runs this program, which
-// other machines reach through mapped ports only.
+// A containerNetwork is the network of the container that runs this program. Other machines reach it only through mapped ports.
 type containerNetwork struct {
 	subnets  []*net.IPNet
 	gateways []net.IP
 }
 
-// containerHere finds out where this program runs. nil: in no container, in one that
-// shares the network of its host, or in Kubernetes, whose pods reach each other.
+// containerHere returns the network of the container in which this program runs. It returns nil outside a container, in
+// a container that shares its host's network, and in Kubernetes, whose pods reach each other directly.
 func containerHere() *containerNetwork {
 	if os.Getenv("KUBERNETES_SERVICE_HOST") != "" {
 		return nil
@@ -28,9 +27,9 @@ func containerHere() *containerNetwork {
 	return containerIn(os.DirFS("/"), net.InterfaceAddrs)
 }
 
-// containerIn looks for the files that Docker and Podman leave in each container.
-// Hardware or a bridge among the interfaces shows that they are those of the host.
-// Only a container asks for its addresses, because that delays the start.
+// containerIn returns the container's network if root has a file that Docker or Podman leaves in each container, and
+// nil otherwise. It also returns nil if a hardware or bridge interface shows that the network is the host's. It calls
+// ownAddresses only in a container, because that delays the start.
 func containerIn(root fs.FS, ownAddresses func() ([]net.Addr, error)) *containerNetwork {
 	exists := func(name string) bool {
 		_, err := fs.Stat(root, name)
@@ -40,7 +39,7 @@ func containerIn(root fs.FS, ownAddresses func() ([]net.Addr, error)) *container
 		return nil
 	}
 	const interfaces = "sys/class/net"
-	all, _ := fs.ReadDir(root, interfaces) // none, if the folder is not there
+	all, _ := fs.ReadDir(root, interfaces) // empty if the directory does not exist
 	for _, one := range all {
 		if exists(path.Join(interfaces, one.Name(), "device")) || exists(path.Join(interfaces, one.Name(), "bridge")) {
 			return nil
@@ -48,7 +47,7 @@ func containerIn(root fs.FS, ownAddresses func() ([]net.Addr, error)) *container
 	}
 	addresses, err := ownAddresses()
 	if err != nil {
-		return nil // nothing is known of the network
+		return nil // the network is unknown
 	}
 	n := &containerNetwork{gateways: gateways(root)}
 	for _, a := range addresses {
@@ -59,7 +58,7 @@ func containerIn(root fs.FS, ownAddresses func() ([]net.Addr, error)) *container
 	return n
 }
 
-// gateways reads where the default routes of Linux lead. Docker's lead to the host.
+// gateways returns the gateways of the default IPv4 and IPv6 routes in Linux's /proc under root. In Docker, they lead to the host.
 func gateways(root fs.FS) (all []net.IP) {
 	const none4, none6 = "00000000", "00000000000000000000000000000000"
 	add := func(text string, reversed bool) {
@@ -85,7 +84,7 @@ func gateways(root fs.FS) (all []net.IP) {
 	return all
 }
 
-// table splits a file into lines of fields; one that is not there has none.
+// table reads a file and splits each line into whitespace-separated fields. It returns nil if the file cannot be read.
 func table(root fs.FS, name string) (lines [][]string) {
 	text, _ := fs.ReadFile(root, name)
 	for line := range strings.Lines(string(text)) {
@@ -94,8 +93,8 @@ func table(root fs.FS, name string) (lines [][]string) {
 	return lines
 }
 
-// forwarded says whether a connection came in through a mapped port: from the host,
-// which its gateway stands for, or from outside of the container's networks.
+// forwarded reports whether a connection came in through a mapped port: from a gateway, which represents the host, or
+// from outside the container's subnets.
 func (n *containerNetwork) forwarded(_, remote net.Addr) bool {
 	tcp, ok := remote.(*net.TCPAddr)
 	if !ok || tcp.IP.IsLoopback() {
@@ -105,23 +104,23 @@ func (n *containerNetwork) forwarded(_, remote net.Addr) bool {
 		!slices.ContainsFunc(n.subnets, func(s *net.IPNet) bool { return s.Contains(tcp.IP) })
 }
 
-// memoryLimit is how many bytes the processes of this container may take, 0 if there is
-// no limit. It stands in one of two files, by the version of Linux's control groups.
+// memoryLimit returns the container's memory limit in bytes, or 0 if there is none. It reads the file of cgroup version
+// 2 or version 1.
 func memoryLimit(root fs.FS) int64 {
 	for _, name := range []string{"sys/fs/cgroup/memory.max", "sys/fs/cgroup/memory/memory.limit_in_bytes"} {
 		text, _ := fs.ReadFile(root, name)
 		limit, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
-		if err == nil && limit < 1<<60 { // version 1 says none with its largest number, version 2 with a word
+		if err == nil && limit < 1<<60 { // for no limit, version 1 has its largest number and version 2 a word
 			return limit
 		}
 	}
 	return 0
 }
 
-// obeyMemoryLimit keeps the broker below the limit of its container, at which Linux would
-// kill it. Go collects garbage before three quarters of it are taken, for the page cache
-// and the buffers of the kernel count, too; GOMEMLIMIT wins. And requests that arrive
-// together may take a sixth: with more, four producers at full speed are too much for 64 MB.
+// obeyMemoryLimit keeps the broker below its container's memory limit in bytes, at which Linux would kill it; 0 means
+// no limit. Unless GOMEMLIMIT is set, it sets Go's memory limit to three quarters, because the page cache and kernel
+// buffers count too. It also lowers the default of queued.max.request.bytes in properties to a sixth: with more, four
+// producers at full speed exceed 64 MB.
 func obeyMemoryLimit(limit int64, properties map[string]string) {
 	const unlimited = 512 << 20 // the default of queued.max.request.bytes
 	if limit == 0 {

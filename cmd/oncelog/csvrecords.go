@@ -16,7 +16,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
-// readCSVRecords makes a JSON object of each row. The first column is the key.
+// readCSVRecords reads CSV with a header line and returns one record per row. The key is the first column, and the
+// value is the row as a JSON object.
 func readCSVRecords(in io.Reader) (records []*kgo.Record, err error) {
 	rows, names, err := openCSV(in)
 	if err != nil {
@@ -46,7 +47,7 @@ func readCSVRecords(in io.Reader) (records []*kgo.Record, err error) {
 		}
 		var text bytes.Buffer
 		object := json.NewEncoder(&text)
-		object.SetEscapeHTML(false) // or & would be stored as \u0026
+		object.SetEscapeHTML(false) // otherwise & would be stored as \u0026
 		if err := object.Encode(value); err != nil {
 			return nil, err
 		}
@@ -54,14 +55,14 @@ func readCSVRecords(in io.Reader) (records []*kgo.Record, err error) {
 	}
 }
 
-// openCSV reads the names of the columns. Spreadsheets separate them by commas, semicolons or
-// tabs, and some say so in a line of their own, such as sep=;
+// openCSV detects the separator, reads the column names, and returns a reader for the remaining rows. Spreadsheets use
+// commas, semicolons or tabs, and some declare the separator in a first line such as "sep=;".
 func openCSV(in io.Reader) (rows *csv.Reader, names []string, err error) {
 	text := bufio.NewReaderSize(in, maxInputLine)
-	header, _ := text.Peek(maxInputLine) // what is wrong with the text, rows.Read says
+	header, _ := text.Peek(maxInputLine) // rows.Read reports any error
 	header, below, _ := bytes.Cut(bytes.TrimLeft(header, "\n"), []byte("\n"))
 	rows = csv.NewReader(text)
-	rows.FieldsPerRecord = -1 // the caller names the line
+	rows.FieldsPerRecord = -1 // the caller checks the count and reports the line
 	if separator := separatorLine(header); separator != 0 {
 		rows.Comma = separator
 		if _, err := rows.Read(); err != nil {
@@ -69,7 +70,7 @@ func openCSV(in io.Reader) (rows *csv.Reader, names []string, err error) {
 		}
 	} else if rows.Comma = separatorOf(header); !bytes.ContainsRune(header, rows.Comma) && bytes.ContainsRune(header, ' ') {
 		next, _, _ := bytes.Cut(bytes.TrimLeft(below, "\n"), []byte("\n"))
-		rows.Comma = separatorOf(next) // below a title
+		rows.Comma = separatorOf(next) // the first line may be a title
 	}
 	rows.TrimLeadingSpace = rows.Comma != '\t'
 	names, err = rows.Read()
@@ -92,7 +93,7 @@ func openCSV(in io.Reader) (rows *csv.Reader, names []string, err error) {
 	return rows, names, nil
 }
 
-// separatorLine is the separator that a line such as sep=; names; 0 if it is none.
+// separatorLine returns the separator that a CSV line such as "sep=;" declares, or 0 if the line is no such declaration.
 func separatorLine(line []byte) rune {
 	text := strings.Trim(string(line), "\"\r ")
 	if separator, ok := strings.CutPrefix(strings.ToLower(text), "sep="); ok && (separator == "," || separator == ";" || separator == "\t") {

@@ -33,7 +33,7 @@ func (a *app) demoCommand() *cobra.Command {
 	return cmd
 }
 
-// demoFlags are those of demo run.
+// demoFlags holds the flags of demo run.
 type demoFlags struct {
 	demo.Options
 	pace       string
@@ -93,7 +93,8 @@ func (a *app) showDemo(name string) error {
 	return err
 }
 
-// paceOf is how long a reader has after each explanation.
+// paceOf returns the function that pauses a demo after each explanation, according to --pace. It returns nil for no
+// pause. The default is slow on a terminal.
 func (a *app) paceOf(f *demoFlags) (func(context.Context) error, error) {
 	pace := f.pace
 	if _, ok := a.out.(*terminal); pace == "" && ok && !f.assertOnly && a.format != "json" {
@@ -115,7 +116,7 @@ func (a *app) paceOf(f *demoFlags) (func(context.Context) error, error) {
 	return nil, usage("--pace must be slow, step or fast, not %q", pace)
 }
 
-// selected finds the demos to run: each that is named, or all that can run there.
+// selected returns the demos with the given names. The name "all" selects every demo that can run on the chosen brokers.
 func (f *demoFlags) selected(names []string) (found []demo.Demo, err error) {
 	if len(names) == 0 {
 		return nil, usage("name a demo: oncelog demo list shows them, and oncelog demo run all runs every one")
@@ -147,7 +148,7 @@ func (a *app) runDemos(ctx context.Context, f *demoFlags, names []string) (err e
 		return err
 	}
 	if f.Against != "" {
-		a.client.brokers = strings.Split(f.Against, ",") // for the message that none answered
+		a.client.brokers = strings.Split(f.Against, ",") // for the error message if no broker responds
 	}
 	if page := pageOf(ctx, f.Against); page != "" && !f.assertOnly && a.format != "json" {
 		fmt.Fprintf(a.out, "Watch it in the brokers: %s\n\n", page)
@@ -167,7 +168,7 @@ func (a *app) runDemos(ctx context.Context, f *demoFlags, names []string) (err e
 			return usage("%w", err)
 		case err != nil && (!f.assertOnly || ctx.Err() != nil || len(demos) == 1):
 			return err
-		case err != nil: // the others may be well
+		case err != nil: // the other demos may still succeed
 			result.Failed = append(result.Failed, err.Error())
 		}
 		if len(result.Failed) > 0 {
@@ -183,7 +184,7 @@ func (a *app) runDemos(ctx context.Context, f *demoFlags, names []string) (err e
 	return nil
 }
 
-// pageOf is where the page of the brokers is, "" when there is none.
+// pageOf returns the URL of the console page of the brokers at against, or "" if they have none.
 func pageOf(ctx context.Context, against string) string {
 	if against == "" {
 		return ""
@@ -196,7 +197,7 @@ func pageOf(ctx context.Context, against string) string {
 	return ""
 }
 
-// servesPage says whether the page is at an address, with its demos.
+// servesPage reports whether a console page with the demos API responds at address.
 func servesPage(ctx context.Context, address string) bool {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -204,30 +205,30 @@ func servesPage(ctx context.Context, address string) bool {
 	if err != nil {
 		return false
 	}
-	_ = response.Body.Close() // nothing of it is read
+	_ = response.Body.Close() // the body is not read
 	return response.StatusCode == http.StatusOK
 }
 
-// A narrator tells of one demo on a terminal, or as JSON, a line for each step.
+// A narrator prints the progress of one demo, as text or as one JSON line per step.
 type narrator struct {
 	app   *app
 	demo  *demo.Demo
-	alone bool // on brokers of its own, which have no page
+	alone bool // the demo runs on its own brokers, which have no console page
 }
 
 func (n *narrator) printf(format string, args ...any) { fmt.Fprintf(n.app.out, format, args...) }
 
-// tell prints a text behind its head, broken at spaces.
-func (n *narrator) tell(head, what string) {
-	for _, line := range broken(head, what) {
+// printWrapped prints the text after the prefix head, wrapped at spaces.
+func (n *narrator) printWrapped(head, what string) {
+	for _, line := range wrapLines(head, what) {
 		n.printf("%s\n", line)
 	}
 }
 
 func (n *narrator) begin() {
 	if n.app.format != "json" {
-		n.tell("", n.demo.Title)
-		n.tell("", n.demo.Question)
+		n.printWrapped("", n.demo.Title)
+		n.printWrapped("", n.demo.Question)
 	}
 }
 
@@ -243,25 +244,25 @@ func (n *narrator) step(s demo.Step) {
 		n.printf("\n== %s\n", s.What)
 	case demo.Explains:
 		n.printf("\n")
-		n.tell("", s.What)
+		n.printWrapped("", s.What)
 	case demo.Breaks:
-		n.tell(fmt.Sprintf("  %-12s ! ", s.Who), s.What)
+		n.printWrapped(fmt.Sprintf("  %-12s ! ", s.Who), s.What)
 	case demo.Does:
-		n.tell(fmt.Sprintf("  %-12s   ", s.Who), s.What)
+		n.printWrapped(fmt.Sprintf("  %-12s   ", s.Who), s.What)
 	case demo.Counts:
 		n.ledger(s.Result)
 	}
 }
 
-// Of up to mostRows records a scene's table shows all, of more the first mostWrong that
-// were lost or doubled.
-const mostRows, mostWrong = 12, 5
+// A scene's table shows all records if there are at most maxRows. Otherwise it shows the first maxWrongRows that were
+// lost or duplicated.
+const maxRows, maxWrongRows = 12, 5
 
 func (n *narrator) ledger(r *demo.SceneResult) {
 	rows, more := r.Rows, 0
-	if len(rows) > mostRows {
+	if len(rows) > maxRows {
 		rows = r.Wrong()
-		more = max(len(rows)-mostWrong, 0)
+		more = max(len(rows)-maxWrongRows, 0)
 		rows = rows[:len(rows)-more]
 	}
 	header, table := []string{"  RECORD", "SENT", "ACKED", "STORED"}, [][]string{}
@@ -277,7 +278,7 @@ func (n *narrator) ledger(r *demo.SceneResult) {
 	}
 	n.printf("\n")
 	if len(rows) > 0 {
-		if err := n.fates(append(header, ""), table, rows); err != nil {
+		if err := n.printOutcomes(append(header, ""), table, rows); err != nil {
 			fmt.Fprintf(n.app.err, "oncelog: %v\n", err)
 		}
 	}
@@ -287,8 +288,8 @@ func (n *narrator) ledger(r *demo.SceneResult) {
 	n.printf("  => %s\n", r.Verdict)
 }
 
-// fates prints a table whose last column says what became of each record, and marks what went wrong.
-func (n *narrator) fates(header []string, table [][]string, rows []demo.Row) error {
+// printOutcomes prints a table whose last column is the outcome of each record in rows, and highlights the outcomes that are wrong.
+func (n *narrator) printOutcomes(header []string, table [][]string, rows []demo.Row) error {
 	var text strings.Builder
 	if err := writeTable(&text, header, table); err != nil {
 		return err
@@ -308,7 +309,7 @@ func (n *narrator) fates(header []string, table [][]string, rows []demo.Row) err
 	return nil
 }
 
-// scenes sets scenes side by side.
+// scenes prints a table that compares the lost and duplicated records of the scenes. It prints nothing for fewer than two scenes.
 func (n *narrator) scenes(all []demo.SceneResult) error {
 	if len(all) < 2 {
 		return nil
@@ -321,7 +322,8 @@ func (n *narrator) scenes(all []demo.SceneResult) error {
 	return n.app.print(nil, []string{"  SCENE", "RECORDS", "LOST", "DOUBLED"}, rows)
 }
 
-// end tells what the demo came to, and what to keep of it.
+// end prints the result of the demo: the comparison of its scenes, its lessons, and any failed expectations. If short
+// is set, it prints only a verdict line and the failures.
 func (n *narrator) end(r *demo.Result, short bool) error {
 	if n.app.format == "json" {
 		return n.app.printJSON(r)
@@ -338,11 +340,11 @@ func (n *narrator) end(r *demo.Result, short bool) error {
 		}
 		n.printf("\n")
 		for _, line := range n.demo.Moral {
-			n.tell("  * ", line)
+			n.printWrapped("  * ", line)
 		}
 		if n.demo.Correction != "" {
 			n.printf("\n")
-			n.tell("A common mistake: ", n.demo.Correction)
+			n.printWrapped("A common mistake: ", n.demo.Correction)
 		}
 		n.printf("\nThe client code:   oncelog demo show %s\n", n.demo.Name)
 		if n.alone && n.demo.Anywhere() {

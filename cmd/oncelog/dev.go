@@ -34,26 +34,26 @@ type devFlags struct {
 	headless bool
 	logDirs  string
 
-	processes bool // each broker in one of its own
+	processes bool // run each broker in its own process
 	faults    bool
-	tethered  bool // to standard input
+	tethered  bool // exit when standard input ends
 
 	security devSecurity
 }
 
-// rebalanceDelay is how long a new group waits for more members.
+// rebalanceDelay is the setting for how long a new group waits for more members.
 const rebalanceDelay = "group.initial.rebalance.delay.ms"
 
-// eventsKept is how many events a broker remembers.
+// eventsKept is the setting for how many events a broker keeps.
 const eventsKept = "oncelog.events"
 
-// resetAllowed lets oncelog reset delete everything.
+// resetAllowed is the setting that allows oncelog reset to delete everything.
 const resetAllowed = "oncelog.reset.enable"
 
-// foundingWait is how long an empty broker without configured peers waits for an existing cluster.
+// foundingWait is the setting for how long an empty broker without configured peers waits for an existing cluster.
 const foundingWait = "oncelog.founding.wait.ms"
 
-// devPrefix begins the name of every temporary folder that dev makes.
+// devPrefix is the prefix of every temporary directory that dev creates.
 const devPrefix = "oncelog-dev-"
 
 func (a *app) devCommand() *cobra.Command {
@@ -124,9 +124,8 @@ into a client: for Java, librdkafka, franz-go, kafkajs and the command-line tool
 	return cmd
 }
 
-// consolePort is where the page is if nothing else is said: 1000 above the clients'
-// port, so that a second broker's page is not in the way of the first one's. A free
-// port has a free one beside it, and so has one too high for that.
+// consolePort returns the default port of the console page: 1000 above the client port, so that the pages of two
+// brokers do not collide. It returns 0, meaning any free port, if port is 0 or too high for that.
 func consolePort(port int) int {
 	if port == 0 || port+consoleAbove > math.MaxUint16 {
 		return 0
@@ -134,7 +133,8 @@ func consolePort(port int) int {
 	return port + consoleAbove
 }
 
-// dev runs the brokers that the flags ask for.
+// dev validates the flags and runs the development broker or cluster until ctx is done. portGiven reports whether
+// --port was set explicitly.
 func (a *app) dev(ctx context.Context, f *devFlags, portGiven bool) error {
 	topics, err := parseTopics(f.topics)
 	if err != nil {
@@ -156,7 +156,7 @@ func (a *app) dev(ctx context.Context, f *devFlags, portGiven bool) error {
 	dir := cmp.Or(properties["log.dirs"], properties["log.dir"])
 	if dir == "" {
 		var held io.Closer
-		if dir, held, err = temporaryFolder(); err != nil {
+		if dir, held, err = temporaryDir(); err != nil {
 			return err
 		}
 		defer func() {
@@ -166,7 +166,7 @@ func (a *app) dev(ctx context.Context, f *devFlags, portGiven bool) error {
 		}()
 	}
 	if f.brokers > 1 {
-		held, err := holdFolder(dir)
+		held, err := lockDir(dir)
 		if err != nil {
 			return err
 		}
@@ -194,8 +194,8 @@ func (a *app) dev(ctx context.Context, f *devFlags, portGiven bool) error {
 	})
 }
 
-// ready waits until all serve, creates the topics asked for and tells where
-// everything is.
+// ready creates the given topics, waits until all brokers serve, stores the users and the client files of security, and
+// prints the banner.
 func (s *localBrokers) ready(ctx context.Context, r *rig.Rig, topics []broker.NewTopic, security *devSecurity) error {
 	first := r.Brokers()[0]
 	for _, t := range topics {
@@ -220,7 +220,8 @@ func (s *localBrokers) ready(ctx context.Context, r *rig.Rig, topics []broker.Ne
 	return nil
 }
 
-// devProperties are the properties of serve with what makes dev need none.
+// devProperties returns the broker properties from the flags, as for serve, plus the defaults that let dev run without
+// configuration.
 func (f *devFlags) devProperties(portGiven bool) (map[string]string, error) {
 	properties, err := f.properties()
 	if err != nil {
@@ -251,7 +252,7 @@ func (f *devFlags) devProperties(portGiven bool) (map[string]string, error) {
 	return properties, nil
 }
 
-// parseTopics reads what --topic says.
+// parseTopics parses the values of --topic, each NAME or NAME:PARTITIONS.
 func parseTopics(args []string) (topics []broker.NewTopic, err error) {
 	for _, arg := range args {
 		name, count, given := strings.Cut(arg, ":")
@@ -268,19 +269,19 @@ func parseTopics(args []string) (topics []broker.NewTopic, err error) {
 	return topics, nil
 }
 
-// devLock is held in a temporary folder as long as its dev runs. A broker holds its own
-// lock, and gives it up when a fault kills it.
+// devLock is the lock file that dev holds in its temporary directory while it runs. A broker holds its own lock, but
+// releases it when a fault kills it.
 const devLock = ".dev.lock"
 
-// temporaryFolder makes the folder of this run, holds its lock, and removes those that
-// killed runs left behind: they are the ones that nobody holds a lock of.
-func temporaryFolder() (dir string, held io.Closer, err error) {
+// temporaryDir creates and locks the temporary directory of this run; closing held releases the lock. It first removes
+// the directories that killed runs left behind, which are those that no process has locked.
+func temporaryDir() (dir string, held io.Closer, err error) {
 	left, err := filepath.Glob(filepath.Join(os.TempDir(), devPrefix+"*"))
 	if err != nil {
 		return "", nil, err
 	}
 	for _, dir := range left {
-		if err := removeIfLeft(dir); err != nil {
+		if err := removeIfStale(dir); err != nil {
 			return "", nil, err
 		}
 	}
@@ -291,10 +292,10 @@ func temporaryFolder() (dir string, held io.Closer, err error) {
 	return dir, held, err
 }
 
-// removeIfLeft removes a temporary folder of this user whose broker is gone. A folder
-// without a lock file may be one that is just being set up, and stays.
-func removeIfLeft(dir string) error {
-	if !isPrivateFolder(dir) {
+// removeIfStale removes a temporary directory of this user if no process holds its locks. A directory without a lock
+// file stays, because it may be in the middle of being set up.
+func removeIfStale(dir string) error {
+	if !isPrivateDir(dir) {
 		return nil
 	}
 	if _, err := os.Stat(filepath.Join(dir, ".lock")); errors.Is(err, fs.ErrNotExist) {
@@ -303,7 +304,7 @@ func removeIfLeft(dir string) error {
 	for _, name := range []string{devLock, ".lock"} {
 		held, err := vfs.OS.Lock(filepath.Join(dir, name))
 		if err != nil {
-			return nil // of a dev that runs, or another user's
+			return nil // locked by a running dev, or owned by another user
 		}
 		if err := held.Close(); err != nil {
 			return fmt.Errorf("release %s in %s: %w", name, dir, err)
@@ -315,9 +316,9 @@ func removeIfLeft(dir string) error {
 	return nil
 }
 
-// isPrivateFolder says whether a folder, and no link to one, is for this system user alone. In the
-// shared folder for temporary files, others can make entries of any name.
-func isPrivateFolder(dir string) bool {
+// isPrivateDir reports whether dir is a directory, not a symbolic link, that only the current user can access. In the
+// shared temporary directory, other users can create entries with any name.
+func isPrivateDir(dir string) bool {
 	info, err := os.Lstat(dir)
 	return err == nil && info.IsDir() && isPrivate(info)
 }

@@ -16,13 +16,13 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// ownSettings are those that dev chooses itself for each of several brokers.
+// ownSettings lists the settings that dev chooses itself for each broker of a cluster.
 var ownSettings = []string{
 	"node.id", "broker.id", "listeners", "advertised.listeners", "controller.listener.names", "controller.quorum.voters",
 }
 
-// nodes describes the brokers that dev runs in its own process: one with the properties as
-// they are, or a cluster.
+// nodes returns the configurations of the brokers that dev runs in its own process, with their data in dir: a single
+// broker with the given properties, or a cluster.
 func (f *devFlags) nodes(properties map[string]string, dir string) ([]*local.Node, error) {
 	if f.brokers > 1 {
 		if err := f.setCommon(properties, dir); err != nil {
@@ -49,7 +49,7 @@ func (f *devFlags) nodes(properties map[string]string, dir string) ([]*local.Nod
 	return []*local.Node{n}, nil
 }
 
-// plan is that of a cluster in the folder dir.
+// plan returns the plan (ports, racks and shared properties) for a cluster with its data in dir.
 func (f *devFlags) plan(properties map[string]string, dir string) *local.Plan {
 	return &local.Plan{
 		Dir: dir, Properties: properties, Protocol: f.security.Protocol(),
@@ -57,7 +57,8 @@ func (f *devFlags) plan(properties map[string]string, dir string) *local.Plan {
 	}
 }
 
-// setCommon adds to the properties what all brokers of a cluster share.
+// setCommon adds the defaults that all brokers of a cluster share to properties: the cluster id and the replication
+// factor. It fails if properties has a setting that dev chooses per broker.
 func (f *devFlags) setCommon(properties map[string]string, dir string) error {
 	for _, name := range ownSettings {
 		if value, ok := properties[name]; ok {
@@ -101,50 +102,51 @@ func setDefault(properties map[string]string, name, value string) {
 	}
 }
 
-// clusterIn is the id of the cluster of n brokers whose folders lie in dir, or a
-// new one where there are none.
+// clusterIn returns the cluster id in the brokers' data directories below dir, or a new id if there are none. It fails
+// unless the existing data belongs to exactly n brokers.
 func clusterIn(dir string, n int) (clusterID string, err error) {
 	if _, found, err := broker.ReadFolder(dir); err != nil {
 		return "", err
 	} else if found {
 		return "", usage("%s holds the data of one broker: use --brokers 1, or another folder", dir)
 	}
-	folders, err := foldersIn(dir)
+	dirs, err := dataDirsIn(dir)
 	if err != nil {
 		return "", err
 	}
-	if len(folders) == 0 {
+	if len(dirs) == 0 {
 		return cluster.NewUUID().String(), nil
 	}
-	if len(folders) != n {
-		return "", usage("%s holds the data of %d brokers, not %d: use --brokers %d, or another folder", dir, len(folders), n, len(folders))
+	if len(dirs) != n {
+		return "", usage("%s holds the data of %d brokers, not %d: use --brokers %d, or another folder", dir, len(dirs), n, len(dirs))
 	}
-	return folders[0].ClusterID, nil
+	return dirs[0].ClusterID, nil
 }
 
-// refuseCluster refuses a single broker above the folders of several.
+// refuseCluster returns a usage error if dir holds the data directories of a cluster, where a single broker must not start.
 func refuseCluster(dir string) error {
-	folders, err := foldersIn(dir)
-	if err != nil || len(folders) == 0 {
+	dirs, err := dataDirsIn(dir)
+	if err != nil || len(dirs) == 0 {
 		return err
 	}
-	return usage("%s holds the data of %d brokers: use --brokers %d, or another folder", dir, len(folders), len(folders))
+	return usage("%s holds the data of %d brokers: use --brokers %d, or another folder", dir, len(dirs), len(dirs))
 }
 
-// foldersIn lists the folders of brokers below dir: 1, 2 and so on.
-func foldersIn(dir string) (folders []broker.Folder, err error) {
+// dataDirsIn reads the identities of the brokers' data directories below dir, which are named 1, 2 and so on. It stops
+// at the first that is missing.
+func dataDirsIn(dir string) (dirs []broker.Folder, err error) {
 	for i := 1; ; i++ {
 		folder, found, err := broker.ReadFolder(filepath.Join(dir, strconv.Itoa(i)))
 		if err != nil || !found {
-			return folders, err
+			return dirs, err
 		}
-		folders = append(folders, folder)
+		dirs = append(dirs, folder)
 	}
 }
 
-// holdFolder keeps a second dev off the folder of a cluster, and tells a later
-// one that this one lives (see removeIfLeft).
-func holdFolder(dir string) (io.Closer, error) {
+// lockDir creates and locks the directory of a cluster. The lock keeps a second dev out, and shows later runs that this
+// one is alive (see removeIfStale). Closing the result releases it.
+func lockDir(dir string) (io.Closer, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("log.dirs: %w", err)
 	}

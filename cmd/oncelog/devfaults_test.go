@@ -120,13 +120,13 @@ func TestDevFaultsOfProcesses(t *testing.T) {
 	if err := json.NewDecoder(response.Body).Decode(&told); err != nil {
 		t.Fatal(err)
 	}
-	var became []string
+	var outcome []string
 	for _, e := range told {
 		if e.State != "started" {
-			became = append(became, fmt.Sprint(e.Node, " ", e.State))
+			outcome = append(outcome, fmt.Sprint(e.Node, " ", e.State))
 		}
 	}
-	if got, want := strings.Join(became, ", "), "2 killed, 1 paused, 1 resumed, 3 isolated, 3 rejoined, 3 killed"; got != want {
+	if got, want := strings.Join(outcome, ", "), "2 killed, 1 paused, 1 resumed, 3 isolated, 3 rejoined, 3 killed"; got != want {
 		t.Errorf("the events tell of %s, want %s", got, want)
 	}
 	code, _, errOut := execute(t, "", "fault", "add", "slow-disk", "by=1s", "node=1", "-b", f.control)

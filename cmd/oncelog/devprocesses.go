@@ -34,7 +34,8 @@ import (
 // clusterPageFlag passes the page of dev --processes to its brokers, which report it to commands.
 const clusterPageFlag = "cluster-page"
 
-// runProcesses runs a cluster of processes until ctx ends.
+// runProcesses runs a development cluster in which each broker is a child process, until ctx is done. It loads the
+// fixture data and creates the topics before it prints the banner.
 func (a *app) runProcesses(
 	ctx context.Context, f *devFlags, properties map[string]string, topics []broker.NewTopic, data *fixture.Prepared, dir string,
 ) (err error) {
@@ -51,14 +52,14 @@ func (a *app) runProcesses(
 	}
 	plan := f.plan(properties, dir)
 	if f.httpPort != 0 {
-		plan.HTTPPort++ // the first port is that of the page for all
+		plan.HTTPPort++ // the first port belongs to the cluster's page
 	}
 	nodes, err := plan.Nodes(f.brokers)
 	if err != nil {
 		return err
 	}
 	if f.registry != "" {
-		for _, n := range nodes { // each has one, and this process asks any that runs
+		for _, n := range nodes { // each broker has a registry, and this process forwards to any that runs
 			if n.Registry, err = freeport.Address(); err != nil {
 				return err
 			}
@@ -94,13 +95,14 @@ func (a *app) runProcesses(
 	if err := s.openProcesses(f, brokers); err != nil {
 		return err
 	}
-	hint := typed(os.Args[0]) + " cluster kill 1"
+	hint := commandName(os.Args[0]) + " cluster kill 1"
 	s.banner(fmt.Sprintf("%s · development cluster of processes (data in %s; try: %s)", title(), dir, hint), &f.security)
 	<-ctx.Done()
 	return nil
 }
 
-// listenForProcesses takes the port of the page for all brokers, before they start.
+// listenForProcesses opens the listener of the cluster's console page before the broker processes start, and adds its
+// address to their arguments. It does nothing with --headless.
 func (s *localBrokers) listenForProcesses(f *devFlags, brokers *processes.Brokers, properties map[string]string) error {
 	if f.headless {
 		return nil
@@ -113,7 +115,8 @@ func (s *localBrokers) listenForProcesses(f *devFlags, brokers *processes.Broker
 	return err
 }
 
-// openProcesses puts the proxy and the page around processes that serve.
+// openProcesses starts the fault proxy, the console page and the schema registry endpoint, as far as the flags request
+// them, in front of broker processes that are already serving.
 func (s *localBrokers) openProcesses(f *devFlags, brokers *processes.Brokers) error {
 	secure, err := f.security.ServerTLS()
 	if err != nil {
@@ -130,13 +133,13 @@ func (s *localBrokers) openProcesses(f *devFlags, brokers *processes.Brokers) er
 	if err := f.security.WriteFiles(strings.Join(s.cluster.Bootstrap(), ",")); err != nil {
 		return err
 	}
-	config := console.Config{Software: title(), Command: typed(os.Args[0]), Begin: brokers.Relay}
+	config := console.Config{Software: title(), Command: commandName(os.Args[0]), Begin: brokers.Relay}
 	if !f.headless {
 		var own []string
 		config.Consoles = map[int32]string{}
 		for _, n := range s.cluster.Nodes {
 			config.Consoles[n.ID] = n.URL()
-			own = append(own, n.URL()) // without the token, which Save would write: the browser has it in a cookie
+			own = append(own, n.URL()) // without the token, which Save would write to its file; the browser has it in a cookie
 		}
 		config.Notes = []string{"Each broker is a process of its own: what it alone knows of its replicas is on its own page, " + strings.Join(own, ", ")}
 	}
@@ -150,7 +153,8 @@ func (s *localBrokers) openProcesses(f *devFlags, brokers *processes.Brokers) er
 	return nil
 }
 
-// processes are brokers with these flags; none is prepared. What they log goes where logs says.
+// processes returns a manager for broker processes that is configured from the flags and has no brokers yet. logs
+// returns the writer for each broker's log output.
 func (a *app) processes(f *devFlags, logs func(id int32) io.Writer) (p *processes.Brokers, err error) {
 	p = &processes.Brokers{
 		Args: []string{"serve", "-o", "json", "--" + untilEOF}, Logs: logs, Access: local.AccessFor(f.security.Own()),
@@ -171,7 +175,7 @@ func (a *app) processes(f *devFlags, logs func(id int32) io.Writer) (p *processe
 	return p, nil
 }
 
-// prepare creates the topics that are not there, and stores the users for SCRAM.
+// prepare stores the SCRAM credentials of the users and creates the topics that do not exist yet.
 func prepare(ctx context.Context, p *processes.Brokers, topics []broker.NewTopic, users []login.User) error {
 	if len(topics)+len(users) == 0 {
 		return nil
@@ -182,7 +186,7 @@ func prepare(ctx context.Context, p *processes.Brokers, topics []broker.NewTopic
 	}
 	defer client.Close()
 	admin := kadm.NewClient(client)
-	admin.SetTimeoutMillis(int32(time.Minute.Milliseconds())) // thousands of partitions take their time
+	admin.SetTimeoutMillis(int32(time.Minute.Milliseconds())) // thousands of partitions take a long time
 	for _, user := range users {
 		if err := storeUser(ctx, admin, user.Name, user.Password, auth.DefaultIterations, slices.Sorted(maps.Keys(scramMechanisms))); err != nil {
 			return err
@@ -196,11 +200,10 @@ func prepare(ctx context.Context, p *processes.Brokers, topics []broker.NewTopic
 	return nil
 }
 
-// A prefixed writes whole lines, each behind a prefix, to a writer that several
-// share.
+// A prefixed is a writer that passes whole lines, each with a prefix, to a shared writer.
 type prefixed struct {
 	prefix string
-	mu     *sync.Mutex // of out
+	mu     *sync.Mutex // guards out
 	out    io.Writer
 	part   []byte
 }

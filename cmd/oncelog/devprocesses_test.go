@@ -238,7 +238,7 @@ func TestFaultsSayWhatIsWrong(t *testing.T) {
 		t.Fatal(err)
 	}
 	file.Token = "guess"
-	if _, err := call(t.Context(), file, local.Act{Do: "kill", Node: 2}); err == nil || !strings.Contains(err.Error(), "token") {
+	if _, err := sendAct(t.Context(), file, local.Act{Do: "kill", Node: 2}); err == nil || !strings.Contains(err.Error(), "token") {
 		t.Errorf("%v, want the token asked for", err)
 	}
 	stopCleanly(t, r.p)

@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/login"
 )
 
-// devSecurity is what dev --tls, --user and --acl ask for.
+// devSecurity holds the security options of dev: --tls, --user and --acl.
 type devSecurity struct {
 	login.Setup
 	users []string // NAME:PASSWORD
@@ -32,16 +32,17 @@ func (s *devSecurity) check(properties map[string]string) (err error) {
 	return nil
 }
 
-// secure adds to the properties what all brokers need. The files for clients will be in the folder.
-func (s *devSecurity) secure(properties map[string]string, folder string) error {
+// secure adds the broker settings for TLS, logins and ACLs to properties. The files for clients will be written to dir.
+// It does nothing if neither TLS nor users were requested.
+func (s *devSecurity) secure(properties map[string]string, dir string) error {
 	if !s.On() {
 		return nil
 	}
-	if err := s.Open(folder); err != nil {
+	if err := s.Open(dir); err != nil {
 		return err
 	}
 	own := s.Properties(s.Protocol())
-	if len(s.Users) > 0 { // else every program on this machine could join as a broker
+	if len(s.Users) > 0 { // otherwise any program on this machine could join as a broker
 		own["inter.broker.listener.name"], own["sasl.mechanism.inter.broker.protocol"] = s.Protocol(), auth.Plain
 	}
 	if s.acl {
@@ -56,14 +57,15 @@ func (s *devSecurity) secure(properties map[string]string, folder string) error 
 	return nil
 }
 
-// client is what a client needs, by librdkafka's names.
+// client returns the settings that a client needs to connect to bootstrap, under librdkafka's names.
 func (s *devSecurity) client(bootstrap string) map[string]string {
 	all := s.Client()
 	all["bootstrap.servers"] = bootstrap
 	return all
 }
 
-// write tells people what to paste into their clients.
+// write prints connection settings to paste into Java, librdkafka, franz-go, kafkajs and the command-line tools. It
+// prints nothing without TLS or users.
 func (s *devSecurity) write(w io.Writer, bootstrap string) {
 	if !s.On() {
 		return
@@ -101,7 +103,7 @@ func (s *devSecurity) write(w io.Writer, bootstrap string) {
 	s.writeACL(w, file)
 }
 
-// writeACL tells how to grant permissions.
+// writeACL prints an example of granting permissions, if --acl is set. file is the client configuration for --command-config.
 func (s *devSecurity) writeACL(w io.Writer, file string) {
 	if !s.acl {
 		return

@@ -12,17 +12,16 @@ import (
 	"github.com/oncelog/oncelog/protocol/spelling"
 )
 
-// renamed are variables of popular images that another variable stands for here.
+// renamed maps environment variables of popular Kafka images to their equivalents here.
 var renamed = map[string]string{
 	"KAFKA_KRAFT_CLUSTER_ID": "KAFKA_CLUSTER_ID", // Bitnami
 }
 
-// ofLinks are the variables by which Docker's links and Kubernetes tell a container of a
-// neighbour with the name kafka. They are no settings.
+// ofLinks matches the variables with which Docker links and Kubernetes describe a neighboring service named kafka. They
+// are not settings.
 var ofLinks = lazy.Regexp(`^KAFKA_(PORT|PORT_\d+_(TCP|UDP)(_ADDR|_PORT|_PROTO)?|SERVICE_HOST|SERVICE_PORT(_\w+)?|NAME)$`)
 
-// ofBitnami are variables of Bitnami's image that ask for certificates or users, and what
-// does that here.
+// ofBitnami maps the unsupported variables of Bitnami's image for certificates and users to the variables to use instead.
 var ofBitnami = map[string]string{
 	"KAFKA_CLIENT_USERS":          jaasVariable,
 	"KAFKA_CLIENT_PASSWORDS":      jaasVariable,
@@ -38,14 +37,14 @@ var ofBitnami = map[string]string{
 	"KAFKA_CERTIFICATE_PASSWORD":  "KAFKA_SSL_KEYSTORE_PASSWORD",
 }
 
-// bitnamiListeners corrects the names of listeners, in which _ is no dot.
+// bitnamiListeners restores the underscore in listener names, which was converted to a dot.
 var bitnamiListeners = strings.NewReplacer("listener.name.sasl.ssl.", "listener.name.sasl_ssl.", "listener.name.sasl.plaintext.", "listener.name.sasl_plaintext.")
 
 const jaasVariable = "KAFKA_LISTENER_NAME_..._PLAIN_SASL_JAAS_CONFIG"
 
-// environmentProperties are the settings that the environment holds, in the variables of
-// Apache Kafka's image, Confluent's, Bitnami's (KAFKA_CFG_*) and wurstmeister's. These images
-// write the values into a properties file, where a backslash escapes; asImage does the same.
+// environmentProperties returns the broker settings in the environment variables of the images of Apache Kafka,
+// Confluent, Bitnami (KAFKA_CFG_*) and wurstmeister. These images write the values to a properties file, where a
+// backslash is an escape character; if asImage is set, the values are unescaped in the same way.
 func environmentProperties(environ []string, asImage bool) (map[string]string, error) {
 	given := make(map[string]string)
 	for _, variable := range environ {
@@ -59,7 +58,7 @@ func environmentProperties(environ []string, asImage bool) (map[string]string, e
 		given[name] = value
 	}
 	linked := strings.Contains(given["KAFKA_PORT"], "://")
-	var own, others []string // those of other names are weaker
+	var own, others []string // own takes precedence over variables of other images
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		value := given[name]
 		instead := ofBitnami[strings.TrimSuffix(name, "_FILE")]
@@ -97,8 +96,8 @@ func environmentProperties(environ []string, asImage bool) (map[string]string, e
 	return properties, nil
 }
 
-// unescapeVariable reads a value as a line of a properties file: a JAAS line can go on after
-// a backslash. Without one, lines are kept together.
+// unescapeVariable resolves the backslash escapes and line continuations in value, as in a properties file; JAAS values
+// use them. It returns a value unchanged if it has no backslash or does not parse as one property.
 func unescapeVariable(value string) string {
 	const name = "value"
 	if !strings.Contains(value, `\`) {
@@ -111,8 +110,8 @@ func unescapeVariable(value string) string {
 	return read[name]
 }
 
-// advertiseHost makes one address of the host and the port that wurstmeister's image
-// advertises. As there, advertised.listeners wins.
+// advertiseHost replaces advertised.host.name and advertised.port, which wurstmeister's image uses, with
+// advertised.listeners in properties. As in that image, an existing advertised.listeners takes precedence.
 func advertiseHost(properties map[string]string) {
 	host, port := properties["advertised.host.name"], properties["advertised.port"]
 	if host == "" {
@@ -123,7 +122,7 @@ func advertiseHost(properties map[string]string) {
 	setDefault(properties, "advertised.listeners", "PLAINTEXT://"+net.JoinHostPort(host, cmp.Or(port, imagePort)))
 }
 
-// replaced are settings that Kafka had once, and what does now what they did.
+// replaced maps obsolete Kafka settings to their replacements.
 var replaced = map[string]string{
 	"port":                 "listeners, such as PLAINTEXT://:9092",
 	"host.name":            "listeners, such as PLAINTEXT://host:9092",
@@ -131,11 +130,12 @@ var replaced = map[string]string{
 	"advertised.port":      "advertised.listeners, such as PLAINTEXT://host:9092",
 }
 
-// decisive are settings without which clients reach the wrong broker, or none.
+// decisive lists the settings without which clients reach the wrong broker, or none.
 var decisive = []string{"advertised.listeners", "controller.listener.names", "controller.quorum.voters", "listener.security.protocol.map", "listeners"}
 
-// checkDecisive refuses settings that would have no effect and decide where clients connect.
-// Others without effect are only warned of, also older ones beside those that replace them.
+// checkDecisive returns a usage error for a setting that affects where clients connect but would be ignored: a
+// controller-only role, an obsolete listener setting without its replacement, or a misspelled one. Other ignored
+// settings only cause a warning elsewhere.
 func checkDecisive(properties map[string]string) error {
 	if strings.TrimSpace(properties["process.roles"]) == "controller" {
 		return usage("process.roles=controller is not supported, because every broker is also a controller; " +

@@ -19,13 +19,13 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// consoleTime bounds how long a console may take to answer: most brokers have none.
+// consoleTime is the timeout for a console's response. It is short because most brokers have no console.
 const consoleTime = 2 * time.Second
 
-// maxConsoleAnswer bounds what is read of one console, in bytes.
-const maxConsoleAnswer = 64 << 20
+// maxConsoleResponse is the maximum number of bytes read from one console response.
+const maxConsoleResponse = 64 << 20
 
-// eventFlags say where brokers tell what happened.
+// eventFlags holds the flags that select the consoles from which broker events are read.
 type eventFlags struct {
 	consoles []string
 	tokenFlag
@@ -36,8 +36,8 @@ func (f *eventFlags) on(cmd *cobra.Command) {
 	f.tokenFlag.on(cmd, "that they need beyond their own machine")
 }
 
-// addresses returns the consoles to ask: those that the user has named, or else the confirmed ones of the brokers.
-// missing says why some brokers have none.
+// addresses returns the consoles to query: those that the user named, or else the confirmed consoles of the brokers.
+// missing explains why some brokers have none.
 func (f *eventFlags) addresses(ctx context.Context, client *kgo.Client) (found, missing []string, err error) {
 	if len(f.consoles) > 0 {
 		return f.consoles, nil, nil
@@ -45,16 +45,16 @@ func (f *eventFlags) addresses(ctx context.Context, client *kgo.Client) (found, 
 	return pagesOfCluster(ctx, client)
 }
 
-// told is what consoles told.
-type told struct {
+// consoleEvents holds the events collected from the brokers' consoles.
+type consoleEvents struct {
 	events  []event.Event // oldest first
-	brokers int           // that told theirs
-	silent  []string      // which did not, and why
+	brokers int           // number of consoles that responded
+	silent  []string      // messages about the consoles that did not respond
 }
 
-// read asks the consoles for the events that a query names. Brokers of one process
-// tell the same, and so does the page of those that are processes, by other numbers.
-func (f *eventFlags) read(ctx context.Context, client *kgo.Client, query url.Values) (all told, err error) {
+// read fetches the events that match query from all consoles, and returns them oldest first. It removes duplicates:
+// brokers in one process report the same events, and the page of dev --processes repeats them with other numbers.
+func (f *eventFlags) read(ctx context.Context, client *kgo.Client, query url.Values) (all consoleEvents, err error) {
 	addresses, missing, err := f.addresses(ctx, client)
 	if err != nil {
 		return all, err
@@ -72,7 +72,7 @@ func (f *eventFlags) read(ctx context.Context, client *kgo.Client, query url.Val
 	seen := map[event.Event]bool{}
 	for _, address := range addresses {
 		var some []event.Event
-		err := askConsole(ctx, address, token, "/api/events?"+query.Encode(), &some)
+		err := queryConsole(ctx, address, token, "/api/events?"+query.Encode(), &some)
 		if unreached := new(url.Error); errors.As(err, &unreached) {
 			closed, why = append(closed, address), withoutAddress(err)
 			continue
@@ -101,8 +101,9 @@ func (f *eventFlags) read(ctx context.Context, client *kgo.Client, query url.Val
 	return all, nil
 }
 
-// askConsole asks one console, and decodes its answer.
-func askConsole(ctx context.Context, address, token, path string, into any) error {
+// queryConsole sends a GET request for path to one console, with a short timeout, and decodes the JSON response into
+// the value that into points to.
+func queryConsole(ctx context.Context, address, token, path string, into any) error {
 	ctx, cancel := context.WithTimeout(ctx, consoleTime)
 	defer cancel()
 	response, err := sendTo(ctx, address, token, http.MethodGet, path, nil)
@@ -110,10 +111,10 @@ func askConsole(ctx context.Context, address, token, path string, into any) erro
 		return err
 	}
 	defer response.Body.Close()
-	if err := refusalIn(response); err != nil {
+	if err := responseError(response); err != nil {
 		return fmt.Errorf("the console at %s answers %s: %w", address, response.Status, err)
 	}
-	if err := json.NewDecoder(io.LimitReader(response.Body, maxConsoleAnswer)).Decode(into); err != nil {
+	if err := json.NewDecoder(io.LimitReader(response.Body, maxConsoleResponse)).Decode(into); err != nil {
 		return fmt.Errorf("the answer of %s: %w", address, err)
 	}
 	return nil

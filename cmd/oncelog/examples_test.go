@@ -177,7 +177,7 @@ func saveFile(t *testing.T, name, content string) {
 func TestFormatArguments(t *testing.T) {
 	var f serveFlags
 	properties := map[string]string{"controller.quorum.bootstrap.servers": "a:1,b:1"}
-	err := f.takeFormatArguments("--add-scram SCRAM-SHA-256=[name=a,password=b] --initial-controllers=1@a:1:ABC,2@b:1:DEF -g --feature transaction.version=1", properties)
+	err := f.applyFormatArguments("--add-scram SCRAM-SHA-256=[name=a,password=b] --initial-controllers=1@a:1:ABC,2@b:1:DEF -g --feature transaction.version=1", properties)
 	if want := map[string]string{"controller.quorum.voters": "1@a:1,2@b:1"}; err != nil || !maps.Equal(properties, want) {
 		t.Errorf("%v, %v; want %v", properties, err, want)
 	}
@@ -186,14 +186,14 @@ func TestFormatArguments(t *testing.T) {
 	}
 	f.scram = nil
 	const quoted = `SCRAM-SHA-256=[name=a,password="b c"]`
-	if err := f.takeFormatArguments("-N --add-scram '"+quoted+"'", properties); err != nil || len(f.scram) != 1 || f.scram[0] != quoted {
+	if err := f.applyFormatArguments("-N --add-scram '"+quoted+"'", properties); err != nil || len(f.scram) != 1 || f.scram[0] != quoted {
 		t.Errorf("a value with a space: %v, %v", f.scram, err)
 	}
-	if err := f.takeFormatArguments("--add-scram SCRAM-SHA-256=[name=a,password=b s3cret]", properties); err == nil || strings.Contains(err.Error(), "s3cret") {
+	if err := f.applyFormatArguments("--add-scram SCRAM-SHA-256=[name=a,password=b s3cret]", properties); err == nil || strings.Contains(err.Error(), "s3cret") {
 		t.Errorf("a space without quotation marks: %v", err)
 	}
 	for text, want := range map[string]string{"--release-version 4.0": "--release-version is not supported", "--initial-controllers 1": "must be ID@HOST:PORT:FOLDER_ID"} {
-		if err := f.takeFormatArguments(text, properties); err == nil || !strings.Contains(err.Error(), want) {
+		if err := f.applyFormatArguments(text, properties); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", text, err, want)
 		}
 	}

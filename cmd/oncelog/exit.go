@@ -21,17 +21,17 @@ import (
 // Exit codes, the same for every command.
 const (
 	exitOK          = 0
-	exitFailed      = 1 // what was asked was refused, or a check failed
+	exitFailed      = 1 // the request was rejected, or a check failed
 	exitUsage       = 2 // the command line or a configuration is wrong
-	exitUnreachable = 3 // no broker answered in time
-	exitIncomplete  = 4 // some checks could not be judged
+	exitUnreachable = 3 // no broker responded in time
+	exitIncomplete  = 4 // some checks could not be evaluated
 	exitInterrupted = 130
 )
 
-// errNoBroker says that none of those that a command was told of answers.
+// errNoBroker reports that none of the command's bootstrap brokers responds.
 var errNoBroker = errors.New("cannot reach a broker")
 
-// An exitError carries the exit code that its cause asks for.
+// An exitError is an error with the exit code that it causes.
 type exitError struct {
 	code int
 	err  error
@@ -40,12 +40,12 @@ type exitError struct {
 func (e *exitError) Error() string { return e.err.Error() }
 func (e *exitError) Unwrap() error { return e.err }
 
-// usage is a mistake in the command line or a configuration.
+// usage returns a formatted error with exit code exitUsage, for a mistake in the command line or a configuration.
 func usage(format string, args ...any) error {
 	return &exitError{exitUsage, fmt.Errorf(format, args...)}
 }
 
-// failed is an answer that was not the wanted one.
+// failed returns a formatted error that causes the given exit code.
 func failed(code int, format string, args ...any) error {
 	return &exitError{code, fmt.Errorf(format, args...)}
 }
@@ -61,12 +61,12 @@ func (a *app) report(ctx context.Context, err error) int {
 	}
 	// The error may quote names that clients have chosen.
 	fmt.Fprintf(a.err, "oncelog: %s\n", explain.PrintableLines(withPlainArguments(err.Error(), a.args)))
-	var said *exitError // what is not about the brokers of -b says itself what to do
+	var exit *exitError // an error that is not about the brokers of -b contains its own advice
 	hint := accessHint(err)
 	switch {
 	case hint != "":
 		fmt.Fprintf(a.err, "  %s\n", hint)
-	case code != exitUnreachable, errors.As(err, &said) && !errors.Is(err, errNoBroker), errors.Is(err, serde.ErrNoAnswer):
+	case code != exitUnreachable, errors.As(err, &exit) && !errors.Is(err, errNoBroker), errors.Is(err, serde.ErrNoAnswer):
 	case len(a.client.brokers) > 0 && servesPage(context.WithoutCancel(ctx), a.client.brokers[0]):
 		fmt.Fprintf(a.err, "  %s is the page of oncelog dev, not its broker; pass the address that it prints after \"Kafka\"\n", a.client.brokers[0])
 	default:
@@ -75,7 +75,8 @@ func (a *app) report(ctx context.Context, err error) int {
 	return code
 }
 
-// orPage tells the failure of a first request to a broker from that to a page.
+// orPage returns an errNoBroker error that wraps err if the first address of -b is a console page instead of a broker.
+// Otherwise it returns err unchanged.
 func (a *app) orPage(ctx context.Context, err error) error {
 	if len(a.client.brokers) > 0 && servesPage(ctx, a.client.brokers[0]) {
 		return &exitError{exitUnreachable, fmt.Errorf("%w: %w", errNoBroker, err)}
@@ -83,7 +84,8 @@ func (a *app) orPage(ctx context.Context, err error) error {
 	return err
 }
 
-// explainDeleted adds what to do if a topic or group was deleted while a command used it. The client keeps the old topic's id.
+// explainDeleted adds advice to err if it indicates that a topic or group was deleted while the command used it. The
+// client keeps the old topic's id, so the command must be restarted.
 func explainDeleted(err error) error {
 	switch {
 	case errors.Is(err, kerr.UnknownTopicID):
@@ -99,7 +101,7 @@ func exitCode(ctx context.Context, err error) int {
 	if errors.As(err, &exit) {
 		return exit.code
 	}
-	var ended *processes.EndedError // a broker of dev --processes, which has said why
+	var ended *processes.EndedError // a broker of dev --processes, which has printed the cause
 	if errors.As(err, &ended) {
 		return max(ended.ExitCode(), exitFailed)
 	}
@@ -107,7 +109,7 @@ func exitCode(ctx context.Context, err error) int {
 		return exitInterrupted
 	}
 	switch {
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, io.EOF), errors.Is(err, kgo.ErrRecordTimeout), ofNetwork(err):
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, io.EOF), errors.Is(err, kgo.ErrRecordTimeout), isNetworkError(err):
 		return exitUnreachable
 	case strings.HasPrefix(err.Error(), "unknown command"), strings.HasPrefix(err.Error(), "required flag"), wrongPath(err):
 		return exitUsage
@@ -115,9 +117,9 @@ func exitCode(ctx context.Context, err error) int {
 	return exitFailed
 }
 
-// ofNetwork tells errors of connections from those of files. net.Error does not: the
-// errors that the operating system gives for files implement it, too.
-func ofNetwork(err error) bool {
+// isNetworkError reports whether err comes from a connection or a DNS lookup. A test for net.Error would not do,
+// because the operating system's file errors implement it too.
+func isNetworkError(err error) bool {
 	var (
 		connection *net.OpError
 		name       *net.DNSError
@@ -126,8 +128,8 @@ func ofNetwork(err error) bool {
 	return errors.As(err, &connection) || errors.As(err, &name) || errors.As(err, &ended)
 }
 
-// wrongPath tells a file or folder that cannot be used as it was named: one without
-// permission, or a folder in place of a file.
+// wrongPath reports whether err is a file error caused by an unusable path: no permission, a read-only file system, a
+// directory in place of a file, or the reverse.
 func wrongPath(err error) bool {
 	var path *fs.PathError
 	return errors.As(err, &path) && (errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR) || errors.Is(err, syscall.EISDIR) || errors.Is(err, syscall.EROFS))

@@ -20,14 +20,14 @@ import (
 	"github.com/oncelog/oncelog/broker/proxy"
 )
 
-// controlFlags say where a proxy or a page takes requests.
+// controlFlags holds the address and the token of a proxy's control port or a console page.
 type controlFlags struct {
 	address string
 	tokenFlag
 }
 
-// Where commands look for rules, one after the other, unless they are told: a proxy's
-// --control as its help names it, and the console port of dev --faults.
+// The addresses that fault commands try, in order, if none is given: a proxy's --control as its help suggests it, and
+// the console port of dev --faults.
 const (
 	defaultControl = "127.0.0.1:19091"
 	defaultConsole = "localhost:10092"
@@ -102,7 +102,8 @@ func (a *app) addFaultCommand(f *controlFlags) *cobra.Command {
 	return cmd
 }
 
-// lineOf makes a rule of the words that a shell has taken the quotes from.
+// lineOf joins command-line arguments into one line of rule text, and restores the quotes that the shell removed from
+// values with spaces.
 func lineOf(args []string) string {
 	if len(args) == 1 {
 		return args[0]
@@ -141,13 +142,13 @@ func (a *app) hitsCommand(f *controlFlags) *cobra.Command {
 	return cmd
 }
 
-// add puts a rule in force, which is written as Parse reads it.
+// add sends a fault rule, in the syntax of fault.Parse, to the control endpoint and returns the added rule with its id.
 func (f *controlFlags) add(ctx context.Context, line string) (added proxy.NewRule, err error) {
 	body, err := json.Marshal(proxy.NewRule{Rule: line})
 	if err != nil {
 		return added, err
 	}
-	err = f.ask(ctx, http.MethodPost, "/api/faults", body, &added)
+	err = f.request(ctx, http.MethodPost, "/api/faults", body, &added)
 	return added, err
 }
 
@@ -166,13 +167,13 @@ func (a *app) addFault(ctx context.Context, f *controlFlags, rule fault.Rule) er
 	if added.Outcome != "" {
 		fmt.Fprintln(a.err, added.Outcome)
 	}
-	_, err = fmt.Fprintln(a.out, added.ID) // for programs
+	_, err = fmt.Fprintln(a.out, added.ID) // only the id, for scripts
 	return err
 }
 
 func (a *app) listFaults(ctx context.Context, f *controlFlags, method, path string) error {
 	var all proxy.Rules
-	if err := f.ask(ctx, method, path, nil, &all); err != nil {
+	if err := f.request(ctx, method, path, nil, &all); err != nil {
 		return err
 	}
 	rows := make([][]string, 0, len(all.Rules))
@@ -184,7 +185,7 @@ func (a *app) listFaults(ctx context.Context, f *controlFlags, method, path stri
 
 func (a *app) printHits(ctx context.Context, f *controlFlags, path string) error {
 	var all proxy.Hits
-	if err := f.ask(ctx, http.MethodGet, path, nil, &all); err != nil {
+	if err := f.request(ctx, http.MethodGet, path, nil, &all); err != nil {
 		return err
 	}
 	rows := make([][]string, 0, len(all.Hits))
@@ -194,7 +195,8 @@ func (a *app) printHits(ctx context.Context, f *controlFlags, path string) error
 	return a.print(all, []string{"HIT", "TIME", "RULE", "ACT", "MATCH", "API", "CLIENT", "NODE", "OUTCOME"}, rows)
 }
 
-// open sends one request to where rules are told.
+// open sends one HTTP request to the fault-control endpoint, trying the default addresses if none was given. An error
+// status is returned as an error; otherwise the caller must close the response body.
 func (f *controlFlags) open(ctx context.Context, method, path string, body []byte) (response *http.Response, err error) {
 	token, err := f.token()
 	if err != nil {
@@ -220,11 +222,12 @@ func (f *controlFlags) open(ctx context.Context, method, path string, body []byt
 	case err != nil:
 		return nil, failed(exitUnreachable, "no fault-control endpoint at %s: start oncelog dev --faults or oncelog proxy --control %s, or pass the address of the page with -b: %w", strings.Join(addresses, " or "), defaultControl, err)
 	}
-	return response, refusalIn(response)
+	return response, responseError(response)
 }
 
-// send sends one request to the address that the user has named. If that is a broker's, the request goes to the broker's page
-// instead, and so do later ones. With control, it goes to the control port of a proxy in front of the broker, if there is one.
+// send sends one HTTP request to the address that the user named. If that is a broker's address, this request and later
+// ones go to the broker's console page instead. If control is set, they go to the control port of a proxy in front of
+// the broker, if there is one.
 func (f *controlFlags) send(ctx context.Context, control bool, token, method, path string, body []byte) (*http.Response, error) {
 	response, err := sendTo(ctx, f.address, token, method, path, body)
 	var wrong *exitError
@@ -242,8 +245,8 @@ func (f *controlFlags) send(ctx context.Context, control bool, token, method, pa
 	return sendTo(ctx, page, token, method, path, body)
 }
 
-// sendTo sends one HTTP request to a page, whose address can be as locatePage takes it. The token of a page of this system user
-// need not be given.
+// sendTo sends one HTTP request to a console page, whose address may have any form that locatePage accepts. If token is
+// empty, it uses the token in the address, or the one that this system user's server recorded.
 func sendTo(ctx context.Context, address, token, method, path string, body []byte) (*http.Response, error) {
 	page, printed, err := locatePage(address)
 	if err != nil {
@@ -262,8 +265,9 @@ func sendTo(ctx context.Context, address, token, method, path string, body []byt
 	return http.DefaultClient.Do(request)
 }
 
-// refusalIn is why a request was refused, nil if it was not. It closes a refusal.
-func refusalIn(response *http.Response) error {
+// responseError returns nil if the HTTP status is below 300. Otherwise it closes the body and returns the server's
+// message as an error with an exit code.
+func responseError(response *http.Response) error {
 	if response.StatusCode < 300 {
 		return nil
 	}
@@ -279,15 +283,15 @@ func refusalIn(response *http.Response) error {
 	if response.StatusCode == http.StatusBadRequest {
 		code = exitUsage
 	}
-	var told struct{ Error string } // as the console says it
-	if json.Unmarshal(why, &told) != nil {
-		told.Error = strings.TrimSpace(string(why))
+	var body struct{ Error string } // the console's error format
+	if json.Unmarshal(why, &body) != nil {
+		body.Error = strings.TrimSpace(string(why))
 	}
-	return failed(code, "%s", told.Error)
+	return failed(code, "%s", body.Error)
 }
 
-// ask sends one request and decodes its answer.
-func (f *controlFlags) ask(ctx context.Context, method, path string, body []byte, into any) error {
+// request sends one HTTP request to the fault-control endpoint and decodes the JSON response into the value that into points to.
+func (f *controlFlags) request(ctx context.Context, method, path string, body []byte, into any) error {
 	response, err := f.open(ctx, method, path, body)
 	if err != nil {
 		return err

@@ -71,10 +71,10 @@ var errEnoughMatches = errors.New("--count is reached")
 type findOutput struct {
 	*findFlags
 	out     *bufio.Writer
-	status  io.Writer // nil: stderr is not a terminal
+	status  io.Writer // nil if stderr is not a terminal
 	shown   int       // the length of the status line
 	printed int
-	byState map[string]int // the aborted and open matches
+	byState map[string]int // number of aborted and open matches
 }
 
 func (a *app) find(ctx context.Context, text string, f *findFlags) (err error) {
@@ -124,7 +124,8 @@ func (a *app) find(ctx context.Context, text string, f *findFlags) (err error) {
 	return nil
 }
 
-// notSearched keeps an error from having the exit code that means "nothing matches".
+// notSearched returns err with exit code exitIncomplete if it would otherwise cause exitFailed, which for find means
+// "nothing matches".
 func notSearched(ctx context.Context, err error) error {
 	if exitCode(ctx, err) == exitFailed {
 		return &exitError{exitIncomplete, err}
@@ -156,7 +157,7 @@ func (o *findOutput) progress(records, total int64) error {
 	return err
 }
 
-// showStatus replaces the status line.
+// showStatus replaces the status line on the terminal; an empty line clears it.
 func (o *findOutput) showStatus(line string) {
 	if o.status != nil && (o.shown > 0 || line != "") {
 		fmt.Fprintf(o.status, "\r%*s\r%s", o.shown, "", line)

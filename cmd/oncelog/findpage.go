@@ -21,27 +21,28 @@ import (
 	"github.com/oncelog/oncelog/protocol/pages"
 )
 
-// This file finds the page of a broker. An address that the user has not named gets a token or a change only after
-// brokerPages.confirm has accepted it.
+// This file finds the console page of a broker. An address that the user has not named is sent a token or a modifying
+// request only after brokerPages.confirm has accepted it.
 
-// consoleAbove is how far the port of the page is above the broker's by default.
+// consoleAbove is the default distance of the page's port above the broker's port.
 const consoleAbove = 1000
 
-// findTime bounds each step of the search for a page that a command cannot do without.
+// findTime is the timeout for each step of the search for a page that a command requires.
 const findTime = 10 * time.Second
 
-// brokerPages is what a broker has said about its pages.
+// brokerPages holds the console pages that a broker has reported.
 type brokerPages struct {
-	address string       // at which the command has reached the broker
+	address string       // where the command reached the broker
 	pages   []pages.Page // a page for the whole cluster comes first
-	control []pages.Page // of a proxy in front of the broker
+	control []pages.Page // control ports of a proxy in front of the broker
 
 	// metadata is set only for a broker that cannot list its pages: an earlier release, or another product.
 	metadata *kmsg.MetadataResponse
 }
 
-// askPages asks a broker for its pages.
-func askPages(ctx context.Context, address string, broker kmsg.Requestor) (*brokerPages, error) {
+// requestPages asks the broker at address for its console pages and proxy control ports. For a broker that cannot list
+// them, it fetches the metadata instead, by which a page can be recognized.
+func requestPages(ctx context.Context, address string, broker kmsg.Requestor) (*brokerPages, error) {
 	response, err := pages.Request().RequestWith(ctx, broker)
 	if err != nil {
 		return nil, err
@@ -70,8 +71,9 @@ func (b *brokerPages) wanted() []pages.Page {
 	return b.pages
 }
 
-// candidates returns the addresses at which a page may be. The last one is for a container whose ports are both mapped
-// by the same distance, and for brokers that cannot list their pages.
+// candidates returns the addresses at which the page may be reachable. The last is the default distance above the
+// broker's port: it serves containers whose ports are mapped with the same shift, and brokers that cannot list their
+// pages.
 func (b *brokerPages) candidates(page pages.Page) (all []string) {
 	host, port, err := net.SplitHostPort(b.address)
 	if err != nil {
@@ -89,11 +91,11 @@ func (b *brokerPages) candidates(page pages.Page) (all []string) {
 	return all
 }
 
-// locate returns the first address at which a page is confirmed. Each address has the given time to respond.
-func (b *brokerPages) locate(ctx context.Context, page pages.Page, patience time.Duration) (string, error) {
+// locate returns the first candidate address at which the page is confirmed. timeout applies to each address.
+func (b *brokerPages) locate(ctx context.Context, page pages.Page, timeout time.Duration) (string, error) {
 	var failures []string
 	for _, address := range b.candidates(page) {
-		err := b.confirm(ctx, page, address, patience)
+		err := b.confirm(ctx, page, address, timeout)
 		if err == nil {
 			return address, nil
 		}
@@ -106,8 +108,8 @@ func (b *brokerPages) locate(ctx context.Context, page pages.Page, patience time
 }
 
 // confirm returns nil if the server at an address is the given page of the broker. It sends no token.
-func (b *brokerPages) confirm(ctx context.Context, page pages.Page, address string, patience time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+func (b *brokerPages) confirm(ctx context.Context, page pages.Page, address string, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if b.metadata == nil || page.ID != "" {
 		return confirmID(ctx, address, page.ID)
@@ -134,8 +136,9 @@ func confirmID(ctx context.Context, address, id string) error {
 	return nil
 }
 
-// showsCluster reports whether a page shows the cluster of a Metadata response. Cluster ids can be equal by configuration,
-// so the ports of the brokers must match too. Their hosts depend on the client's address.
+// showsCluster reports whether a console's state describes the same cluster as a Metadata response. Cluster ids can be
+// equal by configuration, so the ports of the brokers must match too. Hosts are not compared, because they depend on
+// the client's address.
 func showsCluster(state *console.State, metadata *kmsg.MetadataResponse) bool {
 	if metadata.ClusterID == nil || *metadata.ClusterID != state.ClusterID || len(metadata.Brokers) == 0 {
 		return false
@@ -154,10 +157,11 @@ func showsCluster(state *console.State, metadata *kmsg.MetadataResponse) bool {
 // errNoPage reports that no HTTP server has responded.
 var errNoPage = errors.New("no page")
 
-// probes follows no redirect, because the target's identity says nothing about the server that redirects.
+// probes is an HTTP client that follows no redirects, because the target's identity proves nothing about the redirecting server.
 var probes = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 
-// getWithoutToken decodes the response of a server that is not yet confirmed.
+// getWithoutToken sends a GET request for path to a server that is not yet confirmed, without a token, and decodes the
+// JSON response into the value that into points to.
 func getWithoutToken(ctx context.Context, address, path string, into any) error {
 	page, _, err := locatePage(address)
 	if err != nil {
@@ -178,27 +182,27 @@ func getWithoutToken(ctx context.Context, address, path string, into any) error 
 	case response.StatusCode != http.StatusOK:
 		return fmt.Errorf("the server at %s is not the broker's page: it answers %s", address, response.Status)
 	}
-	if err := json.NewDecoder(io.LimitReader(response.Body, maxConsoleAnswer)).Decode(into); err != nil {
+	if err := json.NewDecoder(io.LimitReader(response.Body, maxConsoleResponse)).Decode(into); err != nil {
 		return fmt.Errorf("the server at %s is not the broker's page: %w", address, err)
 	}
 	return nil
 }
 
-// pageOfBroker returns the confirmed address of the page of one broker, for commands that have no Kafka client.
-// With control, a proxy's control port is preferred.
+// pageOfBroker returns the confirmed address of the console page of the broker at address, for commands that have no
+// Kafka client. If control is set, it prefers a proxy's control port.
 func pageOfBroker(ctx context.Context, address string, control bool) (string, error) {
 	named, _, err := locatePage(address)
 	if err != nil {
 		return "", err
 	}
 	recorded := pagesRecordedFor(named.Host) // for a broker that is down or paused, or needs a client certificate
-	patience := findTime
+	timeout := findTime
 	if len(recorded) > 0 {
-		patience = consoleTime
+		timeout = consoleTime
 	}
-	asking, cancel := context.WithTimeout(ctx, patience)
+	requestCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	b, err := askPages(asking, named.Host, anonymousClient(named.Host))
+	b, err := requestPages(requestCtx, named.Host, anonymousClient(named.Host))
 	switch {
 	case err != nil && len(recorded) == 0:
 		return "", fmt.Errorf("ask the broker at %s for its page: %w", named.Host, err)
@@ -215,8 +219,8 @@ func pageOfBroker(ctx context.Context, address string, control bool) (string, er
 	return b.locate(ctx, wanted[0], findTime)
 }
 
-// pagesOfCluster returns the confirmed addresses of the pages of all brokers, and why some are missing. A broker that
-// cannot list its pages may have one at the addresses in also.
+// pagesOfCluster returns the confirmed addresses of the console pages of all brokers, and the reasons why some are
+// missing. For a broker that cannot list its pages, it also tries the addresses in also.
 func pagesOfCluster(ctx context.Context, client *kgo.Client, also ...string) (found, missing []string, err error) {
 	request := kmsg.NewPtrMetadataRequest()
 	request.Topics = []kmsg.MetadataRequestTopic{}
@@ -226,20 +230,21 @@ func pagesOfCluster(ctx context.Context, client *kgo.Client, also ...string) (fo
 	}
 	slices.SortFunc(cluster.Brokers, func(a, b kmsg.MetadataResponseBroker) int { return int(a.NodeID - b.NodeID) })
 	each, failures := make([][]string, len(cluster.Brokers)), make([][]string, len(cluster.Brokers))
-	var asking sync.WaitGroup // concurrently: behind a firewall, each takes consoleTime
+	var wg sync.WaitGroup // concurrently: behind a firewall, each takes consoleTime
 	for i, b := range cluster.Brokers {
 		address := net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
-		asking.Go(func() { each[i], failures[i] = pagesOfMember(ctx, address, client.Broker(int(b.NodeID)), also) })
+		wg.Go(func() { each[i], failures[i] = pagesOfMember(ctx, address, client.Broker(int(b.NodeID)), also) })
 	}
-	asking.Wait()
+	wg.Wait()
 	return distinct(slices.Concat(each...)), distinct(slices.Concat(failures...)), nil
 }
 
-// pagesOfMember does the work of pagesOfCluster for one broker.
+// pagesOfMember returns the confirmed addresses of one broker's console pages, and the reasons why some are missing. If
+// the broker cannot list its pages, it also tries the addresses in also.
 func pagesOfMember(ctx context.Context, address string, broker kmsg.Requestor, also []string) (found, missing []string) {
-	asking, cancel := context.WithTimeout(ctx, consoleTime)
+	requestCtx, cancel := context.WithTimeout(ctx, consoleTime)
 	defer cancel()
-	b, err := askPages(asking, address, broker)
+	b, err := requestPages(requestCtx, address, broker)
 	if err != nil {
 		return nil, []string{fmt.Sprintf("ask the broker at %s for its page: %v", address, err)}
 	}
@@ -261,7 +266,7 @@ func pagesOfMember(ctx context.Context, address string, broker kmsg.Requestor, a
 	return found, missing
 }
 
-// distinct returns the texts in their order, each once.
+// distinct returns texts without duplicates, in their original order.
 func distinct(texts []string) (once []string) {
 	for _, text := range texts {
 		if !slices.Contains(once, text) {

@@ -14,21 +14,21 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
 )
 
-// imageFixtures is where a container looks for fixtures, as the images of databases look for what
-// they start from.
+// imageFixtures is the directory in which a container looks for fixtures, as database images do for their initial data.
 const imageFixtures = "/docker-entrypoint-initdb.d"
 
-// fixturesIn lists the fixtures of a folder by their names; "" is that of the image. A folder
-// that is not there has none.
-func fixturesIn(folder string) []string {
-	files, err := filepath.Glob(filepath.Join(cmp.Or(folder, imageFixtures), "*.jsonl"))
+// fixturesIn returns the sorted paths of the *.jsonl fixtures in dir, or in the image's fixture directory if dir is
+// empty. A missing directory has none.
+func fixturesIn(dir string) []string {
+	files, err := filepath.Glob(filepath.Join(cmp.Or(dir, imageFixtures), "*.jsonl"))
 	if err != nil {
-		return nil // the name of the folder is a pattern itself
+		return nil // the directory name is a malformed pattern
 	}
 	return files
 }
 
-// prepareFixtures reads the files from which brokers start, before they do; nil for none.
+// prepareFixtures reads and validates the fixture files before the brokers start. It returns nil if there are no files.
+// what names the flag or source in error messages.
 func prepareFixtures(what string, files []string, properties map[string]string) (*fixture.Prepared, error) {
 	if len(files) == 0 {
 		return nil, nil
@@ -45,8 +45,8 @@ func prepareFixtures(what string, files []string, properties map[string]string) 
 	return data, nil
 }
 
-// decodeRecord fills a record from a line of JSON. If the caller encodes values with a schema, value_json wins over the bytes
-// beside it, which can have the schema id of another registry.
+// decodeRecord fills record from a line of JSON. If withSchema is set, the field value_json takes precedence over the
+// raw value, which may contain the schema id of another registry.
 func decodeRecord(record *kgo.Record, line []byte, withSchema bool) error {
 	if err := fixture.DecodeRecord(record, line); err != nil || !withSchema {
 		return err
@@ -63,7 +63,8 @@ func decodeRecord(record *kgo.Record, line []byte, withSchema bool) error {
 	return nil
 }
 
-// load has brokers that are new start from fixtures.
+// load loads the fixture data into the brokers, unless data is nil. If they already have topics, it prints a notice and
+// loads nothing.
 func (s *localBrokers) load(ctx context.Context, data *fixture.Prepared) error {
 	if data == nil {
 		return nil

@@ -6,12 +6,12 @@ import (
 	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
-// formatWord is a word of a command line. In quotation marks, it can have spaces.
+// formatWord matches one word of a command line, which may contain spaces within quotes.
 var formatWord = lazy.Regexp(`(?:[^\s'"]|'[^']*'|"[^"]*")+`)
 
-// takeFormatArguments does what kafka-storage format does with the arguments that Kafka's image
-// takes from STORAGE_FORMAT_ARGS.
-func (f *serveFlags) takeFormatArguments(text string, properties map[string]string) error {
+// applyFormatArguments parses the kafka-storage format arguments that Kafka's image takes from STORAGE_FORMAT_ARGS, and
+// applies them to f and properties.
+func (f *serveFlags) applyFormatArguments(text string, properties map[string]string) error {
 	for words := formatWord().FindAllString(text, -1); len(words) > 0; {
 		name, value, joined := strings.Cut(words[0], "=")
 		words = words[1:]
@@ -35,7 +35,7 @@ func (f *serveFlags) takeFormatArguments(text string, properties map[string]stri
 				return err
 			}
 		default:
-			if !strings.HasPrefix(name, "-") { // it may be part of a password
+			if !strings.HasPrefix(name, "-") { // do not print it: it may be part of a password
 				return usage("STORAGE_FORMAT_ARGS must be arguments such as --add-scram; put quotation marks around a value with spaces")
 			}
 			return usage("STORAGE_FORMAT_ARGS: %s is not supported; use --add-scram, --feature or --initial-controllers", name)
@@ -44,8 +44,9 @@ func (f *serveFlags) takeFormatArguments(text string, properties map[string]stri
 	return nil
 }
 
-// nameControllers turns ID@HOST:PORT:FOLDER, with commas between, into controller.quorum.voters.
-// The ids of folders have no meaning here.
+// nameControllers converts a comma-separated list of ID@HOST:PORT:DIRECTORY_ID into the default of
+// controller.quorum.voters in properties, and removes controller.quorum.bootstrap.servers. The directory ids are
+// ignored.
 func nameControllers(properties map[string]string, list string) error {
 	var voters []string
 	for one := range strings.SplitSeq(list, ",") {

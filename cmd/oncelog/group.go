@@ -14,11 +14,11 @@ import (
 )
 
 func (a *app) groupCommand() *cobra.Command {
-	return a.family(&cobra.Command{Use: "group", Short: "List, describe, move and delete consumer groups and share groups"},
+	return a.commandGroup(&cobra.Command{Use: "group", Short: "List, describe, move and delete consumer groups and share groups"},
 		a.groupList(), a.groupDescribe(), a.groupMembers(), a.groupSeek(), a.groupDelete())
 }
 
-// A groupRow is one group as list shows it.
+// A groupRow is one group as group list shows it.
 type groupRow struct {
 	Group       string `json:"group"`
 	State       string `json:"state"`
@@ -46,7 +46,7 @@ func (a *app) groupList() *cobra.Command {
 }
 
 // A lagRow is one partition of one group. In a share group, all records before the committed offset are acknowledged or
-// given up, and several members may have the partition: their names are separated by commas.
+// archived, and several members may have the partition; their names are separated by commas.
 type lagRow struct {
 	Group     string `json:"group"`
 	State     string `json:"state"`
@@ -60,14 +60,14 @@ type lagRow struct {
 	Host      string `json:"host"`
 
 	Type        string `json:"type"`
-	Epoch       int32  `json:"epoch"`        // of the group; -1 for a classic one, whose members have none either
-	MemberEpoch int32  `json:"member_epoch"` // of the member that has the partition
-	MovesTo     string `json:"moves_to"`     // the client id of the member that gets the partition once this one has given it up
+	Epoch       int32  `json:"epoch"`        // group epoch; -1 for a classic group, whose members have no epoch either
+	MemberEpoch int32  `json:"member_epoch"` // epoch of the member that owns the partition
+	MovesTo     string `json:"moves_to"`     // client id of the member that gets the partition once the owner has released it
 
 	InFlight *inFlight `json:"in_flight,omitempty"` // of a share group, if a console shows it
 
 	DeadLetterTopic   string `json:"dead_letter_topic,omitempty"`   // of a share group
-	DeadLetterProblem string `json:"dead_letter_problem,omitempty"` // what is wrong with that topic
+	DeadLetterProblem string `json:"dead_letter_problem,omitempty"` // why that topic cannot receive records
 }
 
 func (a *app) groupDescribe() *cobra.Command {
@@ -123,7 +123,7 @@ func (a *app) printLags(rows []lagRow) error {
 	return nil
 }
 
-// describeRows describes the partitions of a group of any type.
+// describeRows returns one row for each partition of a group of any type, with its offsets, lag and member.
 func describeRows(ctx context.Context, client *kgo.Client, g *kadm.DescribedGroupLag) ([]lagRow, error) {
 	err := g.Error()
 	if errors.Is(err, kerr.GroupIDNotFound) {
@@ -147,8 +147,9 @@ func lagRows(g *kadm.DescribedGroupLag) (rows []lagRow) {
 	return rows
 }
 
-// describeError tells a group that does not exist from one that cannot be described. The
-// client asks for the first once more, by a request that not every broker knows.
+// describeError returns the error to print after describing a group failed with err. It lists the groups to distinguish
+// a group that does not exist from other failures, because the client retries a missing group with a request that not
+// every broker supports.
 func describeError(ctx context.Context, admin *kadm.Client, group string, err error) error {
 	if isTransient(err) { // no broker lists a group that has no coordinator
 		return failed(exitFailed, "describe %s: %w", group, err)
@@ -161,7 +162,7 @@ func describeError(ctx context.Context, admin *kadm.Client, group string, err er
 	return failed(exitFailed, "describe %s: %w", group, err)
 }
 
-// A seekRow is what seek committed for one partition.
+// A seekRow is the offset that group seek committed for one partition.
 type seekRow struct {
 	Group     string `json:"group"`
 	Topic     string `json:"topic"`
@@ -210,12 +211,12 @@ func (a *app) groupDelete() *cobra.Command {
 	return &cobra.Command{
 		Use: "delete GROUP...", Short: "Delete empty groups and their offsets",
 		RunE: a.runWithAdmin(func(ctx context.Context, admin *kadm.Client, groups []string) error {
-			answers, err := admin.DeleteGroups(ctx, groups...)
+			results, err := admin.DeleteGroups(ctx, groups...)
 			if err != nil {
 				return err
 			}
 			return a.deleteEach(groups, func(group string) error {
-				if err := answers[group].Err; err != nil {
+				if err := results[group].Err; err != nil {
 					return failed(exitFailed, "delete %s: %w", group, err)
 				}
 				return nil

@@ -18,23 +18,23 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 )
 
-// inFlight is the state of a partition in a share group, as its leader has it. Kafka's protocol has no request for this.
+// inFlight is the state of a share-group partition on its leader. Kafka's protocol has no request for this.
 type inFlight struct {
-	Start   int64           `json:"start_offset"` // also before the first acknowledgement
+	Start   int64           `json:"start_offset"` // known even before the first acknowledgment
 	Lag     int64           `json:"lag"`
 	Records []inFlightRange `json:"records"`
-	More    int             `json:"more"` // how many later ranges the console has left out
+	More    int             `json:"more"` // number of later ranges that the console omitted
 }
 
-// An inFlightRange is records that are acquired, available again, or waiting for their dead letters.
+// An inFlightRange is a range of records that are acquired, available again, or waiting to be written to the dead-letter topic.
 type inFlightRange struct {
 	console.Delivered
 	Client     string `json:"client_id,omitempty"`
 	LockLeftMs int64  `json:"lock_left_ms"`
 }
 
-// addInFlight adds what the brokers' consoles show to the rows of share groups. Most brokers have no console, so a missing one is
-// reported only if the user has named it.
+// addInFlight queries the brokers' consoles and adds the records in flight to the rows of share groups. Most brokers
+// have no console, so an unreachable console is reported only if the user named it.
 func (a *app) addInFlight(ctx context.Context, client *kgo.Client, f *eventFlags, rows []lagRow) error {
 	if !slices.ContainsFunc(rows, func(r lagRow) bool { return r.Type == shareGroup }) {
 		return nil
@@ -51,14 +51,14 @@ func (a *app) addInFlight(ctx context.Context, client *kgo.Client, f *eventFlags
 	if err != nil {
 		return err
 	}
-	states, failure := askStates(ctx, addresses, token, cluster.Cluster)
+	states, failure := fetchStates(ctx, addresses, token, cluster.Cluster)
 	if others := otherConsoles(states); len(others) > 0 {
 		confirmed, _, err := pagesOfCluster(ctx, client, others...) // reportUnknown names what is missing
 		if err != nil {
 			return err
 		}
 		confirmed = slices.DeleteFunc(confirmed, func(address string) bool { return slices.Contains(addresses, address) })
-		more, moreFailure := askStates(ctx, confirmed, token, cluster.Cluster)
+		more, moreFailure := fetchStates(ctx, confirmed, token, cluster.Cluster)
 		states, failure = append(states, more...), errors.Join(failure, moreFailure)
 	}
 	for i := range states {
@@ -73,15 +73,16 @@ func (a *app) addInFlight(ctx context.Context, client *kgo.Client, f *eventFlags
 	return nil
 }
 
-// askStates returns the states of those consoles that show the cluster, and what is wrong with the others.
-func askStates(ctx context.Context, addresses []string, token, clusterID string) (found []console.State, err error) {
+// fetchStates queries the consoles concurrently and returns the states of those that show the cluster with clusterID.
+// The error joins the failures of the others.
+func fetchStates(ctx context.Context, addresses []string, token, clusterID string) (found []console.State, err error) {
 	states := make([]console.State, len(addresses))
 	failures := make([]error, len(addresses))
-	var asking sync.WaitGroup // all at once: behind a firewall, each takes consoleTime
+	var wg sync.WaitGroup // concurrently: behind a firewall, each takes consoleTime
 	for i, address := range addresses {
-		asking.Go(func() { failures[i] = askConsole(ctx, address, token, "/api/state", &states[i]) })
+		wg.Go(func() { failures[i] = queryConsole(ctx, address, token, "/api/state", &states[i]) })
 	}
-	asking.Wait()
+	wg.Wait()
 	for i, address := range addresses {
 		switch {
 		case failures[i] != nil:
@@ -94,7 +95,8 @@ func askStates(ctx context.Context, addresses []string, token, clusterID string)
 	return found, errors.Join(failures...)
 }
 
-// otherConsoles are those of running brokers to which the console of dev --processes refers: it cannot look into them itself.
+// otherConsoles returns the console addresses of the running brokers that states refer to. The console of dev
+// --processes lists them because it cannot inspect those processes itself.
 func otherConsoles(states []console.State) (others []string) {
 	for _, state := range states {
 		for _, n := range state.Nodes {
@@ -106,9 +108,10 @@ func otherConsoles(states []console.State) (others []string) {
 	return others
 }
 
-// reportUnknown names the partitions that no console shows, because an empty table would mean that no records are in flight.
+// reportUnknown prints a warning for the share-group partitions whose records in flight no console shows, because an
+// empty table would suggest that there are none.
 func (a *app) reportUnknown(states []console.State, rows []lagRow) {
-	partitions := map[string][]string{} // by the rest of the message
+	partitions := map[string][]string{} // keyed by the rest of the message
 	for _, row := range rows {
 		if row.Type != shareGroup || row.State == "Empty" || row.InFlight != nil {
 			continue
@@ -125,7 +128,7 @@ func (a *app) reportUnknown(states []console.State, rows []lagRow) {
 	}
 }
 
-// showsLeader says that a console lists the group of a row, and is in the process of the partition's leader.
+// showsLeader reports whether a console's state lists the row's group and comes from the process that leads the row's partition.
 func showsLeader(state *console.State, row *lagRow) bool {
 	topic := slices.IndexFunc(state.Topics, func(t console.Topic) bool { return t.Name == row.Topic })
 	if topic < 0 || !slices.ContainsFunc(state.Groups, func(g console.Group) bool { return g.ID == row.Group }) {
@@ -136,9 +139,10 @@ func showsLeader(state *console.State, row *lagRow) bool {
 	})
 }
 
-// copyInFlight fills in the rows whose leaders are in the process of a console.
+// copyInFlight sets InFlight in the rows whose partitions have their records in flight in the console's state, that is,
+// whose leaders run in that console's process.
 func copyInFlight(state *console.State, rows []lagRow) error {
-	now, err := time.Parse(time.RFC3339Nano, state.At) // locks end by the broker's clock
+	now, err := time.Parse(time.RFC3339Nano, state.At) // locks expire by the broker's clock
 	if err != nil {
 		return fmt.Errorf("the time of a console: %w", err)
 	}
@@ -170,7 +174,7 @@ func inFlightOf(o *console.Offset, members []console.Member, now time.Time) *inF
 	return found
 }
 
-// printInFlight prints a second table, if any records are in flight.
+// printInFlight prints the records in flight as a second table, if there are any.
 func (a *app) printInFlight(rows []lagRow) error {
 	found := newListing("GROUP", "TOPIC", "PARTITION", "OFFSETS", "STATE", "DELIVERIES", "LOCK-LEFT", "CLIENT", "MEMBER")
 	for _, row := range rows {

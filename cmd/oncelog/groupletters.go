@@ -13,7 +13,8 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/internal/deadletters"
 )
 
-// addDeadLetters adds the dead-letter topics to the rows of share groups. It is no error if the user may not read settings.
+// addDeadLetters sets the share group's dead-letter topic, and any problem with it, in all rows. It is not an error if
+// the user may not read the settings.
 func addDeadLetters(ctx context.Context, client *kgo.Client, group string, rows []lagRow) error {
 	topic, err := deadletters.TopicOf(ctx, client, group)
 	problem := ""

@@ -18,7 +18,7 @@ import (
 // The types of groups, as ListGroups names them.
 const (
 	classicGroup  = "classic"
-	consumerGroup = "consumer" // of the new protocol (KIP-848)
+	consumerGroup = "consumer" // the new consumer protocol (KIP-848)
 	shareGroup    = "share"    // KIP-932
 )
 
@@ -29,18 +29,19 @@ type groupMembers struct {
 	members     []console.Member
 }
 
-// membersOf describes a group. The error is kerr.GroupIDNotFound if there is none.
+// membersOf returns the type, state, epoch and members of a classic, consumer or share group. It returns
+// kerr.GroupIDNotFound if the group does not exist.
 func membersOf(ctx context.Context, client *kgo.Client, id string) (g groupMembers, err error) {
 	request := kmsg.NewPtrDescribeGroupsRequest()
 	request.Groups = []string{id}
-	answer, err := request.RequestWith(ctx, client)
+	response, err := request.RequestWith(ctx, client)
 	if err != nil {
 		return g, err
 	}
-	classic := answer.Groups[0]
+	classic := response.Groups[0]
 	err = kerr.ErrorForCode(classic.ErrorCode)
 	switch {
-	case err == kerr.GroupIDNotFound, err == nil && classic.State == "Dead": // or it is of another type
+	case err == kerr.GroupIDNotFound, err == nil && classic.State == "Dead": // the group may be of another type
 		return consumerMembersOf(ctx, client, id)
 	case err != nil:
 		return g, err
@@ -51,11 +52,11 @@ func membersOf(ctx context.Context, client *kgo.Client, id string) (g groupMembe
 func consumerMembersOf(ctx context.Context, client *kgo.Client, id string) (g groupMembers, err error) {
 	request := kmsg.NewPtrConsumerGroupDescribeRequest()
 	request.Groups = []string{id}
-	answer, err := request.RequestWith(ctx, client)
+	response, err := request.RequestWith(ctx, client)
 	if err != nil {
 		return g, err
 	}
-	described := answer.Groups[0]
+	described := response.Groups[0]
 	err = kerr.ErrorForCode(described.ErrorCode)
 	if err == kerr.GroupIDNotFound {
 		return shareMembersOf(ctx, client, id)
@@ -66,7 +67,7 @@ func consumerMembersOf(ctx context.Context, client *kgo.Client, id string) (g gr
 	return groupMembers{consumerGroup, described.State, described.Epoch, console.ConsumerMembers(&described)}, nil
 }
 
-// clientOf names a member by its client id.
+// clientOf returns the client id of a member, or the member id if the client id is unknown.
 func (g *groupMembers) clientOf(member string) string {
 	at := slices.IndexFunc(g.members, func(m console.Member) bool { return m.ID == member })
 	if at < 0 {
@@ -114,7 +115,7 @@ func (a *app) groupMembers() *cobra.Command {
 	}
 }
 
-// orDash shows an epoch, an offset or a lag. Kafka answers -1 if there is no such number.
+// orDash formats an epoch, an offset or a lag. It returns "-" for -1, which Kafka uses for no value.
 func orDash[N int32 | int64](number N) string {
 	if number == -1 {
 		return "-"
@@ -130,7 +131,8 @@ func partitionList(partitions []console.TopicAndPart) string {
 	return cmp.Or(strings.Join(names, ","), "-")
 }
 
-// waitList says who has the partitions that a member waits for: "orders-1 of billing-1".
+// waitList formats the partitions that a member waits for, with their current owners, such as "orders-1 of billing-1".
+// It returns "-" if there are none.
 func (g *groupMembers) waitList(waits []console.Wait) string {
 	names := make([]string, len(waits))
 	for i, w := range waits {
@@ -139,7 +141,7 @@ func (g *groupMembers) waitList(waits []console.Wait) string {
 	return cmp.Or(strings.Join(names, ", "), "-")
 }
 
-// addMembers adds to the rows of a group what describes its members.
+// addMembers describes the group and sets the group type, the epochs and each partition's next owner in rows.
 func addMembers(ctx context.Context, client *kgo.Client, id string, rows []lagRow) error {
 	g, err := membersOf(ctx, client, id)
 	if err != nil {

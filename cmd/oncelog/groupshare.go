@@ -14,15 +14,15 @@ import (
 	"github.com/oncelog/oncelog/broker/console"
 )
 
-// describeShareGroup asks for a share group. The error is kerr.GroupIDNotFound if there is none.
+// describeShareGroup sends ShareGroupDescribe for one group. It returns kerr.GroupIDNotFound if the group does not exist.
 func describeShareGroup(ctx context.Context, client *kgo.Client, id string) (*kmsg.ShareGroupDescribeResponseGroup, error) {
 	request := kmsg.NewPtrShareGroupDescribeRequest()
 	request.GroupIDs = []string{id}
-	answer, err := request.RequestWith(ctx, client)
+	response, err := request.RequestWith(ctx, client)
 	if err != nil {
 		return nil, err
 	}
-	described := &answer.Groups[0]
+	described := &response.Groups[0]
 	return described, kerr.ErrorForCode(described.ErrorCode)
 }
 
@@ -34,7 +34,7 @@ func shareMembersOf(ctx context.Context, client *kgo.Client, id string) (g group
 	return groupMembers{shareGroup, described.GroupState, described.GroupEpoch, console.ShareMembers(described)}, nil
 }
 
-// shareRows describes the partitions of a share group.
+// shareRows returns one row for each partition of a share group, with its offsets, lag, members and dead-letter topic.
 func shareRows(ctx context.Context, client *kgo.Client, id string) (rows []lagRow, err error) {
 	described, err := describeShareGroup(ctx, client, id)
 	if err != nil {
@@ -64,12 +64,12 @@ func shareRows(ctx context.Context, client *kgo.Client, id string) (rows []lagRo
 	return rows, addDeadLetters(ctx, client, id, rows)
 }
 
-// sharedEnds asks how far the logs go that a share group reads.
+// sharedEnds returns the end offsets of the topics in which a share group has offsets.
 func sharedEnds(ctx context.Context, admin *kadm.Client, partitions kadm.ShareOffsets) (kadm.ListedOffsets, error) {
 	var topics kadm.TopicsSet
 	partitions.Each(func(o kadm.ShareOffset) { topics.Add(o.Topic) })
 	if len(topics) == 0 {
-		return nil, nil // no topic would mean all
+		return nil, nil // an empty list would mean all topics
 	}
 	ends, err := admin.ListEndOffsets(ctx, topics.Topics()...)
 	if err == nil {
@@ -78,7 +78,8 @@ func sharedEnds(ctx context.Context, admin *kadm.Client, partitions kadm.ShareOf
 	return ends, err
 }
 
-// nameMembers adds the members that have the partition.
+// nameMembers sets the row's member ids, client ids and hosts to comma-separated lists of the share-group members that
+// are assigned its partition.
 func (r *lagRow) nameMembers(group *kmsg.ShareGroupDescribeResponseGroup) {
 	hosts := map[string]string{}
 	for _, m := range group.Members {

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// healthPatience is how long a broker may take to say that it is ready.
-const healthPatience = 2 * time.Second
+// healthTimeout is how long a broker may take to respond to the readiness check.
+const healthTimeout = 2 * time.Second
 
 func (a *app) healthCommand() *cobra.Command {
 	var address string
@@ -27,7 +27,7 @@ func (a *app) healthCommand() *cobra.Command {
 }
 
 func (a *app) checkHealth(ctx context.Context, address string) error {
-	ctx, cancel := context.WithTimeout(ctx, healthPatience)
+	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/readyz", nil)
 	if err != nil {
@@ -39,12 +39,12 @@ func (a *app) checkHealth(ctx context.Context, address string) error {
 	}
 	defer resp.Body.Close()
 	const enough = 1 << 10
-	said, err := io.ReadAll(io.LimitReader(resp.Body, enough))
+	body, err := io.ReadAll(io.LimitReader(resp.Body, enough))
 	if err != nil {
 		return failed(exitUnreachable, "no broker answers: %w", err)
 	}
 	if resp.StatusCode != http.StatusOK {
-		return failed(exitFailed, "the broker at %s is not ready: %s", address, strings.TrimSpace(string(said)))
+		return failed(exitFailed, "the broker at %s is not ready: %s", address, strings.TrimSpace(string(body)))
 	}
 	_, err = fmt.Fprintln(a.out, "ready")
 	return err

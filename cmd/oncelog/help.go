@@ -10,14 +10,14 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// lineWidth is that of a terminal nobody has widened.
+// lineWidth is the default width of a terminal.
 const lineWidth = 80
 
 // secureConnection marks the flags that `oncelog help connection` describes, once for all
 // commands that connect.
 const secureConnection = "secure connection"
 
-// connectionHelp describes the flags for TLS and SASL.
+// connectionHelp returns the help topic that describes the flags for TLS and SASL.
 func (a *app) connectionHelp() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "connection",
@@ -30,7 +30,7 @@ func (a *app) connectionHelp() *cobra.Command {
 	return cmd
 }
 
-// helpOn gives a command, and those below it, help that fits a terminal.
+// helpOn installs help and usage functions on root and its subcommands that wrap the text to the terminal width.
 func helpOn(root *cobra.Command) {
 	root.SetUsageFunc(writeUsage)
 	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) {
@@ -71,7 +71,7 @@ func writeUsage(cmd *cobra.Command) error {
 	return nil
 }
 
-// writeCommands lists the commands below one, by group where it has groups.
+// writeCommands prints the subcommands of cmd, by group if it has groups.
 func writeCommands(w io.Writer, cmd *cobra.Command) {
 	groups := append(cmd.Groups(), &cobra.Group{Title: "Available Commands:"})
 	if len(groups) > 1 {
@@ -88,8 +88,7 @@ func writeCommands(w io.Writer, cmd *cobra.Command) {
 	}
 }
 
-// writeFlags describes flags, and says whether there are some for a secure connection,
-// which it leaves out.
+// writeFlags prints the usage of flags under a title. It omits the flags for TLS and SASL, and reports whether there were any.
 func writeFlags(w io.Writer, title string, flags *pflag.FlagSet) (secure bool) {
 	shown := pflag.NewFlagSet("", pflag.ContinueOnError)
 	flags.VisitAll(func(f *pflag.Flag) {
@@ -105,13 +104,13 @@ func writeFlags(w io.Writer, title string, flags *pflag.FlagSet) (secure bool) {
 	return secure
 }
 
-// reflow breaks paragraphs at the width of a terminal. Lines that begin with a space stay.
+// reflow wraps the paragraphs of text at lineWidth. Lines that start with a space stay as they are.
 func reflow(text string) string {
 	var lines []string
 	paragraph := ""
 	end := func() {
 		if paragraph != "" {
-			lines = append(lines, broken("", paragraph)...)
+			lines = append(lines, wrapLines("", paragraph)...)
 		}
 		paragraph = ""
 	}
@@ -127,8 +126,9 @@ func reflow(text string) string {
 	return strings.Join(lines, "\n")
 }
 
-// broken breaks a text behind its head at spaces. Further lines stand below the first word.
-func broken(head, text string) (lines []string) {
+// wrapLines wraps text at spaces into lines of at most lineWidth. The first line starts with head; the others are
+// indented by its width, unless head is long.
+func wrapLines(head, text string) (lines []string) {
 	line, indent := head, strings.Repeat(" ", utf8.RuneCountInString(head))
 	if len(indent) > lineWidth/4 {
 		indent = ""

@@ -15,19 +15,19 @@ import (
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
-// What serve --container has where nothing else is said. The folder is that of
-// Confluent's image and a volume of Apache Kafka's.
+// The defaults of serve --container. The directory is the one that Confluent's image uses, and a volume in Apache Kafka's.
 const (
 	imageLogDirs = "/var/lib/kafka/data"
 	imagePort    = "9092"
 	imageHTTP    = ":10092"
 )
 
-// startedLine is what Testcontainers look for in the log of a Kafka container: Java and
-// Go for the state, Python for the server.
+// startedLine is the line that Testcontainers waits for in the log of a Kafka container: its Java and Go versions match
+// the state transition, and its Python version the server.
 const startedLine = "Kafka Server started: [KafkaServer id=%d] started, Transitioning from RECOVERY to RUNNING\n"
 
-// imageDefaults completes the properties of a broker in the container image.
+// imageDefaults adds the container image's defaults to properties, where they are not set. clusterID, if not empty, is
+// the default of cluster.id.
 func imageDefaults(properties map[string]string, clusterID string) {
 	if properties["log.dirs"] == "" && properties["log.dir"] == "" {
 		properties["log.dirs"] = imageLogDirs
@@ -43,16 +43,16 @@ func imageDefaults(properties map[string]string, clusterID string) {
 	}
 }
 
-// imageListeners are, as in Kafka's images, the ports that are advertised, on every
-// interface; and always port 9092, to which another port of the host may be mapped.
-// Clients who come there are told the first advertised address.
+// imageListeners derives the listeners setting from advertised.listeners: as in Kafka's images, each advertised port on
+// every interface. It always includes port 9092, to which another host port may be mapped; clients that connect there
+// get the first advertised address.
 func imageListeners(advertised string) string {
 	var listeners []string
 	first, hasPort := "PLAINTEXT", false
 	for text := range strings.SplitSeq(advertised, ",") {
 		name, address, ok := strings.Cut(strings.TrimSpace(text), "://")
 		if !ok {
-			continue // auto; or what the broker refuses
+			continue // auto, or a value that the broker will reject
 		}
 		port := address[strings.LastIndex(address, ":")+1:]
 		if len(listeners) == 0 {
@@ -67,11 +67,11 @@ func imageListeners(advertised string) string {
 	return strings.Join(listeners, ",")
 }
 
-// topicsSetting is KAFKA_CREATE_TOPICS of wurstmeister's image.
+// topicsSetting is the property that corresponds to KAFKA_CREATE_TOPICS of wurstmeister's image.
 const topicsSetting = "create.topics"
 
-// takeTopics takes the topics to create out of the properties: NAME:PARTITIONS:REPLICAS,
-// with a cleanup policy if it is not the default, and commas between them.
+// takeTopics removes create.topics from properties and returns the topics that it lists. Each is
+// NAME:PARTITIONS:REPLICAS with an optional cleanup policy; the default separator is a comma.
 func takeTopics(properties map[string]string) ([]broker.NewTopic, error) {
 	list, separator := properties[topicsSetting], properties[topicsSetting+".separator"]
 	delete(properties, topicsSetting)
@@ -118,14 +118,14 @@ func parseNewTopic(text string) (broker.NewTopic, error) {
 	return t, nil
 }
 
-// registration is how long the brokers of a cluster may take to start after the first
-// ones, before a topic with replicas on all of them cannot be created.
-const registration = 30 * time.Second
+// registrationTimeout is how long topic creation waits for the other brokers of a cluster to register, if a topic needs
+// replicas on them.
+const registrationTimeout = 30 * time.Second
 
-// createTopics creates what KAFKA_CREATE_TOPICS names. If the broker is one of several, it
-// waits until enough of them are there.
+// createTopics creates the topics of KAFKA_CREATE_TOPICS that do not exist yet. If several is set, the broker is part
+// of a cluster, and createTopics retries until enough brokers have registered for the replication factor.
 func createTopics(ctx context.Context, b *broker.Broker, topics []broker.NewTopic, several bool) error {
-	ctx, cancel := context.WithTimeout(ctx, registration)
+	ctx, cancel := context.WithTimeout(ctx, registrationTimeout)
 	defer cancel()
 	for _, t := range topics {
 		err := b.EnsureNewTopic(ctx, t)

@@ -19,8 +19,9 @@ const (
 	maxSmallFile    = 1 << 20 // bytes
 )
 
-// applyJavaOptions does what the options in KAFKA_OPTS do for the logins and the certificates
-// of Kafka. Others, such as those of the heap, have no meaning here.
+// applyJavaOptions applies the Java options in KAFKA_OPTS that concern security to properties: it loads the JAAS login
+// file, and rejects javax.net.ssl options if a TLS listener would depend on them. Other options, such as the heap size,
+// are ignored.
 func applyJavaOptions(properties map[string]string, options string) error {
 	protocols := listenerProtocols(properties)
 	for _, option := range strings.Fields(options) {
@@ -39,8 +40,9 @@ func applyJavaOptions(properties map[string]string, options string) error {
 	return nil
 }
 
-// checkProviders refuses the config providers of a client that an option of Java forbids, for
-// files of clients may come from others. Source: AbstractConfig.automaticConfigProvidersFilter.
+// checkProviders returns an error if a client's properties name a config provider that the Java option
+// org.apache.kafka.automatic.config.providers in options does not allow. Client files may come from other people.
+// Source: AbstractConfig.automaticConfigProvidersFilter.
 func checkProviders(properties map[string]string, options string) error {
 	const option = "-Dorg.apache.kafka.automatic.config.providers="
 	for _, one := range strings.Fields(options) {
@@ -56,7 +58,7 @@ func checkProviders(properties map[string]string, options string) error {
 
 func usesTLS(protocol string) bool { return strings.HasSuffix(protocol, "SSL") }
 
-// listenerProtocols are the security protocols of the listeners, by their names.
+// listenerProtocols returns the security protocol of each listener, keyed by its upper-case name.
 func listenerProtocols(properties map[string]string) map[string]string {
 	protocols := map[string]string{}
 	for text := range strings.SplitSeq(properties["listeners"], ",") {
@@ -72,7 +74,8 @@ func listenerProtocols(properties map[string]string) map[string]string {
 	return protocols
 }
 
-// useLoginFile gives each listener with logins what a JAAS file says of it. Settings come first.
+// useLoginFile reads the JAAS file at path and sets sasl.jaas.config in properties for each SASL listener. protocols
+// maps listeners to their security protocols. Existing settings take precedence.
 func useLoginFile(properties, protocols map[string]string, path string) (err error) {
 	var text []byte
 	for listener, protocol := range protocols {
@@ -102,7 +105,8 @@ func useLoginFile(properties, protocols map[string]string, path string) (err err
 	return nil
 }
 
-// readSmallFile reads a file of logins or a password, as editors save it.
+// readSmallFile reads a text file of at most maxSmallFile bytes, such as a JAAS or password file. It accepts a
+// byte-order mark, UTF-16 and CRLF line ends.
 func readSmallFile(path string) (text []byte, err error) {
 	file, err := os.Open(path)
 	if err != nil {

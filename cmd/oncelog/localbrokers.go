@@ -26,41 +26,38 @@ import (
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
-// closeTimeout bounds a clean shutdown; after it the process ends as if killed, which
-// loses nothing that was acknowledged. The broker takes at most a quarter of the time to
-// hand its leaderships over, and then closes its partitions: on a busy machine some
-// hundred of them take seconds.
+// closeTimeout bounds a clean shutdown; after it, the process exits as if killed, which loses nothing that was
+// acknowledged. The broker spends at most a quarter of the time on transferring leadership, and then closes its
+// partitions, which takes seconds for a few hundred on a busy machine.
 const closeTimeout = 20 * time.Second
 
-// The localBrokers are the brokers that one command runs on this machine, and its HTTP
-// servers.
+// localBrokers holds the brokers that one command runs on this machine, and its HTTP servers.
 type localBrokers struct {
 	app     *app
 	cluster *local.Cluster
 	began   time.Time
 	logger  *slog.Logger
 	servers []*server
-	console *console.Server // the page for all brokers, on each server; nil: none
-	token   string          // which the page asks for; "": none
-	forget  []func() error  // end what tells other commands of the page and the schema registry
+	console *console.Server // the page for all brokers, on each server; nil if there is none
+	token   string          // required by the page; empty if it needs none
+	forget  []func() error  // remove the records by which other commands find the page and the schema registry
 
-	pages pages.List // that the brokers report to commands
+	pages pages.List // the pages that the brokers report to commands
 
-	registry string // URL of the schema registry; "": there is none
+	registry string // URL of the schema registry; empty if there is none
 }
 
 // A server serves HTTP on one port.
 type server struct {
-	address  string // that was asked for
+	address  string // as configured
 	listener net.Listener
-	own      http.Handler // of one broker, beside the page; nil: there is only the page
+	own      http.Handler // one broker's own routes beside the page; nil if there is only the page
 	stop     func()
 }
 
-// runBrokers opens the nodes of a cluster in this process, calls ready, and serves until ctx ends.
-// withConsole is for development: everyone who can reach the HTTP port then sees the topics'
-// records. The console is served as well if oncelog.events keeps events, or
-// oncelog.reset.enable allows resets.
+// runBrokers starts the nodes of a cluster in this process, calls ready, serves until ctx is done, and shuts them down.
+// withConsole enables the console for development: anyone who can reach the HTTP port then sees the topics' records.
+// The console is also served if oncelog.events keeps events or oncelog.reset.enable allows resets.
 func (a *app) runBrokers(ctx context.Context, f *brokerFlags, c *local.Cluster, withConsole bool, ready func(*localBrokers, *rig.Rig) error) error {
 	r := new(rig.Rig)
 	c.Brokers = local.Here{Rig: r}
@@ -79,11 +76,11 @@ func (a *app) runBrokers(ctx context.Context, f *brokerFlags, c *local.Cluster, 
 	return errors.Join(err, r.Close(closing))
 }
 
-// pageRelease is how long after the start the pages of the program file are released. To map
-// those again that are in use takes less than a millisecond.
+// pageRelease is the delay after the start until the memory pages of the executable are released. Mapping those that
+// are in use again takes less than a millisecond.
 const pageRelease = 5 * time.Second
 
-// idleUntilDone waits until ctx ends.
+// idleUntilDone blocks until ctx is done. After pageRelease, it releases the memory pages of the executable.
 func idleUntilDone(ctx context.Context) {
 	if sleep.For(ctx, pageRelease) {
 		releaseProgramPages()
@@ -128,13 +125,13 @@ func (s *localBrokers) open(ctx context.Context, f *brokerFlags, r *rig.Rig, wit
 			return err
 		}
 	}
-	if err := s.serve(console.Config{Software: title(), Command: typed(os.Args[0])}, withConsole, faults); err != nil {
+	if err := s.serve(console.Config{Software: title(), Command: commandName(os.Args[0])}, withConsole, faults); err != nil {
 		return err
 	}
 	return s.serveRegistry(f.registry, access.Server, access.Client.Mechanism != "")
 }
 
-// configs are those of the brokers, which keep their events together.
+// configs returns the configuration of each broker. The brokers share one event buffer.
 func (s *localBrokers) configs(f *brokerFlags) (all []broker.Config, err error) {
 	common := broker.Config{Providers: f.providers, Logger: s.logger, Pages: &s.pages}
 	if common.Features, err = f.levels(); err != nil {
@@ -144,11 +141,13 @@ func (s *localBrokers) configs(f *brokerFlags) (all []broker.Config, err error) 
 		common.Forwarded = container.forwarded
 	}
 	nodes := s.cluster.Nodes
-	if kept, err := strconv.Atoi(nodes[0].Properties[eventsKept]); err == nil && kept > 0 { // the broker refuses what is no number
+	// the broker rejects a value that is not a number
+	if kept, err := strconv.Atoi(nodes[0].Properties[eventsKept]); err == nil && kept > 0 {
 		s.cluster.Events = event.NewRing(kept)
 	}
 	common.Events = s.cluster.Events
-	common.ClientsWait = s.cluster.Loads && len(nodes) == 1 // several may not know each other yet when StartFrom lets clients in
+	// the brokers of a cluster may not know each other yet when StartFrom admits clients
+	common.ClientsWait = s.cluster.Loads && len(nodes) == 1
 	for _, n := range nodes {
 		one := common
 		one.Properties = n.Properties
@@ -160,8 +159,8 @@ func (s *localBrokers) configs(f *brokerFlags) (all []broker.Config, err error) 
 	return all, nil
 }
 
-// listen takes the port of a server, and chooses the token of the page. It returns the
-// address.
+// listen opens the listener of an HTTP server and returns its actual address. own handles one broker's own routes, and
+// may be nil. listen also chooses the page's id and, if the page requires one, its token.
 func (s *localBrokers) listen(address string, own http.Handler, flag *tokenFlag, page httpaccess.Server) (string, error) {
 	l, err := protocol.Listen(net.Listen, address)
 	if err != nil {
@@ -181,8 +180,8 @@ func (s *localBrokers) listen(address string, own http.Handler, flag *tokenFlag,
 	return l.Addr().String(), nil
 }
 
-// serve begins to serve, with the page on each server. demos are for development.
-// breakable is whether oncelog cluster can act on the brokers.
+// serve starts the HTTP servers on the open listeners, each with the console page if that is enabled. demos enables the
+// demos, for development. breakable allows oncelog cluster to kill and pause the brokers.
 func (s *localBrokers) serve(config console.Config, demos, breakable bool) error {
 	if len(s.servers) > 0 && (demos || s.cluster.Events != nil || s.cluster.Resets) {
 		config.Token = s.token
@@ -196,7 +195,7 @@ func (s *localBrokers) serve(config console.Config, demos, breakable bool) error
 	var names []string
 	for _, one := range s.servers {
 		if one.stop != nil {
-			continue // it serves oncelog cluster
+			continue // already serving oncelog cluster
 		}
 		var handler http.Handler = s.console
 		switch {
@@ -214,8 +213,8 @@ func (s *localBrokers) serve(config console.Config, demos, breakable bool) error
 	return nil
 }
 
-// recordPages lets commands of this system user find the token of the page at the given addresses, and find the page
-// while a broker cannot report it.
+// recordPages writes the temporary files in which other commands of this system user find the token of the page at the
+// given addresses, and find the page while a broker cannot report it.
 func (s *localBrokers) recordPages(names []string) {
 	var brokers []string
 	for _, n := range s.cluster.Nodes {
@@ -230,7 +229,7 @@ func (s *localBrokers) recordPages(names []string) {
 	}
 }
 
-// record tells other commands of this system user something about addresses of this process.
+// record writes a page record to a temporary file for other commands of this system user. The file is removed when s is closed.
 func (s *localBrokers) record(what pageRecord) error {
 	forget, err := recordPage(what)
 	if err == nil {
@@ -239,11 +238,11 @@ func (s *localBrokers) record(what pageRecord) error {
 	return err
 }
 
-// publish lets oncelog cluster act on the brokers: at the address of the page or, if there is
-// no page, at one of its own.
+// publish makes the brokers controllable by oncelog cluster: it writes the control file with the address of the page
+// or, if there is no page, of a separate server that it starts.
 func (s *localBrokers) publish() error {
 	if s.console != nil {
-		s.tell("http://"+s.servers[0].listener.Addr().String()+"/api/cluster", s.token)
+		s.writeControlFile("http://"+s.servers[0].listener.Addr().String()+"/api/cluster", s.token)
 		return nil
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -253,19 +252,21 @@ func (s *localBrokers) publish() error {
 	one, token := &server{listener: l}, rand.Text()
 	s.cluster.PageID = cmp.Or(s.cluster.PageID, pages.NewID())
 	s.servers = append(s.servers, one)
-	s.tell("http://"+l.Addr().String(), token)
+	s.writeControlFile("http://"+l.Addr().String(), token)
 	one.stop = s.app.serveOn(l, pages.Identify(s.cluster.PageID, local.WithToken(token, s.cluster.Commands())))
 	return nil
 }
 
-// tell writes the file by which oncelog cluster finds the brokers. If it cannot be written, they serve all the same.
-func (s *localBrokers) tell(url, token string) {
+// writeControlFile writes the file in which oncelog cluster finds the control URL and token of the brokers. A failure
+// only causes a warning.
+func (s *localBrokers) writeControlFile(url, token string) {
 	if err := s.cluster.Publish(url, token); err != nil {
 		fmt.Fprintf(s.app.err, "oncelog: warning: oncelog cluster cannot find these brokers: %v\n", err)
 	}
 }
 
-// close ends the page and what else is around the brokers.
+// close stops the console page, the HTTP servers and the other services around the brokers, and removes their records.
+// It does not stop the brokers.
 func (s *localBrokers) close() error {
 	if s.console != nil {
 		s.console.Close()
@@ -278,14 +279,14 @@ func (s *localBrokers) close() error {
 		if one.stop != nil {
 			one.stop()
 		} else {
-			all = append(all, one.listener.Close()) // another one's could not be taken
+			all = append(all, one.listener.Close()) // never served, because a later step failed
 		}
 	}
 	return errors.Join(append(all, s.cluster.Close())...)
 }
 
-// serveOn serves HTTP until stop is called, which ends the contexts of all requests
-// and waits for them.
+// serveOn serves HTTP on l in a goroutine. The returned stop function closes the server, which cancels the contexts of
+// all requests, and waits for the handlers to return.
 func (a *app) serveOn(l net.Listener, handler http.Handler) (stop func()) {
 	var running sync.WaitGroup
 	server := &http.Server{ReadHeaderTimeout: 10 * time.Second, MaxHeaderBytes: 64 << 10, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

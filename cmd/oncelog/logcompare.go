@@ -14,20 +14,20 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// A comparison is what log dump --compare says of one partition.
+// A comparison is the result of log dump --compare for one partition.
 type comparison struct {
 	Partition string `json:"partition"`
 	compare.Report
 }
 
-// compare holds the replicas of one partition against each other, or those of
-// all partitions that any of the data folders has.
-func (a *app) compare(ctx context.Context, folders []string) error {
-	if len(folders) < 2 {
+// compare compares the replicas in dirs, which are either the directories of one partition or data directories, and
+// prints the result for each partition. It returns an error if replicas differ.
+func (a *app) compare(ctx context.Context, dirs []string) error {
+	if len(dirs) < 2 {
 		return usage("--compare needs at least two folders, one for each replica")
 	}
 	partitions, different, entries := 0, 0, 0
-	err := compareAll(ctx, folders, func(c comparison) error {
+	err := compareAll(ctx, dirs, func(c comparison) error {
 		partitions++
 		entries += c.Entries + c.Records
 		if len(c.Differences) > 0 {
@@ -47,9 +47,9 @@ func (a *app) compare(ctx context.Context, folders []string) error {
 	return err
 }
 
-// compareAll compares the replicas of each partition that any of the folders has.
-func compareAll(ctx context.Context, folders []string, each func(comparison) error) error {
-	partitions, err := partitionsOf(folders)
+// compareAll compares the replicas of each partition that any of the directories contains, and calls each with the result.
+func compareAll(ctx context.Context, dirs []string, each func(comparison) error) error {
+	partitions, err := partitionsOf(dirs)
 	if err != nil {
 		return err
 	}
@@ -57,7 +57,7 @@ func compareAll(ctx context.Context, folders []string, each func(comparison) err
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		c, err := compareCopies(name, folders)
+		c, err := compareCopies(name, dirs)
 		if err != nil {
 			return err
 		}
@@ -68,16 +68,16 @@ func compareAll(ctx context.Context, folders []string, each func(comparison) err
 	return nil
 }
 
-// partitionsOf lists the partitions of data folders; "" stands for folders that
-// are partitions themselves.
-func partitionsOf(folders []string) (all []string, err error) {
-	for _, folder := range folders {
-		names, err := compare.Partitions(vfs.OS, folder)
+// partitionsOf returns the sorted names of the partitions in the data directories. It includes "" if one of dirs is
+// itself a partition directory.
+func partitionsOf(dirs []string) (all []string, err error) {
+	for _, dir := range dirs {
+		names, err := compare.Partitions(vfs.OS, dir)
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, names...)
-		logs, err := filepath.Glob(filepath.Join(folder, "*.log"))
+		logs, err := filepath.Glob(filepath.Join(dir, "*.log"))
 		if err != nil {
 			return nil, err
 		}
@@ -86,39 +86,39 @@ func partitionsOf(folders []string) (all []string, err error) {
 		}
 	}
 	if len(all) == 0 {
-		return nil, usage("%v contain no partition; pass data folders, or folders of one partition", folders)
+		return nil, usage("%v contain no partition; pass data folders, or folders of one partition", dirs)
 	}
 	slices.Sort(all)
 	return slices.Compact(all), nil
 }
 
-// compareCopies compares copies of the folders: opening a log that was not
-// closed ends it at the last whole entry, and nothing of the originals is changed.
-func compareCopies(name string, folders []string) (c comparison, err error) {
+// compareCopies compares the replicas of the named partition in dirs. It works on temporary copies, because opening a
+// log that was not closed truncates it to its last complete entry.
+func compareCopies(name string, dirs []string) (c comparison, err error) {
 	temporary, err := os.MkdirTemp("", "oncelog-compare-")
 	if err != nil {
 		return c, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(temporary)) }()
 	var replicas []compare.Replica
-	for i, folder := range folders {
+	for i, source := range dirs {
 		dir := filepath.Join(temporary, fmt.Sprint(i))
-		if _, err := os.Stat(filepath.Join(folder, name)); errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Stat(filepath.Join(source, name)); errors.Is(err, fs.ErrNotExist) {
 			continue // this broker holds no replica
 		}
-		if err := os.CopyFS(dir, os.DirFS(filepath.Join(folder, name))); err != nil {
-			return c, fmt.Errorf("copy %s: %w", filepath.Join(folder, name), err)
+		if err := os.CopyFS(dir, os.DirFS(filepath.Join(source, name))); err != nil {
+			return c, fmt.Errorf("copy %s: %w", filepath.Join(source, name), err)
 		}
 		l, err := log.Open(dir, log.Config{}, log.Options{})
 		if err != nil {
-			return c, fmt.Errorf("%s: %w", filepath.Join(folder, name), err)
+			return c, fmt.Errorf("%s: %w", filepath.Join(source, name), err)
 		}
 		defer func() { err = errors.Join(err, l.Close()) }()
-		replicas = append(replicas, compare.Replica{Name: folder, Log: l})
+		replicas = append(replicas, compare.Replica{Name: source, Log: l})
 	}
 	c.Partition = name
 	if name == "" {
-		c.Partition = filepath.Base(folders[0])
+		c.Partition = filepath.Base(dirs[0])
 	}
 	c.Report = compare.Replicas(replicas)
 	return c, nil

@@ -13,7 +13,7 @@ import (
 
 // replicaFolders makes data folders that hold a partition each, with these
 // values as its records.
-func replicaFolders(t *testing.T, replicas ...[]string) (folders []string) {
+func replicaFolders(t *testing.T, replicas ...[]string) (dirs []string) {
 	t.Helper()
 	for _, values := range replicas {
 		folder := t.TempDir()
@@ -31,9 +31,9 @@ func replicaFolders(t *testing.T, replicas ...[]string) (folders []string) {
 		if err := l.Close(); err != nil {
 			t.Fatal(err)
 		}
-		folders = append(folders, folder)
+		dirs = append(dirs, folder)
 	}
-	return folders
+	return dirs
 }
 
 // log dump --compare says which replicas are equal, tells the first difference,

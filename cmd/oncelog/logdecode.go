@@ -15,11 +15,11 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// A decoder shows the key and value of a record of an internal topic.
+// A decoder converts the key and the value of a record of an internal topic into printable values.
 type decoder func(key, value []byte) (any, any)
 
-// decoding picks the decoder that --decode and the topic's name ask for.
-func (d *dumper) decoding(topic string) error {
+// selectDecoder sets d.decode according to --decode or, for auto, the topic's name.
+func (d *dumper) selectDecoder(topic string) error {
 	choice := d.flags.decode
 	if choice == "auto" {
 		switch topic {
@@ -52,10 +52,11 @@ func (d *dumper) decoding(topic string) error {
 	return nil
 }
 
-// A stored value of an internal topic, as kmsg knows it.
+// A stored is a kmsg type for a key or value of an internal topic.
 type stored interface{ ReadFrom([]byte) error }
 
-// decoded is value as one line of JSON, or what stands in the way.
+// decoded parses raw with into and returns it as one line of JSON. It returns nil for nil input, and a description of
+// the error with a hex dump if it fails.
 func decoded(raw []byte, into stored) any {
 	if raw == nil {
 		return nil
@@ -70,8 +71,7 @@ func decoded(raw []byte, into stored) any {
 	return jsonText(line)
 }
 
-// readable is a stored value as JSON, with topic ids as Kafka's tools show them
-// and without empty tag sections.
+// readable encodes a stored value as JSON, with topic ids as Kafka's tools show them and without empty tag sections.
 func readable(value stored) ([]byte, error) {
 	line, err := json.Marshal(value)
 	if err != nil {
@@ -86,7 +86,8 @@ func readable(value stored) ([]byte, error) {
 	return json.Marshal(tidy(fields))
 }
 
-// tidy rewrites what encoding/json makes of kmsg's ids and tags.
+// tidy rewrites the decoded JSON of a kmsg value in place and returns it: topic ids become strings, and empty
+// UnknownTags fields are removed.
 func tidy(v any) any {
 	switch v := v.(type) {
 	case map[string]any:
@@ -110,7 +111,7 @@ func tidy(v any) any {
 	return v
 }
 
-// idOf is the text of a topic id that was decoded as a list of numbers.
+// idOf returns the text form of a topic id that was decoded from JSON as a list of numbers.
 func idOf(list []any) string {
 	var id kadm.TopicID
 	for i, n := range list {
@@ -124,7 +125,8 @@ func idOf(list []any) string {
 	return idText(id)
 }
 
-// keyVersion is the two bytes that say what kind of record a key names.
+// keyVersion returns the big-endian number in the first two bytes of a key, which identifies the record type, or -1 if
+// the key is too short.
 func keyVersion(key []byte) int {
 	if len(key) < 2 {
 		return -1
@@ -132,8 +134,8 @@ func keyVersion(key []byte) int {
 	return int(key[0])<<8 | int(key[1])
 }
 
-// decodeOffsets decodes __consumer_offsets: keys 0 and 1 are commits, 2 is a
-// group's metadata.
+// decodeOffsets returns the printable key and value of a __consumer_offsets record. Key versions 0 and 1 are offset
+// commits, and 2 is group metadata; others are returned as text.
 func decodeOffsets(key, value []byte) (any, any) {
 	switch keyVersion(key) {
 	case 0, 1:
@@ -146,7 +148,8 @@ func decodeOffsets(key, value []byte) (any, any) {
 	return textOf(key), textOf(value)
 }
 
-// decodeTransactions decodes __transaction_state: key 0 is a transactional id.
+// decodeTransactions returns the printable key and value of a __transaction_state record. Key version 0 is a
+// transactional id; others are returned as text.
 func decodeTransactions(key, value []byte) (any, any) {
 	if keyVersion(key) != 0 {
 		return textOf(key), textOf(value)
@@ -155,7 +158,8 @@ func decodeTransactions(key, value []byte) (any, any) {
 	return decoded(key, &k), decoded(value, &v)
 }
 
-// decodeShares decodes __share_group_state: key 0 has the whole state of a partition in a share group, and key 1 a change.
+// decodeShares returns the printable key and value of a __share_group_state record. Key version 0 is a snapshot of a
+// share partition's state, and 1 is an update.
 func decodeShares(key, value []byte) (any, any) {
 	s, err := store.Decode(record.Record{Key: key, Value: value})
 	if err != nil {
@@ -171,7 +175,7 @@ func decodeShares(key, value []byte) (any, any) {
 	return s.Key.String(), jsonText(line)
 }
 
-// decodeMetadata decodes the cluster's metadata. It hides passwords.
+// decodeMetadata returns the printable key and value of a cluster metadata record, with secrets redacted.
 func decodeMetadata(key, value []byte) (any, any) {
 	shown, err := cluster.Redact(value, broker.IsSecret)
 	if err != nil {
@@ -180,8 +184,8 @@ func decodeMetadata(key, value []byte) (any, any) {
 	return textOf(key), jsonText(shown)
 }
 
-// topicOfFolder is the topic of a partition's folder, or of a file in it, if its name says so.
-func topicOfFolder(path string) string {
+// topicOfDir returns the name of the metadata topic if path is that topic's partition directory or a file in it, and "" otherwise.
+func topicOfDir(path string) string {
 	path, err := filepath.Abs(path)
 	metadata := fmt.Sprintf("%x-0", cluster.MetadataTopicID[:])
 	if err == nil && (filepath.Base(path) == metadata || filepath.Base(filepath.Dir(path)) == metadata) {
@@ -190,7 +194,7 @@ func topicOfFolder(path string) string {
 	return ""
 }
 
-// jsonText is JSON that prints as itself.
+// jsonText is encoded JSON that is printed and marshaled verbatim.
 type jsonText []byte
 
 func (t jsonText) String() string               { return string(t) }

@@ -18,7 +18,7 @@ import (
 )
 
 func (a *app) logCommand() *cobra.Command {
-	return a.family(&cobra.Command{Use: "log", Short: "Inspect partition logs"}, a.logDump())
+	return a.commandGroup(&cobra.Command{Use: "log", Short: "Inspect partition logs"}, a.logDump())
 }
 
 // dumpFlags are the flags of log dump.
@@ -124,9 +124,9 @@ type recordRow struct {
 
 var codecNames = [...]string{"none", "gzip", "snappy", "lz4", "zstd"}
 
-// files dumps one .log file, or all of a folder in offset order.
+// files dumps one .log file, or all .log files of a directory in offset order.
 func (d *dumper) files(path string) error {
-	if err := d.decoding(topicOfFolder(path)); err != nil {
+	if err := d.selectDecoder(topicOfDir(path)); err != nil {
 		return err
 	}
 	info, err := os.Stat(path)
@@ -151,7 +151,7 @@ func (d *dumper) files(path string) error {
 	return nil
 }
 
-// file dumps the whole batches of one file and reports what follows them.
+// file dumps the batches of one segment file. It returns an error if they are followed by anything but zeros.
 func (d *dumper) file(name string) error {
 	content, err := os.ReadFile(name)
 	if err != nil {
@@ -174,13 +174,13 @@ func (d *dumper) file(name string) error {
 	return nil
 }
 
-// online dumps a partition from its leader.
+// online dumps the partition that arg names as TOPIC:PARTITION by fetching from its leader.
 func (d *dumper) online(ctx context.Context, arg string) error {
 	topic, partition, err := topicPartition(arg)
 	if err != nil {
 		return usage("%s is neither a file nor TOPIC:PARTITION", arg)
 	}
-	if err := d.decoding(topic); err != nil {
+	if err := d.selectDecoder(topic); err != nil {
 		return err
 	}
 	client, err := d.app.dial(ctx)
@@ -204,7 +204,8 @@ func (d *dumper) online(ctx context.Context, arg string) error {
 	return d.watermarks(ends)
 }
 
-// watermarks closes the dump of a live partition.
+// watermarks prints the last line of the dump of a live partition: its log start, last stable offset and high
+// watermark. It prints nothing for JSON output.
 func (d *dumper) watermarks(e logread.Ends) error {
 	if d.app.format == "json" {
 		return nil
@@ -253,7 +254,7 @@ func spanOf(first, last int64) string {
 	return fmt.Sprintf("%d-%d", first, last)
 }
 
-// dash formats values where they mean something.
+// dash formats the values if meaningful is true, and returns "-" otherwise.
 func dash(meaningful bool, format string, values ...any) string {
 	if !meaningful {
 		return "-"
@@ -284,7 +285,8 @@ func rowOf(b record.Batch, file string, position int64) batchRow {
 	return row
 }
 
-// flagsOf is a letter for each attribute that is set.
+// flagsOf returns a letter for each attribute of the batch that is set: T (transactional), C (control), A (log append
+// time) and H (delete horizon). It returns "-" if none is.
 func flagsOf(b record.Batch) string {
 	flags := ""
 	for _, f := range []struct {
@@ -301,7 +303,7 @@ func flagsOf(b record.Batch) string {
 	return flags
 }
 
-// content decodes the records of a batch as far as they can be decoded.
+// content decodes the records of a batch. If it meets an error, the last row describes it.
 func (d *dumper) content(b record.Batch) []recordRow {
 	rows := []recordRow{}
 	for r, err := range b.Records(nil) {
@@ -320,7 +322,7 @@ func (d *dumper) content(b record.Batch) []recordRow {
 	return rows
 }
 
-// shown is a key or a value on one line; what is not there is null.
+// shown formats a key or a value as one printable line, or as "null" if it is nil.
 func shown(v any) string {
 	if v == nil {
 		return "null"
@@ -328,7 +330,7 @@ func shown(v any) string {
 	return explain.Printable(fmt.Sprint(v))
 }
 
-// textOf shows bytes as text and null as null.
+// textOf returns b as a string, or nil if b is nil.
 func textOf(b []byte) any {
 	if b == nil {
 		return nil

@@ -1,27 +1,26 @@
 // Command oncelog runs a Kafka-compatible broker and the tools around it: brokers for development,
 // a durable broker, and client commands that work with any Kafka-compatible broker.
 //
-// main.go puts the commands together. Most of them are in the file of their name: topic.go has
-// "oncelog topic". These take several files:
+// main.go assembles the commands. Most of them are in the file of their name: topic.go has "oncelog topic". These span
+// several files:
 //
 //	serve.go          a durable broker, and the flags that all brokers have; image.go for serve in a
 //	                  container, where environment.go, formatarguments.go, javaoptions.go and
-//	                  storefiles.go read what Kafka's images understand
+//	                  storefiles.go read the settings of Kafka's images
 //	dev.go            brokers for development: devcluster.go in this process, devprocesses.go in
 //	                  processes of their own; localbrokers.go and banner.go for both
 //	cluster.go        the state of a cluster: clustermember.go and clusterremove.go change its
 //	                  brokers, clusterfault.go kills and pauses those of dev
-//	consume.go        reads records: consumeend.go knows when the end is reached
+//	consume.go        reads records: consumeend.go detects the end of the log
 //	produce.go        sends records: sending.go, from lines of JSON (broker/fixture) or csvrecords.go
 //	logdump.go        reads log files: logdecode.go shows internal topics, logcompare.go compares
-//	txn.go            transactions: txnexplain.go says what happened to one, txnhanging.go finds
+//	txn.go            transactions: txnexplain.go shows the history of one, txnhanging.go finds
 //	                  those that will not end, and txnend.go ends one
 //	verify.go         checks a broker under load: verifyrun.go, verifychaos.go and verifyacks.go
 //	try.go            runs a program against failures: tryruns.go shows earlier runs
 //
-// All commands use client.go to connect, output.go to print, exit.go for exit codes, and help.go and
-// mistakes.go to help the user. The larger tools have packages of their own below this folder;
-// docs/ARCHITECTURE.md lists them.
+// All commands use client.go to connect, output.go to print, exit.go for exit codes, and help.go and mistakes.go to
+// help the user. The larger tools have their own packages below this directory; docs/ARCHITECTURE.md lists them.
 package main
 
 import (
@@ -40,8 +39,9 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	go func() {
-		// The first signal ends cleanly. After a moment, the default action is back, which is to end at once.
-		// In that moment, the same signal may come again: npx and others pass on what a terminal sends to all.
+		// The first signal starts a clean shutdown. After a short delay, the default action is restored, so that another
+		// signal exits immediately. The delay absorbs a duplicate of the first signal: npx and others forward the signal that
+		// a terminal sends to the whole process group.
 		<-ctx.Done()
 		time.Sleep(time.Second / 2)
 		stop()
@@ -49,12 +49,11 @@ func main() {
 	os.Exit(run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
 
-// An app is what the commands share: where they read and write, and the flags
-// that every client command has.
+// An app holds the state that all commands share: the standard streams, the output format and the client flags.
 type app struct {
 	in       io.Reader
 	out, err io.Writer
-	args     []string // of the command line
+	args     []string // the command line
 	format   string
 	client   clientFlags
 }
@@ -68,8 +67,8 @@ func run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer
 	return a.report(ctx, err)
 }
 
-// rootFor is the program's command for one command line. For serve it has no other
-// commands: making them and their flags costs a tenth of the CPU time in which a broker starts.
+// rootFor returns the root command for the given command line. For serve it omits all other subcommands, because
+// building them and their flags costs a tenth of the CPU time of a broker's start.
 func (a *app) rootFor(args []string) *cobra.Command {
 	if len(args) == 0 || args[0] != "serve" {
 		return a.root()
@@ -82,7 +81,7 @@ func (a *app) rootFor(args []string) *cobra.Command {
 	return root
 }
 
-// program is the program's command without those below it.
+// program returns the root command without any subcommands.
 func (a *app) program() *cobra.Command {
 	root := &cobra.Command{
 		Use:           "oncelog",
@@ -129,7 +128,7 @@ func (a *app) root() *cobra.Command {
 		}
 	}
 	if err := a.completeOn(root); err != nil {
-		panic(err) // a flag that two lists complete
+		panic(err) // a flag was given two completion functions
 	}
 	return root
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/spelling"
 )
 
-// helpOrMistake runs a command that only holds others: its help, or what was
-// asked of it is none of them.
+// helpOrMistake is the RunE of a command that only has subcommands. It prints the help if there are no arguments, and
+// otherwise returns an "unknown command" error with a suggestion.
 func helpOrMistake(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return cmd.Help()
@@ -25,8 +25,8 @@ func helpOrMistake(cmd *cobra.Command, args []string) error {
 	return usage("unknown command %q for %q: see %s --help", args[0], cmd.CommandPath(), cmd.CommandPath())
 }
 
-// argumentsOn has the commands below one take the arguments that their usage lines name. An Args of
-// a command's own stays, and so does [NAME...], which is any number.
+// argumentsOn installs argument validation on all subcommands of cmd, derived from the arguments in their usage lines.
+// It skips commands that set their own Args, and those with [NAME...], which accept any number.
 func argumentsOn(cmd *cobra.Command) {
 	for _, below := range cmd.Commands() {
 		argumentsOn(below)
@@ -42,7 +42,7 @@ func argumentsOn(cmd *cobra.Command) {
 	}
 }
 
-// exactly asks for n positional arguments and says which.
+// exactly returns a validator that requires one positional argument for each of names, and lists the names in its error.
 func exactly(names ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) == len(names) {
@@ -55,7 +55,7 @@ func exactly(names ...string) cobra.PositionalArgs {
 	}
 }
 
-// atLeastOne asks for one positional argument or more.
+// atLeastOne returns a validator that requires at least one positional argument, called name in its error.
 func atLeastOne(name string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) > 0 {
@@ -65,8 +65,8 @@ func atLeastOne(name string) cobra.PositionalArgs {
 	}
 }
 
-// otherwise says how to do what flags of Kafka's own tools do.
-var otherwise = map[string]string{
+// kafkaFlagHints maps flags of Kafka's own tools to advice on what to use instead.
+var kafkaFlagHints = map[string]string{
 	"from-beginning":   "consume starts at the beginning already",
 	"bootstrap-server": "use --brokers",
 	"max-messages":     "use --count",
@@ -75,7 +75,8 @@ var otherwise = map[string]string{
 	"output":           "use --json",
 }
 
-// noSuch says that a topic or a group does not exist, and which one was probably meant, or which exist.
+// noSuch returns the message that a topic or a group (kind) does not exist, with the known name that was probably
+// meant, or with the names that exist.
 func noSuch(kind, name string, known []string) string {
 	text := fmt.Sprintf("%s %s does not exist", kind, name)
 	meant := spelling.Nearest(name, slices.Values(known))
@@ -90,14 +91,14 @@ func noSuch(kind, name string, known []string) string {
 	return text + "; these exist: " + strings.Join(known, ", ")
 }
 
-// flagMistake names the flag that was probably meant.
+// flagMistake converts a flag parsing error into a usage error. For an unknown flag, it suggests the one that was probably meant.
 func flagMistake(cmd *cobra.Command, err error) error {
 	var unknown *pflag.NotExistError
 	if !errors.As(err, &unknown) {
 		return usage("%w", err)
 	}
 	name := unknown.GetSpecifiedName()
-	if how := otherwise[name]; how != "" {
+	if how := kafkaFlagHints[name]; how != "" {
 		return usage("%w; %s", err, how)
 	}
 	var known []string

@@ -18,7 +18,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 )
 
-// monitorFlags say what to show of what passes.
+// monitorFlags holds the filters that select which requests the monitor shows.
 type monitorFlags struct {
 	apis                       []string
 	client, topic, txid, group string
@@ -33,7 +33,7 @@ func (f *monitorFlags) on(cmd *cobra.Command) {
 	flags.StringVar(&f.txid, "txid", "", "show only requests with this transactional id")
 }
 
-// match is the flags as a rule says it.
+// match returns the filter flags as a validated condition in the syntax of fault rules, such as api="Produce" topic="orders".
 func (f *monitorFlags) match() (string, error) {
 	var parts []string
 	for _, p := range [][2]string{{"api", strings.Join(f.apis, ",")}, {"client", f.client}, {"topic", f.topic}, {"group", f.group}, {"txid", f.txid}} {
@@ -67,7 +67,7 @@ If the monitor is too slow, it skips requests and says how many.`,
 				return err
 			}
 			if len(before.upstream) > 0 {
-				return a.monitorBefore(cmd.Context(), &before, match)
+				return a.monitorOwnProxy(cmd.Context(), &before, match)
 			}
 			return a.monitorRunning(cmd.Context(), &control, match)
 		},
@@ -80,8 +80,9 @@ If the monitor is too slow, it skips requests and says how many.`,
 	return cmd
 }
 
-// monitorBefore runs a proxy and shows what passes.
-func (a *app) monitorBefore(ctx context.Context, f *proxyFlags, line string) (err error) {
+// monitorOwnProxy starts a proxy in front of the upstream brokers, and prints the requests and responses that satisfy
+// the condition in line until ctx is done.
+func (a *app) monitorOwnProxy(ctx context.Context, f *proxyFlags, line string) (err error) {
 	match, err := fault.ParseMatch(line)
 	if err != nil {
 		return err
@@ -102,17 +103,17 @@ func (a *app) monitorBefore(ctx context.Context, f *proxyFlags, line string) (er
 	defer p.Unwatch(w)
 	fmt.Fprintf(a.err, "connect clients to %s\n", p.Address())
 	for {
-		told, err := w.Next(ctx)
+		exchange, err := w.Next(ctx)
 		if err != nil {
-			return nil // interrupted, which is how it ends
+			return nil // interrupted, which is the normal way to stop
 		}
-		if err := a.tell(&told); err != nil {
+		if err := a.printExchange(&exchange); err != nil {
 			return err
 		}
 	}
 }
 
-func (a *app) tell(t *proxy.Told) error {
+func (a *app) printExchange(t *proxy.Told) error {
 	t.Text = t.Line()
 	if a.format == "json" {
 		return a.printJSON(t)
@@ -121,7 +122,8 @@ func (a *app) tell(t *proxy.Told) error {
 	return err
 }
 
-// monitorRunning shows what passes by a proxy that runs.
+// monitorRunning prints the requests and responses that pass an already running proxy and satisfy the condition in
+// line, until ctx is done or the stream ends.
 func (a *app) monitorRunning(ctx context.Context, f *controlFlags, line string) error {
 	response, err := f.open(ctx, http.MethodGet, "/api/monitor?match="+url.QueryEscape(line), nil)
 	if err != nil {
@@ -143,11 +145,11 @@ func (a *app) monitorRunning(ctx context.Context, f *controlFlags, line string) 
 			}
 			continue
 		}
-		var told struct{ Text string }
-		if err := json.Unmarshal(one, &told); err != nil {
+		var exchange struct{ Text string }
+		if err := json.Unmarshal(one, &exchange); err != nil {
 			return err
 		}
-		if _, err := fmt.Fprintln(a.out, explain.Printable(told.Text)); err != nil {
+		if _, err := fmt.Fprintln(a.out, explain.Printable(exchange.Text)); err != nil {
 			return err
 		}
 	}

@@ -62,7 +62,7 @@ func (a *app) printJSON(value any) error {
 	return json.NewEncoder(a.out).Encode(value)
 }
 
-// text formats values for a table.
+// text formats each value with fmt.Sprint and returns the cells of a table row.
 func text(values ...any) []string {
 	row := make([]string, len(values))
 	for i, v := range values {

@@ -61,7 +61,7 @@ func TestLostRecordsAreRed(t *testing.T) {
 		screen.Reset()
 		n := &narrator{app: &app{out: c.out}}
 		rows := []demo.Row{{Fate: "lost", Words: "lost"}, {Words: "aborted"}}
-		if err := n.fates([]string{"", ""}, [][]string{{"  a", "lost"}, {"  b", "aborted"}}, rows); err != nil {
+		if err := n.printOutcomes([]string{"", ""}, [][]string{{"  a", "lost"}, {"  b", "aborted"}}, rows); err != nil {
 			t.Fatal(err)
 		}
 		if got := strings.TrimLeft(screen.String(), " \n"); got != strings.TrimLeft(c.want, " ") {

@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// isPrivate says whether a file belongs to this system user, and others cannot use it.
+// isPrivate reports whether a file belongs to the current user and grants no permissions to others.
 func isPrivate(file fs.FileInfo) bool {
 	stat, ok := file.Sys().(*syscall.Stat_t)
 	return ok && int(stat.Uid) == os.Getuid() && file.Mode().Perm()&0o077 == 0

@@ -2,5 +2,5 @@ package main
 
 import "io/fs"
 
-// isPrivate is always true: each system user has a folder of its own for temporary files.
+// isPrivate always returns true, because on Windows each user has a separate temporary directory.
 func isPrivate(fs.FileInfo) bool { return true }

@@ -18,9 +18,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/httpaccess"
 )
 
-// This file collects the facts by which package httpaccess decides whether a server needs a token.
+// This file collects the facts from which package httpaccess decides whether a server needs a token.
 
-// tokenFor returns the token of a server: the one in the file, or a new one. It is empty if the server needs none.
+// tokenFor returns the token for a server: the one in --token-file, or a new random one. It returns "" if the server needs none.
 func (f *tokenFlag) tokenFor(server httpaccess.Server) (string, error) {
 	if !server.NeedsToken() {
 		return "", nil
@@ -29,7 +29,8 @@ func (f *tokenFlag) tokenFor(server httpaccess.Server) (string, error) {
 	return cmp.Or(given, rand.Text()), err
 }
 
-// besideBrokers describes a server of brokers with these properties, which connects to them as own says. It sets no address.
+// besideBrokers returns the httpaccess description of an HTTP server that runs beside brokers with the given properties
+// and connects to them with the credentials in own. It does not set the address.
 func besideBrokers(properties map[string]string, own auth.Client) httpaccess.Server {
 	return httpaccess.Server{
 		Credentials: own.TLS != nil || own.Mechanism != "", // with TLS, the brokers' pages show the brokers' certificate
@@ -46,8 +47,9 @@ const (
 	accessRestricted                     // a login or permissions
 )
 
-// beforeBrokers describes a server that connects to any brokers as the flags say. It sets no address.
-// If unknown is true, the server is restricted only because no broker has responded.
+// beforeBrokers returns the httpaccess description of an HTTP server that connects to external brokers with the client
+// flags, probing the brokers if it has no credentials. It does not set the address. If unknown is true, the server is
+// restricted only because no broker has responded.
 func (c *clientFlags) beforeBrokers(ctx context.Context, extra ...kgo.Opt) (server httpaccess.Server, unknown bool, err error) {
 	secure, login, err := c.access()
 	if err != nil {
@@ -56,7 +58,7 @@ func (c *clientFlags) beforeBrokers(ctx context.Context, extra ...kgo.Opt) (serv
 	if server.Credentials = login != nil || secure != nil && len(secure.Certificates) > 0; server.Credentials {
 		return server, false, nil
 	}
-	access, err := c.askAccess(ctx, extra...)
+	access, err := c.probeAccess(ctx, extra...)
 	server.Restricted = access != accessOpen
 	return server, access == accessUnknown, err
 }
@@ -70,8 +72,9 @@ func (h *responseHook) OnBrokerRead(_ kgo.BrokerMetadata, _ int16, _ int, _, _ t
 	}
 }
 
-// askAccess asks the first bootstrap broker that responds. It returns an error only for wrong flags.
-func (c *clientFlags) askAccess(ctx context.Context, extra ...kgo.Opt) (brokerAccess, error) {
+// probeAccess determines whether the first bootstrap broker that responds requires a login or permissions. It returns
+// accessUnknown if none responds, and an error only for invalid flags.
+func (c *clientFlags) probeAccess(ctx context.Context, extra ...kgo.Opt) (brokerAccess, error) {
 	options, err := c.options()
 	if err != nil {
 		return accessUnknown, err
@@ -83,8 +86,8 @@ func (c *clientFlags) askAccess(ctx context.Context, extra ...kgo.Opt) (brokerAc
 	}
 	defer client.Close()
 	for _, seed := range client.SeedBrokers() {
-		asking, cancel := context.WithTimeout(ctx, findTime)
-		open := isUnrestricted(asking, seed)
+		requestCtx, cancel := context.WithTimeout(ctx, findTime)
+		open := isUnrestricted(requestCtx, seed)
 		cancel()
 		switch {
 		case open:
@@ -119,10 +122,11 @@ func isUnrestricted(ctx context.Context, client kmsg.Requestor) bool {
 	return err == nil && response.ErrorCode == kerr.SecurityDisabled.Code
 }
 
-// shareToken lets other commands of this system user find the token of a server, until forget is called.
-func shareToken(logger *slog.Logger, asked, at, token string) (forget func() error) {
+// shareToken records the token of a server in a temporary file, where other commands of this system user find it until
+// forget is called. configured is the requested listen address, and at the actual one. A failure is only logged.
+func shareToken(logger *slog.Logger, configured, at, token string) (forget func() error) {
 	if token != "" {
-		forget, err := recordPage(pageRecord{Addresses: namesOf(asked, at), Token: token})
+		forget, err := recordPage(pageRecord{Addresses: namesOf(configured, at), Token: token})
 		if err == nil {
 			return forget
 		}

@@ -15,13 +15,13 @@ import (
 )
 
 const (
-	// pagePrefix begins the names of the temporary folders where commands find the tokens of pages.
-	// Only the system user that serves the page can read them.
+	// pagePrefix is the prefix of the temporary directories in which commands find the tokens of pages. Only the system
+	// user that serves the page can read them.
 	pagePrefix = "oncelog-page-"
 	pageFile   = "page.json"
 )
 
-// A pageRecord is what pageFile says: the token of a page, or the schema registry or the pages of brokers.
+// A pageRecord is the content of pageFile: the token of a page, or the schema registry or the pages of brokers.
 type pageRecord struct {
 	Addresses []string     `json:"addresses"` // of the page or of the brokers, host:port
 	Token     string       `json:"token,omitempty"`
@@ -29,8 +29,9 @@ type pageRecord struct {
 	Pages     []pages.Page `json:"pages,omitempty"`
 }
 
-// recordPage lets commands of the same system user find the token of a page, until remove is
-// called. A lock says that the page is still served: another program may get its port later.
+// recordPage writes page to a new temporary directory, where other commands of the same system user find it until
+// remove is called. It holds a lock there to show that the page is still served, because another program may get its
+// port later.
 func recordPage(page pageRecord) (remove func() error, err error) {
 	dir, err := os.MkdirTemp("", pagePrefix+"*")
 	if err != nil {
@@ -51,10 +52,11 @@ func recordPage(page pageRecord) (remove func() error, err error) {
 	return remove, nil
 }
 
-// namesOf are the addresses by which this machine reaches a page, and nothing but that page.
-func namesOf(asked, at string) []string {
+// namesOf returns the addresses at which this machine reaches a page and no other server: the actual listen address at,
+// plus its loopback names if the configured host was empty, localhost or ::.
+func namesOf(configured, at string) []string {
 	names := []string{at}
-	host, _, _ := net.SplitHostPort(asked) // it was listened on
+	host, _, _ := net.SplitHostPort(configured) // valid, because listening succeeded
 	if _, port, err := net.SplitHostPort(at); err == nil && (host == "" || host == "localhost" || host == "::") {
 		for _, name := range []string{"localhost", "127.0.0.1", "::1"} {
 			names = append(names, net.JoinHostPort(name, port))
@@ -63,14 +65,15 @@ func namesOf(asked, at string) []string {
 	return names
 }
 
-// tokenAt finds the token of a page that this system user serves on this machine, "" if there is
-// none: the page may need no token.
+// tokenAt returns the recorded token of the page that this system user serves at address on this machine, or "" if
+// there is none. The page may need no token.
 func tokenAt(address string) string {
 	return recordedAt(address, func(p pageRecord) bool { return p.Token != "" }).Token
 }
 
-// recordedServer is tokenAt for the address of a request, and also returns the address to connect to. A server that listens on one
-// loopback address is found as localhost too. Its token must go to that address alone, because another program can have the other.
+// recordedServer returns the recorded token for a request's address, like tokenAt, and the address to connect to. A
+// server that listens on one loopback address is also found as localhost. Its token must be sent only to that address,
+// because another program can listen on the other.
 func recordedServer(address string) (at, token string) {
 	candidates := []string{address}
 	if port, ok := strings.CutPrefix(address, "localhost:"); ok {
@@ -84,7 +87,8 @@ func recordedServer(address string) (at, token string) {
 	return address, ""
 }
 
-// registryOf finds the schema registry of a broker that this system user runs on this machine, "" if there is none.
+// registryOf returns the recorded schema registry URL of a broker that this system user runs on this machine, or "" if
+// there is none.
 func registryOf(broker string) string {
 	return recordedAt(broker, func(p pageRecord) bool { return p.Registry != "" }).Registry
 }
@@ -96,21 +100,22 @@ func pagesRecordedFor(broker string) []pages.Page {
 
 // brokerNames returns the addresses by which this machine reaches a broker that listens at the given one, and no other broker.
 func brokerNames(address string) []string {
-	host, port, _ := net.SplitHostPort(address) // it was listened on
+	host, port, _ := net.SplitHostPort(address) // valid, because listening succeeded
 	if host == "127.0.0.1" || host == "localhost" || net.ParseIP(host).IsUnspecified() {
 		return []string{address, "localhost:" + port, "127.0.0.1:" + port}
 	}
 	return []string{address}
 }
 
-// recordedAt returns the first wanted record about an address, or an empty one.
+// recordedAt returns the first page record of this system user that lists address and satisfies wanted, or the zero
+// record. It removes stale records on the way.
 func recordedAt(address string, wanted func(pageRecord) bool) pageRecord {
-	folders, err := filepath.Glob(filepath.Join(os.TempDir(), pagePrefix+"*"))
+	dirs, err := filepath.Glob(filepath.Join(os.TempDir(), pagePrefix+"*"))
 	if err != nil {
-		return pageRecord{} // the name of the temporary folder is no pattern
+		return pageRecord{} // the temporary directory's name is a malformed pattern
 	}
-	for _, dir := range folders {
-		if !isPrivateFolder(dir) || removeIfLeft(dir) != nil {
+	for _, dir := range dirs {
+		if !isPrivateDir(dir) || removeIfStale(dir) != nil {
 			continue
 		}
 		content, err := os.ReadFile(filepath.Join(dir, pageFile))

@@ -11,8 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A partitioner takes the partition that a record names; -1 lets it choose as Java's
-// producer does, by the key where there is one.
+// A partitioner uses the partition that a record names. For -1, it chooses as Java's producer does, by the key if there is one.
 type partitioner struct{}
 
 func (partitioner) ForTopic(topic string) kgo.TopicPartitioner {
@@ -34,21 +33,21 @@ func (t topicPartitioner) PartitionByBackup(r *kgo.Record, n int, backup kgo.Top
 	return t.TopicBackupPartitioner.PartitionByBackup(r, n, backup)
 }
 
-// checkPartition refuses a partition that a topic does not have, before a record to it
-// creates the topic.
-func (s *sending) checkPartition(ctx context.Context, r *kgo.Record) error {
+// checkPartition returns an error if the record names a partition that its topic does not have, or would not have once
+// the record has created it.
+func (s *sender) checkPartition(ctx context.Context, r *kgo.Record) error {
 	if r.Partition < s.partitions {
 		return nil
 	}
 	if err := s.client.Flush(ctx); err != nil { // an earlier record may be creating the topic
 		return err
 	}
-	return s.app.admin(ctx, func(ctx context.Context, admin *kadm.Client) error { // which creates none by asking
+	return s.app.admin(ctx, func(ctx context.Context, admin *kadm.Client) error { // this client's requests do not create topics
 		return s.lookUpPartition(ctx, admin, r)
 	})
 }
 
-func (s *sending) lookUpPartition(ctx context.Context, admin *kadm.Client, r *kgo.Record) error {
+func (s *sender) lookUpPartition(ctx context.Context, admin *kadm.Client, r *kgo.Record) error {
 	topics, err := admin.ListTopicsWithInternal(ctx, r.Topic)
 	if err != nil {
 		return err
@@ -63,12 +62,13 @@ func (s *sending) lookUpPartition(ctx context.Context, admin *kadm.Client, r *kg
 	return fmt.Errorf("topic %s has no partition %d (it has %s)", r.Topic, r.Partition, upTo(s.partitions))
 }
 
-// checkNewTopic does so for a topic that the record would create.
-func (s *sending) checkNewTopic(ctx context.Context, admin *kadm.Client, r *kgo.Record) error {
+// checkNewTopic returns an error if the record's partition would not exist in a topic that is auto-created with the
+// broker's num.partitions.
+func (s *sender) checkNewTopic(ctx context.Context, admin *kadm.Client, r *kgo.Record) error {
 	const setting = "num.partitions"
 	value, err := brokerSetting(ctx, admin, setting)
 	if err != nil {
-		return nil // not every broker tells its settings; it answers the record itself
+		return nil // not every broker reveals its settings; it will reject the record itself
 	}
 	count, err := strconv.ParseInt(value, 10, 32)
 	if err != nil {
@@ -81,7 +81,7 @@ func (s *sending) checkNewTopic(ctx context.Context, admin *kadm.Client, r *kgo.
 		r.Topic, r.Partition, upTo(s.partitions), r.Topic, r.Partition+1)
 }
 
-// upTo names the partitions of a topic by their number.
+// upTo formats the range of partition numbers for a partition count, such as "0-2" or "only 0".
 func upTo(partitions int32) string {
 	if partitions == 1 {
 		return "only 0"

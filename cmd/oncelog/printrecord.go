@@ -19,7 +19,7 @@ type recordPrinter struct {
 	json     bool
 	registry registryFlags
 	schemas  *deserializer
-	states   bool // the format has the verb %S
+	states   bool // whether the verb %S is supported
 }
 
 func (p *recordPrinter) on(flags *pflag.FlagSet, format string) {
@@ -56,7 +56,7 @@ func (p *recordPrinter) write(out *bufio.Writer, record *kgo.Record, state strin
 	return err
 }
 
-// appendVerb appends what a verb of the format stands for. It returns false if the text is not a verb.
+// appendVerb appends the expansion of a format verb, such as %k, for the record to line. It returns false if verb is not a verb.
 func (p *recordPrinter) appendVerb(line []byte, verb string, record *kgo.Record, state string) ([]byte, bool) {
 	switch verb {
 	case "%t":

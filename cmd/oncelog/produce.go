@@ -23,14 +23,14 @@ type produceFlags struct {
 	partition         int32
 	acks              string
 	input, delimiter  string
-	exactly           bool // a record ends with the delimiter and nothing else
+	exactly           bool // only the exact --delimiter ends a record
 	txn               string
 	abort, hang       bool
 	plain             bool
 	codec             string
 	schema, message   string
 	registry          registryFlags
-	encode            func(value []byte) ([]byte, error) // nil: values stay as they are
+	encode            func(value []byte) ([]byte, error) // nil if values are sent unchanged
 }
 
 func (a *app) produceCommand() *cobra.Command {
@@ -57,7 +57,7 @@ aborted with --abort, or left open with --hang, as by an application that crashe
 				return err
 			}
 			f.exactly = cmd.Flags().Changed("delimiter")
-			signal.Ignore(syscall.SIGPIPE) // a closed output ends the printing, not the writing
+			signal.Ignore(syscall.SIGPIPE) // closed output stops the printing, but not the producing
 			return explainDeleted(a.produce(cmd.Context(), args[0], &f))
 		},
 	})
@@ -113,7 +113,7 @@ func (f *produceFlags) options() ([]kgo.Opt, error) {
 		opts = append(opts, kgo.DisableIdempotentWrite())
 	}
 	if f.input == "json" {
-		opts = append(opts, kgo.RecordDeliveryTimeout(0)) // each has its own: see sending
+		opts = append(opts, kgo.RecordDeliveryTimeout(0)) // each record has its own timeout: see sendAll
 	}
 	if f.txn != "" {
 		opts = append(opts, kgo.TransactionalID(f.txn))
@@ -143,14 +143,15 @@ func (a *app) produce(ctx context.Context, topic string, f *produceFlags) error 
 			return fmt.Errorf("begin transaction %s: %w", f.txn, err)
 		}
 	}
-	s := &sending{app: a, flags: f, client: client, out: bufio.NewWriter(a.out)}
-	if err := s.all(ctx, topic); err != nil {
+	s := &sender{app: a, flags: f, client: client, out: bufio.NewWriter(a.out)}
+	if err := s.sendAll(ctx, topic); err != nil {
 		return s.endedEarly(ctx, err)
 	}
-	return errors.Join(a.endTransaction(ctx, client, f, int(s.sent.Load())), s.printed())
+	return errors.Join(a.endTransaction(ctx, client, f, int(s.sent.Load())), s.flushOutput())
 }
 
-// endTransaction ends the transaction as the flags ask and says so.
+// endTransaction commits the transaction, aborts it (--abort) or leaves it open (--hang), and prints the outcome with
+// the number of records sent. It does nothing without --txn.
 func (a *app) endTransaction(ctx context.Context, client *kgo.Client, f *produceFlags, sent int) error {
 	if f.txn == "" {
 		return nil

@@ -8,16 +8,16 @@ import (
 	"syscall"
 )
 
-// releaseProgramPages unmaps the pages of the program file. Most of them are needed only
-// while brokers start, and would count as the process's memory for ever. The kernel keeps
-// them in its page cache while there is room, and maps those again that are still used.
+// releaseProgramPages drops the memory pages of the executable from the process's resident set. Most of them are needed
+// only while brokers start, and would otherwise count as the process's memory forever. The kernel keeps them in its
+// page cache while memory is available, and maps those that are used again.
 //
-// Pages that the process has changed, such as a debugger's breakpoints, exist only in
-// memory: a mapping with such pages is left alone.
+// Pages that the process has modified, such as with a debugger's breakpoints, exist only in memory, so a mapping with
+// such pages is left alone.
 func releaseProgramPages() {
 	mappings, err := programMappings()
 	if err != nil {
-		return // it is no more than a saving
+		return // this is only an optimization
 	}
 	for _, m := range mappings {
 		if !m.changed {
@@ -26,14 +26,14 @@ func releaseProgramPages() {
 	}
 }
 
-// A programMapping is a part of the program file that is mapped for reading only.
+// A programMapping is a read-only mapping of a part of the executable.
 type programMapping struct {
 	from, to uintptr
 	resident int  // kB
-	changed  bool // it has pages of its own
+	changed  bool // whether it has privately modified pages
 }
 
-// programMappings reads them from /proc/self/smaps (proc_pid_smaps(5)).
+// programMappings returns the read-only mappings of the executable, from /proc/self/smaps (proc_pid_smaps(5)).
 func programMappings() (found []programMapping, err error) {
 	program, err := os.Readlink("/proc/self/exe")
 	if err != nil {

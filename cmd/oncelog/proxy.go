@@ -17,7 +17,7 @@ import (
 	"github.com/oncelog/oncelog/broker/proxy"
 )
 
-// proxyFlags say before which brokers to stand, and where.
+// proxyFlags holds the flags that configure a proxy: its upstream brokers, its listener and its fault rules.
 type proxyFlags struct {
 	upstream   []string
 	listen     string
@@ -25,7 +25,7 @@ type proxyFlags struct {
 	rules      []string
 	file       string
 	verbose    bool
-	cert, key  string // with which clients are accepted
+	cert, key  string // TLS certificate and key of the listener for clients
 }
 
 func (f *proxyFlags) on(cmd *cobra.Command) {
@@ -40,7 +40,7 @@ func (f *proxyFlags) on(cmd *cobra.Command) {
 	flags.BoolVarP(&f.verbose, "verbose", "v", false, "log connections and faults to standard error")
 }
 
-// rulesHelp is how rules are written; docs/faults.md says the same.
+// rulesHelp describes the syntax of fault rules; docs/faults.md has the same content.
 const rulesHelp = `A rule is a fault, then key=value in any order. Faults of requests:
   drop          the request does not reach the broker       then=close|hang
   lose-answer   the broker executes the request; its answer is lost
@@ -104,7 +104,7 @@ same rules hit the same requests when the clients repeat their work.
 	return cmd
 }
 
-// proxy serves until it is interrupted.
+// proxy starts the fault proxy and its optional control port, prints their addresses, and serves until ctx is done.
 func (a *app) proxy(ctx context.Context, f *proxyFlags, control *controlFlags) (err error) {
 	config, err := a.proxyConfig(f)
 	if err != nil {
@@ -120,7 +120,7 @@ func (a *app) proxy(ctx context.Context, f *proxyFlags, control *controlFlags) (
 	}
 	defer func() { err = errors.Join(err, p.Close()) }()
 	banner := map[string]any{"version": version, "bootstrap": p.Address(), "upstream": f.upstream, "pid": os.Getpid()}
-	told := fmt.Sprintf("%s · proxy\n  Kafka      %s (before %s)\n", title(), p.Address(), strings.Join(f.upstream, ","))
+	message := fmt.Sprintf("%s · proxy\n  Kafka      %s (before %s)\n", title(), p.Address(), strings.Join(f.upstream, ","))
 	if control.address != "" {
 		c, failure := access.serve(p, control.address)
 		if failure != nil {
@@ -129,19 +129,19 @@ func (a *app) proxy(ctx context.Context, f *proxyFlags, control *controlFlags) (
 		forget := shareToken(a.logger(f.verbose), control.address, c.Address(), access.token)
 		defer func() { err = errors.Join(err, forget(), c.Close()) }()
 		banner["control"] = c.Address()
-		told += fmt.Sprintf("  Control    %s (oncelog fault, oncelog monitor)\n", c.Address())
+		message += fmt.Sprintf("  Control    %s (oncelog fault, oncelog monitor)\n", c.Address())
 		if access.isNew {
 			banner["token"] = access.token
-			told += fmt.Sprintf("  Token      %s (oncelog's commands find it by themselves)\n", access.token)
+			message += fmt.Sprintf("  Token      %s (oncelog's commands find it by themselves)\n", access.token)
 		}
 		if access.late != nil {
-			told += "             No broker responds yet. The token is needed only if they require logins or permissions.\n"
+			message += "             No broker responds yet. The token is needed only if they require logins or permissions.\n"
 		}
 	}
 	if a.format == "json" {
 		err = a.printJSON(banner)
 	} else {
-		_, err = fmt.Fprintln(a.out, told+"(Ctrl-C to stop)")
+		_, err = fmt.Fprintln(a.out, message+"(Ctrl-C to stop)")
 	}
 	if err == nil {
 		<-ctx.Done()
@@ -149,14 +149,14 @@ func (a *app) proxy(ctx context.Context, f *proxyFlags, control *controlFlags) (
 	return err
 }
 
-// A controlAccess decides who may use the control port.
+// A controlAccess holds the access policy of the control port.
 type controlAccess struct {
 	token string
 	isNew bool       // the user does not know the token yet
 	late  *lateGuard // nil if the decision was made at the start
 }
 
-// serve opens the control port.
+// serve starts the proxy's control server at address, guarded by the token or by the late guard.
 func (c controlAccess) serve(p *proxy.Proxy, address string) (*proxy.Control, error) {
 	if c.late != nil {
 		return proxy.ServeBehind(p, address, c.late.guard)
@@ -164,8 +164,8 @@ func (c controlAccess) serve(p *proxy.Proxy, address string) (*proxy.Control, er
 	return proxy.Serve(p, address, c.token)
 }
 
-// accessToControl decides whether the control port needs a token. One in --token-file is always required.
-// If only the brokers' response is missing, it changes config for a later decision.
+// accessToControl decides whether the control port needs a token, and returns that policy. A token in --token-file is
+// always required. If the decision depends on brokers that have not responded yet, it installs a lateGuard in config.
 func (a *app) accessToControl(ctx context.Context, f *proxyFlags, control *controlFlags, config *proxy.Config) (controlAccess, error) {
 	var c controlAccess
 	if control.address == "" {
@@ -190,12 +190,12 @@ func (a *app) accessToControl(ctx context.Context, f *proxyFlags, control *contr
 	}
 	c.isNew = c.token != ""
 	if server.Restricted = false; unknown && !server.NeedsToken() {
-		c.late = newLateGuard(config, c.token, func(ctx context.Context) (brokerAccess, error) { return upstream.askAccess(ctx, seeds) })
+		c.late = newLateGuard(config, c.token, func(ctx context.Context) (brokerAccess, error) { return upstream.probeAccess(ctx, seeds) })
 	}
 	return c, nil
 }
 
-// openProxy is proxy.Open with the errors of a command.
+// openProxy opens a proxy, and converts a failure into a command error with startError.
 func openProxy(config proxy.Config) (*proxy.Proxy, error) {
 	p, err := proxy.Open(config)
 	if err != nil {
@@ -204,7 +204,7 @@ func openProxy(config proxy.Config) (*proxy.Proxy, error) {
 	return p, nil
 }
 
-// proxyConfig returns the configuration of a proxy with the rules that the flags have.
+// proxyConfig builds the configuration of a proxy from the flags, including its validated fault rules, TLS and login.
 func (a *app) proxyConfig(f *proxyFlags) (config proxy.Config, err error) {
 	if len(f.upstream) == 0 {
 		return config, usage("--upstream is missing; name the brokers behind the proxy, such as --upstream localhost:9092")
@@ -241,7 +241,7 @@ func (a *app) proxyConfig(f *proxyFlags) (config proxy.Config, err error) {
 	return config, nil
 }
 
-// allRules are those of the command line, then those of the file.
+// allRules parses and returns the fault rules of --fault, followed by those of the --faults file.
 func (f *proxyFlags) allRules() (rules []fault.Rule, err error) {
 	for _, line := range f.rules {
 		r, err := fault.Parse(line)
@@ -257,7 +257,7 @@ func (f *proxyFlags) allRules() (rules []fault.Rule, err error) {
 	return append(rules, more...), err
 }
 
-// readRules reads the file of rules that a flag names.
+// readRules reads and parses a file of fault rules, which must contain at least one. flag names the flag in error messages.
 func readRules(flag, file string) ([]fault.Rule, error) {
 	content, err := os.ReadFile(file)
 	if err != nil {

@@ -16,12 +16,12 @@ import (
 	"github.com/oncelog/oncelog/protocol/httpaccess"
 )
 
-// A lateGuard guards the control port of a proxy that has started before its brokers, and needs a token only if they restrict
-// their clients. Until they respond, it serves requests without the token, and the proxy relays nothing. If they turn out to be
-// restricted, it ends these requests and removes their rules first.
+// A lateGuard guards the control port of a proxy that started before its brokers; the port needs a token only if they
+// restrict their clients. Until they respond, it serves requests without the token, and the proxy relays nothing. If
+// they turn out to be restricted, it first cancels those requests and removes their rules.
 type lateGuard struct {
 	token  string
-	ask    func(context.Context) (brokerAccess, error)
+	probe  func(context.Context) (brokerAccess, error)
 	logger *slog.Logger
 	faults *fault.Set
 	first  []fault.Standing // the rules of the command line
@@ -34,9 +34,10 @@ type lateGuard struct {
 	added    atomic.Bool  // such a request may have added a rule
 }
 
-// newLateGuard changes config, so that the proxy connects to brokers only after the decision.
-func newLateGuard(config *proxy.Config, token string, ask func(context.Context) (brokerAccess, error)) *lateGuard {
-	g := &lateGuard{token: token, ask: ask, logger: config.Logger, faults: config.Faults, first: config.Faults.List()}
+// newLateGuard returns a guard that calls probe to learn whether the brokers restrict their clients. It wraps
+// config.Dial so that the proxy connects to brokers only after that is known.
+func newLateGuard(config *proxy.Config, token string, probe func(context.Context) (brokerAccess, error)) *lateGuard {
+	g := &lateGuard{token: token, probe: probe, logger: config.Logger, faults: config.Faults, first: config.Faults.List()}
 	g.revoked, g.revoke = context.WithCancel(context.Background())
 	dial := config.Dial
 	if dial == nil {
@@ -51,10 +52,11 @@ func newLateGuard(config *proxy.Config, token string, ask func(context.Context) 
 	return g
 }
 
-// decide asks the brokers, unless they have responded before.
+// decide returns whether the brokers restrict their clients, and probes them if that is still unknown. If they do, it
+// first undoes the requests that came without the token.
 func (g *lateGuard) decide(ctx context.Context) (brokerAccess, error) {
 	if brokerAccess(g.access.Load()) == accessUnknown {
-		found, err := g.ask(ctx)
+		found, err := g.probe(ctx)
 		if err != nil {
 			return accessUnknown, err
 		}
@@ -67,7 +69,8 @@ func (g *lateGuard) decide(ctx context.Context) (brokerAccess, error) {
 	return access, nil
 }
 
-// undoUnproven ends the requests without the token. If one of them may have added a rule, it removes all added rules.
+// undoUnproven cancels the running requests that have no token and waits for them. If any request without a token may
+// have added a rule, it removes all rules except those of the command line.
 func (g *lateGuard) undoUnproven() {
 	g.revoke()
 	g.unproven.Lock()
@@ -83,7 +86,8 @@ func (g *lateGuard) undoUnproven() {
 	}
 }
 
-// guard returns next behind the guard.
+// guard returns a handler that passes requests on to next. It requires the token only once the brokers are known to
+// restrict their clients.
 func (g *lateGuard) guard(next http.Handler) http.Handler {
 	with, without := proxy.Guard(g.token, next), proxy.Guard("", next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -97,7 +101,8 @@ func (g *lateGuard) guard(next http.Handler) http.Handler {
 	})
 }
 
-// serveUnproven serves a request without the token, and reports whether that is allowed.
+// serveUnproven serves a request that has no token and returns true. The request is canceled if the brokers turn out to
+// be restricted. If that is already known, it serves nothing and returns false.
 func (g *lateGuard) serveUnproven(w http.ResponseWriter, r *http.Request, next http.Handler) bool {
 	g.unproven.RLock()
 	defer g.unproven.RUnlock()

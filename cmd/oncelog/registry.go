@@ -25,15 +25,16 @@ import (
 )
 
 const (
-	// defaultRegistry is where clients of schema registries look first.
+	// defaultRegistry is the conventional address of a schema registry.
 	defaultRegistry = "localhost:8081"
-	// registrySetting says the same as --schema-registry, for a configuration file and the container image.
+	// registrySetting is the equivalent of --schema-registry for a configuration file and the container image.
 	registrySetting = "oncelog.schema.registry"
-	// registryVariable is where programs find the URL of a schema registry.
+	// registryVariable is the environment variable with the URL of a schema registry.
 	registryVariable = "SCHEMA_REGISTRY_URL"
 )
 
-// serveRegistry serves the schema registry, with TLS if the brokers use it. login reports whether the first listener has SASL.
+// serveRegistry starts the schema registry's HTTP server at address, with TLS if secure is not nil. An empty address
+// disables it, and "on" selects the default. login reports whether the first listener has SASL.
 func (s *localBrokers) serveRegistry(address string, secure *tls.Config, login bool) error {
 	switch address {
 	case "":
@@ -58,7 +59,8 @@ func (s *localBrokers) serveRegistry(address string, secure *tls.Config, login b
 	return nil
 }
 
-// guardRegistry protects a registry that listens at an address from web pages, and warns if it is open to other machines.
+// guardRegistry wraps the handler of a registry that listens at the given address so that web pages in a browser cannot
+// reach it. It logs a warning if the registry is open to other machines without authentication.
 func (s *localBrokers) guardRegistry(registry http.Handler, at net.Addr, secure *tls.Config, login bool) http.Handler {
 	loopback := httpaccess.IsLoopback(at)
 	if !loopback && !login && (secure == nil || secure.ClientAuth != tls.RequireAndVerifyClientCert) {
@@ -66,7 +68,7 @@ func (s *localBrokers) guardRegistry(registry http.Handler, at net.Addr, secure 
 			"put one with SASL first in listeners, or serve the registry on localhost", "address", at.String())
 	}
 	switch {
-	case secure != nil: // a certificate is for a name
+	case secure != nil: // the certificate already binds the host name
 		return registry
 	case loopback:
 		return local.OnlyLocal(registry)
@@ -74,7 +76,7 @@ func (s *localBrokers) guardRegistry(registry http.Handler, at net.Addr, secure 
 	return local.NotRebound(registry)
 }
 
-// registryFlags say where the schemas of records are.
+// registryFlags holds the --schema-registry flag of client commands.
 type registryFlags struct{ url string }
 
 func (f *registryFlags) on(flags *pflag.FlagSet) {
@@ -82,7 +84,8 @@ func (f *registryFlags) on(flags *pflag.FlagSet) {
 		"URL of the schema registry; none: use no schemas (default: "+registryVariable+", or that of the oncelog broker on this machine)")
 }
 
-// schemas returns a client of the registry, nil if there is none.
+// schemas returns a client of the schema registry that the flag, the environment or a local oncelog broker names, in
+// that order. It returns nil if there is none.
 func (a *app) schemas(f *registryFlags) (*serde.Client, error) {
 	if _, err := a.client.readFile(); err != nil { // it may name the brokers
 		return nil, err
@@ -99,16 +102,17 @@ func (a *app) schemas(f *registryFlags) (*serde.Client, error) {
 	case found == "" || found == "none":
 		return nil, nil
 	case !isURL && f.url == "":
-		return nil, nil // the variable is for other programs, too, and some of them take mock://x
+		return nil, nil // other programs use the variable too, and some accept mock://x
 	case !isURL:
-		return nil, usage("--schema-registry must be a URL such as http://%s", defaultRegistry) // it is not quoted: it can have a password
+		// the value is not quoted, because it can contain a password
+		return nil, usage("--schema-registry must be a URL such as http://%s", defaultRegistry)
 	}
 	client, err := a.client.forRegistry(at.Scheme+"://"+local.Localhost(at.Host) == theirs)
 	return &serde.Client{URL: found, HTTP: client}, err
 }
 
-// forRegistry makes the HTTP client for a schema registry. Only that of the brokers gets their login, unless the file of
-// --command-config says otherwise: any other server could use the password.
+// forRegistry returns the HTTP client for a schema registry. It sends the Kafka login only to the brokers' own registry
+// (ofBrokers), unless the --command-config file says otherwise, because any other server could misuse the password.
 func (c *clientFlags) forRegistry(ofBrokers bool) (*http.Client, error) {
 	secure, _, err := c.access()
 	if err != nil {
@@ -129,7 +133,7 @@ func (c *clientFlags) forRegistry(ofBrokers bool) (*http.Client, error) {
 		}
 		login = &auth.Client{User: c.user, Password: password}
 	}
-	if secure != nil && !ofBrokers { // --tls-insecure is about the brokers
+	if secure != nil && !ofBrokers { // --tls-insecure applies only to the brokers
 		secure = secure.Clone()
 		secure.InsecureSkipVerify = false
 		secure.VerifyConnection = nil
@@ -142,7 +146,7 @@ func (c *clientFlags) forRegistry(ofBrokers bool) (*http.Client, error) {
 	}, nil
 }
 
-// A loggedIn adds a user and a password, or a token, to requests whose URL has none.
+// A loggedIn is an HTTP transport that adds a user and a password, or a token, to requests that have no credentials.
 type loggedIn struct {
 	login *auth.Client
 	next  http.RoundTripper
@@ -166,19 +170,20 @@ func (t loggedIn) RoundTrip(r *http.Request) (*http.Response, error) {
 	return t.next.RoundTrip(r)
 }
 
-// A deserializer converts keys and values to JSON, and says once for each cause why it cannot.
+// A deserializer converts keys and values to JSON. When it cannot, it prints a note, once for each cause.
 type deserializer struct {
-	schemas *serde.Client // nil: there is no schema registry
-	off     bool          // the user wants the bytes
-	notes   io.Writer
-	told    map[cause]bool
+	schemas  *serde.Client // nil if there is no schema registry
+	off      bool          // the user asked for raw bytes
+	notes    io.Writer
+	reported map[cause]bool
 }
 
-// A cause has no id of a schema: in binary data, each record can seem to have another one.
+// A cause identifies a kind of decoding failure. It has no schema id, because in binary data each record can appear to
+// have a different one.
 type cause struct {
 	at     serde.Place // zero if the cause is the same for all topics
 	kind   error
-	status int // of a refusal
+	status int // HTTP status of a rejected request
 }
 
 func (a *app) deserializer(f *registryFlags) (*deserializer, error) {
@@ -186,10 +191,12 @@ func (a *app) deserializer(f *registryFlags) (*deserializer, error) {
 	return &deserializer{schemas, cmp.Or(f.url, os.Getenv(registryVariable)) == "none", a.err, map[cause]bool{}}, err
 }
 
-// longSize is how many bytes a number of Kafka's LongSerializer has. Many of them, such as times, begin like the id of a schema.
+// longSize is the size in bytes of a number from Kafka's LongSerializer. Many such numbers, such as timestamps, start
+// like a schema id.
 const longSize = 8
 
-// json converts b, which is the part "key" or "value" of a record. It returns nil if it cannot.
+// json decodes b, which is the "key" or "value" (part) of record r, to JSON with its registered schema. It returns nil
+// if it cannot, and prints a note once for each cause.
 func (d *deserializer) json(r *kgo.Record, part string, b []byte) json.RawMessage {
 	why := cause{at: serde.Place{Topic: r.Topic, Key: part == "key"}}
 	text, err := d.schemas.Decode(why.at, b)
@@ -209,8 +216,8 @@ func (d *deserializer) json(r *kgo.Record, part string, b []byte) json.RawMessag
 	case errors.As(err, &refusal):
 		why.status = refusal.Status
 	}
-	if !d.told[why] {
-		d.told[why] = true
+	if !d.reported[why] {
+		d.reported[why] = true
 		fmt.Fprintf(d.notes, "the %s at %s-%d offset %d is shown as bytes: %s\n", part, r.Topic, r.Partition, r.Offset,
 			explain.Printable(err.Error()))
 	}

@@ -18,9 +18,9 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
 )
 
-// resetFlags say which broker to reset, and what it starts from.
+// resetFlags holds the flags of the reset command: the broker to reset and the fixture to load.
 type resetFlags struct {
-	controlFlags // of the page
+	controlFlags // address and token of the console page
 	fixture      string
 	keepTimes    bool
 }
@@ -64,7 +64,7 @@ func (a *app) reset(ctx context.Context, f *resetFlags) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*local.ResetTime)
 	defer cancel()
-	response, err := f.askPage(ctx, http.MethodPost, path, body)
+	response, err := f.requestPage(ctx, http.MethodPost, path, body)
 	if err != nil {
 		return err
 	}
@@ -83,9 +83,9 @@ func (a *app) reset(ctx context.Context, f *resetFlags) error {
 	return err
 }
 
-// askPage asks the page to do what oncelog.reset.enable allows. The page may be given as the broker's address, as for other
-// commands. A refusal is an error.
-func (f *controlFlags) askPage(ctx context.Context, method, path string, body []byte) (*http.Response, error) {
+// requestPage sends an HTTP request to the console page for an operation that oncelog.reset.enable allows. The address
+// may also be a broker's, as for other commands. An error status is returned as an error.
+func (f *controlFlags) requestPage(ctx context.Context, method, path string, body []byte) (*http.Response, error) {
 	token, err := f.token()
 	if err != nil {
 		return nil, err
@@ -102,11 +102,11 @@ func (f *controlFlags) askPage(ctx context.Context, method, path string, body []
 		return nil, errors.Join(response.Body.Close(), failed(exitFailed,
 			"the broker at %s does not allow this: use a broker of oncelog dev, or start this one with --set %s=true", f.address, resetAllowed))
 	}
-	return response, refusalIn(response)
+	return response, responseError(response)
 }
 
-// request is what to send for the flags: the content of a file or, if there is no such file here,
-// the name of one that the broker has.
+// request returns the path and body of the reset request. The body is the content of the --fixture file; if no such
+// local file exists, the path instead names a fixture that the broker has.
 func (f *resetFlags) request() (path string, body []byte, err error) {
 	const reset = "/api/reset"
 	if f.fixture == "" {
@@ -115,7 +115,7 @@ func (f *resetFlags) request() (path string, body []byte, err error) {
 		}
 		return reset, nil, nil
 	}
-	query := url.Values{"keep_times": {strconv.FormatBool(f.keepTimes)}} // so that an empty file is refused
+	query := url.Values{"keep_times": {strconv.FormatBool(f.keepTimes)}} // so that an empty file is rejected
 	body, err = os.ReadFile(f.fixture)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && filepath.Base(f.fixture) == f.fixture:

@@ -15,29 +15,30 @@ import (
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
-// retryPause is how long a command waits before it reads again.
+// retryPause is the delay before a command retries a read.
 const retryPause = 250 * time.Millisecond
 
-// failoverErrors are what brokers answer while a leader or a coordinator changes. Kafka calls more errors retriable, such as that
-// of a misspelled topic, which users must see at once.
+// failoverErrors lists the errors that brokers return while a leader or a coordinator changes. Kafka marks more errors
+// as retriable, such as that for a misspelled topic, but users must see those immediately.
 var failoverErrors = []error{
 	kerr.LeaderNotAvailable, kerr.NotLeaderForPartition, kerr.FencedLeaderEpoch, kerr.UnknownLeaderEpoch, kerr.OffsetNotAvailable,
 	kerr.CoordinatorNotAvailable, kerr.NotCoordinator, kerr.CoordinatorLoadInProgress,
 	kerr.BrokerNotAvailable, kerr.ReplicaNotAvailable, kerr.NetworkException, kerr.RequestTimedOut,
 }
 
-// isTransient says that an error may end when the cluster has replaced a broker.
+// isTransient reports whether err may go away after a failover: a leader or coordinator change, or a lost or refused connection.
 func isTransient(err error) bool {
 	var connection *net.OpError
 	return slices.ContainsFunc(failoverErrors, func(known error) bool { return errors.Is(err, known) }) ||
 		kgo.IsRetryableBrokerErr(err) || errors.As(err, &connection) && connection.Op == "dial"
 }
 
-// retry calls read again after transient errors, for --timeout from the first one or until ctx ends.
+// retry calls read, and repeats it after transient errors until --timeout has passed since the first error or ctx is
+// done. It returns the last error.
 func (a *app) retry(ctx context.Context, read func() error) error {
 	err := read()
 	for end := time.Now().Add(a.client.timeout); isTransient(err) && time.Now().Before(end) && sleep.For(ctx, retryPause); {
-		if next := read(); next == nil || ctx.Err() == nil { // else the earlier error tells more
+		if next := read(); next == nil || ctx.Err() == nil { // otherwise the earlier error is more informative
 			err = next
 		}
 	}
@@ -47,14 +48,16 @@ func (a *app) retry(ctx context.Context, read func() error) error {
 	return err
 }
 
-// readWithClient is runWithClient for a command that changes nothing, and prints only after its last request. So it can be repeated.
+// readWithClient returns a cobra RunE function like runWithClient, but retries do after transient errors. So do must
+// change nothing, and print only after its last request.
 func (a *app) readWithClient(do func(context.Context, *kgo.Client, []string) error, extra ...kgo.Opt) func(*cobra.Command, []string) error {
 	return a.runWithClient(func(ctx context.Context, client *kgo.Client, args []string) error {
 		return a.retry(ctx, func() error { return do(ctx, client, args) })
 	}, extra...)
 }
 
-// readWithAdmin is readWithClient with an administration client.
+// readWithAdmin returns a cobra RunE function that calls the read-only function do with an admin client, and retries it
+// after transient errors.
 func (a *app) readWithAdmin(do func(context.Context, *kadm.Client, []string) error) func(*cobra.Command, []string) error {
 	return a.readWithClient(func(ctx context.Context, client *kgo.Client, args []string) error {
 		return do(ctx, a.adminOf(client), args)

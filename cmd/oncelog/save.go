@@ -47,10 +47,11 @@ topic _schemas is written too.`,
 	return cmd
 }
 
-// saveBuffer is how many bytes save keeps in memory before it writes any.
+// saveBuffer is the number of bytes that save buffers before it writes any output.
 const saveBuffer = 64 << 20
 
-// saveWithRetries begins again after a transient error, unless a part of the fixture is written already.
+// saveWithRetries calls save to write a fixture to standard output, and then prints its notes. It starts over after a
+// transient error, unless part of the fixture has already been written.
 func (a *app) saveWithRetries(ctx context.Context, save func(out io.Writer, note func(string)) error) error {
 	out := &watchedWriter{Writer: a.out}
 	buffer := bufio.NewWriterSize(out, saveBuffer)
@@ -73,7 +74,7 @@ func (a *app) saveWithRetries(ctx context.Context, save func(out io.Writer, note
 	return err
 }
 
-// A watchedWriter remembers that it was written to.
+// A watchedWriter records whether it has been written to.
 type watchedWriter struct {
 	io.Writer
 	used bool

@@ -19,10 +19,10 @@ import (
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
-// kinds are the schemas that files with these endings have.
+// kinds maps file extensions to schema types.
 var kinds = map[string]schema.Kind{".avsc": schema.Avro, ".json": schema.JSON, ".proto": schema.Protobuf}
 
-// maxSchemaFile limits a file with a schema, in bytes.
+// maxSchemaFile is the maximum size of a schema file in bytes.
 const maxSchemaFile = 1 << 20
 
 func schemaMessageFlag(flags *pflag.FlagSet, into *string) {
@@ -31,8 +31,9 @@ func schemaMessageFlag(flags *pflag.FlagSet, into *string) {
 
 var errMessageWithoutSchema = usage("--schema-message needs --schema")
 
-// encoder returns a function that converts the values of a topic from JSON. with is a file with a schema, which is registered for the
-// topic; or the id of a schema; or "latest" for the newest one of the topic. message names a message of a Protobuf schema, or is "".
+// encoder returns a function that encodes JSON values for a topic with a schema from the registry. with is a schema
+// file, which is registered for the topic, a schema id, or "latest" for the topic's newest schema. message names a
+// message of a Protobuf schema, or is "".
 func (a *app) encoder(ctx context.Context, f *registryFlags, topic, with, message string) (func([]byte) ([]byte, error), error) {
 	c, err := a.schemas(f)
 	if err != nil {
@@ -45,7 +46,8 @@ func (a *app) encoder(ctx context.Context, f *registryFlags, topic, with, messag
 	return encoderOf(ctx, c, topic, with, message)
 }
 
-// encoderOf is encoder for a given registry.
+// encoderOf returns a function that encodes JSON values for a topic with a schema of registry c. with is a schema file
+// to register, a schema id, or "latest"; message optionally names a Protobuf message.
 func encoderOf(ctx context.Context, c *serde.Client, topic, with, message string) (func([]byte) ([]byte, error), error) {
 	values := serde.Place{Topic: topic}
 	id, err := strconv.Atoi(with)
@@ -78,7 +80,8 @@ func encoderOf(ctx context.Context, c *serde.Client, topic, with, message string
 	}, nil
 }
 
-// registerFile registers the schema in a file, and returns its id. It registers nothing if the message cannot be written.
+// registerFile registers the schema in the named file under subject, and returns its id. It registers nothing if
+// message does not name a usable Protobuf message.
 func registerFile(ctx context.Context, c *serde.Client, subject, name, message string) (id int, err error) {
 	kind, isFile := kinds[strings.ToLower(filepath.Ext(name))]
 	switch {
@@ -124,7 +127,7 @@ type protoReader struct {
 	missing []string
 }
 
-// readProto reads a .proto file with its imports, and checks that the message can be written.
+// readProto reads a .proto file with its imports, and checks that it parses and that the named message can be encoded.
 func readProto(name, message string) (*serde.File, error) {
 	r := &protoReader{files: map[string]*serde.File{}}
 	file, err := r.read(name, nil)
@@ -144,8 +147,8 @@ func readProto(name, message string) (*serde.File, error) {
 	return nil, fmt.Errorf("%s: %w", name, err)
 }
 
-// read reads a file. importers are the absolute paths of the files that lead to it. A missing import is no error: it may only
-// define options.
+// read reads a .proto file and, recursively, its imports. importers holds the absolute paths of the files that import
+// it, to detect cycles. A missing import is not an error, because it may only define options.
 func (r *protoReader) read(name string, importers []string) (*serde.File, error) {
 	path, err := filepath.Abs(name)
 	if err != nil {
@@ -177,7 +180,8 @@ func (r *protoReader) read(name string, importers []string) (*serde.File, error)
 	return file, nil
 }
 
-// imported returns the file that an import path means, or nil.
+// imported finds and reads the .proto file for an import path, and caches it. It returns nil, and notes the path as
+// missing, if there is no such file.
 func (r *protoReader) imported(path string, importers []string) (*serde.File, error) {
 	if file, known := r.files[path]; known {
 		return file, nil
@@ -202,7 +206,7 @@ func (r *protoReader) imported(path string, importers []string) (*serde.File, er
 // of imports, and then the directory of the importing file, also with the last element of the path alone.
 func findImport(path string, importers []string) string {
 	path = filepath.FromSlash(path)
-	if !filepath.IsLocal(path) { // as protoc, which refuses absolute paths and ".."
+	if !filepath.IsLocal(path) { // like protoc, which rejects absolute paths and ".."
 		return ""
 	}
 	var candidates []string

@@ -20,47 +20,47 @@ import (
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
-// maxLine bounds one record read from standard input, in bytes.
+// maxLine is the maximum size in bytes of one record read from standard input.
 const maxLine = 64 << 20
 
-// A sending writes the records of standard input and counts what became of them.
-type sending struct {
+// A sender produces the records of standard input and counts their results.
+type sender struct {
 	app    *app
 	flags  *produceFlags
 	client *kgo.Client
 
-	partitions int32 // that the topic has at least
+	partitions int32 // the topic has at least this many
 
 	sent     atomic.Int64
-	lost     atomic.Bool   // no broker answers: sending more is in vain
-	progress atomic.Int64  // when the last result came, or the first record since was sent, ns
+	lost     atomic.Bool   // no broker responds, so sending more is pointless
+	progress atomic.Int64  // Unix ns of the last result, or of the first send after it
 	mu       sync.Mutex    // guards the fields below: the client reports results while input is read
-	out      *bufio.Writer // where each record went; it keeps its first error
+	out      *bufio.Writer // for the position of each record; keeps its first error
 	stored   int64
-	failed   error // the first record that was not stored
+	failed   error // error of the first record that was not stored
 }
 
-// produced is where one record went.
+// produced is the position at which one record was stored.
 type produced struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 	Offset    int64  `json:"offset"`
 }
 
-// all sends until the input ends, a line cannot be read or no broker answers, and
-// waits for the results.
-func (s *sending) all(ctx context.Context, topic string) error {
+// sendAll produces the records of standard input to topic until the input ends, a line is invalid or no broker
+// responds, and waits for the results. It returns the first error.
+func (s *sender) sendAll(ctx context.Context, topic string) error {
 	lines := s.flags.lines(interruptible(ctx, s.app.in))
 	current := func() context.Context { return ctx }
 	if s.flags.input == "json" || s.flags.txn != "" {
-		current = inTime(ctx, s.app.client.timeout)
+		current = recordContexts(ctx, s.app.client.timeout)
 	}
 	var err error
 	for err == nil && !s.lost.Load() && !s.stalled() && lines.Scan() {
 		if s.flags.input == "json" && lines.Blank() {
 			continue
 		}
-		err = s.one(current(), topic, lines)
+		err = s.sendOne(current(), topic, lines)
 	}
 	if err == nil {
 		err = s.flags.inputError(lines.Err())
@@ -69,7 +69,7 @@ func (s *sending) all(ctx context.Context, topic string) error {
 	if errors.Is(flushed, kgo.ErrRecordTimeout) {
 		return flushed
 	}
-	if flushed != nil { // ctx is over; what is under way gets a moment
+	if flushed != nil { // ctx is done; give the records in flight a moment
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 		defer cancel()
 		return errors.Join(flushed, s.client.Flush(last))
@@ -82,14 +82,14 @@ func (s *sending) all(ctx context.Context, topic string) error {
 	return err
 }
 
-// stalled says that records wait for a result and none has come for the timeout. The
-// client itself waits without end for a record of a transaction that may be stored.
-func (s *sending) stalled() bool {
+// stalled reports whether records are buffered and no result has arrived for --timeout. The client itself waits forever
+// for a transactional record that may have been stored.
+func (s *sender) stalled() bool {
 	return s.client.BufferedProduceRecords() > 0 && time.Since(time.Unix(0, s.progress.Load())) > s.app.client.timeout
 }
 
-// flush waits for the results.
-func (s *sending) flush(ctx context.Context) error {
+// flush waits for the results of all buffered records. It returns kgo.ErrRecordTimeout if none arrives for --timeout.
+func (s *sender) flush(ctx context.Context) error {
 	for {
 		within, cancel := context.WithTimeout(ctx, s.app.client.timeout)
 		err := s.client.Flush(within)
@@ -103,7 +103,7 @@ func (s *sending) flush(ctx context.Context) error {
 	}
 }
 
-func (s *sending) one(ctx context.Context, topic string, lines *textfile.Scanner) error {
+func (s *sender) sendOne(ctx context.Context, topic string, lines *textfile.Scanner) error {
 	number := lines.Line()
 	record, err := s.flags.record(topic, lines.Bytes())
 	if err == nil && s.flags.encode != nil && record.Value != nil {
@@ -123,9 +123,10 @@ func (s *sending) one(ctx context.Context, topic string, lines *textfile.Scanner
 	return nil
 }
 
-// inTime gives contexts for records that may have a time of their own, from which the
-// client would count its timeout. Those of one moment share one.
-func inTime(ctx context.Context, timeout time.Duration) func() context.Context {
+// recordContexts returns a function that yields a context with the timeout for each record. It is for records with
+// their own timestamps, from which the client would count its timeout. Records sent within a tenth of the timeout share
+// one context.
+func recordContexts(ctx context.Context, timeout time.Duration) func() context.Context {
 	var shared context.Context
 	var since time.Time
 	return func() context.Context {
@@ -138,8 +139,9 @@ func inTime(ctx context.Context, timeout time.Duration) func() context.Context {
 	}
 }
 
-// result notes what became of a record, and prints where it went.
-func (s *sending) result(line int, r *kgo.Record, err error) {
+// result handles the produce result of the record from the given input line: it remembers the first error, or counts
+// the record and prints its partition and offset.
+func (s *sender) result(line int, r *kgo.Record, err error) {
 	s.progress.Store(time.Now().UnixNano())
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -156,49 +158,50 @@ func (s *sending) result(line int, r *kgo.Record, err error) {
 	s.stored++
 	s.app.printProduced(s.out, produced{r.Topic, r.Partition, r.Offset})
 	if s.stored == s.sent.Load() {
-		s.out.Flush() // nothing is under way; printed tells an error
+		s.out.Flush() // nothing is in flight; flushOutput reports any error
 	}
 }
 
-// endedEarly adds to err what became of the records that were sent.
-func (s *sending) endedEarly(ctx context.Context, err error) error {
+// endedEarly handles a produce that stopped with err. It aborts the transaction, if any, unless --hang was interrupted,
+// and returns err together with the outcome of the records that were sent.
+func (s *sender) endedEarly(ctx context.Context, err error) error {
 	f := s.flags
 	s.mu.Lock()
-	became := s.becameLocked(errors.Is(err, s.failed))
+	outcome := s.outcomeLocked(errors.Is(err, s.failed))
 	s.mu.Unlock()
 	switch {
 	case f.txn == "":
 	case f.hang && ctx.Err() != nil:
-		became = fmt.Sprintf("transaction %s is left open", f.txn)
+		outcome = fmt.Sprintf("transaction %s is left open", f.txn)
 	default:
 		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.app.client.timeout)
 		defer cancel()
-		became = fmt.Sprintf("transaction %s is aborted", f.txn)
+		outcome = fmt.Sprintf("transaction %s is aborted", f.txn)
 		if failed := clients.EndTransaction(ending, s.client, kgo.TryAbort); failed != nil {
-			became = fmt.Sprintf("transaction %s could not be aborted, and ends with its timeout: %v", f.txn, failed)
+			outcome = fmt.Sprintf("transaction %s could not be aborted, and ends with its timeout: %v", f.txn, failed)
 		}
 	}
 	if ctx.Err() != nil {
-		fmt.Fprintf(s.app.err, "interrupted; %s\n", became)
-		return errors.Join(ctx.Err(), s.printed())
+		fmt.Fprintf(s.app.err, "interrupted; %s\n", outcome)
+		return errors.Join(ctx.Err(), s.flushOutput())
 	}
-	return errors.Join(&withResult{err, became}, s.printed())
+	return errors.Join(&withResult{err, outcome}, s.flushOutput())
 }
 
-// withResult is an error and what became of the records.
+// withResult is an error with the outcome of the records that were sent.
 type withResult struct {
 	error
-	became string
+	outcome string
 }
 
 func (e *withResult) Error() string {
-	return strings.TrimSuffix(e.error.Error(), ".") + "; " + e.became
+	return strings.TrimSuffix(e.error.Error(), ".") + "; " + e.outcome
 }
 func (e *withResult) Unwrap() error { return e.error }
 
-// becameLocked says how many records are stored: of all that were sent, or of those before
-// the line that could not be read.
-func (s *sending) becameLocked(all bool) string {
+// outcomeLocked returns a phrase that states how many of the sent records are stored. If all is false, it describes
+// them as the records before an invalid line.
+func (s *sender) outcomeLocked(all bool) string {
 	stored, before := "stored", " before it"
 	if s.flags.acks == "0" {
 		stored = "sent"
@@ -209,7 +212,7 @@ func (s *sending) becameLocked(all bool) string {
 	switch sent := s.sent.Load(); {
 	case sent == 0:
 		return "nothing is " + stored
-	case s.stored < sent: // of the others it is not known
+	case s.stored < sent: // the outcome of the others is unknown
 		return fmt.Sprintf("acknowledged: %d of the %d records%s", s.stored, sent, before)
 	case sent == 1:
 		return fmt.Sprintf("the record%s is %s", before, stored)
@@ -218,23 +221,24 @@ func (s *sending) becameLocked(all bool) string {
 	}
 }
 
-// printed writes what is left of the output. Who reads it may have had enough, as head
-// does: the records are stored all the same.
-func (s *sending) printed() error {
+// flushOutput flushes the remaining output. A closed pipe, as with head, is not an error, because the records are
+// stored regardless.
+func (s *sender) flushOutput() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	err := s.out.Flush()
 	if errors.Is(err, syscall.EPIPE) {
-		fmt.Fprintf(s.app.err, "standard output was closed; %s\n", s.becameLocked(true))
+		fmt.Fprintf(s.app.err, "standard output was closed; %s\n", s.outcomeLocked(true))
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("print where the records went: %w; %s", err, s.becameLocked(true))
+		return fmt.Errorf("print where the records went: %w; %s", err, s.outcomeLocked(true))
 	}
 	return nil
 }
 
-// printProduced writes one line. What the writer fails with, its Flush returns.
+// printProduced prints the topic, partition and offset of a stored record as one line. Write errors are left for the
+// writer's Flush to return.
 func (a *app) printProduced(out io.Writer, p produced) {
 	if a.format == "json" {
 		line, err := json.Marshal(p)
@@ -247,7 +251,7 @@ func (a *app) printProduced(out io.Writer, p produced) {
 	fmt.Fprintf(out, "%s %d %d\n", p.Topic, p.Partition, p.Offset)
 }
 
-// lines cuts the input into records.
+// lines returns a scanner that splits the input into records at line ends or at --delimiter.
 func (f *produceFlags) lines(in io.Reader) *textfile.Scanner {
 	lines := textfile.NewScanner(in, maxLine)
 	if f.input == "text" {
@@ -259,7 +263,8 @@ func (f *produceFlags) lines(in io.Reader) *textfile.Scanner {
 	return lines
 }
 
-// inputError is a mistake in the input, unless the input could not be read.
+// inputError converts an error from scanning standard input: invalid input becomes a usage error, and a read failure is
+// wrapped. It returns nil for nil.
 func (f *produceFlags) inputError(err error) error {
 	var line *textfile.LineError
 	switch {
@@ -271,7 +276,7 @@ func (f *produceFlags) inputError(err error) error {
 	return nil
 }
 
-// named calls a line a record where a delimiter was given.
+// named rewrites a line error to say "record N" instead of "line N" if --delimiter was given. It returns other errors unchanged.
 func (f *produceFlags) named(err error) error {
 	var line *textfile.LineError
 	if f.exactly && errors.As(err, &line) {
@@ -280,19 +285,20 @@ func (f *produceFlags) named(err error) error {
 	return err
 }
 
-// interruptible gives what in holds until ctx ends. A read of standard input cannot be
-// stopped: it waits in a goroutine until the process ends.
+// interruptible returns a reader of in whose reads fail once ctx is done. A read of standard input cannot be canceled,
+// so a goroutine stays blocked in it until the process exits.
 func interruptible(ctx context.Context, in io.Reader) io.Reader {
 	r, w := io.Pipe()
 	context.AfterFunc(ctx, func() { w.CloseWithError(ctx.Err()) })
 	go func() {
 		_, err := io.Copy(w, in)
-		w.CloseWithError(err) // nil: the end
+		w.CloseWithError(err) // nil means EOF
 	}()
 	return r
 }
 
-// record makes one record of one piece of input.
+// record builds the Kafka record for topic from one line of input, text or JSON, with the key, headers and partition
+// from the flags.
 func (f *produceFlags) record(topic string, line []byte) (*kgo.Record, error) {
 	record := &kgo.Record{Topic: topic, Partition: f.partition}
 	for _, header := range f.headers {

@@ -23,19 +23,19 @@ import (
 	"github.com/oncelog/oncelog/protocol/pages"
 )
 
-// brokerFlags configure a broker, for dev and serve alike.
+// brokerFlags holds the broker configuration flags that dev and serve share.
 type brokerFlags struct {
 	file     string
 	set      []string
 	features []string
 	verbose  bool
-	page     tokenFlag // of serve
-	asImage  bool      // variables are read as the container images of Kafka do
-	registry string    // address of the schema registry; "": there is none
+	page     tokenFlag // --token-file of serve
+	asImage  bool      // read environment variables as Kafka's container images do
+	registry string    // address of the schema registry; empty if there is none
 
-	clusterPage []pages.Page // of the dev --processes that has started this broker, if any
+	clusterPage []pages.Page // page of the dev --processes that started this broker, if any
 
-	providers *broker.ConfigProviders // of the placeholders in the properties
+	providers *broker.ConfigProviders // resolve the placeholders in the properties
 }
 
 func (f *brokerFlags) on(cmd *cobra.Command) {
@@ -48,8 +48,8 @@ func (f *brokerFlags) on(cmd *cobra.Command) {
 	flags.Lookup("schema-registry").NoOptDefVal = "on"
 }
 
-// properties merges the sources of configuration: --set wins over the
-// environment, which wins over the file. Placeholders have their values.
+// properties returns the broker configuration, merged from its sources: --set overrides the environment, which
+// overrides the file. Config provider placeholders are resolved.
 func (f *brokerFlags) properties() (map[string]string, error) {
 	properties := make(map[string]string)
 	if f.file != "" {
@@ -85,12 +85,12 @@ func (f *brokerFlags) properties() (map[string]string, error) {
 		return nil, usage("%w", err)
 	}
 	if f.asImage {
-		imageDefaults(properties, os.Getenv("CLUSTER_ID")) // KAFKA_OPTS can be about these listeners
+		imageDefaults(properties, os.Getenv("CLUSTER_ID")) // before KAFKA_OPTS, which can refer to these listeners
 	}
 	return properties, applyJavaOptions(properties, os.Getenv("KAFKA_OPTS"))
 }
 
-// levels parses --feature.
+// levels parses the --feature flags into a map from feature name to level.
 func (f *brokerFlags) levels() (map[string]int16, error) {
 	levels := make(map[string]int16)
 	for _, pair := range f.features {
@@ -104,7 +104,8 @@ func (f *brokerFlags) levels() (map[string]int16, error) {
 	return levels, nil
 }
 
-// logger writes to standard error: JSON for machines, text for people.
+// logger returns a logger for standard error, which writes text to a terminal and JSON otherwise. It logs warnings and
+// errors, and also info messages if verbose is set.
 func (a *app) logger(verbose bool) *slog.Logger {
 	level := slog.LevelWarn
 	if verbose {
@@ -122,7 +123,7 @@ type serveFlags struct {
 	brokerFlags
 	httpAddr string
 	inImage  bool // with the defaults of the container image
-	tethered bool // to standard input
+	tethered bool // exit when standard input ends
 	scram    []string
 }
 
@@ -153,7 +154,7 @@ A broker serves once a majority of them is there.`,
 		return json.Unmarshal([]byte(text), &f.clusterPage)
 	})
 	if err := errors.Join(cmd.Flags().MarkHidden(untilEOF), cmd.Flags().MarkHidden(clusterPageFlag)); err != nil {
-		panic(err) // the flags are there
+		panic(err) // the flags exist
 	}
 	cmd.Flags().StringVar(&f.httpAddr, "http", "", "address for /metrics, /healthz, /readyz and, with oncelog.events or oncelog.reset.enable, the console, such as :10092; none if empty")
 	f.page.on(cmd, tokenOfPage)
@@ -168,7 +169,7 @@ func (a *app) serve(ctx context.Context, f *serveFlags) error {
 	if err != nil {
 		return err
 	}
-	if err := f.takeFormatArguments(os.Getenv("STORAGE_FORMAT_ARGS"), properties); err != nil {
+	if err := f.applyFormatArguments(os.Getenv("STORAGE_FORMAT_ARGS"), properties); err != nil {
 		return err
 	}
 	topics, err := takeTopics(properties)
@@ -223,22 +224,23 @@ func (a *app) serve(ctx context.Context, f *serveFlags) error {
 	})
 }
 
-// untilEOF is the flag with which a program starts brokers that end when it does, however
-// it ends. dev --processes uses it too.
+// untilEOF is the flag with which a parent program starts brokers that exit when it does, however it ends. dev
+// --processes uses it too.
 const untilEOF = "until-eof"
 
-// untilEOF returns a context that ends when standard input does. Whoever reads
-// it does so until the process ends: there is no way to stop a read of it.
+// untilEOF returns a context that is canceled when standard input ends. Its goroutine may read until the process exits,
+// because a read of standard input cannot be canceled.
 func (a *app) untilEOF(ctx context.Context) context.Context {
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
 		defer cancel()
-		_, _ = io.Copy(io.Discard, a.in) // an error is an end, too
+		_, _ = io.Copy(io.Discard, a.in) // an error also ends the input
 	}()
 	return ctx
 }
 
-// startError sorts a failed start: what the caller configured is the caller's.
+// startError wraps an error from starting a broker. Errors in the configuration, the features or the listen address
+// become usage errors.
 func startError(err error) error {
 	var listening *net.OpError
 	switch {

@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// storeFolder has the key stores of the images of Apache Kafka and Confluent.
-const storeFolder = "/etc/kafka/secrets"
+// storeDir is the directory of the key stores in the images of Apache Kafka and Confluent.
+const storeDir = "/etc/kafka/secrets"
 
-// takeStoreFiles finds the key stores and their passwords, of which the variables of these
-// images name the files: KAFKA_SSL_KEYSTORE_FILENAME, KAFKA_SSL_KEYSTORE_CREDENTIALS and so on. The
-// images make variables of the passwords, so that a backslash escapes in these too.
+// takeStoreFiles replaces the properties from KAFKA_SSL_KEYSTORE_FILENAME, KAFKA_SSL_KEYSTORE_CREDENTIALS and similar
+// variables, which name files in storeDir, with Kafka's settings for store locations and passwords. The images pass the
+// passwords through variables, so if asImage is set, backslash escapes in them are resolved too.
 func takeStoreFiles(properties map[string]string, asImage bool) error {
 	for from, to := range map[string]string{
 		"ssl.keystore.filename": "ssl.keystore.location", "ssl.truststore.filename": "ssl.truststore.location",
@@ -22,7 +22,7 @@ func takeStoreFiles(properties map[string]string, asImage bool) error {
 		if name == "" {
 			continue
 		}
-		path := filepath.Join(storeFolder, name)
+		path := filepath.Join(storeDir, name)
 		if strings.HasSuffix(from, ".filename") {
 			properties[to] = path
 			continue

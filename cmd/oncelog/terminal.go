@@ -16,15 +16,16 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 )
 
-// A terminal shows control characters instead of obeying them: what commands print may
-// be what anybody has stored.
+// A terminal is a writer that escapes control characters, so that the terminal does not interpret them. Commands print
+// data that any client may have stored.
 type terminal struct {
 	screen io.Writer
-	plain  bool   // without colour
-	rest   []byte // the beginning of a character that the last Write ended in
+	plain  bool   // without color
+	rest   []byte // an incomplete UTF-8 character at the end of the last Write
 }
 
-// forPeople makes out a terminal where it is one. Files and pipes get every byte as it is.
+// forPeople wraps out in a writer that escapes control characters if out is a terminal. Otherwise it returns out, so
+// files and pipes get every byte unchanged.
 func forPeople(out io.Writer) io.Writer {
 	if file, ok := out.(*os.File); ok && term.IsTerminal(int(file.Fd())) {
 		return &terminal{screen: file, plain: os.Getenv("NO_COLOR") != "" || os.Getenv("TERM") == "dumb"}
@@ -48,7 +49,7 @@ func (t *terminal) Write(b []byte) (int, error) {
 	return len(b), err
 }
 
-// alarm writes a word in red where out is a terminal with colours.
+// alarm writes word to out, in red if out is a terminal with colors.
 func alarm(out io.Writer, word string) error {
 	if t, ok := out.(*terminal); ok && !t.plain && word != "" {
 		_, err := fmt.Fprintf(t.screen, "\x1b[1;31m%s\x1b[0m", explain.Printable(word))
@@ -58,8 +59,8 @@ func alarm(out io.Writer, word string) error {
 	return err
 }
 
-// cell shows a value in a table. One that a terminal cannot show is quoted, so that no
-// two look alike and each can be copied.
+// cell returns s for use in a table, quoted if it has unprintable characters, so that no two values look alike and each
+// can be copied.
 func cell(s string) string {
 	if explain.Printable(s) != s {
 		return strconv.Quote(s)
@@ -67,8 +68,8 @@ func cell(s string) string {
 	return s
 }
 
-// escapedJSON writes lines of JSON with \u escapes for the characters that a terminal would obey, such as U+009B and U+202E.
-// Package slog escapes only those below U+0020. Each Write must contain whole characters.
+// escapedJSON writes lines of JSON with \u escapes for the characters that a terminal would interpret, such as U+009B
+// and U+202E. Package slog escapes only those below U+0020. Each Write must contain whole characters.
 type escapedJSON struct{ to io.Writer }
 
 func (e escapedJSON) Write(line []byte) (int, error) {
@@ -88,7 +89,7 @@ func (e escapedJSON) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// withPlainArguments returns the text of an error with escapes for the line breaks and tabs of the arguments that it quotes.
+// withPlainArguments returns an error text in which the line breaks and tabs of any quoted command-line argument are escaped.
 func withPlainArguments(text string, args []string) string {
 	for _, arg := range args {
 		if _, value, ok := strings.Cut(arg, "="); ok && strings.HasPrefix(arg, "-") {

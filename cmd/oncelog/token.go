@@ -10,15 +10,14 @@ import (
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
-// A tokenFlag names a file with a token, which a secret in the list of processes would
-// not be.
+// A tokenFlag names a file that contains a token. A token on the command line would be visible in the process list.
 type tokenFlag struct{ file string }
 
 func (f *tokenFlag) on(cmd *cobra.Command, help string) {
 	cmd.PersistentFlags().StringVar(&f.file, "token-file", "", "file whose first line is the token "+help)
 }
 
-// token is what the file says, empty when none was named.
+// token returns the first line of the token file, or "" if no file was named. A token shorter than 16 characters is an error.
 func (f *tokenFlag) token() (string, error) {
 	if f.file == "" {
 		return "", nil
@@ -33,7 +32,7 @@ func (f *tokenFlag) token() (string, error) {
 	return line, nil
 }
 
-// firstLine reads a secret that is the first line of a file.
+// firstLine returns the first line of the named file, such as a password or a token.
 func firstLine(name string) (string, error) {
 	file, err := os.Open(name)
 	if err != nil {

@@ -13,11 +13,11 @@ import (
 )
 
 func (a *app) topicCommand() *cobra.Command {
-	return a.family(&cobra.Command{Use: "topic", Short: "List, create, describe, change and delete topics"},
+	return a.commandGroup(&cobra.Command{Use: "topic", Short: "List, create, describe, change and delete topics"},
 		a.topicList(), a.topicCreate(), a.topicDescribe(), a.topicDelete(), a.topicConfig(), a.topicAddPartitions(), a.topicTrim())
 }
 
-// A topicRow is one topic as list shows it.
+// A topicRow is one topic as topic list shows it.
 type topicRow struct {
 	Topic      string `json:"topic"`
 	ID         string `json:"topic_id"`
@@ -26,7 +26,7 @@ type topicRow struct {
 	Internal   bool   `json:"internal"`
 }
 
-// idText is a topic id as Kafka's tools show it.
+// idText formats a topic id as Kafka's tools show it, in URL-safe base64.
 func idText(id kadm.TopicID) string { return base64.RawURLEncoding.EncodeToString(id[:]) }
 
 func (a *app) topicList() *cobra.Command {
@@ -54,7 +54,7 @@ func (a *app) topicList() *cobra.Command {
 	return cmd
 }
 
-// configPairs turns k=v arguments into what the admin client takes.
+// configPairs parses name=value arguments into the map that the admin client takes.
 func configPairs(pairs []string) (map[string]*string, error) {
 	configs := make(map[string]*string, len(pairs))
 	for _, pair := range pairs {
@@ -80,12 +80,12 @@ func (a *app) topicCreate() *cobra.Command {
 				return err
 			}
 			return a.admin(cmd.Context(), func(ctx context.Context, admin *kadm.Client) error {
-				answers, err := admin.CreateTopics(ctx, partitions, replicas, configs, topics...)
+				results, err := admin.CreateTopics(ctx, partitions, replicas, configs, topics...)
 				if err != nil {
 					return err
 				}
 				found := newListing("TOPIC", "PARTITIONS", "REPLICAS", "TOPIC ID")
-				for _, t := range answers.Sorted() {
+				for _, t := range results.Sorted() {
 					if ifNotExists && errors.Is(t.Err, kerr.TopicAlreadyExists) {
 						continue
 					}
@@ -106,7 +106,8 @@ func (a *app) topicCreate() *cobra.Command {
 	return cmd
 }
 
-// topicError is why a broker refuses to do something with a topic; nil where it does not.
+// topicError converts a broker's error for an operation (what) on a topic into an exit error that includes the broker's
+// message. It returns nil if err is nil.
 func topicError(what, topic string, err error, message string) error {
 	switch {
 	case err == nil:
@@ -117,7 +118,8 @@ func topicError(what, topic string, err error, message string) error {
 	return failed(exitFailed, "%s %s: %w%s", what, topic, err, because(err, message))
 }
 
-// because is a broker's own words after err, if it sent any that err does not say.
+// because returns the broker's message in parentheses, for appending to err. It returns "" if the message is empty or
+// err already ends with it.
 func because(err error, message string) string {
 	if message == "" || strings.HasSuffix(err.Error(), message) {
 		return ""
@@ -125,7 +127,7 @@ func because(err error, message string) string {
 	return " (" + message + ")"
 }
 
-// A partitionRow is one partition as describe shows it.
+// A partitionRow is one partition as topic describe shows it.
 type partitionRow struct {
 	Topic     string  `json:"topic"`
 	Partition int32   `json:"partition"`
@@ -188,7 +190,7 @@ func describePartitions(ctx context.Context, admin *kadm.Client, names []string)
 	return rows, nil
 }
 
-// offsetOf is the listed offset of a partition, -1 where the broker gave none.
+// offsetOf returns the listed offset of a partition, or -1 if it is missing or has an error.
 func offsetOf(listed kadm.ListedOffsets, p kadm.PartitionDetail) int64 {
 	o, ok := listed.Lookup(p.Topic, p.Partition)
 	if !ok || o.Err != nil {
@@ -201,19 +203,19 @@ func (a *app) topicDelete() *cobra.Command {
 	return &cobra.Command{
 		Use: "delete TOPIC...", Short: "Delete topics and their records",
 		RunE: a.runWithAdmin(func(ctx context.Context, admin *kadm.Client, topics []string) error {
-			answers, err := admin.DeleteTopics(ctx, topics...)
+			results, err := admin.DeleteTopics(ctx, topics...)
 			if err != nil {
 				return err
 			}
 			return a.deleteEach(topics, func(topic string) error {
-				t := answers[topic]
+				t := results[topic]
 				return topicError("delete", topic, t.Err, t.ErrMessage)
 			})
 		}),
 	}
 }
 
-// deleteEach deletes what has these names, prints which of them are gone, and returns why others are not.
+// deleteEach calls remove for each name, prints the names that were deleted, and returns the joined errors of the others.
 func (a *app) deleteEach(names []string, remove func(name string) error) error {
 	var deleted []string
 	var problems []error
@@ -230,7 +232,7 @@ func (a *app) deleteEach(names []string, remove func(name string) error) error {
 	return errors.Join(problems...)
 }
 
-// column makes a table of one column.
+// column returns the values as the rows of a one-column table.
 func column(values []string) [][]string {
 	rows := make([][]string, len(values))
 	for i, v := range values {
@@ -277,12 +279,12 @@ func alterTopic(ctx context.Context, admin *kadm.Client, topic string, set, unse
 	if len(changes) == 0 {
 		return nil
 	}
-	answers, err := admin.AlterTopicConfigs(ctx, changes, topic)
+	results, err := admin.AlterTopicConfigs(ctx, changes, topic)
 	if err != nil {
 		return err
 	}
-	for _, answer := range answers {
-		if err := topicError("change", answer.Name, answer.Err, answer.ErrMessage); err != nil {
+	for _, result := range results {
+		if err := topicError("change", result.Name, result.Err, result.ErrMessage); err != nil {
 			return err
 		}
 	}
@@ -312,11 +314,11 @@ func (a *app) topicAddPartitions() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "add-partitions TOPIC", Short: "Raise the number of partitions",
 		RunE: a.runWithAdmin(func(ctx context.Context, admin *kadm.Client, args []string) error {
-			answers, err := admin.UpdatePartitions(ctx, to, args[0])
+			results, err := admin.UpdatePartitions(ctx, to, args[0])
 			if err != nil {
 				return err
 			}
-			for _, t := range answers {
+			for _, t := range results {
 				if err := topicError("add partitions to", t.Topic, t.Err, t.ErrMessage); err != nil {
 					return err
 				}
@@ -339,16 +341,16 @@ func (a *app) topicTrim() *cobra.Command {
 		RunE: a.runWithAdmin(func(ctx context.Context, admin *kadm.Client, args []string) error {
 			var to kadm.Offsets
 			to.Add(kadm.Offset{Topic: args[0], Partition: partition, At: before})
-			answers, err := admin.DeleteRecords(ctx, to)
+			results, err := admin.DeleteRecords(ctx, to)
 			if err != nil {
 				return err
 			}
-			answer, _ := answers.Lookup(args[0], partition)
-			if answer.Err != nil {
-				return failed(exitFailed, "trim %s-%d: %w", args[0], partition, answer.Err)
+			result, _ := results.Lookup(args[0], partition)
+			if result.Err != nil {
+				return failed(exitFailed, "trim %s-%d: %w", args[0], partition, result.Err)
 			}
-			return a.print(map[string]any{"topic": args[0], "partition": partition, "log_start_offset": answer.LowWatermark},
-				[]string{"TOPIC", "PARTITION", "START"}, [][]string{text(args[0], partition, answer.LowWatermark)})
+			return a.print(map[string]any{"topic": args[0], "partition": partition, "log_start_offset": result.LowWatermark},
+				[]string{"TOPIC", "PARTITION", "START"}, [][]string{text(args[0], partition, result.LowWatermark)})
 		}),
 	}
 	cmd.Flags().Int32VarP(&partition, "partition", "p", 0, "the partition")

@@ -18,7 +18,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/try"
 )
 
-// tryFlags are those of try.
+// tryFlags holds the flags of the try command.
 type tryFlags struct {
 	try.Settings
 	users    []string // NAME:PASSWORD
@@ -64,7 +64,7 @@ kept it from processing good ones.`,
 		Args: atLeastOne("PROGRAM"),
 		RunE: func(cmd *cobra.Command, program []string) error {
 			f.Program = program
-			if len(f.Uses) > 0 && !cmd.Flags().Changed("budget") { // its runs go one after the other
+			if len(f.Uses) > 0 && !cmd.Flags().Changed("budget") { // with --uses, the runs are sequential
 				f.Budget = 5 * time.Minute
 			}
 			f.TimeoutIsLeast = !cmd.Flags().Changed("timeout")
@@ -73,14 +73,14 @@ kept it from processing good ones.`,
 	}
 	f.on(cmd)
 	a.formatFlag(cmd)
-	cmd.Flags().StringVarP(&a.format, "format", "o", "table", "output: table or json") // its --output names a topic
+	cmd.Flags().StringVarP(&a.format, "format", "o", "table", "output: table or json") // in try, --output names a topic
 	cmd.AddCommand(a.tryAgainCommand(), a.tryShowCommand(), a.tryListCommand())
 	return cmd
 }
 
 func (f *tryFlags) on(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.SetInterspersed(false) // what follows the program is its own
+	flags.SetInterspersed(false) // arguments after the program belong to the program
 	flags.StringArrayVar(&f.Inputs, "input", nil, "topic that the program reads (repeat); without it, the program is a producer")
 	flags.StringArrayVar(&f.Outputs, "output", nil, "topic that the program writes to (repeat; default: those that it is seen to write to)")
 	flags.StringArrayVar(&f.Effects, "effects", nil, `what the program does elsewhere: "stdout", "file:NAME" or a command (repeat)`)
@@ -123,10 +123,11 @@ func (f *tryFlags) on(cmd *cobra.Command) {
 	flags.StringVar(&f.html, "html", "", "write a report to this file")
 }
 
-// tries is where the runs are kept.
+// tries returns the store, below the current directory, in which oncelog try keeps its runs.
 func tries() try.Store { return try.Store{Dir: filepath.FromSlash(try.Folder)} }
 
-// check refuses settings that cannot work.
+// check validates the flags, completes the settings from them, and verifies that the program can be found. It returns a
+// usage error for the first problem.
 func (f *tryFlags) check() (err error) {
 	switch {
 	case f.Brokers != 1 && f.Brokers != 3 && f.Brokers != 5:
@@ -212,11 +213,11 @@ func (a *app) try(ctx context.Context, f *tryFlags) error {
 			fmt.Fprintln(a.out)
 		}
 		if ctx.Err() != nil && r != nil && len(r.Effects) > 0 {
-			return errors.Join(err, a.tellTry(r, f))
+			return errors.Join(err, a.printTry(r, f))
 		}
 		return err
 	}
-	if err := a.tellTry(r, f); err != nil || f.expect == "" {
+	if err := a.printTry(r, f); err != nil || f.expect == "" {
 		return err
 	}
 	if why := r.Fails(try.Guarantee(f.expect)); why != "" {
@@ -231,8 +232,8 @@ func (a *app) try(ctx context.Context, f *tryFlags) error {
 	return nil
 }
 
-// tellTry prints the result, and writes it to the files of the flags.
-func (a *app) tellTry(r *try.Result, f *tryFlags) error {
+// printTry prints the result of a try, and writes the --junit and --html reports.
+func (a *app) printTry(r *try.Result, f *tryFlags) error {
 	if a.format == "json" {
 		if err := a.printJSON(r); err != nil {
 			return err
@@ -260,7 +261,7 @@ func (a *app) tellTry(r *try.Result, f *tryFlags) error {
 	return nil
 }
 
-// tryProgress tells how a try goes on: on a terminal with a bar that grows.
+// tryProgress returns a callback that prints the progress of a try, with a progress bar on a terminal.
 func (a *app) tryProgress() func(try.Progress) {
 	const wide = 24
 	began := time.Now()
@@ -282,7 +283,7 @@ func (a *app) tryProgress() func(try.Progress) {
 		line := fmt.Sprintf("Trying %d failures %s%s %d/%d  %v", p.Total, strings.Repeat("█", done), strings.Repeat("░", wide-done), p.Done, p.Total, time.Since(began).Round(time.Second))
 		switch {
 		case live && !t.plain:
-			fmt.Fprintf(t.screen, "\r%s", line) // t would show the return
+			fmt.Fprintf(t.screen, "\r%s", line) // t would escape the carriage return
 			if p.Done == p.Total {
 				fmt.Fprintln(t.screen)
 			}

@@ -23,7 +23,7 @@ const (
 	maxInput     = 10_000
 )
 
-// tryOptions returns the options of a try with these settings, and reads its input.
+// tryOptions returns the options for a try with these settings, including the input records that it reads from --data.
 func tryOptions(s *try.Settings) (try.Options, error) {
 	input, err := readInput(s)
 	encoder := func(ctx context.Context, registry *serde.Client, topic string) (func([]byte) ([]byte, error), error) {
@@ -32,7 +32,7 @@ func tryOptions(s *try.Settings) (try.Options, error) {
 	return try.Options{Settings: *s, Input: input, Encoder: encoder, Store: tries()}, err
 }
 
-// readInput reads the records of --data; nil without it.
+// readInput reads the input records from the --data file, as CSV or JSON lines. It returns nil if the flag is not set.
 func readInput(s *try.Settings) (records []*kgo.Record, err error) {
 	if s.Data == "" {
 		return nil, nil
@@ -59,7 +59,7 @@ func readInput(s *try.Settings) (records []*kgo.Record, err error) {
 	return records, nil
 }
 
-// readCSVWithKey reads CSV whose key is in a column; "": in the first one.
+// readCSVWithKey reads CSV rows as records whose key is the named column, or the first column if column is empty.
 func readCSVWithKey(in io.Reader, column string) ([]*kgo.Record, error) {
 	records, err := readCSVRecords(in)
 	if err != nil || column == "" {
@@ -75,7 +75,8 @@ func readCSVWithKey(in io.Reader, column string) ([]*kgo.Record, error) {
 	return records, nil
 }
 
-// readJSONRecords reads what produce --input json does, or with --key-field a value in each line.
+// readJSONRecords reads one record per line, in the format of produce --input json. With --key-field, each line is
+// instead the value, and that field is the key.
 func readJSONRecords(in io.Reader, s *try.Settings) (records []*kgo.Record, err error) {
 	lines := textfile.NewScanner(in, maxInputLine)
 	for lines.Scan() && len(records) <= maxInput {

@@ -15,7 +15,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/try"
 )
 
-// tryNameFlag says of which try a run is.
+// tryNameFlag adds the flag --try, which selects the try that a run belongs to.
 func tryNameFlag(cmd *cobra.Command, name *string) {
 	cmd.Flags().StringVar(name, "try", "", "the try that the run belongs to, as oncelog try list shows it (default: the newest)")
 }
@@ -53,7 +53,8 @@ For the run with bad records: 0: all good records were processed.`,
 	return cmd
 }
 
-// findRun finds a run by its number. If the newest try failed before it had such a run, an older one is meant.
+// findRun loads the result of the named try, or of the newest if name is empty, and returns it with the parsed and
+// validated run number. If the newest try failed before it reached that run, it uses the newest try that has the run.
 func (a *app) findRun(name, number string) (*try.Result, int, error) {
 	r, err := tries().Load(name)
 	if errors.Is(err, try.ErrNoTry) {
@@ -118,7 +119,8 @@ func (a *app) tryAgain(ctx context.Context, r *try.Result, n int) error {
 	return err
 }
 
-// attempts tells which attempt to repeat a run is under way: on a terminal in one line.
+// attempts returns a progress callback that prints which attempt to repeat the run is in progress. On a terminal, it
+// overwrites the same line.
 func (a *app) attempts(run int) func(try.Progress) {
 	began := time.Now()
 	t, live := a.out.(*terminal)
@@ -135,7 +137,7 @@ func (a *app) attempts(run int) func(try.Progress) {
 			line += fmt.Sprintf("  %v", passed)
 		}
 		if live && !t.plain && last >= 0 {
-			fmt.Fprint(t.screen, "\x1b[A\x1b[K") // in place of the line before
+			fmt.Fprint(t.screen, "\x1b[A\x1b[K") // replace the previous line
 		}
 		last = p.Done
 		fmt.Fprintln(a.out, line)
@@ -215,14 +217,15 @@ func (a *app) tryShowBadRecords(r *try.Result, story []try.Line) error {
 	return nil
 }
 
-// tryStory prints what happened in a run, and where the rest is.
+// tryStory prints the timeline of run n and the path of the program's output.
 func (a *app) tryStory(r *try.Result, n int, story []try.Line) {
 	fmt.Fprintln(a.out)
 	try.WriteStory(a.out, story)
 	fmt.Fprintf(a.out, "\nThe program's output: %s\n", filepath.Join(tries().RunFolder(r.Try, n), try.StdoutFile))
 }
 
-// tryPage writes the page of a run, prints its address, and opens it if somebody looks on.
+// tryPage writes the HTML page of run n, or of its repetition if again is not nil, and prints its URL. If open is set
+// and the output is a terminal, it opens the page in a browser.
 func (a *app) tryPage(r *try.Result, n int, again *try.Run, open bool) error {
 	file, err := tries().WritePage(r, n, again)
 	var none *try.NoPageError

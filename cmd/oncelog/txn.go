@@ -12,11 +12,11 @@ import (
 )
 
 func (a *app) txnCommand() *cobra.Command {
-	return a.family(&cobra.Command{Use: "txn", Short: "Show, explain and end transactions"},
+	return a.commandGroup(&cobra.Command{Use: "txn", Short: "Show, explain and end transactions"},
 		a.txnList(), a.txnDescribe(), a.txnExplain(), a.txnFindHanging(), a.txnAbort(), a.txnExpire(), a.txnProducers())
 }
 
-// A txnRow is one transactional id as list shows it.
+// A txnRow is one transactional id as txn list shows it.
 type txnRow struct {
 	ID          string `json:"transactional_id"`
 	State       string `json:"state"`
@@ -42,7 +42,7 @@ func (a *app) txnList() *cobra.Command {
 	}
 }
 
-// A txnDetail is one transactional id in full.
+// A txnDetail is one transactional id as txn describe shows it.
 type txnDetail struct {
 	ID         string   `json:"transactional_id"`
 	State      string   `json:"state"`
@@ -91,7 +91,7 @@ func detailOf(t kadm.DescribedTransaction) txnDetail {
 	return detail
 }
 
-// A producerRow is one producer that a partition remembers.
+// A producerRow is the state of one producer on a partition.
 type producerRow struct {
 	ProducerID   int64  `json:"producer_id"`
 	Epoch        int32  `json:"producer_epoch"`

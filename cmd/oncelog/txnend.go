@@ -47,7 +47,8 @@ coordinator has the transaction.`,
 	return cmd
 }
 
-// abortHanging writes the marker that no coordinator will write.
+// abortHanging writes an abort marker for the hanging transaction that starts at offset first in the partition where
+// (TOPIC:PARTITION). It fails if a coordinator knows the transaction.
 func (a *app) abortHanging(ctx context.Context, admin *kadm.Client, where string, first int64) error {
 	topic, partition, err := topicPartition(where)
 	if err != nil {
@@ -80,7 +81,8 @@ func (a *app) abortHanging(ctx context.Context, admin *kadm.Client, where string
 	return failed(exitFailed, "no open transaction on %s begins at offset %d; open ones begin at %s", where, first, strings.Join(others, ", "))
 }
 
-// abortOpen has the coordinator abort a transaction, and waits until it is over.
+// abortOpen aborts the open transaction of a transactional id by fencing its producer, waits for the markers, and
+// prints the new state.
 func (a *app) abortOpen(ctx context.Context, client *kgo.Client, id string) error {
 	before, err := openTxn(ctx, a.adminOf(client), id)
 	if err != nil {
@@ -94,7 +96,7 @@ func (a *app) abortOpen(ctx context.Context, client *kgo.Client, id string) erro
 	return a.awaitAborted(ctx, a.adminOf(client), before)
 }
 
-// openTxn describes a transactional id with an open transaction.
+// openTxn describes a transactional id, and returns an error unless it has an open (Ongoing) transaction.
 func openTxn(ctx context.Context, admin *kadm.Client, id string) (kadm.DescribedTransaction, error) {
 	all, err := admin.DescribeTransactions(ctx, id)
 	if err != nil {
@@ -112,22 +114,24 @@ func openTxn(ctx context.Context, admin *kadm.Client, id string) (kadm.Described
 	return t, nil
 }
 
-// fence begins as another instance would, which aborts what is open. That answers
-// CONCURRENT_TRANSACTIONS; the epoch that a second request would get is nobody's.
+// fence sends InitProducerId for the transactional id, as a new producer instance would, which aborts its open
+// transaction. It accepts the response CONCURRENT_TRANSACTIONS and does not retry, because no producer would use the
+// next epoch.
 func fence(ctx context.Context, client *kgo.Client, t kadm.DescribedTransaction) error {
 	request := kmsg.NewPtrInitProducerIDRequest()
 	request.TransactionalID, request.TransactionTimeoutMillis = &t.TxnID, t.TimeoutMillis
-	answer, err := request.RequestWith(ctx, client)
+	response, err := request.RequestWith(ctx, client)
 	if err != nil {
 		return err
 	}
-	if err := kerr.ErrorForCode(answer.ErrorCode); err != nil && !errors.Is(err, kerr.ConcurrentTransactions) {
+	if err := kerr.ErrorForCode(response.ErrorCode); err != nil && !errors.Is(err, kerr.ConcurrentTransactions) {
 		return failed(exitFailed, "InitProducerId of %s: %w", t.TxnID, err)
 	}
 	return nil
 }
 
-// awaitAborted waits for the markers, and prints what the id is in then.
+// awaitAborted polls until the transaction described by before is aborted and its markers are written, and then prints
+// the new state of the transactional id.
 func (a *app) awaitAborted(ctx context.Context, admin *kadm.Client, before kadm.DescribedTransaction) error {
 	for {
 		all, err := admin.DescribeTransactions(ctx, before.TxnID)
@@ -181,8 +185,8 @@ func (a *app) expire(ctx context.Context, client *kgo.Client, events *eventFlags
 	return a.awaitAborted(ctx, a.adminOf(client), before)
 }
 
-// expireInside has a broker that takes faults let the transaction time out. It is
-// false when there is none.
+// expireInside makes the open transaction of id time out, by adding an expire rule to a broker that accepts fault
+// rules. It returns false if there is no such broker.
 func (a *app) expireInside(ctx context.Context, client *kgo.Client, f *eventFlags, id string) (bool, error) {
 	addresses, _, err := f.addresses(ctx, client)
 	if err != nil {
@@ -190,11 +194,11 @@ func (a *app) expireInside(ctx context.Context, client *kgo.Client, f *eventFlag
 	}
 	for _, address := range addresses {
 		control := controlFlags{address: address, tokenFlag: f.tokenFlag}
-		asking, cancel := context.WithTimeout(ctx, consoleTime)
-		err := control.ask(asking, http.MethodGet, "/api/faults", nil, new(proxy.Rules))
+		requestCtx, cancel := context.WithTimeout(ctx, consoleTime)
+		err := control.request(requestCtx, http.MethodGet, "/api/faults", nil, new(proxy.Rules))
 		cancel()
 		if err != nil {
-			continue // no faults there
+			continue // it does not accept fault rules
 		}
 		added, err := control.add(ctx, "expire txid="+strconv.Quote(id))
 		if err != nil {

@@ -27,7 +27,7 @@ history of other brokers, comes from __transaction_state, which has no client na
 output lists what it could not find out.`,
 		Example: "  oncelog txn explain pay-1\n  oncelog txn explain pay-1 -b kafka:9092 -o json",
 		RunE: a.readWithClient(func(ctx context.Context, client *kgo.Client, args []string) error {
-			s, err := tell(ctx, client, &events, args[0])
+			s, err := txnHistory(ctx, client, &events, args[0])
 			if err != nil {
 				return err
 			}
@@ -42,18 +42,19 @@ output lists what it could not find out.`,
 	return cmd
 }
 
-// tell asks for all that can be known of a transactional id.
-func tell(ctx context.Context, client *kgo.Client, events *eventFlags, id string) (*explain.History, error) {
+// txnHistory collects the state of a transactional id from the brokers and its events from their consoles, and returns
+// the explained history.
+func txnHistory(ctx context.Context, client *kgo.Client, events *eventFlags, id string) (*explain.History, error) {
 	known, err := explain.Gather(ctx, client, id)
 	if err != nil {
 		return nil, err
 	}
-	told, err := events.read(ctx, client, url.Values{"txid": {id}})
+	collected, err := events.read(ctx, client, url.Values{"txid": {id}})
 	if err != nil {
 		return nil, err
 	}
-	known.Events, known.Told = told.events, told.brokers > 0
-	known.Unknown = append(known.Unknown, told.silent...)
+	known.Events, known.Told = collected.events, collected.brokers > 0
+	known.Unknown = append(known.Unknown, collected.silent...)
 	if known.Expires, err = brokerDuration(ctx, kadm.NewClient(client), "transactional.id.expiration.ms"); err != nil {
 		known.Unknown = append(known.Unknown, err.Error())
 	}

@@ -36,7 +36,7 @@ command searches all partitions. It works with any broker.`,
 }
 
 func (a *app) findHanging(ctx context.Context, admin *kadm.Client, args []string, longest time.Duration) error {
-	on, err := named(ctx, admin, args)
+	on, err := namedPartitions(ctx, admin, args)
 	if err != nil {
 		return err
 	}
@@ -68,9 +68,9 @@ func (a *app) findHanging(ctx context.Context, admin *kadm.Client, args []string
 	return nil
 }
 
-// named are the partitions that arguments name; without any, all there are,
-// internal ones too, as transactions write offsets.
-func named(ctx context.Context, admin *kadm.Client, args []string) (kadm.TopicsSet, error) {
+// namedPartitions returns the partitions that the arguments name as TOPIC or TOPIC:PARTITION. Without arguments, it
+// returns all partitions, including internal ones, because transactions also write offsets.
+func namedPartitions(ctx context.Context, admin *kadm.Client, args []string) (kadm.TopicsSet, error) {
 	var set kadm.TopicsSet
 	var whole []string
 	for _, arg := range args {
@@ -96,7 +96,7 @@ func named(ctx context.Context, admin *kadm.Client, args []string) (kadm.TopicsS
 	return set, nil
 }
 
-// brokerDuration is a setting in milliseconds of the broker that is asked first.
+// brokerDuration returns the named setting of the first listed broker, interpreted as milliseconds.
 func brokerDuration(ctx context.Context, admin *kadm.Client, name string) (time.Duration, error) {
 	value, err := brokerSetting(ctx, admin, name)
 	if err != nil {
@@ -106,7 +106,7 @@ func brokerDuration(ctx context.Context, admin *kadm.Client, name string) (time.
 	return time.Duration(ms) * time.Millisecond, err
 }
 
-// brokerSetting is a setting of the broker that is asked first.
+// brokerSetting returns the value of the named setting on the first broker that the cluster lists.
 func brokerSetting(ctx context.Context, admin *kadm.Client, name string) (string, error) {
 	brokers, err := admin.ListBrokers(ctx)
 	if err != nil {

@@ -22,7 +22,7 @@ import (
 )
 
 func (a *app) userCommand() *cobra.Command {
-	return a.family(&cobra.Command{
+	return a.commandGroup(&cobra.Command{
 		Use: "user", Short: "Create, list and delete users that log in with SCRAM",
 		Long: `Create, list and delete users that log in with SCRAM-SHA-256 or SCRAM-SHA-512. The cluster
 stores them, but not their passwords. Users of PLAIN are in the configuration of each broker.`,
@@ -65,7 +65,7 @@ func (a *app) userCreate() *cobra.Command {
 	return cmd
 }
 
-// storeUser lets a user log in with these mechanisms, or changes the password.
+// storeUser creates or updates a user's SCRAM credential for each of the mechanisms.
 func storeUser(ctx context.Context, admin *kadm.Client, user, password string, iterations int32, mechanisms []string) error {
 	for _, name := range mechanisms {
 		change := kadm.UpsertSCRAM{User: user, Mechanism: scramMechanisms[strings.ToUpper(name)], Iterations: iterations, Password: password}
@@ -76,7 +76,8 @@ func storeUser(ctx context.Context, admin *kadm.Client, user, password string, i
 	return nil
 }
 
-// newPassword reads a password from a file, a terminal or a pipe.
+// newPassword reads a password from the first line of file or, if file is empty, from a terminal prompt or standard
+// input. An empty password is an error.
 func (a *app) newPassword(file string) (password string, err error) {
 	in, isFile := a.in.(*os.File)
 	switch {
@@ -102,18 +103,18 @@ func (a *app) newPassword(file string) (password string, err error) {
 	return password, nil
 }
 
-// alterUser changes the credentials of one user.
+// alterUser deletes and sets SCRAM credentials of one user, and returns the broker's error with its message.
 func alterUser(ctx context.Context, admin *kadm.Client, remove []kadm.DeleteSCRAM, set []kadm.UpsertSCRAM) error {
-	answer, err := admin.AlterUserSCRAMs(ctx, remove, set)
+	response, err := admin.AlterUserSCRAMs(ctx, remove, set)
 	if err != nil {
 		return err
 	}
-	for _, user := range answer {
+	for _, user := range response {
 		if user.Err != nil && user.ErrMessage != "" {
 			return fmt.Errorf("%s: %w", user.ErrMessage, user.Err)
 		}
 	}
-	return answer.Error()
+	return response.Error()
 }
 
 // A userRow is one credential of a user.
@@ -168,14 +169,14 @@ func (a *app) userDelete() *cobra.Command {
 	}
 }
 
-// A newUser is one --add-scram.
+// A newUser is a user that --add-scram defines.
 type newUser struct {
 	mechanism, name, password string
 	iterations                int32
-	salt, salted              string // of a password that is hashed already; salt may be given alone
+	salt, salted              string // for a password that is already hashed; salt may be given alone
 }
 
-// store adds the user to a cluster that does not have it.
+// store adds the user's SCRAM credential to the cluster, unless the cluster already has it.
 func (u newUser) store(ctx context.Context, b *broker.Broker) error {
 	if u.salt == "" {
 		return b.AddUser(ctx, u.mechanism, u.name, u.password, u.iterations)
@@ -194,7 +195,7 @@ func (u newUser) store(ctx context.Context, b *broker.Broker) error {
 	return b.AddHashedUser(ctx, u.mechanism, u.name, []byte(u.salt), salted, u.iterations)
 }
 
-// parseUsers reads what kafka-storage format --add-scram takes. Its errors quote no password.
+// parseUsers parses arguments in the syntax of kafka-storage format --add-scram. Its errors never contain a password.
 func parseUsers(args []string) (users []newUser, err error) {
 	for _, arg := range args {
 		mechanism, rest, _ := strings.Cut(arg, "=")

@@ -53,27 +53,27 @@ proven, because the history has no round event, or because a check was given up.
 	return cmd
 }
 
-// A verdictReport is a verdict for programs. Durations are in milliseconds.
+// A verdictReport is the JSON form of a verdict. Durations are in milliseconds.
 type verdictReport struct {
 	Seed uint64 `json:"seed,omitempty"`
-	// TransactionVersion is the finalized level of that feature, where brokers were asked.
+	// TransactionVersion is the finalized level of transaction.version, if the brokers were queried.
 	TransactionVersion *int16 `json:"transaction_version,omitempty"`
 
 	Verdict    verify.Outcome   `json:"verdict"`
 	Anomalies  map[string]int   `json:"anomalies"`
-	Found      []verify.Anomaly `json:"found"`   // the first of each
+	Found      []verify.Anomaly `json:"found"`   // the first few of each name
 	Allowed    []verify.Anomaly `json:"allowed"` // cycles that Kafka does not promise to prevent, the first of each
 	Missed     []string         `json:"missed"`
-	NotJudged  []verify.Anomaly `json:"not_judged,omitempty"` // checks that were given up; they are in missed, too
-	Skipped    []string         `json:"skipped"`              // faults
+	NotJudged  []verify.Anomaly `json:"not_judged,omitempty"` // checks that were abandoned; Missed has them too
+	Skipped    []string         `json:"skipped"`              // faults that the brokers do not support
 	Figures    verify.Figures   `json:"figures"`
 	RecoveryMs int64            `json:"recovery_ms"`
 	Replicas   *replicaReport   `json:"replicas,omitempty"`
-	Folder     string           `json:"folder,omitempty"`  // of the brokers, their logs and the history
-	History    string           `json:"history,omitempty"` // file
+	Folder     string           `json:"folder,omitempty"`  // directory with the brokers' data, their logs and the history
+	History    string           `json:"history,omitempty"` // path of the history file
 }
 
-// durationOn adds --duration, which was called --for.
+// durationOn adds the flag --duration, with its former name --for as an alias.
 func durationOn(flags *pflag.FlagSet, d *time.Duration, usage string) {
 	flags.DurationVar(d, "duration", time.Minute, usage)
 	flags.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
@@ -95,18 +95,18 @@ func newVerdictReport(v verify.Verdict) verdictReport {
 			r.Found = append(r.Found, one)
 		}
 	}
-	told := map[string]bool{}
+	seen := map[string]bool{}
 	for _, one := range v.Allowed {
-		if !told[one.Name] {
+		if !seen[one.Name] {
 			r.Allowed = append(r.Allowed, one)
 		}
-		told[one.Name] = true
+		seen[one.Name] = true
 	}
 	return r
 }
 
-// verdict prints a verdict, and fails when it is not a pass. more adds to the
-// report.
+// verdict prints a verdict, and returns an exit error if it is failed or inconclusive. If more is not nil, it is called
+// to add details to the report first.
 func (a *app) verdict(v verify.Verdict, more func(*verdictReport)) error {
 	r := newVerdictReport(v)
 	if more != nil {
@@ -130,15 +130,16 @@ func (a *app) verdict(v verify.Verdict, more func(*verdictReport)) error {
 	return nil
 }
 
-// meaning says what a transaction.version means for requests that come late.
-func meaning(level int16) string {
+// describeTxnVersion returns a clause, starting with a comma, that explains how a level of transaction.version treats
+// late requests.
+func describeTxnVersion(level int16) string {
 	if level >= 2 {
 		return ", each transaction has its own epoch, so a late request is rejected (KIP-890)"
 	}
 	return ", the transactions of a producer share an epoch, so a late request can change the next transaction (KIP-890)"
 }
 
-// printWorkloads prints what only some workloads do.
+// printWorkloads prints the figures of the optional workloads (transfers, group upgrades, share groups), if they are not zero.
 func (a *app) printWorkloads(f *verify.Figures) {
 	if f.Transfers+f.Polled > 0 {
 		fmt.Fprintf(a.out, "mixed      %d transfers, %d records read in transactions\n", f.Transfers, f.Polled)
@@ -154,7 +155,7 @@ func (a *app) printWorkloads(f *verify.Figures) {
 func (a *app) printVerdict(r verdictReport) {
 	f := r.Figures
 	if v := r.TransactionVersion; v != nil {
-		fmt.Fprintf(a.out, "target     transaction.version %d%s\n", *v, meaning(*v))
+		fmt.Fprintf(a.out, "target     transaction.version %d%s\n", *v, describeTxnVersion(*v))
 	}
 	fmt.Fprintf(a.out, "done       %v, %d events, %d rounds\n", f.Took.Round(time.Second), f.Events, f.Rounds)
 	fmt.Fprintf(a.out, "records    %d acknowledged, %d given up, %d read while following, %d through the pipeline\n", f.Acked, f.Failed, f.Read, f.Transformed)

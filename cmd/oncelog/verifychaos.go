@@ -29,8 +29,8 @@ type chaosFlags struct {
 	shares bool
 	every  time.Duration
 
-	transactors int           // beyond the load's own
-	least       verify.Floors // what the caller demands
+	transactors int           // transactional producers in addition to the load's own
+	least       verify.Floors // minimums from the --min-* flags
 }
 
 func (a *app) verifyChaos() *cobra.Command {
@@ -70,8 +70,7 @@ because a check was given up; in that case the folder is kept.`,
 	return cmd
 }
 
-// chaosSettings have segments roll and coordinators' logs compacted all the
-// time, so that faults meet that too.
+// chaosSettings make segments roll and the coordinators' logs compact constantly, so that faults also hit those operations.
 var chaosSettings = map[string]string{
 	rebalanceDelay: "0", "log.retention.check.interval.ms": "200", "log.roll.ms": "1000", "log.cleaner.backoff.ms": "50", "log.cleaner.min.cleanable.ratio": "0.01",
 	"offsets.topic.num.partitions": "10", "transaction.state.log.num.partitions": "10", "share.coordinator.state.topic.num.partitions": "10",
@@ -79,7 +78,7 @@ var chaosSettings = map[string]string{
 	"group.consumer.min.heartbeat.interval.ms": "200", "group.consumer.heartbeat.interval.ms": "200",
 }
 
-// shareSettings let the locks of a share group end soon, and its workers get their partitions soon.
+// shareSettings allow short record locks in a share group, and assign partitions to its workers quickly.
 var shareSettings = map[string]string{
 	"group.share.min.record.lock.duration.ms": "1000",
 	"group.share.min.heartbeat.interval.ms":   "1000",
@@ -101,12 +100,12 @@ func (f *chaosFlags) settings() map[string]string {
 	return settings
 }
 
-// chaosSettle is how long after its timeout a transaction may be open whose client
-// left. An election in that moment takes a second on a quiet machine.
+// chaosSettle is how long after its timeout an abandoned transaction may stay open. An election at that moment takes a
+// second on an idle machine.
 const chaosSettle = 15 * time.Second
 
-// chaosMishaps happen to clients meanwhile.
-var chaosMishaps = verify.Mishaps{Lifetime: 8 * time.Second, Zombies: 0.02, Late: 0.05, Lost: 0.005}
+// chaosClientFaults configures the faults that clients suffer during a chaos run.
+var chaosClientFaults = verify.Mishaps{Lifetime: 8 * time.Second, Zombies: 0.02, Late: 0.05, Lost: 0.005}
 
 func (a *app) chaos(ctx context.Context, f *chaosFlags) (err error) {
 	if f.moves {
@@ -164,7 +163,8 @@ func (a *app) chaos(ctx context.Context, f *chaosFlags) (err error) {
 	}))
 }
 
-// chaosRun does everything but judging. When it returns no broker runs.
+// chaosRun starts the brokers, and runs the load and the faults while recorder collects the history; it does not judge
+// it. It returns the number of rounds and the faults that were skipped. All brokers have stopped when it returns.
 func (a *app) chaosRun(ctx context.Context, f *chaosFlags, recorder *verify.Recorder) (rounds int, skipped []string, err error) {
 	err = a.withBrokers(ctx, f.dir, f.settings(), func(c *chaosBrokers) error {
 		rate := 0
@@ -172,24 +172,25 @@ func (a *app) chaosRun(ctx context.Context, f *chaosFlags, recorder *verify.Reco
 			rate = shareRate
 		}
 		load, err := verify.Start(ctx, recorder, verify.Options{
-			Brokers: c.Bootstrap(), TransactionTimeout: 2 * time.Second, Settle: chaosSettle, Seed: f.seed, Mishaps: chaosMishaps, Transactors: f.transactors, Shrinking: true, Upgrades: f.groups,
+			Brokers: c.Bootstrap(), TransactionTimeout: 2 * time.Second, Settle: chaosSettle, Seed: f.seed, Mishaps: chaosClientFaults, Transactors: f.transactors, Shrinking: true, Upgrades: f.groups,
 			Shares: f.shares, Lock: shareLock, Rate: rate,
 		})
 		if err != nil {
 			return err
 		}
-		say, targets := a.progress(), load.Targets()
+		logf, targets := a.progress(), load.Targets()
 		if f.groups || f.shares {
 			targets.TransactionalIDs = nil
 		}
-		rounds, skipped, err = nemesis.Run(ctx, c, recorder, targets, nemesis.Options{Seed: f.seed, For: f.time, Faults: f.faults, Every: f.every, Say: say, Calm: load.Calm})
-		say("the clients leave, and all is read")
+		rounds, skipped, err = nemesis.Run(ctx, c, recorder, targets, nemesis.Options{Seed: f.seed, For: f.time, Faults: f.faults, Every: f.every, Say: logf, Calm: load.Calm})
+		logf("the clients leave, and all is read")
 		return errors.Join(err, load.Finish(ctx))
 	})
 	return rounds, skipped, err
 }
 
-// progress says what goes on, and when, on standard error.
+// progress returns a printf-style function that prints a line to standard error, prefixed with the seconds since
+// progress was called.
 func (a *app) progress() func(format string, args ...any) {
 	began := time.Now()
 	return func(format string, args ...any) {
@@ -197,11 +198,10 @@ func (a *app) progress() func(format string, args ...any) {
 	}
 }
 
-// chaosBrokerCount is how many brokers begin a cluster that is broken under load.
+// chaosBrokerCount is the initial number of brokers in a chaos run.
 const chaosBrokerCount = 3
 
-// withBrokers runs three brokers, each in a process of its own, while work runs.
-// Their data and their logs lie in dir.
+// withBrokers starts three broker processes with the given settings, calls work, and stops them. Their data and logs are in dir.
 func (a *app) withBrokers(ctx context.Context, dir string, settings map[string]string, work func(*chaosBrokers) error) (err error) {
 	f := devFlags{brokers: chaosBrokerCount, headless: true, brokerFlags: brokerFlags{verbose: true}}
 	properties := maps.Clone(settings)
@@ -232,14 +232,14 @@ func (a *app) withBrokers(ctx context.Context, dir string, settings map[string]s
 	return work(c)
 }
 
-// floors are what a run has to achieve: what the caller demands, enough in each
-// round, and each fault at least once.
+// floors returns the minimum activity that a run needs to be conclusive: the --min-* flags, an amount per round, and
+// each fault that was not skipped at least once.
 func (f *chaosFlags) floors(rounds int, skipped []string) verify.Floors {
 	floors := f.least
 	floors.Acked, floors.Ended = nemesis.RoundAcked, nemesis.RoundEnded
 	floors.Committed, floors.Aborted, floors.Transformed = 5*rounds, rounds, 10*rounds
 	floors.Read, floors.Positions, floors.Grants = 200*rounds, rounds, 5*rounds
-	// What befalls clients comes by chance, so a few rounds may see none of it.
+	// Client faults are random, so a few rounds may have none.
 	floors.ClientKills, floors.Zombies, floors.LateCopies = max(floors.ClientKills, rounds/4), max(floors.Zombies, rounds/10), max(floors.LateCopies, rounds)
 	if f.groups {
 		floors.Taken, floors.ProtocolChanges = 50*rounds, rounds
@@ -261,7 +261,7 @@ func (f *chaosFlags) floors(rounds int, skipped []string) verify.Floors {
 	return floors
 }
 
-// logFiles opens a file for each broker's log.
+// logFiles opens the files 1.log, 2.log and so on in dir for appending, and returns them by broker id.
 func logFiles(dir string, brokers int) (map[int32]*os.File, error) {
 	files := make(map[int32]*os.File)
 	for i := range brokers {

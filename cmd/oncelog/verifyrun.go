@@ -78,7 +78,7 @@ because a check was given up; in that case the history is kept.`,
 	return cmd
 }
 
-// check says what is wrong with the flags.
+// check validates the flags, and rejects brokers on other machines unless --yes-this-cluster is set.
 func (f *runFlags) check(ctx context.Context) error {
 	if err := verify.CheckWorkloads(f.workloads); err != nil {
 		return usage("--workload: %w", err)
@@ -105,17 +105,16 @@ func (f *runFlags) check(ctx context.Context) error {
 	return nil
 }
 
-// runRound is how long a round is: in each of them enough has to be done. The first
-// begins when clients get on, or after warmUp: a broker that is new makes its
-// coordinators' topics first.
+// runRound is the length of a round; each round must reach a minimum of activity. The first starts once the clients
+// make progress, or after warmUp, because a new broker first creates its coordinators' topics.
 const (
 	runRound = 10 * time.Second
 	warmUp   = 30 * time.Second
-	dialTime = 5 * time.Second // until a broker has taken a connection
+	dialTime = 5 * time.Second // timeout for connecting to a broker
 )
 
-// warm waits until as much was done as a round has to do. That it was not shows in the
-// history.
+// warm waits, for at most warmUp, until the clients have done as much as one round requires. A timeout is not reported,
+// because the history shows it.
 func (f *runFlags) warm(ctx context.Context, recorder *verify.Recorder) {
 	floors := verify.FloorsOf(f.workloads, verify.Mishaps{}, 1)
 	ctx, cancel := context.WithTimeout(ctx, warmUp)
@@ -127,13 +126,13 @@ func (a *app) verifyBroker(ctx context.Context, f *runFlags) error {
 	if err := f.check(ctx); err != nil {
 		return err
 	}
-	a.client.brokers = f.brokers // for the message that none answered
+	a.client.brokers = f.brokers // for the error message if no broker responds
 	for f.seed == 0 {
 		f.seed = rand.Uint64()
 	}
-	say := a.progress()
-	say("seed %d, workloads %s against %s", f.seed, strings.Join(f.workloads, ", "), strings.Join(f.brokers, ","))
-	if err := reach(ctx, f.brokers); err != nil {
+	logf := a.progress()
+	logf("seed %d, workloads %s against %s", f.seed, strings.Join(f.workloads, ", "), strings.Join(f.brokers, ","))
+	if err := checkReachable(ctx, f.brokers); err != nil {
 		return err
 	}
 	level, err := transactionVersion(ctx, f.brokers)
@@ -141,16 +140,16 @@ func (a *app) verifyBroker(ctx context.Context, f *runFlags) error {
 		return a.orPage(ctx, err)
 	}
 	recorder := verify.NewRecorder()
-	rounds, err := f.run(ctx, recorder, say)
+	rounds, err := f.run(ctx, recorder, logf)
 	history := recorder.History()
 	if rounds == 0 {
-		return err // it never began
+		return err // the run did not start
 	}
 	if ctx.Err() != nil && f.history != "" {
 		err = errors.Join(err, writeFile(f.history, history.Write))
 	}
 	if ctx.Err() != nil {
-		return errors.Join(ctx.Err(), err) // who leaves in the middle leaves no verdict
+		return errors.Join(ctx.Err(), err) // an interrupted run has no verdict
 	}
 	if errors.Is(err, verify.ErrLogsNotRead) {
 		return f.notJudged(history)
@@ -160,12 +159,13 @@ func (a *app) verifyBroker(ctx context.Context, f *runFlags) error {
 		err = errors.Join(err, f.write(history))
 	}
 	if f.view != "" {
-		err = errors.Join(err, writeView(f.view, history, say))
+		err = errors.Join(err, writeView(f.view, history, logf))
 	}
 	return errors.Join(err, a.verdict(verdict, func(r *verdictReport) { r.Seed, r.History, r.TransactionVersion = f.seed, f.history, &level }))
 }
 
-// notJudged keeps the history of a run whose broker is gone.
+// notJudged saves the history of a run whose broker stopped responding before its logs were read, and returns an
+// exitIncomplete error.
 func (f *runFlags) notJudged(history verify.History) error {
 	if err := f.write(history); err != nil {
 		return fmt.Errorf("keep the history: %w", err)
@@ -186,8 +186,9 @@ func (f *runFlags) write(history verify.History) error {
 	return errors.Join(history.Write(file), file.Close())
 }
 
-// run lets the clients work, and leaves nothing of theirs on the brokers.
-func (f *runFlags) run(ctx context.Context, recorder *verify.Recorder, say func(string, ...any)) (rounds int, err error) {
+// run runs the workloads for --duration, records their history, and returns the number of rounds. Unless --keep is set,
+// it then deletes their topics and groups.
+func (f *runFlags) run(ctx context.Context, recorder *verify.Recorder, logf func(string, ...any)) (rounds int, err error) {
 	for _, name := range f.tolerate {
 		recorder.Add(verify.Event{Kind: verify.Tolerate, Value: name})
 	}
@@ -213,7 +214,7 @@ func (f *runFlags) run(ctx context.Context, recorder *verify.Recorder, say func(
 			working = false
 		case <-round.C:
 			t := recorder.Tally()
-			say("%d records acknowledged, %d transactions ended", t.Acked, t.Ended)
+			logf("%d records acknowledged, %d transactions ended", t.Acked, t.Ended)
 			if next := time.Duration(rounds+1) * runRound; next <= f.time {
 				recorder.Add(verify.Event{Kind: verify.Round})
 				rounds++
@@ -221,7 +222,7 @@ func (f *runFlags) run(ctx context.Context, recorder *verify.Recorder, say func(
 		}
 	}
 	load.Calm()
-	say("the clients leave, and all is read")
+	logf("the clients leave, and all is read")
 	err = load.Finish(ctx)
 	if !f.keep {
 		err = errors.Join(err, load.Remove(context.WithoutCancel(ctx)))
@@ -229,9 +230,9 @@ func (f *runFlags) run(ctx context.Context, recorder *verify.Recorder, say func(
 	return rounds, err
 }
 
-// reach wants one of the brokers to take a connection. The clients of a load are too
-// patient for a wrong address.
-func reach(ctx context.Context, brokers []string) error {
+// checkReachable returns nil if one of the brokers accepts a TCP connection. The clients of a load would retry a wrong
+// address for too long.
+func checkReachable(ctx context.Context, brokers []string) error {
 	var failures []error
 	for _, address := range brokers {
 		conn, err := (&net.Dialer{Timeout: dialTime}).DialContext(ctx, "tcp", address)
@@ -243,8 +244,8 @@ func reach(ctx context.Context, brokers []string) error {
 	return errors.Join(failures...)
 }
 
-// transactionVersion asks for the finalized level of transaction.version: from 2 on
-// every transaction has an epoch of its own (KIP-890). 0: the brokers name none.
+// transactionVersion returns the finalized level of the feature transaction.version, or 0 if the brokers report none.
+// From level 2, every transaction has its own epoch (KIP-890).
 func transactionVersion(ctx context.Context, brokers []string) (int16, error) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.RetryTimeout(dialTime))
 	if err != nil {
@@ -273,18 +274,18 @@ func writeFile(name string, write func(io.Writer) error) error {
 	return errors.Join(write(file), file.Close())
 }
 
-// writeView draws one committed offset. A history without any has a verdict all the
-// same, so that is no error.
-func writeView(name string, history verify.History, say func(string, ...any)) error {
+// writeView writes an HTML page that visualizes the operations on one committed offset in the history. If there is
+// none, it only logs that, because such a history still has a verdict.
+func writeView(name string, history verify.History, logf func(string, ...any)) error {
 	var page bytes.Buffer
 	drawn, err := verify.ViewRegisters(&page, history)
 	if errors.Is(err, verify.ErrNothingToDraw) {
-		say("%s was not written: %v", name, err)
+		logf("%s was not written: %v", name, err)
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	say("%s draws %s", name, drawn)
+	logf("%s draws %s", name, drawn)
 	return os.WriteFile(name, page.Bytes(), 0o666)
 }

@@ -27,8 +27,8 @@ func init() {
 // untagged matches the version that the go command gives a commit without a tag.
 var untagged = lazy.Regexp(`[0-9]{14}-[0-9a-f]{12}`)
 
-// speaks is the first Kafka release that has all versions of requests that the broker has.
-const speaks = "4.4"
+// kafkaRelease is the first Kafka release that supports all request versions that this broker supports.
+const kafkaRelease = "4.4"
 
 func (a *app) versionCommand() *cobra.Command {
 	cmd := &cobra.Command{
@@ -37,7 +37,7 @@ func (a *app) versionCommand() *cobra.Command {
 		RunE: func(*cobra.Command, []string) error {
 			if a.format == "json" {
 				return a.printJSON(map[string]string{
-					"version": version, "revision": cmp.Or(revision, version), "kafka": speaks,
+					"version": version, "revision": cmp.Or(revision, version), "kafka": kafkaRelease,
 					"go": runtime.Version(), "platform": runtime.GOOS + "/" + runtime.GOARCH,
 				})
 			}
@@ -54,10 +54,10 @@ func versionLine() string {
 	if revision != "" {
 		built += " (" + revision + ")"
 	}
-	return fmt.Sprintf("oncelog %s, speaking Kafka %s, %s %s/%s", built, speaks, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	return fmt.Sprintf("oncelog %s, speaking Kafka %s, %s %s/%s", built, kafkaRelease, runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }
 
-// title is what the program calls itself: its name, and its version if that is short.
+// title returns the program's name and version for banners, or "oncelog devel" for an untagged build.
 func title() string {
 	if untagged().MatchString(version) {
 		return "oncelog devel"

@@ -44,7 +44,7 @@ func TestSpeaksWhatTheBrokerAnswers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := wire.FirstRelease(answer); got != "v"+speaks {
-		t.Errorf("the broker has all versions of Kafka %s; the program says %s", got, speaks)
+	if got := wire.FirstRelease(answer); got != "v"+kafkaRelease {
+		t.Errorf("the broker has all versions of Kafka %s; the program says %s", got, kafkaRelease)
 	}
 }

@@ -117,21 +117,22 @@ or the command reports the previous transaction.`,
 	}
 }
 
-// await waits for something, at most for --timeout altogether.
+// await connects to the cluster and calls wait, bounded by --timeout in total. A condition that is still not met then
+// becomes an exitFailed error.
 func (a *app) await(ctx context.Context, wait func(context.Context, *await.Cluster) error) error {
 	within, cancel := context.WithTimeout(ctx, a.client.timeout)
 	defer cancel()
-	// This client sends no records, and would refuse a short timeout for them.
+	// This client sends no records, and would reject a short delivery timeout.
 	options := append(logread.ClientOptions(), kgo.RecordDeliveryTimeout(0), kgo.ClientID(await.ClientID))
 	err := a.connected(within, func(ctx context.Context, client *kgo.Client) error {
-		var events eventFlags // of the pages where they are by default
+		var events eventFlags // from the consoles that the brokers report
 		note := func(text string) { fmt.Fprintln(a.err, "note: "+text) }
 		return wait(ctx, &await.Cluster{Client: client, Note: note, Events: func(ctx context.Context) []event.Event {
-			told, err := events.read(ctx, client, url.Values{"kind": {event.Request.String() + "," + event.Commit.String()}})
+			collected, err := events.read(ctx, client, url.Values{"kind": {event.Request.String() + "," + event.Commit.String()}})
 			if err != nil {
-				return nil // they only tell the reasons
+				return nil // the events only explain a failure
 			}
-			return told.events
+			return collected.events
 		}})
 	}, options...)
 	var missing *await.MissingError

@@ -16,19 +16,19 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// whyFlags say which problems to explain.
+// whyFlags holds the flags that select the problems to explain.
 type whyFlags struct {
 	events                     eventFlags
 	topic, client, group, txid string
 	pid                        int64
-	most                       int
+	limit                      int
 }
 
-// wants says whether a refusal or a batch is one of those asked for.
+// wants reports whether an event matches the filter flags. Events of the console page's own client match only if --client names it.
 func (f *whyFlags) wants(e *event.Event) bool {
 	named := func(want, is string) bool { return want == "" || want == is }
 	if e.Client == console.ClientID && f.client == "" {
-		return false // nobody asks what the page was told
+		return false // the page's own requests are of no interest
 	}
 	return named(f.topic, e.Topic) && named(f.client, e.Client) && named(f.group, e.Group) && named(f.txid, e.TransactionalID) && (f.pid < 0 || f.pid == e.ProducerID)
 }
@@ -65,34 +65,34 @@ by what the log shows.`,
 	flags.StringVar(&f.group, "group", "", "only problems of this group")
 	flags.StringVar(&f.txid, "txid", "", "only problems of this transactional id")
 	flags.Int64Var(&f.pid, "pid", -1, "only problems of this producer id")
-	flags.IntVarP(&f.most, "number", "n", 5, "how many problems to explain")
+	flags.IntVarP(&f.limit, "number", "n", 5, "how many problems to explain")
 	return cmd
 }
 
-// contexts are the kinds of events by which refusals are explained.
-var contexts = []event.Kind{
+// contextKinds lists the kinds of events that are needed to explain rejected requests.
+var contextKinds = []event.Kind{
 	event.Request, event.Append, event.Duplicate, event.Refused, event.Transaction, event.Fence, event.Group, event.Leader, event.Broker, event.Fault, event.Truncate,
 	event.Delivery,
 }
 
 func (a *app) why(ctx context.Context, client *kgo.Client, f *whyFlags) error {
 	var kinds []string
-	for _, k := range contexts {
+	for _, k := range contextKinds {
 		kinds = append(kinds, k.String())
 	}
-	told, err := f.events.read(ctx, client, url.Values{"kind": {strings.Join(kinds, ",")}})
+	collected, err := f.events.read(ctx, client, url.Values{"kind": {strings.Join(kinds, ",")}})
 	if err != nil {
 		return err
 	}
-	if told.brokers == 0 {
-		return failed(exitUnreachable, "no broker keeps its events. oncelog dev keeps them, and oncelog serve does with the setting oncelog.events: %s", strings.Join(told.silent, "; "))
+	if collected.brokers == 0 {
+		return failed(exitUnreachable, "no broker keeps its events. oncelog dev keeps them, and oncelog serve does with the setting oncelog.events: %s", strings.Join(collected.silent, "; "))
 	}
-	a.nameSilent(&f.events, &told)
-	copies, err := explain.FindCopies(ctx, client, told.events, f.wants)
+	a.warnSilent(&f.events, &collected)
+	copies, err := explain.FindCopies(ctx, client, collected.events, f.wants)
 	if err != nil {
 		return fmt.Errorf("look for batches that are stored twice: %w", err)
 	}
-	found := explain.Newest(told.events, copies, f.wants, f.most)
+	found := explain.Newest(collected.events, copies, f.wants, f.limit)
 	if len(found) == 0 {
 		missing, err := f.missing(ctx, a.adminOf(client))
 		if err != nil {
@@ -101,7 +101,7 @@ func (a *app) why(ctx context.Context, client *kgo.Client, f *whyFlags) error {
 		if missing != "" {
 			fmt.Fprintln(a.err, missing)
 		} else if a.format != "json" {
-			a.nothingFound(told.events)
+			a.nothingFound(collected.events)
 		}
 	}
 	if a.format == "json" {
@@ -118,7 +118,7 @@ func (a *app) why(ctx context.Context, client *kgo.Client, f *whyFlags) error {
 	return nil
 }
 
-// missing says which of the names that were asked for does not exist, "" if all do.
+// missing returns a message if the group or topic that the flags name does not exist, and "" otherwise.
 func (f *whyFlags) missing(ctx context.Context, admin *kadm.Client) (string, error) {
 	if f.group != "" {
 		groups, err := admin.ListGroups(ctx)
@@ -142,14 +142,15 @@ func (f *whyFlags) missing(ctx context.Context, admin *kadm.Client) (string, err
 	return "", nil
 }
 
-// nameSilent says whose events are missing, of the consoles that the user has named.
-func (a *app) nameSilent(f *eventFlags, told *told) {
-	if len(f.consoles) > 0 && len(told.silent) > 0 {
-		fmt.Fprintln(a.err, "the events of some brokers are missing: "+explain.PrintableLines(strings.Join(told.silent, "; ")))
+// warnSilent prints a warning if consoles that the user named did not return their events.
+func (a *app) warnSilent(f *eventFlags, collected *consoleEvents) {
+	if len(f.consoles) > 0 && len(collected.silent) > 0 {
+		fmt.Fprintln(a.err, "the events of some brokers are missing: "+explain.PrintableLines(strings.Join(collected.silent, "; ")))
 	}
 }
 
-// whyOne answers one question: about a record, or about what the page numbers.
+// whyOne prints the explanation of one item: a record given as TOPIC:PARTITION@OFFSET, or another question that
+// explain.ParseQuestion accepts, such as an event number from the page.
 func (a *app) whyOne(cmd *cobra.Command, about string, events *eventFlags) error {
 	question, err := explain.ParseQuestion(about)
 	if err != nil {
@@ -161,26 +162,26 @@ func (a *app) whyOne(cmd *cobra.Command, about string, events *eventFlags) error
 		}
 	}
 	return a.connected(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
-		told, err := events.read(ctx, client, url.Values{})
+		collected, err := events.read(ctx, client, url.Values{})
 		if err != nil {
 			return err
 		}
-		a.nameSilent(events, &told)
-		answer := explain.Ask(ctx, client, told.events, []explain.Question{question})[0]
+		a.warnSilent(events, &collected)
+		answer := explain.Ask(ctx, client, collected.events, []explain.Question{question})[0]
 		if answer.Error != "" {
 			return failed(exitFailed, "%s", answer.Error)
 		}
 		if a.format == "json" {
 			return a.printJSON(answer)
 		}
-		if told.brokers == 0 {
+		if collected.brokers == 0 {
 			fmt.Fprintln(a.err, "no broker keeps its events, so this is what the log alone shows")
 		}
 		return answer.Write(a.out)
 	})
 }
 
-// nothingFound says what was looked at, and where else a record may be.
+// nothingFound prints that the events show no problem, how far back they reach, and where else a missing record may be.
 func (a *app) nothingFound(events []event.Event) {
 	since := "the brokers have reported no events yet"
 	if len(events) > 0 {

@@ -1,9 +1,8 @@
-// Package bench measures a Kafka-compatible broker from the outside, as its
-// clients would: how much it takes and gives, how long that takes, and whether
-// all of it was right. A run makes a topic, puts load on it, checks counts,
-// order and contents of its own records, and removes the topic.
+// Package bench measures a Kafka-compatible broker from the outside, as its clients would: its throughput, its latency,
+// and the correctness of the data. A run creates a topic, puts load on it, checks the count, order and contents of its
+// own records, and deletes the topic.
 //
-// It knows franz-go and nothing of this broker.
+// It uses only franz-go, and none of this broker's code.
 package bench
 
 import (
@@ -28,46 +27,45 @@ import (
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
-// Options say what to run, how to reach the cluster, and whom to tell.
+// Options configures a run: the benchmark, the connection to the cluster, and the progress output.
 type Options struct {
 	Kind     Kind
 	Settings Settings
 	Brokers  []string // as given, for the report
-	Client   string   // who measures, for the report
+	Client   string   // name of the measuring program, for the report
 	Dial     func(context.Context, ...kgo.Opt) (*kgo.Client, error)
-	Timeout  time.Duration // of what ends a run: asking for offsets, reading the rest, removing the topic
-	Progress io.Writer     // gets a line a second; nil: nothing
+	Timeout  time.Duration // for the steps around the load: listing offsets, reading the rest, deleting the topic
+	Progress io.Writer     // receives one line per second; may be nil
 }
 
 // A run is one benchmark against one cluster.
 //
-// ctx ends when the load is to end; what comes after it, reading the rest,
-// checking and removing the topic, is bound by Options.Timeout instead, so that
-// an interrupted run still tells what it found and leaves nothing behind.
+// Canceling ctx ends the load. The later steps (reading the rest, checking, and deleting the topic) are bounded by
+// Options.Timeout instead, so that an interrupted run still reports its results and leaves nothing behind.
 type run struct {
 	Options
 	s        Settings
 	id       uint64
-	form     *form
+	format   *valueFormat
 	meter    *meter
 	admin    *kadm.Client
-	clients  []*kgo.Client // of the load, which end with it
+	clients  []*kgo.Client // closed when the load ends
 	senders  []*sender
-	own      bool            // the topic is the run's, and goes with it
-	begin    map[int32]int64 // where the partitions ended before; none: 0
+	own      bool            // the run created the topic and deletes it
+	begin    map[int32]int64 // end offsets before the run; 0 if absent
 	sources  sources
 	stopping atomic.Bool
 	report   Report
 }
 
-// Run measures. The error says that the run could not be made or was not
-// finished; what was measured and whether it was right is in the report.
+// Run runs one benchmark and returns its report. An error means that the run could not start or did not finish; the
+// measurements and the result of the data check are in the report.
 func Run(ctx context.Context, o Options) (Report, error) {
 	if err := o.Settings.Check(o.Kind); err != nil {
 		return Report{}, err
 	}
 	for _, addr := range o.Brokers {
-		if err := local(ctx, addr, o.Settings.AllowRemote); err != nil {
+		if err := checkLocal(ctx, addr, o.Settings.AllowRemote); err != nil {
 			return Report{}, err
 		}
 	}
@@ -77,14 +75,14 @@ func Run(ctx context.Context, o Options) (Report, error) {
 	}
 	defer client.Close()
 	r := &run{Options: o, s: o.Settings, id: rand.Uint64(), meter: newMeter(), admin: kadm.NewClient(client)}
-	if err := r.look(ctx); err != nil {
+	if err := r.describeCluster(ctx); err != nil {
 		return Report{}, err
 	}
 	defer context.AfterFunc(ctx, func() { r.stopping.Store(true) })()
-	if err := r.makeTopic(ctx); err != nil {
+	if err := r.createTopic(ctx); err != nil {
 		return Report{}, errors.Join(err, r.removeTopic(ctx))
 	}
-	r.form = newForm(r.id, r.s.Size)
+	r.format = newValueFormat(r.id, r.s.Size)
 	r.report.Check.Stored, r.report.Check.Read = -1, -1
 	switch o.Kind {
 	case Produce:
@@ -107,7 +105,7 @@ func Run(ctx context.Context, o Options) (Report, error) {
 	return r.report, err
 }
 
-// dial makes a client that is closed when the load is over.
+// dial creates a client that is closed when the load is over.
 func (r *run) dial(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, error) {
 	client, err := r.Dial(ctx, opts...)
 	if err == nil {
@@ -116,8 +114,8 @@ func (r *run) dial(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, error) {
 	return client, err
 }
 
-// local refuses a broker that is not on this machine unless it was asked for.
-func local(ctx context.Context, addr string, remote bool) error {
+// checkLocal returns an error if the broker at addr is not on this machine, unless remote is set.
+func checkLocal(ctx context.Context, addr string, remote bool) error {
 	if remote {
 		return nil
 	}
@@ -128,7 +126,7 @@ func local(ctx context.Context, addr string, remote bool) error {
 	return err
 }
 
-// finish writes what is known into the report.
+// finish completes the report with the measurements, the settings and the check result. A non-nil err is recorded as a problem.
 func (r *run) finish(ctx context.Context, err error) {
 	r.meter.fill(&r.report)
 	r.report.Settings = r.s
@@ -143,8 +141,9 @@ func (r *run) finish(ctx context.Context, err error) {
 	c.OK = len(c.Problems) == 0
 }
 
-// look asks the cluster who it is, and refuses it when it is not on this machine.
-func (r *run) look(ctx context.Context) error {
+// describeCluster initializes the report with the cluster's id, brokers and Kafka version. It fails if a broker is not
+// on this machine, unless that is allowed.
+func (r *run) describeCluster(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
 	meta, err := r.admin.BrokerMetadata(ctx)
@@ -152,7 +151,7 @@ func (r *run) look(ctx context.Context) error {
 		return fmt.Errorf("ask for the brokers: %w", err)
 	}
 	for _, b := range meta.Brokers {
-		if err := local(ctx, fmt.Sprintf("%s:%d", b.Host, b.Port), r.s.AllowRemote); err != nil {
+		if err := checkLocal(ctx, fmt.Sprintf("%s:%d", b.Host, b.Port), r.s.AllowRemote); err != nil {
 			return fmt.Errorf("advertised by the cluster: %w", err)
 		}
 	}
@@ -176,7 +175,7 @@ func (r *run) look(ctx context.Context) error {
 	return nil
 }
 
-// moduleVersion is the version of a module that this program was built with.
+// moduleVersion returns the version of a module that this program was built with, or "of unknown version".
 func moduleVersion(path string) string {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, m := range info.Deps {
@@ -188,13 +187,15 @@ func moduleVersion(path string) string {
 	return "of unknown version"
 }
 
-// after bounds what is done once the load is over, also when ctx has ended.
-func (r *run) after(ctx context.Context) (context.Context, context.CancelFunc) {
+// cleanupContext returns a context for the work after the load. It ignores the cancellation of ctx and expires after
+// the run's Timeout.
+func (r *run) cleanupContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(ctx), r.Timeout)
 }
 
-// makeTopic makes the run's own topic, or finds where the given one ends.
-func (r *run) makeTopic(ctx context.Context) error {
+// createTopic creates the topic of the run. If the settings name a topic that exists, it records that topic's partition
+// count and end offsets instead.
+func (r *run) createTopic(ctx context.Context) error {
 	r.own = r.s.Topic == ""
 	if r.own {
 		r.s.Topic = fmt.Sprintf("oncelog-bench-%08x", uint32(r.id))
@@ -220,16 +221,16 @@ func (r *run) makeTopic(ctx context.Context) error {
 	return err
 }
 
-// removeTopic removes the run's own topic, also after an interrupt.
+// removeTopic deletes the topic, even after an interrupt, unless the settings named it.
 func (r *run) removeTopic(ctx context.Context) error {
 	if !r.own {
 		return nil
 	}
-	ctx, cancel := r.after(ctx)
+	ctx, cancel := r.cleanupContext(ctx)
 	defer cancel()
-	answers, err := r.admin.DeleteTopics(ctx, r.s.Topic)
+	results, err := r.admin.DeleteTopics(ctx, r.s.Topic)
 	if err == nil {
-		err = answers[r.s.Topic].Err
+		err = results[r.s.Topic].Err
 	}
 	if err != nil {
 		return fmt.Errorf("topic %s could not be removed; remove it with oncelog topic delete %s: %w", r.s.Topic, r.s.Topic, err)
@@ -237,7 +238,7 @@ func (r *run) removeTopic(ctx context.Context) error {
 	return nil
 }
 
-// offsets asks where the partitions begin or end.
+// offsets calls list, such as ListEndOffsets, for the run's topic and returns the offsets by partition.
 func (r *run) offsets(ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error)) (map[int32]int64, error) {
 	listed, err := list(ctx, r.s.Topic)
 	if err == nil {
@@ -251,9 +252,10 @@ func (r *run) offsets(ctx context.Context, list func(context.Context, ...string)
 	return found, nil
 }
 
-// endsToRead is where readers stop. A transaction's end is answered before its
-// markers are written, so readers of committed data wait a while for those; a
-// given topic may hold others' transactions, which stay open.
+// endsToRead returns the offset of each partition at which readers stop: the end offset, or the last stable offset in a
+// transaction benchmark. A broker responds to EndTxn before it writes the markers, so it waits up to half the timeout
+// for the last stable offsets to reach the end. They may never do so in an existing topic with others' open
+// transactions.
 func (r *run) endsToRead(ctx context.Context) (map[int32]int64, error) {
 	enough := time.After(r.Timeout / 2)
 	all, err := r.offsets(ctx, r.admin.ListEndOffsets)
@@ -272,10 +274,10 @@ func (r *run) endsToRead(ctx context.Context) (map[int32]int64, error) {
 	return all, err
 }
 
-// stored counts the records of the log since the run began, and waits a while for
-// those that acks=0 or acks=1 let come later.
+// stored returns the number of records that were appended to the topic since the run began. It polls until there are at
+// least want or the timeout passes, because records with acks=0 or acks=1 can appear late.
 func (r *run) stored(ctx context.Context, want int64) (int64, error) {
-	ctx, cancel := r.after(ctx)
+	ctx, cancel := r.cleanupContext(ctx)
 	defer cancel()
 	for {
 		ends, err := r.offsets(ctx, r.admin.ListEndOffsets)
@@ -292,8 +294,7 @@ func (r *run) stored(ctx context.Context, want int64) (int64, error) {
 	}
 }
 
-// progress tells each second what the last one was like, until the returned
-// function is called.
+// progress starts a goroutine that prints the figures of each second to r.Progress, until stop is called.
 func (r *run) progress() (stop func()) {
 	if r.Progress == nil {
 		return func() {}

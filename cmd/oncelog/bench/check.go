@@ -5,48 +5,48 @@ import (
 	"slices"
 )
 
-// A Check is what a run found out about its own data.
+// A Check is the result of a run's verification of its own data.
 type Check struct {
 	OK         bool     `json:"ok"`
 	Written    int64    `json:"written"` // records that were acknowledged and not aborted
-	Stored     int64    `json:"stored"`  // records by the offsets of the log; -1: not asked
-	Read       int64    `json:"read"`    // records that were read; -1: none were to be
+	Stored     int64    `json:"stored"`  // records according to the log's offsets; -1 if not queried
+	Read       int64    `json:"read"`    // records that were read; -1 if the run reads none
 	Missing    int64    `json:"missing"`
 	Duplicates int64    `json:"duplicates"`
 	OutOfOrder int64    `json:"out_of_order"`
 	Damaged    int64    `json:"damaged"`
 	Aborted    int64    `json:"aborted_visible"` // records of aborted transactions that were read
-	Problems   []string `json:"problems"`        // in words; empty when all is well
+	Problems   []string `json:"problems"`        // descriptions; empty if the data is correct
 }
 
-// problemf notes what is wrong, the first few.
+// problemf adds a formatted problem to the check. Only the first ten are kept.
 func (c *Check) problemf(format string, args ...any) {
 	if len(c.Problems) < 10 {
 		c.Problems = append(c.Problems, fmt.Sprintf(format, args...))
 	}
 }
 
-// A stream is what a reader has seen of one producer in one partition, whose
-// sequences are 0, 1, 2, ... in the order of the log.
+// A stream tracks the sequence numbers that a reader has seen from one producer in one partition. They should be 0, 1,
+// 2, ... in log order.
 type stream struct {
 	next    int64
-	missing []span // below next, rising
+	missing []span // gaps below next, in ascending order
 }
 
 // A span is a range of sequences, end excluded.
 type span struct{ start, end int64 }
 
-// A verdict is what a record is by its sequence.
+// A verdict classifies a record by its sequence number.
 type verdict int
 
 const (
 	inOrder verdict = iota
-	early           // those between are missing until they come
-	late            // it was missing
+	early           // skips ahead; the sequences in between are missing until they arrive
+	late            // fills a gap
 	duplicate
 )
 
-// see judges the next record.
+// see records the sequence number of the next record and classifies it as in order, early, late or a duplicate.
 func (s *stream) see(sequence int64) verdict {
 	switch {
 	case sequence == s.next:
@@ -68,7 +68,7 @@ func (s *stream) see(sequence int64) verdict {
 	return duplicate
 }
 
-// lacks is how many of the first written sequences never came.
+// lacks returns how many of the sequence numbers from 0 to written-1 have not been seen.
 func (s *stream) lacks(written int64) int64 {
 	lacking := max(0, written-s.next)
 	for _, gap := range s.missing {

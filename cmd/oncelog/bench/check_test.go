@@ -42,14 +42,14 @@ func TestStreamJudgesSequences(t *testing.T) {
 }
 
 func TestFormKnowsItsRecords(t *testing.T) {
-	f := newForm(7, 64)
+	f := newValueFormat(7, 64)
 	value := f.value()
 	want := stamp{producer: 3, flags: flagLast, sequence: 1 << 40, due: time.Hour}
 	f.put(value, want)
 	if got, ours, whole := f.parse(value); got != want || !ours || !whole {
 		t.Errorf("got %+v, ours %t, whole %t", got, ours, whole)
 	}
-	if _, ours, _ := newForm(8, 64).parse(value); ours {
+	if _, ours, _ := newValueFormat(8, 64).parse(value); ours {
 		t.Error("another run takes the record for its own")
 	}
 	value[63]++

@@ -2,7 +2,7 @@ package bench
 
 import "strings"
 
-// A Compared is one figure of two reports.
+// A Compared is one figure from two reports, A and B.
 type Compared struct {
 	Figure string  `json:"figure"`
 	A      float64 `json:"a"`
@@ -10,7 +10,7 @@ type Compared struct {
 	Ratio  float64 `json:"ratio"` // B/A; 0 when A is 0
 }
 
-// Row is the figure as a line of a table.
+// Row returns the cells of a table row: the figure's name, A, B and their ratio.
 func (c Compared) Row() []string {
 	ratio := "-"
 	if c.A != 0 {
@@ -19,7 +19,7 @@ func (c Compared) Row() []string {
 	return []string{c.Figure, figure(c.A), figure(c.B), ratio}
 }
 
-// Compare lists the figures that both reports have.
+// Compare returns the figures that both reports have, each with the ratio of b to a.
 func Compare(a, b Report) []Compared {
 	var all []Compared
 	add := func(name string, a, b float64) {

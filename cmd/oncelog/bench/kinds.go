@@ -9,19 +9,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// planned starts the clock of a load.
-func (r *run) planned() plan {
-	p := plan{schedule: schedule{r.s.Rate}, most: r.s.Records}
+// startLoad starts the meter's warm-up now, and returns the plan for the load: its rate, start, end and record limit.
+func (r *run) startLoad() plan {
+	p := plan{schedule: schedule{r.s.Rate}, limit: r.s.Records}
 	p.start, p.end = r.meter.start(time.Duration(r.s.Warmup), time.Duration(r.s.Duration))
 	return p
 }
 
-// produce measures writing.
+// produce runs the produce benchmark. With ReadBack, it then reads the records and checks them.
 func (r *run) produce(ctx context.Context) error {
 	if err := r.openSenders(ctx); err != nil {
 		return err
 	}
-	if err := r.write(ctx, r.planned()); err != nil || !r.s.ReadBack {
+	if err := r.write(ctx, r.startLoad()); err != nil || !r.s.ReadBack {
 		return err
 	}
 	work := context.WithoutCancel(ctx)
@@ -32,7 +32,7 @@ func (r *run) produce(ctx context.Context) error {
 	return r.readRest(work, readers)
 }
 
-// write sends records as planned, and checks that the log has them.
+// write sends records according to p, and checks the acknowledged offsets and the number of records in the log.
 func (r *run) write(ctx context.Context, p plan) error {
 	if err := r.sendAll(ctx, p); err != nil {
 		return err
@@ -41,9 +41,9 @@ func (r *run) write(ctx context.Context, p plan) error {
 	return r.checkStored(ctx)
 }
 
-// readRest reads up to the end that the log has now, and judges.
+// readRest lets the readers consume up to the current end of the topic, and adds their findings to the report's check.
 func (r *run) readRest(ctx context.Context, readers []*reader) error {
-	bounded, cancel := r.after(ctx)
+	bounded, cancel := r.cleanupContext(ctx)
 	ends, err := r.endsToRead(bounded)
 	cancel()
 	if err != nil {
@@ -51,7 +51,7 @@ func (r *run) readRest(ctx context.Context, readers []*reader) error {
 	}
 	err = each(readers, func(c *reader) error {
 		err := c.readTo(ctx, ends)
-		c.count(true)
+		c.endPass(true)
 		return err
 	})
 	if err != nil {
@@ -61,8 +61,7 @@ func (r *run) readRest(ctx context.Context, readers []*reader) error {
 	return nil
 }
 
-// consume measures reading of what it writes first, or of what a given topic
-// holds.
+// consume runs the consume benchmark, on records that it writes first or, if Records is 0, on the contents of an existing topic.
 func (r *run) consume(ctx context.Context) error {
 	var err error
 	if r.s.Records > 0 {
@@ -73,7 +72,7 @@ func (r *run) consume(ctx context.Context) error {
 	if err != nil || r.stopping.Load() {
 		return err
 	}
-	bounded, cancel := r.after(ctx)
+	bounded, cancel := r.cleanupContext(ctx)
 	ends, err := r.offsets(bounded, r.admin.ListEndOffsets)
 	cancel()
 	if err != nil {
@@ -90,26 +89,26 @@ func (r *run) consume(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	err = each(readers, func(c *reader) error { return c.passesOver(reading, ends, end != never) })
+	err = each(readers, func(c *reader) error { return c.readPasses(reading, ends, end != never) })
 	r.meter.end(r.meter.now())
 	r.checkRead(readers)
 	return err
 }
 
-// passesOver reads everything once, or again and again until ctx ends.
-func (c *reader) passesOver(ctx context.Context, ends map[int32]int64, repeat bool) error {
+// readPasses reads the reader's partitions up to ends. If repeat is set, it starts over after each pass until ctx is done.
+func (c *reader) readPasses(ctx context.Context, ends map[int32]int64, repeat bool) error {
 	for {
 		err := c.readTo(ctx, ends)
 		_, left := c.behind(ends)
-		c.count(left == nil)
+		c.endPass(left == nil)
 		if err != nil || left != nil || !repeat || ctx.Err() != nil {
 			return err
 		}
-		c.again()
+		c.rewind()
 	}
 }
 
-// fillTopic writes what is to be read, as fast as possible.
+// fillTopic writes the records for the consume benchmark, as fast as possible.
 func (r *run) fillTopic(ctx context.Context) error {
 	if r.Progress != nil {
 		fmt.Fprintf(r.Progress, "writing %d records to be read ...", r.s.Records)
@@ -117,11 +116,11 @@ func (r *run) fillTopic(ctx context.Context) error {
 	if err := r.openSenders(ctx); err != nil {
 		return err
 	}
-	return r.write(ctx, plan{end: never, most: r.s.Records})
+	return r.write(ctx, plan{end: never, limit: r.s.Records})
 }
 
-// sendAndRead runs a load of records or transactions while its records are read, reads the
-// rest, and judges.
+// sendAndRead runs the end-to-end or transaction benchmark: it produces while readers consume, then reads the rest and
+// checks the data.
 func (r *run) sendAndRead(ctx context.Context) error {
 	if err := r.openSenders(ctx); err != nil {
 		return err
@@ -138,12 +137,12 @@ func (r *run) sendAndRead(ctx context.Context) error {
 		followed <- each(readers, func(c *reader) error {
 			err := c.follow(following)
 			if err != nil {
-				r.stopping.Store(true) // a load that nobody reads measures nothing
+				r.stopping.Store(true) // without a reader, the load measures nothing
 			}
 			return err
 		})
 	}()
-	sent := r.sendAll(ctx, r.planned())
+	sent := r.sendAll(ctx, r.startLoad())
 	stop()
 	if err := errors.Join(sent, <-followed); err != nil {
 		return err
@@ -152,7 +151,8 @@ func (r *run) sendAndRead(ctx context.Context) error {
 	return r.readRest(work, readers)
 }
 
-// checkSent judges what the producers were answered.
+// checkSent adds the number of acknowledged records to the report's check, and reports acknowledgments whose offsets
+// did not increase.
 func (r *run) checkSent() {
 	c := &r.report.Check
 	wrong := int64(0)
@@ -168,7 +168,8 @@ func (r *run) checkSent() {
 	}
 }
 
-// checkStored compares what was acknowledged with the offsets of the log.
+// checkStored compares the number of acknowledged records with the growth of the log's end offsets, and adds missing or
+// surplus records to the report's check.
 func (r *run) checkStored(ctx context.Context) error {
 	c := &r.report.Check
 	stored, err := r.stored(ctx, c.Written)
@@ -188,7 +189,8 @@ func (r *run) checkStored(ctx context.Context) error {
 	return nil
 }
 
-// checkRead judges what the consumers saw.
+// checkRead adds the readers' counts to the report's check, with a problem for each kind of wrong record: missing,
+// duplicate, out of order, damaged, aborted or foreign.
 func (r *run) checkRead(readers []*reader) {
 	c := &r.report.Check
 	c.Read = 0

@@ -8,49 +8,50 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// longest is the highest latency that is told apart from longer ones.
+// longest is the highest latency that the histograms distinguish.
 const longest = 10 * time.Minute
 
-// newHistogram tells latencies from a microsecond up to three digits.
+// newHistogram returns a latency histogram from one microsecond to longest, with three significant digits.
 func newHistogram() *hdrhistogram.Histogram {
 	return hdrhistogram.New(int64(time.Microsecond), int64(longest), 3)
 }
 
-// never is a time that does not come.
+// never is a time that is never reached.
 const never = time.Duration(math.MaxInt64)
 
-// A meter counts what is done within the measured time, which begins after the
-// warm-up. Throughput is what ends within it. Latencies are of all that was due
-// within it, also of what ends later: else a stall at the end would not count.
+// A meter collects the measurements of the measured interval, which starts after the warm-up. Throughput counts the
+// work that completes within the interval. Latency covers all work that was due within it, even if it completes later;
+// otherwise a stall at the end would not count.
 //
-// Times are since the run began. Any number of goroutines may use it.
+// Times are relative to the start of the run. A meter is safe for concurrent use.
 type meter struct {
 	began time.Time
 
-	mu       sync.Mutex    // guards the fields below
-	started  time.Duration // the warm-up
-	from, to time.Duration // of the measured time
-	last     time.Duration // when something was last done within it
-	records  int64
-	bytes    int64
-	commits  int64
-	aborts   int64
-	errors   int64
-	failure  error // the first
-	late     time.Duration
-	spread   map[string]*hdrhistogram.Histogram
-	series   []Second
-	second   *hdrhistogram.Histogram // of the last of series
+	mu         sync.Mutex    // guards the fields below
+	started    time.Duration // start of the warm-up
+	from, to   time.Duration // bounds of the measured interval
+	last       time.Duration // time of the last completion within the interval
+	records    int64
+	bytes      int64
+	commits    int64
+	aborts     int64
+	errors     int64
+	failure    error // the first error
+	late       time.Duration
+	histograms map[string]*hdrhistogram.Histogram
+	series     []Second
+	second     *hdrhistogram.Histogram // latencies of the last entry of series
 }
 
-// newMeter counts nothing but errors until start.
+// newMeter returns a meter that counts only errors until its start method is called.
 func newMeter() *meter {
-	return &meter{began: time.Now(), from: never, to: never, spread: map[string]*hdrhistogram.Histogram{}, second: newHistogram()}
+	return &meter{began: time.Now(), from: never, to: never, histograms: map[string]*hdrhistogram.Histogram{}, second: newHistogram()}
 }
 
 func (m *meter) now() time.Duration { return time.Since(m.began) }
 
-// start begins the warm-up now. A duration of 0 has no end.
+// start starts the warm-up now, followed by a measured interval of the given duration; 0 means no end. It returns the
+// current time and the end of the interval, relative to the start of the run.
 func (m *meter) start(warmup, duration time.Duration) (start, end time.Duration) {
 	start = m.now()
 	m.mu.Lock()
@@ -62,14 +63,14 @@ func (m *meter) start(warmup, duration time.Duration) (start, end time.Duration)
 	return start, m.to
 }
 
-// end bounds the measured time, when it was not known before.
+// end ends the measured interval at the given time, unless it ends earlier.
 func (m *meter) end(at time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.to = min(m.to, at)
 }
 
-// took notes one latency of a name.
+// took records the latency at-due in the histogram of the given name, if due lies in the measured interval.
 func (m *meter) took(name string, due, at time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -84,24 +85,24 @@ func (m *meter) latencyLocked(name string, due, at time.Duration) {
 }
 
 func (m *meter) histogramLocked(name string) *hdrhistogram.Histogram {
-	h := m.spread[name]
+	h := m.histograms[name]
 	if h == nil {
 		h = newHistogram()
-		m.spread[name] = h
+		m.histograms[name] = h
 	}
 	return h
 }
 
 func record(h *hdrhistogram.Histogram, d time.Duration) {
 	if err := h.RecordValue(int64(min(max(d, 0), longest))); err != nil {
-		panic(err) // the range was just bounded
+		panic(err) // the value was just clamped to the range
 	}
 }
 
-// done notes that records of so many bytes were done at a time, with the
-// latency of name, if any, since they were due.
+// done counts records with a total size of bytes that completed at time at. If name is not empty, it also records the
+// latency since due under that name. It ignores unmeasured records.
 func (m *meter) done(name string, due, at time.Duration, records, bytes int) {
-	if due == before {
+	if due == unmeasured {
 		return
 	}
 	m.mu.Lock()
@@ -123,7 +124,7 @@ func (m *meter) done(name string, due, at time.Duration, records, bytes int) {
 	}
 }
 
-// ended notes the end of a transaction.
+// ended counts a committed or aborted transaction, if it ended within the measured interval.
 func (m *meter) ended(commit bool, at time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -137,7 +138,7 @@ func (m *meter) ended(commit bool, at time.Duration) {
 	}
 }
 
-// failed notes an error; the first one is told.
+// failed counts an error, and keeps the first one for the report.
 func (m *meter) failed(err error) {
 	at := m.now()
 	m.mu.Lock()
@@ -151,30 +152,30 @@ func (m *meter) failed(err error) {
 	}
 }
 
-// failures is the number of errors.
+// failures returns the number of errors so far.
 func (m *meter) failures() int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.errors
 }
 
-// first notes when a consumer had its first record.
+// first records the time from the start of the load until a consumer received its first record, at time at.
 func (m *meter) first(at time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	record(m.histogramLocked("first_record"), at-m.started)
 }
 
-// lagged notes how late the run itself was to send something.
+// lagged records that a send was d behind its schedule. The maximum is reported.
 func (m *meter) lagged(d time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.late = max(m.late, d)
 }
 
-// atLocked is the second of the series that a time lies in, nil outside of the
-// measured time. Seconds in which nothing was done are there too. What comes a
-// little late from another goroutine is counted in the newest second.
+// atLocked returns the entry of the per-second series for a time, or nil outside the measured interval. It extends the
+// series as needed, including idle seconds. A time that arrives slightly late from another goroutine counts toward the
+// newest second.
 func (m *meter) atLocked(at time.Duration) *Second {
 	if at < m.from || at >= m.to {
 		return nil
@@ -186,7 +187,7 @@ func (m *meter) atLocked(at time.Duration) *Second {
 	return &m.series[len(m.series)-1]
 }
 
-// closeSecondLocked writes the latencies of the newest second into it.
+// closeSecondLocked stores the latency percentiles of the newest second in its series entry, and resets the per-second histogram.
 func (m *meter) closeSecondLocked() {
 	if len(m.series) == 0 {
 		return
@@ -196,7 +197,7 @@ func (m *meter) closeSecondLocked() {
 	m.second.Reset()
 }
 
-// latest is the newest second that is over, for progress.
+// latest returns the figures of the most recent complete second, or false if there is none yet.
 func (m *meter) latest() (Second, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -207,7 +208,7 @@ func (m *meter) latest() (Second, bool) {
 	return m.series[len(m.series)-2], true
 }
 
-// fill writes the figures into a report.
+// fill writes the measured throughput, latencies, errors and per-second series into r.
 func (m *meter) fill(r *Report) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -238,7 +239,7 @@ func (m *meter) fill(r *Report) {
 		}
 	}
 	r.Latency = map[string]Latency{}
-	for name, h := range m.spread {
+	for name, h := range m.histograms {
 		r.Latency[name] = Latency{
 			Count: h.TotalCount(), Mean: h.Mean() / 1e6,
 			P50: ms(h, 50), P90: ms(h, 90), P99: ms(h, 99), P999: ms(h, 99.9), Max: ms(h, 100),
@@ -246,7 +247,7 @@ func (m *meter) fill(r *Report) {
 	}
 }
 
-// ms is a percentile in milliseconds.
+// ms returns a percentile of h in milliseconds, or 0 if h is empty.
 func ms(h *hdrhistogram.Histogram, percentile float64) float64 {
 	if h.TotalCount() == 0 {
 		return 0
@@ -254,5 +255,5 @@ func ms(h *hdrhistogram.Histogram, percentile float64) float64 {
 	return millis(time.Duration(h.ValueAtPercentile(percentile)))
 }
 
-// millis rounds to a microsecond: what lies below is the clock's noise.
+// millis converts d to milliseconds, rounded to a microsecond, because anything finer is clock noise.
 func millis(d time.Duration) float64 { return float64(d.Round(time.Microsecond)) / 1e6 }

@@ -26,9 +26,10 @@ func (s *sources) OnFetchBatchRead(from kgo.BrokerMetadata, _ string, partition 
 	s.records[replica{partition, from.NodeID}] += int64(batch.NumRecords)
 }
 
-// countFromFollowers reports which share of the records came from brokers that do not lead their partition now.
+// countFromFollowers sets the report's FromFollowers to the fraction of consumed records that came from brokers that do
+// not currently lead their partition.
 func (r *run) countFromFollowers(ctx context.Context) error {
-	ctx, cancel := r.after(ctx)
+	ctx, cancel := r.cleanupContext(ctx)
 	defer cancel()
 	meta, err := r.admin.Metadata(ctx, r.s.Topic)
 	if err == nil {

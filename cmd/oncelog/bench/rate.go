@@ -7,15 +7,15 @@ import (
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
-// A schedule says when the things to be sent are due, whatever became of those
-// before: an open loop. A broker that stalls makes later ones late, and that
-// time is theirs too, so nothing is left out of the latencies by not being sent.
+// A schedule determines when each record or transaction is due, regardless of the outcome of earlier ones (an open
+// loop). If a broker stalls, later sends are late and the delay counts toward their latency, which avoids coordinated
+// omission.
 type schedule struct {
-	rate float64 // a second; 0: each is due when its turn comes
+	rate float64 // per second; 0 means that each is due as soon as it can be sent
 }
 
-// due is the time of the nth since the start of the run. It is reckoned from n
-// alone, so that errors do not add up.
+// due returns when the nth send is due, relative to the start of the load. It is computed from n alone, so that
+// rounding errors do not accumulate.
 func (s schedule) due(n int64) time.Duration {
 	whole := n / int64(max(1, s.rate))
 	if s.rate < 1 || s.rate != float64(int64(s.rate)) {
@@ -25,17 +25,16 @@ func (s schedule) due(n int64) time.Duration {
 	return time.Duration(whole)*time.Second + time.Duration(float64(rest)/s.rate*float64(time.Second))
 }
 
-// aborts says whether the nth of a producer's transactions is to be aborted:
-// evenly spread, and of the first n exactly the share that ratio says.
+// aborts reports whether a producer's nth transaction is to be aborted. Aborts are spread evenly, so that they make up
+// ratio of the first n.
 func aborts(n int64, ratio float64) bool {
 	return int64(float64(n+1)*ratio) > int64(float64(n)*ratio)
 }
 
-// coarse is how early a timer ends the wait for something due; the rest is
-// waited for more exactly than Go's timers do.
+// coarse is how long before a deadline sleepUntil switches from a Go timer to the more precise preciseSleep.
 const coarse = 2 * time.Millisecond
 
-// sleepUntil waits until at and says whether it came before ctx ended.
+// sleepUntil sleeps until the given time and returns true, or returns false if ctx is done first.
 func sleepUntil(ctx context.Context, at time.Time) bool {
 	left := time.Until(at)
 	if left > coarse {

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A reader is one consumer of some of the partitions. One goroutine uses it.
+// A reader is a consumer of some of the partitions. It is used by one goroutine at a time.
 type reader struct {
 	r      *run
 	client *kgo.Client
@@ -22,14 +22,13 @@ type reader struct {
 	late, duplicates, missing                  int64
 }
 
-// A readPart is how far a partition was read and what was seen there.
+// A readPart holds a reader's position in one partition and the sequences that it has seen there.
 type readPart struct {
 	begin, position int64
 	streams         []stream // by producer
 }
 
-// fetchTimer notes how long each Fetch takes, from its being written to its
-// answer.
+// fetchTimer is a client hook that records the latency of each Fetch, from writing the request to reading the response.
 type fetchTimer struct{ m *meter }
 
 func (f fetchTimer) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
@@ -39,8 +38,8 @@ func (f fetchTimer) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.BrokerE
 	}
 }
 
-// readers makes the consumers and gives each its partitions, to be read from
-// where they ended before the run.
+// readers creates the consumers and divides the partitions among them. Each partition is read from its offset in
+// r.begin, normally its end before the run.
 func (r *run) readers(ctx context.Context, extra ...kgo.Opt) (all []*reader, err error) {
 	for i := range min(r.s.Consumers, int(r.s.Partitions)) {
 		c := &reader{r: r, parts: map[int32]*readPart{}}
@@ -51,7 +50,7 @@ func (r *run) readers(ctx context.Context, extra ...kgo.Opt) (all []*reader, err
 		}
 		opts := append([]kgo.Opt{
 			kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{r.s.Topic: from}), kgo.MetadataMinAge(250 * time.Millisecond),
-			kgo.KeepControlRecords(), // an end may lie behind one
+			kgo.KeepControlRecords(), // the last record before the end may be one
 		}, extra...)
 		if r.Kind == Txn {
 			opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
@@ -67,7 +66,7 @@ func (r *run) readers(ctx context.Context, extra ...kgo.Opt) (all []*reader, err
 	return all, nil
 }
 
-// poll takes what comes next. It returns no error when ctx ends.
+// poll fetches once, and checks and counts the records that arrive. It returns nil if ctx is done.
 func (c *reader) poll(ctx context.Context) error {
 	fetches := c.client.PollFetches(ctx)
 	at := c.r.meter.now()
@@ -85,7 +84,7 @@ func (c *reader) poll(ctx context.Context) error {
 	return nil
 }
 
-// take judges and counts the records of one partition.
+// take checks and counts the records that were fetched from one partition at time at, and advances the position.
 func (c *reader) take(part *readPart, records []*kgo.Record, at time.Duration) {
 	bytes, data := 0, 0
 	if c.r.Kind == Consume && c.read+c.foreign == 0 && c.passes == 0 {
@@ -101,16 +100,17 @@ func (c *reader) take(part *readPart, records []*kgo.Record, at time.Duration) {
 		}
 		data++
 		bytes += len(record.Value)
-		c.judge(part, record.Value, at)
+		c.checkRecord(part, record.Value, at)
 	}
 	if c.r.Kind == Consume {
 		c.r.meter.done("", 0, at, data, bytes)
 	}
 }
 
-// judge looks at one record.
-func (c *reader) judge(part *readPart, value []byte, at time.Duration) {
-	stamp, ours, whole := c.r.form.parse(value)
+// checkRecord classifies one record value as foreign, damaged, aborted, late, duplicate or correct, and updates the
+// counters. It also records the end-to-end or visibility latency.
+func (c *reader) checkRecord(part *readPart, value []byte, at time.Duration) {
+	stamp, ours, whole := c.r.format.parse(value)
 	switch {
 	case !ours:
 		c.foreign++
@@ -137,7 +137,7 @@ func (c *reader) judge(part *readPart, value []byte, at time.Duration) {
 	}
 }
 
-// follow takes all that comes until ctx ends.
+// follow polls and checks records until ctx is done or a fetch fails.
 func (c *reader) follow(ctx context.Context) error {
 	for ctx.Err() == nil {
 		if err := c.poll(ctx); err != nil {
@@ -147,8 +147,8 @@ func (c *reader) follow(ctx context.Context) error {
 	return nil
 }
 
-// readTo takes what lies before ends, unless ctx ends before. It gives up when
-// nothing comes for the run's timeout.
+// readTo polls until each partition has reached its offset in ends or ctx is done. It fails if a partition makes no
+// progress for the run's timeout.
 func (c *reader) readTo(ctx context.Context, ends map[int32]int64) error {
 	for {
 		partition, part := c.behind(ends)
@@ -169,7 +169,8 @@ func (c *reader) readTo(ctx context.Context, ends map[int32]int64) error {
 	}
 }
 
-// behind is a partition that is not read up to its end yet, if there is one.
+// behind returns the number and state of a partition that has not been read up to its offset in ends, or a nil state if
+// there is none.
 func (c *reader) behind(ends map[int32]int64) (int32, *readPart) {
 	for number, part := range c.parts {
 		if part.position < ends[number] {
@@ -179,8 +180,8 @@ func (c *reader) behind(ends map[int32]int64) (int32, *readPart) {
 	return 0, nil
 }
 
-// again goes back to the beginning.
-func (c *reader) again() {
+// rewind moves the reader back to the first offset of each partition, and forgets the sequences that it has seen.
+func (c *reader) rewind() {
 	offsets := map[int32]kgo.EpochOffset{}
 	for number, part := range c.parts {
 		offsets[number] = kgo.EpochOffset{Epoch: -1, Offset: part.begin}
@@ -190,9 +191,9 @@ func (c *reader) again() {
 	c.client.SetOffsets(map[string]map[int32]kgo.EpochOffset{c.r.s.Topic: offsets})
 }
 
-// count closes a pass: what is missing, of so many written by each producer in
-// each partition. Of a pass that was not finished, only what it passed over is.
-func (c *reader) count(whole bool) {
+// endPass ends a pass over the partitions, and counts the acknowledged records that were not seen as missing. If whole
+// is false, the pass was cut short, and only the gaps before the last record seen count.
+func (c *reader) endPass(whole bool) {
 	c.passes++
 	for number, part := range c.parts {
 		for i, s := range c.r.senders {
@@ -205,7 +206,7 @@ func (c *reader) count(whole bool) {
 	}
 }
 
-// each has all senders or readers do something side by side, and waits for them.
+// each calls do concurrently for all elements, waits for the calls, and returns their joined errors.
 func each[T any](all []T, do func(T) error) error {
 	errs := make([]error, len(all))
 	var wait sync.WaitGroup

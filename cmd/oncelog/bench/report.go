@@ -11,10 +11,10 @@ import (
 	"time"
 )
 
-// Schema is the version of the JSON that a report is written as.
+// Schema is the version of the report's JSON format.
 const Schema = 1
 
-// A Report is what a run measured, and whether its data was right.
+// A Report holds the measurements of a run and the result of its data check.
 type Report struct {
 	Schema           int                `json:"schema"`
 	Bench            Kind               `json:"bench"`
@@ -23,22 +23,23 @@ type Report struct {
 	Broker           Broker             `json:"broker"`
 	Settings         Settings           `json:"settings"`
 	Interrupted      bool               `json:"interrupted"`
-	Seconds          float64            `json:"seconds"` // of the measured time
-	Records          int64              `json:"records"` // done within it
-	Bytes            int64              `json:"bytes"`   // of their values
+	Seconds          float64            `json:"seconds"` // length of the measured interval
+	Records          int64              `json:"records"` // completed within the interval
+	Bytes            int64              `json:"bytes"`   // size of their values
 	RecordsPerSecond float64            `json:"records_per_second"`
 	MBPerSecond      float64            `json:"mb_per_second"` // 10^6 bytes
 	Transactions     *Transactions      `json:"transactions,omitempty"`
 	FromFollowers    *float64           `json:"from_followers,omitempty"` // share of the records that were read, 0 to 1; only with a rack
 	Latency          map[string]Latency `json:"latency_ms"`
-	SenderLate       float64            `json:"sender_late_ms"` // at most, by the run's own doing or because it was held up
-	Errors           int64              `json:"errors"`
-	FirstError       string             `json:"first_error,omitempty"`
-	Check            Check              `json:"check"`
-	Series           []Second           `json:"series"`
+	// the longest delay of a send behind its schedule, caused by the run itself or by backpressure
+	SenderLate float64  `json:"sender_late_ms"`
+	Errors     int64    `json:"errors"`
+	FirstError string   `json:"first_error,omitempty"`
+	Check      Check    `json:"check"`
+	Series     []Second `json:"series"`
 }
 
-// A Broker is what the target says of itself.
+// A Broker describes the measured cluster.
 type Broker struct {
 	Addresses []string `json:"addresses"`
 	ClusterID string   `json:"cluster_id"`
@@ -46,14 +47,14 @@ type Broker struct {
 	Speaks    string   `json:"speaks"` // guessed from ApiVersions, such as "v4.1"
 }
 
-// Transactions are the transactions that ended within the measured time.
+// Transactions counts the transactions that ended within the measured interval.
 type Transactions struct {
 	Committed        int64   `json:"committed"`
 	Aborted          int64   `json:"aborted"`
 	CommitsPerSecond float64 `json:"commits_per_second"`
 }
 
-// A Latency is the spread of one latency, in milliseconds.
+// A Latency is the distribution of one kind of latency, in milliseconds.
 type Latency struct {
 	Count int64   `json:"count"`
 	Mean  float64 `json:"mean"`
@@ -64,7 +65,7 @@ type Latency struct {
 	Max   float64 `json:"max"`
 }
 
-// A Second is one second of the measured time; latencies are of what ended in it.
+// A Second holds the figures of one second of the measured interval. Its latencies are those of the work that completed in it.
 type Second struct {
 	Second  int64   `json:"second"`
 	Records int64   `json:"records"`
@@ -75,7 +76,7 @@ type Second struct {
 	Max     float64 `json:"max_ms"`
 }
 
-// latencyNames is the order in which latencies are shown, and what they are.
+// latencyNames lists the latencies in display order, with their meanings.
 var latencyNames = []struct{ name, means string }{
 	{"ack", "due to acknowledged"},
 	{"e2e", "due to read"},
@@ -87,14 +88,14 @@ var latencyNames = []struct{ name, means string }{
 	{"visible", "transaction due to read committed"},
 }
 
-// OK says that nothing failed and the data is right.
+// OK reports whether the run had no errors and its data is correct.
 func (r Report) OK() bool { return r.Check.OK && r.Errors == 0 }
 
-// WriteTable writes the report for people.
+// WriteTable writes the report to out as human-readable tables.
 func (r Report) WriteTable(out io.Writer) error {
 	w := new(bytes.Buffer)
 	fmt.Fprintf(w, "%s · %s · broker speaks %s at %s (%d broker(s))\n", r.Bench, r.Client, r.Broker.Speaks, strings.Join(r.Broker.Addresses, ","), r.Broker.Brokers)
-	fmt.Fprintf(w, "%s\n\n", r.Settings.words(r.Bench))
+	fmt.Fprintf(w, "%s\n\n", r.Settings.summary(r.Bench))
 	rows := [][]string{
 		{"SECONDS", "RECORDS", "RECORDS/S", "MB/S", "ERRORS"},
 		{figure(r.Seconds), strconv.FormatInt(r.Records, 10), figure(r.RecordsPerSecond), figure(r.MBPerSecond), strconv.FormatInt(r.Errors, 10)},
@@ -124,7 +125,7 @@ func (r Report) WriteTable(out io.Writer) error {
 	return err
 }
 
-// verdict is the last line: what the run says of its own data.
+// verdict returns the closing text of the table: whether the data is correct, the counts, and any problems.
 func (r Report) verdict() string {
 	c := r.Check
 	var b strings.Builder
@@ -151,8 +152,8 @@ func (r Report) verdict() string {
 	return b.String()
 }
 
-// words are the settings in a line.
-func (s Settings) words(kind Kind) string {
+// summary returns a one-line description of the settings for a benchmark of the given kind.
+func (s Settings) summary(kind Kind) string {
 	rate := "as fast as possible"
 	if s.Rate > 0 {
 		rate = figure(s.Rate) + map[bool]string{true: " transactions/s", false: " records/s"}[kind == Txn]
@@ -168,7 +169,7 @@ func (s Settings) words(kind Kind) string {
 	return line
 }
 
-// figure shows a number with three digits that count, or all before the point.
+// figure formats a number with three significant digits, or with all digits before the decimal point if there are more.
 func figure(v float64) string {
 	if v == 0 {
 		return "0"
@@ -181,11 +182,11 @@ func figure(v float64) string {
 	return text
 }
 
-// writeTable aligns the columns of rows.
+// writeTable writes rows to w with aligned columns.
 func writeTable(w *bytes.Buffer, rows [][]string) {
 	table := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
 	for _, row := range rows {
 		fmt.Fprintln(table, strings.Join(row, "\t"))
 	}
-	_ = table.Flush() // a buffer takes everything
+	_ = table.Flush() // writing to a buffer cannot fail
 }

@@ -10,13 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Codecs are the compression codecs by Kafka's names.
+// Codecs maps Kafka's names of compression codecs to franz-go's codecs.
 var Codecs = map[string]kgo.CompressionCodec{
 	"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
 	"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
 }
 
-// Acks are the options of a producer by Kafka's acks. franz-go is idempotent only with all.
+// Acks maps the values of Kafka's acks setting to producer options. franz-go is idempotent only with acks=all.
 var Acks = map[string][]kgo.Opt{
 	"0":   {kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite()},
 	"1":   {kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite()},
@@ -24,32 +24,32 @@ var Acks = map[string][]kgo.Opt{
 	"-1":  nil,
 }
 
-// A sender is one producer: a client, and how far it has counted. Its own
-// goroutine sends; the client's calls back, one record at a time.
+// A sender is one producer: a client and its counters. Its own goroutine sends, and the client's goroutine runs the
+// callbacks, one record at a time.
 type sender struct {
-	r      *run
-	number int32
-	client *kgo.Client
-	pool   sync.Pool // of *sending
-	turn   int64     // of its records, for the partition
-	next   []int64   // sequence, by partition
+	r          *run
+	number     int32
+	client     *kgo.Client
+	pool       sync.Pool // of *pendingRecord
+	roundRobin int64     // round-robin counter that selects the next partition
+	next       []int64   // next sequence, by partition
 
-	// Of the client's goroutine; read after a flush.
+	// Written by the client's goroutine; read after a flush.
 	acked []int64 // by partition
-	last  []int64 // offset, by partition
-	wrong int64   // offsets that did not rise
+	last  []int64 // last acknowledged offset, by partition
+	wrong int64   // number of offsets that did not increase
 }
 
-// A sending is a record and its buffer on their way.
-type sending struct {
+// A pendingRecord is a reusable record, with its buffer, that is being produced.
+type pendingRecord struct {
 	record kgo.Record
 	s      *sender
 	due    time.Duration
 	flags  uint32
-	done   func(*kgo.Record, error) // made once, since the record is used again
+	done   func(*kgo.Record, error) // allocated once, because the record is reused
 }
 
-// producerOptions are those of the producer with a number.
+// producerOptions returns the client options for the producer with the given number.
 func (r *run) producerOptions(number int) []kgo.Opt {
 	opts := []kgo.Opt{
 		kgo.DefaultProduceTopic(r.s.Topic), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(Codecs[r.s.Compression]),
@@ -64,7 +64,7 @@ func (r *run) producerOptions(number int) []kgo.Opt {
 	return append(opts, Acks[r.s.Acks]...)
 }
 
-// openSenders makes the producers, and has each write the record before the first.
+// openSenders creates the producers, and has each write one unmeasured record to set up its connections.
 func (r *run) openSenders(ctx context.Context) error {
 	for i := range r.s.Producers {
 		client, err := r.dial(ctx, r.producerOptions(i)...)
@@ -72,13 +72,13 @@ func (r *run) openSenders(ctx context.Context) error {
 			return err
 		}
 		s := &sender{
-			r: r, number: int32(i), client: client, turn: int64(i),
+			r: r, number: int32(i), client: client, roundRobin: int64(i),
 			next: make([]int64, r.s.Partitions), acked: make([]int64, r.s.Partitions), last: make([]int64, r.s.Partitions),
 		}
 		for p := range s.last {
 			s.last[p] = -1
 		}
-		s.pool.New = s.newSending
+		s.pool.New = s.newPendingRecord
 		r.senders = append(r.senders, s)
 		if err := s.open(ctx); err != nil {
 			return err
@@ -87,18 +87,18 @@ func (r *run) openSenders(ctx context.Context) error {
 	return nil
 }
 
-func (s *sender) newSending() any {
-	one := &sending{s: s, record: kgo.Record{Value: s.r.form.value()}}
+func (s *sender) newPendingRecord() any {
+	one := &pendingRecord{s: s, record: kgo.Record{Value: s.r.format.value()}}
 	one.done = one.finish
 	return one
 }
 
-// send gives the next record to the client. It waits while the client's buffer
-// is full.
+// send hands the next record, stamped with due and flags, to the client for the next partition in round-robin order. It
+// blocks while the client's buffer is full.
 func (s *sender) send(ctx context.Context, due time.Duration, flags uint32) {
-	one := s.pool.Get().(*sending)
-	p := int32(s.turn % int64(s.r.s.Partitions))
-	s.turn++
+	one := s.pool.Get().(*pendingRecord)
+	p := int32(s.roundRobin % int64(s.r.s.Partitions))
+	s.roundRobin++
 	stamp := stamp{producer: s.number, flags: flags, due: due}
 	if flags&flagAborted == 0 {
 		stamp.sequence = s.next[p]
@@ -106,12 +106,12 @@ func (s *sender) send(ctx context.Context, due time.Duration, flags uint32) {
 	}
 	one.due, one.flags = due, flags
 	one.record = kgo.Record{Value: one.record.Value, Partition: p}
-	s.r.form.put(one.record.Value, stamp)
+	s.r.format.put(one.record.Value, stamp)
 	s.client.Produce(ctx, &one.record, one.done)
 }
 
-// finish is called by the client when the record is answered.
-func (one *sending) finish(record *kgo.Record, err error) {
+// finish is the produce callback. It counts the acknowledgment, checks its offset and records the latency; an error stops the run.
+func (one *pendingRecord) finish(record *kgo.Record, err error) {
 	s, r := one.s, one.s.r
 	if err != nil {
 		r.meter.failed(fmt.Errorf("produce to %s-%d: %w", r.s.Topic, record.Partition, err))
@@ -122,7 +122,7 @@ func (one *sending) finish(record *kgo.Record, err error) {
 	if one.flags&flagAborted == 0 {
 		s.acked[p]++
 	}
-	if r.s.Acks != "0" { // which tells no offsets
+	if r.s.Acks != "0" { // acks=0 returns no offsets
 		if record.Offset <= s.last[p] {
 			s.wrong++
 		}
@@ -137,20 +137,20 @@ func (one *sending) finish(record *kgo.Record, err error) {
 	s.pool.Put(one)
 }
 
-// before is when a record was due that is not measured, whenever it is done.
-const before = time.Duration(-1)
+// unmeasured is the sentinel due time of a record that is excluded from the measurements.
+const unmeasured = time.Duration(-1)
 
-// open writes the record before the first, and waits for its answer: connections,
-// metadata and producer id are there when the clock starts.
+// open writes one unmeasured record and waits for its acknowledgment, so that connections, metadata and the producer id
+// exist when the measurement starts.
 func (s *sender) open(ctx context.Context) error {
 	if s.r.Kind == Txn {
-		return s.transaction(ctx, before, 1, true)
+		return s.transaction(ctx, unmeasured, 1, true)
 	}
-	s.send(ctx, before, 0)
+	s.send(ctx, unmeasured, 0)
 	return s.flush(ctx)
 }
 
-// flush waits until all is answered.
+// flush waits until all buffered records have been acknowledged or have failed.
 func (s *sender) flush(ctx context.Context) error {
 	if err := s.client.Flush(ctx); err != nil {
 		return fmt.Errorf("wait for the answers: %w", err)
@@ -158,14 +158,14 @@ func (s *sender) flush(ctx context.Context) error {
 	return nil
 }
 
-// A plan is when producers send.
+// A plan determines when, and how much, the producers send.
 type plan struct {
 	schedule
 	start, end time.Duration // since the run began
-	most       int64         // of all producers; 0: no bound
+	limit      int64         // records or transactions of all producers; 0 means no limit
 }
 
-// load sends records or transactions as planned.
+// load sends this producer's records or transactions according to p, and waits for their results.
 func (s *sender) load(ctx context.Context, p plan) error {
 	if s.r.Kind == Txn {
 		return s.transact(ctx, p)
@@ -178,15 +178,15 @@ func (s *sender) load(ctx context.Context, p plan) error {
 	return s.flush(work)
 }
 
-// pace calls do for each of this producer's turns when it is due, until the
-// plan's end or until do says so.
+// pace calls do for each of this producer's sends in p, when it is due. It stops at the plan's end or limit, when the
+// run is stopping, or when do returns false.
 func (s *sender) pace(ctx context.Context, p plan, do func(due time.Duration) bool) {
 	r := s.r
 	if p.rate > 0 {
-		runtime.LockOSThread() // preciseSleep blocks it
+		runtime.LockOSThread() // preciseSleep blocks the thread
 		defer runtime.UnlockOSThread()
 	}
-	for n := int64(s.number); p.most == 0 || n < p.most; n += int64(r.s.Producers) {
+	for n := int64(s.number); p.limit == 0 || n < p.limit; n += int64(r.s.Producers) {
 		now := r.meter.now()
 		due := now
 		if p.rate > 0 {
@@ -207,8 +207,7 @@ func (s *sender) pace(ctx context.Context, p plan, do func(due time.Duration) bo
 	}
 }
 
-// sendAll has all producers send as planned and waits for them. Their first
-// error ends the load.
+// sendAll runs all producers concurrently according to p and waits for them. The first error stops the load.
 func (r *run) sendAll(ctx context.Context, p plan) error {
 	defer r.progress()()
 	err := each(r.senders, func(s *sender) error { return s.load(ctx, p) })

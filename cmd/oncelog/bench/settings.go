@@ -7,30 +7,30 @@ import (
 	"time"
 )
 
-// A Kind is what a run measures.
+// A Kind is a type of benchmark.
 type Kind string
 
 const (
-	// Produce measures writing: from the time a record is due to its answer.
+	// Produce measures writing, from the time a record is due to its acknowledgment.
 	Produce Kind = "produce"
-	// Consume measures reading back what the run has written before.
+	// Consume measures reading records that the run has written before.
 	Consume Kind = "consume"
-	// EndToEnd measures from the time a record is due to its being read.
+	// EndToEnd measures from the time a record is due until it is read.
 	EndToEnd Kind = "e2e"
-	// Txn measures transactions: from the time one is due to the answer of its
-	// end, and until readers of committed data have it.
+	// Txn measures transactions, from the time one is due to the response to its commit or abort, and until read_committed
+	// consumers receive it.
 	Txn Kind = "txn"
 )
 
 // Seconds is a duration that JSON shows as seconds.
 type Seconds time.Duration
 
-// MarshalJSON writes seconds with a fraction.
+// MarshalJSON encodes the duration as a fractional number of seconds.
 func (s Seconds) MarshalJSON() ([]byte, error) {
 	return json.Marshal(time.Duration(s).Seconds())
 }
 
-// UnmarshalJSON reads what MarshalJSON wrote.
+// UnmarshalJSON decodes a fractional number of seconds.
 func (s *Seconds) UnmarshalJSON(b []byte) error {
 	var seconds float64
 	if err := json.Unmarshal(b, &seconds); err != nil {
@@ -40,32 +40,32 @@ func (s *Seconds) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// Settings say what a run does; its report repeats them.
+// Settings holds the parameters of a run. Its report repeats them.
 type Settings struct {
-	Topic           string  `json:"topic"` // "": one of its own, removed at the end
+	Topic           string  `json:"topic"` // if empty, the run creates its own and deletes it at the end
 	Partitions      int32   `json:"partitions"`
-	Replicas        int16   `json:"replication_factor"` // -1: the broker's default
+	Replicas        int16   `json:"replication_factor"` // -1 for the broker's default
 	Size            int     `json:"size"`               // bytes of a record's value
 	Producers       int     `json:"producers"`
 	Consumers       int     `json:"consumers"`
-	Rate            float64 `json:"rate"` // records, or transactions, a second of all producers; 0: as fast as possible
+	Rate            float64 `json:"rate"` // records or transactions per second of all producers; 0 means as fast as possible
 	Warmup          Seconds `json:"warmup_seconds"`
-	Duration        Seconds `json:"duration_seconds"` // 0: until Records
-	Records         int64   `json:"records"`          // 0: until Duration
+	Duration        Seconds `json:"duration_seconds"` // if 0, the run ends after Records
+	Records         int64   `json:"records"`          // if 0, the run ends after Duration
 	Acks            string  `json:"acks"`             // all, 1 or 0
 	Compression     string  `json:"compression"`
 	BatchBytes      int32   `json:"batch_bytes"`
 	Linger          Seconds `json:"linger_seconds"`
-	MaxBuffered     int     `json:"max_buffered"` // records that a producer holds
+	MaxBuffered     int     `json:"max_buffered"` // records that a producer buffers
 	TransactionSize int     `json:"transaction_size"`
 	AbortRatio      float64 `json:"abort_ratio"`
-	ReadBack        bool    `json:"read_back"`      // produce: read what was written and check it
+	ReadBack        bool    `json:"read_back"`      // for Produce: read the records back and check them
 	Rack            string  `json:"rack,omitempty"` // client.rack of the consumers
 
 	AllowRemote bool `json:"-"` // put load on a cluster that is not on this machine
 }
 
-// Default are the settings of a kind when nothing else is asked for.
+// Default returns the default settings for a kind of benchmark.
 func Default(kind Kind) Settings {
 	s := Settings{
 		Partitions: 6, Replicas: -1, Size: 1024, Producers: 1, Consumers: 1, Acks: "all", Compression: "none",
@@ -81,10 +81,10 @@ func Default(kind Kind) Settings {
 	return s
 }
 
-// ErrSettings says that settings make no sense.
+// ErrSettings reports invalid settings.
 var ErrSettings = errors.New("invalid settings")
 
-// Check refuses settings that make no sense.
+// Check returns an error that wraps ErrSettings if the settings are invalid for the kind of benchmark.
 func (s Settings) Check(kind Kind) error {
 	bad := func(format string, args ...any) error {
 		return fmt.Errorf("%w: %s", ErrSettings, fmt.Sprintf(format, args...))

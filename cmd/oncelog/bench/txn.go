@@ -10,7 +10,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/clients"
 )
 
-// transact makes one transaction after the other as planned.
+// transact runs transactions one after another according to p, aborting the configured fraction, until the plan ends or one fails.
 func (s *sender) transact(ctx context.Context, p plan) (err error) {
 	work := context.WithoutCancel(ctx)
 	n := int64(0)
@@ -22,7 +22,7 @@ func (s *sender) transact(ctx context.Context, p plan) (err error) {
 	return err
 }
 
-// transaction is one: so many records, and its end.
+// transaction produces size records in one transaction, commits or aborts it, and records its latency since due.
 func (s *sender) transaction(ctx context.Context, due time.Duration, size int, commit bool) error {
 	m := s.r.meter
 	if err := s.client.BeginTransaction(); err != nil {
@@ -41,7 +41,7 @@ func (s *sender) transaction(ctx context.Context, due time.Duration, size int, c
 	if err := s.flush(ctx); err != nil {
 		return err
 	}
-	asked := m.now()
+	requested := m.now()
 	ending, cancel := context.WithTimeout(ctx, s.r.Timeout)
 	defer cancel()
 	if err := clients.EndTransaction(ending, s.client, end); err != nil {
@@ -51,7 +51,7 @@ func (s *sender) transaction(ctx context.Context, due time.Duration, size int, c
 		return err
 	}
 	at := m.now()
-	m.took("end_txn", asked, at)
+	m.took("end_txn", requested, at)
 	m.ended(commit, at)
 	if commit {
 		m.done(name, due, at, size, size*s.r.s.Size)

@@ -7,33 +7,33 @@ import (
 	"time"
 )
 
-// headerSize is what the value of each record begins with: run (8 bytes),
-// producer (4), flags (4), sequence (8), due (8, nanoseconds since the run began).
+// headerSize is the size of the header at the start of each record value: run (8 bytes), producer (4), flags (4),
+// sequence (8), due (8, nanoseconds since the run began).
 const headerSize = 32
 
 const (
-	flagAborted = 1 << iota // of a transaction that is to be aborted
-	flagLast                // the last of its transaction
+	flagAborted = 1 << iota // belongs to a transaction that will be aborted
+	flagLast                // the last record of its transaction
 )
 
-// A stamp is what a record says of itself.
+// A stamp is the metadata in the header of a record value.
 type stamp struct {
 	producer int32
 	flags    uint32
-	sequence int64 // of its producer in its partition, aborted ones counted apart
+	sequence int64 // per producer and partition; aborted records are not counted
 	due      time.Duration
 }
 
-// A form makes the values of one run and knows them again.
-type form struct {
+// A valueFormat generates the record values of one run and recognizes them when they are read.
+type valueFormat struct {
 	run  uint64
 	size int
-	rest []byte // what follows the header, the same in every record
+	rest []byte // the payload after the header, the same in every record
 }
 
-func newForm(run uint64, size int) *form {
-	f := &form{run: run, size: size, rest: make([]byte, size-headerSize)}
-	// Hexadecimal digits: codecs halve them, about as much as they do usual text.
+func newValueFormat(run uint64, size int) *valueFormat {
+	f := &valueFormat{run: run, size: size, rest: make([]byte, size-headerSize)}
+	// Hexadecimal digits compress to half their size, about as much as ordinary text.
 	const digits = "0123456789abcdef"
 	random := rand.New(rand.NewPCG(run, 1))
 	for i := range f.rest {
@@ -42,14 +42,14 @@ func newForm(run uint64, size int) *form {
 	return f
 }
 
-// value is a buffer for a record whose header is yet to be put.
-func (f *form) value() []byte {
+// value returns a new record value with the payload filled in. The caller writes the header with put.
+func (f *valueFormat) value() []byte {
 	b := make([]byte, f.size)
 	copy(b[headerSize:], f.rest)
 	return b
 }
 
-func (f *form) put(b []byte, s stamp) {
+func (f *valueFormat) put(b []byte, s stamp) {
 	binary.BigEndian.PutUint64(b, f.run)
 	binary.BigEndian.PutUint32(b[8:], uint32(s.producer))
 	binary.BigEndian.PutUint32(b[12:], s.flags)
@@ -57,9 +57,9 @@ func (f *form) put(b []byte, s stamp) {
 	binary.BigEndian.PutUint64(b[24:], uint64(s.due))
 }
 
-// parse reads a record of this run. ours says that it is one at all; whole that
-// it is as it was written.
-func (f *form) parse(b []byte) (s stamp, ours, whole bool) {
+// parse decodes the stamp of a record value. ours reports whether the value belongs to this run, and whole whether its
+// payload is intact.
+func (f *valueFormat) parse(b []byte) (s stamp, ours, whole bool) {
 	if len(b) < headerSize || binary.BigEndian.Uint64(b) != f.run {
 		return s, false, false
 	}

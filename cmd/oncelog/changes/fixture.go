@@ -15,27 +15,27 @@ const (
 	maxCopiedSize = 8 << 20
 )
 
-// A Copy asks for records as a fixture.
+// A Copy is a request to export records as a fixture.
 type Copy struct {
 	Records []Stored `json:"records"`
 }
 
-// A Copied is a fixture with the records, their topics and the schemas.
+// A Copied is the response to a Copy: a fixture with the records, their topics and their schemas.
 type Copied struct {
 	Fixture string   `json:"fixture"`
-	Notes   []string `json:"notes"` // what was left out
+	Notes   []string `json:"notes"` // notes on omitted data
 }
 
 func (s *server) fixture(ctx context.Context, r *http.Request) (any, error) {
-	var asked Copy
-	if err := decode(r, 2<<20, &asked, `{"records": [{"topic": "orders", "partition": 0, "offset": 7}]}`); err != nil {
+	var req Copy
+	if err := decode(r, 2<<20, &req, `{"records": [{"topic": "orders", "partition": 0, "offset": 7}]}`); err != nil {
 		return nil, err
 	}
-	if len(asked.Records) == 0 || len(asked.Records) > maxCopied {
+	if len(req.Records) == 0 || len(req.Records) > maxCopied {
 		return nil, badRequest("name at least one and at most %d records; oncelog save copies whole topics", maxCopied)
 	}
 	selection := fixture.Selection{Offsets: map[string]map[int32][]int64{}}
-	for _, at := range asked.Records {
+	for _, at := range req.Records {
 		if at.Topic == "" || at.Partition < 0 || at.Offset < 0 {
 			return nil, badRequest("each record needs a topic, a partition and an offset")
 		}

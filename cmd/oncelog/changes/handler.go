@@ -23,9 +23,9 @@ import (
 )
 
 const (
-	// maxBody holds a record of 1 MiB, which is Kafka's default limit, in base64 or as escaped text.
+	// maxBody is the limit of a request body. It fits a record of 1 MiB, Kafka's default limit, in base64 or as escaped text.
 	maxBody = 4 << 20
-	// maxActive is how many requests of one handler run at once. The others wait before their body is read.
+	// maxActive is how many requests of one handler run concurrently. The others wait before their body is read.
 	maxActive = 2
 	// timeout bounds a request, including that wait.
 	timeout = 30 * time.Second
@@ -33,7 +33,8 @@ const (
 	clientID = "oncelog-page"
 )
 
-// Handler serves the routes that change the cluster. encode is nil if there is no schema registry.
+// Handler returns the handler for the routes that change the cluster: deleting and emptying topics, sending a record,
+// and moving a group's offsets. encode is nil if there is no schema registry.
 func Handler(options []kgo.Opt, encode Encoder) http.Handler {
 	s := newServer(options)
 	s.encode = encode
@@ -45,13 +46,13 @@ func Handler(options []kgo.Opt, encode Encoder) http.Handler {
 	return mux
 }
 
-// FixtureHandler serves POST /api/fixture, which only reads.
+// FixtureHandler returns the handler for POST /api/fixture, which exports selected records as a fixture and changes nothing.
 func FixtureHandler(options []kgo.Opt) http.Handler {
 	s := newServer(options)
 	return s.serve(s.fixture)
 }
 
-// A server makes a client for each request, so it never remembers a topic that was deleted.
+// A server creates a client for each request, so it never caches a topic that was deleted.
 type server struct {
 	options []kgo.Opt
 	encode  Encoder
@@ -63,7 +64,7 @@ func newServer(options []kgo.Opt) *server {
 }
 
 func (s *server) newClient(options ...kgo.Opt) (*kgo.Client, error) {
-	const soon = 100 * time.Millisecond // somebody is waiting
+	const soon = 100 * time.Millisecond // a user is waiting
 	own := []kgo.Opt{
 		kgo.ClientID(clientID), kgo.MetadataMinAge(soon), kgo.RetryBackoffFn(func(int) time.Duration { return soon }), kgo.DisableClientMetrics(),
 	}
@@ -82,7 +83,7 @@ func (s *server) serve(do operation) http.HandlerFunc {
 		select {
 		case s.active <- struct{}{}:
 			defer func() { <-s.active }()
-			// Without a deadline, a client that stops sending would keep its place. Not every ResponseWriter has one.
+			// Without a deadline, a client that stops sending would hold the semaphore forever. Not every ResponseWriter supports deadlines.
 			_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(timeout))
 			result, err = do(ctx, r)
 		case <-ctx.Done():
@@ -107,7 +108,7 @@ func respond(w http.ResponseWriter, result any, err error) {
 	_ = json.NewEncoder(w).Encode(result) // the client has gone if this fails
 }
 
-// A statusError has an HTTP status other than 409, which is for what the cluster refuses.
+// A statusError is an error with an HTTP status. Other errors get 409, for operations that the cluster rejects.
 type statusError struct {
 	status int
 	error
@@ -117,7 +118,8 @@ func badRequest(format string, args ...any) error {
 	return statusError{http.StatusBadRequest, fmt.Errorf(format, args...)}
 }
 
-// decode reads a body of JSON. The example is for the error.
+// decode decodes a JSON request body of at most limit bytes into the value that into points to. It rejects unknown
+// fields and trailing data with a 400 error that shows example.
 func decode(r *http.Request, limit int64, into any, example string) error {
 	decoder := json.NewDecoder(http.MaxBytesReader(nil, r.Body, limit))
 	decoder.DisallowUnknownFields()
@@ -131,7 +133,8 @@ func decode(r *http.Request, limit int64, into any, example string) error {
 	return nil
 }
 
-// topicError adds what was tried, and the broker's own message, to an error about a topic.
+// topicError wraps an error about a topic with the attempted operation (verb) and the broker's message. An unknown
+// topic becomes a 404 error. It returns nil if err is nil.
 func topicError(verb, topic string, err error, message string) error {
 	switch {
 	case err == nil:
@@ -146,7 +149,7 @@ func topicError(verb, topic string, err error, message string) error {
 	return fmt.Errorf("%s topic %s: %w", verb, topic, firstCause(err))
 }
 
-// firstCause returns the first error of a request that went to several brokers, without the client library's words around it.
+// firstCause unwraps a kadm.ShardErrors, from a request to several brokers, to its first error. It returns other errors unchanged.
 func firstCause(err error) error {
 	if several, ok := errors.AsType[*kadm.ShardErrors](err); ok && len(several.Errs) > 0 {
 		return several.Errs[0].Err

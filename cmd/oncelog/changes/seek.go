@@ -116,11 +116,11 @@ type Position struct {
 }
 
 func (s *server) seek(ctx context.Context, r *http.Request) (any, error) {
-	var asked Seek
-	if err := decode(r, 1<<20, &asked, `{"group": "billing", "topics": ["orders"], "to": "start"}`); err != nil {
+	var req Seek
+	if err := decode(r, 1<<20, &req, `{"group": "billing", "topics": ["orders"], "to": "start"}`); err != nil {
 		return nil, err
 	}
-	if asked.Group == "" || (len(asked.Topics) == 0) == (len(asked.Offsets) == 0) || len(asked.Topics) > maxSeekTopics {
+	if req.Group == "" || (len(req.Topics) == 0) == (len(req.Offsets) == 0) || len(req.Topics) > maxSeekTopics {
 		return nil, badRequest("name a group, and either offsets or at most %d topics", maxSeekTopics)
 	}
 	client, err := s.newClient()
@@ -128,21 +128,21 @@ func (s *server) seek(ctx context.Context, r *http.Request) (any, error) {
 		return nil, err
 	}
 	defer client.Close()
-	admin, resolve := kadm.NewClient(client), asked.targetOffsets
-	if len(asked.Offsets) > 0 {
-		resolve = asked.givenOffsets
+	admin, resolve := kadm.NewClient(client), req.targetOffsets
+	if len(req.Offsets) > 0 {
+		resolve = req.givenOffsets
 	}
 	offsets, err := resolve(ctx, admin)
 	if err != nil {
 		return nil, err
 	}
-	if !asked.Preview {
-		err = Commit(ctx, admin, asked.Group, offsets)
+	if !req.Preview {
+		err = Commit(ctx, admin, req.Group, offsets)
 	}
 	if errors.Is(err, ErrMembers) {
-		return nil, fmt.Errorf("group %s has members, which would overwrite the new offsets: stop them first, then repeat this", asked.Group)
+		return nil, fmt.Errorf("group %s has members, which would overwrite the new offsets: stop them first, then repeat this", req.Group)
 	} else if err != nil {
-		return nil, fmt.Errorf("move group %s: %w", asked.Group, err)
+		return nil, fmt.Errorf("move group %s: %w", req.Group, err)
 	}
 	positions := []Position{}
 	for _, o := range offsets.Sorted() {

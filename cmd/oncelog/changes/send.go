@@ -75,17 +75,17 @@ type Stored struct {
 type Encoder func(ctx context.Context, topic string, key bool, content *Content) ([]byte, error)
 
 func (s *server) send(ctx context.Context, r *http.Request) (any, error) {
-	var asked NewRecord
-	if err := decode(r, maxBody, &asked, `{"topic": "orders", "value": {"text": "order-1"}}`); err != nil {
+	var req NewRecord
+	if err := decode(r, maxBody, &req, `{"topic": "orders", "value": {"text": "order-1"}}`); err != nil {
 		return nil, err
 	}
-	record, err := s.recordOf(ctx, &asked)
+	record, err := s.recordOf(ctx, &req)
 	if err != nil {
 		return nil, err
 	}
 	partitioner := kgo.StickyKeyPartitioner(nil)
-	if asked.Partition != nil {
-		partitioner, record.Partition = kgo.ManualPartitioner(), *asked.Partition
+	if req.Partition != nil {
+		partitioner, record.Partition = kgo.ManualPartitioner(), *req.Partition
 	}
 	// The topic's max.message.bytes decides, not the client's default.
 	client, err := s.newClient(kgo.RecordPartitioner(partitioner), kgo.ProducerBatchMaxBytes(2*maxBody), kgo.ProducerLinger(0))
@@ -93,12 +93,12 @@ func (s *server) send(ctx context.Context, r *http.Request) (any, error) {
 		return nil, err
 	}
 	defer client.Close()
-	topic, err := userTopic(ctx, kadm.NewClient(client), asked.Topic)
+	topic, err := userTopic(ctx, kadm.NewClient(client), req.Topic)
 	if err != nil {
 		return nil, err
 	}
 	if _, exists := topic.Partitions[record.Partition]; !exists {
-		return nil, badRequest("topic %s has no partition %d", asked.Topic, record.Partition)
+		return nil, badRequest("topic %s has no partition %d", req.Topic, record.Partition)
 	}
 	if err := produce(ctx, client, record); err != nil {
 		return nil, err
@@ -121,19 +121,19 @@ func produce(ctx context.Context, client *kgo.Client, record *kgo.Record) error 
 	}
 }
 
-func (s *server) recordOf(ctx context.Context, asked *NewRecord) (record *kgo.Record, err error) {
-	record = &kgo.Record{Topic: asked.Topic}
-	if record.Key, err = s.bytesOf(ctx, asked.Topic, true, asked.Key); err != nil {
+func (s *server) recordOf(ctx context.Context, req *NewRecord) (record *kgo.Record, err error) {
+	record = &kgo.Record{Topic: req.Topic}
+	if record.Key, err = s.bytesOf(ctx, req.Topic, true, req.Key); err != nil {
 		return nil, badRequest("the key: %w", err)
 	}
-	if record.Value, err = s.bytesOf(ctx, asked.Topic, false, asked.Value); err != nil {
+	if record.Value, err = s.bytesOf(ctx, req.Topic, false, req.Value); err != nil {
 		return nil, badRequest("the value: %w", err)
 	}
-	for _, h := range asked.Headers {
+	for _, h := range req.Headers {
 		if h.Value != nil && h.Value.hasSchema() {
 			return nil, badRequest("header %q cannot have a schema", h.Key)
 		}
-		value, err := s.bytesOf(ctx, asked.Topic, false, h.Value)
+		value, err := s.bytesOf(ctx, req.Topic, false, h.Value)
 		if err != nil {
 			return nil, badRequest("header %q: %w", h.Key, err)
 		}
