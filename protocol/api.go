@@ -15,46 +15,45 @@ import (
 	"github.com/oncelog/oncelog/protocol/budget"
 )
 
-// An API is one row of a Table: a key, the versions that are served, and the
-// handler. It is made by On or OnReply.
+// An API is one row of a Table: an API key, the versions that are served, and the handler. It is created by On or OnReply.
 type API struct {
 	key, min, max int16
 	// newest is the newest version that kmsg can decode.
 	newest int16
-	// flexible says for each version up to newest whether it uses KIP-482, and
-	// shapes has for each version how its requests lie on the wire. Each is found when it is first needed.
+	// flexible records, for each version up to newest, whether it uses KIP-482. shapes holds the wire layout of each
+	// version's requests, computed on first use.
 	flexible    []bool
 	shapes      []func() *shape
 	newRequest  func() kmsg.Request
 	newResponse func() kmsg.Response
-	// serve decodes body, which was checked, calls the handler and appends the response's body.
-	// A nil dst without error means that there is no answer.
+	// serve decodes the validated body, calls the handler and appends the response body to dst. A nil result without an
+	// error means that there is no response.
 	serve func(ctx context.Context, version int16, body, dst []byte) ([]byte, error)
 }
 
-// Key is the API key.
+// Key returns the API key.
 func (a API) Key() int16 { return a.key }
 
-// Versions are the lowest and highest served.
+// Versions returns the lowest and the highest version that are served.
 func (a API) Versions() (lowest, highest int16) { return a.min, a.max }
 
-// Name is Kafka's name of the API, such as "InitProducerId".
+// Name returns Kafka's name for the API, such as "InitProducerId".
 func (a API) Name() string { return kmsg.NameForKey(a.key) }
 
-// NewRequest is an empty request of this API at the highest served version.
+// NewRequest returns an empty request of this API at the highest served version.
 func (a API) NewRequest() kmsg.Request {
 	r := a.newRequest()
 	r.SetVersion(a.max)
 	return r
 }
 
-// On makes a row whose key comes from the request type. The handler gets the
-// request as sent, with nothing in it shared with the frame, and a response
-// with defaults and version set, which it fills.
+// On creates a Table row that serves versions lowest to highest of the request type's API key. The handler receives the
+// decoded request, which shares no memory with the frame, and fills in a response whose defaults and version are
+// already set.
 //
-// Handlers write the errors that Kafka defines into the response. An error that
-// they return fails the whole request: it becomes the response's top level error
-// code and message, or closes the connection if this version has none.
+// Handlers write the errors that Kafka defines into the response. An error that a handler returns fails the whole
+// request: it becomes the response's top-level error code and message, or closes the connection if this version has no
+// such code.
 func On[Q, R any, PQ interface {
 	*Q
 	kmsg.Request
@@ -90,49 +89,49 @@ func On[Q, R any, PQ interface {
 	return a
 }
 
-// encodeCounted encodes a response if the connection's budget has space for it.
+// encodeCounted appends the encoded response to dst. It first reserves the size of a large response in the budget of
+// ctx, and fails if the budget cannot provide it.
 func encodeCounted(ctx context.Context, dst []byte, response kmsg.Response) ([]byte, error) {
 	size := budget.Measure(response)
 	if size.Total() > budget.Free {
 		if err := budget.From(ctx).Reserve(size.Total()); err != nil {
 			return nil, err
 		}
-		dst = slices.Grow(dst, int(size.Encoded)) // growing by steps would take twice as much
+		dst = slices.Grow(dst, int(size.Encoded)) // growing in steps would take twice as much memory
 	}
 	return Encode(dst, response)
 }
 
-// throttle tells a client in its answer how long it must rest, if it must.
+// throttle calls the connection's Throttle callback and writes a positive result into the response's throttle time. It
+// reports whether it changed the response.
 func throttle(ctx context.Context, response kmsg.Response) bool {
 	r := RequestFrom(ctx)
 	if r.Conn == nil || r.Conn.Throttle == nil {
 		return false
 	}
-	rest := r.Conn.Throttle(r, 0)
-	told, ok := response.(kmsg.SetThrottleResponse)
-	if ok = ok && rest > 0; ok {
-		told.SetThrottle(int32(min(rest.Milliseconds(), math.MaxInt32)))
+	pause := r.Conn.Throttle(r, 0)
+	setter, ok := response.(kmsg.SetThrottleResponse)
+	if ok = ok && pause > 0; ok {
+		setter.SetThrottle(int32(min(pause.Milliseconds(), math.MaxInt32)))
 	}
 	return ok
 }
 
-// A Reply is the body of a response that its handler encodes, at the version
-// of the request.
+// A Reply is a response body that the handler encodes itself, at the version of the request.
 type Reply interface {
 	AppendTo(dst []byte) ([]byte, error)
 }
 
-// OnReply makes a row whose handler encodes its own response body, for Produce
-// and Fetch. A nil Reply means no answer (Produce with acks=0). The request, whose
-// byte slices share the frame, is valid until the reply is encoded; then it serves
-// another one. empty makes a request like a new one
-// that keeps the room of its lists.
+// OnReply creates a Table row whose handler encodes its own response body, as those of Produce and Fetch do. A nil
+// Reply means that no response is sent (Produce with acks=0). The request's byte slices point into the frame, and the
+// request is valid only until the reply is encoded; then it is reused. empty must reset a request for reuse, keeping
+// the capacity of its slices.
 func OnReply[Q any, PQ interface {
 	*Q
 	kmsg.Request
 }](lowest, highest int16, empty func(PQ), handle func(context.Context, PQ) (Reply, error)) API {
 	a := newAPI(PQ(new(Q)), func() kmsg.Request { return PQ(new(Q)) }, lowest, highest)
-	answer := func(ctx context.Context, request PQ, version int16, body, dst []byte) ([]byte, error) {
+	respond := func(ctx context.Context, request PQ, version int16, body, dst []byte) ([]byte, error) {
 		if err := a.decode(request, version, body); err != nil {
 			return nil, err
 		}
@@ -141,8 +140,8 @@ func OnReply[Q any, PQ interface {
 			return nil, err
 		}
 		if c, ok := ctx.(*requestContext); ok && c.wantsOutcome {
-			if told, ok := reply.(OutcomeReporter); ok {
-				c.outcome = told.Outcome()
+			if reporter, ok := reply.(OutcomeReporter); ok {
+				c.outcome = reporter.Outcome()
 			}
 		}
 		return reply.AppendTo(dst)
@@ -150,9 +149,9 @@ func OnReply[Q any, PQ interface {
 	requests := sync.Pool{New: func() any { return PQ(new(Q)) }}
 	a.serve = func(ctx context.Context, version int16, body, dst []byte) ([]byte, error) {
 		request := requests.Get().(PQ)
-		reply, err := answer(ctx, request, version, body, dst)
+		reply, err := respond(ctx, request, version, body, dst)
 		empty(request)
-		requests.Put(request) // not after a panic
+		requests.Put(request) // not deferred: a request is not reused after a panic
 		return reply, err
 	}
 	return a
@@ -171,7 +170,7 @@ func newAPI(r kmsg.Request, newRequest func() kmsg.Request, lowest, highest int1
 		a.shapes = append(a.shapes, sync.OnceValue(func() *shape {
 			s, err := shapeOf(newRequest(), int16(v))
 			if err != nil {
-				panic(err) // a test covers all that kmsg has
+				panic(err) // a test covers every request type of kmsg
 			}
 			return s
 		}))
@@ -179,7 +178,7 @@ func newAPI(r kmsg.Request, newRequest func() kmsg.Request, lowest, highest int1
 	return a
 }
 
-// decode lets kmsg at a body that was checked against its shape.
+// decode decodes body into r at the given version. The caller must have validated body against its shape. Errors wrap ErrClose.
 func (a *API) decode(r kmsg.Request, version int16, body []byte) error {
 	r.SetVersion(version)
 	if err := r.ReadFrom(body); err != nil {
@@ -196,7 +195,7 @@ func setDefaults(r kmsg.Response, version int16) {
 	r.SetVersion(version)
 }
 
-// setKafkaDefaults fills fields that Kafka's own classes set, although the message format names no
+// setKafkaDefaults sets the response fields that Kafka's own classes initialize, although the message format defines no
 // default for them.
 func setKafkaDefaults(r kmsg.Response) {
 	switch r := r.(type) {
@@ -213,8 +212,9 @@ func setKafkaDefaults(r kmsg.Response) {
 	}
 }
 
-// appendFailure answers with an error alone. Whether this version has the top
-// level error code at all is seen by encoding with and without it.
+// appendFailure appends to dst a response body that contains only err, as its top-level error code and message. If this
+// version has no top-level error code, which is detected by encoding with and without it, appendFailure returns an
+// error that wraps ErrClose.
 func (a *API) appendFailure(ctx context.Context, version int16, err error, dst []byte) ([]byte, error) {
 	response := a.newResponse()
 	setDefaults(response, version)
@@ -242,7 +242,7 @@ func (a *API) appendFailure(ctx context.Context, version int16, err error, dst [
 	return append(dst[:plain], failed...), nil
 }
 
-// holdsBytes says whether decoding t can leave byte slices that share the frame.
+// holdsBytes reports whether a decoded value of type t can contain byte slices that point into the frame.
 func holdsBytes(t reflect.Type) bool {
 	switch t.Kind() {
 	case reflect.Slice:
@@ -251,7 +251,7 @@ func holdsBytes(t reflect.Type) bool {
 		return holdsBytes(t.Elem())
 	case reflect.Struct:
 		if t == reflect.TypeFor[kmsg.Tags]() {
-			return false // nobody reads unknown tags
+			return false // unknown tags are never read
 		}
 		for i := range t.NumField() {
 			if holdsBytes(t.Field(i).Type) {
@@ -262,7 +262,8 @@ func holdsBytes(t reflect.Type) bool {
 	return false
 }
 
-// unsupportedVersionReply is the answer to a version of ApiVersions that we do not know.
+// unsupportedVersionReply appends to dst the response body for an unsupported version of ApiVersions:
+// UNSUPPORTED_VERSION and the supported range, encoded as v0.
 func (a *API) unsupportedVersionReply(dst []byte) []byte {
 	response := kmsg.NewPtrApiVersionsResponse()
 	response.ErrorCode = kerr.UnsupportedVersion.Code

@@ -1,7 +1,7 @@
 package protocol
 
-// Append appends an element of kmsg to a list, with Kafka's defaults, and returns it to be
-// filled in. The pointer is good until the list grows again.
+// Append appends a new kmsg element with Kafka's defaults to list, and returns a pointer to it for the caller to fill
+// in. The pointer is valid until the list grows again.
 func Append[T any, P interface {
 	*T
 	Default()
@@ -12,7 +12,7 @@ func Append[T any, P interface {
 	return added
 }
 
-// ValueOr is the value of a field of kmsg, or what stands for null.
+// ValueOr returns the value of a nullable kmsg field, or null if field is nil.
 func ValueOr[T any](field *T, null T) T {
 	if field == nil {
 		return null

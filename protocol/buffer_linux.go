@@ -11,17 +11,17 @@ import (
 
 const (
 	hugePage = 2 << 20
-	// hugeFrom is the size of a buffer that is worth a huge page.
+	// hugeFrom is the smallest buffer size for which huge pages are requested.
 	hugeFrom = 256 << 10
 )
 
-// hugeOnAdvice says whether the system leaves huge pages to programs that ask for them.
+// hugeOnAdvice reports whether the kernel gives huge pages only to programs that request them with madvise.
 var hugeOnAdvice = sync.OnceValue(func() bool {
 	mode, err := os.ReadFile("/sys/kernel/mm/transparent_hugepage/enabled")
 	return err == nil && strings.Contains(string(mode), "[madvise]")
 })
 
-// A span is memory from begin up to end.
+// A span is the range of addresses [begin, end).
 type span struct{ begin, end uintptr }
 
 func spanOf(b []byte) span {
@@ -29,34 +29,32 @@ func spanOf(b []byte) span {
 	return span{at, at + uintptr(cap(b))}
 }
 
-// around is the least that holds s and ends at multiples of size, within those.
+// around returns the smallest span that contains s and is aligned to size at both ends.
 func (s span) around(size uintptr) span {
 	return span{s.begin &^ (size - 1), (s.end + size - 1) &^ (size - 1)}
 }
 
-// within is the most that s holds and that ends at multiples of size.
+// within returns the largest span that s contains and that is aligned to size at both ends.
 func (s span) within(size uintptr) span {
 	return span{(s.begin + size - 1) &^ (size - 1), s.end &^ (size - 1)}
 }
 
-// advise tells the system about memory. An error, as where not all of it is there,
-// changes nothing.
+// advise calls madvise for the span. It ignores errors, such as that part of the span is not mapped.
 func (s span) advise(advice uintptr) {
 	if s.begin < s.end {
 		_, _, _ = syscall.Syscall(syscall.SYS_MADVISE, s.begin, s.end-s.begin, advice)
 	}
 }
 
-// advised counts the buffers that lie on each huge page that was asked for. Buffers share
-// pages, and a new one may lie where one was whose cleanup has not run yet: the advice is
-// taken back with the last of them.
+// advised counts the buffers on each huge page that was requested. Buffers share pages, and a new buffer may occupy the
+// memory of an old one whose cleanup has not run yet, so the advice is withdrawn only with the last buffer on a page.
 var advised = struct {
 	sync.Mutex
-	buffers map[uintptr]int // by the page's address
+	buffers map[uintptr]int // keyed by page address
 }{buffers: map[uintptr]int{}}
 
-// ask asks for the huge pages of a new buffer.
-func ask(pages span) {
+// acquireHugePages counts a new buffer on each of the given pages and advises the kernel to use huge pages for them.
+func acquireHugePages(pages span) {
 	advised.Lock()
 	defer advised.Unlock()
 	for at := pages.begin; at < pages.end; at += hugePage {
@@ -65,8 +63,9 @@ func ask(pages span) {
 	pages.advise(syscall.MADV_HUGEPAGE)
 }
 
-// takeBack ends the advice for the pages of a buffer that is garbage.
-func takeBack(pages span) {
+// releaseHugePages undoes acquireHugePages for a buffer that was garbage collected. It withdraws the advice for each
+// page that no other buffer uses.
+func releaseHugePages(pages span) {
 	advised.Lock()
 	defer advised.Unlock()
 	for at := pages.begin; at < pages.end; at += hugePage {
@@ -77,25 +76,24 @@ func takeBack(pages span) {
 	}
 }
 
-// NewBuffer makes a buffer for the bytes of frames. A large one is put on huge
-// pages where the system leaves that to programs (transparent_hugepage=madvise):
-// batches are copied into and out of such buffers by the kernel, which finds the
-// memory behind small pages at some cost for each.
+// NewBuffer allocates a buffer of size bytes for frames. A large buffer is placed on huge pages if the kernel leaves
+// that choice to programs (transparent_hugepage=madvise): the kernel copies batches into and out of these buffers, and
+// has to look up each small page separately.
 //
-// The system remembers such advice for the addresses, and would go on filling the holes
-// in what lies there later; so it is taken back once the buffer is garbage.
+// The kernel remembers the advice by address, and would keep filling in huge pages for whatever is allocated there
+// later. The advice is therefore withdrawn when the buffer is garbage collected.
 func NewBuffer(size int) []byte {
 	b := make([]byte, size)
 	if size >= hugeFrom && hugeOnAdvice() {
 		pages := spanOf(b).around(hugePage)
-		ask(pages)
-		runtime.AddCleanup(unsafe.SliceData(b), takeBack, pages)
+		acquireHugePages(pages)
+		runtime.AddCleanup(unsafe.SliceData(b), releaseHugePages, pages)
 	}
 	return b
 }
 
-// FreePages gives the memory behind a buffer back to the system now; the garbage
-// collector would take minutes. A reader that still uses the buffer finds zeros.
+// FreePages returns the memory of a buffer to the operating system immediately; the garbage collector would take
+// minutes. A reader that still uses the buffer sees zeros.
 func FreePages(b []byte) {
 	if hugeOnAdvice() {
 		spanOf(b).around(hugePage).advise(syscall.MADV_NOHUGEPAGE)

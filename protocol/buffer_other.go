@@ -2,8 +2,8 @@
 
 package protocol
 
-// NewBuffer makes a buffer for the bytes of frames.
+// NewBuffer allocates a buffer of size bytes for frames.
 func NewBuffer(size int) []byte { return make([]byte, size) }
 
-// FreePages leaves the memory behind a buffer to the garbage collector.
+// FreePages does nothing on this platform: the garbage collector frees the buffer's memory.
 func FreePages([]byte) {}

@@ -7,16 +7,16 @@ import (
 	"unicode/utf8"
 )
 
-// ErrTooLong says that a message has a field whose length its encoding cannot say.
+// ErrTooLong indicates that a field of a message is too long for its length prefix.
 var ErrTooLong = errors.New("a string has more than 32,767 bytes, or a list or byte field more than 2 GiB")
 
-// Encode appends a message of kmsg to dst. Use it wherever a field may be too long:
-// kmsg's own AppendTo returns nil then, which looks like an empty message.
+// Encode appends an encoded kmsg message to dst. Use it wherever a field may be too long: in that case kmsg's own
+// AppendTo returns nil, which looks like an empty message.
 //
 // Errors: ErrTooLong.
 func Encode(dst []byte, message interface{ AppendTo([]byte) []byte }) ([]byte, error) {
 	if dst == nil {
-		dst = []byte{} // an empty message is not nil then
+		dst = []byte{} // so that an empty message does not encode to nil
 	}
 	encoded := message.AppendTo(dst)
 	if encoded == nil {
@@ -25,11 +25,11 @@ func Encode(dst []byte, message interface{ AppendTo([]byte) []byte }) ([]byte, e
 	return encoded, nil
 }
 
-// maxMessage is how many bytes of an error's text an answer tells. Texts quote what a
-// client sent, and a string of the protocol has 32,767 bytes at most.
+// maxMessage limits the bytes of an error's text that a response includes. Error texts quote client input, and a
+// protocol string has at most 32,767 bytes.
 const maxMessage = 4096
 
-// Count says how many there are of something: "1 record", "3 records".
+// Count formats n with the singular or plural of noun: "1 record", "3 records".
 func Count(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
@@ -37,12 +37,13 @@ func Count(n int, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
-// Shorten returns text, or, if it has more bytes than that, its beginning and its size.
-func Shorten(text string, most int) string {
-	if len(text) <= most {
+// Shorten returns text unchanged if it has at most limit bytes. Otherwise it returns the start of text, followed by
+// "..." and the full size in bytes.
+func Shorten(text string, limit int) string {
+	if len(text) <= limit {
 		return text
 	}
-	end := most
+	end := limit
 	for end > 0 && !utf8.RuneStart(text[end]) {
 		end--
 	}

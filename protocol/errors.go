@@ -8,12 +8,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// ErrClose says that the connection must be closed without an answer. Every
-// error of Serve and ReadFrame but io.EOF wraps it or is an error of the reader.
+// ErrClose indicates that the connection must be closed without a response. Every error of Serve and ReadFrame, except
+// io.EOF, wraps it or comes from the reader.
 var ErrClose = errors.New("close the connection")
 
-// Code is the Kafka error code of err: 0 for nil, the code of the *kerr.Error
-// inside, REQUEST_TIMED_OUT for an ended context, else UNKNOWN_SERVER_ERROR.
+// Code returns the Kafka error code for err: 0 for nil, the code of a wrapped *kerr.Error, REQUEST_TIMED_OUT for a
+// canceled or expired context, and otherwise UNKNOWN_SERVER_ERROR.
 func Code(err error) int16 {
 	if err == nil {
 		return 0
@@ -28,9 +28,9 @@ func Code(err error) int16 {
 	return kerr.UnknownServerError.Code
 }
 
-// Message is the text that goes beside Code(err), nil for nil: what was seen,
-// without the name of the code at its end, or what the code means. What Code
-// does not know is not told to the peer, and no more than 4 KiB is.
+// Message returns the error message to send with Code(err), or nil if err is nil. The message is err's text without the
+// trailing name of the code or, if nothing else remains, the code's description. The text of an error without a Kafka
+// code is not disclosed to the peer. Texts are truncated at 4 KiB.
 func Message(err error) *string {
 	if err == nil {
 		return nil
@@ -40,7 +40,7 @@ func Message(err error) *string {
 	switch {
 	case errors.As(err, &known):
 		text = known.Description
-		// The code stands beside it.
+		// The response already contains the code.
 		why := strings.TrimSuffix(strings.TrimSuffix(err.Error(), known.Error()), known.Message)
 		if why = strings.TrimSuffix(why, ": "); why != "" {
 			text = why
@@ -52,7 +52,7 @@ func Message(err error) *string {
 	return &text
 }
 
-// Unexpected says that Code does not know err, so that somebody must log it.
+// Unexpected reports whether err is non-nil and maps to UNKNOWN_SERVER_ERROR, in which case the caller should log it.
 func Unexpected(err error) bool {
 	return err != nil && Code(err) == kerr.UnknownServerError.Code
 }

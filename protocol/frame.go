@@ -13,22 +13,21 @@ const (
 	lengthSize = 4
 	// minFrame is the smallest request: key, version and correlation id.
 	minFrame = 8
-	// firstChunk is how much is allocated for a frame before any of it came;
-	// it is the size that the reader's own buffer should have.
+	// firstChunk is the most that is allocated for a frame before any of its bytes have arrived. The reader's own buffer
+	// should have this size.
 	firstChunk = 64 << 10
 )
 
 // ReadFrame reads one length-prefixed frame and returns it without its length.
 // maxBytes is socket.request.max.bytes.
 //
-// The frame is read into buf where it fits, so that a caller may hand back the
-// buffer of an earlier frame. Otherwise it gets a buffer of exactly its size
-// when all of it is there already or it is small, and one that doubles as bytes
-// arrive when not: a length alone never allocates more than 64 KiB. grow, when
-// not nil, makes the buffers of more than that: see Grow.
+// The frame is read into buf if it fits, so the caller can reuse the buffer of an earlier frame. Otherwise a frame that
+// is small or already fully buffered gets a buffer of exactly its size, and any other frame gets a buffer that doubles
+// as bytes arrive: a length prefix alone never allocates more than 64 KiB. If grow is not nil, it allocates the buffers
+// larger than that; see Grow.
 //
-// Errors: io.EOF when the stream ends between two frames, ErrClose for a length
-// that cannot be right, io.ErrUnexpectedEOF, those of grow and of the reader.
+// Errors: io.EOF if the stream ends between two frames, ErrClose for an invalid length, io.ErrUnexpectedEOF, and the
+// errors of grow and of the reader.
 func ReadFrame(r *bufio.Reader, maxBytes int32, buf []byte, grow Grow) ([]byte, error) {
 	prefix, err := r.Peek(lengthSize)
 	if err != nil {
@@ -47,8 +46,7 @@ func ReadFrame(r *bufio.Reader, maxBytes int32, buf []byte, grow Grow) ([]byte, 
 	return ReadBody(r, int(size), buf, grow)
 }
 
-// A Grow returns a buffer of at least size bytes that begins with those of old, which is
-// not used any more.
+// A Grow returns a buffer of at least size bytes that starts with the contents of old. The caller no longer uses old afterwards.
 type Grow func(old []byte, size int) ([]byte, error)
 
 func growBuffer(old []byte, size int) ([]byte, error) {
@@ -57,20 +55,20 @@ func growBuffer(old []byte, size int) ([]byte, error) {
 	return b, nil
 }
 
-// ReadBody reads size bytes into buf where they fit, or into a buffer that doubles
-// as bytes arrive, so that a size alone allocates no more than 64 KiB. grow, when
-// not nil, makes the buffers of more than that.
+// ReadBody reads and returns exactly size bytes. It uses buf if they fit, and otherwise a buffer that doubles as bytes
+// arrive, so that a size alone allocates no more than 64 KiB. If grow is not nil, it allocates the buffers larger than
+// that.
 //
-// Errors: io.ErrUnexpectedEOF, those of grow and the reader's own.
+// Errors: io.ErrUnexpectedEOF, and the errors of grow and of the reader.
 func ReadBody(r *bufio.Reader, size int, buf []byte, grow Grow) (_ []byte, err error) {
 	if grow == nil {
 		grow = growBuffer
 	}
 	if cap(buf) < size {
-		room := min(size, max(firstChunk, r.Buffered(), cap(buf)))
-		if room <= firstChunk {
-			buf = NewBuffer(room)
-		} else if buf, err = grow(nil, room); err != nil {
+		capacity := min(size, max(firstChunk, r.Buffered(), cap(buf)))
+		if capacity <= firstChunk {
+			buf = NewBuffer(capacity)
+		} else if buf, err = grow(nil, capacity); err != nil {
 			return nil, err
 		}
 	}

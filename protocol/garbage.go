@@ -13,8 +13,9 @@ const (
 	smallHeap, largeHeap = 96 << 20, 1 << 30
 )
 
-// collectBeforeLargeRequest frees what earlier large requests have left. Otherwise their garbage, and the limit that it has set for
-// the next collection, would add to the memory of this request.
+// collectBeforeLargeRequest runs the garbage collector to free what earlier large requests have left, if the heap goal
+// is between smallHeap and largeHeap. Otherwise their garbage, and the heap goal that it has raised, would add to the
+// memory use of this request.
 func collectBeforeLargeRequest() {
 	heap := []metrics.Sample{{Name: "/gc/heap/goal:bytes"}}
 	metrics.Read(heap)

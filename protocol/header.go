@@ -6,12 +6,12 @@ import (
 	"math"
 )
 
-// keyApiVersions answers a version it does not know, and has response header v0
-// at every version, since it is asked before versions are known (KIP-511).
+// keyApiVersions is the key of ApiVersions. Because clients send this request before they know the broker's versions,
+// it gets a response even at an unknown version, and always uses response header v0 (KIP-511).
 const keyApiVersions = 18
 
-// parseHeader reads the request header up to the client id: header v1, and the
-// part of v2 that is the same. The client id is never compact.
+// parseHeader parses the API key, version and correlation id, which request headers v1 and v2 have in common. It
+// returns the rest of the frame, starting at the client id, which is never a compact string.
 func parseHeader(frame []byte) (r Request, rest []byte, err error) {
 	if len(frame) < minFrame {
 		return r, nil, fmt.Errorf("request of %d bytes has no header: %w", len(frame), ErrClose)
@@ -22,8 +22,8 @@ func parseHeader(frame []byte) (r Request, rest []byte, err error) {
 	return r, frame[minFrame:], nil
 }
 
-// parseClientID reads the nullable string that follows the correlation id. r.Conn
-// is known.
+// parseClientID parses the nullable string that follows the correlation id into r.ClientID, and returns the bytes after
+// it. The caller must have set r.Conn, if there is a connection.
 func parseClientID(r *Request, rest []byte) ([]byte, error) {
 	if len(rest) < 2 {
 		return nil, fmt.Errorf("request header ends before the client id: %w", ErrClose)
@@ -40,8 +40,7 @@ func parseClientID(r *Request, rest []byte) ([]byte, error) {
 	return rest[size:], nil
 }
 
-// skipTags passes over the tagged fields of a header v2, known to us or not
-// (KIP-482).
+// skipTags skips all tagged fields (KIP-482) at the start of b, the end of a flexible header, and returns the bytes after them.
 func skipTags(b []byte) ([]byte, error) {
 	count, b, ok := uvarint(b)
 	for ; ok && count > 0; count-- {
@@ -73,8 +72,8 @@ func uvarint(b []byte) (value uint32, rest []byte, ok bool) {
 	return uint32(long), b[n:], true
 }
 
-// appendResponseHeader appends the length, to be patched by finish, and the
-// response header: v1 has an empty tag section.
+// appendResponseHeader appends a placeholder for the length, which finishFrame fills in, and the response header. A
+// flexible header (v1) ends with an empty tag section.
 func appendResponseHeader(dst []byte, correlationID int32, flexible bool) []byte {
 	dst = append(dst, 0, 0, 0, 0)
 	dst = binary.BigEndian.AppendUint32(dst, uint32(correlationID))
@@ -84,7 +83,7 @@ func appendResponseHeader(dst []byte, correlationID int32, flexible bool) []byte
 	return dst
 }
 
-// finishFrame writes the length of the frame that starts at start.
+// finishFrame fills in the length prefix of the frame that extends from dst[start] to the end of dst.
 func finishFrame(dst []byte, start int) ([]byte, error) {
 	size := len(dst) - start - lengthSize
 	if size > math.MaxInt32 {

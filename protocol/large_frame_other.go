@@ -7,6 +7,5 @@ import (
 	"net"
 )
 
-// LargeFrameReader returns what a buffered reader of frames should read c by. Only Linux
-// has more to offer than c itself.
+// LargeFrameReader returns c unchanged. Only on Linux does it wrap c to reduce wake-ups while a large frame arrives.
 func LargeFrameReader(c net.Conn) io.Reader { return c }

@@ -10,10 +10,9 @@ import (
 	"syscall"
 )
 
-// Listen opens a TCP listener by a function such as net.Listen. With the host
-// localhost it listens on both loopback addresses of this machine, 127.0.0.1 and
-// ::1, at the same port: which of them a program tries first differs, and some try
-// no other. A machine that has only one of them listens there.
+// Listen opens a TCP listener on address with a function such as net.Listen. If the host is localhost, it listens on
+// both loopback addresses, 127.0.0.1 and ::1, with the same port: programs differ in which one they try first, and some
+// try only one. On a machine with only one of the two, it listens on that one.
 func Listen(listen func(network, address string) (net.Listener, error), address string) (net.Listener, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil || host != "localhost" {
@@ -30,8 +29,8 @@ func Listen(listen func(network, address string) (net.Listener, error), address 
 	return nil, fmt.Errorf("listen on %s: found no port that is free at both 127.0.0.1 and ::1", address)
 }
 
-// IsLocal says whether the host of an HTTP request is an address or localhost. A name that an attacker's
-// name server points here is neither (DNS rebinding).
+// IsLocal reports whether the Host of an HTTP request is an IP address, localhost or a subdomain of localhost. A name
+// that an attacker's DNS server points at this machine is none of these (DNS rebinding).
 func IsLocal(hostPort string) bool {
 	host, _, err := net.SplitHostPort(hostPort)
 	if err != nil {
@@ -41,7 +40,7 @@ func IsLocal(hostPort string) bool {
 	return host == "localhost" || strings.HasSuffix(host, ".localhost") || net.ParseIP(host) != nil
 }
 
-// errPortTaken says that the port of the first loopback address is taken at the second.
+// errPortTaken indicates that the port bound on the first loopback address is in use on the second.
 var errPortTaken = errors.New("the port is not free at both loopback addresses")
 
 func listenLoopback(listen func(network, address string) (net.Listener, error), port string) (net.Listener, error) {
@@ -62,11 +61,11 @@ func listenLoopback(listen func(network, address string) (net.Listener, error), 
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("%w: %w", errPortTaken, err), first.Close())
 	}
-	return newBothListener(first, second), nil
+	return newLoopbackListener(first, second), nil
 }
 
-// noSuchAddress says that the machine has no address of this family. The numbers
-// are those of Windows: WSAEPROTONOSUPPORT, WSAEAFNOSUPPORT, WSAEADDRNOTAVAIL.
+// noSuchAddress reports whether err means that the machine has no address of the requested family. The numbers are
+// Windows error codes: WSAEPROTONOSUPPORT, WSAEAFNOSUPPORT, WSAEADDRNOTAVAIL.
 func noSuchAddress(err error) bool {
 	var number syscall.Errno
 	return errors.As(err, &number) &&
@@ -88,7 +87,7 @@ type accepted struct {
 	err  error
 }
 
-func newBothListener(first, second net.Listener) *loopbackListener {
+func newLoopbackListener(first, second net.Listener) *loopbackListener {
 	b := &loopbackListener{listeners: [2]net.Listener{first, second}, accepted: make(chan accepted), closed: make(chan struct{})}
 	b.close = sync.OnceValue(func() error {
 		close(b.closed)
@@ -109,14 +108,15 @@ func (b *loopbackListener) accept(l net.Listener) {
 		case b.accepted <- accepted{c, err}:
 		case <-b.closed:
 			if err == nil {
-				_ = c.Close() // nothing was said on it
+				_ = c.Close() // the connection was never used
 			}
 			return
 		}
 	}
 }
 
-// Accept returns errors as they come, so that its caller decides how to go on.
+// Accept returns the next connection to either loopback address. It passes on accept errors, so that the caller decides
+// how to continue.
 func (b *loopbackListener) Accept() (net.Conn, error) {
 	select {
 	case a := <-b.accepted:
@@ -126,8 +126,8 @@ func (b *loopbackListener) Accept() (net.Conn, error) {
 	}
 }
 
-// Close ends both listeners.
+// Close closes both listeners and waits for their goroutines.
 func (b *loopbackListener) Close() error { return b.close() }
 
-// Addr is the IPv4 address. The port is that of both.
+// Addr returns the IPv4 address. Both listeners have the same port.
 func (b *loopbackListener) Addr() net.Addr { return b.listeners[0].Addr() }

@@ -20,9 +20,9 @@ type Body interface {
 	ReadFrom([]byte) error
 }
 
-// ParseRequest reads the header of a request frame, of which at least the header
-// must lie in frame, for whoever passes requests on: a body that follows is not
-// looked at. Keys and versions that kmsg does not know wrap ErrClose.
+// ParseRequest parses the header of a request frame and returns it with the bytes that follow. It is meant for proxies:
+// frame must contain the whole header, but the body is not examined and may be incomplete. For a key or version that
+// kmsg does not know, the error wraps ErrClose.
 func ParseRequest(frame []byte) (r Request, body []byte, err error) {
 	r, rest, err := parseHeader(frame)
 	if err != nil {
@@ -45,8 +45,8 @@ func ParseRequest(frame []byte) (r Request, body []byte, err error) {
 	return r, rest, err
 }
 
-// ParseResponse passes over the header of a response frame to a request of this
-// key and version.
+// ParseResponse parses the header of a response frame, given the key and version of its request, and returns the
+// correlation id and the body.
 func ParseResponse(key, version int16, frame []byte) (correlationID int32, body []byte, err error) {
 	if len(frame) < 4 {
 		return 0, nil, fmt.Errorf("response of %d bytes has no header: %w", len(frame), ErrClose)
@@ -60,7 +60,7 @@ func ParseResponse(key, version int16, frame []byte) (correlationID int32, body 
 
 // AppendResponse appends a whole response frame, with its length.
 //
-// Errors: ErrTooLong, ErrClose for more than a frame can hold.
+// Errors: ErrTooLong; ErrClose if the response does not fit in a frame.
 func AppendResponse(dst []byte, correlationID int32, response kmsg.Response) ([]byte, error) {
 	start := len(dst)
 	dst = appendResponseHeader(dst, correlationID, flexibleResponse(response.Key(), response.GetVersion()))
@@ -80,17 +80,16 @@ func flexibleResponse(key, version int16) bool {
 	return response.IsFlexible()
 }
 
-// shapesOf are the shapes of messages that Decode has met.
-var shapesOf sync.Map // of messageKind to func() (*shape, error)
+// shapesOf caches the shapes of the messages that Decode has seen.
+var shapesOf sync.Map // maps messageKind to func() (*shape, error)
 
 type messageKind struct {
 	kind    reflect.Type
 	version int16
 }
 
-// Decode reads a body into m, whose version is set, and which shares the body's
-// bytes. The body is walked first, so that what it says of its lengths allocates
-// little more than what it holds (see shape).
+// Decode decodes body into m, whose version the caller must have set. Afterwards m may point into body. The body is
+// validated first, so that false lengths in it cannot allocate much more memory than its size (see shape).
 func Decode(m Body, body []byte) error {
 	kind := messageKind{reflect.TypeOf(m), m.GetVersion()}
 	found, ok := shapesOf.Load(kind)

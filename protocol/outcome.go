@@ -5,18 +5,18 @@ import (
 	"reflect"
 )
 
-// An Outcome is what an answer says: the first error in it, if there is one.
+// An Outcome summarizes a response by its first error, if it has one.
 type Outcome struct {
 	Code   int16
-	Reason string // what stands beside the code
-	Topic  string // that the error is about, if the answer names one
-	Idle   bool   // a poll that found nothing
+	Reason string // the error message that accompanies the code
+	Topic  string // the topic that the error is about, if the response names one
+	Idle   bool   // the request was a poll that found nothing
 }
 
-// An OutcomeReporter is a Reply that knows its Outcome before it is encoded.
+// An OutcomeReporter is a Reply that can report its Outcome before it is encoded.
 type OutcomeReporter interface{ Outcome() Outcome }
 
-// OutcomeOf is the outcome of a request that ended with err.
+// OutcomeOf returns the Outcome of a request that ended with err. Unlike Message, it keeps the full text of an unexpected error.
 func OutcomeOf(err error) Outcome {
 	if err == nil {
 		return Outcome{}
@@ -30,7 +30,7 @@ func OutcomeOf(err error) Outcome {
 // An errorPath finds error codes in a response of one type: at its top, then in
 // its lists.
 type errorPath struct {
-	code, message, topic int // fields; -1: none
+	code, message, topic int // field indexes; -1 if absent
 	lists                []errorList
 }
 
@@ -39,7 +39,8 @@ type errorList struct {
 	element *errorPath
 }
 
-// errorPathOf is nil for a type that holds no error code.
+// errorPathOf builds the errorPath that locates the error codes in the response struct type t. It returns nil if t
+// contains no error code.
 func errorPathOf(t reflect.Type) *errorPath {
 	p := errorPath{code: -1, message: -1, topic: -1}
 	for i := range t.NumField() {
@@ -63,7 +64,8 @@ func errorPathOf(t reflect.Type) *errorPath {
 	return &p
 }
 
-// find is the first error in v.
+// find returns the first nonzero error code in the response struct v, with its message and topic, or a zero Outcome if
+// there is none.
 func (p *errorPath) find(v reflect.Value) (o Outcome) {
 	if p == nil {
 		return o
@@ -90,7 +92,7 @@ func (p *errorPath) find(v reflect.Value) (o Outcome) {
 	return o
 }
 
-// topicOf is the topic that v names, "" for none.
+// topicOf returns the value of v's Topic field, or "" if it is absent or null.
 func (p *errorPath) topicOf(v reflect.Value) string {
 	if p.topic < 0 {
 		return ""

@@ -7,16 +7,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// probe learns the shape of a message at one version from kmsg's own encoder:
-// it changes one field after the other and looks at what changes on the wire.
-// A field of this version changes bytes, a tagged one adds them. So there is no
-// second description of Kafka's messages that could differ from kmsg.
+// A probe derives the shape of a message at one version from kmsg's own encoder: it changes one field at a time and
+// compares the encodings. A field of this version changes bytes, and a tagged field adds bytes. This avoids a second
+// description of Kafka's messages that could differ from kmsg.
 type probe struct {
 	message  Body
 	flexible bool
 }
 
-// shapeOf is the shape of m's type at a version. It changes m.
+// shapeOf returns the wire layout of m's type at the given version. It overwrites the fields of m.
 func shapeOf(m Body, version int16) (*shape, error) {
 	m.SetVersion(version)
 	p := probe{message: m, flexible: m.IsFlexible()}
@@ -32,8 +31,8 @@ func shapeOf(m Body, version int16) (*shape, error) {
 
 var typeTags = reflect.TypeFor[kmsg.Tags]()
 
-// fill gives defaults to a structure, and one element to each array, so that
-// each field somewhere within it is on the wire.
+// fill recursively sets the struct v to its defaults and gives each array one element, so that every nested field
+// appears in the encoding.
 func (p *probe) fill(v reflect.Value) {
 	if d, ok := v.Addr().Interface().(interface{ Default() }); ok {
 		d.Default()
@@ -53,7 +52,7 @@ func (p *probe) fill(v reflect.Value) {
 	}
 }
 
-// lengthen makes an array of n default elements.
+// lengthen sets the slice f to n elements with default values.
 func (p *probe) lengthen(f reflect.Value, n int) {
 	f.Set(reflect.MakeSlice(f.Type(), n, n))
 	for i := range n {
@@ -93,8 +92,8 @@ func (p *probe) structure(v reflect.Value) (*shape, error) {
 	return s, nil
 }
 
-// emptyTagged takes the tagged arrays of a structure off the wire, so that its
-// tag section is empty but for the field that is looked at.
+// emptyTagged clears the tagged arrays of the struct v, so that its tag section contains only the field that is being
+// probed. The other arrays get one element.
 func (p *probe) emptyTagged(v reflect.Value) {
 	for i := range v.NumField() {
 		f := v.Field(i)
@@ -109,8 +108,8 @@ func (p *probe) emptyTagged(v reflect.Value) {
 	}
 }
 
-// measure encodes an array with no, one and two elements: it leaves two. It is
-// tagged when the first element costs more than the second.
+// measure returns the encodings of the message with zero, one and two elements in the array v, and leaves v with two.
+// The array is a tagged field if the first element adds more bytes than the second.
 func (p *probe) measure(v reflect.Value) (wire [3][]byte, tagged bool) {
 	v.SetZero()
 	wire[0] = p.encode()
@@ -121,7 +120,8 @@ func (p *probe) measure(v reflect.Value) (wire [3][]byte, tagged bool) {
 	return wire, len(wire[1])-len(wire[0]) != len(wire[2])-len(wire[1])
 }
 
-// field describes one field, whose value is left as it was.
+// field returns the wire description of the struct field v, and reports whether the field exists in this version and
+// whether it is tagged. It restores v's value before it returns.
 func (p *probe) field(v reflect.Value) (f field, present, tagged bool, err error) {
 	before := reflect.New(v.Type()).Elem()
 	before.Set(v)
@@ -178,8 +178,8 @@ func (p *probe) element(v reflect.Value) (*field, error) {
 	return &f, err
 }
 
-// inline is a structure that is a field itself. When it is tagged, a change of
-// one leaf adds all of it to the wire.
+// inline returns the wire description of v, a struct that is nested directly in another, and reports whether it exists
+// in this version and whether it is tagged. If it is tagged, changing one leaf adds the whole struct to the encoding.
 func (p *probe) inline(v reflect.Value) (f field, present, tagged bool, err error) {
 	f = field{kind: kindStruct}
 	plain := p.encode()
@@ -193,7 +193,7 @@ func (p *probe) inline(v reflect.Value) (f field, present, tagged bool, err erro
 			if f.tag, err = tagAt(plain, changed); err != nil {
 				return f, false, false, err
 			}
-			setNonDefault(v.Field(i)) // keeps the structure on the wire; field sets it back
+			setNonDefault(v.Field(i)) // keeps the struct in the encoding; field restores the value
 		}
 		break
 	}
@@ -203,8 +203,8 @@ func (p *probe) inline(v reflect.Value) (f field, present, tagged bool, err erro
 	return f, present, tagged, err
 }
 
-// changed is the encoding with another value of v, which is then set back. An
-// array loses its elements.
+// changed returns the encoding of the message with a different value in v, and then restores v. For an array, the
+// different value is the empty array.
 func (p *probe) changed(v reflect.Value) []byte {
 	before := reflect.New(v.Type()).Elem()
 	before.Set(v)
@@ -234,8 +234,8 @@ func (p *probe) nullable(v reflect.Value) (f field, present, tagged bool, err er
 	return f, true, false, err
 }
 
-// filled is how much more than its minimum a structure takes when fill has
-// given one element to each array.
+// filled returns by how many bytes a struct of shape s exceeds its minimum encoded size after fill has given each array
+// one element.
 func (p *probe) filled(s *shape) int {
 	n := 0
 	for i := range s.fields {
@@ -253,8 +253,8 @@ func (p *probe) filled(s *shape) int {
 	return n
 }
 
-// tagAt finds the tag that changed has and plain has not: the first difference
-// is the count of the tag section, 0 before and 1 now, and the tag follows.
+// tagAt returns the number of the tag that the encoding changed contains and plain does not. The first byte that
+// differs is the count of the tag section, 0 in plain and 1 in changed, and the tag follows it.
 func tagAt(plain, changed []byte) (uint32, error) {
 	for i := range plain {
 		if plain[i] == changed[i] {
@@ -268,7 +268,7 @@ func tagAt(plain, changed []byte) (uint32, error) {
 	return 0, fmt.Errorf("no tag section changed")
 }
 
-// leaf is a field without fields.
+// leaf returns the wire description of a scalar, UUID, string or bytes field of type t, or an error for any other type.
 func leaf(t reflect.Type) (field, error) {
 	switch t.Kind() {
 	case reflect.Bool, reflect.Int8, reflect.Int16, reflect.Uint16, reflect.Int32, reflect.Uint32, reflect.Int64, reflect.Float64:

@@ -10,8 +10,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/lease"
 )
 
-// A Conn is what the broker knows about one client connection. The exported
-// fields are set before the first request and not changed afterwards.
+// A Conn holds the broker's state for one client connection. The exported fields are set before the first request and
+// not changed afterwards.
 type Conn struct {
 	ID            int64
 	Local, Remote net.Addr
@@ -19,21 +19,22 @@ type Conn struct {
 	Listener      string // the listener's name, as in advertised.listeners
 	Protocol      string // the listener's security protocol: PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL
 
-	// Admit, when set, decides about each request before it is decoded. Its errors are as
-	// those of a handler.
+	// Admit, if set, is called before each request is decoded, and rejects the request by returning an error. Its errors
+	// are treated like those of a handler.
 	Admit func(*Request) error
 
-	// Throttle, when set, is called after each request was served, before its answer is encoded,
-	// and says how long the client must rest. For a Fetch, sent is the size of the answer.
+	// Throttle, if set, is called after each request is handled and before its response is encoded, and returns how long
+	// the client must pause. For a Fetch, sent is the size of the response.
 	Throttle func(r *Request, sent int) time.Duration
-	// Rest is how long nothing is read after the next answer. The goroutine of the connection has it.
+	// Rest is how long the broker stops reading from the connection after the next response. Only the connection's
+	// goroutine accesses it.
 	Rest time.Duration
-	// Timed says that it matters how long the broker works on the request that is served, and
-	// Waited for how many nanoseconds it has only waited.
+	// Timed is set if the broker measures how long it works on the current request. Waited counts the nanoseconds of that
+	// time that it spent only waiting.
 	Timed  bool
 	Waited atomic.Int64
 
-	// Free, when set, gets each request's frame back after its last use.
+	// Free, if set, is called with each request's frame after its last use.
 	Free func(frame []byte)
 
 	principal atomic.Pointer[string]
@@ -41,14 +42,13 @@ type Conn struct {
 	client    atomic.Pointer[string] // the last client id
 }
 
-// Software is what a client says about itself in ApiVersions v3 (KIP-511).
+// Software is the client's name and version, as sent in ApiVersions v3 (KIP-511).
 type Software struct{ Name, Version string }
 
 // Anonymous is the principal of a client that need not log in.
 const Anonymous = "User:ANONYMOUS"
 
-// Principal is who the peer is, "" for not authenticated yet. Kafka's form is
-// "User:name".
+// Principal returns the peer's identity in Kafka's form "User:name", or "" if the peer has not authenticated yet.
 func (c *Conn) Principal() string {
 	if p := c.principal.Load(); p != nil {
 		return *p
@@ -56,10 +56,10 @@ func (c *Conn) Principal() string {
 	return ""
 }
 
-// SetPrincipal is called once authentication is over.
+// SetPrincipal records the peer's identity after authentication has completed.
 func (c *Conn) SetPrincipal(principal string) { c.principal.Store(&principal) }
 
-// Software is empty until the client has told it.
+// Software returns the name and version that the client sent in ApiVersions, or the zero value if it has not sent them.
 func (c *Conn) Software() Software {
 	if s := c.software.Load(); s != nil {
 		return *s
@@ -67,7 +67,7 @@ func (c *Conn) Software() Software {
 	return Software{}
 }
 
-// SetSoftware records what the client said in ApiVersions.
+// SetSoftware records the name and version that the client sent in ApiVersions.
 func (c *Conn) SetSoftware(s Software) { c.software.Store(&s) }
 
 func (c *Conn) free() func(frame []byte) {
@@ -77,8 +77,8 @@ func (c *Conn) free() func(frame []byte) {
 	return c.Free
 }
 
-// clientID is a client id as a string: one connection sends the same with every
-// request, and it is made only once.
+// clientID converts the client id name to a string. It caches the last result, because a connection sends the same id
+// with every request. c may be nil.
 func (c *Conn) clientID(name []byte) *string {
 	if c == nil {
 		id := string(name)
@@ -101,12 +101,13 @@ type Request struct {
 	Conn          *Conn   // nil when Serve's context has none
 }
 
-// ClientName is the client id, "" for null.
+// ClientName returns the client id, or "" if it is null.
 func (r *Request) ClientName() string {
 	return ValueOr(r.ClientID, "")
 }
 
-// Event begins an event that the request is the cause of.
+// Event returns a new event of the given kind, with the request's client id, correlation id, API key, connection and
+// principal filled in.
 func (r *Request) Event(kind event.Kind) event.Event {
 	e := event.Of(kind)
 	e.Client, e.Correlation, e.API = r.ClientName(), r.CorrelationID, r.Key
@@ -120,7 +121,7 @@ func (r *Request) Event(kind event.Kind) event.Event {
 	return e
 }
 
-// PortOf is the port of a TCP address, 0 for any other.
+// PortOf returns the port of a TCP address, or 0 for any other kind of address.
 func PortOf(a net.Addr) int32 {
 	if tcp, ok := a.(*net.TCPAddr); ok {
 		return int32(tcp.Port)
@@ -130,26 +131,26 @@ func PortOf(a net.Addr) int32 {
 
 type connKey struct{}
 
-// WithConn binds a connection to the context of all its requests.
+// WithConn returns a context that carries c, to be used for all requests of that connection.
 func WithConn(ctx context.Context, c *Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, c)
 }
 
 type requestKey struct{}
 
-// requestContext carries one Request with a single allocation. It is never used
-// for another: a deadline below it may come while the request ends, and then asks
-// it for its parent.
+// requestContext carries one Request with a single allocation. It is never reused: the deadline of a derived context
+// may expire while the request ends, and the derived context then accesses its parent.
 type requestContext struct {
 	context.Context
 	request      Request
 	frame        lease.Lease
 	lease        *lease.Lease // &frame, once it is granted
-	wantsOutcome bool         // somebody wants the outcome
+	wantsOutcome bool         // Table.Answered is set, so the outcome must be recorded
 	outcome      Outcome
 }
 
-// Value finds the Request, and the Conn without a walk up the contexts.
+// Value returns the Request, the lease and the Conn directly, without walking up the chain of contexts. Other keys go
+// to the parent.
 func (c *requestContext) Value(key any) any {
 	switch key.(type) {
 	case requestKey:
@@ -162,8 +163,8 @@ func (c *requestContext) Value(key any) any {
 	return c.Context.Value(key)
 }
 
-// RequestFrom is the request whose handler was called with ctx. Outside of a
-// handler it is an empty Request, never nil.
+// RequestFrom returns the header of the request whose handler was called with ctx. Outside a handler it returns an
+// empty Request, never nil.
 func RequestFrom(ctx context.Context) *Request {
 	if r, ok := ctx.Value(requestKey{}).(*Request); ok {
 		return r
@@ -173,14 +174,14 @@ func RequestFrom(ctx context.Context) *Request {
 
 type leaseKey struct{}
 
-// LeaseFrom is that of the frame whose handler was called with ctx, nil outside of one.
+// LeaseFrom returns the lease on the request frame whose handler was called with ctx, or nil outside a handler.
 func LeaseFrom(ctx context.Context) *lease.Lease {
 	l, _ := ctx.Value(leaseKey{}).(*lease.Lease)
 	return l
 }
 
-// WithRequest makes a request that of ctx: one that another broker passes on, or
-// a test's that calls a handler without Serve.
+// WithRequest returns a context for which RequestFrom returns r. It is used for requests that another broker forwards,
+// and by tests that call a handler without Serve.
 func WithRequest(ctx context.Context, r Request) context.Context {
 	if r.Conn == nil {
 		r.Conn = connFrom(ctx)

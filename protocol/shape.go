@@ -7,17 +7,15 @@ import (
 	"math"
 )
 
-// A shape is how a message, or a structure within one, lies on the wire at one
-// version. Walking a body along its shape before kmsg decodes it costs no
-// allocation and answers what kmsg 1.15 leaves open: an array length is checked
-// against one byte per element only, so a frame of n bytes may make it allocate
-// n structures at each level of nesting; a length below -1 counts as null; and a
-// tag count of 2^32 is counted through.
+// A shape is the wire layout of a message, or of a struct within a message, at one version. Validating a body against
+// its shape before kmsg decodes it allocates nothing, and closes these gaps in kmsg 1.15: an array length is checked
+// against only one byte per element, so a frame of n bytes can allocate n structs at each level of nesting; a length
+// below -1 counts as null; and a tag count of 2^32 is iterated in full.
 type shape struct {
 	fields   []field // positional, in wire order
 	tagged   []field // by tag (KIP-482)
 	flexible bool    // ends with a tag section; strings and arrays are compact
-	minBytes int     // the least that it takes on the wire
+	minBytes int     // smallest encoded size
 }
 
 type kind uint8
@@ -28,7 +26,7 @@ const (
 	kindBytes       // length of 32 bits, or compact
 	kindArray
 	kindStruct
-	kindNullableStruct // a byte says whether it is there
+	kindNullableStruct // preceded by a byte that indicates whether it is present
 )
 
 // field is one field of a structure, or the element of an array.
@@ -41,14 +39,13 @@ type field struct {
 	inner *shape // kindStruct, kindNullableStruct
 }
 
-// What decoding may allocate besides copies of strings: the bytes of decoded
-// structures are bounded by decodedFloor + decodedFactor per byte of the body,
-// and by decodedMax.
+// Limits on what decoding may allocate besides copies of strings: the decoded structs may take at most decodedFloor
+// bytes plus decodedFactor for each byte of the body, and never more than decodedMax.
 const (
 	decodedFloor  = 1 << 20
 	decodedFactor = 8
 	decodedMax    = 64 << 20
-	// unknownTagBytes is what kmsg keeps for a tag that it does not know.
+	// unknownTagBytes is the memory that kmsg keeps for each unknown tag.
 	unknownTagBytes = 64
 )
 
@@ -68,32 +65,32 @@ var (
 	errDecoded   = errors.New("too many elements for its size")
 )
 
-// check walks a body up to its last field. It returns the bytes of structures
-// that decoding would allocate. Bytes after the last field are ignored, as Kafka
-// ignores them: librdkafka sends three after a Metadata request.
+// check validates an encoded body against the shape, and returns the bytes that decoding would allocate for structs.
+// Bytes after the last field are ignored, as in Kafka: librdkafka sends three after a Metadata request.
 func (s *shape) check(body []byte) (decoded int, err error) {
 	decoded, _, err = s.measure(body)
 	return decoded, err
 }
 
-// measure is check that also returns the expanded size.
+// measure validates an encoded body against the shape. It returns the bytes that decoding would allocate for structs,
+// and the expanded size, an estimate of the memory needed to serve the request.
 func (s *shape) measure(body []byte) (decoded int, expanded int64, err error) {
-	room := min(decodedMax, decodedFloor+decodedFactor*len(body))
-	w := walker{rest: body, room: room}
+	limit := min(decodedMax, decodedFloor+decodedFactor*len(body))
+	w := walker{rest: body, remaining: limit}
 	w.structure(s)
 	if w.err != nil {
 		return 0, 0, fmt.Errorf("%w: at byte %d of %d", w.err, len(body)-len(w.rest), len(body))
 	}
-	return room - w.room, w.expanded, nil
+	return limit - w.remaining, w.expanded, nil
 }
 
-// A walker keeps the first error; after it all methods do nothing.
+// A walker validates an encoded body against a shape. It keeps the first error; after that, its methods do nothing.
 type walker struct {
-	rest []byte
-	room int // bytes of decoded structures that are left
-	err  error
+	rest      []byte
+	remaining int // bytes that decoded structs may still take
+	err       error
 
-	names    int // bytes of the strings so far in the structures that the walker is in
+	names    int // bytes of the strings seen so far in the enclosing structs
 	expanded int64
 }
 
@@ -115,7 +112,7 @@ func (w *walker) field(f *field, flexible bool) {
 		w.skip(f.size)
 	case kindString:
 		size := w.length(2, flexible)
-		if size > math.MaxInt16 { // a compact length could say more; Kafka closes too
+		if size > math.MaxInt16 { // a compact length can be larger; Kafka also closes the connection
 			w.fail(errString)
 			return
 		}
@@ -145,7 +142,7 @@ func (w *walker) array(f *field, flexible bool) {
 		w.fail(errTruncated)
 		return
 	}
-	if w.room -= count * f.width; w.room < 0 {
+	if w.remaining -= count * f.width; w.remaining < 0 {
 		w.fail(errDecoded)
 		return
 	}
@@ -161,8 +158,8 @@ func (w *walker) array(f *field, flexible bool) {
 	}
 }
 
-// tags walks a tag section. Tags that kmsg knows are decoded by it, so they
-// are walked too, each within its own size.
+// tags validates and consumes a tag section. kmsg decodes the tags that it knows, so their contents are validated too,
+// each within its declared size.
 func (w *walker) tags(s *shape) {
 	for count := w.uvarint(); count > 0 && w.err == nil; count-- {
 		tag, size := w.uvarint(), int(w.uvarint())
@@ -172,7 +169,7 @@ func (w *walker) tags(s *shape) {
 		}
 		f := s.byTag(tag)
 		if f == nil {
-			if w.room -= unknownTagBytes; w.room < 0 {
+			if w.remaining -= unknownTagBytes; w.remaining < 0 {
 				w.fail(errDecoded)
 			}
 			w.skip(size)
@@ -198,7 +195,8 @@ func (s *shape) byTag(tag uint32) *field {
 	return nil
 }
 
-// length reads the length of a string, byte field or array; null gives 0.
+// length consumes and returns the length prefix of a string, byte field or array: a varint if flexible, otherwise size
+// bytes. It returns 0 for null.
 func (w *walker) length(size int, flexible bool) int {
 	if flexible {
 		return max(0, int(w.uvarint())-1)
@@ -245,7 +243,7 @@ func (w *walker) fail(err error) {
 	}
 }
 
-// minSize is the smallest size of the field on the wire, in bytes.
+// minSize returns the smallest encoded size of the field, in bytes.
 func (f *field) minSize(flexible bool) int {
 	switch {
 	case f.kind == kindFixed:

@@ -13,35 +13,33 @@ import (
 	"github.com/oncelog/oncelog/protocol/budget"
 )
 
-// A Table is the set of APIs that one kind of listener serves. The ApiVersions
-// answer, the dispatcher, docs/apis.md and the sweep test come from it.
+// A Table is the set of APIs that one kind of listener serves. The ApiVersions response, the dispatcher, docs/apis.md
+// and the sweep test are derived from it.
 //
-// It is built and capped before the first Serve; from then on it is read only
-// and any number of goroutines may use it.
+// It must be built and capped before the first call to Serve. After that it is read-only and safe for concurrent use.
 type Table struct {
 	rows []*API // by key, nil for keys that are not served
 
-	// Unexpected, when set, is told of each handler error that has no Kafka
-	// code, or that closes the connection, before Serve returns.
+	// Unexpected, if set, is called before Serve returns with each handler error that has no Kafka code and does not wrap ErrClose.
 	Unexpected func(ctx context.Context, r *Request, err error)
 
-	// Answered, when set, is called with the outcome of each request, before the answer is sent.
+	// Answered, if set, is called with the outcome of each request, before the response is sent.
 	Answered func(r *Request, o Outcome, took time.Duration)
 
-	// MaxDecoded bounds the bytes of structures that all requests together are
-	// decoded to, and an estimate of what handlers need for each element, until they
-	// are answered; 0 is no limit. A request of less than 64 KiB of them is not counted.
+	// MaxDecoded limits the total memory of all requests in progress: their decoded structs, plus an estimate of what
+	// handlers need for each element. Zero means no limit. A request that takes less than 64 KiB is not counted.
 	MaxDecoded int64
 	decoded    atomic.Int64
 }
 
-// decodedFree is what a request may be decoded to uncounted, in bytes.
+// decodedFree is the decoded size in bytes up to which a request does not count against MaxDecoded.
 const decodedFree = 64 << 10
 
 // countedFrom is the expanded size of a request above which any response to it counts against the budget.
 const countedFrom = 4 << 20
 
-// NewTable checks the rows: each key once, versions that kmsg can decode.
+// NewTable returns a Table of the given APIs. It fails if a key occurs twice, or if a version range is invalid or
+// beyond what kmsg can decode.
 func NewTable(apis ...API) (*Table, error) {
 	t := new(Table)
 	for i := range apis {
@@ -80,7 +78,7 @@ func (t *Table) Cap(key, highest int16) error {
 	return nil
 }
 
-// APIs are the rows in the order of their keys.
+// APIs returns the table's rows, ordered by key.
 func (t *Table) APIs() []API {
 	var apis []API
 	for _, a := range t.rows {
@@ -91,10 +89,9 @@ func (t *Table) APIs() []API {
 	return apis
 }
 
-// ApiVersions is the list of keys for the answer to ApiVersions. The caller
-// owns it.
+// ApiVersions returns the served keys and their version ranges, for the ApiVersions response. The caller owns the slice.
 func (t *Table) ApiVersions() []kmsg.ApiVersionsResponseApiKey {
-	list := make([]kmsg.ApiVersionsResponseApiKey, 0, len(t.rows)) // every new connection asks for it
+	list := make([]kmsg.ApiVersionsResponseApiKey, 0, len(t.rows)) // every new connection requests this list
 	for _, a := range t.rows {
 		if a != nil {
 			list = append(list, kmsg.ApiVersionsResponseApiKey{ApiKey: a.key, MinVersion: a.min, MaxVersion: a.max})
@@ -103,13 +100,11 @@ func (t *Table) ApiVersions() []kmsg.ApiVersionsResponseApiKey {
 	return list
 }
 
-// Serve handles one request frame, given without its length, and appends the
-// whole response frame, with its length, to dst. A nil reply without error
-// means that this request gets no answer. The context must carry the Conn.
+// Serve handles one request frame, given without its length, and appends the whole response frame, with its length, to
+// dst. A nil result without an error means that the request gets no response. The context must carry the Conn.
 //
-// Errors: all of them mean that the connection must be closed, and wrap
-// ErrClose: a key or version that is not served, a malformed request, a handler
-// error that the response has no place for.
+// Errors: all of them wrap ErrClose and mean that the connection must be closed: a key or version that is not served, a
+// malformed request, or a handler error that the response has no field for.
 func (t *Table) Serve(ctx context.Context, frame, dst []byte) ([]byte, error) {
 	c := &requestContext{Context: ctx, wantsOutcome: t.Answered != nil}
 	c.frame.Grant(frame, connFrom(ctx).free())
@@ -119,7 +114,7 @@ func (t *Table) Serve(ctx context.Context, frame, dst []byte) ([]byte, error) {
 		began = time.Now()
 	}
 	reply, err := t.serve(c, frame, dst)
-	c.frame.Release() // not after a panic
+	c.frame.Release() // not deferred: the frame is not reused after a panic
 	if c.wantsOutcome {
 		if err != nil {
 			c.outcome = OutcomeOf(err)
@@ -162,8 +157,9 @@ func (t *Table) serve(ctx *requestContext, frame, dst []byte) ([]byte, error) {
 	return finishFrame(reply, start)
 }
 
-// handle calls the handler and turns its error into an answer, or into one
-// that wraps ErrClose.
+// handle admits and validates the request body, enforces the memory limits, calls the API's handler and appends the
+// response body to dst. It converts an error to an error response if possible, and otherwise returns an error that
+// wraps ErrClose.
 func (t *Table) handle(ctx *requestContext, a *API, body, dst []byte) ([]byte, error) {
 	if conn := ctx.request.Conn; conn != nil && conn.Admit != nil {
 		if err := conn.Admit(&ctx.request); errors.Is(err, ErrClose) {
@@ -213,8 +209,8 @@ func errExpanded(a *API, size int64) error {
 
 func (a *API) serves(version int16) bool { return version >= a.min && version <= a.max }
 
-// isFlexible holds for versions newer than any that kmsg knows, too: a client
-// of the future is flexible if the newest version is.
+// isFlexible reports whether the version uses the flexible encoding (KIP-482). A version newer than any that kmsg knows
+// is flexible if the newest known version is.
 func (a *API) isFlexible(version int16) bool {
 	return a.flexible[min(int(version), len(a.flexible)-1)]
 }

@@ -1,7 +1,7 @@
-// Package acl decides who may do what, as Kafka's StandardAuthorizer does.
+// Package acl evaluates access control lists, as Kafka's StandardAuthorizer does.
 //
-// An Authorizer is an immutable index of all rules. Where rules come from, and what is
-// answered to a client that is refused, is the caller's business.
+// An Authorizer is an immutable index of all rules. The caller is responsible for storing the rules and for the
+// response to a client that is denied.
 package acl
 
 import (
@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// A ResourceType is what a permission is for, by Kafka's numbers.
+// A ResourceType is the kind of resource that a rule applies to. The values are Kafka's.
 type ResourceType int8
 
 // The types of resources. Source: org.apache.kafka.common.resource.ResourceType.
@@ -27,7 +27,7 @@ const (
 // ClusterName is the only name that a Cluster resource has.
 const ClusterName = "kafka-cluster"
 
-// A Pattern is how the name of a rule is compared, by Kafka's numbers.
+// A Pattern specifies how a rule's name is matched against resource names. The values are Kafka's.
 type Pattern int8
 
 // The patterns. Source: org.apache.kafka.common.resource.PatternType.
@@ -38,7 +38,7 @@ const (
 	Prefixed   Pattern = 4
 )
 
-// An Operation is what a client does with a resource, by Kafka's numbers.
+// An Operation is an action that a client performs on a resource. The values are Kafka's.
 type Operation int8
 
 // The operations. Source: org.apache.kafka.common.acl.AclOperation.
@@ -60,7 +60,7 @@ const (
 	TwoPhaseCommit  Operation = 15
 )
 
-// A Permission is what a rule does, by Kafka's numbers.
+// A Permission specifies whether a rule allows or denies. The values are Kafka's.
 type Permission int8
 
 // The permissions. Source: org.apache.kafka.common.acl.AclPermissionType.
@@ -70,7 +70,7 @@ const (
 	Allow         Permission = 3
 )
 
-// Wildcard stands for all names of a literal rule, and for all hosts. Everybody is all principals.
+// Wildcard matches all names in a literal rule, and all hosts. Everybody matches all principals.
 const (
 	Wildcard  = "*"
 	Everybody = "User:*"
@@ -97,7 +97,7 @@ var supported = map[ResourceType][]Operation{
 	User:            {CreateTokens, DescribeTokens},
 }
 
-// Supported lists the operations of a type of resource.
+// Supported returns the operations that apply to a resource type.
 func Supported(t ResourceType) []Operation { return supported[t] }
 
 var (
@@ -119,10 +119,11 @@ func nameOf[T ~int8](names map[T]string, v T) string {
 	return fmt.Sprintf("unknown (%d)", int8(v))
 }
 
-// ParseResource finds a type of resource by its name, such as topic.
+// ParseResource returns the resource type with the given name, such as "topic", and reports whether there is one.
 func ParseResource(name string) (ResourceType, bool) { return byName(resourceNames, name) }
 
-// ParseOperation finds an operation by its name. Upper case and underscores are Kafka's spelling.
+// ParseOperation returns the operation with the given name, and reports whether there is one. It also accepts Kafka's
+// spelling, with upper case and underscores.
 func ParseOperation(name string) (Operation, bool) { return byName(operationNames, name) }
 
 func byName[T ~int8](names map[T]string, name string) (T, bool) {
@@ -135,7 +136,8 @@ func byName[T ~int8](names map[T]string, name string) (T, bool) {
 	return 0, false
 }
 
-// PlainHost writes an IP address in one way, so that rules and connections can be compared.
+// PlainHost returns the canonical form of an IP address, so that the hosts of rules and connections can be compared.
+// Any other string is returned unchanged.
 func PlainHost(host string) string {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return ip.Unmap().WithZone("").String()

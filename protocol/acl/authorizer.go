@@ -5,19 +5,19 @@ import (
 	"strings"
 )
 
-// A Subject is who asks.
+// A Subject identifies the client whose access is checked.
 type Subject struct {
 	Principal string // such as User:alice
-	Host      string // the address of the client, as PlainHost writes it
+	Host      string // the client's address, in the form that PlainHost returns
 }
 
-// An Authorizer answers questions about one set of rules. It never changes.
+// An Authorizer makes access decisions from one set of rules. It is immutable.
 type Authorizer struct {
 	super    map[string]bool
-	ifNone   bool // what is answered about a resource that no rule is for
+	ifNone   bool // the decision for a resource that has no rule
 	literal  map[resource][]Rule
 	prefixed map[resource][]Rule
-	lengths  map[ResourceType][]int // of the names of prefixed rules, each once
+	lengths  map[ResourceType][]int // distinct lengths of the names of prefixed rules
 	rules    []Rule
 }
 
@@ -26,8 +26,8 @@ type resource struct {
 	name string
 }
 
-// New indexes rules. Super users may do everything; allowIfNone lets everybody use a resource
-// that no rule is for (allow.everyone.if.no.acl.found).
+// New returns an Authorizer for rules. Super users may do everything. If allowIfNone is set, all principals may use a
+// resource that has no rule (allow.everyone.if.no.acl.found).
 func New(rules []Rule, superUsers []string, allowIfNone bool) *Authorizer {
 	a := &Authorizer{super: map[string]bool{}, ifNone: allowIfNone, literal: map[resource][]Rule{}, prefixed: map[resource][]Rule{}, lengths: map[ResourceType][]int{}}
 	for _, user := range superUsers {
@@ -49,13 +49,13 @@ func New(rules []Rule, superUsers []string, allowIfNone bool) *Authorizer {
 	return a
 }
 
-// Allowed says whether somebody may do something with a resource. One rule that denies it
-// outweighs all that allow it.
-func (a *Authorizer) Allowed(who Subject, op Operation, of ResourceType, name string) bool {
-	if a.super[who.Principal] {
+// Allowed reports whether the subject may perform op on the named resource. One rule that denies it overrides all rules
+// that allow it.
+func (a *Authorizer) Allowed(subject Subject, op Operation, of ResourceType, name string) bool {
+	if a.super[subject.Principal] {
 		return true
 	}
-	v := a.judge(who, op, of, name)
+	v := a.evaluate(subject, op, of, name)
 	switch {
 	case v.denied:
 		return false
@@ -65,48 +65,48 @@ func (a *Authorizer) Allowed(who Subject, op Operation, of ResourceType, name st
 	return !v.found && a.ifNone
 }
 
-// Denied says whether a rule forbids it, so that no permission helps.
-func (a *Authorizer) Denied(who Subject, op Operation, of ResourceType, name string) bool {
-	return a.judge(who, op, of, name).denied
+// Denied reports whether a rule explicitly denies op on the named resource to the subject, so that no allow rule could grant it.
+func (a *Authorizer) Denied(subject Subject, op Operation, of ResourceType, name string) bool {
+	return a.evaluate(subject, op, of, name).denied
 }
 
-func (a *Authorizer) judge(who Subject, op Operation, of ResourceType, name string) verdict {
-	v := verdict{who: who, op: op}
-	v.judge(a.literal[resource{of, name}])
+func (a *Authorizer) evaluate(subject Subject, op Operation, of ResourceType, name string) verdict {
+	v := verdict{subject: subject, op: op}
+	v.evaluate(a.literal[resource{of, name}])
 	if name != Wildcard {
-		v.judge(a.literal[resource{of, Wildcard}])
+		v.evaluate(a.literal[resource{of, Wildcard}])
 	}
 	for _, length := range a.lengths[of] {
 		if length <= len(name) {
-			v.judge(a.prefixed[resource{of, name[:length]}])
+			v.evaluate(a.prefixed[resource{of, name[:length]}])
 		}
 	}
 	return v
 }
 
-// A verdict collects what the rules for a resource say.
+// A verdict accumulates the result of the rules for one resource.
 type verdict struct {
-	who                    Subject
+	subject                Subject
 	op                     Operation
 	found, allowed, denied bool
 }
 
-func (v *verdict) judge(rules []Rule) {
+func (v *verdict) evaluate(rules []Rule) {
 	for i := range rules {
 		v.found = true
-		if r := &rules[i]; r.isFor(v.who) && r.covers(v.op) {
+		if r := &rules[i]; r.isFor(v.subject) && r.covers(v.op) {
 			v.allowed = v.allowed || r.Permission == Allow
 			v.denied = v.denied || r.Permission == Deny
 		}
 	}
 }
 
-func (r *Rule) isFor(who Subject) bool {
-	return (r.Principal == who.Principal || r.Principal == Everybody) && (r.Host == Wildcard || r.Host == who.Host)
+func (r *Rule) isFor(subject Subject) bool {
+	return (r.Principal == subject.Principal || r.Principal == Everybody) && (r.Host == Wildcard || r.Host == subject.Host)
 }
 
-// covers says whether the rule is about an operation. Permissions imply weaker ones;
-// prohibitions do not. Source: StandardAuthorizerData.findResult.
+// covers reports whether the rule applies to op. An allow rule also covers the weaker operations that its own implies;
+// a deny rule does not. Source: StandardAuthorizerData.findResult.
 func (r *Rule) covers(op Operation) bool {
 	if r.Operation == op || r.Operation == All {
 		return true
@@ -123,16 +123,16 @@ func (r *Rule) covers(op Operation) bool {
 	return false
 }
 
-// AllowedAny says whether somebody may do something with at least one resource of a type, be
-// there such a resource or not. Source: Authorizer.authorizeByResourceType.
-func (a *Authorizer) AllowedAny(who Subject, op Operation, of ResourceType) bool {
-	if a.Allowed(who, op, of, "hardcode") { // as Kafka asks: of super users, and of those that no rule stops
+// AllowedAny reports whether the subject may perform op on at least one resource of the given type, whether or not such
+// a resource exists. Source: Authorizer.authorizeByResourceType.
+func (a *Authorizer) AllowedAny(subject Subject, op Operation, of ResourceType) bool {
+	if a.Allowed(subject, op, of, "hardcode") { // as in Kafka: true for super users and unrestricted subjects
 		return true
 	}
 	denied := map[Pattern]map[string]bool{Literal: {}, Prefixed: {}}
 	var allowed []Rule
 	for _, r := range a.rules {
-		if r.Resource != of || !r.isFor(who) || r.Operation != op && r.Operation != All {
+		if r.Resource != of || !r.isFor(subject) || r.Operation != op && r.Operation != All {
 			continue
 		}
 		if r.Permission == Allow {

@@ -23,11 +23,11 @@ func TestAuthorizerIsAsTheModel(t *testing.T) {
 		ifNone := rapid.Bool().Draw(t, "ifNone")
 		a := New(rules, []string{"User:root"}, ifNone)
 		for _, user := range []string{"User:alice", "User:bob", "User:carol", "User:root"} {
-			who := Subject{Principal: user, Host: rapid.SampledFrom([]string{"10.0.0.1", "0:0:0:0:0:0:0:1", "10.0.0.2"}).Draw(t, "host")}
+			subject := Subject{Principal: user, Host: rapid.SampledFrom([]string{"10.0.0.1", "0:0:0:0:0:0:0:1", "10.0.0.2"}).Draw(t, "host")}
 			for _, op := range []Operation{Read, Write, Describe, DescribeConfigs, AlterConfigs} {
 				name := names.Draw(t, "asked")
-				if got, want := a.Allowed(Subject{who.Principal, PlainHost(who.Host)}, op, Topic, name), modelAllows(rules, ifNone, who, op, name); got != want {
-					t.Fatalf("%v may %v topic %q: %v, want %v", who, op, name, got, want)
+				if got, want := a.Allowed(Subject{subject.Principal, PlainHost(subject.Host)}, op, Topic, name), modelAllows(rules, ifNone, subject, op, name); got != want {
+					t.Fatalf("%v may %v topic %q: %v, want %v", subject, op, name, got, want)
 				}
 			}
 		}
@@ -35,8 +35,8 @@ func TestAuthorizerIsAsTheModel(t *testing.T) {
 }
 
 // modelAllows decides about a topic by looking at each rule.
-func modelAllows(rules []Rule, ifNone bool, who Subject, op Operation, name string) bool {
-	if who.Principal == "User:root" {
+func modelAllows(rules []Rule, ifNone bool, subject Subject, op Operation, name string) bool {
+	if subject.Principal == "User:root" {
 		return true
 	}
 	implied := map[Operation]string{Describe: "read write delete alter", DescribeConfigs: "alter-configs"}
@@ -47,8 +47,8 @@ func modelAllows(rules []Rule, ifNone bool, who Subject, op Operation, name stri
 			continue
 		}
 		any = true
-		sameHost := r.Host == "*" || r.Host == who.Host || r.Host == "::1" && who.Host == "0:0:0:0:0:0:0:1"
-		if !sameHost || r.Principal != "User:*" && r.Principal != who.Principal {
+		sameHost := r.Host == "*" || r.Host == subject.Host || r.Host == "::1" && subject.Host == "0:0:0:0:0:0:0:1"
+		if !sameHost || r.Principal != "User:*" && r.Principal != subject.Principal {
 			continue
 		}
 		same := r.Operation == op || r.Operation == All
@@ -106,9 +106,9 @@ func BenchmarkAllowed(b *testing.B) {
 			rules = append(rules, Rule{Resource: Topic, Pattern: Literal, Name: name, Principal: "User:alice", Host: Wildcard, Operation: op, Permission: Allow})
 		}
 	}
-	a, who := New(rules, nil, false), Subject{"User:alice", "10.0.0.1"}
+	a, subject := New(rules, nil, false), Subject{"User:alice", "10.0.0.1"}
 	b.ReportAllocs()
 	for b.Loop() {
-		a.Allowed(who, Write, Topic, "payments")
+		a.Allowed(subject, Write, Topic, "payments")
 	}
 }

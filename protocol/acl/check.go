@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Check says whether a rule can be stored. Source: AclControlManager.validateNewAcl.
+// Check returns an error if the rule is not valid and must not be stored. Source: AclControlManager.validateNewAcl.
 func (r Rule) Check() error {
 	switch {
 	case supported[r.Resource] == nil:
@@ -27,7 +27,7 @@ func (r Rule) Check() error {
 	return nil
 }
 
-// Check says whether a filter can be used.
+// Check returns an error if the filter has an invalid resource type, pattern, operation or permission.
 func (f Filter) Check() error {
 	switch {
 	case f.Resource != Any && supported[f.Resource] == nil:

@@ -2,7 +2,7 @@ package acl
 
 import "strings"
 
-// A Filter selects rules. A null text, and each Any, selects all.
+// A Filter selects rules. A nil string field, or a field set to its Any value, matches every rule.
 type Filter struct {
 	Resource   ResourceType `json:"resource"`
 	Pattern    Pattern      `json:"pattern"`
@@ -13,7 +13,7 @@ type Filter struct {
 	Permission Permission   `json:"permission"`
 }
 
-// Selects says whether the filter selects a rule. Source: AclBindingFilter.matches.
+// Selects reports whether the filter matches r. Source: AclBindingFilter.matches.
 func (f Filter) Selects(r Rule) bool {
 	return (f.Resource == Any || f.Resource == r.Resource) && f.selectsName(r) &&
 		(f.Principal == nil || *f.Principal == r.Principal) && (f.Host == nil || *f.Host == r.Host) &&

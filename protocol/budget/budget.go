@@ -28,9 +28,9 @@ const (
 
 // A Pool is the memory of all responses: the limit of one response, and a quarter more.
 //
-// All responses may grow while they use less than that quarter together. Beyond it, only one grows at a time, and the others
-// wait. That one waits for none of them, so there is no deadlock. If it needs space, it waits for clients that read, and closes
-// the connections of those that have read nothing for readTime.
+// All responses may grow while together they use less than that quarter. Beyond it, only one response grows at a time,
+// and the others wait. The growing response waits for none of them, so there is no deadlock. If it needs space, it
+// waits for clients that are reading, and closes the connections of clients that have read nothing for readTime.
 type Pool struct {
 	limit int64
 	large chan struct{} // semaphore: its holder may grow beyond the shared quarter
@@ -53,7 +53,7 @@ type Account struct {
 	ctx  context.Context
 	drop func()
 
-	size     int64     // of what Map has built
+	size     int64     // total size of the results that Map has built
 	reserved int64     // the size up to which the response may grow without asking the pool
 	isLarge  bool      // it holds Pool.large
 	err      error     // why Map stopped
@@ -76,9 +76,10 @@ func From(ctx context.Context) *Account {
 	return a
 }
 
-// Reserve makes sure that the response may take size bytes in all. It may wait for other responses.
+// Reserve ensures that the response may take size bytes in total. It may block until other responses release memory.
 //
-// Errors: POLICY_VIOLATION above the limit, REQUEST_TIMED_OUT if others keep the memory for too long, and that of the context.
+// Errors: POLICY_VIOLATION above the limit, REQUEST_TIMED_OUT if other responses hold the memory for too long, and the
+// error of the account's context.
 func (a *Account) Reserve(size int64) error {
 	if a == nil || size <= max(Free, a.reserved) {
 		return nil
@@ -150,8 +151,8 @@ func (a *Account) awaitLarge() error {
 	}
 }
 
-// growLarge counts size bytes for a, and returns the accounts whose unread responses must be dropped for that. If that is not
-// enough, it also returns how long the next client may still read.
+// growLarge charges size bytes to a, and returns the accounts whose unread responses must be dropped to free that
+// memory. If that is not enough, it also returns how long to wait until the next unread response may be dropped.
 func (p *Pool) growLarge(a *Account, size int64) (victims []*Account, wait time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -172,7 +173,7 @@ func (p *Pool) setLocked(a *Account, size int64) {
 	a.held = size
 }
 
-// Encoded reports that the response is complete, and that only its size bytes on the wire remain until Release.
+// Encoded records that the response is complete, and shrinks the account to its encoded size, which stays charged until Release.
 func (a *Account) Encoded(size int) {
 	if a.reserved == 0 {
 		return
@@ -239,36 +240,37 @@ func (a *Account) leaveLarge() {
 // Reserved returns the most memory that the current response was allowed to take.
 func (a *Account) Reserved() int64 { return a.reserved }
 
-// Err returns why Map refused the elements of the current request, or nil.
+// Err returns the error for which Map rejected the elements of the current request, or nil.
 func (a *Account) Err() error { return a.err }
 
 // Map returns the result of build for each element of a request, and counts the results against the budget. Calls may be nested.
 //
 // If the budget is used up, or the connection's context ends during a large response, Map discards all results. It then returns
 // the result of refuse for each element, which must be small.
-func Map[Q, R any](ctx context.Context, asked []Q, build func(Q) R, refuse func(Q, error) R) []R {
+func Map[Q, R any](ctx context.Context, elements []Q, build func(Q) R, refuse func(Q, error) R) []R {
 	a := From(ctx)
-	results := make([]R, len(asked))
+	results := make([]R, len(elements))
 	if a == nil {
-		for i, one := range asked {
+		for i, one := range elements {
 			results[i] = build(one)
 		}
 		return results
 	}
-	for i := 0; i < len(asked) && a.err == nil; i++ {
+	for i := 0; i < len(elements) && a.err == nil; i++ {
 		before := a.size // a nested call counts parts of this result
-		results[i] = build(asked[i])
+		results[i] = build(elements[i])
 		a.grow(before + Measure(&results[i]).Total())
 	}
 	if a.err != nil {
-		for i, one := range asked {
+		for i, one := range elements {
 			results[i] = refuse(one, a.err)
 		}
 	}
 	return results
 }
 
-// grow sets the size of what Map has built, or notes why Map must stop.
+// grow sets the total size of Map's results and reserves it. If that fails, or the context has ended during a large
+// response, it sets a.err, which stops Map.
 func (a *Account) grow(size int64) {
 	a.size = size
 	if a.err == nil && size > Free {

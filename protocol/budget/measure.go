@@ -14,7 +14,7 @@ type Size struct {
 // Total returns the memory that is needed while the message is encoded.
 func (s Size) Total() int64 { return s.Structures + s.Encoded }
 
-// Measure returns the size of what a pointer points to.
+// Measure returns the memory size and the approximate encoded size of the value that pointer points to.
 func Measure(pointer any) Size {
 	v := reflect.ValueOf(pointer)
 	return layoutOf(v.Type()).measure(v)
@@ -26,7 +26,7 @@ const lengthBytes = 2
 // tagBytes is about the memory of a map with one tagged field.
 const tagBytes = 320
 
-// A layout is what Measure needs to know of a type.
+// A layout caches the facts about a type that Measure needs.
 type layout struct {
 	kind   reflect.Kind
 	memory int64         // of a value itself
@@ -72,7 +72,7 @@ func layoutOf(t reflect.Type) *layout {
 	return l
 }
 
-// measure returns what v takes besides l.memory and l.fixed.
+// measure returns the variable part of v's size: the memory and the encoded bytes beyond l.memory and l.fixed.
 func (l *layout) measure(v reflect.Value) (s Size) {
 	switch l.kind {
 	case reflect.String:

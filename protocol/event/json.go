@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// MarshalJSON leaves out what an event does not say.
+// MarshalJSON encodes the event as a JSON object, omitting the fields that are unset.
 func (e Event) MarshalJSON() ([]byte, error) { return e.AppendJSON(nil), nil }
 
 // AppendJSON appends the event as a JSON object, in schema SchemaVersion.
@@ -67,7 +67,7 @@ func (e *Event) AppendJSON(dst []byte) []byte {
 	return append(w.b, '}')
 }
 
-// A writer appends members of a JSON object behind the first.
+// A writer appends members to a JSON object that already has its first member.
 type writer struct{ b []byte }
 
 func (w *writer) name(name string) {
@@ -95,15 +95,15 @@ func (w *writer) text(name, s string) {
 	w.name(name)
 	quoted, err := json.Marshal(s)
 	if err != nil {
-		panic(err) // a string can always be written
+		panic(err) // marshaling a string cannot fail
 	}
 	w.b = append(w.b, quoted...)
 }
 
-// fields is an Event without its own way to read JSON.
+// fields is an Event without its UnmarshalJSON method.
 type fields Event
 
-// UnmarshalJSON reads what MarshalJSON has written.
+// UnmarshalJSON decodes an event that MarshalJSON encoded.
 func (e *Event) UnmarshalJSON(b []byte) error {
 	read := struct {
 		At   time.Time `json:"at"`
@@ -125,7 +125,7 @@ func (e *Event) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// KindOf is the kind of a name, such as "append".
+// KindOf returns the kind with the given name, such as "append", or an error if there is none.
 func KindOf(name string) (Kind, error) {
 	if i := slices.Index(kindNames[:], name); i > 0 {
 		return Kind(i), nil

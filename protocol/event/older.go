@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Upgrade fills in the fields that releases up to 2a4c054 told only in the sentence of Reason. all are the
-// events of one broker or cluster, oldest first. Nothing else may read these sentences.
+// Upgrade fills in, in place, the fields that releases up to 2a4c054 reported only in the text of Reason. all must be
+// the events of one broker or cluster, oldest first. No other code may parse these texts.
 func Upgrade(all []Event) {
 	var members []string
 	ports := connections{starts: map[int32]int{}, ports: map[connection]int32{}}
@@ -42,14 +42,14 @@ func Upgrade(all []Event) {
 	}
 }
 
-// A connection is counted by its broker, which begins anew at each start.
+// A connection identifies a client connection. A broker's connection numbers restart each time it starts.
 type connection struct {
 	node  int32
 	start int
 	conn  int64
 }
 
-// connections give each connection a port, which earlier releases did not tell.
+// connections assigns a synthetic port to each connection, because earlier releases did not report ports.
 type connections struct {
 	starts map[int32]int // by node
 	ports  map[connection]int32
@@ -69,7 +69,8 @@ func (c *connections) upgrade(e *Event) {
 	e.Port = c.ports[of]
 }
 
-// upgradeFault reads "rule 1: lose-answer api=Produce times=1: the broker answered NONE, but ...".
+// upgradeFault sets Rule, Outcome and Lasting of an old Fault event by parsing a Reason such as "rule 1: lose-answer
+// api=Produce times=1: the broker answered NONE, but ...".
 func upgradeFault(e *Event) {
 	id, rest, ok := strings.Cut(strings.TrimPrefix(e.Reason, "rule "), ": ")
 	if !ok || e.Rule != "" {
@@ -81,7 +82,8 @@ func upgradeFault(e *Event) {
 	e.Lasting = e.Outcome == "held"
 }
 
-// upgradeMember reads "member A takes the place of B: ..." and "member A gets orders-0".
+// upgradeMember sets Member, Replaces and Assigned of an old Group event by parsing a Reason such as "member A takes
+// the place of B: ..." or "member A gets orders-0".
 func upgradeMember(e *Event) {
 	text, ok := strings.CutPrefix(e.Reason, "member ")
 	if !ok || e.Member != "" {
@@ -95,9 +97,10 @@ func upgradeMember(e *Event) {
 	}
 }
 
-// portOfFault finds the request that a fault hit: its client used the same correlation id. Faults that
-// hold a request back are told before the broker's events, the others after them. The broker gets a request that
-// is held when it is let go, which is told again for the same connection of the proxy.
+// portOfFault returns the client port of the request that the Fault event all[at] hit, found by its correlation id, or
+// a unique synthetic port if the broker has no event for it. Faults that hold a request back are reported before the
+// broker's events, the others after them. The broker receives a held request when it is released, which is reported by
+// another Fault event for the same proxy connection.
 func portOfFault(all []Event, at int) int32 {
 	fault := &all[at]
 	step := -1

@@ -9,39 +9,39 @@ import (
 	"time"
 )
 
-// maxText bounds what is kept of a string: names come from clients.
+// maxText limits the stored length of a string, because names come from clients.
 const maxText = 512
 
-// DefaultSize is how many events of each lane a ring keeps unless told otherwise.
+// DefaultSize is the number of events that a ring keeps in each lane by default.
 const DefaultSize = 1 << 14
 
-// A Ring keeps the newest events. Any goroutine may use it.
+// A Ring keeps the newest events. It is safe for concurrent use.
 //
-// Those that come with each batch have a lane of their own, so that a busy
-// producer does not push out how a transaction began.
+// Events that occur for every batch have their own lane, so that a busy producer does not evict the event that started
+// a transaction.
 type Ring struct {
 	mu    sync.Mutex // guards the fields below
 	last  uint64     // the newest event's number
 	rare  lane
 	often lane
-	moved chan struct{} // closed by the next event; nil: nobody waits
+	moved chan struct{} // closed by the next event; nil if no reader is waiting
 }
 
-// A lane is a circular buffer, filled from the front at first. It grows by blocks,
-// so that an idle ring is small and nobody waits for its events to be moved. Ring.mu guards it.
+// A lane is a circular buffer that is first filled from the front. It grows in blocks, so that an idle ring is small
+// and growing never copies events. Ring.mu guards it.
 type lane struct {
 	blocks  []*block
 	kept    int
 	size    int
-	next    int    // where the next one goes, once it is full
+	next    int    // index of the next slot to overwrite, once the lane is full
 	dropped uint64 // the newest number that was overwritten
 }
 
-// A block holds 16 KiB or so.
+// A block holds about 16 KiB.
 type block [43]Event
 
-// NewRing keeps the newest size events of each lane; 0: DefaultSize. An event takes
-// about 380 bytes, once it happened.
+// NewRing returns a ring that keeps the newest size events in each of its two lanes, or DefaultSize if size is not
+// positive. Memory is allocated as events arrive, about 380 bytes for each.
 func NewRing(size int) *Ring {
 	if size <= 0 {
 		size = DefaultSize
@@ -49,20 +49,20 @@ func NewRing(size int) *Ring {
 	return &Ring{rare: lane{size: size}, often: lane{size: size}}
 }
 
-// A Sink takes the events of one node. The zero value takes none.
+// A Sink accepts the events of one node. The zero value discards them.
 type Sink struct {
 	ring *Ring
 	node int32
 }
 
-// Sink is where a node tells its events. Of a nil ring it takes none.
+// Sink returns the Sink through which the given node adds events to r. If r is nil, the Sink discards them.
 func (r *Ring) Sink(node int32) Sink { return Sink{r, node} }
 
-// On says that somebody listens: an event that costs something to make need not be
-// made otherwise.
+// On reports whether the sink records events. If not, the caller can skip building an expensive event.
 func (s Sink) On() bool { return s.ring != nil }
 
-// Add numbers and dates an event, names its node and keeps a copy.
+// Add stores a copy of e in the ring, with the next sequence number, the current time and the sink's node. It truncates
+// overlong strings in e.
 func (s Sink) Add(e *Event) {
 	if s.ring == nil {
 		return
@@ -75,7 +75,7 @@ func (s Sink) Add(e *Event) {
 	s.ring.keep(e, time.Now().UnixNano(), s.node)
 }
 
-// Relay keeps a copy of an event that another ring has told. It is numbered again.
+// Relay stores a copy of an event from another ring. The copy keeps its time and node, and gets a new sequence number.
 func (r *Ring) Relay(e *Event) { r.keep(e, e.At, e.Node) }
 
 func (r *Ring) keep(e *Event, at int64, node int32) {
@@ -96,7 +96,7 @@ func (r *Ring) keep(e *Event, at int64, node int32) {
 	}
 }
 
-// slot is where the next event is kept.
+// slot returns the slot for the next event. If the lane is full, it evicts the oldest event.
 func (l *lane) slot() *Event {
 	if l.kept < l.size {
 		if l.kept == len(l.blocks)*len(block{}) {
@@ -111,13 +111,13 @@ func (l *lane) slot() *Event {
 	return kept
 }
 
-// at is the i-th oldest event that is kept.
+// at returns the i-th oldest event in the lane, counting from 0.
 func (l *lane) at(i int) *Event {
 	i = (l.next + i) % l.size
 	return &l.blocks[i/len(block{})][i%len(block{})]
 }
 
-// after is how many of the kept events are numbered up to n.
+// after returns the index of the first event numbered above n, which is the count of stored events numbered up to n.
 func (l *lane) after(n uint64) int {
 	low, high := 0, l.kept
 	for low < high {
@@ -130,9 +130,9 @@ func (l *lane) after(n uint64) int {
 	return low
 }
 
-// Read copies the oldest events behind number after into the buffer, in order.
-// dropped is the newest number behind it that is kept no more, 0 when there is none: a
-// reader that is slow, or new, does not know all up to there.
+// Read copies the oldest events numbered above after into the buffer, in order, and returns their count. dropped is the
+// highest number above after that has been evicted, or 0 if there is none: a slow or new reader has missed events up to
+// that number.
 func (r *Ring) Read(after uint64, into []Event) (n int, dropped uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -159,15 +159,15 @@ func (r *Ring) Read(after uint64, into []Event) (n int, dropped uint64) {
 	return n, dropped
 }
 
-// Last is the newest event's number, 0 before the first.
+// Last returns the number of the newest event, or 0 if there is none yet.
 func (r *Ring) Last() uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.last
 }
 
-// Wait returns once there are events behind number after. A reader that takes many
-// at a time rests before it asks again, so that each event wakes nobody.
+// Wait blocks until the ring has an event numbered above after, or ctx is done. A reader that processes events in bulk
+// should pause before it calls Wait again, so that not every event causes a wake-up.
 func (r *Ring) Wait(ctx context.Context, after uint64) error {
 	for {
 		r.mu.Lock()
@@ -188,8 +188,8 @@ func (r *Ring) Wait(ctx context.Context, after uint64) error {
 	}
 }
 
-// Kept are all events that the ring has now, in the order of time: those of other processes come to
-// it late. A ring that is nil has none.
+// Kept returns all events in the ring, sorted by time, because events of other processes arrive late. It returns nil
+// for a nil ring.
 func (r *Ring) Kept() (all []Event) {
 	if r == nil {
 		return nil

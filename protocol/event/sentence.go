@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// String says what happened, for somebody who has not read the protocol. Names in it come from
-// clients. The frequent kinds do without fmt, as the page gets thousands of them in a second.
+// String describes the event in a sentence for readers who do not know the protocol. Names in it come from clients. The
+// frequent kinds avoid fmt, because the console page receives thousands of them per second.
 func (e *Event) String() string {
 	switch e.Kind {
 	case Request:
@@ -70,7 +70,7 @@ func (e *Event) String() string {
 	return e.Kind.String()
 }
 
-// readable says how far consumers can read.
+// readable formats an Advance event as a sentence that states up to which offset consumers can read.
 func (e *Event) readable() string {
 	switch {
 	case e.HighWatermark <= 0:
@@ -86,7 +86,7 @@ func (e *Event) refusal() string {
 	return fmt.Sprintf("Broker %d rejected %s%s with %s", e.Node, e.requestFor(), e.sequences(), e.codeAndReason())
 }
 
-// reader says from which broker a consumer reads.
+// reader formats a Reader event as a sentence that states from which broker a consumer reads.
 func (e *Event) reader() string {
 	rack := ""
 	if e.Rack != "" {
@@ -105,7 +105,7 @@ func (e *Event) reader() string {
 	return fmt.Sprintf("%s%s reads %s from broker %d, the leader", e.Subject(), rack, e.Place(), e.Replica)
 }
 
-// delivery says what became of records in a share group.
+// delivery formats a Delivery event as a sentence that states what happened to records of a share group.
 func (e *Event) delivery() string {
 	group := "Share group " + e.Group
 	records := Offsets(e.Offset, e.LastOffset) + " of " + e.Place()
@@ -146,10 +146,11 @@ func (e *Event) DeadLetters(records string) string {
 	return wrote
 }
 
-// Holder names the member of a share group that has the records of an event, or had them.
+// Holder returns a name for the share group member that holds or held the event's records: its client id, or else its member id.
 func (e *Event) Holder() string { return cmp.Or(e.Client, "member "+e.Member) }
 
-// Return says how records have left the member of a share group that had them.
+// Return returns a phrase that explains why a share group member no longer holds the event's records, such as "the lock
+// of worker expired".
 func (e *Event) Return() string {
 	switch e.Action {
 	case Accept:
@@ -166,7 +167,7 @@ func (e *Event) Return() string {
 	return e.Holder() + " left the group"
 }
 
-// transaction says how a transactional id has moved.
+// transaction formats a Transaction event as a sentence that describes the new state of the transactional id.
 func (e *Event) transaction() string {
 	id := e.TransactionalID
 	state := fmt.Sprintf("(%s, epoch %d)", e.State, e.ProducerEpoch)
@@ -202,7 +203,7 @@ func (e *Event) fence() string {
 	return text + ": " + e.Reason
 }
 
-// brokerState says how the state of a broker came about.
+// brokerState returns the verb phrase for the state in a Broker event, such as "has started".
 func (e *Event) brokerState() string {
 	switch e.State {
 	case "started":
@@ -223,7 +224,7 @@ func (e *Event) brokerState() string {
 	return e.State
 }
 
-// request names the request of an event: "the Produce request of shop".
+// request returns a phrase for the event's request, such as "the Produce request of shop".
 func (e *Event) request() string {
 	if e.API < 0 {
 		return "a request of " + e.Who()
@@ -231,7 +232,8 @@ func (e *Event) request() string {
 	return "the " + kmsg.NameForKey(e.API) + " request of " + e.Who()
 }
 
-// requestFor also names the topic or partition that the request was about: "the Produce request of shop for orders-0".
+// requestFor returns a phrase for the event's request that includes its topic or partition, if any: "the Produce
+// request of shop for orders-0".
 func (e *Event) requestFor() string {
 	if e.Topic == "" {
 		return e.request()
@@ -239,7 +241,7 @@ func (e *Event) requestFor() string {
 	return e.request() + " for " + e.Place()
 }
 
-// codeAndReason is why a broker rejected a request, in its own words.
+// codeAndReason returns the name of the event's error code, followed by Reason if it is set.
 func (e *Event) codeAndReason() string {
 	if e.Reason == "" {
 		return e.CodeName()
@@ -247,7 +249,8 @@ func (e *Event) codeAndReason() string {
 	return e.CodeName() + ": " + e.Reason
 }
 
-// sequences names the sequence numbers of a batch of an idempotent producer, by which it is known.
+// sequences formats the producer epoch and sequence numbers of the event's batch in parentheses. It returns "" unless
+// the batch is from an idempotent producer.
 func (e *Event) sequences() string {
 	switch {
 	case e.ProducerID < 0 || e.Sequence < 0:
@@ -258,7 +261,7 @@ func (e *Event) sequences() string {
 	return " (epoch " + number(e.ProducerEpoch) + ", sequences " + number(e.Sequence) + "-" + number(e.LastSequence) + ")"
 }
 
-// CodeName is Kafka's name of the error, such as NOT_ENOUGH_REPLICAS, "" for none.
+// CodeName returns Kafka's name for the error code, such as NOT_ENOUGH_REPLICAS, or "" if there is no error.
 func (e *Event) CodeName() string {
 	if e.Code == 0 {
 		return ""
@@ -266,7 +269,7 @@ func (e *Event) CodeName() string {
 	return kerr.TypedErrorForCode(e.Code).Message
 }
 
-// Place names the partition of an event, or its topic if it is about all of it.
+// Place returns the event's partition as "topic-N", or only the topic if the event has no partition.
 func (e *Event) Place() string {
 	if e.Partition < 0 {
 		return e.Topic
@@ -274,17 +277,17 @@ func (e *Event) Place() string {
 	return e.Topic + "-" + number(e.Partition)
 }
 
-// Who names the client of an event.
+// Who returns the event's client id, or "a client" if it is empty.
 func (e *Event) Who() string {
 	return cmp.Or(e.Client, "a client")
 }
 
-// Subject is Who at the beginning of a sentence. Names stay as they are.
+// Subject returns the event's client id for the start of a sentence: unchanged, or "A client" if it is empty.
 func (e *Event) Subject() string {
 	return cmp.Or(e.Client, "A client")
 }
 
-// Records counts the records from one offset to another: "one record", "3 records".
+// Records formats the number of records from offset first through last: "one record", "3 records".
 func Records(first, last int64) string {
 	if last <= first {
 		return "one record"
@@ -292,7 +295,7 @@ func Records(first, last int64) string {
 	return number(last-first+1) + " records"
 }
 
-// Offsets names offsets: "offset 7", "offsets 7-9".
+// Offsets formats an inclusive range of offsets: "offset 7", "offsets 7-9".
 func Offsets(first, last int64) string {
 	if last <= first {
 		return "offset " + number(first)
@@ -302,7 +305,7 @@ func Offsets(first, last int64) string {
 
 func number[N int16 | int32 | int64](n N) string { return strconv.FormatInt(int64(n), 10) }
 
-// Pronoun stands for the records from one offset to another: "it", "them".
+// Pronoun returns "it" if the offsets first through last are a single record, and otherwise "them".
 func Pronoun(first, last int64) string {
 	if last <= first {
 		return "it"
@@ -310,7 +313,7 @@ func Pronoun(first, last int64) string {
 	return "them"
 }
 
-// Article puts "a" or "an" before a name.
+// Article returns name with "a" or "an" in front of it.
 func Article(name string) string {
 	if strings.ContainsAny(name[:min(len(name), 1)], "AEIOUaeiou") {
 		return "an " + name

@@ -9,15 +9,16 @@ import (
 	"sync/atomic"
 )
 
-// The ports that Listen gives, count of them from lowest on. They are below those that systems give
-// to outgoing connections, and to programs that ask for any free port.
+// Listen chooses among count ports, starting at lowest. They are below the ephemeral ports that systems assign to
+// outgoing connections and to programs that request any free port.
 const lowest, count = 10240, 32768 - 10240
 
-// given counts those that Listen has tried.
+// given counts the ports that Listen has tried.
 var given atomic.Int32
 
-// Listen takes a free port. It gives each port once: one that is closed again is kept for whom it
-// was taken. Processes begin at ports far from each other, for the same reason.
+// Listen opens a TCP listener on a free port of 127.0.0.1. It hands out ports in sequence, so that a port whose
+// listener was closed stays available to its original user. For the same reason, different processes start at ports far
+// apart.
 func Listen() (net.Listener, error) {
 	const tries, apart = 1000, 13923 // count divided by the golden ratio
 	process := int(uint32(os.Getpid()) % count)
@@ -32,7 +33,7 @@ func Listen() (net.Listener, error) {
 	return nil, fmt.Errorf("find a free port between %d and %d: %w", lowest, lowest+count-1, err)
 }
 
-// Address finds a free port without taking it.
+// Address returns a free loopback address, as host:port, without keeping a listener open on it.
 func Address() (string, error) {
 	l, err := Listen()
 	if err != nil {

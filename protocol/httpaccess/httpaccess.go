@@ -1,7 +1,7 @@
-// Package httpaccess decides who may use the page, the HTTP API and the control port of a proxy.
+// Package httpaccess controls access to the console page, the HTTP API and the control port of a proxy.
 //
-// Server.NeedsToken decides at the start whether a server has a token, and Check decides about each request.
-// /metrics, /healthz, /readyz and the identity of a page are open, and the schema registry has the logins of the broker.
+// Server.NeedsToken decides at startup whether a server has a token, and Check authorizes each request. /metrics,
+// /healthz, /readyz and the identity of a page are open, and the schema registry uses the broker's logins.
 package httpaccess
 
 import (
@@ -52,9 +52,10 @@ const Cookie = "oncelog_token"
 // crossOrigin refuses what a page of another origin sends. Programs send neither Origin nor Sec-Fetch-Site.
 var crossOrigin = http.NewCrossOriginProtection()
 
-// Check returns why a request must be refused, or nil. token is empty if the server needs none.
+// Check returns an error if a request must be rejected because of its host name, its origin or a missing token. token
+// is the server's token, or empty if it needs none.
 func Check(r *http.Request, token string) error {
-	if token == "" && !protocol.IsLocal(r.Host) { // with a token it does not matter: a browser keeps it for our name alone
+	if token == "" && !protocol.IsLocal(r.Host) { // with a token the host does not matter: a browser sends the cookie only to our name
 		return fmt.Errorf("%w %s: use localhost or its IP address", ErrHost, r.Host)
 	}
 	checked := *r
@@ -72,7 +73,7 @@ func Check(r *http.Request, token string) error {
 	return ErrToken
 }
 
-// Equal compares two tokens in constant time.
+// Equal reports whether two tokens are equal, in constant time.
 func Equal(given, token string) bool {
 	return subtle.ConstantTimeCompare([]byte(given), []byte(token)) == 1
 }

@@ -1,4 +1,4 @@
-// Package lazy makes what a package needs at its first use. Otherwise each start of the program pays for all packages.
+// Package lazy initializes package-level values on first use, so that the program does not pay for all packages at every start.
 package lazy
 
 import (
@@ -6,7 +6,8 @@ import (
 	"sync"
 )
 
-// Regexp returns a function that compiles a regular expression when it is first called. It panics if the expression is wrong.
+// Regexp returns a function that compiles a regular expression on its first call and returns the cached result. That
+// function panics if the expression is invalid.
 func Regexp(expression string) func() *regexp.Regexp {
 	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expression) })
 }

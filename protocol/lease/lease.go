@@ -1,27 +1,27 @@
-// Package lease lends a request's memory to who sends its batches on.
+// Package lease reference-counts a request's memory, so that code that forwards its batches can keep using them.
 package lease
 
 import "sync/atomic"
 
-// A Lease lets others read a request's frame for longer than the request is served.
-// They must take it before that ends. A nil Lease is none.
+// A Lease is a reference count that keeps a request's frame readable after the request has been served. A reader must
+// call Take before the request ends. A nil *Lease means that there is no lease.
 type Lease struct {
 	frame   []byte
-	readers atomic.Int32 // the request itself is one
+	readers atomic.Int32 // includes the request itself
 	free    func(frame []byte)
 }
 
-// Grant begins a lease with one reader. free, when not nil, gets the frame when the
-// last has released it.
+// Grant initializes the lease on frame with one reference. If free is not nil, it is called with the frame when the
+// last reference is released.
 func (l *Lease) Grant(frame []byte, free func(frame []byte)) {
 	l.frame, l.free = frame, free
 	l.readers.Store(1)
 }
 
-// Take adds a reader. It is for who knows that there is another still.
+// Take adds a reference. The caller must know that another reference is still held.
 func (l *Lease) Take() { l.readers.Add(1) }
 
-// Release ends what Grant or Take began.
+// Release drops a reference from Grant or Take. Dropping the last one passes the frame to the free callback.
 func (l *Lease) Release() {
 	if l.readers.Add(-1) == 0 && l.free != nil {
 		l.free(l.frame)

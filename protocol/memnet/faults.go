@@ -6,18 +6,18 @@ import (
 	"time"
 )
 
-// Cut holds back all that goes from one host to another, until Heal: bytes, the
-// end of a connection and new connections. Like a cable that is pulled, it tells nobody.
+// Cut holds back all traffic from one host to another until Heal is called: data, connection closes and new
+// connections. As with an unplugged cable, neither side gets an error.
 func (n *Network) Cut(from, to string) {
 	n.setCuts(func(cuts map[direction]bool) { cuts[direction{from, to}] = true })
 }
 
-// Heal lets through what a Cut held back.
+// Heal removes the Cut from one host to another and delivers the traffic that it held back.
 func (n *Network) Heal(from, to string) {
 	n.setCuts(func(cuts map[direction]bool) { delete(cuts, direction{from, to}) })
 }
 
-// HealAll ends all cuts and delays.
+// HealAll removes all cuts and delays.
 func (n *Network) HealAll() {
 	n.mu.Lock()
 	clear(n.slow)
@@ -25,7 +25,7 @@ func (n *Network) HealAll() {
 	n.setCuts(func(cuts map[direction]bool) { clear(cuts) })
 }
 
-// setCuts changes the cuts and wakes everyone who may wait for the end of one.
+// setCuts applies change to the set of cuts and wakes all goroutines that may be waiting for a cut to heal.
 func (n *Network) setCuts(change func(map[direction]bool)) {
 	n.mu.Lock()
 	change(n.cuts)
@@ -38,8 +38,8 @@ func (n *Network) setCuts(change func(map[direction]bool)) {
 	}
 }
 
-// Slow has bytes that are written from now on arrive so much later; 0: at once.
-// What is slow or fast keeps its order.
+// Slow delays the bytes that are written from one host to another from now on; 0 removes the delay. Bytes still arrive
+// in order when the delay changes.
 func (n *Network) Slow(from, to string, delay time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -1,5 +1,5 @@
-// Package memnet is a network in memory, for tests: listeners and connections
-// on which goroutines wait as a testing/synctest bubble needs it.
+// Package memnet provides an in-memory network for tests. Its listeners and connections block goroutines durably, as a
+// testing/synctest bubble requires.
 package memnet
 
 import (
@@ -15,9 +15,8 @@ import (
 	"time"
 )
 
-// A Network is a set of listeners and connections in memory. Goroutines wait in
-// it on channels and conditions only, so it works in a synctest bubble. Any
-// number of goroutines may use it.
+// A Network is a set of in-memory listeners and connections. Goroutines wait only on channels and condition variables,
+// so it works in a synctest bubble. It is safe for concurrent use.
 type Network struct {
 	mu        sync.Mutex // guards the fields below
 	listeners map[string]*memListener
@@ -31,7 +30,7 @@ type Network struct {
 // A direction is from one host to another.
 type direction struct{ from, to string }
 
-// New makes a network without listeners.
+// New returns a network without listeners.
 func New() *Network {
 	return &Network{
 		listeners: map[string]*memListener{}, nextPort: 40000,
@@ -45,7 +44,7 @@ type Host struct {
 	name    string
 }
 
-// Host gives a machine its door to the network.
+// Host returns a handle for listening and dialing as the machine with the given name.
 func (n *Network) Host(name string) *Host { return &Host{n, name} }
 
 // Listen opens a listener of a host that is never cut off.
@@ -58,8 +57,7 @@ func (n *Network) Dial(ctx context.Context, network, address string) (net.Conn, 
 	return n.Host("").Dial(ctx, network, address)
 }
 
-// Listen opens a listener; port 0 is given a free port. It has the shape of
-// net.Listen.
+// Listen opens an in-memory listener on this host; port 0 selects a free port. It has the signature of net.Listen.
 func (h *Host) Listen(network, address string) (net.Listener, error) {
 	n := h.network
 	host, portText, err := net.SplitHostPort(address)
@@ -75,7 +73,7 @@ func (h *Host) Listen(network, address string) (net.Listener, error) {
 		ip = net.IPv4(127, 0, 0, 1)
 	}
 	if ip.Equal(net.IPv6loopback) {
-		return nil, &net.OpError{Op: "listen", Net: network, Err: syscall.EADDRNOTAVAIL} // this network has IPv4 alone
+		return nil, &net.OpError{Op: "listen", Net: network, Err: syscall.EADDRNOTAVAIL} // this network has only IPv4
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -94,8 +92,8 @@ func (h *Host) Listen(network, address string) (net.Listener, error) {
 
 func portKey(port int) string { return strconv.Itoa(port) }
 
-// Dial connects to the listener on the address's port; the host may be any. It
-// has the shape of net.Dialer.DialContext.
+// Dial connects to the listener on the address's port; the host in the address is ignored. It blocks while the two
+// hosts are cut off from each other. It has the signature of net.Dialer.DialContext.
 func (h *Host) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	n := h.network
 	_, port, err := net.SplitHostPort(address)
@@ -124,7 +122,7 @@ func (h *Host) Dial(ctx context.Context, network, address string) (net.Conn, err
 	}
 }
 
-// reach waits until nothing is cut between the host and the one on a port.
+// reach blocks until neither direction is cut between h and the host that listens on port, or ctx is done.
 func (h *Host) reach(ctx context.Context, port string) error {
 	n := h.network
 	for {
@@ -183,10 +181,10 @@ type stream struct {
 	way     direction
 
 	mu     sync.Mutex // guards the fields below
-	moved  *sync.Cond // bytes, space, a close or a deadline
+	moved  *sync.Cond // signaled on new data, free space, a close or a deadline
 	data   []byte
-	late   []arrival // of the end of data, in order
-	ended  bool      // the writer closed: what is left may be read
+	late   []arrival // the delayed parts at the end of data, in order
+	ended  bool      // the writer closed; remaining data can still be read
 	broken bool      // the reader closed: writing fails
 }
 
@@ -199,13 +197,13 @@ func (n *Network) newStream(way direction) *stream {
 	return s
 }
 
-// An arrival is when bytes may be read that are on their way.
+// An arrival is the time at which a number of delayed bytes become readable.
 type arrival struct {
 	bytes int
 	at    time.Time
 }
 
-// arrivedLocked is how much of data may be read.
+// arrivedLocked returns how many bytes of s.data are readable now, and drops the arrivals that are due. The caller must hold s.mu.
 func (s *stream) arrivedLocked() int {
 	n, now := len(s.data), time.Now()
 	for len(s.late) > 0 && !now.Before(s.late[0].at) {
@@ -217,8 +215,9 @@ func (s *stream) arrivedLocked() int {
 	return n
 }
 
-// travelLocked holds back the last n bytes of data.
-func (s *stream) travelLocked(n int) {
+// delayLocked makes the last n bytes of s.data unreadable until the network's delay has passed and earlier bytes have
+// arrived. The caller must hold s.mu.
+func (s *stream) delayLocked(n int) {
 	at := time.Now().Add(s.network.delay(s.way))
 	if last := len(s.late) - 1; last >= 0 && at.Before(s.late[last].at) {
 		at = s.late[last].at
@@ -266,7 +265,7 @@ type memConn struct {
 	closed        bool     // guarded by in.mu
 }
 
-// pipe makes the two ends of a connection.
+// pipe returns the client and server ends of a new connection between the hosts dialer and listener.
 func (n *Network) pipe(client, server net.Addr, dialer, listener string) (net.Conn, net.Conn) {
 	up, down := n.newStream(direction{dialer, listener}), n.newStream(direction{listener, dialer})
 	return &memConn{local: client, remote: server, in: down, out: up}, &memConn{local: server, remote: client, in: up, out: down}
@@ -311,10 +310,10 @@ func (c *memConn) Write(b []byte) (int, error) {
 		case c.write.passed():
 			return written, os.ErrDeadlineExceeded
 		}
-		if room := maxBuffered - len(s.data); room > 0 {
-			n := min(room, len(b)-written)
+		if freeSpace := maxBuffered - len(s.data); freeSpace > 0 {
+			n := min(freeSpace, len(b)-written)
 			s.data = append(s.data, b[written:written+n]...)
-			s.travelLocked(n)
+			s.delayLocked(n)
 			written += n
 			s.moved.Broadcast()
 		}
@@ -325,7 +324,7 @@ func (c *memConn) Write(b []byte) (int, error) {
 	}
 }
 
-// Close ends both directions. What was written may still be read by the peer.
+// Close closes both directions. The peer can still read the data that was already written.
 func (c *memConn) Close() error {
 	c.read.set(c.in, time.Time{})
 	c.write.set(c.out, time.Time{})
@@ -338,7 +337,7 @@ func (c *memConn) Close() error {
 	return c.CloseWrite()
 }
 
-// CloseWrite ends what this side sends. It may go on reading.
+// CloseWrite closes the sending direction. The connection can still be read.
 func (c *memConn) CloseWrite() error {
 	c.out.mu.Lock()
 	defer c.out.mu.Unlock()
@@ -347,7 +346,7 @@ func (c *memConn) CloseWrite() error {
 	return nil
 }
 
-// forget drops a stream that nobody reads any more.
+// forget removes a stream whose reader has closed from the network's set of streams.
 func (n *Network) forget(s *stream) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

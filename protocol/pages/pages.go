@@ -4,7 +4,7 @@
 // the id of its pages to the response. Other brokers ignore the field, and other clients never see the response's.
 // Each page returns its id at Path, without a token.
 //
-// The id is random and new at each start, so it also tells apart two clusters that have the same cluster id. It is no secret.
+// The id is random and new at each start, so it also distinguishes two clusters that have the same cluster id. It is not a secret.
 package pages
 
 import (
@@ -39,7 +39,7 @@ const (
 // A Page is an HTTP server of oncelog.
 type Page struct {
 	ID   string `json:"id"`
-	Host string `json:"host,omitempty"` // empty: it listens on every interface
+	Host string `json:"host,omitempty"` // empty if it listens on every interface
 	Port int    `json:"port"`
 }
 
@@ -109,7 +109,7 @@ func Requested(request *kmsg.ApiVersionsRequest) bool {
 	return found
 }
 
-// Write sets the field in a response.
+// Write encodes pages as JSON into the tagged field f of the response.
 func (f Field) Write(response *kmsg.ApiVersionsResponse, pages []Page) error {
 	text, err := json.Marshal(pages)
 	if err == nil {

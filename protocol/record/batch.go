@@ -1,7 +1,7 @@
-// Package record holds the record batch v2 of Kafka (KIP-98): a header view
-// that never decodes records, strict validation, control batches and a builder.
+// Package record implements Kafka's record batch format v2 (KIP-98): a header view that never decodes records, strict
+// validation, control batches and a builder.
 //
-// It knows bytes and rules about bytes; it holds no state and opens no file.
+// It operates only on bytes; it holds no state and opens no files.
 package record
 
 import (
@@ -14,9 +14,9 @@ import (
 
 // Sizes in bytes. Source: org.apache.kafka.common.record.DefaultRecordBatch.
 const (
-	// LogOverhead is the base offset and the length, which the length does not count.
+	// LogOverhead is the size of the base offset and length fields, which the length does not include.
 	LogOverhead = 12
-	// HeaderSize is everything before the first record.
+	// HeaderSize is the size of everything before the first record.
 	HeaderSize = 61
 )
 
@@ -50,10 +50,10 @@ const (
 // magicV2 is the only format that Kafka 4 writes or accepts.
 const magicV2 = 2
 
-// ErrShort says that the bytes end before the batch does.
+// ErrShort indicates that the input ends before the batch does.
 var ErrShort = errors.New("record batch is cut short")
 
-// ErrCorrupt says that the bytes cannot be a record batch.
+// ErrCorrupt indicates that the input is not a valid record batch.
 var ErrCorrupt = errors.New("record batch is corrupt")
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -64,8 +64,7 @@ type Batch []byte
 
 // Peek returns the first batch of b without copying.
 //
-// Errors: ErrShort when more bytes are needed, ErrCorrupt when length or magic
-// cannot be right. The checksum is not looked at.
+// Errors: ErrShort if more bytes are needed, ErrCorrupt if the length or magic is invalid. The checksum is not verified.
 func Peek(b []byte) (Batch, error) {
 	if len(b) < HeaderSize {
 		return nil, ErrShort
@@ -83,60 +82,59 @@ func Peek(b []byte) (Batch, error) {
 	return batch[:batch.Size()], nil
 }
 
-// BaseOffset is the offset of the first record.
+// BaseOffset returns the offset of the first record.
 func (b Batch) BaseOffset() int64 { return int64(binary.BigEndian.Uint64(b[offsetAt:])) }
 
-// Length counts the bytes that follow the length field.
+// Length returns the length field: the number of bytes that follow it.
 func (b Batch) Length() int32 { return int32(binary.BigEndian.Uint32(b[lengthAt:])) }
 
-// Size is the whole batch in bytes, as its length field says.
+// Size returns the size of the whole batch in bytes, according to its length field.
 func (b Batch) Size() int { return LogOverhead + int(b.Length()) }
 
-// LeaderEpoch is the epoch of the leader that appended the batch.
+// LeaderEpoch returns the epoch of the leader that appended the batch.
 func (b Batch) LeaderEpoch() int32 { return int32(binary.BigEndian.Uint32(b[leaderEpochAt:])) }
 
-// Magic is the format version, 2.
+// Magic returns the format version, which is 2 in a valid batch.
 func (b Batch) Magic() int8 { return int8(b[magicAt]) }
 
-// CRC is the stored CRC-32C of everything from the attributes on.
+// CRC returns the stored CRC-32C, which covers everything from the attributes on.
 func (b Batch) CRC() uint32 { return binary.BigEndian.Uint32(b[crcAt:]) }
 
-// Checksum computes what CRC should be.
+// Checksum computes the CRC-32C of the batch's contents. In an intact batch it equals CRC.
 func (b Batch) Checksum() uint32 { return crc32.Checksum(b[attributesAt:], castagnoli) }
 
-// Attributes are the raw attribute bits.
+// Attributes returns the raw attribute bits.
 func (b Batch) Attributes() int16 { return int16(binary.BigEndian.Uint16(b[attributesAt:])) }
 
-// LastOffsetDelta is the last record's offset minus the base offset.
+// LastOffsetDelta returns the last record's offset minus the base offset.
 func (b Batch) LastOffsetDelta() int32 {
 	return int32(binary.BigEndian.Uint32(b[lastOffsetDeltaAt:]))
 }
 
-// LastOffset is the offset of the last record.
+// LastOffset returns the offset of the last record.
 func (b Batch) LastOffset() int64 { return b.BaseOffset() + int64(b.LastOffsetDelta()) }
 
-// NextOffset is the offset after the last record.
+// NextOffset returns the offset after the last record.
 func (b Batch) NextOffset() int64 { return b.LastOffset() + 1 }
 
-// BaseTimestamp is in milliseconds of the Unix epoch; record timestamps are
-// deltas to it. With a delete horizon it holds that horizon instead.
+// BaseTimestamp returns the time, in Unix milliseconds, to which the record timestamps are relative. If the batch has a
+// delete horizon, this field holds the horizon.
 func (b Batch) BaseTimestamp() int64 { return int64(binary.BigEndian.Uint64(b[baseTimestampAt:])) }
 
-// MaxTimestamp is the largest record timestamp in milliseconds, or the append
-// time where the batch says LogAppendTime.
+// MaxTimestamp returns the largest record timestamp in milliseconds, or the append time if the batch uses LogAppendTime.
 func (b Batch) MaxTimestamp() int64 { return int64(binary.BigEndian.Uint64(b[maxTimestampAt:])) }
 
-// ProducerID is -1 for a batch of no idempotent producer.
+// ProducerID returns the producer id, or -1 if the batch is not from an idempotent producer.
 func (b Batch) ProducerID() int64 { return int64(binary.BigEndian.Uint64(b[producerIDAt:])) }
 
-// ProducerEpoch is -1 for a batch of no idempotent producer.
+// ProducerEpoch returns the producer epoch, or -1 if the batch is not from an idempotent producer.
 func (b Batch) ProducerEpoch() int16 { return int16(binary.BigEndian.Uint16(b[producerEpochAt:])) }
 
-// BaseSequence is the sequence number of the first record, -1 for none.
+// BaseSequence returns the sequence number of the first record, or -1 if there is none.
 func (b Batch) BaseSequence() int32 { return int32(binary.BigEndian.Uint32(b[baseSequenceAt:])) }
 
-// LastSequence is the sequence number of the last record; sequences count
-// modulo 2^31. It is -1 for a batch without a sequence.
+// LastSequence returns the sequence number of the last record, or -1 if the batch has no sequence numbers. Sequence
+// numbers wrap around at 2^31.
 func (b Batch) LastSequence() int32 {
 	if b.BaseSequence() < 0 {
 		return -1
@@ -149,22 +147,22 @@ func AddSequence(sequence, n int32) int32 {
 	return int32((int64(sequence) + int64(n)) & math.MaxInt32)
 }
 
-// Count is the number of records.
+// Count returns the number of records.
 func (b Batch) Count() int32 { return int32(binary.BigEndian.Uint32(b[countAt:])) }
 
-// Codec is the compression: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd.
+// Codec returns the compression codec: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd.
 func (b Batch) Codec() int8 { return int8(b.Attributes() & codecMask) }
 
-// LogAppendTime says that timestamps are the broker's append time.
+// LogAppendTime reports whether the timestamps are the broker's append time.
 func (b Batch) LogAppendTime() bool { return b.Attributes()&logAppendTimeBit != 0 }
 
-// IsTransactional says that the records belong to a transaction.
+// IsTransactional reports whether the records belong to a transaction.
 func (b Batch) IsTransactional() bool { return b.Attributes()&transactionalBit != 0 }
 
-// IsControl says that the batch holds a control record, such as a marker.
+// IsControl reports whether the batch holds a control record, such as a marker.
 func (b Batch) IsControl() bool { return b.Attributes()&controlBit != 0 }
 
-// HasDeleteHorizon says that the base timestamp is a delete horizon (KIP-534).
+// HasDeleteHorizon reports whether the base timestamp is a delete horizon (KIP-534).
 func (b Batch) HasDeleteHorizon() bool { return b.Attributes()&deleteHorizonBit != 0 }
 
 // SetBaseOffset patches the base offset, which the checksum does not cover.

@@ -11,17 +11,17 @@ var (
 	errBudget   = errors.New("too much is being decompressed at this moment")
 )
 
-// A Budget bounds the memory of all decompressions of a process together. It
-// never waits: what does not fit is refused.
+// A Budget limits the total memory of all decompressions in a process. It never blocks: an allocation that does not fit
+// is rejected.
 type Budget struct {
 	maxBytes int64
 	used     atomic.Int64
 }
 
-// NewBudget makes a budget of so many bytes.
+// NewBudget returns a budget of maxBytes bytes.
 func NewBudget(maxBytes int64) *Budget { return &Budget{maxBytes: maxBytes} }
 
-// Used is what is being held now, in bytes.
+// Used returns the number of bytes that are currently reserved.
 func (b *Budget) Used() int64 { return b.used.Load() }
 
 func (b *Budget) reserve(n int64) bool {
@@ -32,14 +32,15 @@ func (b *Budget) reserve(n int64) bool {
 	return true
 }
 
-// memoryUse is the share that one decompression has of a budget.
+// memoryUse tracks the part of a Budget that one decompression has reserved.
 type memoryUse struct {
 	limit  int // bytes of decompressed records
 	budget *Budget
 	taken  int64
 }
 
-// reserve accounts for a buffer of size bytes, in place of what it had.
+// reserve raises this decompression's reservation to size bytes in total. It returns an error that wraps errBudget if
+// the budget is exhausted.
 func (s *memoryUse) reserve(size int) error {
 	more := int64(size) - s.taken
 	if s.budget == nil || more <= 0 {
@@ -52,8 +53,9 @@ func (s *memoryUse) reserve(size int) error {
 	return nil
 }
 
-// grow gives b room for more, in steps of factor, up to one byte over the
-// limit so that going over shows.
+// grow returns a copy of b with its capacity multiplied by factor, and reserves that memory. The capacity is capped at
+// one byte over the limit, so that exceeding the limit can be detected. It fails if b is already over the limit or the
+// budget is exhausted.
 func (s *memoryUse) grow(b []byte, factor int) ([]byte, error) {
 	if len(b) > s.limit || cap(b) > s.limit {
 		return nil, fmt.Errorf("%d bytes: %w", s.limit, errTooLarge)
@@ -67,8 +69,9 @@ func (s *memoryUse) grow(b []byte, factor int) ([]byte, error) {
 	return grown, nil
 }
 
-// room gives b room for size bytes more, which must be within the limit.
-func (s *memoryUse) room(b []byte, size int) (_ []byte, err error) {
+// ensureCapacity returns b, grown if necessary to have free capacity for size more bytes. It fails if that would exceed
+// the limit or the budget.
+func (s *memoryUse) ensureCapacity(b []byte, size int) (_ []byte, err error) {
 	if len(b)+size > s.limit {
 		return nil, fmt.Errorf("%d bytes: %w", s.limit, errTooLarge)
 	}

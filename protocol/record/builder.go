@@ -2,8 +2,8 @@ package record
 
 import "encoding/binary"
 
-// BuilderOptions says what the header of a built batch holds. Use
-// NoProducer() for a batch that belongs to no idempotent producer.
+// BuilderOptions holds the header fields of a batch to be built. Use NoProducer() for a batch that does not belong to
+// an idempotent producer.
 type BuilderOptions struct {
 	ProducerID    int64
 	ProducerEpoch int16
@@ -16,14 +16,13 @@ type BuilderOptions struct {
 	control bool
 }
 
-// NoProducer is the options of a batch outside of idempotence: id, epoch and
-// sequence are -1.
+// NoProducer returns the options for a batch without an idempotent producer: the producer id, epoch, base sequence and
+// leader epoch are -1.
 func NoProducer() BuilderOptions {
 	return BuilderOptions{ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1, LeaderEpoch: -1}
 }
 
-// A Builder encodes records into one batch. It serves one goroutine, and one
-// batch: Build ends it.
+// A Builder encodes records into one batch. It is not safe for concurrent use, and must not be used after Build.
 type Builder struct {
 	options BuilderOptions
 	buf     []byte
@@ -32,7 +31,7 @@ type Builder struct {
 	maxTs   int64
 }
 
-// NewBuilder starts a batch.
+// NewBuilder returns a Builder for an empty batch with the given header fields.
 func NewBuilder(options BuilderOptions) *Builder {
 	return &Builder{options: options, buf: make([]byte, HeaderSize, 256), maxTs: -1}
 }
@@ -47,7 +46,7 @@ func (b *Builder) Append(r Record) {
 	b.count++
 }
 
-// Build finishes the batch.
+// Build compresses the records, fills in the header and checksum, and returns the finished batch.
 func (b *Builder) Build() Batch {
 	o := b.options
 	buf := b.buf
@@ -78,10 +77,11 @@ func (b *Builder) Build() Batch {
 	return batch
 }
 
-// writeChecksum writes the checksum.
+// writeChecksum computes the batch's CRC and stores it in the header.
 func (b Batch) writeChecksum() { binary.BigEndian.PutUint32(b[crcAt:], b.Checksum()) }
 
-// appendRecord encodes one record. Source: DefaultRecord.writeTo.
+// appendRecord appends the encoding of r to dst, with the given deltas in place of r's own timestamp and offset.
+// Source: DefaultRecord.writeTo.
 func appendRecord(dst []byte, r Record, timestampDelta int64, offsetDelta int32) []byte {
 	size := 1 + varintSize(timestampDelta) + varintSize(int64(offsetDelta)) +
 		bytesSize(r.Key) + bytesSize(r.Value) + varintSize(int64(len(r.Headers)))
@@ -118,7 +118,7 @@ func bytesSize(b []byte) int {
 	return varintSize(int64(len(b))) + len(b)
 }
 
-// varintSize is how many bytes the zigzag varint of v takes.
+// varintSize returns the number of bytes in the zigzag varint encoding of v.
 func varintSize(v int64) int {
 	n := 1
 	for u := uint64(v)<<1 ^ uint64(v>>63); u >= 0x80; u >>= 7 {

@@ -31,11 +31,10 @@ const (
 
 var errCompressed = errors.New("compressed records are broken")
 
-// decompress puts the decompressed src into dst's memory, or into new memory
-// that spent allows. It reads what Kafka's Java client reads, and refuses what
-// that refuses: a record that is stored must not stop a consumer.
+// decompress returns the decompressed src, in dst's memory or in new memory charged to spent. It accepts and rejects
+// the same inputs as Kafka's Java client, because a stored record must not stop a consumer.
 //
-// Errors: errTooLarge, errBudget, else broken input.
+// Errors: errTooLarge, errBudget; any other error means corrupt input.
 func decompress(dst, src []byte, codec int8, spent *memoryUse) ([]byte, error) {
 	if err := spent.reserve(cap(dst)); err != nil {
 		return nil, err
@@ -55,28 +54,28 @@ func decompress(dst, src []byte, codec int8, spent *memoryUse) ([]byte, error) {
 	return nil, fmt.Errorf("codec %d is unknown: %w", codec, errCompressed)
 }
 
-// DefaultLevel leaves the level of compression to the codec: gzip 6, lz4 9, zstd 3.
+// DefaultLevel selects the codec's default compression level: gzip 6, lz4 9, zstd 3.
 const DefaultLevel = 0
 
-// A compressor names the writers that can take each other's place.
+// A compressor is a codec and a level. Writers with the same compressor are interchangeable.
 type compressor struct {
 	codec int8
 	level int
 }
 
-// A frameWriter is a compressing writer that can be used again.
+// A frameWriter is a reusable compressing writer.
 type frameWriter interface {
 	io.WriteCloser
 	Reset(io.Writer)
 }
 
-// frameWriters holds a *sync.Pool of frameWriters for each compressor in use. A
-// topic's levels are few: those between Kafka's bounds.
+// frameWriters holds a *sync.Pool of frameWriters for each compressor in use. There are few, because a topic's level
+// must be within Kafka's bounds.
 var frameWriters sync.Map
 
 // compress appends src, compressed, to dst.
 func compress(dst, src []byte, codec int8, level int) []byte {
-	c := compressor{codec, level}.merged()
+	c := compressor{codec, level}.normalized()
 	switch c {
 	case compressor{CodecSnappy, DefaultLevel}:
 		return append(dst, xerial.Encode(nil, src)...)
@@ -92,17 +91,18 @@ func compress(dst, src []byte, codec int8, level int) []byte {
 	out := bytes.NewBuffer(dst)
 	w.Reset(out)
 	if _, err := w.Write(src); err != nil {
-		panic(err) // a bytes.Buffer takes everything
+		panic(err) // writing to a bytes.Buffer cannot fail
 	}
 	if err := w.Close(); err != nil {
 		panic(err)
 	}
-	w.Reset(io.Discard) // lets go of the bytes
+	w.Reset(io.Discard) // drops the reference to the output
 	return out.Bytes()
 }
 
-// merged gives levels that this program's libraries do not tell apart one number.
-func (c compressor) merged() compressor {
+// normalized returns c with Kafka's compression level translated to that of the Go library, so that levels that the
+// library does not distinguish compare equal.
+func (c compressor) normalized() compressor {
 	switch c.codec {
 	case CodecSnappy:
 		c.level = DefaultLevel
@@ -111,7 +111,7 @@ func (c compressor) merged() compressor {
 			c.level = gzip.DefaultCompression
 		}
 	case CodecLZ4:
-		// Kafka's default, 9, is its fast compressor; every other level searches.
+		// Kafka's default, 9, selects its fast compressor; every other level selects the high-compression one.
 		if c.level == kafkaLZ4Fast {
 			c.level = DefaultLevel
 		}
@@ -130,7 +130,7 @@ const kafkaLZ4Fast = 9
 
 var lz4Levels = [...]lz4.CompressionLevel{lz4.Fast, lz4.Level1, lz4.Level2, lz4.Level3, lz4.Level4, lz4.Level5, lz4.Level6, lz4.Level7, lz4.Level8, lz4.Level9}
 
-// open makes a writer. Its lz4 frames are those of Kafka's own writer:
+// open returns a new compressing writer for c's codec and level. Its lz4 frames match those of Kafka's own writer:
 // independent blocks of 64 KiB without checksums. Source: Lz4BlockOutputStream.
 func (c compressor) open() frameWriter {
 	var w frameWriter
@@ -142,13 +142,13 @@ func (c compressor) open() frameWriter {
 		lz := lz4.NewWriter(nil)
 		w, err = lz, lz.Apply(lz4.BlockSizeOption(lz4.Block64Kb), lz4.ChecksumOption(false), lz4.CompressionLevelOption(lz4Levels[c.level]))
 	case CodecZstd:
-		// One at a time: a stream keeps no goroutine and no channel.
+		// With a concurrency of 1, a stream holds no goroutine and no channel.
 		w, err = zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true), zstd.WithEncoderLevel(zstd.EncoderLevel(c.level)))
 	default:
 		panic(fmt.Sprintf("record: codec %d is unknown", c.codec))
 	}
 	if err != nil {
-		panic(err) // the levels were checked where the setting was
+		panic(err) // levels are validated when they are configured
 	}
 	return w
 }

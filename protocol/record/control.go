@@ -15,13 +15,12 @@ const (
 // A Control is a transaction marker: the end of one producer's transaction in
 // one partition.
 type Control struct {
-	Commit           bool // false: abort
+	Commit           bool // false for an abort
 	CoordinatorEpoch int32
 }
 
-// NewMarker makes the control batch that ends the transaction of a producer.
-// The timestamp is in milliseconds. Source: org.apache.kafka.common.record.EndTransactionMarker,
-// key and value in version 0.
+// NewMarker returns the control batch that ends a producer's transaction. The timestamp is in milliseconds. Source:
+// org.apache.kafka.common.record.EndTransactionMarker, key and value in version 0.
 func NewMarker(producerID int64, producerEpoch int16, c Control, timestamp int64) Batch {
 	kind := uint16(controlAbort)
 	if c.Commit {
@@ -37,8 +36,8 @@ func NewMarker(producerID int64, producerEpoch int16, c Control, timestamp int64
 	return b.Build()
 }
 
-// Control decodes a control batch. ok is false for a batch of data, and for a
-// control record that is no transaction marker.
+// Control decodes the transaction marker in a control batch. ok is false for a data batch, and for a control record
+// that is not a transaction marker.
 //
 // Errors: ErrCorrupt.
 func (b Batch) Control() (c Control, ok bool, err error) {

@@ -12,11 +12,11 @@ import (
 	"github.com/klauspost/compress/flate"
 )
 
-// Header of a gzip member: a magic, the method, flags and what they announce.
-// Source: RFC 1952. The readers of compress/gzip and klauspost/compress refuse
-// long names, and the latter reserved flags, both of which Java reads.
+// The header of a gzip member: magic, method, flags and the optional fields that the flags announce. Source: RFC 1952.
+// The readers of compress/gzip and klauspost/compress reject long names, and the latter also rejects reserved flags;
+// Java accepts both.
 const (
-	gzipMagic   = "\x1f\x8b\x08" // with the only method
+	gzipMagic   = "\x1f\x8b\x08" // includes the only compression method
 	gzipHeader  = 10
 	gzipTrailer = 8 // checksum and size
 
@@ -26,7 +26,7 @@ const (
 	gzipComment        = 1 << 4
 )
 
-// An inflater keeps its window for the next batch.
+// An inflater is a DEFLATE reader that is reused, with its window, for the next batch.
 type inflater struct {
 	io.ReadCloser
 	src bytes.Reader
@@ -34,9 +34,9 @@ type inflater struct {
 
 var inflaters = sync.Pool{New: func() any { return &inflater{ReadCloser: flate.NewReader(bytes.NewReader(nil))} }}
 
-// gunzip reads all members. As in Java, what follows a member and is no header
-// of another is ignored, as are so few bytes that they can be none.
-// Source: java.util.zip.GZIPInputStream.readTrailer.
+// gunzip decompresses all gzip members in src into dst's memory, which it grows within the limits of spent. As in Java,
+// bytes after a member are ignored if they do not start with a gzip header or are too few for another member. Source:
+// java.util.zip.GZIPInputStream.readTrailer.
 func gunzip(dst, src []byte, spent *memoryUse) ([]byte, error) {
 	r := inflaters.Get().(*inflater)
 	defer func() {
@@ -59,8 +59,8 @@ func gunzip(dst, src []byte, spent *memoryUse) ([]byte, error) {
 	return dst, nil
 }
 
-// member appends the content of one member, without its header, and gives what
-// follows it.
+// member decompresses one gzip member, which src contains without its header, appends the content to dst and verifies
+// the trailer. rest is the input after the member.
 func (r *inflater) member(dst, src []byte, spent *memoryUse) (_, rest []byte, err error) {
 	r.src.Reset(src)
 	if err := r.ReadCloser.(flate.Resetter).Reset(&r.src, nil); err != nil {
@@ -81,7 +81,7 @@ func (r *inflater) member(dst, src []byte, spent *memoryUse) (_, rest []byte, er
 	return dst, trailer[gzipTrailer:], nil
 }
 
-// gzipHeaderSize is how long the header at the start of b is, -1 for none.
+// gzipHeaderSize returns the length of the gzip header at the start of b, or -1 if there is no valid header.
 func gzipHeaderSize(b []byte) int {
 	if len(b) < gzipHeader || string(b[:len(gzipMagic)]) != gzipMagic {
 		return -1
@@ -115,7 +115,7 @@ func gzipHeaderSize(b []byte) int {
 	return at
 }
 
-// readAll appends all that r gives.
+// readAll reads r to EOF and appends the data to dst, which it grows within the limit and budget of spent.
 func readAll(dst []byte, r io.Reader, spent *memoryUse) (_ []byte, err error) {
 	for {
 		if len(dst) == cap(dst) {

@@ -7,15 +7,14 @@ import (
 	"github.com/pierrec/lz4/v4"
 )
 
-// An lz4 frame: a magic, flags, the largest block's size, a checksum of these,
-// then blocks with their lengths. Source: LZ4 Frame Format 1.6, and
-// org.apache.kafka.common.compress.Lz4BlockInputStream, which reads a part of it.
-// The Reader of pierrec/lz4 accepts more than Kafka does, is half as fast with the
-// checks for that before it, and takes its buffers outside the budget.
+// An lz4 frame consists of a magic, flags, the maximum block size, a checksum of these, and length-prefixed blocks.
+// Source: LZ4 Frame Format 1.6, and org.apache.kafka.common.compress.Lz4BlockInputStream, which reads a subset of it.
+// The Reader of pierrec/lz4 is not used: it accepts more than Kafka does, is half as fast once the checks for that are
+// added, and allocates its buffers outside the budget.
 const (
 	lz4Magic = 0x184D2204
 
-	lz4Version          = 0xc0 // the bits of it
+	lz4Version          = 0xc0 // mask of the version bits
 	lz4Independent      = 1 << 5
 	lz4BlockChecksum    = 1 << 4
 	lz4ContentSize      = 1 << 3
@@ -25,21 +24,21 @@ const (
 	lz4SmallestBlockMax = 4 // 64 KiB; each further one is four times as large
 )
 
-// An lz4Frame is the part of a frame's header that counts for what follows.
+// An lz4Frame holds the fields of a frame header that are needed to decode its blocks.
 type lz4Frame struct {
 	flags    byte
 	blockMax int
 }
 
-// unlz4 reads one frame of independent blocks. As in Kafka the content's
-// checksum is not looked at, and what follows the frame is ignored; an empty
-// block ends it.
+// unlz4 decompresses one lz4 frame of independent blocks into dst's memory, which it grows within the limits of spent.
+// As in Kafka, the content checksum is not verified, bytes after the frame are ignored, and an empty block ends the
+// frame.
 func unlz4(dst, src []byte, spent *memoryUse) ([]byte, error) {
 	frame, src, err := lz4Header(src)
 	if err != nil {
 		return nil, err
 	}
-	if dst, err = spent.room(dst[:0], 1); err != nil {
+	if dst, err = spent.ensureCapacity(dst[:0], 1); err != nil {
 		return nil, err // lz4.UncompressBlock needs some memory, however little
 	}
 	for len(src) >= 4 {
@@ -74,7 +73,7 @@ func unlz4(dst, src []byte, spent *memoryUse) ([]byte, error) {
 	return nil, fmt.Errorf("lz4: frame is cut short: %w", errCompressed)
 }
 
-// lz4Header gives what follows the header, too.
+// lz4Header parses and validates the lz4 frame header at the start of src, and returns it with the bytes that follow.
 func lz4Header(src []byte) (f lz4Frame, rest []byte, err error) {
 	size := 7
 	if len(src) >= 5 && src[4]&lz4ContentSize != 0 {
@@ -97,10 +96,11 @@ func lz4Header(src []byte) (f lz4Frame, rest []byte, err error) {
 	return f, src[size:], nil
 }
 
-// block appends one block.
+// block appends the content of the lz4 block src to dst. It decompresses the block if compressed is set, and grows dst
+// within the limits of spent.
 func (f lz4Frame) block(dst, src []byte, compressed bool, spent *memoryUse) (_ []byte, err error) {
 	if !compressed {
-		if dst, err = spent.room(dst, len(src)); err != nil {
+		if dst, err = spent.ensureCapacity(dst, len(src)); err != nil {
 			return nil, err
 		}
 		return append(dst, src...), nil
@@ -109,12 +109,12 @@ func (f lz4Frame) block(dst, src []byte, compressed bool, spent *memoryUse) (_ [
 	if n, err := lz4.UncompressBlock(src, free); err == nil && (!lz4EndsWithCopy(src, free[:n]) || lz4Size(src, f.blockMax) == n) {
 		return dst[:len(dst)+n], nil
 	}
-	// It lacks room, or it is broken.
+	// Either dst is too small or the block is corrupt.
 	size := lz4Size(src, f.blockMax)
 	if size < 0 {
 		return nil, fmt.Errorf("lz4: block is broken: %w", errCompressed)
 	}
-	if dst, err = spent.room(dst, size); err != nil || size == 0 {
+	if dst, err = spent.ensureCapacity(dst, size); err != nil || size == 0 {
 		return dst, err
 	}
 	n, err := lz4.UncompressBlock(src, dst[len(dst):len(dst)+size])
@@ -124,9 +124,9 @@ func (f lz4Frame) block(dst, src []byte, compressed bool, spent *memoryUse) (_ [
 	return dst[:len(dst)+size], nil
 }
 
-// lz4EndsWithCopy says whether a block that became dst may end with a copy, or
-// with one and fewer than five literals, which only lz4Size can tell for sure. It
-// may be wrong when it says so, and seldom is.
+// lz4EndsWithCopy reports whether the block src, which decompressed to dst, may end with a match copy followed by fewer
+// than five literals. It is a fast check with rare false positives; only lz4Size can validate the end of a block for
+// certain.
 func lz4EndsWithCopy(src, dst []byte) bool {
 	for literals := 0; literals < 5 && literals < min(len(src), len(dst)); literals++ {
 		token := len(src) - literals - 1
@@ -137,8 +137,8 @@ func lz4EndsWithCopy(src, dst []byte) bool {
 	return lz4Copied(src, dst)
 }
 
-// lz4Copied says whether the end of src may be a copy that made the end of dst:
-// an offset, and the bytes of a length, all but the last of which are full.
+// lz4Copied reports whether the end of src may encode a match copy that produced the end of dst: an offset, followed by
+// length bytes that are all 255 except the last.
 func lz4Copied(src, dst []byte) bool {
 	const shortest = 4
 	for at := len(src) - 2; at > 0; at-- {
@@ -153,12 +153,11 @@ func lz4Copied(src, dst []byte) bool {
 	return false
 }
 
-// lz4Size is what a compressed block decompresses to, -1 when it is broken or
-// larger than limit. Each sequence is literals and a copy of earlier bytes; the
-// last has literals only, and where a block ends otherwise, LZ4's own decoder
-// refuses it. Source: LZ4 Block Format, end of block conditions.
+// lz4Size returns the decompressed size of the block b, or -1 if the block is corrupt or the size exceeds limit. Each
+// sequence consists of literals and a copy of earlier bytes. The last sequence has only literals, and LZ4's own decoder
+// rejects a block that ends otherwise. Source: LZ4 Block Format, end of block conditions.
 func lz4Size(b []byte, limit int) (size int) {
-	const lastLiterals = 8 // so many bytes follow the literals, or none
+	const lastLiterals = 8 // literals are followed by at least this many bytes, or by none
 	for at := 0; at < len(b); {
 		token := b[at]
 		at++
@@ -184,7 +183,8 @@ func lz4Size(b []byte, limit int) (size int) {
 	return -1
 }
 
-// lz4Length adds the bytes at at to a length, up to the first that is not full.
+// lz4Length decodes an extended lz4 length: it adds the bytes from b[at] on to length, through the first that is not
+// 255. It returns the sum and the position after those bytes.
 func lz4Length(b []byte, at, length int) (int, int) {
 	for at < len(b) {
 		more := b[at]

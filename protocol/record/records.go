@@ -21,25 +21,24 @@ type Header struct {
 	Value []byte // nil for null
 }
 
-// Buffers is scratch memory that may be used for one batch after another, by
-// one goroutine. Its zero value is ready.
+// Buffers is scratch memory that one goroutine can reuse for successive batches. The zero value is ready to use.
 type Buffers struct {
-	// MaxBytes bounds the decompressed records of one batch; 0: 1 GiB, since a
-	// stored batch has been validated under a stricter bound.
+	// MaxBytes limits the decompressed size of one batch's records. Zero means 1 GiB, since a stored batch has been
+	// validated under a stricter limit.
 	MaxBytes int
 
 	data []byte
 }
 
-// Records decodes the records in order. The keys and values of an uncompressed
-// batch point into it, those of a compressed one into buf and end with the next
-// use of buf. With a nil buf they live as long as they are held.
+// Records returns an iterator that decodes the records in order. The keys and values of an uncompressed batch point
+// into the batch. Those of a compressed batch point into buf and are valid until its next use; if buf is nil, they stay
+// valid.
 //
-// Errors: ErrCorrupt ends the iteration. The checksum is not looked at.
+// Errors: ErrCorrupt ends the iteration. The checksum is not verified.
 func (b Batch) Records(buf *Buffers) iter.Seq2[Record, error] { return b.Select(buf, nil) }
 
-// Select is Records for the records that keep accepts; nil accepts all. keep receives each record without its headers,
-// which are costly to decode, and the record's encoded bytes.
+// Select is like Records, but yields only the records for which keep returns true; a nil keep accepts all. keep
+// receives each record without its headers, which are costly to decode, and the record's encoded bytes.
 func (b Batch) Select(buf *Buffers, keep func(r *Record, encoded []byte) bool) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		data, err := b.payload(buf)
@@ -47,9 +46,9 @@ func (b Batch) Select(buf *Buffers, keep func(r *Record, encoded []byte) bool) i
 			yield(Record{}, err)
 			return
 		}
-		var asked *Record // the argument of keep, which escapes to the heap
+		var candidate *Record // the argument of keep, which escapes to the heap
 		if keep != nil {
-			asked = new(Record)
+			candidate = new(Record)
 		}
 		for n := range b.Count() {
 			var v view
@@ -59,9 +58,9 @@ func (b Batch) Select(buf *Buffers, keep func(r *Record, encoded []byte) bool) i
 				return
 			}
 			if keep != nil {
-				*asked = b.decodeWithoutHeaders(data, &v)
+				*candidate = b.decodeWithoutHeaders(data, &v)
 			}
-			if (keep == nil || keep(asked, data[:size])) && !yield(b.decode(data, &v), nil) {
+			if (keep == nil || keep(candidate, data[:size])) && !yield(b.decode(data, &v), nil) {
 				return
 			}
 			data = data[size:]
@@ -72,7 +71,7 @@ func (b Batch) Select(buf *Buffers, keep func(r *Record, encoded []byte) bool) i
 	}
 }
 
-// payload is the encoded records, decompressed.
+// payload returns the batch's encoded records, decompressed into buf if necessary. buf may be nil.
 func (b Batch) payload(buf *Buffers) ([]byte, error) {
 	if b.Codec() == CodecNone || len(b) == HeaderSize {
 		return b[HeaderSize:], nil
@@ -117,7 +116,8 @@ func (b Batch) decodeWithoutHeaders(data []byte, v *view) Record {
 	return r
 }
 
-// decodeHeaders relies on walkRecord having seen that all of it is there.
+// decodeHeaders decodes the headers of the record v in data. It does no bounds checks of its own: walkRecord must have
+// validated the record.
 func decodeHeaders(data []byte, v *view) []Header {
 	headers := make([]Header, v.headers)
 	at := v.headersAt

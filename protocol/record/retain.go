@@ -2,11 +2,10 @@ package record
 
 import "encoding/binary"
 
-// Retain copies a stored batch with only the records that keep wants, for
-// compaction. Offsets, sequence numbers, producer and codec stay, the last
-// offset too, so that a batch without records still tells a producer's last
-// sequence. deleteHorizon, in milliseconds, is set on a batch that has none
-// (KIP-534); 0 for none. The batch itself comes back when nothing changes.
+// Retain returns a copy of a stored batch with only the records for which keep returns true, for compaction. Offsets,
+// sequence numbers, producer, codec and the last offset are preserved, so that even a batch without records still
+// carries the producer's last sequence. A positive deleteHorizon, in milliseconds, is set on a batch that has none yet
+// (KIP-534). If nothing changes, Retain returns b itself.
 //
 // Errors: ErrCorrupt. Source: org.apache.kafka.common.record.MemoryRecords.filterTo.
 func (b Batch) Retain(keep func(Record) bool, deleteHorizon int64, buf *Buffers) (Batch, error) {
@@ -45,8 +44,8 @@ func (b Batch) Retain(keep func(Record) bool, deleteHorizon int64, buf *Buffers)
 	return out, nil
 }
 
-// DeleteHorizon is the time in milliseconds from which on tombstones and
-// markers of the batch may be removed, 0 when it is not set.
+// DeleteHorizon returns the time in milliseconds from which the batch's tombstones and markers may be removed, or 0 if
+// it is not set.
 func (b Batch) DeleteHorizon() int64 {
 	if !b.HasDeleteHorizon() {
 		return 0
@@ -54,8 +53,8 @@ func (b Batch) DeleteHorizon() int64 {
 	return b.BaseTimestamp()
 }
 
-// withRecords is a copy of the batch around other records. An empty batch has no
-// payload at all, whatever its codec.
+// withRecords returns a new batch with b's header and the encoded records in data, compressed with the given codec and
+// level. It updates the length, codec and checksum. An empty batch has no payload and no codec.
 func (b Batch) withRecords(data []byte, codec int8, level int) Batch {
 	if len(data) == 0 {
 		codec = CodecNone

@@ -11,22 +11,21 @@ const KeepCodec int8 = -1
 
 // Target is the form that a topic stores batches in.
 type Target struct {
-	LogAppendTime int64 // the append time in milliseconds; 0: the client's timestamps
-	Codec         int8  // compression.type; KeepCodec: as sent
-	Level         int   // compression.gzip.level and the like of that codec, where it recompresses
-	MaxBytes      int   // max.message.bytes, for a recompressed batch; 0: no limit
-	// Budget of the process, for recompressing; nil: none.
+	LogAppendTime int64 // the append time in milliseconds; 0 keeps the client's timestamps
+	Codec         int8  // compression.type; KeepCodec keeps the client's
+	Level         int   // compression.gzip.level or its equivalent for Codec; used when recompressing
+	MaxBytes      int   // max.message.bytes, for a recompressed batch; 0 means no limit
+	// Budget is the process's memory budget for recompressing, or nil for none.
 	Budget *Budget
 }
 
-// Rewrite brings a validated batch into its stored form. Most batches come back
-// as they are. A wrong maximal timestamp and LogAppendTime, also one that the
-// client sent, are patched in place; another codec gives a new batch.
+// Rewrite converts a validated batch to the form in which it is stored. Most batches are returned unchanged. A wrong
+// maximum timestamp and the LogAppendTime attribute, even one that the client set, are patched in place; a change of
+// codec produces a new batch.
 //
-// Errors are *Invalid: MessageTooLarge when the recompressed batch is over the
-// limit, RequestTimedOut when the budget is spent, and UnknownServerError for
-// uneven offsets in a compressed batch that stays as it is: Kafka's attempt to
-// number them anew fails, and only another codec lets it succeed.
+// Errors are *Invalid: MessageTooLarge if the recompressed batch exceeds the limit, RequestTimedOut if the budget is
+// exhausted, and UnknownServerError for uneven offsets in a compressed batch that keeps its codec: Kafka's attempt to
+// renumber them fails, and succeeds only with a change of codec.
 func Rewrite(b Batch, info Info, t Target) (Batch, error) {
 	recompress := t.Codec != KeepCodec && t.Codec != b.Codec()
 	if info.UnevenOffsets && b.Codec() != CodecNone && !recompress {
@@ -48,10 +47,9 @@ func Rewrite(b Batch, info Info, t Target) (Batch, error) {
 	return b, nil
 }
 
-// recompress copies the batch with its records in the target's codec. One that would
-// be too large uncompressed is refused before it takes the memory. As in Kafka
-// each record is written as it reads, and no delete horizon is kept.
-// Source: LogValidator.buildRecordsAndAssignOffsets.
+// recompress returns a copy of the batch with its records in the target's codec. If the target is uncompressed and the
+// result would be too large, it fails before allocating the memory. As in Kafka, each record is written as a consumer
+// would read it, and the delete horizon is dropped. Source: LogValidator.buildRecordsAndAssignOffsets.
 func (b Batch) recompress(info Info, t Target) (recoded Batch, err error) {
 	tooLarge := func(size int) error {
 		if t.MaxBytes <= 0 || size <= t.MaxBytes {
@@ -83,8 +81,8 @@ func (b Batch) recompress(info Info, t Target) (recoded Batch, err error) {
 	return recoded, err
 }
 
-// renumbered encodes validated records again, with offset deltas that count 0, 1, 2
-// and the timestamps that readers see.
+// renumbered returns the validated records in data re-encoded with consecutive offset deltas 0, 1, 2 and with the
+// timestamps that consumers see.
 func (b Batch) renumbered(data []byte) (even []byte) {
 	for i := range b.Count() {
 		var v view
@@ -96,8 +94,8 @@ func (b Batch) renumbered(data []byte) (even []byte) {
 	return even
 }
 
-// SetLogAppendTime makes the broker's append time, in milliseconds, the
-// timestamp of all records, and computes the checksum again.
+// SetLogAppendTime marks the batch as LogAppendTime, so that timestamp, in milliseconds, applies to all its records,
+// and updates the checksum.
 func (b Batch) SetLogAppendTime(timestamp int64) {
 	b.setAttributes(uint16(b.Attributes()) | logAppendTimeBit)
 	b.setMaxTimestamp(timestamp)
@@ -108,7 +106,7 @@ func (b Batch) setMaxTimestamp(timestamp int64) {
 	binary.BigEndian.PutUint64(b[maxTimestampAt:], uint64(timestamp))
 }
 
-// setAttributes drops bits without a meaning, as Kafka does when it writes them.
+// setAttributes writes the batch's attributes in place. It clears undefined bits, as Kafka does, and does not update the checksum.
 func (b Batch) setAttributes(attributes uint16) {
 	binary.BigEndian.PutUint16(b[attributesAt:], attributes&knownBits)
 }

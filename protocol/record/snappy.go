@@ -16,8 +16,9 @@ const (
 	snappyRatio = 22
 )
 
-// unsnappy reads both forms. Where a length is expected, another stream may
-// begin; up to three bytes that are left over are none. Source: SnappyInputStream.
+// unsnappy decompresses src, in snappy-java's framing or as one bare block, into dst's memory, which it grows within
+// the limits of spent. Another stream may start where a block length is expected, and up to three trailing bytes are
+// ignored. Source: SnappyInputStream.
 func unsnappy(dst, src []byte, spent *memoryUse) (_ []byte, err error) {
 	dst = dst[:0]
 	if len(src) < xerialHeader || string(src[:len(xerialMagic)]) != xerialMagic {
@@ -42,8 +43,8 @@ func unsnappy(dst, src []byte, spent *memoryUse) (_ []byte, err error) {
 	return dst, nil
 }
 
-// nextSnappyStream gives what follows the header of a further stream. As in
-// snappy-java the version counts only where the whole magic is right.
+// nextSnappyStream skips the header of a concatenated snappy-java stream at the start of src, and returns the bytes
+// after it. As in snappy-java, the version is checked only if the whole magic matches.
 func nextSnappyStream(src []byte) ([]byte, error) {
 	if len(src) < xerialHeader {
 		return nil, fmt.Errorf("snappy: header of a stream cut after %d bytes: %w", len(src), errCompressed)
@@ -54,14 +55,14 @@ func nextSnappyStream(src []byte) ([]byte, error) {
 	return src[xerialHeader:], nil
 }
 
-// snappyBlock appends a block. The decoder is Google's, since those of S2 also
-// take S2's own extension of the format, which no Kafka client reads.
+// snappyBlock decompresses one snappy block and appends it to dst, within the limits of spent. It uses Google's
+// decoder, because the S2 decoders also accept S2's extension of the format, which no Kafka client can read.
 func snappyBlock(dst, src []byte, spent *memoryUse) ([]byte, error) {
 	size, err := snappy.DecodedLen(src)
 	if err != nil || size > snappyRatio*len(src) {
 		return nil, fmt.Errorf("snappy: %d bytes cannot become %d: %w", len(src), size, errCompressed)
 	}
-	if dst, err = spent.room(dst, size); err != nil {
+	if dst, err = spent.ensureCapacity(dst, size); err != nil {
 		return nil, err
 	}
 	got, err := snappy.Decode(dst[len(dst):len(dst)+size], src)

@@ -11,58 +11,56 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// defaultDecompressed is 128 times max.message.bytes' default: more than text and
-// logs are pressed by. Kafka has no such limit.
+// defaultDecompressed is 128 times the default of max.message.bytes, which is above the compression ratio of text and
+// logs. Kafka has no such limit.
 const defaultDecompressed = 128 << 20
 
-// Limits is what the topic and the broker allow a client's batch.
+// Limits holds the restrictions that the topic and the broker place on a client's batch.
 type Limits struct {
-	MaxBytes int   // max.message.bytes; 0: no limit
+	MaxBytes int   // max.message.bytes; 0 means no limit
 	Now      int64 // the broker's clock in milliseconds
-	// TimestampBefore and TimestampAfter bound how far a record's timestamp
-	// may lie before and after Now; 0: no limit, less than 1 ms: not at all
-	// (message.timestamp.before.max.ms, message.timestamp.after.max.ms).
+	// TimestampBefore and TimestampAfter limit how far a record's timestamp may lie before and after Now
+	// (message.timestamp.before.max.ms, message.timestamp.after.max.ms). Zero means no limit, and a value below 1 ms
+	// allows no difference.
 	TimestampBefore, TimestampAfter time.Duration
-	// LogAppendTime says that the topic's timestamps are the broker's, so that
-	// those of the client do not count (message.timestamp.type).
+	// LogAppendTime is set if the topic uses the broker's timestamps, so that the client's are ignored (message.timestamp.type).
 	LogAppendTime bool
 	Compacted     bool    // records need a key (cleanup.policy=compact)
-	NoZstd        bool    // Produce before v7
-	Decompressed  int     // bytes of one batch, decompressed; 0: 128 MiB
-	Budget        *Budget // of the process; nil: none
+	NoZstd        bool    // set for Produce before v7
+	Decompressed  int     // limit on the decompressed bytes of one batch; 0 means 128 MiB
+	Budget        *Budget // the process's budget; nil for none
 }
 
-// Info is what validation found besides.
+// Info holds the facts about a batch that validation has found.
 type Info struct {
-	MaxTimestamp  int64 // largest record timestamp in milliseconds, -1 for none since 1970
-	RawBytes      int   // the records decompressed
-	UnevenOffsets bool  // offset deltas do not count 0, 1, 2
+	MaxTimestamp  int64 // largest record timestamp in milliseconds; -1 if all are negative
+	RawBytes      int   // decompressed size of the records
+	UnevenOffsets bool  // the offset deltas are not 0, 1, 2 and so on
 }
 
-// Invalid says which rule a batch broke. It unwraps to a *kerr.Error.
+// Invalid is the error for a batch that breaks a rule. It unwraps to a *kerr.Error.
 type Invalid struct {
 	Record int32 // index within the batch, -1 when the batch itself is wrong
 	Reason string
 	Err    *kerr.Error
-	More   []Rejected // the further records that were rejected; maxRejected at most
-	// Framing says that the bytes are not one whole batch of magic 2 in a codec that
-	// the request's version has. Kafka sees that before it looks at the log.
+	More   []Rejected // further rejected records, at most maxRejected
+	// Framing is set if the input is not exactly one whole batch of magic 2, in a codec that the request's version
+	// supports. Kafka checks this before it looks at the log.
 	Framing bool
 }
 
-// Rejected is a record that the topic does not take: it lacks a key, or its
-// timestamp is out of bounds. The client fails it for that reason, and the rest
-// of the batch for being in its company (KIP-467).
+// Rejected identifies a record that the topic does not accept, because it lacks a key or its timestamp is out of
+// bounds. The client fails that record with this reason, and the other records because they are in the same batch
+// (KIP-467).
 type Rejected struct {
 	Record int32 // index within the batch
 	Reason string
 }
 
-// maxRejected bounds the records that an answer names, so that it is no larger
-// than the request by much.
+// maxRejected limits the records that a response lists, so that it is not much larger than the request.
 const maxRejected = 1000
 
-// Error has the record, the reason and Kafka's name of the code.
+// Error returns the index of the record, if any, the reason and Kafka's name for the error code.
 func (e *Invalid) Error() string {
 	if e.Record < 0 {
 		return e.Reason + ": " + e.Err.Message
@@ -70,27 +68,23 @@ func (e *Invalid) Error() string {
 	return fmt.Sprintf("record %d: %s: %s", e.Record, e.Reason, e.Err.Message)
 }
 
-// Unwrap gives the Kafka error.
+// Unwrap returns the Kafka error.
 func (e *Invalid) Unwrap() error { return e.Err }
 
 func invalid(code *kerr.Error, format string, args ...any) *Invalid {
 	return &Invalid{Record: -1, Reason: fmt.Sprintf(format, args...), Err: code}
 }
 
-// Validate checks that b is one batch that a client may append, and gives it
-// without what follows it. It changes nothing; Rewrite brings the batch into the
-// form that is stored.
+// Validate checks that b is one batch that a client may append, and returns the batch without any trailing bytes. It
+// does not modify b; Rewrite converts the batch to its stored form.
 //
-// Every record is walked: in place without an allocation, or, when compressed,
-// in a pooled buffer. What Kafka stores is accepted, however odd, and refused is
-// what its consumers cannot read.
+// Every record is checked: in place without allocating or, if the batch is compressed, in a pooled buffer. Batches that
+// Kafka stores are accepted, however odd, and batches that its consumers cannot read are rejected.
 //
-// Errors are *Invalid: InvalidRecord, CorruptMessage, InvalidTimestamp,
-// InvalidProducerEpoch, MessageTooLarge, UnsupportedCompressionType,
-// UnknownServerError for what cannot be decompressed (the client does not try
-// again), and RequestTimedOut when the budget is spent (it does).
-// Source: ProduceRequest.validateRecords, UnifiedLog.analyzeAndValidateRecords,
-// LogValidator.
+// Errors are *Invalid: InvalidRecord, CorruptMessage, InvalidTimestamp, InvalidProducerEpoch, MessageTooLarge,
+// UnsupportedCompressionType, UnknownServerError if the batch cannot be decompressed (the client does not retry), and
+// RequestTimedOut if the budget is exhausted (the client retries). Source: ProduceRequest.validateRecords,
+// UnifiedLog.analyzeAndValidateRecords, LogValidator.
 func Validate(b []byte, l Limits) (Batch, Info, error) {
 	batch, unframed := checkFraming(b)
 	if unframed == nil && l.NoZstd && batch.Codec() == CodecZstd {
@@ -110,8 +104,7 @@ func Validate(b []byte, l Limits) (Batch, Info, error) {
 	return batch, info, nil
 }
 
-// checkFraming checks that b begins with a whole batch of magic 2, and that no other batch
-// follows.
+// checkFraming checks that b starts with a whole batch of magic 2 and that no other batch follows, and returns that batch.
 func checkFraming(b []byte) (Batch, *Invalid) {
 	size, err := nextSize(b)
 	switch {
@@ -132,8 +125,8 @@ func checkFraming(b []byte) (Batch, *Invalid) {
 	return b[:size:size], nil
 }
 
-// nextSize is the size of the batch at the start of b, 0 when it is not whole.
-// Too few bytes to tell are no batch either. Source: ByteBufferLogInputStream.
+// nextSize returns the size of the batch at the start of b, 0 if b does not contain a whole batch, or an error if the
+// length or magic is invalid. Source: ByteBufferLogInputStream.
 func nextSize(b []byte) (int, *Invalid) {
 	const shortest = 14 // length of the smallest batch of magic 0
 	if len(b) < LogOverhead {
@@ -143,7 +136,7 @@ func nextSize(b []byte) (int, *Invalid) {
 	if length < shortest {
 		return 0, invalid(kerr.CorruptMessage, "batch length %d", length)
 	}
-	if length > math.MaxInt32-LogOverhead { // Kafka's sum of both overflows
+	if length > math.MaxInt32-LogOverhead { // adding the two overflows in Kafka
 		return 0, invalid(kerr.UnknownServerError, "batch length %d", length)
 	}
 	if len(b) <= magicAt {
@@ -158,7 +151,7 @@ func nextSize(b []byte) (int, *Invalid) {
 	return 0, nil
 }
 
-// checkHeader is everything that needs no record, with the checksum.
+// checkHeader validates everything that does not require decoding records: the header fields, the size and the checksum.
 func (l *Limits) checkHeader(b Batch) error {
 	attributes := binary.BigEndian.Uint16(b[attributesAt:])
 	switch {
@@ -180,8 +173,8 @@ func (l *Limits) checkHeader(b Batch) error {
 	return checkProducer(b)
 }
 
-// checkProducer checks what a producer id comes with. A negative id is none, and
-// an epoch of -1 is older than any other.
+// checkProducer validates the base sequence and epoch of a batch that has a producer id. A negative id means no
+// producer, and an epoch of -1 is accepted as older than any other.
 func checkProducer(b Batch) error {
 	switch {
 	case b.ProducerID() < 0:
@@ -208,11 +201,10 @@ func (l *Limits) checkRecords(b Batch) (info Info, err error) {
 	return info, err
 }
 
-// decompressed calls use with the encoded records of a client's batch, which are
-// gone when it returns: in place or, when compressed, in pooled memory that the
-// limit (0: 128 MiB) and the budget allow.
+// decompressed calls use with the encoded records of a client's batch; data is valid only during the call. A compressed
+// batch is first decompressed into pooled memory, subject to limit (0 means 128 MiB) and budget.
 //
-// Errors: MessageTooLarge, RequestTimedOut, UnknownServerError, those of use.
+// Errors: MessageTooLarge, RequestTimedOut, UnknownServerError, and the errors of use.
 func (b Batch) decompressed(limit int, budget *Budget, use func(data []byte) error) error {
 	if b.Codec() == CodecNone {
 		return use(b[HeaderSize:])
@@ -241,7 +233,7 @@ func (b Batch) decompressed(limit int, budget *Budget, use func(data []byte) err
 	return use(data)
 }
 
-// walk checks all records of the batch; data holds them decompressed.
+// walk validates all records of b, given decompressed in data, and returns the Info that it collects.
 func (l *Limits) walk(b Batch, data []byte) (Info, error) {
 	info := Info{MaxTimestamp: -1, RawBytes: len(data)}
 	base, appendTime := b.BaseTimestamp(), b.LogAppendTime()
@@ -259,7 +251,7 @@ func (l *Limits) walk(b Batch, data []byte) (Info, error) {
 		if appendTime {
 			timestamp = b.MaxTimestamp()
 		}
-		if reason, code := l.judge(&v, timestamp, appendTime); code != nil {
+		if reason, code := l.checkRecord(&v, timestamp, appendTime); code != nil {
 			wrong = wrong.addRejected(Rejected{i, reason}, code)
 		}
 		info.MaxTimestamp = max(info.MaxTimestamp, timestamp)
@@ -274,8 +266,8 @@ func (l *Limits) walk(b Batch, data []byte) (Info, error) {
 	return info, nil
 }
 
-// addRejected adds a rejected record. As in Kafka one timestamp decides the code of the
-// batch. Source: LogValidator.processRecordErrors.
+// addRejected adds a rejected record to e, or to a new Invalid if e is nil, and returns it. As in Kafka, one invalid
+// timestamp determines the error code of the whole batch. Source: LogValidator.processRecordErrors.
 func (e *Invalid) addRejected(r Rejected, code *kerr.Error) *Invalid {
 	if e == nil {
 		return &Invalid{Record: r.Record, Reason: r.Reason, Err: code}
@@ -289,10 +281,10 @@ func (e *Invalid) addRejected(r Rejected, code *kerr.Error) *Invalid {
 	return e
 }
 
-// judge says why the topic does not take a record; a nil code means it does.
-// Where the batch says LogAppendTime, its time is that of a broker it was read
-// from, and counts as the client's.
-func (l *Limits) judge(v *view, timestamp int64, appendTime bool) (reason string, code *kerr.Error) {
+// checkRecord checks one record's key and timestamp against the topic's rules. It returns the reason and the error
+// code, or a nil code if the record is accepted. If the batch is marked LogAppendTime (appendTime), its time comes from
+// a broker that it was read from, and is treated as the client's.
+func (l *Limits) checkRecord(v *view, timestamp int64, appendTime bool) (reason string, code *kerr.Error) {
 	switch {
 	case l.Compacted && v.keySize < 0:
 		return "a compacted topic needs a key in each record", kerr.InvalidRecord
@@ -304,7 +296,7 @@ func (l *Limits) judge(v *view, timestamp int64, appendTime bool) (reason string
 	return l.outOfTime(timestamp), kerr.InvalidTimestamp
 }
 
-// outOfTime says how far a timestamp is from the broker's clock.
+// outOfTime returns the error message for a timestamp that is too far from the broker's clock.
 func (l *Limits) outOfTime(timestamp int64) string {
 	apart := time.Duration(timestamp-l.Now) * time.Millisecond
 	switch {
@@ -317,8 +309,8 @@ func (l *Limits) outOfTime(timestamp int64) string {
 	}
 }
 
-// inTime compares as Kafka does, down to where the difference wraps around.
-// Source: LogValidator.recordHasInvalidTimestamp.
+// inTime reports whether timestamp is within the allowed distance of the broker's clock. It compares as Kafka does,
+// including the overflow of the difference. Source: LogValidator.recordHasInvalidTimestamp.
 func (l *Limits) inTime(timestamp int64) bool {
 	behind := l.Now - timestamp
 	late := l.TimestampBefore != 0 && behind > l.TimestampBefore.Milliseconds()

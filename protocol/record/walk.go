@@ -5,7 +5,7 @@ import (
 	"math"
 )
 
-// view is one encoded record, taken apart but not copied.
+// A view describes the fields of one encoded record without copying them.
 type view struct {
 	timestampDelta int64
 	offsetDelta    int32
@@ -16,11 +16,11 @@ type view struct {
 	keyAt, valueAt, headersAt int
 }
 
-// A flaw is why a record cannot be right, "" for none.
+// A flaw is the reason why a record is malformed, or "" if it is valid.
 type flaw string
 
-// walkRecord takes the record at the start of b apart and gives its size in
-// bytes. It allocates nothing.
+// walkRecord parses the record at the start of b into v and returns its size in bytes, or the reason why it is
+// malformed. It does not allocate.
 //
 // Source: org.apache.kafka.common.record.DefaultRecord.
 func walkRecord(b []byte, v *view) (size int, why flaw) {
@@ -66,8 +66,8 @@ func walkRecord(b []byte, v *view) (size int, why flaw) {
 	return end, ""
 }
 
-// nullable reads a varint length and passes over as many bytes. Any negative
-// length is null, -1. The new position is -1 when that cannot be.
+// nullable reads a varint length at b[at] and skips that many bytes. It returns the length, which is -1 for null (any
+// negative length), and the position after the field, which is -1 if the field is malformed or truncated.
 func nullable(b []byte, at int) (size int32, next int) {
 	size, at = varint(b, at)
 	if at < 0 || int(size) > len(b)-at {
@@ -76,8 +76,7 @@ func nullable(b []byte, at int) (size int32, next int) {
 	return max(size, -1), at + int(max(size, 0))
 }
 
-// varint reads a zigzag varint of at most 32 bits at position at. The new
-// position is -1 when there is none.
+// varint decodes a zigzag varint of at most 32 bits at b[at]. next is the position after it, or -1 if there is no valid varint.
 func varint(b []byte, at int) (value int32, next int) {
 	if at < len(b) && b[at] < 0x80 {
 		u := uint32(b[at])
@@ -91,7 +90,7 @@ func varint(b []byte, at int) (value int32, next int) {
 	return int32(u>>1) ^ -int32(u&1), next
 }
 
-// varlong is varint for 64 bits.
+// varlong decodes a zigzag varint of at most 64 bits at b[at]. next is the position after it, or -1 if there is no valid varint.
 func varlong(b []byte, at int) (value int64, next int) {
 	u, next := uvarint(b, at, binary.MaxVarintLen64)
 	return int64(u>>1) ^ -int64(u&1), next

@@ -14,7 +14,7 @@ const (
 	xxPrime5 uint32 = 374761393
 )
 
-// xxHash32 is the checksum within lz4 frames, with seed 0.
+// xxHash32 returns the 32-bit xxHash of b with seed 0, the checksum of lz4 frames.
 func xxHash32(b []byte) uint32 {
 	size := uint32(len(b))
 	h := xxPrime5

@@ -11,12 +11,11 @@ import (
 const (
 	// maxZstdWindow is the window of zstd's level 22.
 	maxZstdWindow = 128 << 20
-	// zstdBlock is what the smallest zstd block, 4 bytes, can become.
+	// zstdBlock is the most that the smallest zstd block, of 4 bytes, can decompress to.
 	zstdBlock = 128 << 10
 )
 
-// The zstd coders are safe for concurrent use. They take their memory, 1.4 MB a
-// processor, with the first batch.
+// The zstd coders are safe for concurrent use. They allocate their memory, 1.4 MB per processor, with the first batch.
 var (
 	zstdDecoder = newZstdDecoder()
 	zstdEncoder = newZstdEncoder()
@@ -39,22 +38,22 @@ func newZstdEncoder() *zstd.Encoder {
 	return e
 }
 
-// unzstd retries with more room instead of trusting the content size that the
-// frame claims.
+// unzstd decompresses the zstd data in src into dst's memory. It retries with a larger buffer, within the limits of
+// spent, instead of trusting the content size that the frame declares.
 func unzstd(dst, src []byte, spent *memoryUse) (_ []byte, err error) {
-	most := (len(src)/3 + 1) * zstdBlock
+	maxSize := (len(src)/3 + 1) * zstdBlock
 	for dst = dst[:0]; ; {
 		if cap(dst) > 0 {
 			got, err := zstdDecoder.DecodeAll(src, dst)
 			if err == nil && len(got) <= spent.limit {
 				return got, nil
 			}
-			if err != nil && !needsMoreRoom(err) {
+			if err != nil && !needsLargerBuffer(err) {
 				return nil, fmt.Errorf("zstd: %w: %w", err, errCompressed)
 			}
 		}
-		if cap(dst) > most {
-			return nil, fmt.Errorf("zstd: %d bytes cannot become more than %d: %w", len(src), most, errCompressed)
+		if cap(dst) > maxSize {
+			return nil, fmt.Errorf("zstd: %d bytes cannot become more than %d: %w", len(src), maxSize, errCompressed)
 		}
 		if dst, err = spent.grow(dst, 4); err != nil {
 			return nil, err
@@ -62,9 +61,9 @@ func unzstd(dst, src []byte, spent *memoryUse) (_ []byte, err error) {
 	}
 }
 
-// needsMoreRoom says that more room may help. Where the end of the room lies within a
-// block, as it may in a frame that does not tell its content size (Java's do not),
-// the decoder has no error of its own to say so.
-func needsMoreRoom(err error) bool {
+// needsLargerBuffer reports whether a zstd decoding error may go away with a larger output buffer. The decoder has no
+// dedicated error for a buffer that ends within a block, which can happen in a frame that does not declare its content
+// size (Java's do not).
+func needsLargerBuffer(err error) bool {
 	return errors.Is(err, zstd.ErrDecoderSizeExceeded) || strings.Contains(err.Error(), "output bigger than max block size")
 }

@@ -1,8 +1,8 @@
-// Package scenario plays the scenario files of tests.
+// Package scenario runs the scenario files of tests.
 //
-// A file has steps with an empty line between them: a command, a line ----, and the answer to it. Above a command
-// there can be comments, and lines that say what the scenario needs. An answer of Apache Kafka can have a second part,
-// from a line "oncelog: why" on: what this broker answers instead.
+// A file consists of steps separated by empty lines. Each step is a command, a line "----", and the expected output. A
+// command may be preceded by comments and by lines that state what the scenario needs. Output recorded from Apache
+// Kafka may have a second part, starting with a line "oncelog: why", that contains this broker's different output.
 package scenario
 
 import (
@@ -18,18 +18,19 @@ import (
 
 const (
 	separator = "----\n"
-	ownPart   = "\noncelog: " // and why this broker answers something else
+	ownPart   = "\noncelog: " // followed by the reason why this broker's output differs
 )
 
 // A Step is one command of a file.
 type Step struct {
 	Above   string // the lines before the command
 	Command string
-	Want    string // the answer in the file
-	Got     string // what the test has found
+	Want    string // the expected output, from the file
+	Got     string // the actual output, set by the test
 }
 
-// Run has play find out the answers to the steps of each file. It compares them with the files, or writes them there.
+// Run runs a subtest for each scenario file that matches pattern, in which play must set Got for every step. Run then
+// compares the outputs with the file or, if rewrite is set, writes them to it.
 func Run(t *testing.T, pattern string, rewrite bool, play func(t *testing.T, steps []*Step)) {
 	t.Helper()
 	files, err := filepath.Glob(pattern)
@@ -53,7 +54,7 @@ func Run(t *testing.T, pattern string, rewrite bool, play func(t *testing.T, ste
 	}
 }
 
-// Read reads the steps of a file.
+// Read parses a scenario file into its steps. It fails the test if the file cannot be read or is malformed.
 func Read(t *testing.T, file string) (steps []*Step) {
 	t.Helper()
 	text, err := os.ReadFile(file)
@@ -86,8 +87,8 @@ func write(t *testing.T, file string, steps []*Step) {
 	}
 }
 
-// Args cuts a command into words. Those that are not name=value get their numbers as names: 0 is the first after the
-// command's name.
+// Args splits a command into its name and its key=value arguments. An argument without a key is stored under its
+// position, with "0" for the first word after the name.
 func Args(command string) (name string, args map[string]string) {
 	words := strings.Fields(command)
 	args = map[string]string{}
@@ -101,28 +102,29 @@ func Args(command string) (name string, args map[string]string) {
 	return words[0], args
 }
 
-// Kafka is what Apache Kafka answers.
+// Kafka returns the output that the step expects from Apache Kafka: Want without its oncelog part.
 func (s *Step) Kafka() string {
-	answer, _, _ := strings.Cut(s.Want, ownPart)
-	return answer
+	output, _, _ := strings.Cut(s.Want, ownPart)
+	return output
 }
 
-// SetKafka keeps a new answer of Apache Kafka.
-func (s *Step) SetKafka(answer string) {
-	s.Got = answer + strings.TrimPrefix(s.Want, s.Kafka())
+// SetKafka sets Got to a newly recorded output of Apache Kafka, followed by the step's existing oncelog part.
+func (s *Step) SetKafka(output string) {
+	s.Got = output + strings.TrimPrefix(s.Want, s.Kafka())
 }
 
-// SetOwn keeps what this broker answers instead of what Apache Kafka does; "": it answers the same.
-func (s *Step) SetOwn(answer string) {
+// SetOwn sets Got to Kafka's expected output, followed by this broker's different output and the existing reason for
+// the difference. An empty output means that this broker behaves like Kafka.
+func (s *Step) SetOwn(output string) {
 	s.Got = s.Kafka()
-	if answer != "" {
+	if output != "" {
 		_, own, _ := strings.Cut(s.Want, ownPart)
 		why, _, _ := strings.Cut(own, "\n")
-		s.Got += ownPart + cmp.Or(why, "(say why)") + "\n" + answer
+		s.Got += ownPart + cmp.Or(why, "(say why)") + "\n" + output
 	}
 }
 
-// Compare compares a text for people with a file, or writes it there.
+// Compare fails the test if got differs from the contents of a golden file. If rewrite is set, it writes got to the file instead.
 func Compare(t *testing.T, file, got string, rewrite bool) {
 	t.Helper()
 	if rewrite {

@@ -1,4 +1,4 @@
-// Package sleep waits for a time, unless a context ends first.
+// Package sleep provides a sleep that a context can interrupt.
 package sleep
 
 import (

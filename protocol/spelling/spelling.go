@@ -1,18 +1,18 @@
-// Package spelling finds the name that somebody meant: of a flag, or of a setting.
+// Package spelling suggests the intended name for a misspelled flag or setting.
 package spelling
 
 import "iter"
 
-// most is how many characters a name may be away from the one that was meant.
-const most = 2
+// maxDistance is the largest edit distance at which a name is suggested.
+const maxDistance = 2
 
-// Nearest returns the known name that is nearest to a misspelt one, "" if none is near.
-// The first of several wins.
+// Nearest returns the known name with the smallest edit distance to name, or "" if none is within two edits or name has
+// at most two bytes. In a tie, the first wins.
 func Nearest(name string, known iter.Seq[string]) string {
-	if len(name) <= most {
-		return "" // anything is near
+	if len(name) <= maxDistance {
+		return "" // any short name would be near
 	}
-	nearest, least := "", most+1
+	nearest, least := "", maxDistance+1
 	for candidate := range known {
 		if distance := edits(name, candidate); distance < least {
 			nearest, least = candidate, distance
@@ -21,7 +21,7 @@ func Nearest(name string, known iter.Seq[string]) string {
 	return nearest
 }
 
-// edits counts the characters to insert, remove or replace to make b of a.
+// edits returns the Levenshtein distance between a and b: the number of bytes to insert, remove or replace.
 func edits(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {

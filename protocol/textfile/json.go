@@ -14,11 +14,10 @@ import (
 	"unicode/utf8"
 )
 
-// DecodeObject reads the JSON object that a line holds into v, which points to a
-// struct. The line must hold one object and nothing else, and every field must be
-// known. Errors are in plain words, such as "offset is text, want a number".
+// DecodeObject decodes the JSON object on one line into v, which must point to a struct. The line must contain exactly
+// one object, and every field must be known. Errors are in plain words, such as "offset is text, want a number".
 func DecodeObject(line []byte, v any) error {
-	line = bytes.TrimSpace(bytes.TrimPrefix(line, []byte("\uFEFF"))) // files that were joined have a mark each
+	line = bytes.TrimSpace(bytes.TrimPrefix(line, []byte("\uFEFF"))) // each of several concatenated files may have a byte-order mark
 	if bytes.IndexByte(line, 0) >= 0 {
 		return errors.New("the line has zero bytes, as in UTF-16 or UTF-32; save the file as UTF-8")
 	}
@@ -47,7 +46,8 @@ func DecodeObject(line []byte, v any) error {
 	return nil
 }
 
-// dropEmbedded takes the names of embedded structs, which are no fields in JSON, from the path of the field that an error names.
+// dropEmbedded removes the names of v's embedded structs, which do not appear in JSON, from the field path in a
+// *json.UnmarshalTypeError. It modifies err in place and ignores other errors.
 func dropEmbedded(err error, v any) {
 	var mismatch *json.UnmarshalTypeError
 	if !errors.As(err, &mismatch) {
@@ -60,9 +60,9 @@ func dropEmbedded(err error, v any) {
 	}
 }
 
-// DecodeDocument reads a text that is one JSON object, on as many lines as it takes,
-// into v, which points to a struct. Fields that are not known are passed over: a newer
-// version may have written them. What is wrong with a line is a *LineError.
+// DecodeDocument decodes a text that contains one JSON object, on any number of lines of at most maxLine bytes, into v,
+// which must point to a struct. Unknown fields are ignored, because a newer version may have written them. An error in
+// a particular line is a *LineError.
 func DecodeDocument(r io.Reader, maxLine int, v any) error {
 	text := &numbered{Reader: NewReader(r, maxLine)}
 	decoder := json.NewDecoder(text)
@@ -91,11 +91,11 @@ func DecodeDocument(r io.Reader, maxLine int, v any) error {
 	}
 }
 
-// numbered remembers where the lines of a text end.
+// numbered is a reader that records where the lines of a text end.
 type numbered struct {
 	io.Reader
 	read int64
-	ends []int64 // offsets behind each line end
+	ends []int64 // the offset after each line ending
 }
 
 func (n *numbered) Read(p []byte) (int, error) {
@@ -109,13 +109,13 @@ func (n *numbered) Read(p []byte) (int, error) {
 	return got, err
 }
 
-// line is the number of the line that holds the byte before an offset.
+// line returns the 1-based number of the line that contains the byte before offset.
 func (n *numbered) line(offset int64) int {
 	at, _ := slices.BinarySearch(n.ends, offset)
 	return min(at+1, max(1, len(n.ends)))
 }
 
-// explain says what encoding/json found, without the names of Go types.
+// explain rewrites an error of encoding/json in plain words, without the names of Go types.
 func explain(err error) error {
 	var mismatch *json.UnmarshalTypeError
 	var syntax *json.SyntaxError
@@ -130,7 +130,7 @@ func explain(err error) error {
 	case errors.As(err, &moment):
 		return fmt.Errorf("%s is not a time such as %q", strings.Trim(moment.Value, `"`), "2006-01-02T15:04:05Z")
 	}
-	if strings.HasPrefix(err.Error(), "Time.UnmarshalJSON: ") { // of a number, for example
+	if strings.HasPrefix(err.Error(), "Time.UnmarshalJSON: ") { // for example, if the value is a number
 		return errors.New(`a time must be text such as "2006-01-02T15:04:05Z"`)
 	}
 	if name, unknown := strings.CutPrefix(err.Error(), "json: unknown field "); unknown {
@@ -139,13 +139,13 @@ func explain(err error) error {
 	return err
 }
 
-// column counts the characters of a line up to the byte at which reading stopped.
+// column returns the 1-based column, in characters, of the byte offset at which decoding stopped.
 func column(line []byte, offset int64) int {
 	return max(1, utf8.RuneCount(line[:min(offset, int64(len(line)))]))
 }
 
-// given names a JSON value as encoding/json describes it: "string", "array" or
-// "number 1.5".
+// given translates encoding/json's description of a value, such as "string", "array" or "number 1.5", into plain words
+// for an error message.
 func given(value string) string {
 	if number, ok := strings.CutPrefix(value, "number "); ok {
 		return number
@@ -163,7 +163,7 @@ func given(value string) string {
 	return "a " + value
 }
 
-// wanted names the values that a Go type takes.
+// wanted describes in plain words the JSON values that the Go type in e accepts, such as "a whole number".
 func wanted(e *json.UnmarshalTypeError) string {
 	switch kind := e.Type.Kind(); kind {
 	case reflect.String:
@@ -192,11 +192,11 @@ func wanted(e *json.UnmarshalTypeError) string {
 	return "a number"
 }
 
-// shorten keeps a message to a line.
+// shorten truncates s to 40 characters plus "...", so that an error message fits on a line.
 func shorten(s string) string {
-	const most = 40
-	if runes := []rune(s); len(runes) > most {
-		return string(runes[:most]) + "..."
+	const limit = 40
+	if runes := []rune(s); len(runes) > limit {
+		return string(runes[:limit]) + "..."
 	}
 	return s
 }

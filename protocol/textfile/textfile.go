@@ -1,12 +1,11 @@
-// Package textfile reads text files as people's editors save them.
+// Package textfile reads text files in the forms that editors save.
 //
-// A byte-order mark at the beginning is passed over, and a line may end with LF,
-// CRLF or CR. UTF-16 with such a mark, as PowerShell 5 writes it, is converted. Other
-// text that is not UTF-8 is refused, with the number of the line: read as UTF-8, two
-// names in another encoding can become one. Files are streamed, and no more than a
-// line is held in memory.
+// A leading byte-order mark is skipped, and a line may end with LF, CRLF or CR. UTF-16 with a byte-order mark, as
+// PowerShell 5 writes it, is converted. Any other text that is not UTF-8 is rejected, with the line number, because two
+// different names in another encoding can become equal when read as UTF-8. Files are streamed, and at most one line is
+// held in memory.
 //
-// The package knows nothing of what the lines say, but for the JSON in them.
+// Apart from decoding JSON, the package does not interpret the lines.
 package textfile
 
 import (
@@ -18,13 +17,13 @@ import (
 	"unicode/utf8"
 )
 
-// ErrUTF16 says that a text seems to be in UTF-16, but has no byte-order mark.
+// ErrUTF16 indicates that a text seems to be in UTF-16, but has no byte-order mark.
 var ErrUTF16 = errors.New("the file is UTF-16, save it as UTF-8")
 
-// ErrNotUTF8 says that a line is in another encoding, such as Latin-1.
+// ErrNotUTF8 indicates that a line is in another encoding, such as Latin-1.
 var ErrNotUTF8 = errors.New("not UTF-8, save the file as UTF-8")
 
-// A LineError is what is wrong with one line.
+// A LineError is an error in one line of a text.
 type LineError struct {
 	Line int // counted from 1
 	Err  error
@@ -33,8 +32,7 @@ type LineError struct {
 func (e *LineError) Error() string { return fmt.Sprintf("line %d: %v", e.Line, e.Err) }
 func (e *LineError) Unwrap() error { return e.Err }
 
-// A Scanner reads a text line by line, like a bufio.Scanner. Lines that are blank
-// are given too: see Blank.
+// A Scanner reads a text line by line, like a bufio.Scanner. It also returns blank lines; see Blank.
 type Scanner struct {
 	source  *converter
 	lines   *bufio.Scanner
@@ -45,7 +43,7 @@ type Scanner struct {
 	err     error
 }
 
-// NewScanner reads r. A line of more than maxLine bytes is an error.
+// NewScanner returns a Scanner that reads from r. A line of more than maxLine bytes is an error.
 func NewScanner(r io.Reader, maxLine int) *Scanner {
 	source := &converter{in: bufio.NewReader(r)}
 	lines := bufio.NewScanner(source)
@@ -55,7 +53,7 @@ func NewScanner(r io.Reader, maxLine int) *Scanner {
 	return &Scanner{source: source, lines: lines, maxLine: maxLine}
 }
 
-// EndLinesAt makes this text the end of a line, and nothing else. Call it before Scan.
+// EndLinesAt sets end as the only line terminator. It must be called before Scan.
 func (s *Scanner) EndLinesAt(end string) {
 	s.lines.Split(func(data []byte, atEOF bool) (advance int, line []byte, err error) {
 		if i := bytes.Index(data, []byte(end)); i >= 0 {
@@ -68,10 +66,10 @@ func (s *Scanner) EndLinesAt(end string) {
 	})
 }
 
-// TakeBytes takes lines that are not UTF-8 as they are, for data that is nobody's text.
+// TakeBytes makes the scanner accept lines that are not valid UTF-8 unchanged, for binary data.
 func (s *Scanner) TakeBytes() { s.bytes = true }
 
-// Scan goes to the next line. It is false at the end and at an error: see Err.
+// Scan advances to the next line. It returns false at the end of the text or on an error; see Err.
 func (s *Scanner) Scan() bool {
 	s.line = nil
 	if s.err != nil {
@@ -106,23 +104,22 @@ func (s *Scanner) Scan() bool {
 	return s.err == nil
 }
 
-// Bytes is the line without its end. The next call of Scan overwrites it.
+// Bytes returns the current line without its terminator. The next call to Scan overwrites it.
 func (s *Scanner) Bytes() []byte { return s.line }
 
-// Text is the line without its end.
+// Text returns the current line without its terminator.
 func (s *Scanner) Text() string { return string(s.line) }
 
-// Blank says that the line holds nothing but white space.
+// Blank reports whether the current line contains only white space.
 func (s *Scanner) Blank() bool { return len(bytes.TrimSpace(s.line)) == 0 }
 
-// Line is the number of the line, counted from 1.
+// Line returns the number of the current line, counted from 1.
 func (s *Scanner) Line() int { return s.number }
 
-// Err is what ended the reading; nil at the end of the text. What is wrong with a
-// line is a *LineError.
+// Err returns the error that stopped Scan, or nil at the end of the text. An error in a particular line is a *LineError.
 func (s *Scanner) Err() error { return s.err }
 
-// Errorf makes a LineError about the line.
+// Errorf returns a *LineError with the formatted message and the current line number.
 func (s *Scanner) Errorf(format string, args ...any) error {
 	return &LineError{s.number, fmt.Errorf(format, args...)}
 }
@@ -131,7 +128,7 @@ func (s *Scanner) tooLong(number int) error {
 	return &LineError{number, fmt.Errorf("longer than %s", size(s.maxLine))}
 }
 
-// size writes a number of bytes in the largest unit that divides it.
+// size formats a number of bytes in the largest unit that divides it.
 func size(n int) string {
 	switch {
 	case n >= 1<<20 && n%(1<<20) == 0:
@@ -142,7 +139,7 @@ func size(n int) string {
 	return fmt.Sprintf("%d bytes", n)
 }
 
-// looksUTF16 finds the zero byte beside a first character that is ASCII.
+// looksUTF16 reports whether exactly one of the first two bytes is zero, as in UTF-16 text that starts with an ASCII character.
 func looksUTF16(line []byte) bool { return len(line) > 1 && (line[0] == 0) != (line[1] == 0) }
 
 // splitLine is a bufio.SplitFunc for lines that end with LF, CRLF or CR.
@@ -168,10 +165,10 @@ func splitLine(data []byte, atEOF bool) (advance int, line []byte, err error) {
 	return 0, nil, nil // the LF of a CRLF may follow
 }
 
-// Clean gives a text without a byte-order mark, and with an LF at the end of each line. Its
-// characters may be in any encoding, for formats that need ASCII alone, such as PEM.
+// Clean returns text without a byte-order mark and with an LF at the end of each line. It does not require valid UTF-8,
+// and is meant for formats that need only ASCII, such as PEM.
 func Clean(text []byte) (clean []byte, err error) {
-	lines := NewScanner(bytes.NewReader(text), 2*len(text)) // UTF-16 can grow as UTF-8
+	lines := NewScanner(bytes.NewReader(text), 2*len(text)) // UTF-16 can grow when converted to UTF-8
 	lines.TakeBytes()
 	for lines.Scan() {
 		clean = append(append(clean, lines.Bytes()...), '\n')
@@ -179,16 +176,15 @@ func Clean(text []byte) (clean []byte, err error) {
 	return clean, lines.Err()
 }
 
-// A reader gives the lines of a Scanner as one text.
+// A reader presents the lines of a Scanner as one stream.
 type reader struct {
 	scanner *Scanner
-	line    []byte // with its end
-	read    int    // how much of it was given
+	line    []byte // includes the LF
+	read    int    // bytes of line that were already returned
 }
 
-// NewReader gives the text of r to whoever reads it as a whole: in UTF-8, without a
-// byte-order mark, and with an LF at the end of each line, the last one too. Its
-// errors are those of a Scanner.
+// NewReader returns a reader that yields the text of r in UTF-8, without a byte-order mark, and with an LF at the end
+// of every line, including the last. Its errors are those of a Scanner with the limit maxLine.
 func NewReader(r io.Reader, maxLine int) io.Reader {
 	return &reader{scanner: NewScanner(r, maxLine)}
 }

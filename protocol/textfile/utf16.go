@@ -9,14 +9,16 @@ import (
 	"unicode/utf8"
 )
 
-// errHalfCharacter says that a text in UTF-16 is damaged. No other character may stand for the lost one: two names could become one.
+// errHalfCharacter indicates damaged UTF-16 text. No replacement character is substituted, because two different names
+// could become equal.
 var errHalfCharacter = errors.New("half a character of UTF-16; save the file as UTF-8")
 
-// A converter gives a text in UTF-8 if it begins with a byte-order mark of UTF-16. It passes any other text on as it is.
+// A converter is a reader that converts a text to UTF-8 if it starts with a UTF-16 byte-order mark. It passes any other
+// text through unchanged.
 type converter struct {
 	in      *bufio.Reader
-	decided bool             // the beginning has been looked at
-	order   binary.ByteOrder // nil: the text is not UTF-16
+	decided bool             // the start of the text was checked for a mark
+	order   binary.ByteOrder // nil if the text is not UTF-16
 	pair    [2]byte          // the last unit that was read
 	ready   []byte           // the rest of a character, for the next Read
 }
@@ -48,7 +50,8 @@ func (c *converter) Read(p []byte) (n int, err error) {
 	return n, nil
 }
 
-// findOrder looks for the mark. It waits for a second byte only if the first one can begin a mark: people type lines of one byte.
+// findOrder peeks at the input for a UTF-16 byte-order mark and sets c.order if there is one. It waits for a second
+// byte only if the first can start a mark, because interactive input may be a single byte.
 func (c *converter) findOrder() error {
 	c.decided = true
 	mark, err := c.in.Peek(1)
