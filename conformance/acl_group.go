@@ -12,7 +12,7 @@ var aclGroupCases = []Case{{
 	Requirement: "KafkaApis.handleJoinGroupRequest, handleOffsetCommitRequest",
 	Needs:       guarded(),
 	Run: func(t *T) {
-		t.only()
+		t.enforceACLs()
 		u, p, group := t.newUser(), t.oneLog(), t.newGroup()
 		t.mustCode("first commit", t.commitOffset(group, p, commitCall{offset: 1}), codeNone)
 		t.grant(u.may(kmsg.ACLOperationRead, p.topic.resource()), u.may(kmsg.ACLOperationDescribe, theGroup(group)))
@@ -33,7 +33,7 @@ var aclGroupCases = []Case{{
 	Requirement: "KafkaApis.handleListGroupsRequest, handleOffsetFetchRequest",
 	Needs:       guarded(),
 	Run: func(t *T) {
-		t.only()
+		t.enforceACLs()
 		u, p, group, other := t.newUser(), t.oneLog(), t.newGroup(), t.newGroup()
 		for _, g := range []string{group, other} {
 			t.mustCode("OffsetCommit", t.commitOffset(g, p, commitCall{offset: 1}), codeNone)
@@ -44,7 +44,7 @@ var aclGroupCases = []Case{{
 			t.equal("both groups in the list", fmt.Sprint(t.listed(group) != "", t.listed(other) != ""), "true false")
 			describe := kmsg.NewPtrDescribeGroupsRequest()
 			describe.Version, describe.Groups = t.newest(describe, -1), []string{other}
-			for _, g := range ask[*kmsg.DescribeGroupsResponse](t, coordinator, describe).Groups {
+			for _, g := range rpc[*kmsg.DescribeGroupsResponse](t, coordinator, describe).Groups {
 				t.code("DescribeGroups of the other", g.ErrorCode, codeGroupAuthorization)
 			}
 			t.code("offset for a topic that it may not describe", t.fetchOffset(group, p, true).code, codeTopicAuthorization)
@@ -60,7 +60,7 @@ var aclShareCases = []Case{{
 	Requirement: "KIP-932; KafkaApis.handleShareGroupHeartbeat, handleShareFetchRequest",
 	Needs:       append(guarded(), shareGroups()...),
 	Run: func(t *T) {
-		t.only()
+		t.enforceACLs()
 		u, p := t.newUser(), t.oneLog()
 		group := t.shareGroup()
 		t.store(p, 1)

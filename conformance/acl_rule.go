@@ -2,8 +2,9 @@ package conformance
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
-// writes looks whether a user can write to a topic.
-func (t *T) writes(what string, u *user, p partition, want int16) {
+// expectProduce produces a record to p as user u, and checks that the error code is want. what labels the check and is
+// the record's value.
+func (t *T) expectProduce(what string, u *user, p partition, want int16) {
 	t.as(u.identity, func() {
 		t.code("Produce "+what, t.produce(p, call{}, plain(what)).ErrorCode, want)
 	})
@@ -15,18 +16,18 @@ var aclRuleCases = []Case{{
 	Requirement: "KIP-11; StandardAuthorizerData.authorize",
 	Needs:       guarded(),
 	Run: func(t *T) {
-		t.only()
+		t.enforceACLs()
 		u, p := t.newUser(), t.oneLog()
 		all := grant{user: "*", deny: true, operation: kmsg.ACLOperationWrite, on: p.topic.resource()}
 		denied := u.mayNot(kmsg.ACLOperationWrite, resource{kind: kmsg.ACLResourceTypeTopic, name: t.prefix + "-", prefix: true})
 		t.grant(u.may(kmsg.ACLOperationAll, p.topic.resource()))
-		t.writes("when allowed", u, p, codeNone)
+		t.expectProduce("when allowed", u, p, codeNone)
 		t.grant(denied)
-		t.writes("when denied for a prefix of the name", u, p, codeTopicAuthorization)
+		t.expectProduce("when denied for a prefix of the name", u, p, codeTopicAuthorization)
 		t.revoke(denied)
-		t.writes("when no longer denied", u, p, codeNone)
+		t.expectProduce("when no longer denied", u, p, codeNone)
 		t.grant(all)
-		t.writes("when denied for everybody", u, p, codeTopicAuthorization)
+		t.expectProduce("when denied for everybody", u, p, codeTopicAuthorization)
 	},
 }, {
 	ID:          "acl/rule/2",
@@ -34,15 +35,15 @@ var aclRuleCases = []Case{{
 	Requirement: "KIP-290; PatternType.PREFIXED",
 	Needs:       guarded(),
 	Run: func(t *T) {
-		t.only()
+		t.enforceACLs()
 		u, name := t.newUser(), t.name("prefix")
 		t.grant(u.may(kmsg.ACLOperationWrite, resource{kind: kmsg.ACLResourceTypeTopic, name: name, prefix: true}))
 		same, longer, other := &topic{name: name}, &topic{name: name + "-orders"}, t.newTopic(1)
 		t.makeTopic(same, 1)
 		t.makeTopic(longer, 1)
-		t.writes("to the topic named like the prefix", u, same.at(0), codeNone)
-		t.writes("to one whose name begins so", u, longer.at(0), codeNone)
-		t.writes("to another one", u, other.at(0), codeTopicAuthorization)
+		t.expectProduce("to the topic named like the prefix", u, same.at(0), codeNone)
+		t.expectProduce("to one whose name begins so", u, longer.at(0), codeNone)
+		t.expectProduce("to another one", u, other.at(0), codeTopicAuthorization)
 	},
 }, {
 	ID:          "acl/rule/3",
@@ -50,11 +51,11 @@ var aclRuleCases = []Case{{
 	Requirement: "KIP-11; StandardAuthorizerData.WILDCARD_PRINCIPAL",
 	Needs:       guarded(),
 	Run: func(t *T) {
-		t.only()
+		t.enforceACLs()
 		u, p := t.newUser(), t.oneLog()
-		t.writes("without a permission", u, p, codeTopicAuthorization)
+		t.expectProduce("without a permission", u, p, codeTopicAuthorization)
 		t.grant(grant{user: "*", operation: kmsg.ACLOperationWrite, on: p.topic.resource()})
-		t.writes("with one for everybody", u, p, codeNone)
+		t.expectProduce("with one for everybody", u, p, codeNone)
 	},
 }, {
 	ID:          "acl/rule/4",
@@ -62,7 +63,7 @@ var aclRuleCases = []Case{{
 	Requirement: "KIP-11; StandardAuthorizerData.IMPLIES_DESCRIBE",
 	Needs:       guarded(),
 	Run: func(t *T) {
-		t.only()
+		t.enforceACLs()
 		u, tp := t.newUser(), t.newTopic(1)
 		for _, one := range []struct {
 			operation kmsg.ACLOperation
@@ -94,7 +95,7 @@ var aclRuleCases = []Case{{
 			list := newest(t, kmsg.NewPtrDescribeACLsRequest(), -1)
 			list.ResourceType, list.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
 			list.Operation, list.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
-			t.code("DescribeAcls", ask[*kmsg.DescribeACLsResponse](t, t.any(), list).ErrorCode, codeClusterAuthorization)
+			t.code("DescribeAcls", rpc[*kmsg.DescribeACLsResponse](t, t.any(), list).ErrorCode, codeClusterAuthorization)
 			for _, code := range t.createACLs(u.may(kmsg.ACLOperationAll, tp.resource())) {
 				t.code("CreateAcls", code, codeClusterAuthorization)
 			}

@@ -12,7 +12,7 @@ var aclTopicCases = []Case{{
 	Requirement: "KafkaApis.handleTopicMetadataRequest",
 	Needs:       guarded(),
 	Run: func(t *T) {
-		t.only()
+		t.enforceACLs()
 		u, tp, other := t.newUser(), t.newTopic(1), t.newTopic(1)
 		t.as(u.identity, func() {
 			t.equal("topics in the list", t.seesTopics(tp, other), "[]")
@@ -32,7 +32,7 @@ var aclTopicCases = []Case{{
 	Requirement: "KafkaApis.handleProduceRequest",
 	Needs:       guarded(),
 	Run: func(t *T) {
-		t.only()
+		t.enforceACLs()
 		u, p := t.newUser(), t.oneLog()
 		t.grant(u.may(kmsg.ACLOperationRead, p.topic.resource()))
 		t.as(u.identity, func() {
@@ -50,10 +50,10 @@ var aclTopicCases = []Case{{
 	Requirement: "KafkaApis.handleFetchRequest, handleListOffsetRequest; AclEntry.supportedOperations",
 	Needs:       guarded(),
 	Run: func(t *T) {
-		t.only()
+		t.enforceACLs()
 		u, p := t.newUser(), t.oneLog()
 		t.fill(p, 1)
-		look := func(with string, fetch, list int16) {
+		inspect := func(with string, fetch, list int16) {
 			t.as(u.identity, func() {
 				f := t.fetch(p, fetchCall{})
 				t.code("Fetch with "+with, f.ErrorCode, fetch)
@@ -61,11 +61,11 @@ var aclTopicCases = []Case{{
 				t.code("ListOffsets with "+with, t.listOffset(p, offsetLatest, readUncommitted).ErrorCode, list)
 			})
 		}
-		look("no permission", codeTopicAuthorization, codeTopicAuthorization)
+		inspect("no permission", codeTopicAuthorization, codeTopicAuthorization)
 		t.grant(u.may(kmsg.ACLOperationWrite, p.topic.resource()))
-		look("the permission to write", codeTopicAuthorization, codeNone)
+		inspect("the permission to write", codeTopicAuthorization, codeNone)
 		t.grant(u.may(kmsg.ACLOperationRead, p.topic.resource()))
-		look("the permission to read", codeNone, codeNone)
+		inspect("the permission to read", codeNone, codeNone)
 	},
 }, {
 	ID:          "acl/topic/4",
@@ -73,7 +73,7 @@ var aclTopicCases = []Case{{
 	Requirement: "KIP-277; ControllerApis.createTopics, deleteTopics",
 	Needs:       guarded(),
 	Run: func(t *T) {
-		t.only()
+		t.enforceACLs()
 		u, mine, other := t.newUser(), &topic{name: t.name("mine")}, t.newTopic(1)
 		t.grant(u.may(kmsg.ACLOperationCreate, mine.resource()))
 		t.as(u.identity, func() {
@@ -85,11 +85,11 @@ var aclTopicCases = []Case{{
 	},
 }}
 
-// seesTopics lists which of these topics are in the list of all.
+// seesTopics requests the metadata of all topics and returns the names of the given topics that are listed, formatted as "[a b]".
 func (t *T) seesTopics(of ...*topic) string {
 	req := newest(t, kmsg.NewPtrMetadataRequest(), -1)
 	seen := []string{}
-	for _, listed := range t.askMetadata(t.any(), req).Topics {
+	for _, listed := range t.getMetadata(t.any(), req).Topics {
 		for _, tp := range of {
 			if listed.Topic != nil && *listed.Topic == tp.name {
 				seen = append(seen, tp.name)

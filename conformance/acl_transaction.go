@@ -12,7 +12,7 @@ var aclTransactionCases = []Case{{
 	Requirement: "KafkaApis.handleInitProducerIdRequest",
 	Needs:       guarded(),
 	Run: func(t *T) {
-		t.only()
+		t.enforceACLs()
 		u, txid := t.newUser(), t.name("txid")
 		t.grant(u.may(kmsg.ACLOperationDescribe, theTransactionalID(txid)))
 		t.as(u.identity, func() {
@@ -29,7 +29,7 @@ var aclTransactionCases = []Case{{
 	Requirement: "KafkaApis.handleProduceRequest, handleEndTxnRequest",
 	Needs:       guarded(),
 	Run: func(t *T) {
-		t.only()
+		t.enforceACLs()
 		for _, tv := range t.protocols() {
 			u, p := t.newUser(), t.oneLog()
 			writer, topic, _ := t.authorized(u, tv, p)
@@ -50,7 +50,7 @@ var aclTransactionCases = []Case{{
 	Requirement: "KafkaApis.handleEndTxnRequest, handleProduceRequest",
 	Needs:       guarded(),
 	Run: func(t *T) {
-		t.only()
+		t.enforceACLs()
 		for _, tv := range t.protocols() {
 			u, p := t.newUser(), t.oneLog()
 			writer, _, txid := t.authorized(u, tv, p)
@@ -63,7 +63,7 @@ var aclTransactionCases = []Case{{
 				}
 			})
 			t.equal("last stable offset", t.lastStable(p), 0)
-			t.producerOf(writer.txid, tv) // aborts what is open
+			t.producerOf(writer.txid, tv) // aborts the open transaction
 			t.stable(p)
 			t.equal("records shown", len(t.committed(p)), 0)
 		}
@@ -74,7 +74,7 @@ var aclTransactionCases = []Case{{
 	Requirement: "KafkaApis.handleTxnOffsetCommitRequest, handleAddOffsetsToTxnRequest",
 	Needs:       guarded(),
 	Run: func(t *T) {
-		t.only()
+		t.enforceACLs()
 		u, p, group := t.newUser(), t.oneLog(), t.newGroup()
 		t.mustCode("first commit", t.commitOffset(group, p, commitCall{offset: 1}), codeNone)
 		writer, _, _ := t.authorized(u, 1, p)
@@ -87,7 +87,9 @@ var aclTransactionCases = []Case{{
 	},
 }}
 
-// authorized is a transactional producer of a user who may write to a topic.
+// authorized grants u Write on p's topic and Write and Describe on a new transactional id, and initializes a producer
+// as u with transaction protocol version tv. It returns the producer and the two Write grants, so that a case can
+// revoke them.
 func (t *T) authorized(u *user, tv int, p partition) (writer *producer, topic, txid grant) {
 	name := t.name("txid")
 	topic, txid = u.may(kmsg.ACLOperationWrite, p.topic.resource()), u.may(kmsg.ACLOperationWrite, theTransactionalID(name))

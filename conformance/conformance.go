@@ -1,25 +1,24 @@
-// Package conformance judges whether a broker does what Apache Kafka does.
+// Package conformance tests whether a broker behaves like Apache Kafka.
 //
-// It holds small cases. Each has a stable id, the rule that it tests and one verdict. Apache Kafka
-// 4.3.1 and 4.4.0 are the oracle: a case that Kafka fails is a wrong case. A case speaks Kafka's protocol
-// itself, with record batches made by hand, at chosen versions of the requests.
+// It consists of small cases, each with a stable id, the rule that it tests and one verdict. Apache Kafka 4.3.1 and
+// 4.4.0 are the oracle: if Kafka fails a case, the case is wrong. A case sends protocol requests itself, at chosen
+// versions and with hand-built record batches.
 //
-// The suite knows nothing about the broker behind the address. It creates topics, groups and
-// transactional ids of its own, named oncelog-<run>-..., and deletes the topics and groups.
-// The name of a dead-letter topic has the broker's prefix for those in front.
+// The suite assumes nothing about the broker behind the address. It creates its own topics, groups and transactional
+// ids, named oncelog-<run>-..., and deletes the topics and groups afterwards. The name of a dead-letter topic also
+// starts with the prefix that the broker requires.
 //
-// Each section has a list of its cases. Most ids name it and its file: txn/zombie/3 is in
-// txnZombieCases, in txn_zombie.go.
-// The other files begin with engine_. These run the cases:
+// Each section has a list of its cases. Most ids name the list and its file: txn/zombie/3 is in txnZombieCases, in
+// txn_zombie.go. The names of the other files start with engine_. These files run the cases:
 //
 //	engine_run.go         a whole run; engine_config.go has its settings
 //	engine_judge.go       one case: what it needs, its cleanup and its verdict
 //	engine_cases.go       puts the lists of all sections in the order of a report
-//	engine_target.go      starts the broker again when a case ended it
-//	engine_report.go      results; engine_explain.go says what a case tests
-//	engine_record.go      records the answers of a broker; engine_oracle.go compares with Kafka's
+//	engine_target.go      restarts the broker if a case crashed it
+//	engine_report.go      results; engine_explain.go describes what a case tests
+//	engine_record.go      records a broker's responses; engine_oracle.go compares them with Kafka's
 //
-// Cases are written with these:
+// These files provide the helpers that cases are written with:
 //
 //	engine_t.go           T, with the checks and everything that a case created
 //	engine_conn.go        one connection; engine_identity.go has its login
@@ -32,28 +31,27 @@ import (
 	"strings"
 )
 
-// Version is the version of the suite; it rises with every case that changes.
+// Version is the version of the suite. It increases whenever a case changes.
 const Version = "0.1"
 
-// Level says how much a case demands.
+// Level specifies how strictly a case's rule is required.
 type Level string
 
 const (
-	// Must is a rule every broker has to keep: a difference fails the run.
+	// Must marks a rule that every broker has to follow: a difference fails the run.
 	Must Level = "MUST"
-	// Should is a rule a client can live without: a difference is noted, and
-	// fails the run only when Config.Strict is set.
+	// Should marks a rule that clients can work without: a difference is noted, and fails the run only if Config.Strict is set.
 	Should Level = "SHOULD"
-	// Observed is what Apache Kafka was seen to do: a difference is noted.
+	// Observed marks behavior that was seen in Apache Kafka: a difference is only noted.
 	Observed Level = "OBSERVED"
 )
 
-// Need is one thing a target must offer for a case to make sense. A case
-// whose needs are not met is skipped with the first missing need as reason.
+// Need is one capability that the target must offer for a case to apply. A case whose needs are not met is skipped,
+// with the first missing need as the reason.
 type Need struct {
 	Key     int16      // request key; used when Feature is empty
-	Version int16      // lowest version of Key the broker must reach
-	Kafka   string     // the first Kafka that has Version, where the rule is as new as that
+	Version int16      // the broker must support at least this version of Key
+	Kafka   string     // the first Kafka release with Version, if the rule dates from that release
 	Feature string     // finalized feature, by its name
 	Level   int16      // lowest finalized level of Feature
 	Brokers int        // lowest number of brokers, when above 0
@@ -62,31 +60,30 @@ type Need struct {
 	racks int // lowest number of different racks, when above 0
 }
 
-// A Case is one rule and the requests that show whether it is kept.
+// A Case is one rule and the requests that test whether a broker follows it.
 type Case struct {
 	ID          string // area/section/n, stable, never reused
 	Title       string // the rule as a sentence
-	Requirement string // where the rule comes from: a KIP or a Kafka class
-	Level       Level  // Cases sets Must where a case names none
+	Requirement string // the source of the rule: a KIP or a Kafka class
+	Level       Level  // Cases sets Must if this is empty
 	Needs       []Need
-	// Alone says that no other case may run at the same time. Kafka asks its
-	// coordinator of all unverified transactions of a node at once and answers
-	// them all with the code that suits the first one's version
+	// Alone is set if no other case may run concurrently. Kafka verifies all unverified transactions of a node in one
+	// request to the coordinator, and responds to all of them with the error code that suits the first one's version
 	// (AddPartitionsToTxnManager.addTxnData).
 	Alone       bool
-	Destructive bool // a weak broker may not survive it: run only when asked for, last and alone
+	Destructive bool // may crash a weak broker, so it runs only on request, last and alone
 	Run         func(*T)
 }
 
-// api is the need for one request key at one version.
+// api returns the Need that the broker supports the API key at the given version or higher.
 func api(key, version int16) Need { return Need{Key: key, Version: version} }
 
-// kafka4 is the need of a rule that Kafka 3.9 does not know yet: it is asked of
-// brokers that offer what came with Kafka 4.0.
+// kafka4 returns the Need for a rule that is new in Kafka 4.0. It is met by brokers that support Metadata v13, which
+// came with that release.
 func kafka4() Need { return Need{Key: keyMetadata, Version: 13, Kafka: "4.0"} }
 
-// tv2 lists what the second transaction protocol needs (KIP-890): Produce 12,
-// EndTxn 5, TxnOffsetCommit 5 and the finalized feature.
+// tv2 returns the needs of version 2 of the transaction protocol (KIP-890): Produce 12, EndTxn 5, TxnOffsetCommit 5 and
+// the finalized feature.
 func tv2() []Need {
 	return []Need{
 		{Feature: "transaction.version", Level: 2},
@@ -94,7 +91,7 @@ func tv2() []Need {
 	}
 }
 
-// tv1 lists what the first transaction protocol needs (KIP-98).
+// tv1 returns the needs of version 1 of the transaction protocol (KIP-98).
 func tv1() []Need {
 	return []Need{
 		api(keyProduce, 7), api(keyAddPartitionsToTxn, 0), api(keyAddOffsetsToTxn, 0),
@@ -102,10 +99,10 @@ func tv1() []Need {
 	}
 }
 
-// Select returns the cases whose id equals a filter or lies below it: the
-// filter "txn/fencing" selects txn/fencing/1. No filter selects all.
+// Select returns the cases whose id equals a filter or lies below it: the filter "txn/fencing" selects txn/fencing/1.
+// Without filters it returns all cases.
 //
-// Errors: a filter that selects nothing, so that a typing mistake is no pass.
+// Errors: ErrConfig if a filter selects nothing, so that a typo does not count as a pass.
 func Select(cases []Case, filters []string) ([]Case, error) {
 	if len(filters) == 0 {
 		return cases, nil

@@ -80,14 +80,15 @@ var consumerMixedCases = []Case{{
 	},
 }}
 
-// assignment is what the leader of a classic group gives a consumer.
+// assignment encodes the classic consumer protocol's assignment of the given partitions of tp, as a group leader sends
+// it in SyncGroup.
 func assignment(tp *topic, partitions ...int32) []byte {
 	a := kmsg.NewConsumerMemberAssignment()
 	a.Topics = []kmsg.ConsumerMemberAssignmentTopic{{Topic: tp.name, Partitions: partitions}}
 	return a.AppendTo(nil)
 }
 
-// classicPartitions counts the partitions of a classic assignment, -1 if it cannot be read.
+// classicPartitions returns the number of partitions in an encoded classic assignment, or -1 if it cannot be decoded.
 func classicPartitions(raw []byte) (n int) {
 	var a kmsg.ConsumerMemberAssignment
 	if a.ReadFrom(raw) != nil {

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// newGroups is what the new protocol of consumer groups needs (KIP-848).
+// newGroups returns the needs of cases that use the new consumer group protocol (KIP-848).
 func newGroups() []Need {
 	return []Need{api(int16(kmsg.ConsumerGroupHeartbeat), 1), api(int16(kmsg.ConsumerGroupDescribe), 1)}
 }

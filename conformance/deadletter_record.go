@@ -129,19 +129,19 @@ var deadLetterRecordCases = []Case{{
 	},
 }}
 
-// keyed returns a batch of no producer, whose records all have the same key.
+// keyed returns a batch without a producer id, with one record for each value and the same key in all.
 func keyed(key string, values ...string) batch {
 	b := plain(values...)
 	b.key = key
 	return b
 }
 
-// batchOf returns a batch of no producer with the keys, values and headers of the given records.
+// batchOf returns a batch without a producer id, with the keys, values and headers of the given records.
 func batchOf(records ...kmsg.Record) batch {
 	var raw []byte
 	for i, r := range records {
 		r.OffsetDelta, r.TimestampDelta64 = int32(i), int64(i)
-		r.Length = int32(len(r.AppendTo(nil)) - 1) // without the byte of the length, which is 0 so far
+		r.Length = int32(len(r.AppendTo(nil)) - 1) // excludes the length byte, which is still 0
 		raw = r.AppendTo(raw)
 	}
 	b := plain(make([]string, len(records))...)

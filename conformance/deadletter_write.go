@@ -111,7 +111,8 @@ var deadLetterWriteCases = []Case{{
 	}),
 }}
 
-// sorted lists dead letters by their text. A broker may write those of one acknowledgement in any order.
+// sorted returns the String of each dead letter, sorted and joined with commas. A broker may write the dead letters of
+// one acknowledgement in any order.
 func sorted(letters []letter) string {
 	var all []string
 	for _, l := range letters {

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
-// An accessNeed is what a case needs of the way to the target, as people say it.
+// An accessNeed describes, in words for a report, the login and permissions that a case requires of the target.
 type accessNeed string
 
 const (
@@ -21,21 +21,21 @@ const (
 	ownGrants accessNeed = "an authorizer, and a login that may change permissions"
 )
 
-// guarded lists what rules about permissions need.
+// guarded returns the needs of ACL cases: a broker on which the suite can create SCRAM users and change ACLs.
 func guarded() []Need {
 	return []Need{{Access: ownUsers}, {Access: ownGrants}, api(keyCreateACLs, 1), api(keyDeleteACLs, 1), api(keyAlterScram, 0)}
 }
 
-// An offeredAccess is what the target told of logins and permissions.
+// An offeredAccess records which logins and permissions the target supports.
 type offeredAccess struct {
 	login      bool
 	mechanisms []string
-	acls       int16 // the answer to who lists ACLs
+	acls       int16 // the error code of a DescribeAcls request
 }
 
 const scramName = "SCRAM-SHA-256"
 
-// missing says what is not there, or "".
+// missing returns the reason why the target does not meet need, or "" if it does.
 func (o offeredAccess) missing(need accessNeed) string {
 	switch {
 	case need == noLogin && o.login:
@@ -52,9 +52,10 @@ func (o offeredAccess) missing(need accessNeed) string {
 	return ""
 }
 
-// offeredTo finds out what logins and permissions there are. Without a login, there are none.
-func (c *cluster) offeredTo(who *identity, nc *conn) (offeredAccess, error) {
-	o := offeredAccess{login: who.login != nil, mechanisms: nc.offered}
+// offeredTo returns the SASL mechanisms that the broker offered on nc, and probes with DescribeAcls whether the
+// identity may list ACLs. Without a login it sends nothing.
+func (c *cluster) offeredTo(id *identity, nc *conn) (offeredAccess, error) {
+	o := offeredAccess{login: id.login != nil, mechanisms: nc.offered}
 	if !o.login || !c.offers(keyDescribeACLs) {
 		return o, nil
 	}
@@ -70,27 +71,27 @@ func (c *cluster) offeredTo(who *identity, nc *conn) (offeredAccess, error) {
 	return o, nil
 }
 
-// A user is one that the case made. It has no permissions until it is granted some.
+// A user is a SCRAM user that the case created. It has no permissions until the case grants some.
 type user struct {
 	*identity
 	name string
 }
 
-// newUser makes a user who logs in with SCRAM-SHA-256, and waits until it can.
+// newUser creates a SCRAM-SHA-256 user, which is deleted after the case, and waits until it can log in.
 func (t *T) newUser() *user {
 	name := t.name("user")
 	t.setPassword(name, "first")
 	t.undo = append(t.undo, func(w *T) { w.code("clean up user "+name, w.deleteUser(name), codeNone, codeResourceNotFound) })
 	u := &user{t.with(scramOf(name, "first"), suiteClient), name}
-	t.welcome(name, "first")
+	t.awaitLogin(name, "first")
 	return u
 }
 
-// welcome waits until every broker lets a user log in with a password.
-func (t *T) welcome(name, password string) {
+// awaitLogin waits until every broker accepts the user's login with the given password.
+func (t *T) awaitLogin(name, password string) {
 	for _, node := range t.cluster.nodes() {
 		t.untilCode(fmt.Sprintf("login of %s at node %d", name, node), codeNone, func() int16 {
-			return t.logInOn(t.newcomer(node), name, password).code
+			return t.logInOn(t.dialWithoutLogin(node), name, password).code
 		})
 	}
 }
@@ -99,7 +100,7 @@ func scramOf(name, password string) sasl.Mechanism {
 	return scram.Auth{User: name, Pass: password}.AsSha256Mechanism()
 }
 
-// setPassword creates a user or changes its password.
+// setPassword creates a SCRAM-SHA-256 user or changes its password. It ends the case if that fails.
 func (t *T) setPassword(name, password string) {
 	const iterations = 4096
 	salt := []byte(name)
@@ -120,7 +121,7 @@ const scramNumber = 1 // of SCRAM-SHA-256 (KIP-554)
 
 func (t *T) alterUser(req *kmsg.AlterUserSCRAMCredentialsRequest) int16 {
 	req.Version = t.newest(req, -1)
-	resp := ask[*kmsg.AlterUserSCRAMCredentialsResponse](t, t.any(), req)
+	resp := rpc[*kmsg.AlterUserSCRAMCredentialsResponse](t, t.any(), req)
 	if code := single(t, resp.Results).ErrorCode; code != codeClusterAuthorization {
 		return code
 	}
@@ -128,20 +129,20 @@ func (t *T) alterUser(req *kmsg.AlterUserSCRAMCredentialsRequest) int16 {
 	return codeNone
 }
 
-// newcomer opens a connection that has not logged in.
-func (t *T) newcomer(node int32) (c *conn) {
+// dialWithoutLogin opens a new connection to the given node and does not log in.
+func (t *T) dialWithoutLogin(node int32) (c *conn) {
 	t.as(t.with(nil, suiteClient), func() { c = t.dialNode(node) })
 	return c
 }
 
-// tryLogin logs in on a connection of its own, or is refused.
-func (t *T) tryLogin(name, password string) loginAnswer {
-	return t.logInOn(t.newcomer(t.any()), name, password)
+// tryLogin attempts a SCRAM login on a new connection to any broker, and returns the result, which may be a rejection.
+func (t *T) tryLogin(name, password string) loginResult {
+	return t.logInOn(t.dialWithoutLogin(t.any()), name, password)
 }
 
-// logInOn logs in on a connection, for the first time or again.
-func (t *T) logInOn(c *conn, name, password string) loginAnswer {
-	answer, err := c.logIn(t.ctx, scramOf(name, password))
+// logInOn performs a SCRAM login, or a reauthentication, on c and returns the result. A connection error ends the case.
+func (t *T) logInOn(c *conn, name, password string) loginResult {
+	result, err := c.logIn(t.ctx, scramOf(name, password))
 	t.must("login of "+name, "an answer", err)
-	return answer
+	return result
 }

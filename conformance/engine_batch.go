@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Offsets of fields of a v2 record batch that cases bend (KIP-98), in bytes.
+// Byte offsets of the fields of a v2 record batch (KIP-98) that cases modify.
 const (
 	batchHeader       = 61
 	atLength          = 8
@@ -29,32 +29,31 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// A batch says what one record batch to send holds. The zero value with one
-// value is a batch of no producer only with ProducerID, ProducerEpoch and
-// BaseSequence at -1; see plain.
+// A batch describes a record batch to send. For a batch without a producer, producerID, producerEpoch and baseSequence
+// must be -1, not zero; see plain.
 type batch struct {
 	producerID    int64
 	producerEpoch int16
 	baseSequence  int32
 	transactional bool
 	control       bool
-	timestamp     int64 // ms, of the first record; 0 is now
+	timestamp     int64 // of the first record, in ms; 0 means now
 	values        []string
-	key           string           // of every record; "" is null
+	key           string           // of every record; "" means null
 	codec         uint16           // of packed
-	packed        string           // the records as they stand in the batch; "" is those of values
-	edit          func(raw []byte) // bends the bytes before the CRC is made
-	spoil         func(raw []byte) // bends the bytes after it
+	packed        string           // the encoded records; if "", they are built from values
+	edit          func(raw []byte) // modifies the bytes before the CRC is computed
+	spoil         func(raw []byte) // modifies the bytes after the CRC is computed
 }
 
-// plain is a batch of no producer.
+// plain returns a batch without a producer id, with one record for each value.
 func plain(values ...string) batch {
 	return batch{producerID: -1, producerEpoch: -1, baseSequence: -1, values: values}
 }
 
-// encode builds the bytes of the batch. Its records are a millisecond apart,
-// and none is old: a marker carries the time of the broker, and Kafka starts
-// a new segment when times are a week apart.
+// encode returns the batch in wire format, after applying edit and spoil. Its records are a millisecond apart and by
+// default have the current time, because a marker carries the broker's time and Kafka rolls a new segment when
+// timestamps are a week apart.
 func (b batch) encode() []byte {
 	first := b.timestamp
 	if first == 0 {
@@ -99,12 +98,13 @@ func (b batch) encode() []byte {
 	return raw
 }
 
-// appendRecord appends one record with the same delta for offset and time.
+// appendRecord appends one encoded record to dst, with delta as both its offset delta and its timestamp delta. An empty
+// key is encoded as null.
 func appendRecord(dst []byte, delta int32, key, value string) []byte {
 	r := kmsg.Record{TimestampDelta64: int64(delta), OffsetDelta: delta, Value: []byte(value)}
 	if key != "" {
 		r.Key = []byte(key)
 	}
-	r.Length = int32(len(r.AppendTo(nil)) - 1) // without the byte of the length, which is 0 so far
+	r.Length = int32(len(r.AppendTo(nil)) - 1) // excludes the length byte, which is still 0
 	return r.AppendTo(dst)
 }

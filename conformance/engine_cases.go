@@ -2,8 +2,7 @@ package conformance
 
 import "slices"
 
-// Cases lists every case in the order of a report: by area, and last those
-// that a weak target does not survive.
+// Cases returns all cases in report order: by area, with those that may crash a weak target last.
 func Cases() []Case {
 	cases := slices.Concat(
 		protocolVersionsCases,

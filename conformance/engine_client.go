@@ -7,10 +7,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// wholeClient is the client id of whole clients, whose requests nobody chose.
+// wholeClient is the client id of full kgo clients, which choose their own requests.
 const wholeClient = "oncelog-conformance-client"
 
-// client is a whole kgo client, closed with the case.
+// client returns a full kgo client for the target, which is closed when the case ends.
 func (t *T) client(opts ...kgo.Opt) *kgo.Client {
 	dialer := func(ctx context.Context, _, addr string) (net.Conn, error) { return t.connect(ctx, t.wire, addr) }
 	opts = append([]kgo.Opt{kgo.SeedBrokers(t.cluster.seeds()...), kgo.ClientID(wholeClient), kgo.Dialer(dialer)}, opts...)
@@ -23,10 +23,11 @@ func (t *T) client(opts ...kgo.Opt) *kgo.Client {
 	return cl
 }
 
-// consume reads at least n records with a whole client.
+// consume polls a new kgo client, created with opts, until it has at least n records, and returns them. An error or a
+// timeout ends the case.
 func (t *T) consume(n int, opts ...kgo.Opt) (records []*kgo.Record) {
 	consumer := t.client(opts...)
-	ctx, cancel := context.WithTimeout(t.ctx, patience)
+	ctx, cancel := context.WithTimeout(t.ctx, waitTime)
 	defer cancel()
 	for len(records) < n {
 		fetches := consumer.PollFetches(ctx)

@@ -15,16 +15,16 @@ import (
 	"github.com/oncelog/oncelog/conformance/wire"
 )
 
-// ErrRemote says that a target is not on this machine and was not allowed.
+// ErrRemote indicates that a target is not on this machine and remote targets were not allowed.
 var ErrRemote = errors.New("target is not a loopback address")
 
-// ErrAccess says that a target closes connections without TLS or a login.
+// ErrAccess indicates that a target closes connections that lack TLS or a login.
 var ErrAccess = errors.New("the broker closes the connection, as if it wants TLS or a login")
 
-// versions is the range of one request key.
+// versions is the supported version range of one API key.
 type versions struct{ min, max int16 }
 
-// A cluster is what one look at the target told. It never changes.
+// A cluster is an immutable snapshot of the target's API versions, features and brokers.
 type cluster struct {
 	apis     map[int16]versions
 	features map[string]int16 // finalized levels
@@ -35,7 +35,7 @@ type cluster struct {
 	access   offeredAccess
 }
 
-// Target is what a report says of the broker it judged.
+// Target describes the tested broker in a report.
 type Target struct {
 	Addresses []string         `json:"addresses"`
 	ClusterID string           `json:"cluster_id"`
@@ -44,8 +44,8 @@ type Target struct {
 	Features  map[string]int16 `json:"features"` // finalized features
 }
 
-// openCluster asks the first address that answers for its versions and for
-// the brokers of the cluster.
+// openCluster returns the API versions and brokers of the cluster, from the first configured address that responds.
+// Unless AllowRemote is set, it fails if a configured or advertised address is not on this machine.
 func openCluster(ctx context.Context, config Config) (*cluster, error) {
 	if len(config.Brokers) == 0 {
 		return nil, errors.New("no broker address given")
@@ -57,7 +57,7 @@ func openCluster(ctx context.Context, config Config) (*cluster, error) {
 	}
 	var failures []error
 	for _, addr := range config.Brokers {
-		c, err := look(ctx, config.identity(), addr)
+		c, err := inspect(ctx, config.identity(), addr)
 		if errors.Is(err, io.EOF) && config.Login == nil {
 			err = ErrAccess
 		}
@@ -75,7 +75,7 @@ func openCluster(ctx context.Context, config Config) (*cluster, error) {
 	return nil, errors.Join(failures...)
 }
 
-// allowed refuses an address that leaves this machine, unless remote is set.
+// allowed returns an error if addr is malformed, or if it is not on this machine and remote is false.
 func allowed(ctx context.Context, addr string, remote bool) error {
 	if remote {
 		_, _, err := net.SplitHostPort(addr)
@@ -84,7 +84,7 @@ func allowed(ctx context.Context, addr string, remote bool) error {
 	return Local(ctx, addr)
 }
 
-// Local refuses, with ErrRemote, a host:port that is not on this machine.
+// Local returns an error that wraps ErrRemote if the host of addr (host:port) resolves to any address that is not loopback.
 func Local(ctx context.Context, addr string) error {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -102,9 +102,10 @@ func Local(ctx context.Context, addr string) error {
 	return nil
 }
 
-// look reads ApiVersions and Metadata of one broker.
-func look(ctx context.Context, who *identity, addr string) (*cluster, error) {
-	nc, err := who.dial(ctx, nil, addr)
+// inspect connects to the broker at addr and returns a snapshot of its cluster: API versions, features, brokers, and
+// the logins and permissions on offer.
+func inspect(ctx context.Context, id *identity, addr string) (*cluster, error) {
+	nc, err := id.dial(ctx, nil, addr)
 	if err != nil {
 		return nil, err
 	}
@@ -138,12 +139,12 @@ func look(ctx context.Context, who *identity, addr string) (*cluster, error) {
 		return nil, errors.New("metadata lists no broker")
 	}
 	c.id = text(meta.ClusterID)
-	c.access, err = c.offeredTo(who, nc)
+	c.access, err = c.offeredTo(id, nc)
 	return c, err
 }
 
-// metadata asks for Metadata, and takes an answer with bytes left over, too: of a
-// broker that adds some nothing else could be judged. protocol/sweep/1 tells of them.
+// metadata sends a Metadata request and returns the response. It tolerates trailing bytes in the response, because
+// otherwise nothing else could be tested on a broker that adds some; protocol/sweep/1 reports them.
 func (c *conn) metadata(req *kmsg.MetadataRequest) (*kmsg.MetadataResponse, error) {
 	resp, err := c.request(req)
 	if err != nil && !errors.Is(err, errLeftOver) {
@@ -152,7 +153,7 @@ func (c *conn) metadata(req *kmsg.MetadataRequest) (*kmsg.MetadataResponse, erro
 	return resp.(*kmsg.MetadataResponse), nil
 }
 
-// apiVersions asks at version 3, and at 0 when that is refused.
+// apiVersions sends ApiVersions v3, or v0 if the broker rejects that version, and returns the response.
 func apiVersions(nc *conn) (*kmsg.ApiVersionsResponse, error) {
 	for _, version := range []int16{3, 0} {
 		req := versionsRequest(version)
@@ -176,8 +177,7 @@ func apiVersions(nc *conn) (*kmsg.ApiVersionsResponse, error) {
 	return nil, errors.New("the broker refuses ApiVersions 3 and 0")
 }
 
-// newest is the highest version of req that the broker, this library and the
-// cap all know; a negative cap is none.
+// newest returns the highest version of req that both the broker and kmsg support, capped at limit unless limit is negative.
 func (c *cluster) newest(req kmsg.Request, limit int16) int16 {
 	v := min(c.apis[req.Key()].max, req.MaxVersion())
 	if limit >= 0 {
@@ -186,13 +186,13 @@ func (c *cluster) newest(req kmsg.Request, limit int16) int16 {
 	return v
 }
 
-// offers says that the target has a request at all.
+// offers reports whether the target supports the API key at any version.
 func (c *cluster) offers(key int16) bool {
 	_, ok := c.apis[key]
 	return ok
 }
 
-// missing names the first need the target does not meet, or returns "".
+// missing describes the first need that the target does not meet, or returns "" if it meets all.
 func (c *cluster) missing(needs []Need) string {
 	for _, n := range needs {
 		switch {
@@ -221,7 +221,7 @@ func (c *cluster) missing(needs []Need) string {
 	return ""
 }
 
-// nodes lists the node ids in order.
+// nodes returns the node ids of all brokers, sorted.
 func (c *cluster) nodes() []int32 { return slices.Sorted(maps.Keys(c.brokers)) }
 
 // oneOfEachRack returns the lowest node id of each rack, in order.
@@ -236,7 +236,7 @@ func (c *cluster) oneOfEachRack() (nodes []int32) {
 	return nodes
 }
 
-// seeds lists the advertised addresses.
+// seeds returns the advertised addresses of all brokers, ordered by node id.
 func (c *cluster) seeds() []string {
 	var all []string
 	for _, id := range c.nodes() {

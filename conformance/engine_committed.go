@@ -2,8 +2,7 @@ package conformance
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
-// A committedOffset is one offset of a group as OffsetFetch tells it; an offset
-// that was never committed is -1.
+// A committedOffset is a group's offset for one partition, as OffsetFetch returns it. The offset is -1 if none was committed.
 type committedOffset struct {
 	offset   int64
 	epoch    int32
@@ -11,8 +10,8 @@ type committedOffset struct {
 	code     int16
 }
 
-// A commitCall is one OffsetCommit of one partition. Without a member it is
-// what a consumer outside of group management sends.
+// A commitCall describes an OffsetCommit of one partition. Without a member, it is the commit of a consumer outside
+// group management.
 type commitCall struct {
 	version  *int16
 	member   *member
@@ -21,7 +20,7 @@ type commitCall struct {
 	metadata string
 }
 
-// commitOffset commits one offset of a group once.
+// commitOffset sends an OffsetCommit for one partition to the group's coordinator and returns the partition's error code.
 func (t *T) commitOffset(group string, p partition, c commitCall) int16 {
 	req := newest(t, kmsg.NewPtrOffsetCommitRequest(), versionOr(c.version, -1))
 	req.Group, req.Generation = group, -1
@@ -39,18 +38,18 @@ func (t *T) commitOffset(group string, p partition, c commitCall) int16 {
 		Topic: p.topic.name, TopicID: p.topic.id, Partitions: []kmsg.OffsetCommitRequestTopicPartition{part},
 	}}
 	return t.coordinate(groupCoordinator, group, func(node int32) int16 {
-		resp := ask[*kmsg.OffsetCommitResponse](t, node, req)
+		resp := rpc[*kmsg.OffsetCommitResponse](t, node, req)
 		topic := single(t, resp.Topics)
 		return single(t, topic.Partitions).ErrorCode
 	})
 }
 
-// fetchOffset asks for one offset of a group; stable is RequireStable.
+// fetchOffset returns the group's committed offset for p, using the newest version of OffsetFetch. stable sets RequireStable.
 func (t *T) fetchOffset(group string, p partition, stable bool) committedOffset {
 	return t.fetchOffsetAt(-1, group, p, stable)
 }
 
-// settledOffset is the committed offset once no open transaction holds another.
+// settledOffset waits until no open transaction has a pending offset of the group for p, and returns the committed offset.
 func (t *T) settledOffset(group string, p partition) int64 {
 	var c committedOffset
 	unstable := func(code int16) bool { return code == codeUnstableOffsetCommit }
@@ -61,7 +60,8 @@ func (t *T) settledOffset(group string, p partition) int64 {
 	return c.offset
 }
 
-// fetchOffsetAt asks at a version, negative for the newest.
+// fetchOffsetAt returns the group's committed offset for p, using the given version of OffsetFetch, or the newest if
+// version is negative. stable sets RequireStable.
 func (t *T) fetchOffsetAt(version int16, group string, p partition, stable bool) committedOffset {
 	req := newest(t, kmsg.NewPtrOffsetFetchRequest(), version)
 	req.RequireStable = stable
@@ -77,13 +77,14 @@ func (t *T) fetchOffsetAt(version int16, group string, p partition, stable bool)
 	}
 	t.coordinate(groupCoordinator, group, func(node int32) int16 {
 		var code int16
-		c, code = t.readOffset(ask[*kmsg.OffsetFetchResponse](t, node, req))
+		c, code = t.readOffset(rpc[*kmsg.OffsetFetchResponse](t, node, req))
 		return code
 	})
 	return c
 }
 
-// readOffset is the one partition of an answer and the code of the group.
+// readOffset extracts the only partition from an OffsetFetch response. It also returns the group's error code or, if
+// that is NONE, the partition's.
 func (t *T) readOffset(resp *kmsg.OffsetFetchResponse) (committedOffset, int16) {
 	code := resp.ErrorCode
 	var all []committedOffset
@@ -114,8 +115,8 @@ func text(s *string) string {
 	return *s
 }
 
-// commitOffset asks TxnOffsetCommit once, at a version of 0-6, on behalf of a
-// group member or of none.
+// commitOffset sends a TxnOffsetCommit for one partition at the given version (0-6) and returns the partition's error
+// code. m is the group member that commits, or nil for none.
 func (p *producer) commitOffset(version int16, group string, part partition, offset int64, m *member) int16 {
 	req := newest(p.t, kmsg.NewPtrTxnOffsetCommitRequest(), version)
 	req.TransactionalID = p.txid
@@ -133,13 +134,14 @@ func (p *producer) commitOffset(version int16, group string, part partition, off
 		Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Partition: part.index, Offset: offset, LeaderEpoch: -1}},
 	}}
 	return p.t.coordinate(groupCoordinator, group, func(node int32) int16 {
-		resp := ask[*kmsg.TxnOffsetCommitResponse](p.t, node, req)
+		resp := rpc[*kmsg.TxnOffsetCommitResponse](p.t, node, req)
 		topic := single(p.t, resp.Topics)
 		return single(p.t, topic.Partitions).ErrorCode
 	})
 }
 
-// addOffset puts one offset of a group into the transaction; it must succeed.
+// addOffset commits a group's offset within the producer's transaction, after AddOffsetsToTxn if the protocol requires
+// it. It retries while the previous transaction is ending, and ends the case on any other error.
 func (p *producer) addOffset(group string, part partition, offset int64, m *member) {
 	version := int16(5)
 	if p.tv == 1 {

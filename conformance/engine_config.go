@@ -18,34 +18,34 @@ import (
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
-// A Config says what to judge and how.
+// A Config specifies the target of a run and how it is tested.
 type Config struct {
-	Brokers     []string          // host:port of the target; the first that answers is asked
-	Filter      []string          // ids or their beginnings; none: every case
-	Shard       Shard             // the part of the selected cases to run; zero: all
-	Destructive bool              // run the cases that a weak broker does not survive, too
-	AllowRemote bool              // judge a target that is not on this machine
-	TLS         *tls.Config       // how to connect with TLS; nil: without
-	Login       sasl.Mechanism    // how to log in, as a user who may do everything; nil: without
+	Brokers     []string          // host:port addresses of the target; the first that responds is used
+	Filter      []string          // case ids or their leading parts; empty selects every case
+	Shard       Shard             // the part of the selected cases to run; the zero value selects all
+	Destructive bool              // also run the cases that may crash a weak broker
+	AllowRemote bool              // allow a target that is not on this machine
+	TLS         *tls.Config       // nil to connect without TLS
+	Login       sasl.Mechanism    // login of a user with all permissions; nil for none
 	Strict      bool              // a difference in a SHOULD case fails
-	Expect      map[string]string // why a case is known to fail on this target, by id
-	Parallel    int               // cases at a time; 0: one
-	Repeat      int               // how often each case is run; 0: once
-	Seed        uint64            // shuffles the order of the cases; 0: as listed
-	Timeout     time.Duration     // of one case; 0: 60 s
-	Start       string            // shell command that starts the target where none answers; it is stopped in the end
-	Traces      string            // folder that gets one for each case that differs, with all that was sent and answered; "": none
-	Progress    io.Writer         // gets the head, a line per case and the summary; nil: nothing
-	Status      io.Writer         // a terminal: one line that is written again and again; nil: none
+	Expect      map[string]string // maps the id of each case that is known to fail on this target to the reason
+	Parallel    int               // number of concurrent cases; 0 means 1
+	Repeat      int               // number of times that each case runs; 0 means 1
+	Seed        uint64            // shuffles the cases; 0 keeps the listed order
+	Timeout     time.Duration     // for one case; 0 means 60 s
+	Start       string            // shell command that starts the target if none responds; it is stopped after the run
+	Traces      string            // gets a subdirectory with all requests and responses of each case that differs; "" for none
+	Progress    io.Writer         // receives the header, a line per case and the summary; may be nil
+	Status      io.Writer         // a terminal, on which one status line is updated in place; may be nil
 
 	// Dial opens the connections to brokers, for example in the network of a brokertest.Cluster. If it is nil, they use TCP.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
-// ErrConfig says that a Config cannot be meant so.
+// ErrConfig indicates an invalid Config.
 var ErrConfig = errors.New("configuration")
 
-// check refuses what cannot be meant.
+// check returns an error that wraps ErrConfig if Expect names an unknown case or Shard is out of range.
 func (c Config) check() error {
 	known := knownIDs()
 	for _, id := range slices.Sorted(maps.Keys(c.Expect)) {
@@ -59,7 +59,7 @@ func (c Config) check() error {
 	return nil
 }
 
-// knownIDs has the id of each case.
+// knownIDs returns the set of all case ids.
 func knownIDs() map[string]bool {
 	known := map[string]bool{}
 	for _, one := range Cases() {
@@ -68,10 +68,10 @@ func knownIDs() map[string]bool {
 	return known
 }
 
-// A Shard is one of Count equal parts of the cases, counted from 1.
+// A Shard is part number Index, counted from 1, of Count equal parts of the cases.
 type Shard struct{ Index, Count int }
 
-// ParseShard reads "i/n".
+// ParseShard parses "i/n", the i-th of n parts. Errors wrap ErrConfig.
 func ParseShard(s string) (Shard, error) {
 	index, count, ok := strings.Cut(s, "/")
 	i, err := strconv.Atoi(index)
@@ -82,7 +82,7 @@ func ParseShard(s string) (Shard, error) {
 	return Shard{i, n}, nil
 }
 
-// of is the part of the cases that belongs to the shard: every Count-th.
+// of returns the cases that belong to the shard: every Count-th case, or all for the zero Shard.
 func (s Shard) of(cases []Case) []Case {
 	if s.Count == 0 {
 		return cases
@@ -94,8 +94,8 @@ func (s Shard) of(cases []Case) []Case {
 	return part
 }
 
-// ParseExpect reads the list of the cases that are known to fail: an id a line
-// and, after a #, why. Lines that are empty or only a comment count nothing.
+// ParseExpect parses a list of cases that are known to fail, and returns the reasons by case id. Each line has an id
+// and, after a #, the reason. Empty lines and lines with only a comment are ignored.
 func ParseExpect(r io.Reader) (map[string]string, error) {
 	known := knownIDs()
 	expect := map[string]string{}
@@ -119,7 +119,7 @@ func ParseExpect(r io.Reader) (map[string]string, error) {
 	return expect, nil
 }
 
-// A listError is what is wrong with a list for Config.Expect: an ErrConfig.
+// A listError is an error in a list for Config.Expect. It matches ErrConfig.
 type listError struct{ error }
 
 func (e listError) Is(target error) bool { return target == ErrConfig }

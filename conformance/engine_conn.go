@@ -15,7 +15,7 @@ import (
 	"github.com/oncelog/oncelog/conformance/wire"
 )
 
-// maxFrame is the largest answer a case reads, in bytes.
+// maxFrame is the largest response that a case reads, in bytes.
 const maxFrame = 100 << 20
 
 var (
@@ -24,20 +24,18 @@ var (
 	errTooLong  = errors.New("a string has more than 32,767 bytes")
 )
 
-// A conn is one connection that speaks the Kafka protocol with no cleverness:
-// it negotiates nothing and retries nothing.
+// A conn is one raw connection that speaks the Kafka protocol: it negotiates nothing and retries nothing.
 //
-// Sending and receiving are apart, so that a case can hold several requests
-// open. A conn belongs to one goroutine.
+// Sending and receiving are separate, so that a case can have several requests in flight. A conn is not safe for concurrent use.
 type conn struct {
 	nc        net.Conn
 	formatter *kmsg.RequestFormatter
 	next      int32
-	offered   []string // mechanisms that the broker offers, if it was asked to log somebody in
+	offered   []string // SASL mechanisms that the broker offered, if a login was attempted
 	stop      func() bool
 }
 
-// newConn speaks over an open connection, which ends with ctx.
+// newConn wraps an open connection. Its reads and writes fail once ctx is done.
 func newConn(ctx context.Context, nc net.Conn, clientID string) *conn {
 	c := &conn{nc: nc, formatter: kmsg.NewRequestFormatter(kmsg.FormatterClientID(clientID))}
 	c.stop = context.AfterFunc(ctx, func() {
@@ -52,8 +50,7 @@ func (c *conn) close() {
 	_ = c.nc.Close() // nothing is buffered; an error changes no verdict
 }
 
-// send writes one request at the version set in it and returns the
-// correlation id its answer will carry.
+// send writes req at the version that is set in it, without waiting for the response, and returns its correlation id.
 func (c *conn) send(req kmsg.Request) (int32, error) {
 	c.next++
 	frame := c.formatter.AppendRequest(nil, req, c.next)
@@ -64,13 +61,13 @@ func (c *conn) send(req kmsg.Request) (int32, error) {
 	return c.next, err
 }
 
-// sendRaw writes one frame as it is, after its length.
+// sendRaw writes frame unchanged, preceded by its length.
 func (c *conn) sendRaw(frame []byte) error {
 	_, err := c.nc.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(frame))), frame...))
 	return err
 }
 
-// readFrame reads one whole answer, without its length.
+// readFrame reads one whole response frame and returns it without its length prefix.
 func (c *conn) readFrame() ([]byte, error) {
 	var size [4]byte
 	if _, err := io.ReadFull(c.nc, size[:]); err != nil {
@@ -85,7 +82,7 @@ func (c *conn) readFrame() ([]byte, error) {
 	return frame, err
 }
 
-// receive reads the answer to req, which was sent under the correlation id.
+// receive reads and decodes the response to req, which was sent with the given correlation id.
 func (c *conn) receive(req kmsg.Request, correlation int32) (kmsg.Response, error) {
 	frame, err := c.readFrame()
 	if err != nil {
@@ -94,7 +91,7 @@ func (c *conn) receive(req kmsg.Request, correlation int32) (kmsg.Response, erro
 	return decode(req, correlation, frame)
 }
 
-// request sends req and waits for its answer.
+// request sends req and waits for its response.
 func (c *conn) request(req kmsg.Request) (kmsg.Response, error) {
 	correlation, err := c.send(req)
 	if err != nil {
@@ -103,8 +100,8 @@ func (c *conn) request(req kmsg.Request) (kmsg.Response, error) {
 	return c.receive(req, correlation)
 }
 
-// decode takes the header off an answer and reads the body at req's version.
-// An answer with bytes left over is an error, and returned with it.
+// decode checks the header of a response frame against the correlation id and decodes the body at req's version. If
+// bytes are left over, it returns both the response and an error that wraps errLeftOver.
 func decode(req kmsg.Request, correlation int32, frame []byte) (kmsg.Response, error) {
 	if len(frame) < 4 {
 		return nil, errHeader
@@ -125,7 +122,7 @@ func decode(req kmsg.Request, correlation int32, frame []byte) (kmsg.Response, e
 	if again == nil {
 		return resp, fmt.Errorf("answer to %s: %w", requestName(req), errTooLong)
 	}
-	if n := len(body.Src) - len(again); n > 0 { // the library reads past nothing, but may stop early
+	if n := len(body.Src) - len(again); n > 0 { // kmsg never reads past the end, but may stop early
 		return resp, fmt.Errorf("answer to %s has %d %w", requestName(req), n, errLeftOver)
 	}
 	return resp, nil

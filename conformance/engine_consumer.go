@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// What a member of the new protocol sends as its epoch to join and to leave.
+// The member epochs that a member of the new protocol sends to join and to leave.
 const (
 	joinEpoch        int32 = 0
 	leaveEpoch       int32 = -1
@@ -21,18 +21,20 @@ type consumer struct {
 	instance *string
 }
 
-// heartbeats are those of a member of the new protocol or of a share group, and what it was told in answer.
+// heartbeats holds the state that a member of the new protocol or of a share group sends in its heartbeats and learns
+// from the responses.
 type heartbeats struct {
 	t      *T
 	group  string
 	id     string
 	epoch  int32
-	topics []*topic    // that it subscribes to
-	has    []partition // that it was told to have, in order
+	topics []*topic    // the subscribed topics
+	has    []partition // the assigned partitions, sorted
 }
 
-// answered follows the answer to a heartbeat. Without a new assignment, the member keeps what it has.
-func (h *heartbeats) answered(epoch int32, isNew bool, assigned []kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic) {
+// applyResponse stores the member epoch from a heartbeat response and, if isNew is set, replaces the member's
+// partitions with assigned.
+func (h *heartbeats) applyResponse(epoch int32, isNew bool, assigned []kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic) {
 	h.epoch = epoch
 	if !isNew {
 		return
@@ -44,7 +46,8 @@ func (h *heartbeats) answered(epoch int32, isNew bool, assigned []kmsg.ConsumerG
 	sortPartitions(h.has)
 }
 
-// newConsumer is a member that has not joined; an instance makes it static.
+// newConsumer returns a KIP-848 group member that subscribes to topics and has not joined yet. A non-empty instance
+// makes it static.
 func (t *T) newConsumer(group, instance string, topics ...*topic) *consumer {
 	c := &consumer{heartbeats: heartbeats{t: t, group: group, id: t.name("member"), topics: topics}}
 	if instance != "" {
@@ -54,7 +57,8 @@ func (t *T) newConsumer(group, instance string, topics ...*topic) *consumer {
 	return c
 }
 
-// request builds a heartbeat. One that joins names the consumer's topics.
+// request builds a ConsumerGroupHeartbeat with the given member epoch. For joinEpoch it includes the subscription and
+// the rebalance timeout.
 func (c *consumer) request(epoch int32) *kmsg.ConsumerGroupHeartbeatRequest {
 	req := newest(c.t, kmsg.NewPtrConsumerGroupHeartbeatRequest(), 1)
 	req.Group = c.group
@@ -72,10 +76,11 @@ func (c *consumer) request(epoch int32) *kmsg.ConsumerGroupHeartbeatRequest {
 	return req
 }
 
-// send sends a heartbeat and follows its answer.
+// send sends a heartbeat to the group's coordinator and returns the error code. On success it updates the consumer's
+// epoch and assignment.
 func (c *consumer) send(req *kmsg.ConsumerGroupHeartbeatRequest) int16 {
 	return c.t.coordinate(groupCoordinator, c.group, func(node int32) int16 {
-		resp := ask[*kmsg.ConsumerGroupHeartbeatResponse](c.t, node, req)
+		resp := rpc[*kmsg.ConsumerGroupHeartbeatResponse](c.t, node, req)
 		if resp.ErrorCode != codeNone {
 			return resp.ErrorCode
 		}
@@ -83,12 +88,13 @@ func (c *consumer) send(req *kmsg.ConsumerGroupHeartbeatRequest) int16 {
 		if resp.Assignment != nil {
 			assigned = resp.Assignment.Topics
 		}
-		c.answered(resp.MemberEpoch, resp.Assignment != nil, assigned)
+		c.applyResponse(resp.MemberEpoch, resp.Assignment != nil, assigned)
 		return codeNone
 	})
 }
 
-// subscribed are the partitions of one topic of an assignment. A member subscribes to these topics, and can get no others.
+// subscribed converts one topic id of an assignment and its partition indexes to partitions. It ends the case if the id
+// is not among topics, the member's subscription.
 func (t *T) subscribed(topics []*topic, id [16]byte, indexes []int32) (all []partition) {
 	at := slices.IndexFunc(topics, func(tp *topic) bool { return tp.id == id })
 	if at < 0 {
@@ -106,23 +112,23 @@ func sortPartitions(all []partition) {
 
 func (p partition) String() string { return fmt.Sprintf("%s-%d", p.topic.name, p.index) }
 
-// join joins, and must succeed.
+// join sends the heartbeat that joins the group, ends the case if it fails, and returns c.
 func (c *consumer) join() *consumer {
 	c.t.mustCode("join of "+c.id, c.send(c.request(joinEpoch)), codeNone)
 	return c
 }
 
-// alone joins as the first of its group, and waits until it has all partitions: a coordinator may
-// hear late of a new topic.
+// alone joins as the only member of the group and sends heartbeats until c owns the given number of partitions, because
+// a coordinator may learn of a new topic late. It returns c.
 func (c *consumer) alone(partitions int) *consumer {
 	c.t.balanced(partitions, c.join())
 	return c
 }
 
-// beat sends a heartbeat in which nothing has changed.
+// beat sends a heartbeat without changes and returns the error code.
 func (c *consumer) beat() int16 { return c.send(c.request(c.epoch)) }
 
-// owned are the partitions that the consumer was told to have.
+// owned returns the consumer's assigned partitions in the form of a heartbeat request's topic list.
 func (c *consumer) owned() []kmsg.ConsumerGroupHeartbeatRequestTopic {
 	owned := []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 	for _, tp := range c.topics {
@@ -140,22 +146,24 @@ func (c *consumer) owned() []kmsg.ConsumerGroupHeartbeatRequestTopic {
 	return owned
 }
 
-// confirm says that the consumer has what it was told to have, and has given up the rest.
+// confirm sends a heartbeat that reports the assigned partitions as owned, which acknowledges that all others are
+// revoked. It returns the error code.
 func (c *consumer) confirm() int16 {
 	req := c.request(c.epoch)
 	req.Topics = c.owned()
 	return c.send(req)
 }
 
-// leave leaves for good.
+// leave sends the heartbeat that leaves the group permanently, and returns the error code.
 func (c *consumer) leave() int16 { return c.send(c.request(leaveEpoch)) }
 
-// as is the consumer at an epoch, for commits of offsets.
+// as returns a classic member with the consumer's identity and with epoch as its generation, for use in offset commits.
 func (c *consumer) as(epoch int32) *member {
 	return &member{t: c.t, group: c.group, id: c.id, instance: c.instance, generation: epoch}
 }
 
-// balanced sends heartbeats of all until each has so many partitions in the same epoch.
+// balanced sends heartbeats for all the consumers until they have the same epoch and every one owns the number of
+// partitions given by each.
 func (t *T) balanced(each int, all ...*consumer) {
 	t.until(fmt.Sprintf("each consumer has %d partitions", each), func() (string, bool) {
 		var seen []string
@@ -169,13 +177,13 @@ func (t *T) balanced(each int, all ...*consumer) {
 	})
 }
 
-// describeConsumers describes a group of the new protocol, its members by id.
+// describeConsumers returns the ConsumerGroupDescribe result for a group, with its members sorted by id.
 func (t *T) describeConsumers(group string) kmsg.ConsumerGroupDescribeResponseGroup {
 	req := newest(t, kmsg.NewPtrConsumerGroupDescribeRequest(), 1)
 	req.Groups = []string{group}
 	var g kmsg.ConsumerGroupDescribeResponseGroup
 	t.coordinate(groupCoordinator, group, func(node int32) int16 {
-		resp := ask[*kmsg.ConsumerGroupDescribeResponse](t, node, req)
+		resp := rpc[*kmsg.ConsumerGroupDescribeResponse](t, node, req)
 		g = single(t, resp.Groups)
 		return g.ErrorCode
 	})
@@ -193,7 +201,7 @@ func partitionsOf(a kmsg.Assignment) (n int) {
 	return n
 }
 
-// releaseConsumers has those leave that a case left in their groups, so that these can be deleted.
+// releaseConsumers makes those consumers leave that are still in their groups after a case, so that the groups can be deleted.
 func (t *T) releaseConsumers(all []*consumer) {
 	for _, c := range all {
 		if c.epoch > joinEpoch {

@@ -8,12 +8,13 @@ const (
 	transactionCoordinator int8 = 1
 )
 
-// findCoordinator asks any broker once.
+// findCoordinator sends one FindCoordinator request for key to any broker, and returns the coordinator's node id and
+// the error code.
 func (t *T) findCoordinator(kind int8, key string) (node int32, code int16) {
 	req := newest(t, kmsg.NewPtrFindCoordinatorRequest(), 5)
 	req.CoordinatorType = kind
 	req.CoordinatorKey, req.CoordinatorKeys = key, []string{key}
-	resp := ask[*kmsg.FindCoordinatorResponse](t, t.any(), req)
+	resp := rpc[*kmsg.FindCoordinatorResponse](t, t.any(), req)
 	if req.Version < 4 {
 		return resp.NodeID, resp.ErrorCode
 	}
@@ -21,8 +22,8 @@ func (t *T) findCoordinator(kind int8, key string) (node int32, code int16) {
 	return one.NodeID, one.ErrorCode
 }
 
-// coordinate runs once with the coordinator of a key, again while it answers
-// that it is loading or elsewhere.
+// coordinate finds the coordinator of key, calls once with its node id, and returns the resulting error code. It
+// retries both steps while the code indicates that the coordinator is loading, unavailable or has moved.
 func (t *T) coordinate(kind int8, key string, once func(node int32) int16) int16 {
 	return t.settle("coordinator of "+key, isCoordinatorMoving, func() int16 {
 		node, code := t.findCoordinator(kind, key)

@@ -16,7 +16,7 @@ const (
 	deadLetterAutoCreate = "errors.deadletterqueue.auto.create.topics.enable" // of a broker
 )
 
-// headerPrefix begins the name of each header of a dead letter.
+// headerPrefix is the prefix of all header names of a dead letter.
 const headerPrefix = "__dlq.errors."
 
 // shareGroups2 returns the needs of rules about the share groups of Kafka 4.4.
@@ -36,8 +36,8 @@ func (t *T) deadLetterTopic(partitions int32, configs ...string) *topic {
 	return tp
 }
 
-// deadLetterGroup returns a share group that reads from the beginning and has a dead-letter topic. Configs are name, value pairs.
-// Unlike shareGroup, it fails the case if the broker refuses one.
+// deadLetterGroup returns a share group that reads from the beginning and has a dead-letter topic. Configs are name,
+// value pairs. Unlike shareGroup, it fails the case if the broker rejects one.
 func (t *T) deadLetterGroup(topic string, configs ...string) string {
 	group := t.shareGroup()
 	configs = append([]string{deadLetterName, topic}, configs...)
@@ -47,7 +47,9 @@ func (t *T) deadLetterGroup(topic string, configs ...string) string {
 	return group
 }
 
-// withDeadLetters creates a partition with one batch, which the only member of a group with a dead-letter topic has got.
+// withDeadLetters creates a partition with one batch of the given number of records, a dead-letter topic, and a share
+// group with configs whose only member has acquired the records. It returns the source partition, the dead-letter
+// partition and the member.
 func (t *T) withDeadLetters(records int, configs ...string) (log, dead partition, c *shareConsumer) {
 	log, dead = t.oneLog(), t.deadLetterTopic(1).at(0)
 	t.store(log, records)
@@ -56,7 +58,7 @@ func (t *T) withDeadLetters(records int, configs ...string) (log, dead partition
 	return log, dead, c
 }
 
-// reject gives records up. It ends the case if the broker refuses that.
+// reject acknowledges the offsets first through last as rejected. It ends the case if the broker returns an error.
 func (c *shareConsumer) reject(p partition, first, last int64) {
 	c.t.mustCode("reject", c.acknowledge(p, ack{first, last, []int8{typeReject}}), codeNone)
 }
@@ -67,7 +69,7 @@ type letter struct {
 	timestamp int64
 }
 
-// header returns the value of the header whose name is headerPrefix and name.
+// header returns the value of the header named headerPrefix+name, or "(missing)".
 func (l letter) header(name string) string {
 	for _, h := range l.Headers {
 		if h.Key == headerPrefix+name {
@@ -82,7 +84,7 @@ func (l letter) String() string {
 	return fmt.Sprintf("%s (delivery %s)", l.header("offset"), l.header("delivery.count"))
 }
 
-// content returns the key and the value.
+// content formats the dead letter's key and value, as in `key "k", value null`.
 func (l letter) content() string {
 	quoted := func(b []byte) string {
 		if b == nil {
@@ -105,7 +107,7 @@ func (l letter) headerNames() string {
 // letters waits until a partition has at least n records, and returns all of them. The broker may write dead letters
 // after it has responded to the acknowledgement.
 func (t *T) letters(dead partition, n int) (all []letter) {
-	t.untilWithin(3*patience, plural(n, "dead letter"), func() (string, bool) {
+	t.untilWithin(3*waitTime, plural(n, "dead letter"), func() (string, bool) {
 		all = nil
 		for _, b := range t.log(dead) {
 			for _, r := range b.records {

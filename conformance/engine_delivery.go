@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// What an acknowledgement says of a record.
+// The acknowledgement types of share groups.
 const (
 	typeGap     int8 = 0 // there is no record at this offset
 	typeAccept  int8 = 1
@@ -24,12 +24,12 @@ type ack struct {
 	types       []int8
 }
 
-// A shareFetch is how a share consumer fetches one partition. The zero call takes whole batches, and does not wait.
+// A shareFetch holds the options of a ShareFetch of one partition. The zero value acquires whole batches and does not wait.
 type shareFetch struct {
-	records int32 // how many it wants; 0: 500
-	exactly bool  // not more than that, even if a batch has more (KIP-1206)
-	wait    int32 // ms, for at least one record; 0: answer at once
-	acks    []ack // of records that it has finished
+	records int32 // MaxRecords; 0 means 500
+	exactly bool  // acquire no more than records, even if a batch has more (KIP-1206)
+	wait    int32 // ms to wait for at least one record; 0 returns immediately
+	acks    []ack // acknowledgements to send with the fetch
 }
 
 // fetchRequest builds a ShareFetch of one partition.
@@ -54,7 +54,7 @@ func (c *shareConsumer) fetchRequest(p partition, f shareFetch) *kmsg.ShareFetch
 	return req
 }
 
-// to is the consumer's connection to the leader of a partition.
+// to returns the consumer's connection. On first use it connects to the leader of p.
 func (c *shareConsumer) to(p partition) *conn {
 	if c.conn == nil {
 		c.conn = c.t.dialNode(p.leader())
@@ -62,13 +62,13 @@ func (c *shareConsumer) to(p partition) *conn {
 	return c.conn
 }
 
-// disconnect closes the connection without a word, as a process that dies.
+// disconnect closes the connection without ending the share session, as a crashed process would, and resets the session epoch.
 func (c *shareConsumer) disconnect() {
 	c.conn.close()
 	c.conn, c.session = nil, 0
 }
 
-// A delivery is what a share consumer got of one partition. All records are locked for it.
+// A delivery is the result of a ShareFetch for one partition. All its records are locked for the consumer.
 type delivery struct {
 	code     int16 // of the partition or of the whole request
 	acks     int16 // code of the acknowledgements that were sent with the request
@@ -77,7 +77,8 @@ type delivery struct {
 	lock     time.Duration
 }
 
-// String tells the offsets, and how often each was delivered. Neighbors are told as one: a broker may list them apart.
+// String lists the acquired offset ranges with their delivery counts, or returns the error's name or "nothing". It
+// merges adjacent ranges, which a broker may list separately.
 func (d delivery) String() string {
 	if d.code != codeNone {
 		return codeName(d.code)
@@ -85,29 +86,30 @@ func (d delivery) String() string {
 	if len(d.acquired) == 0 {
 		return "nothing"
 	}
-	var told []string
+	var ranges []string
 	now := d.acquired[0]
 	for _, next := range append(d.acquired[1:], kmsg.ShareFetchResponseTopicPartitionAcquiredRecord{FirstOffset: -1}) {
 		if next.FirstOffset == now.LastOffset+1 && next.DeliveryCount == now.DeliveryCount {
 			now.LastOffset = next.LastOffset
 			continue
 		}
-		told = append(told, fmt.Sprintf("%d-%d (delivery %d)", now.FirstOffset, now.LastOffset, now.DeliveryCount))
+		ranges = append(ranges, fmt.Sprintf("%d-%d (delivery %d)", now.FirstOffset, now.LastOffset, now.DeliveryCount))
 		now = next
 	}
-	return strings.Join(told, ", ")
+	return strings.Join(ranges, ", ")
 }
 
-// fetch sends one ShareFetch of a partition.
+// fetch sends one ShareFetch for p and returns the records that it acquired.
 func (c *shareConsumer) fetch(p partition, f shareFetch) delivery { return c.startFetch(p, f)() }
 
-// startFetch sends a ShareFetch and returns what waits for its answer.
+// startFetch sends a ShareFetch and returns a function that waits for its result.
 func (c *shareConsumer) startFetch(p partition, f shareFetch) func() delivery {
-	answer := send[*kmsg.ShareFetchResponse](c.t, c.to(p), c.fetchRequest(p, f))
-	return func() delivery { return c.read(p, answer()) }
+	result := send[*kmsg.ShareFetchResponse](c.t, c.to(p), c.fetchRequest(p, f))
+	return func() delivery { return c.read(p, result()) }
 }
 
-// read is what an answer has of a partition: an answer leaves partitions out that have no news.
+// read extracts the delivery for p from a ShareFetch response, and advances the session epoch unless the whole request
+// failed. The delivery is empty if the response omits p, as it does for partitions without changes.
 func (c *shareConsumer) read(p partition, resp *kmsg.ShareFetchResponse) delivery {
 	if resp.ErrorCode != codeNone {
 		return delivery{code: resp.ErrorCode}
@@ -126,7 +128,8 @@ func (c *shareConsumer) read(p partition, resp *kmsg.ShareFetchResponse) deliver
 	return d
 }
 
-// acquiredValues lists the records that a consumer shows: whole batches are sent, also if it got only some of their records.
+// acquiredValues returns the values of the acquired records in a ShareFetch response. The broker sends whole batches,
+// even if the consumer acquired only some of their records.
 func (t *T) acquiredValues(part kmsg.ShareFetchResponseTopicPartition) (values []string) {
 	batches, err := readBatches(part.Records)
 	t.must("record batches", "batches that read back", err)
@@ -143,8 +146,8 @@ func (t *T) acquiredValues(part kmsg.ShareFetchResponseTopicPartition) (values [
 	return values
 }
 
-// take fetches until it gets records. A leader may answer without any while it loads the state of the partition,
-// and does not tell a waiting fetch of records that were given back.
+// take repeats ShareFetch until it acquires records, and returns them. A leader may return none while it loads the
+// partition's state, and does not wake a waiting fetch for records that were released.
 func (c *shareConsumer) take(p partition, f shareFetch) (d delivery) {
 	f.wait = 200
 	c.t.until("records for a member", func() (string, bool) {
@@ -173,7 +176,7 @@ func (c *shareConsumer) acknowledgeRequest(p partition, all ...ack) *kmsg.ShareA
 
 // sendAcks sends a ShareAcknowledge for one partition, and returns its code or that of the whole request.
 func (c *shareConsumer) sendAcks(p partition, req *kmsg.ShareAcknowledgeRequest) int16 {
-	resp := askOn[*kmsg.ShareAcknowledgeResponse](c.t, c.to(p), req)
+	resp := rpcOn[*kmsg.ShareAcknowledgeResponse](c.t, c.to(p), req)
 	if resp.ErrorCode != codeNone {
 		return resp.ErrorCode
 	}
@@ -182,31 +185,31 @@ func (c *shareConsumer) sendAcks(p partition, req *kmsg.ShareAcknowledgeRequest)
 	return single(c.t, topic.Partitions).ErrorCode
 }
 
-// acknowledge acknowledges records of one partition.
+// acknowledge sends a ShareAcknowledge for records of one partition and returns the error code.
 func (c *shareConsumer) acknowledge(p partition, all ...ack) int16 {
 	return c.sendAcks(p, c.acknowledgeRequest(p, all...))
 }
 
-// accept says that the records from first to last are done.
+// accept acknowledges the offsets first through last as processed, and returns the error code.
 func (c *shareConsumer) accept(p partition, first, last int64) int16 {
 	return c.acknowledge(p, ack{first, last, []int8{typeAccept}})
 }
 
-// release gives records back, for another delivery.
+// release releases the offsets first through last for redelivery, and returns the error code.
 func (c *shareConsumer) release(p partition, first, last int64) int16 {
 	return c.acknowledge(p, ack{first, last, []int8{typeRelease}})
 }
 
-// renew locks records anew.
+// renew extends the acquisition lock on the offsets first through last, and returns the error code.
 func (c *shareConsumer) renew(p partition, first, last int64) int16 {
 	req := c.acknowledgeRequest(p, ack{first, last, []int8{typeRenew}})
 	req.IsRenewAck = true
 	return c.sendAcks(p, req)
 }
 
-// endSession closes the share session.
+// endSession closes the share session and returns the error code.
 func (c *shareConsumer) endSession() int16 {
 	req := c.acknowledgeRequest(partition{topic: c.topics[0]})
 	req.Topics, req.ShareSessionEpoch = nil, -1
-	return askOn[*kmsg.ShareAcknowledgeResponse](c.t, c.conn, req).ErrorCode
+	return rpcOn[*kmsg.ShareAcknowledgeResponse](c.t, c.conn, req).ErrorCode
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// String is a need as people say it.
+// String describes the need in words, such as "3 brokers" or "Produce v12".
 func (n Need) String() string {
 	switch {
 	case n.Access != "":
@@ -26,14 +26,14 @@ func (n Need) String() string {
 	}
 }
 
-// meanings say what each level asks of a broker.
+// meanings describes what each level requires of a broker.
 var meanings = map[Level]string{
 	Must:     "a broker that differs fails",
 	Should:   "a client can live without it: a difference is noted, and fails a strict run",
 	Observed: "what Apache Kafka was seen to do: a difference is noted",
 }
 
-// An Explanation is all that is known of a rule without asking a broker.
+// An Explanation contains everything that is known about a rule without contacting a broker.
 type Explanation struct {
 	ID          string   `json:"id"`
 	Rule        string   `json:"rule"`
@@ -41,13 +41,13 @@ type Explanation struct {
 	Level       Level    `json:"level"`
 	Needs       []string `json:"needs"`
 	Destructive bool     `json:"destructive"`
-	Recorded    []string `json:"recorded"`            // the recordings of Apache Kafka that hold it; none: argued
-	From        string   `json:"from,omitempty"`      // the one that follows
-	Exchanges   []string `json:"exchanges,omitempty"` // what is sent -> what Kafka answers
-	Looks       []string `json:"looks,omitempty"`     // what is looked at = what Kafka answers
+	Recorded    []string `json:"recorded"`            // the recordings of Apache Kafka that confirm the rule; empty if it is only argued
+	From        string   `json:"from,omitempty"`      // the recording that Exchanges and Looks come from
+	Exchanges   []string `json:"exchanges,omitempty"` // "request -> Kafka's response"
+	Looks       []string `json:"looks,omitempty"`     // "checked value = Kafka's result"
 }
 
-// Explain tells of the rule of a case.
+// Explain returns the description of a case's rule, with the requests and responses recorded from Apache Kafka.
 func Explain(c Case) Explanation {
 	e := Explanation{ID: c.ID, Rule: c.Title, Requirement: c.Requirement, Level: c.Level, Needs: []string{}, Destructive: c.Destructive}
 	for _, n := range c.Needs {
@@ -77,8 +77,8 @@ func (e Explanation) WriteText(w io.Writer) error {
 	if e.From != "" {
 		fmt.Fprintf(&b, "\n  What is sent, and what %s answers. Each exchange is shown once; what was asked again until it settled is not.\n", e.From)
 		for _, line := range e.Exchanges {
-			request, answer, _ := strings.Cut(line, exchangeSeparator)
-			fmt.Fprintf(&b, "    > %s\n    < %s\n", request, answer)
+			request, result, _ := strings.Cut(line, exchangeSeparator)
+			fmt.Fprintf(&b, "    > %s\n    < %s\n", request, result)
 		}
 		fmt.Fprintf(&b, "\n  What is looked at, and what was seen.\n")
 		for _, line := range e.Looks {

@@ -7,17 +7,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A fetchCall is how one partition is fetched. The zero call reads from
-// offset 0, uncommitted, at the newest version, without a session or a wait.
+// A fetchCall holds the options of a Fetch of one partition. The zero value reads from offset 0, uncommitted, at the
+// newest version, without a session or a wait.
 type fetchCall struct {
 	version   *int16
 	offset    int64
 	isolation int8
-	maxBytes  int32 // of the partition; 0: 1 MiB
-	wait      int32 // ms, for at least one byte; 0: answer at once
+	maxBytes  int32 // for the partition; 0 means 1 MiB
+	wait      int32 // ms to wait for at least one byte; 0 returns immediately
 	epoch     *int32
 	rack      string // of the consumer
-	on        *conn  // nil: the connection of the case to the leader
+	on        *conn  // nil for the case's connection to the leader
 }
 
 // fetchRequest builds a sessionless fetch of one partition.
@@ -44,22 +44,24 @@ func fetchPartition(p partition, c fetchCall) kmsg.FetchRequestTopicPartition {
 	return part
 }
 
-// A fetched is the answer for one partition with its batches read.
+// A fetched is the Fetch response for one partition, with its batches decoded.
 type fetched struct {
 	kmsg.FetchResponseTopicPartition
 	batches []stored
 }
 
-// fetch fetches one partition once.
+// fetch sends one Fetch for p, to the leader unless c names a connection, and returns the partition's response with its
+// batches decoded.
 func (t *T) fetch(p partition, c fetchCall) fetched {
 	on := c.on
 	if on == nil {
 		on = t.node(p.leader())
 	}
-	return t.readFetch(askOn[*kmsg.FetchResponse](t, on, t.fetchRequest(p, c)))
+	return t.readFetch(rpcOn[*kmsg.FetchResponse](t, on, t.fetchRequest(p, c)))
 }
 
-// readFetch reads the answer to a fetch of one partition.
+// readFetch extracts the only partition from a Fetch response and decodes its batches. It ends the case on a top-level
+// error or a malformed batch.
 func (t *T) readFetch(resp *kmsg.FetchResponse) fetched {
 	t.mustCode("Fetch", resp.ErrorCode, codeNone)
 	topic := single(t, resp.Topics)
@@ -73,27 +75,27 @@ func (t *T) readFetch(resp *kmsg.FetchResponse) fetched {
 // log reads every batch of the partition up to its high watermark.
 func (t *T) log(p partition) []stored { return t.batches(p, readUncommitted) }
 
-// batches reads every batch the isolation level lets through, markers and
-// aborted ones included.
+// batches fetches and returns all batches of p that are readable at the isolation level, including markers and aborted batches.
 func (t *T) batches(p partition, isolation int8) (all []stored) {
 	t.readAll(p, isolation, func(f fetched) { all = append(all, f.batches...) })
 	return all
 }
 
-// readAll fetches again and again until nothing more comes.
-func (t *T) readAll(p partition, isolation int8, answered func(fetched)) {
+// readAll fetches p from offset 0 until a response has no batches, and calls visit with each non-empty response. An
+// error ends the case.
+func (t *T) readAll(p partition, isolation int8, visit func(fetched)) {
 	for next := int64(0); ; {
 		f := t.fetch(p, fetchCall{offset: next, isolation: isolation})
 		t.mustCode(fmt.Sprintf("Fetch from offset %d", next), f.ErrorCode, codeNone)
 		if len(f.batches) == 0 {
 			return
 		}
-		answered(f)
+		visit(f)
 		next = f.batches[len(f.batches)-1].lastOffset() + 1
 	}
 }
 
-// values lists the records of a read_uncommitted consumer.
+// values returns the values of all records in p that a read_uncommitted consumer sees.
 func (t *T) values(p partition) []string {
 	var all []string
 	for _, b := range t.log(p) {
@@ -102,15 +104,15 @@ func (t *T) values(p partition) []string {
 	return all
 }
 
-// committed lists the records a read_committed consumer shows: it drops the
-// batches of the transactions in the aborted list until their markers, as
-// Kafka's consumer does.
+// committed returns the values of all records in p that a read_committed consumer sees. Like Kafka's consumer, it drops
+// the batches of each transaction in the aborted list up to its marker.
 func (t *T) committed(p partition) (all []string) {
 	t.readAll(p, readCommitted, func(f fetched) { all = append(all, visible(f)...) })
 	return all
 }
 
-// visible is what one answer shows to a read_committed consumer.
+// visible returns the record values that a read_committed consumer sees in one Fetch response, without control batches
+// and aborted transactions.
 func visible(f fetched) []string {
 	var all []string
 	aborted := map[int64]bool{}
@@ -137,7 +139,7 @@ func visible(f fetched) []string {
 	return all
 }
 
-// markers lists the control batches of the partition.
+// markers fetches and returns all control batches of p.
 func (t *T) markers(p partition) []stored {
 	var all []stored
 	for _, b := range t.log(p) {

@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// followers returns the needs of rules about reads from a follower (KIP-392). Those need neither racks nor a selector.
+// followers returns the needs of rules about reads from a follower (KIP-392), plus more. These rules need neither racks
+// nor a replica selector.
 func followers(more ...Need) []Need {
 	return append([]Need{api(keyFetch, 11), {Brokers: 3}}, more...)
 }
@@ -54,11 +55,11 @@ func (f fetched) outcome() string {
 	}
 }
 
-// sentTo is the outcome of a response that names another broker.
+// sentTo returns the text that fetched.outcome produces for a response that redirects the consumer to node.
 func sentTo(node int32) string { return fmt.Sprintf("read from broker %d, records []", node) }
 
-// awaitChoice waits until the leader sends consumers in the rack of a follower there. The leader must first have learned
-// that the follower has the offset.
+// awaitChoice fetches from the leader with the follower's rack until the leader names that follower as the preferred
+// read replica, and returns that response. The leader must first learn that the follower has the offset.
 func (t *T) awaitChoice(log partition, follower int32, offset int64) (f fetched) {
 	t.untilEqual("the leader chooses the follower", sentTo(follower), func() any {
 		f = t.fetch(log, fetchCall{offset: offset, rack: t.cluster.racks[follower]})

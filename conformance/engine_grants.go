@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A resource is what a permission is for: one name, or all that begin with it.
+// A resource is the target of an ACL: one name, or all names with that prefix.
 type resource struct {
 	kind   kmsg.ACLResourceType
 	name   string
@@ -29,9 +29,9 @@ func (r resource) pattern() kmsg.ACLResourcePatternType {
 	return kmsg.ACLResourcePatternTypeLiteral
 }
 
-// A grant is one permission, or what forbids something.
+// A grant is one ACL that allows or denies an operation.
 type grant struct {
-	user      string // "*": everybody
+	user      string // "*" for all users
 	deny      bool
 	operation kmsg.ACLOperation
 	on        resource
@@ -65,15 +65,15 @@ func (g grant) String() string {
 
 func (g grant) principal() string { return "User:" + g.user }
 
-// only has permissions decide over all that the case made: where nobody has one, brokers
-// with allow.everyone.if.no.acl.found let everybody in.
-func (t *T) only() {
+// enforceACLs adds a dummy ACL for all topics, groups and transactional ids of the case, so that access to them
+// requires a permission. Brokers with allow.everyone.if.no.acl.found allow all access to a resource without any ACL.
+func (t *T) enforceACLs() {
 	for _, kind := range []kmsg.ACLResourceType{kmsg.ACLResourceTypeTopic, kmsg.ACLResourceTypeGroup, kmsg.ACLResourceTypeTransactionalId} {
 		t.grant(grant{user: t.name("nobody"), operation: kmsg.ACLOperationDescribe, on: resource{kind: kind, name: t.prefix + "-", prefix: true}})
 	}
 }
 
-// grant adds permissions and waits until every broker knows them.
+// grant creates ACLs, which are deleted after the case, and waits until every broker lists them.
 func (t *T) grant(all ...grant) {
 	for i, code := range t.createACLs(all...) {
 		if code == codeClusterAuthorization {
@@ -82,10 +82,10 @@ func (t *T) grant(all ...grant) {
 		t.mustCode("granted: "+all[i].String(), code, codeNone)
 	}
 	t.undo = append(t.undo, func(w *T) { w.delete(all) })
-	t.granted(all, 1)
+	t.awaitACLCount(all, 1)
 }
 
-// createACLs asks once, and returns the answer to each.
+// createACLs sends one CreateAcls request and returns the error code for each grant.
 func (t *T) createACLs(all ...grant) (codes []int16) {
 	req := newest(t, kmsg.NewPtrCreateACLsRequest(), -1)
 	for _, g := range all {
@@ -99,7 +99,7 @@ func (t *T) createACLs(all ...grant) (codes []int16) {
 		one.PermissionType = g.permission()
 		req.Creations = append(req.Creations, one)
 	}
-	results := ask[*kmsg.CreateACLsResponse](t, t.any(), req).Results
+	results := rpc[*kmsg.CreateACLsResponse](t, t.any(), req).Results
 	if len(results) != len(all) {
 		t.fatalf("CreateAcls", fmt.Sprintf("%d answers", len(all)), "%d", len(results))
 	}
@@ -109,10 +109,10 @@ func (t *T) createACLs(all ...grant) (codes []int16) {
 	return codes
 }
 
-// revoke removes permissions and waits until every broker has forgotten them.
+// revoke deletes ACLs and waits until no broker lists them.
 func (t *T) revoke(all ...grant) {
 	t.delete(all)
-	t.granted(all, 0)
+	t.awaitACLCount(all, 0)
 }
 
 func (t *T) delete(all []grant) {
@@ -128,7 +128,7 @@ func (t *T) delete(all []grant) {
 		one.PermissionType = g.permission()
 		req.Filters = append(req.Filters, one)
 	}
-	results := ask[*kmsg.DeleteACLsResponse](t, t.any(), req).Results
+	results := rpc[*kmsg.DeleteACLsResponse](t, t.any(), req).Results
 	if len(results) != len(all) {
 		t.fatalf("DeleteAcls", fmt.Sprintf("%d answers", len(all)), "%d", len(results))
 	}
@@ -137,8 +137,8 @@ func (t *T) delete(all []grant) {
 	}
 }
 
-// granted waits until every broker lists so many of each.
-func (t *T) granted(all []grant, count int) {
+// awaitACLCount waits until every broker lists exactly count ACLs for each of the grants.
+func (t *T) awaitACLCount(all []grant, count int) {
 	for _, node := range t.cluster.nodes() {
 		for _, g := range all {
 			t.untilEqual(fmt.Sprintf("how often node %d lists the permission", node), count, func() any { return t.matching(node, g) })
@@ -146,7 +146,7 @@ func (t *T) granted(all []grant, count int) {
 	}
 }
 
-// matching counts the permissions that a broker lists and that are like g.
+// matching returns the number of ACLs on the given node that match g exactly.
 func (t *T) matching(node int32, g grant) (found int) {
 	req := newest(t, kmsg.NewPtrDescribeACLsRequest(), -1)
 	name, host := g.principal(), "*"
@@ -157,7 +157,7 @@ func (t *T) matching(node int32, g grant) (found int) {
 	req.Host = &host
 	req.Operation = g.operation
 	req.PermissionType = g.permission()
-	resp := ask[*kmsg.DescribeACLsResponse](t, node, req)
+	resp := rpc[*kmsg.DescribeACLsResponse](t, node, req)
 	if resp.ErrorCode != codeNone {
 		t.fatalf("DescribeAcls", "NONE", "%s", codeName(resp.ErrorCode))
 	}

@@ -14,19 +14,19 @@ import (
 	"github.com/oncelog/oncelog/conformance/wire"
 )
 
-// suiteClient is the client id of all requests that no case gives another one.
+// suiteClient is the default client id of the suite's requests.
 const suiteClient = "oncelog-conformance"
 
-// An identity is how connections are made, and as whom.
+// An identity holds the dialer, TLS settings, login and client id with which connections are opened.
 type identity struct {
 	open     func(ctx context.Context, network, address string) (net.Conn, error)
-	secure   *tls.Config    // nil: without TLS
-	login    sasl.Mechanism // nil: without a login
+	secure   *tls.Config    // nil for no TLS
+	login    sasl.Mechanism // nil for no login
 	clientID string
 	conns    map[int32]*conn // by node id
 }
 
-// identity is that of the run.
+// identity returns a new identity with the run's dialer, TLS settings and login, and the suite's client id.
 func (c Config) identity() *identity {
 	open := c.Dial
 	if open == nil {
@@ -35,12 +35,12 @@ func (c Config) identity() *identity {
 	return &identity{open: open, secure: c.TLS, login: c.Login, clientID: suiteClient, conns: map[int32]*conn{}}
 }
 
-// with is the same way to connect, for somebody else.
+// with returns a new identity with the same dialer and TLS settings as i, but with a different login and client id.
 func (i *identity) with(login sasl.Mechanism, clientID string) *identity {
 	return &identity{open: i.open, secure: i.secure, login: login, clientID: clientID, conns: map[int32]*conn{}}
 }
 
-// as does something as somebody else.
+// as calls do with other as the case's identity, so that its requests use that login and client id, and then restores the identity.
 func (t *T) as(other *identity, do func()) {
 	own := t.identity
 	defer func() { t.identity = own }()
@@ -48,7 +48,7 @@ func (t *T) as(other *identity, do func()) {
 	do()
 }
 
-// connect opens a connection that has not logged in yet.
+// connect opens a connection to addr, with TLS if configured, but does not log in. If recorder is not nil, it records the traffic.
 func (i *identity) connect(ctx context.Context, recorder *wire.Recorder, addr string) (net.Conn, error) {
 	nc, err := i.open(ctx, "tcp", addr)
 	if err == nil && i.secure != nil {
@@ -74,8 +74,8 @@ func startTLS(ctx context.Context, nc net.Conn, addr string, config *tls.Config)
 	return secure, nil
 }
 
-// dial connects to addr by way of a recorder, or of none that is nil, and logs in; the
-// connection ends with ctx.
+// dial connects to addr and logs in, if the identity has a login. If recorder is not nil, it records the traffic. The
+// connection stops working when ctx is done.
 func (i *identity) dial(ctx context.Context, recorder *wire.Recorder, addr string) (*conn, error) {
 	nc, err := i.connect(ctx, recorder, addr)
 	if err != nil {
@@ -85,10 +85,10 @@ func (i *identity) dial(ctx context.Context, recorder *wire.Recorder, addr strin
 	if i.login == nil {
 		return c, nil
 	}
-	answer, err := c.logIn(ctx, i.login)
-	c.offered = answer.offered
-	if err == nil && answer.code != codeNone {
-		err = fmt.Errorf("the broker refuses the login: %w: %s", kerr.ErrorForCode(answer.code), answer.message)
+	result, err := c.logIn(ctx, i.login)
+	c.offered = result.offered
+	if err == nil && result.code != codeNone {
+		err = fmt.Errorf("the broker refuses the login: %w: %s", kerr.ErrorForCode(result.code), result.message)
 	}
 	if err != nil {
 		c.close()
@@ -97,44 +97,45 @@ func (i *identity) dial(ctx context.Context, recorder *wire.Recorder, addr strin
 	return c, nil
 }
 
-// A loginAnswer is what a broker said to a login.
-type loginAnswer struct {
+// A loginResult is the broker's response to a login.
+type loginResult struct {
 	code    int16
 	message string
-	offered []string      // mechanisms
-	expires time.Duration // until the client must log in again; 0: never
+	offered []string      // the broker's SASL mechanisms
+	expires time.Duration // time until the client must log in again; 0 for never
 }
 
-// logIn logs in on an open connection, for the first time or again (KIP-152, KIP-368).
-func (c *conn) logIn(ctx context.Context, mechanism sasl.Mechanism) (loginAnswer, error) {
+// logIn performs a SASL login or reauthentication on an open connection (KIP-152, KIP-368). A rejection by the broker
+// is reported in the result's code, not as an error.
+func (c *conn) logIn(ctx context.Context, mechanism sasl.Mechanism) (loginResult, error) {
 	hello, err := c.handshake(mechanism.Name())
 	if err != nil || hello.ErrorCode != codeNone {
-		return loginAnswer{code: hello.ErrorCode, message: "the broker offers " + fmt.Sprint(hello.SupportedMechanisms), offered: hello.SupportedMechanisms}, err
+		return loginResult{code: hello.ErrorCode, message: "the broker offers " + fmt.Sprint(hello.SupportedMechanisms), offered: hello.SupportedMechanisms}, err
 	}
 	host, _, err := net.SplitHostPort(c.nc.RemoteAddr().String())
 	if err != nil {
-		return loginAnswer{}, err
+		return loginResult{}, err
 	}
 	session, message, err := mechanism.Authenticate(ctx, host)
 	var expires time.Duration
 	for done := false; err == nil && !done; {
 		req := kmsg.NewPtrSASLAuthenticateRequest()
 		req.Version, req.SASLAuthBytes = 1, message
-		var answer kmsg.Response
-		if answer, err = c.request(req); err != nil {
+		var result kmsg.Response
+		if result, err = c.request(req); err != nil {
 			break
 		}
-		resp := answer.(*kmsg.SASLAuthenticateResponse)
+		resp := result.(*kmsg.SASLAuthenticateResponse)
 		if resp.ErrorCode != codeNone {
-			return loginAnswer{code: resp.ErrorCode, message: text(resp.ErrorMessage), offered: hello.SupportedMechanisms}, nil
+			return loginResult{code: resp.ErrorCode, message: text(resp.ErrorMessage), offered: hello.SupportedMechanisms}, nil
 		}
 		expires = time.Duration(resp.SessionLifetimeMillis) * time.Millisecond
 		done, message, err = session.Challenge(resp.SASLAuthBytes)
 	}
-	return loginAnswer{offered: hello.SupportedMechanisms, expires: expires}, err
+	return loginResult{offered: hello.SupportedMechanisms, expires: expires}, err
 }
 
-// handshake names the mechanism of the login that follows.
+// handshake sends a SaslHandshake for the given mechanism and returns the response, which is empty but not nil on an error.
 func (c *conn) handshake(mechanism string) (*kmsg.SASLHandshakeResponse, error) {
 	req := kmsg.NewPtrSASLHandshakeRequest()
 	req.Version, req.Mechanism = 1, mechanism

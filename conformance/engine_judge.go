@@ -10,8 +10,8 @@ import (
 	"github.com/oncelog/oncelog/conformance/wire"
 )
 
-// judge runs one case, cleans up after it and gives the verdict. A target that
-// died is started anew; died says that another case may have ended it.
+// judge runs one case, cleans up after it and returns its result. If the case failed and the target has died, judge
+// restarts the target and sets died: another case may have caused the crash.
 func (s *suite) judge(ctx context.Context, c Case) (r Result, died bool) {
 	switch reason := s.missing(c); {
 	case ctx.Err() != nil:
@@ -40,37 +40,37 @@ func (s *suite) judge(ctx context.Context, c Case) (r Result, died bool) {
 		s.cleanUp(ctx, t)
 	}
 	if t.failed() && ctx.Err() != nil {
-		return s.notRun(c, "the run was stopped during the case"), false // that alone can be why it failed
+		return s.notRun(c, "the run was stopped during the case"), false // the stop alone may have caused the failure
 	}
 	verdict, why := s.verdict(c, t)
 	r = s.result(c, verdict, why)
 	r.Seconds, r.Checks = seconds, t.checks
-	n := newNormaliser(t.prefix, s.cluster.Load().seeds())
+	n := newNormalizer(t.prefix, s.cluster.Load().seeds())
 	if s.recording && !t.raced {
 		r.exchanges, r.looks = n.exchanges(t.wire.Entries()), n.looks(t.checks)
 	}
-	tellKafka(r.Checks, c.ID, s.cluster.Load(), n)
+	addKafkaResults(r.Checks, c.ID, s.cluster.Load(), n)
 	if t.failed() && s.config.Traces != "" {
-		if err := s.keep(&r, t.wire); err != nil {
+		if err := s.writeTrace(&r, t.wire); err != nil {
 			r.Reason = strings.TrimPrefix(r.Reason+"; ", "; ") + "what was sent could not be kept: " + err.Error()
 		}
 	}
 	return r, died
 }
 
-// result is a verdict on a case that rests on nothing yet.
+// result returns a Result for c with the given verdict and reason, and without any checks.
 func (s *suite) result(c Case, v Verdict, reason string) Result {
 	return Result{ID: c.ID, Title: c.Title, Requirement: c.Requirement, Level: c.Level, Verdict: v, Reason: reason, Destructive: c.Destructive, Oracle: recordedBy(c.ID)}
 }
 
-// notRun is the result of a case that the run did not come to, or not to the end of.
+// notRun returns the Skip result for a case that the run did not start or did not finish.
 func (s *suite) notRun(c Case, reason string) Result {
 	r := s.result(c, Skip, reason)
 	r.NotRun = true
 	return r
 }
 
-// missing says why a case makes no sense for this target, or "".
+// missing returns the reason why c must be skipped for this target, or "" if it can run.
 func (s *suite) missing(c Case) string {
 	if c.Destructive && !s.config.Destructive {
 		return "may end a weak broker; it was not asked for (--destructive)"
@@ -79,13 +79,13 @@ func (s *suite) missing(c Case) string {
 }
 
 func (s *suite) newT(ctx context.Context, id string) *T {
-	// Each try has names of its own: a transactional id is not forgotten when a case ends.
+	// Each attempt uses its own names, because the broker remembers a transactional id after a case ends.
 	prefix := fmt.Sprintf("oncelog-%s-%s-%d", s.run, strings.ReplaceAll(id, "/", "-"), s.tries.Add(1))
 	return &T{ctx: ctx, cluster: s.cluster.Load(), prefix: prefix, identity: s.config.identity(), wire: new(wire.Recorder)}
 }
 
-// runWithin runs a case body in a goroutine of its own, which a failed demand
-// may end, and waits for it. It returns the value of a panic.
+// runWithin runs a case body with a timeout and then closes the case's connections. The body has its own goroutine,
+// which a fatal check may exit. runWithin waits for it and returns the value of a panic, or nil.
 func (t *T) runWithin(timeout time.Duration, body func(*T)) (panicked any) {
 	ctx, cancel := context.WithTimeoutCause(t.ctx, timeout, fmt.Errorf("the case took more than %v", timeout))
 	defer cancel()
@@ -101,11 +101,11 @@ func (t *T) runWithin(timeout time.Duration, body func(*T)) (panicked any) {
 	return panicked
 }
 
-// cleanUp deletes what the case made, with a time of its own: the case may
-// have used up its own, or been stopped.
+// cleanUp deletes everything that the case created, and adds cleanup failures to the checks of a case that had passed.
+// It has its own timeout, because the case may have timed out or been stopped.
 func (s *suite) cleanUp(ctx context.Context, t *T) {
 	sweeper := &T{ctx: context.WithoutCancel(ctx), cluster: s.cluster.Load(), prefix: t.prefix, identity: s.config.identity()}
-	broken := sweeper.runWithin(patience, func(w *T) {
+	broken := sweeper.runWithin(waitTime, func(w *T) {
 		for _, undo := range slices.Backward(t.undo) {
 			undo(w)
 		}
@@ -127,7 +127,7 @@ func (s *suite) cleanUp(ctx context.Context, t *T) {
 		sweeper.record("clean up", false, "no panic", fmt.Sprint(broken))
 	}
 	if t.failed() {
-		return // what is left behind follows from the failure
+		return // leftovers are a consequence of the failure
 	}
 	for _, c := range sweeper.checks {
 		if !c.OK {
@@ -140,7 +140,7 @@ func (t *T) failed() bool {
 	return slices.ContainsFunc(t.checks, func(c Check) bool { return !c.OK })
 }
 
-// verdict weighs what a case saw by its level and by what was expected.
+// verdict returns the verdict and its reason for a finished case, from its checks, its level and the list of expected failures.
 func (s *suite) verdict(c Case, t *T) (v Verdict, reason string) {
 	why, expected := s.config.Expect[c.ID]
 	if why == "" {

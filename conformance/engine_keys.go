@@ -133,8 +133,8 @@ const (
 	codeInvalidRegularExpression int16 = 128
 )
 
-// isCoordinatorMoving tells the answers that only ask a client to come back:
-// the coordinator is loading, unknown or moved.
+// isCoordinatorMoving reports whether code only asks the client to retry because the coordinator is loading,
+// unavailable or has moved.
 func isCoordinatorMoving(code int16) bool {
 	switch code {
 	case codeCoordinatorLoading, codeCoordinatorNotAvailable, codeNotCoordinator:

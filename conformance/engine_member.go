@@ -6,23 +6,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// sessionTimeout is the session timeout of members, in ms: Kafka's default
-// range begins at 6 s.
+// sessionTimeout is the session timeout of members, in ms. Kafka's default range starts at 6 s.
 const sessionTimeout = 10000
 
-// A member is one member of a classic group, on a connection of its own: a
-// join may wait for others.
+// A member is one member of a classic group. It has its own connection, because a join may block until other members join.
 type member struct {
 	t          *T
 	group      string
 	id         string
 	instance   *string
 	generation int32
-	topics     []string // that it subscribes to
+	topics     []string // the subscribed topics
 	c          *conn
 }
 
-// newMember is a member that has not joined; an instance makes it static.
+// newMember returns a classic group member that is connected to the coordinator but has not joined. A non-empty
+// instance makes it static.
 func (t *T) newMember(group, instance string) *member {
 	m := &member{t: t, group: group, generation: -1}
 	if instance != "" {
@@ -36,8 +35,7 @@ func (t *T) newMember(group, instance string) *member {
 	return m
 }
 
-// release makes members that a failed case left behind leave, so that their
-// group can be deleted.
+// release sends LeaveGroup for the members that a failed case left behind, so that their groups can be deleted.
 func (t *T) release(members []*member) {
 	for _, m := range members {
 		if m.id == "" {
@@ -51,7 +49,7 @@ func (t *T) release(members []*member) {
 
 type joinResponse = *kmsg.JoinGroupResponse
 
-// joinRequest builds a JoinGroup at a version, negative for the newest.
+// joinRequest builds the member's JoinGroup request at the given version, or the newest if version is negative.
 func (m *member) joinRequest(version int16) *kmsg.JoinGroupRequest {
 	req := newest(m.t, kmsg.NewPtrJoinGroupRequest(), version)
 	req.Group = m.group
@@ -65,7 +63,8 @@ func (m *member) joinRequest(version int16) *kmsg.JoinGroupRequest {
 	return req
 }
 
-// subscription is a member's metadata as consumers write it: Kafka reads it.
+// subscription encodes consumer protocol metadata with the given topics and with note as user data. It must be well
+// formed, because Kafka parses it.
 func subscription(note string, topics []string) []byte {
 	m := kmsg.NewConsumerMemberMetadata()
 	m.Topics = topics
@@ -73,8 +72,8 @@ func subscription(note string, topics []string) []byte {
 	return m.AppendTo(nil)
 }
 
-// identify gets a member id, as a dynamic member must before it joins
-// (KIP-394).
+// identify sends a first JoinGroup to obtain a member id, as a dynamic member must before it joins (KIP-394), and
+// returns m. It does nothing for a static member.
 func (m *member) identify() *member {
 	if m.instance != nil {
 		return m
@@ -83,27 +82,27 @@ func (m *member) identify() *member {
 	return m
 }
 
-// firstJoin sends one JoinGroup at a version, negative for the newest, again
-// while the coordinator is not there yet.
+// firstJoin sends a JoinGroup at the given version, or the newest if version is negative, and returns the response
+// without updating m. It retries while the coordinator is not ready.
 func (m *member) firstJoin(version int16) (resp joinResponse) {
 	m.t.settle("JoinGroup", isCoordinatorMoving, func() int16 {
-		resp = askOn[joinResponse](m.t, m.c, m.joinRequest(version))
+		resp = rpcOn[joinResponse](m.t, m.c, m.joinRequest(version))
 		return resp.ErrorCode
 	})
 	return resp
 }
 
-// startJoin sends a JoinGroup and returns what waits for its answer. A
-// coordinator that is still loading is asked again.
+// startJoin sends a JoinGroup and returns a function that waits for the response and stores the member id and
+// generation. That function retries while the coordinator is loading, and ends the case on any other error.
 func (m *member) startJoin() (joined func() joinResponse) {
-	answer := send[joinResponse](m.t, m.c, m.joinRequest(-1))
+	result := send[joinResponse](m.t, m.c, m.joinRequest(-1))
 	return func() joinResponse {
 		var resp joinResponse
 		code := m.t.settle("JoinGroup", isCoordinatorMoving, func() int16 {
 			if resp == nil {
-				resp = answer()
+				resp = result()
 			} else {
-				resp = askOn[joinResponse](m.t, m.c, m.joinRequest(-1))
+				resp = rpcOn[joinResponse](m.t, m.c, m.joinRequest(-1))
 			}
 			return resp.ErrorCode
 		})
@@ -113,10 +112,12 @@ func (m *member) startJoin() (joined func() joinResponse) {
 	}
 }
 
-// join joins alone, or as the last of those the group waits for.
+// join sends a JoinGroup and waits for a successful response. Since it blocks, m must be the only member or the last
+// that the group waits for.
 func (m *member) join() joinResponse { return m.startJoin()() }
 
-// startSync sends a SyncGroup with assignments, for a leader, or none.
+// startSync sends a SyncGroup and returns a function that waits for the response. The leader passes the assignments by
+// member id; other members pass nil.
 func (m *member) startSync(assignments map[string]string) (synced func() *kmsg.SyncGroupResponse) {
 	req := newest(m.t, kmsg.NewPtrSyncGroupRequest(), -1)
 	req.Group = m.group
@@ -132,43 +133,43 @@ func (m *member) startSync(assignments map[string]string) (synced func() *kmsg.S
 	return send[*kmsg.SyncGroupResponse](m.t, m.c, req)
 }
 
-// sync waits for the answer of a SyncGroup.
+// sync sends a SyncGroup, with the assignments if m is the leader, and waits for the response.
 func (m *member) sync(assignments map[string]string) *kmsg.SyncGroupResponse {
 	return m.startSync(assignments)()
 }
 
-// alone joins and syncs the only member of a group.
+// alone joins and syncs m as the only member of its group, and returns m.
 func (m *member) alone() *member {
 	m.identify().join()
 	m.t.mustCode("SyncGroup", m.sync(map[string]string{m.id: "all"}).ErrorCode, codeNone)
 	return m
 }
 
-// heartbeat asks once.
+// heartbeat sends one Heartbeat request and returns the error code.
 func (m *member) heartbeat() int16 {
 	req := newest(m.t, kmsg.NewPtrHeartbeatRequest(), -1)
 	req.Group = m.group
 	req.MemberID = m.id
 	req.InstanceID = m.instance
 	req.Generation = m.generation
-	return askOn[*kmsg.HeartbeatResponse](m.t, m.c, req).ErrorCode
+	return rpcOn[*kmsg.HeartbeatResponse](m.t, m.c, req).ErrorCode
 }
 
-// leave leaves by member id, and by instance for a static member.
+// leave sends a LeaveGroup with the member id, and the instance id of a static member, and returns the error code.
 func (m *member) leave() int16 {
 	req := newest(m.t, kmsg.NewPtrLeaveGroupRequest(), -1)
 	req.Group, req.MemberID = m.group, m.id
 	if req.Version >= 3 {
 		req.Members = []kmsg.LeaveGroupRequestMember{{MemberID: m.id, InstanceID: m.instance}}
 	}
-	resp := askOn[*kmsg.LeaveGroupResponse](m.t, m.c, req)
+	resp := rpcOn[*kmsg.LeaveGroupResponse](m.t, m.c, req)
 	if resp.ErrorCode != codeNone || len(resp.Members) == 0 {
 		return resp.ErrorCode
 	}
 	return resp.Members[0].ErrorCode
 }
 
-// pair makes a group of two members that have synced: the leader first.
+// pair creates two classic members of group and completes a rebalance with both. It returns the group leader and the other member.
 func (t *T) pair(group string) (leader, follower *member) {
 	leader, follower = t.newMember(group, "").alone(), t.newMember(group, "").identify()
 	joined := follower.startJoin()
@@ -188,26 +189,26 @@ func (t *T) pair(group string) (leader, follower *member) {
 	return leader, follower
 }
 
-// describeGroup asks for one group at a version, negative for the newest.
+// describeGroup returns the DescribeGroups result for one group, using the given version, or the newest if version is negative.
 func (t *T) describeGroup(version int16, group string) kmsg.DescribeGroupsResponseGroup {
 	req := newest(t, kmsg.NewPtrDescribeGroupsRequest(), version)
 	req.Groups = []string{group}
 	var g kmsg.DescribeGroupsResponseGroup
 	t.coordinate(groupCoordinator, group, func(node int32) int16 {
-		resp := ask[*kmsg.DescribeGroupsResponse](t, node, req)
+		resp := rpc[*kmsg.DescribeGroupsResponse](t, node, req)
 		g = single(t, resp.Groups)
 		return g.ErrorCode
 	})
 	return g
 }
 
-// listed is the state of a group in ListGroups of all brokers, or "". The request
-// may ask for groups of some types only.
+// listed sends ListGroups to each broker, filtered by the group types if any are given, and returns the state of group,
+// or "" if no broker lists it.
 func (t *T) listed(group string, types ...string) string {
 	for _, node := range t.cluster.nodes() {
 		req := newest(t, kmsg.NewPtrListGroupsRequest(), -1)
 		req.TypesFilter = types
-		resp := ask[*kmsg.ListGroupsResponse](t, node, req)
+		resp := rpc[*kmsg.ListGroupsResponse](t, node, req)
 		t.mustCode("ListGroups", resp.ErrorCode, codeNone)
 		for _, g := range resp.Groups {
 			if g.Group == group {

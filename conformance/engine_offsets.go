@@ -12,7 +12,7 @@ const (
 	readCommitted   int8 = 1
 )
 
-// The timestamps with a meaning of their own (ListOffsets).
+// The special timestamps of ListOffsets.
 const (
 	offsetLatest       int64 = -1
 	offsetEarliest     int64 = -2
@@ -21,16 +21,17 @@ const (
 	offsetTiered       int64 = -5
 )
 
-// listOffset asks the leader for one timestamp.
+// listOffset sends a ListOffsets for one timestamp to the leader of p, at the newest version, and returns the partition's response.
 func (t *T) listOffset(p partition, timestamp int64, isolation int8) kmsg.ListOffsetsResponseTopicPartition {
 	return t.listOffsetAt(-1, p, timestamp, isolation)
 }
 
-// listOffsetAt asks at a version, negative for the newest.
+// listOffsetAt sends a ListOffsets for one timestamp to the leader of p and returns the partition's response. A
+// negative version selects the newest.
 func (t *T) listOffsetAt(version int16, p partition, timestamp int64, isolation int8) kmsg.ListOffsetsResponseTopicPartition {
 	req := t.listRequest(version, timestamp, p.topic, p.index)
 	req.IsolationLevel = isolation
-	resp := ask[*kmsg.ListOffsetsResponse](t, p.leader(), req)
+	resp := rpc[*kmsg.ListOffsetsResponse](t, p.leader(), req)
 	topic := single(t, resp.Topics)
 	return single(t, topic.Partitions)
 }
@@ -51,22 +52,22 @@ func (t *T) listRequest(version int16, timestamp int64, of *topic, partitions ..
 	return req
 }
 
-// highWatermark is ListOffsets latest, read uncommitted.
+// highWatermark returns the high watermark of p, from ListOffsets for the latest offset with read_uncommitted.
 func (t *T) highWatermark(p partition) int64 {
-	answer := t.listOffset(p, offsetLatest, readUncommitted)
-	t.mustCode("ListOffsets latest, read_uncommitted", answer.ErrorCode, codeNone)
-	return answer.Offset
+	result := t.listOffset(p, offsetLatest, readUncommitted)
+	t.mustCode("ListOffsets latest, read_uncommitted", result.ErrorCode, codeNone)
+	return result.Offset
 }
 
-// lastStable is ListOffsets latest, read committed.
+// lastStable returns the last stable offset of p, from ListOffsets for the latest offset with read_committed.
 func (t *T) lastStable(p partition) int64 {
-	answer := t.listOffset(p, offsetLatest, readCommitted)
-	t.mustCode("ListOffsets latest, read_committed", answer.ErrorCode, codeNone)
-	return answer.Offset
+	result := t.listOffset(p, offsetLatest, readCommitted)
+	t.mustCode("ListOffsets latest, read_committed", result.ErrorCode, codeNone)
+	return result.Offset
 }
 
-// stable waits until nothing of the partition is undecided and returns the
-// offset where it ends.
+// stable waits until the last stable offset of p reaches the high watermark, so that no transaction is open, and
+// returns that offset.
 func (t *T) stable(p partition) int64 {
 	var end int64
 	t.until("last stable offset reaches the high watermark", func() (string, bool) {
@@ -77,6 +78,5 @@ func (t *T) stable(p partition) int64 {
 	return end
 }
 
-// longAgo is a time an hour back, in ms: no record of it lies ahead of the
-// broker's clock.
+// longAgo returns the time one hour ago in Unix milliseconds, for records that must not be ahead of the broker's clock.
 func (t *T) longAgo() int64 { return time.Now().Add(-time.Hour).UnixMilli() }

@@ -10,13 +10,13 @@ import (
 	"sync"
 )
 
-// recordings holds what Apache Kafka answered, a file a version and setting.
+// recordings holds the recorded responses of Apache Kafka, one file for each version and configuration.
 //
 //go:embed oracle/*.json
 var recordings embed.FS
 
-// A Recording is what one broker answered to every case, without what differs
-// from run to run: names, ids, times and what was asked again until it settled.
+// A Recording holds one broker's responses to every case, without the parts that differ between runs: names, ids, times
+// and retried requests.
 type Recording struct {
 	Name     string           `json:"name"` // such as "kafka-4.3.1"
 	Suite    string           `json:"suite"`
@@ -25,26 +25,26 @@ type Recording struct {
 	Rules    []RecordedRule   `json:"rules"`
 }
 
-// A RecordedRule is one case as the broker of a recording answered it.
+// A RecordedRule is the result of one case in a Recording.
 type RecordedRule struct {
 	ID        string         `json:"id"`
 	Verdict   Verdict        `json:"verdict"`
 	Reason    string         `json:"reason,omitempty"`
 	Looks     []RecordedLook `json:"looks,omitempty"`
-	Exchanges []string       `json:"exchanges,omitempty"` // "request -> answer", each once, in order
+	Exchanges []string       `json:"exchanges,omitempty"` // distinct "request -> response" lines, in order
 }
 
-// A RecordedLook is one thing a case looked at. It is written as one line.
+// A RecordedLook is the name of one check and the value that it observed. It is encoded as one line.
 type RecordedLook struct{ What, Answer string }
 
 const lookSeparator = " = "
 
-// MarshalText writes "what = answer".
+// MarshalText encodes l as "What = Answer".
 func (l RecordedLook) MarshalText() ([]byte, error) {
 	return []byte(strings.ReplaceAll(l.What, lookSeparator, " is ") + lookSeparator + l.Answer), nil
 }
 
-// UnmarshalText reads "what = answer".
+// UnmarshalText parses "What = Answer" into l.
 func (l *RecordedLook) UnmarshalText(text []byte) error {
 	var ok bool
 	if l.What, l.Answer, ok = strings.Cut(string(text), lookSeparator); !ok {
@@ -53,8 +53,7 @@ func (l *RecordedLook) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// oracle reads the recordings that are part of the program, in the order of
-// their names. One that cannot be read is a bug of this package.
+// oracle returns the embedded recordings, ordered by name. It panics if one cannot be read, which is a bug in this package.
 var oracle = sync.OnceValue(func() []Recording {
 	files, err := recordings.ReadDir("oracle")
 	if err != nil {
@@ -83,14 +82,14 @@ func (r Recording) WriteJSON(w io.Writer) error {
 	return enc.Encode(r)
 }
 
-// ReadRecording reads what WriteJSON wrote.
+// ReadRecording decodes a recording that WriteJSON wrote.
 func ReadRecording(r io.Reader) (Recording, error) {
 	var recording Recording
 	err := json.NewDecoder(r).Decode(&recording)
 	return recording, err
 }
 
-// rule finds a case that the broker of the recording was asked and kept.
+// rule returns the recorded result of the case with the given id, and reports whether the recording has it with the verdict Pass.
 func (r Recording) rule(id string) (RecordedRule, bool) {
 	i := slices.IndexFunc(r.Rules, func(one RecordedRule) bool { return one.ID == id && one.Verdict == Pass })
 	if i < 0 {
@@ -99,8 +98,8 @@ func (r Recording) rule(id string) (RecordedRule, bool) {
 	return r.Rules[i], true
 }
 
-// recordedBy names the recordings in which a rule was kept. None: the rule is
-// only argued.
+// recordedBy returns the names of the recordings in which the case with the given id passed. If there are none, the
+// rule is only argued.
 func recordedBy(id string) []string {
 	names := []string{}
 	for _, r := range oracle() {
@@ -111,9 +110,9 @@ func recordedBy(id string) []string {
 	return names
 }
 
-// recordedFor is the rule in the recording that is nearest to a broker: one with the
-// same transaction protocol, then one of the release that the broker speaks (empty: any),
-// then the newest.
+// recordedFor returns the name of the recording that is most similar to a broker, among those in which case id passed,
+// and its result for that case. It prefers the same transaction.version, then the release given by speaks, then the
+// newest. from is "" if there is none.
 func recordedFor(id, speaks string, features map[string]int16) (from string, rule RecordedRule) {
 	nearest := -1
 	for _, r := range oracle() {
@@ -133,29 +132,30 @@ func recordedFor(id, speaks string, features map[string]int16) (from string, rul
 
 const transactionVersion = "transaction.version"
 
-// tellKafka adds to each check that differs what Kafka answered there.
-func tellKafka(checks []Check, id string, c *cluster, n *normaliser) {
+// addKafkaResults sets the Kafka field of each failed check of case id to the value that Kafka returned for that check
+// in the most similar recording.
+func addKafkaResults(checks []Check, id string, c *cluster, n *normalizer) {
 	from, rule := recordedFor(id, c.guess, c.features)
 	if from == "" {
 		return
 	}
-	asked := map[string]int{} // how often a thing was looked at so far
+	seen := map[string]int{} // how often each check name has occurred so far
 	for i := range checks {
 		c := &checks[i]
 		if c.retried {
 			continue
 		}
 		what := strings.ReplaceAll(n.text(c.What), lookSeparator, " is ")
-		answer, ok := rule.look(what, asked[what])
-		asked[what]++
-		if !c.OK && ok && answer != varies {
-			c.Kafka = answer + " (" + from + ")"
+		result, ok := rule.look(what, seen[what])
+		seen[what]++
+		if !c.OK && ok && result != varies {
+			c.Kafka = result + " (" + from + ")"
 		}
 	}
 }
 
-// look is the answer to the nth look at a thing, from 0.
-func (r RecordedRule) look(what string, nth int) (answer string, ok bool) {
+// look returns the recorded value of the nth check named what, counting from 0, and reports whether there is one.
+func (r RecordedRule) look(what string, nth int) (result string, ok bool) {
 	for _, l := range r.Looks {
 		if l.What != what {
 			continue
@@ -168,8 +168,7 @@ func (r RecordedRule) look(what string, nth int) (answer string, ok bool) {
 	return "", false
 }
 
-// OracleLine says whether the rule was recorded from Apache Kafka, and where,
-// or is only argued.
+// OracleLine returns a line that names the recordings of Apache Kafka that confirm the rule, or states that it is only argued.
 func (r Result) OracleLine() string { return oracleLine(r.Oracle) }
 
 func oracleLine(names []string) string {

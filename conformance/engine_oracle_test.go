@@ -58,7 +58,7 @@ func TestPartOfARecordingIsMadeAnew(t *testing.T) {
 }
 
 func TestNormaliserTakesOutWhatDiffersBetweenRuns(t *testing.T) {
-	n := newNormaliser("oncelog-0a-txn-init-1-7", []string{"127.0.0.1:9092"})
+	n := newNormalizer("oncelog-0a-txn-init-1-7", []string{"127.0.0.1:9092"})
 	for _, tt := range []struct{ what, got, want string }{
 		{"value", "4001/0/5 4002/1/0 4001/0/6", "P1/0/5 P2/1/0 P1/0/6"},
 		{"oncelog-0a-txn-init-1-7-topic1", "at 127.0.0.1:9092", "at host:port"},
@@ -70,7 +70,7 @@ func TestNormaliserTakesOutWhatDiffersBetweenRuns(t *testing.T) {
 		{"wait", "210.5ms", "(duration)"},
 		{"codes", "OUT_OF_ORDER_SEQUENCE_NUMBER (45)", "OUT_OF_ORDER_SEQUENCE_NUMBER (45)"},
 	} {
-		if got := n.looked(tt.what, tt.got); got != tt.want {
+		if got := n.checkValue(tt.what, tt.got); got != tt.want {
 			t.Errorf("%s: %q becomes %q, want %q", tt.what, tt.got, got, tt.want)
 		}
 	}
@@ -89,7 +89,7 @@ func TestExchangesTellSalientFieldsOnce(t *testing.T) {
 	const first, ended = `{"TransactionalID":"Commit","ProducerID":4001,"Commit":true,"Other":[{"Offset":-1}]}`, `{"ThrottleMillis":3,"Error":"NONE","ProducerID":4001,"LeaderEpoch":-1}`
 	retried, whole := ask(2, first), ask(5, first)
 	retried.Retried, whole.ClientID = true, wholeClient
-	got := newNormaliser("p", nil).exchanges([]wire.Entry{
+	got := newNormalizer("p", nil).exchanges([]wire.Entry{
 		ask(1, first), tell(1, ended), retried, tell(2, ended), ask(3, first), tell(3, ended), ask(4, `{"ProducerID":4007}`), whole, tell(5, ended),
 	})
 	want := []string{"EndTxn v5 ProducerID=P1 Commit=true Offset=-1 -> Error=NONE ProducerID=P1", "EndTxn v5 ProducerID=P2 -> no answer"}

@@ -6,18 +6,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A call is how one batch is sent. The zero call is the newest version,
-// acks=all, without a transactional id, on the connection of the case.
+// A call holds the options of a Produce request. The zero value uses the newest version, acks=all, no transactional id,
+// and the case's connection.
 type call struct {
-	version *int16 // nil: the newest
-	acks    *int16 // nil: -1, all
+	version *int16 // nil for the newest
+	acks    *int16 // nil for -1 (all)
 	txid    string
-	on      *conn // nil: the connection of the case to the leader
+	on      *conn // nil for the case's connection to the leader
 }
 
 func at(v int16) *int16 { return &v }
 
-// versionOr is the version that a call names, or another if it names none.
+// versionOr returns *named, or otherwise if named is nil.
 func versionOr(named *int16, otherwise int16) int16 {
 	if named == nil {
 		return otherwise
@@ -25,7 +25,7 @@ func versionOr(named *int16, otherwise int16) int16 {
 	return *named
 }
 
-// produceRequest builds the request that carries raw to one partition.
+// produceRequest builds a Produce request with raw as the records of partition p.
 func (t *T) produceRequest(p partition, c call, raw []byte) *kmsg.ProduceRequest {
 	req := newest(t, kmsg.NewPtrProduceRequest(), versionOr(c.version, -1))
 	req.Acks = -1
@@ -43,61 +43,60 @@ func (t *T) produceRequest(p partition, c call, raw []byte) *kmsg.ProduceRequest
 	return req
 }
 
-// produceRaw sends raw bytes as the records of one partition.
+// produceRaw sends raw as the records of partition p and returns the partition's response.
 func (t *T) produceRaw(p partition, c call, raw []byte) kmsg.ProduceResponseTopicPartition {
 	req := t.produceRequest(p, c, raw)
 	on := c.on
 	if on == nil {
 		on = t.node(p.leader())
 	}
-	return t.produced(askOn[*kmsg.ProduceResponse](t, on, req))
+	return t.produced(rpcOn[*kmsg.ProduceResponse](t, on, req))
 }
 
-// produced is the one partition of a produce answer.
+// produced returns the only partition of a Produce response. It ends the case unless there is exactly one.
 func (t *T) produced(resp *kmsg.ProduceResponse) kmsg.ProduceResponseTopicPartition {
 	topic := single(t, resp.Topics)
 	return single(t, topic.Partitions)
 }
 
-// produce sends one batch.
+// produce sends one batch to p and returns the partition's response.
 func (t *T) produce(p partition, c call, b batch) kmsg.ProduceResponseTopicPartition {
 	return t.produceRaw(p, c, b.encode())
 }
 
-// accepted demands that a batch is accepted, and that it is stored at an offset: a
-// duplicate is answered with the offset of the first copy.
-func (t *T) accepted(what string, answer kmsg.ProduceResponseTopicPartition, baseOffset int64) {
-	t.code(what, answer.ErrorCode, codeNone)
-	t.equal("its base offset", answer.BaseOffset, baseOffset)
+// accepted checks that a Produce response has no error and the given base offset. For a duplicate, that is the offset
+// of the first copy. what labels the check.
+func (t *T) accepted(what string, resp kmsg.ProduceResponseTopicPartition, baseOffset int64) {
+	t.code(what, resp.ErrorCode, codeNone)
+	t.equal("its base offset", resp.BaseOffset, baseOffset)
 }
 
-// fill appends n batches of one record from no producer.
+// fill produces n batches of one record each to p, without a producer id. An error ends the case.
 func (t *T) fill(p partition, n int) {
 	for i := range n {
-		answer := t.produce(p, call{}, plain(fmt.Sprintf("plain-%d", i)))
-		t.mustCode("plain produce", answer.ErrorCode, codeNone)
+		result := t.produce(p, call{}, plain(fmt.Sprintf("plain-%d", i)))
+		t.mustCode("plain produce", result.ErrorCode, codeNone)
 	}
 }
 
-// A producer is one producer id at one epoch, idempotent or transactional. It
-// counts the sequences that its own sends use up, per partition.
+// A producer is one producer id at one epoch, idempotent or transactional. It tracks its next sequence number for each partition.
 type producer struct {
 	t     *T
-	txid  string // "" is an idempotent producer
+	txid  string // "" for a producer that is only idempotent
 	id    int64
 	epoch int16
 	tv    int // transaction protocol: 1 or 2
 	next  map[partition]int32
 }
 
-// idempotent is a producer with a new producer id.
+// idempotent sends InitProducerId and returns a non-transactional producer with the new producer id.
 func (t *T) idempotent() *producer {
-	answer := t.initProducerID(initCall{})
-	t.mustCode("InitProducerId", answer.ErrorCode, codeNone)
-	return &producer{t: t, id: answer.ProducerID, epoch: answer.ProducerEpoch, next: map[partition]int32{}}
+	result := t.initProducerID(initCall{})
+	t.mustCode("InitProducerId", result.ErrorCode, codeNone)
+	return &producer{t: t, id: result.ProducerID, epoch: result.ProducerEpoch, next: map[partition]int32{}}
 }
 
-// batch builds n records at a sequence, named by producer epoch and sequence.
+// batch builds a batch of n records that starts at sequence seq. Each record's value is "producer id/epoch/sequence".
 func (p *producer) batch(seq int32, n int) batch {
 	b := batch{producerID: p.id, producerEpoch: p.epoch, baseSequence: seq, transactional: p.txid != ""}
 	for i := range n {
@@ -106,8 +105,8 @@ func (p *producer) batch(seq int32, n int) batch {
 	return b
 }
 
-// call is how this producer sends: Produce 11 in the first transaction
-// protocol, the newest in the second.
+// call returns the Produce options for this producer: its transactional id, and version 11 for transaction protocol 1
+// or otherwise the newest.
 func (p *producer) call() call {
 	c := call{txid: p.txid}
 	if p.tv == 1 {
@@ -116,26 +115,27 @@ func (p *producer) call() call {
 	return c
 }
 
-// send sends n records at a chosen sequence, once.
+// send produces n records at sequence seq and returns the partition's response. It does not retry or advance the
+// producer's sequence.
 func (p *producer) send(to partition, seq int32, n int) kmsg.ProduceResponseTopicPartition {
 	return p.t.produce(to, p.call(), p.batch(seq, n))
 }
 
-// append sends n records at the next sequence; it must succeed. An answer
-// that the former transaction is still ending is asked again.
+// append produces n records at the producer's next sequence and returns their base offset. It retries while the
+// previous transaction is ending, and ends the case on any other error.
 func (p *producer) append(to partition, n int) (baseOffset int64) {
 	seq := p.next[to]
-	var answer kmsg.ProduceResponseTopicPartition
+	var result kmsg.ProduceResponseTopicPartition
 	code := p.t.settle("Produce", isTransactionEnding, func() int16 {
-		answer = p.send(to, seq, n)
-		return answer.ErrorCode
+		result = p.send(to, seq, n)
+		return result.ErrorCode
 	})
 	p.t.mustCode(fmt.Sprintf("Produce sequence %d", seq), code, codeNone)
 	p.next[to] = int32((int64(seq) + int64(n)) % (1 << 31))
-	return answer.BaseOffset
+	return result.BaseOffset
 }
 
-// appendEach sends batches of one record each, as append does.
+// appendEach calls append for the given number of batches of one record each.
 func (p *producer) appendEach(to partition, batches int) {
 	for range batches {
 		p.append(to, 1)

@@ -2,10 +2,11 @@ package conformance
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
-// quotas is what rules about quotas need.
+// quotas returns the needs of cases about client quotas.
 func quotas() []Need { return []Need{api(keyAlterQuotas, 0), api(keyDescribeQuotas, 0)} }
 
-// limited is a client whose client id has a quota of its own.
+// limited sets the named quota to rate for a new client id, waits until the broker reports it, and returns an identity
+// with that client id. The quota is removed after the case.
 func (t *T) limited(quota string, rate float64) *identity {
 	id := t.name("client")
 	t.mustCode("AlterClientQuotas", t.setQuota(id, quota, &rate), codeNone)
@@ -14,7 +15,8 @@ func (t *T) limited(quota string, rate float64) *identity {
 	return t.with(t.login, id)
 }
 
-// setQuota sets one quota of a client id, or removes it (nil).
+// setQuota sets one quota of a client id, or removes it if rate is nil, and returns the error code. It skips the case
+// if the login may not change quotas.
 func (t *T) setQuota(id, quota string, rate *float64) int16 {
 	req := newest(t, kmsg.NewPtrAlterClientQuotasRequest(), -1)
 	op := kmsg.AlterClientQuotasRequestEntryOp{Key: quota, Remove: rate == nil}
@@ -24,20 +26,20 @@ func (t *T) setQuota(id, quota string, rate *float64) int16 {
 	req.Entries = []kmsg.AlterClientQuotasRequestEntry{{
 		Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "client-id", Name: &id}}, Ops: []kmsg.AlterClientQuotasRequestEntryOp{op},
 	}}
-	resp := ask[*kmsg.AlterClientQuotasResponse](t, t.any(), req)
+	resp := rpc[*kmsg.AlterClientQuotasResponse](t, t.any(), req)
 	if single(t, resp.Entries).ErrorCode == codeClusterAuthorization {
 		t.skipf("needs a login that may change quotas")
 	}
 	return resp.Entries[0].ErrorCode
 }
 
-// quotaOf lists the quotas of a client id.
+// quotaOf returns the quotas of a client id, by quota name.
 func (t *T) quotaOf(id string) map[string]float64 {
 	const exactly = 0
 	req := newest(t, kmsg.NewPtrDescribeClientQuotasRequest(), -1)
 	req.Strict = true
 	req.Components = []kmsg.DescribeClientQuotasRequestComponent{{EntityType: "client-id", MatchType: exactly, Match: &id}}
-	resp := ask[*kmsg.DescribeClientQuotasResponse](t, t.any(), req)
+	resp := rpc[*kmsg.DescribeClientQuotasResponse](t, t.any(), req)
 	t.mustCode("DescribeClientQuotas", resp.ErrorCode, codeNone)
 	found := map[string]float64{}
 	for _, entry := range resp.Entries {

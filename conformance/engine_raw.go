@@ -10,12 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// apiVersions asks ApiVersions on a connection: any broker answers it at any time.
+// apiVersions sends ApiVersions on c and returns the response. Every broker accepts this request at any time.
 func (t *T) apiVersions(c *conn, version int16) *kmsg.ApiVersionsResponse {
-	return askOn[*kmsg.ApiVersionsResponse](t, c, versionsRequest(version))
+	return rpcOn[*kmsg.ApiVersionsResponse](t, c, versionsRequest(version))
 }
 
-// versionsRequest builds an ApiVersions as this suite sends it.
+// versionsRequest builds an ApiVersions request with the suite's software name and version.
 func versionsRequest(version int16) *kmsg.ApiVersionsRequest {
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.Version = version
@@ -23,10 +23,10 @@ func versionsRequest(version int16) *kmsg.ApiVersionsRequest {
 	return req
 }
 
-// closed demands that the broker closes the connection without an answer, and
-// that it goes on serving others.
+// closed checks that the broker closes c without sending a response, and that it still serves a new connection. what
+// labels the checks.
 func (t *T) closed(what string, c *conn) {
-	t.must(what, "a deadline", c.nc.SetReadDeadline(time.Now().Add(patience)))
+	t.must(what, "a deadline", c.nc.SetReadDeadline(time.Now().Add(waitTime)))
 	frame, err := c.readFrame()
 	switch {
 	case err == nil:

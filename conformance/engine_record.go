@@ -6,11 +6,11 @@ import (
 	"slices"
 )
 
-// Record asks a broker every case, rounds times, and tells what it answered
-// each time: the oracle is made of such recordings of Apache Kafka. What
-// differs between the rounds is left out or told to vary.
+// Record runs every selected case rounds times against a broker and returns its normalized responses under the given
+// name. The oracle consists of such recordings of Apache Kafka. Anything that differs between the rounds is left out or
+// marked as varying.
 //
-// One case runs at a time, so that none sees what another does.
+// Cases run one at a time, so that none observes the effects of another.
 func Record(ctx context.Context, config Config, name string, rounds int) (Recording, error) {
 	config.Parallel = 1
 	config.Destructive = true
@@ -38,8 +38,8 @@ func Record(ctx context.Context, config Config, name string, rounds int) (Record
 	return recording, errors.Join(ctx.Err(), out.err)
 }
 
-// Differ lists the cases that the broker did not keep. Of Apache Kafka's
-// newest version there are none: a case that it fails is a wrong case.
+// Differ returns the ids of the cases that neither passed nor were skipped. For the newest Apache Kafka there must be
+// none: if it fails a case, the case is wrong.
 func (r Recording) Differ() []string {
 	var ids []string
 	for _, one := range r.Rules {
@@ -50,9 +50,9 @@ func (r Recording) Differ() []string {
 	return ids
 }
 
-// With is the recording with the rules of a newer one of the same broker put
-// in, in the order of the list of cases. What the newer one had to skip, such as
-// a rule that wants more brokers, stays. A rule that is no case any more goes.
+// With returns r updated with a newer recording of the same broker, with the rules in the order of Cases. If the newer
+// recording skipped a rule, for example because it needs more brokers, r's result is kept. Rules that are no longer
+// cases are dropped.
 func (r Recording) With(newer Recording) Recording {
 	rules := map[string]RecordedRule{}
 	for _, one := range r.Rules {
@@ -72,7 +72,8 @@ func (r Recording) With(newer Recording) Recording {
 	return newer
 }
 
-// merge keeps what was the same in both rounds.
+// merge combines r with the next round of the same case. It keeps the worse verdict and only the exchanges and checks
+// that occur in both, and marks checks with different values as varying.
 func (r *RecordedRule) merge(next RecordedRule) {
 	if next.Verdict.severity() > r.Verdict.severity() {
 		r.Verdict, r.Reason = next.Verdict, next.Reason
@@ -93,12 +94,12 @@ func (r *RecordedRule) merge(next RecordedRule) {
 	r.Looks = kept
 }
 
-// looks are the checks of a case without what differs from run to run.
-func (n *normaliser) looks(checks []Check) []RecordedLook {
+// looks returns the normalized names and values of a case's checks for a recording, without the checks of retried attempts.
+func (n *normalizer) looks(checks []Check) []RecordedLook {
 	var all []RecordedLook
 	for _, c := range checks {
 		if !c.retried {
-			all = append(all, RecordedLook{n.text(c.What), n.looked(c.What, c.Got)})
+			all = append(all, RecordedLook{n.text(c.What), n.checkValue(c.What, c.Got)})
 		}
 	}
 	return all

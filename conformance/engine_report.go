@@ -12,59 +12,58 @@ import (
 // SchemaVersion is the version of the JSON a report is written as.
 const SchemaVersion = 1
 
-// A Verdict is what became of a case.
+// A Verdict is the outcome of a case.
 type Verdict string
 
 const (
-	// Pass says that all was as demanded.
+	// Pass means that all checks succeeded.
 	Pass Verdict = "PASS"
-	// Fail says that something differs that must not.
+	// Fail means that a check differs and the case's level does not allow it.
 	Fail Verdict = "FAIL"
-	// Skip says that the target does not offer what the case needs, or that the run
-	// never came to the case: see Result.NotRun.
+	// Skip means that the target does not offer what the case needs, or that the run did not reach the case; see Result.NotRun.
 	Skip Verdict = "SKIP"
-	// Note says that something differs that may.
+	// Note means that a check differs and the case's level allows it.
 	Note Verdict = "NOTE"
-	// ExpectedFail says that a case failed that Config.Expect lists.
+	// ExpectedFail means that a case listed in Config.Expect failed.
 	ExpectedFail Verdict = "XFAIL"
-	// UnexpectedPass says that a case passed that Config.Expect lists.
+	// UnexpectedPass means that a case listed in Config.Expect passed.
 	UnexpectedPass Verdict = "XPASS"
-	// Planned says that a case would be run.
+	// Planned means that the case would be run.
 	Planned Verdict = "PLAN"
 )
 
-// bad says that a verdict fails the run.
+// bad reports whether the verdict fails the run.
 func (v Verdict) bad() bool { return v == Fail || v == UnexpectedPass }
 
-// severity orders verdicts: of the repetitions of a case the worst is kept.
+// severity returns the rank of the verdict; higher is worse. The worst verdict among the repetitions of a case is kept.
 func (v Verdict) severity() int {
 	return slices.Index([]Verdict{"", Planned, Skip, Pass, Note, ExpectedFail, UnexpectedPass, Fail}, v)
 }
 
-// A Result is the verdict on one case and what it rests on.
+// A Result is the verdict on one case and the checks that it is based on.
 type Result struct {
 	ID          string  `json:"id"`
 	Title       string  `json:"title"`
 	Requirement string  `json:"requirement"`
 	Level       Level   `json:"level"`
 	Verdict     Verdict `json:"verdict"`
-	NotRun      bool    `json:"not_run,omitempty"` // of SKIP: the run ended before the case did, which says nothing about the target
-	Reason      string  `json:"reason,omitempty"`  // of SKIP, NOTE, XFAIL and XPASS
-	Seconds     float64 `json:"seconds"`           // of the run that is shown
+	// with SKIP: the run ended before the case did, so the result says nothing about the target
+	NotRun      bool    `json:"not_run,omitempty"`
+	Reason      string  `json:"reason,omitempty"` // of SKIP, NOTE, XFAIL and XPASS
+	Seconds     float64 `json:"seconds"`          // of the run that is shown
 	Runs        int     `json:"runs"`
-	Differed    int     `json:"differed,omitempty"` // how many of the runs differed from what was demanded
-	Trace       string  `json:"trace,omitempty"`    // folder with all that was sent and answered
+	Differed    int     `json:"differed,omitempty"` // how many of the runs had a failed check
+	Trace       string  `json:"trace,omitempty"`    // directory with all requests and responses
 	Destructive bool    `json:"destructive,omitempty"`
-	// Oracle names the recordings of Apache Kafka that hold the rule; none: it
-	// is only argued.
+	// Oracle names the recordings of Apache Kafka that confirm the rule. If it is empty, the rule is only argued.
 	Oracle []string `json:"oracle,omitempty"`
 	Checks []Check  `json:"checks,omitempty"`
 
-	looks     []RecordedLook // what a recording keeps of the checks
-	exchanges []string       // and of what was sent
+	looks     []RecordedLook // the normalized checks, for a recording
+	exchanges []string       // the normalized requests and responses, for a recording
 }
 
-// add counts one more run of the case; the worst of them is shown.
+// add merges another run of the same case into r: it updates the counts of runs and keeps the result with the worst verdict.
 func (r *Result) add(next Result) {
 	runs, differed := r.Runs, r.Differed
 	if next.Verdict.severity() > r.Verdict.severity() {
@@ -79,7 +78,7 @@ func (r *Result) add(next Result) {
 	}
 }
 
-// Label is the verdict in the words of a page: NOT RUN is no SKIP for a reader.
+// Label returns the verdict for display: "NOT RUN" for a case that was not run, so that readers do not mistake it for SKIP.
 func (r Result) Label() string {
 	if r.NotRun {
 		return "NOT RUN"
@@ -87,10 +86,10 @@ func (r Result) Label() string {
 	return string(r.Verdict)
 }
 
-// flaky says that some runs of the case differed and others did not.
+// flaky reports whether some runs of the case differed and others did not.
 func (r Result) flaky() bool { return r.Differed > 0 && r.Differed < r.Runs }
 
-// A Report is one run against one target.
+// A Report holds the results of one run against one target.
 type Report struct {
 	Schema  int       `json:"schema"`
 	Suite   string    `json:"suite"`
@@ -102,21 +101,20 @@ type Report struct {
 	Results []Result  `json:"results"`
 }
 
-// Count is the number of results with a verdict.
+// Count returns the number of results with the verdict v.
 func (r Report) Count(v Verdict) int {
 	return len(r.ids(func(one Result) bool { return one.Verdict == v }))
 }
 
-// NotRun is the number of cases that the run never came to, or was stopped in. Count
-// has them among those that were skipped.
+// NotRun returns the number of cases that the run did not reach or did not finish. Count includes them under Skip.
 func (r Report) NotRun() int {
 	return len(r.ids(func(one Result) bool { return one.NotRun }))
 }
 
-// OK says that nothing failed and nothing passed that was expected to fail.
+// OK reports whether no case failed and no case that was expected to fail passed.
 func (r Report) OK() bool { return r.Count(Fail) == 0 && r.Count(UnexpectedPass) == 0 }
 
-// ids lists the cases with some results.
+// ids returns the ids of the results for which with returns true.
 func (r Report) ids(with func(Result) bool) (ids []string) {
 	for _, one := range r.Results {
 		if with(one) {
@@ -126,7 +124,7 @@ func (r Report) ids(with func(Result) bool) (ids []string) {
 	return ids
 }
 
-// Summary is the last line of a run.
+// Summary returns the last line of a run's output: the counts of each verdict, any flaky cases, and the duration.
 func (r Report) Summary() string {
 	line := fmt.Sprintf("%d passed · %d failed · %d expected failures · %d skipped (unsupported) · %d unexpected passes",
 		r.Count(Pass), r.Count(Fail), r.Count(ExpectedFail), r.Count(Skip)-r.NotRun(), r.Count(UnexpectedPass))
@@ -177,8 +175,8 @@ func (r Report) head() string {
 		strings.TrimPrefix(r.Target.Speaks, "v"), r.Target.Brokers, r.Target.ClusterID, r.Suite, r.Run)
 }
 
-// Text is one line for a case that passed; what differs, and how to run the
-// case alone, follow below one that did not.
+// Text formats the result for a terminal. A case that passed takes one line; for a case that differs, the failed checks
+// and the command that reruns it against brokers follow.
 func (r Result) Text(brokers []string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%-28s %-72s %-5s %5.0fms\n", r.ID, r.Title, r.Label(), r.Seconds*1000)
@@ -205,7 +203,7 @@ func (r Result) Text(brokers []string) string {
 	return b.String()
 }
 
-// Rerun is the command that runs the case alone.
+// Rerun returns the command line that runs only this case against brokers.
 func (r Result) Rerun(brokers []string) string {
 	flag := "-b"
 	if strings.HasPrefix(r.ID, "registry/") {
@@ -218,7 +216,7 @@ func (r Result) Rerun(brokers []string) string {
 	return command
 }
 
-// plural is a number with its noun.
+// plural formats n with the singular or plural of noun: "1 record", "3 records".
 func plural(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun

@@ -11,7 +11,7 @@ import (
 func judgeOffline(t *testing.T, o Config, c Case) Result {
 	t.Helper()
 	if o.Timeout == 0 {
-		o.Timeout = patience
+		o.Timeout = waitTime
 	}
 	addr := serveTiny(t) // a case that failed asks whether the target lives
 	o.Brokers = []string{addr}

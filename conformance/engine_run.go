@@ -17,16 +17,17 @@ import (
 // A suite is one run against one target.
 type suite struct {
 	config  Config
-	cases   []Case // that the Config selects, in the order of the list of cases
+	cases   []Case // selected by the Config, in the order of Cases
 	run     string
 	cluster atomic.Pointer[cluster]
 	target  *target
-	tries   atomic.Int64 // cases that were begun
+	tries   atomic.Int64 // number of cases started so far
 
-	recording bool // results keep what Record wants of them
+	recording bool // results keep the data that Record needs
 }
 
-// open selects the cases and looks at the target; it changes nothing there.
+// open selects the cases, connects to the target, starting it with config.Start if it does not respond, and returns the
+// suite for the run. It changes nothing on the target.
 func open(ctx context.Context, config Config) (*suite, error) {
 	cases, err := config.selected()
 	if err != nil {
@@ -51,8 +52,7 @@ func open(ctx context.Context, config Config) (*suite, error) {
 	return s, nil
 }
 
-// selected is what a Config asks for, in the order of the list of cases. It
-// refuses a Config that cannot be meant.
+// selected returns the cases that c's filter and shard select, in the order of Cases, or an error if c is invalid.
 func (c Config) selected() ([]Case, error) {
 	if err := c.check(); err != nil {
 		return nil, err
@@ -61,8 +61,8 @@ func (c Config) selected() ([]Case, error) {
 	return c.Shard.of(cases), err
 }
 
-// Plan looks at the target and reports what Run would do: Planned, or Skip
-// with the reason. Nothing is changed on the target.
+// Plan inspects the target and reports, for each case, what Run would do: Planned, or Skip with the reason. It changes
+// nothing on the target.
 func Plan(ctx context.Context, config Config) (Report, error) {
 	s, err := open(ctx, config)
 	if err != nil {
@@ -79,8 +79,8 @@ func Plan(ctx context.Context, config Config) (Report, error) {
 	return report, nil
 }
 
-// Run judges the target and reports every selected case. The error says that
-// the run could not be made; failed cases are in the report.
+// Run runs the selected cases against the target and returns the report. An error means that the run could not be
+// completed; failed cases appear only in the report.
 func Run(ctx context.Context, config Config) (Report, error) {
 	s, err := open(ctx, config)
 	if err != nil {
@@ -100,7 +100,7 @@ func Run(ctx context.Context, config Config) (Report, error) {
 	return report, errors.Join(ctx.Err(), out.err)
 }
 
-// report is an empty one of this run.
+// report returns a Report for this run with a zero Result for each case.
 func (s *suite) report() Report {
 	return Report{
 		Schema: SchemaVersion, Suite: Version, Run: s.run, Seed: s.config.Seed, Started: time.Now().UTC(),
@@ -108,9 +108,9 @@ func (s *suite) report() Report {
 	}
 }
 
-// round judges every case once: several at a time, and then, one by one, those
-// that ran while the target died, those that want to be alone and those that
-// may end it, which are the last of the list.
+// round runs every case once and returns the results in the order of s.cases. It first runs most cases concurrently.
+// Then it runs, one at a time, the cases during which the target died, those marked Alone, and the destructive ones,
+// which are last in the list. round seeds the shuffle.
 func (s *suite) round(ctx context.Context, round uint64, out *progress) []Result {
 	results := make([]Result, len(s.cases))
 	var together, alone []int
@@ -135,8 +135,8 @@ func (s *suite) round(ctx context.Context, round uint64, out *progress) []Result
 	return results
 }
 
-// parallel judges the cases with these indexes, and returns those whose
-// verdict says nothing, because the target died meanwhile and was started anew.
+// parallel runs the cases with the given indexes concurrently and stores their results. It returns the indexes of the
+// cases that must run again, because the target died and was restarted while they ran.
 func (s *suite) parallel(ctx context.Context, indexes []int, results []Result, out *progress) (again []int) {
 	queue := make(chan int)
 	var mu sync.Mutex
@@ -165,7 +165,7 @@ func (s *suite) parallel(ctx context.Context, indexes []int, results []Result, o
 	return again
 }
 
-// progress serialises what the workers write and keeps the first error.
+// progress serializes the output of the workers and keeps the first write error.
 type progress struct {
 	mu                  sync.Mutex // guards the fields below
 	w, status           io.Writer
@@ -173,7 +173,7 @@ type progress struct {
 	err                 error
 }
 
-// eraseLine takes the status line off a terminal.
+// eraseLine is the escape sequence that clears the status line of a terminal.
 const eraseLine = "\r\x1b[K"
 
 func (p *progress) write(text string) {
@@ -194,7 +194,7 @@ func (p *progress) writeLocked(text string) {
 func (p *progress) starts(c Case) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.tellLocked(c.ID)
+	p.printStatusLocked(c.ID)
 }
 
 func (p *progress) ends(r Result, brokers []string) {
@@ -207,11 +207,11 @@ func (p *progress) ends(r Result, brokers []string) {
 	if !r.NotRun { // the summary counts them
 		p.writeLocked(r.Text(brokers))
 	}
-	p.tellLocked(r.ID)
+	p.printStatusLocked(r.ID)
 }
 
-// tellLocked writes the status line.
-func (p *progress) tellLocked(id string) {
+// printStatusLocked rewrites the status line with the counts and the id of the current case. The caller must hold p.mu.
+func (p *progress) printStatusLocked(id string) {
 	if p.status != nil && p.err == nil {
 		_, p.err = fmt.Fprintf(p.status, "%s%d of %d, %d failed, at %s", eraseLine, p.done, p.total, p.failed, id)
 	}

@@ -9,19 +9,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// shareGroups is what rules about share groups need (KIP-932).
+// shareGroups returns the needs of cases about share groups (KIP-932), plus more.
 func shareGroups(more ...Need) []Need {
 	return append([]Need{
 		api(keyShareGroupHeartbeat, 1), api(keyShareFetch, 1), api(keyShareAcknowledge, 1), {Feature: "share.version", Level: 1},
 	}, more...)
 }
 
-// shareGroup is the name of a share group that reads its topics from the beginning. It may have more
-// configs, as name, value pairs. A broker that does not have one of them ends the case without a verdict.
+// shareGroup returns the name of a new share group that is configured to read its topics from the beginning. configs
+// are further name, value pairs; the case is skipped if the broker rejects one as invalid.
 func (t *T) shareGroup(configs ...string) string {
 	group := t.newShareGroup()
-	// Kafka 4.3 waits for a second before it assigns partitions anew, unless this says otherwise. Older
-	// versions do not wait, and refuse a config that they do not have.
+	// Kafka 4.3 waits a second before it reassigns partitions, unless this is set. Older versions do not wait, and reject
+	// the unknown config.
 	t.configureGroup(group, "share.assignment.interval.ms", "0")
 	t.mustCode("config of the group", t.configureGroup(group, "share.auto.offset.reset", "earliest"), codeNone)
 	for i := 0; i+1 < len(configs); i += 2 {
@@ -33,15 +33,16 @@ func (t *T) shareGroup(configs ...string) string {
 	return group
 }
 
-// newShareGroup is the name of a share group with the configs of the broker. It is deleted before its topics: after them,
-// Kafka may need half a minute for that.
+// newShareGroup returns the name of a new share group with the broker's default configs. The cleanup deletes the group
+// before its topics, because afterwards Kafka may need half a minute for that.
 func (t *T) newShareGroup() string {
 	group := t.newGroup()
 	t.undo = append(t.undo, func(w *T) { w.observe("clean up a share group", codeName(w.deleteGroup(group))) })
 	return group
 }
 
-// configureGroup sets a config of a group, waits until all brokers have it, and takes it back after the case.
+// configureGroup sets a config of a group and returns the error code. On success it waits until all brokers have the
+// value, and removes the config after the case.
 func (t *T) configureGroup(group, name, value string) int16 {
 	code := t.alterGroup(group, name, &value)
 	if code != codeNone {
@@ -57,7 +58,7 @@ func (t *T) configureGroup(group, name, value string) int16 {
 	return codeNone
 }
 
-// alterGroup sets a config of a group, or deletes it for nil.
+// alterGroup sets a config of a group, or deletes it if value is nil, and returns the error code.
 func (t *T) alterGroup(group, name string, value *string) int16 {
 	config := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: value, Op: kmsg.IncrementalAlterConfigOpSet}
 	if value == nil {
@@ -68,11 +69,11 @@ func (t *T) alterGroup(group, name string, value *string) int16 {
 		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group,
 		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{config},
 	}}
-	resp := ask[*kmsg.IncrementalAlterConfigsResponse](t, t.any(), req)
+	resp := rpc[*kmsg.IncrementalAlterConfigsResponse](t, t.any(), req)
 	return single(t, resp.Resources).ErrorCode
 }
 
-// shortestLock is the shortest time for which a group of this broker can lock records.
+// shortestLock returns the broker's minimum record lock duration for share groups. It skips the case if that is more than 30 s.
 func (t *T) shortestLock() time.Duration {
 	const name, longest = "group.share.min.record.lock.duration.ms", 30 * time.Second
 	ms, err := strconv.Atoi(t.brokerConfig(t.any(), name))
@@ -91,7 +92,8 @@ type shareConsumer struct {
 	session int32 // epoch of its next request in the session
 }
 
-// newShareConsumer is a member that has not joined. Brokers refuse ids that are longer than a UUID.
+// newShareConsumer returns a share group member that subscribes to topics and has not joined yet. Its id has the form
+// of a UUID, because brokers reject longer ids.
 func (t *T) newShareConsumer(group string, topics ...*topic) *shareConsumer {
 	var id [16]byte
 	rand.Read(id[:]) // it never fails
@@ -99,7 +101,7 @@ func (t *T) newShareConsumer(group string, topics ...*topic) *shareConsumer {
 	return &shareConsumer{heartbeats: heartbeats{t: t, group: group, id: name, topics: topics}}
 }
 
-// request builds a heartbeat. One that joins names the consumer's topics.
+// request builds a ShareGroupHeartbeat with the given member epoch. For joinEpoch it includes the subscribed topics.
 func (c *shareConsumer) request(epoch int32) *kmsg.ShareGroupHeartbeatRequest {
 	req := newest(c.t, kmsg.NewPtrShareGroupHeartbeatRequest(), 1)
 	req.GroupID, req.MemberID = c.group, c.id
@@ -112,10 +114,11 @@ func (c *shareConsumer) request(epoch int32) *kmsg.ShareGroupHeartbeatRequest {
 	return req
 }
 
-// send sends a heartbeat and follows its answer.
+// send sends a heartbeat to the group's coordinator and returns the error code. On success it updates the consumer's
+// epoch and assignment.
 func (c *shareConsumer) send(req *kmsg.ShareGroupHeartbeatRequest) int16 {
 	return c.t.coordinate(groupCoordinator, c.group, func(node int32) int16 {
-		resp := ask[*kmsg.ShareGroupHeartbeatResponse](c.t, node, req)
+		resp := rpc[*kmsg.ShareGroupHeartbeatResponse](c.t, node, req)
 		if resp.ErrorCode != codeNone {
 			return resp.ErrorCode
 		}
@@ -125,12 +128,13 @@ func (c *shareConsumer) send(req *kmsg.ShareGroupHeartbeatRequest) int16 {
 				assigned = append(assigned, kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic(one))
 			}
 		}
-		c.answered(resp.MemberEpoch, resp.Assignment != nil, assigned)
+		c.applyResponse(resp.MemberEpoch, resp.Assignment != nil, assigned)
 		return codeNone
 	})
 }
 
-// join joins, and waits until the consumer has so many partitions. It leaves after the case.
+// join joins the group, waits until the given number of partitions is assigned to c, and returns c. The member leaves
+// after the case.
 func (c *shareConsumer) join(partitions int) *shareConsumer {
 	c.t.mustCode("join", c.send(c.request(joinEpoch)), codeNone)
 	c.t.undo = append(c.t.undo, func(w *T) {
@@ -144,10 +148,10 @@ func (c *shareConsumer) join(partitions int) *shareConsumer {
 	return c
 }
 
-// awaitPartitions sends heartbeats until the consumer has so many partitions.
+// awaitPartitions sends heartbeats until the given number of partitions is assigned to the consumer.
 func (c *shareConsumer) awaitPartitions(partitions int) {
-	// The first share group of a broker waits until there is a topic for the state of such groups.
-	c.t.untilWithin(3*patience, "the member has "+plural(partitions, "partition"), func() (string, bool) {
+	// A broker's first share group has to wait until the topic for share group state is created.
+	c.t.untilWithin(3*waitTime, "the member has "+plural(partitions, "partition"), func() (string, bool) {
 		if len(c.has) != partitions {
 			c.t.mustCode("heartbeat", c.beat(), codeNone)
 		}
@@ -155,12 +159,13 @@ func (c *shareConsumer) awaitPartitions(partitions int) {
 	})
 }
 
-// shareConsumer is a member that has joined and got all partitions of its topic.
+// shareConsumer creates a member of a share group, joins it, and waits until all partitions of topic are assigned to it.
 func (t *T) shareConsumer(group string, topic *topic) *shareConsumer {
 	return t.newShareConsumer(group, topic).join(len(topic.leaders))
 }
 
-// sharedByOne is a new partition with one batch, whose records the only member of a share group has got.
+// sharedByOne creates a partition with one batch of the given number of records, and a share group with configs whose
+// only member has acquired them. It returns the partition and the member.
 func (t *T) sharedByOne(records int, configs ...string) (log partition, c *shareConsumer) {
 	log = t.oneLog()
 	group := t.shareGroup(configs...)
@@ -170,7 +175,7 @@ func (t *T) sharedByOne(records int, configs ...string) (log partition, c *share
 	return log, c
 }
 
-// sharedByTwo is a new partition with five records, which the first of two members of a share group has got.
+// sharedByTwo creates a partition with five records and a share group with two members, of which the first has acquired all five.
 func (t *T) sharedByTwo() (log partition, first, second *shareConsumer) {
 	log = t.oneLog()
 	group := t.shareGroup()
@@ -180,13 +185,13 @@ func (t *T) sharedByTwo() (log partition, first, second *shareConsumer) {
 	return log, first, second
 }
 
-// beat sends a heartbeat in which nothing has changed.
+// beat sends a heartbeat without changes and returns the error code.
 func (c *shareConsumer) beat() int16 { return c.send(c.request(c.epoch)) }
 
-// leave leaves the group. The share session goes on.
+// leave sends the heartbeat that leaves the group, and returns the error code. The share session stays open.
 func (c *shareConsumer) leave() int16 { return c.send(c.request(leaveEpoch)) }
 
-// store appends batches with so many records each. Each value is the offset that the record gets.
+// store produces one batch to p for each size, with that many records. Each record's value is its offset.
 func (t *T) store(p partition, sizes ...int) {
 	for _, size := range sizes {
 		end := t.highWatermark(p)
@@ -198,13 +203,13 @@ func (t *T) store(p partition, sizes ...int) {
 	}
 }
 
-// describeShareGroup describes one share group.
+// describeShareGroup returns the ShareGroupDescribe result for one group.
 func (t *T) describeShareGroup(group string) kmsg.ShareGroupDescribeResponseGroup {
 	req := newest(t, kmsg.NewPtrShareGroupDescribeRequest(), 1)
 	req.GroupIDs = []string{group}
 	var g kmsg.ShareGroupDescribeResponseGroup
 	t.coordinate(groupCoordinator, group, func(node int32) int16 {
-		resp := ask[*kmsg.ShareGroupDescribeResponse](t, node, req)
+		resp := rpc[*kmsg.ShareGroupDescribeResponse](t, node, req)
 		g = single(t, resp.Groups)
 		return g.ErrorCode
 	})

@@ -12,9 +12,9 @@ import (
 // A stored batch is one batch as a fetch returned it.
 type stored struct {
 	kmsg.RecordBatch
-	values  []string      // none of a compressed batch
-	records []kmsg.Record // those of values
-	commit  bool          // what a control batch ends its transaction with, on its partition
+	values  []string      // empty for a compressed batch
+	records []kmsg.Record // the records that values come from
+	commit  bool          // for a control batch, whether it is a commit marker
 }
 
 func (s stored) lastOffset() int64   { return s.FirstOffset + int64(s.LastOffsetDelta) }
@@ -23,8 +23,7 @@ func (s stored) appendTime() bool    { return s.Attributes&attributeAppendTime !
 func (s stored) transactional() bool { return s.Attributes&attributeTransactional != 0 }
 func (s stored) control() bool       { return s.Attributes&attributeControl != 0 }
 
-// readBatches reads the whole batches at the front of b; a last one that is
-// cut short by the size limit of the fetch is left out.
+// readBatches decodes the whole batches at the start of b. It ignores a last batch that the fetch's size limit has truncated.
 func readBatches(b []byte) ([]stored, error) {
 	var all []stored
 	for len(b) >= batchHeader {
@@ -45,7 +44,7 @@ func readBatches(b []byte) ([]stored, error) {
 	return all, nil
 }
 
-// readBatch reads one whole batch, of a compressed one the header.
+// readBatch decodes one whole batch and verifies its magic and CRC. Of a compressed batch it decodes only the header.
 func readBatch(b []byte) (s stored, err error) {
 	if err := s.ReadFrom(b); err != nil {
 		return s, err

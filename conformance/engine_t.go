@@ -15,26 +15,25 @@ import (
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
-// patience is how long a case waits for a condition that has to come.
-const patience = 15 * time.Second
+// waitTime is how long a case waits for a condition that must eventually hold.
+const waitTime = 15 * time.Second
 
-// A Check is one thing a case looked at.
+// A Check is one observation of a case, with its expected and actual values.
 type Check struct {
 	What string `json:"what"`
 	Want string `json:"want"`
 	Got  string `json:"got"`
 	OK   bool   `json:"ok"`
-	// Kafka is what Apache Kafka was recorded to answer here, where the check
-	// differs.
+	// Kafka is the value recorded from Apache Kafka for this check, set only if the check failed.
 	Kafka string `json:"kafka,omitempty"`
 
-	retried bool // seen in an attempt that was made again
+	retried bool // made in an attempt that was retried
 }
 
-// A T runs one case: it holds its connections, what it made on the target and
-// what it saw. It belongs to the goroutine of the case.
+// A T is the state of one running case: its connections, the resources that it created on the target, and its checks.
+// Only the case's goroutine may use it.
 type T struct {
-	ctx       context.Context // ends with the case; the one context of all its requests
+	ctx       context.Context // used for all requests; canceled when the case ends
 	cluster   *cluster
 	prefix    string
 	names     int
@@ -45,45 +44,45 @@ type T struct {
 	groups    []string
 	members   []*member
 	consumers []*consumer
-	undo      []func(*T) // what the clean-up does first, the newest first
+	undo      []func(*T) // run first by the cleanup, newest first
 	checks    []Check
 	skipped   string
 	raced     bool           // see races
-	wire      *wire.Recorder // nil keeps nothing
+	wire      *wire.Recorder // nil records nothing
 }
 
-// name makes a name of this run that no other case uses.
+// name returns a new resource name, unique to this run and case, that contains kind.
 func (t *T) name(kind string) string {
 	t.names++
 	return fmt.Sprintf("%s-%s%d", t.prefix, kind, t.names)
 }
 
-// record keeps one look and returns whether it was as demanded.
+// record adds a check with the given name, outcome, and expected and actual values to the case, and returns ok.
 func (t *T) record(what string, ok bool, want, got string) bool {
 	t.checks = append(t.checks, Check{What: what, Want: want, Got: got, OK: ok})
 	return ok
 }
 
-// fatalf ends the case as failed.
+// fatalf records a failed check, with the formatted text as its actual value, and ends the case.
 func (t *T) fatalf(what, want, format string, args ...any) {
 	t.record(what, false, want, fmt.Sprintf(format, args...))
 	runtime.Goexit()
 }
 
-// must ends the case as failed if something that has to work gave an error.
+// must records a failed check and ends the case if err is not nil. what names the check, and want describes the expected result.
 func (t *T) must(what, want string, err error) {
 	if err != nil {
 		t.fatalf(what, want, "%v", err)
 	}
 }
 
-// skipf ends the case without a verdict.
+// skipf ends the case as skipped, with the formatted reason.
 func (t *T) skipf(format string, args ...any) {
 	t.skipped = fmt.Sprintf(format, args...)
 	runtime.Goexit()
 }
 
-// code demands one of the wanted error codes.
+// code records a check that the error code got is one of want, and reports whether it is. The case continues either way.
 func (t *T) code(what string, got int16, want ...int16) bool {
 	ok := false
 	names := make([]string, len(want))
@@ -94,21 +93,21 @@ func (t *T) code(what string, got int16, want ...int16) bool {
 	return t.record(what, ok, strings.Join(names, " or "), codeName(got))
 }
 
-// mustCode demands a code and ends the case when it is another: what follows
-// would make no sense.
+// mustCode checks that the error code got is one of want. If not, it ends the case as failed, because the remaining
+// steps would be meaningless.
 func (t *T) mustCode(what string, got int16, want ...int16) {
 	if !t.code(what, got, want...) {
 		runtime.Goexit()
 	}
 }
 
-// equal demands that two values print the same.
+// equal records a check that got and want are equal when formatted with fmt.Sprint, and reports whether they are.
 func (t *T) equal(what string, got, want any) bool {
 	g, w := fmt.Sprint(got), fmt.Sprint(want)
 	return t.record(what, g == w, w, g)
 }
 
-// codeName is a code as Kafka names it.
+// codeName returns Kafka's name and the number of an error code, or "NONE" for 0.
 func codeName(code int16) string {
 	if code == codeNone {
 		return "NONE"
@@ -119,15 +118,16 @@ func codeName(code int16) string {
 	return fmt.Sprintf("error %d", code)
 }
 
-// until asks again and again until cond holds, and ends the case when it does
-// not within the patience.
+// until polls cond until it returns true. If that does not happen within waitTime, it ends the case as failed and
+// reports the last value of seen.
 func (t *T) until(what string, cond func() (seen string, ok bool)) {
-	t.untilWithin(patience, what, cond)
+	t.untilWithin(waitTime, what, cond)
 }
 
-// untilWithin asks for another time than until does.
-func (t *T) untilWithin(most time.Duration, what string, cond func() (seen string, ok bool)) {
-	deadline := time.Now().Add(most)
+// untilWithin polls cond until it returns true, and ends the case as failed if that takes longer than timeout. The
+// checks and requests of unsuccessful attempts are marked as retried.
+func (t *T) untilWithin(timeout time.Duration, what string, cond func() (seen string, ok bool)) {
+	deadline := time.Now().Add(timeout)
 	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
 		mark, looked := t.wire.Mark(), len(t.checks)
 		seen, ok := cond()
@@ -139,43 +139,45 @@ func (t *T) untilWithin(most time.Duration, what string, cond func() (seen strin
 			t.checks[i].retried = true
 		}
 		if time.Now().After(deadline) {
-			t.fatalf(what, "within "+most.String(), "%s", seen)
+			t.fatalf(what, "within "+timeout.String(), "%s", seen)
 		}
 		t.pause(pause)
 	}
 }
 
-// untilCode asks again and again until the answer is a code.
-func (t *T) untilCode(what string, want int16, ask func() int16) {
-	t.untilEqual(what, codeName(want), func() any { return codeName(ask()) })
+// untilCode calls attempt repeatedly until it returns the error code want. It ends the case as failed after waitTime.
+func (t *T) untilCode(what string, want int16, attempt func() int16) {
+	t.untilEqual(what, codeName(want), func() any { return codeName(attempt()) })
 }
 
-// untilEqual looks again and again until the value prints like the wanted one.
-func (t *T) untilEqual(what string, want any, look func() any) {
+// untilEqual calls get repeatedly until its result equals want when formatted with fmt.Sprint. It ends the case as
+// failed after waitTime.
+func (t *T) untilEqual(what string, want any, get func() any) {
 	t.until(what, func() (string, bool) {
-		seen := fmt.Sprint(look())
+		seen := fmt.Sprint(get())
 		return seen, seen == fmt.Sprint(want)
 	})
 }
 
-// settle repeats ask while its code is one of the passing ones.
-func (t *T) settle(what string, passing func(int16) bool, ask func() int16) int16 {
+// settle calls attempt repeatedly while transient reports true for its error code, and returns the first other code. It
+// ends the case as failed after waitTime.
+func (t *T) settle(what string, transient func(int16) bool, attempt func() int16) int16 {
 	var code int16
 	t.until(what, func() (string, bool) {
-		code = ask()
-		return codeName(code), !passing(code)
+		code = attempt()
+		return codeName(code), !transient(code)
 	})
 	return code
 }
 
-// pause waits between two looks.
+// pause sleeps for d. It ends the case as failed if the case's context is done first.
 func (t *T) pause(d time.Duration) {
 	if !sleep.For(t.ctx, d) {
 		t.fatalf("time", "the case ends", "%v", context.Cause(t.ctx))
 	}
 }
 
-// node is the connection of this case to a broker.
+// node returns the current identity's connection to the broker with the given id, and opens it on first use.
 func (t *T) node(id int32) *conn {
 	if c := t.conns[id]; c != nil {
 		return c
@@ -185,8 +187,7 @@ func (t *T) node(id int32) *conn {
 	return c
 }
 
-// dialNode opens one more connection to a broker, which lives as long as the
-// case.
+// dialNode opens an additional connection to a broker, which is closed when the case ends.
 func (t *T) dialNode(id int32) *conn {
 	addr, ok := t.cluster.brokers[id]
 	if !ok {
@@ -198,12 +199,11 @@ func (t *T) dialNode(id int32) *conn {
 	return c
 }
 
-// any is a broker that any request may go to.
+// any returns the node id to use for requests that any broker can handle: the lowest one.
 func (t *T) any() int32 { return t.cluster.nodes()[0] }
 
-// newest is the highest version of req both sides know, capped by limit
-// (negative: no cap). A case that comes to a request that the target does not
-// have ends without a verdict.
+// newest returns the highest version of req that both sides support, capped at limit unless limit is negative. It skips
+// the case if the target does not support the request at all.
 func (t *T) newest(req kmsg.Request, limit int16) int16 {
 	if !t.cluster.offers(req.Key()) {
 		t.skipf("needs %s, which is not offered", kmsg.NameForKey(req.Key()))
@@ -211,33 +211,33 @@ func (t *T) newest(req kmsg.Request, limit int16) int16 {
 	return t.cluster.newest(req, limit)
 }
 
-// newest returns req with the version that T.newest finds for it.
+// newest sets req to the highest version that both sides support, capped at limit unless limit is negative, and returns req.
 func newest[R kmsg.Request](t *T, req R, limit int16) R {
 	req.SetVersion(t.newest(req, limit))
 	return req
 }
 
-// ask sends req to a broker and returns its answer.
-func ask[R kmsg.Response](t *T, node int32, req kmsg.Request) R {
-	return askOn[R](t, t.node(node), req)
+// rpc sends req to the broker with the given node id and returns the response. A connection error ends the case.
+func rpc[R kmsg.Response](t *T, node int32, req kmsg.Request) R {
+	return rpcOn[R](t, t.node(node), req)
 }
 
-// askOn sends req on one connection and returns its answer.
-func askOn[R kmsg.Response](t *T, c *conn, req kmsg.Request) R {
+// rpcOn sends req on c and returns the response. A connection error ends the case.
+func rpcOn[R kmsg.Response](t *T, c *conn, req kmsg.Request) R {
 	resp, err := c.request(req)
 	t.must(requestName(req), "an answer", err)
 	return resp.(R)
 }
 
-// post sends req on one connection and waits for nothing.
+// post sends req on c without waiting for a response, and returns its correlation id.
 func (t *T) post(c *conn, req kmsg.Request) (correlation int32) {
 	correlation, err := c.send(req)
 	t.must(requestName(req), "sent", err)
 	return correlation
 }
 
-// send sends req and returns what waits for its answer.
-func send[R kmsg.Response](t *T, c *conn, req kmsg.Request) (answer func() R) {
+// send sends req on c and returns a function that waits for the response.
+func send[R kmsg.Response](t *T, c *conn, req kmsg.Request) (wait func() R) {
 	correlation := t.post(c, req)
 	return func() R {
 		resp, err := c.receive(req, correlation)
@@ -246,8 +246,7 @@ func send[R kmsg.Response](t *T, c *conn, req kmsg.Request) (answer func() R) {
 	}
 }
 
-// single is the one element of a list that an answer has. It ends the case if there is
-// none, or more than one.
+// single returns the only element of a list in a response. It ends the case as failed if there is none, or more than one.
 func single[E any](t *T, all []E) E {
 	if len(all) != 1 {
 		t.fatalf(fmt.Sprintf("number of %T", *new(E)), "1", "%d", len(all))
@@ -259,7 +258,7 @@ func requestName(req kmsg.Request) string {
 	return fmt.Sprintf("%s v%d", kmsg.NameForKey(req.Key()), req.GetVersion())
 }
 
-// close ends the connections of the case.
+// close closes all connections and clients of the case.
 func (t *T) close() {
 	for _, c := range t.extra {
 		c.close()
@@ -271,14 +270,14 @@ func (t *T) close() {
 	t.extra = nil
 }
 
-// observe keeps what was seen where several answers are right.
+// observe records a value as a check that always passes, for situations in which several results are correct.
 func (t *T) observe(what string, seen string) { t.record(what, true, "any", seen) }
 
-// races says that Kafka's answers depend on what is faster: the outcome is
-// judged, and a recording keeps only the verdict.
+// races marks the case as one in which Kafka's responses depend on timing. Its checks still count, but a recording
+// keeps only the verdict.
 func (t *T) races() { t.raced = true }
 
-// eachProtocol runs a case once for each transaction protocol that the target speaks.
+// eachProtocol returns a case body that calls run once for each transaction protocol version that the target supports.
 func eachProtocol(run func(t *T, tv int)) func(*T) {
 	return func(t *T) {
 		for _, tv := range t.protocols() {
@@ -287,7 +286,7 @@ func eachProtocol(run func(t *T, tv int)) func(*T) {
 	}
 }
 
-// protocols lists the transaction protocols the target speaks.
+// protocols returns the transaction protocol versions, 1 and 2, that the target supports. It skips the case if there is none.
 func (t *T) protocols() []int {
 	var all []int
 	if t.cluster.missing(tv1()) == "" {

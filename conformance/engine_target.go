@@ -12,20 +12,20 @@ import (
 )
 
 const (
-	startPatience = 2 * time.Minute  // for a target to answer once it is started
-	stopPatience  = 15 * time.Second // for a target to end by itself
-	alivePatience = 5 * time.Second  // for a target that lives to answer
+	startTimeout = 2 * time.Minute  // for a started target to respond
+	stopTimeout  = 15 * time.Second // for a target to exit after a signal
+	aliveTimeout = 5 * time.Second  // for a running target to respond
 )
 
-// A target is the process behind the addresses, where the run may start it.
+// A target is the process behind the broker addresses, which the run may start and restart.
 //
 // While one worker restarts it, the others wait for mu.
 type target struct {
 	command string
 	mu      iomutex.Mutex // guards the fields below
 	cmd     *exec.Cmd
-	alive   *os.File      // at its end once no process holds the other side of the pipe
-	ended   chan struct{} // closed once cmd and what it started have ended
+	alive   *os.File      // reaches EOF when no process holds the other end of the pipe
+	ended   chan struct{} // closed when cmd and its children have exited
 	starts  int
 	dead    bool // it died and cannot be started
 }
@@ -34,7 +34,7 @@ func newTarget(command string) *target {
 	return &target{command: command, mu: iomutex.New()}
 }
 
-// generation counts the starts; a case that saw it change outlived a target.
+// generation returns how often the target has been started. If it changes during a case, the target was restarted meanwhile.
 func (tg *target) generation() int {
 	tg.mu.Lock()
 	defer tg.mu.Unlock()
@@ -47,10 +47,10 @@ func (tg *target) lost() bool {
 	return tg.dead
 }
 
-// revive looks whether the target died since a generation, and starts it anew
-// if it did.
+// revive restarts the target if it no longer responds. died is true if the target was restarted since the given
+// generation, by this call or by another worker.
 //
-// Errors: it died and was not started, as nothing says how or it failed.
+// Errors: the target is dead and there is no start command, or the restart failed.
 func (s *suite) revive(ctx context.Context, generation int) (died bool, err error) {
 	tg := s.target
 	tg.mu.Lock()
@@ -58,9 +58,9 @@ func (s *suite) revive(ctx context.Context, generation int) (died bool, err erro
 	if tg.starts != generation {
 		return true, nil
 	}
-	asking, cancel := context.WithTimeout(ctx, alivePatience)
+	probeCtx, cancel := context.WithTimeout(ctx, aliveTimeout)
 	defer cancel()
-	_, err = openCluster(asking, s.config)
+	_, err = openCluster(probeCtx, s.config)
 	if err == nil || ctx.Err() != nil {
 		return false, nil
 	}
@@ -77,15 +77,15 @@ func (s *suite) revive(ctx context.Context, generation int) (died bool, err erro
 	return true, nil
 }
 
-// start runs the command for the first time.
+// start runs the start command for the first time, waits until the target responds, and returns its cluster.
 func (tg *target) start(ctx context.Context, config Config) (*cluster, error) {
 	tg.mu.Lock()
 	defer tg.mu.Unlock()
 	return tg.restart(ctx, config)
 }
 
-// restart ends what is left of the target, runs the command and waits until it
-// answers.
+// restart stops any remaining processes of the target, runs the start command, waits until the target responds, and
+// returns its cluster. The caller must hold tg.mu.
 func (tg *target) restart(ctx context.Context, config Config) (*cluster, error) {
 	tg.end()
 	alive, held, err := os.Pipe()
@@ -100,31 +100,31 @@ func (tg *target) restart(ctx context.Context, config Config) (*cluster, error) 
 	}
 	ended := make(chan struct{})
 	go func() {
-		_ = cmd.Wait()                 // how it ended is nobody's business
-		_, _ = alive.Read([]byte{'?'}) // nothing is ever written: it returns once all ended, or alive is closed
+		_ = cmd.Wait()                 // the exit status does not matter
+		_, _ = alive.Read([]byte{'?'}) // nothing is ever written; returns when all processes have exited or alive is closed
 		close(ended)
 	}()
 	tg.cmd = cmd
 	tg.alive = alive
 	tg.ended = ended
 	tg.starts++
-	ctx, cancel := context.WithTimeout(ctx, startPatience)
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	return answers(ctx, config, ended)
+	return awaitTarget(ctx, config, ended)
 }
 
-// answers waits until the target does. A command may end before that: it may
-// have left a server behind.
-func answers(ctx context.Context, config Config, ended <-chan struct{}) (*cluster, error) {
-	look := time.NewTicker(50 * time.Millisecond)
-	defer look.Stop()
+// awaitTarget polls until the target responds or ctx is done, and returns its cluster. It keeps polling after ended is
+// closed, because the start command may have left a server running.
+func awaitTarget(ctx context.Context, config Config, ended <-chan struct{}) (*cluster, error) {
+	ticker := time.NewTicker(50 * time.Millisecond)
+	defer ticker.Stop()
 	for {
 		c, err := openCluster(ctx, config)
 		if err == nil || errors.Is(err, ErrRemote) {
 			return c, err
 		}
 		select {
-		case <-look.C:
+		case <-ticker.C:
 		case <-ctx.Done():
 			select {
 			case <-ended:
@@ -136,7 +136,7 @@ func answers(ctx context.Context, config Config, ended <-chan struct{}) (*cluste
 	}
 }
 
-// stop ends the target if this run started it.
+// stop terminates the target's processes if this run started them.
 func (tg *target) stop() {
 	tg.mu.Lock()
 	defer tg.mu.Unlock()
@@ -149,21 +149,21 @@ func (tg *target) end() {
 	}
 	defer func() { tg.cmd = nil }()
 	terminate(tg.cmd)
-	if !tg.endsWithin(stopPatience) {
+	if !tg.endsWithin(stopTimeout) {
 		kill(tg.cmd)
-		tg.endsWithin(stopPatience)
+		tg.endsWithin(stopTimeout)
 	}
-	_ = tg.alive.Close() // wakes the reader, if what was started has left the group and goes on
+	_ = tg.alive.Close() // wakes the reader if a child has left the process group and still runs
 	<-tg.ended
 }
 
 func (tg *target) endsWithin(d time.Duration) bool {
-	patient := time.NewTimer(d)
-	defer patient.Stop()
+	timer := time.NewTimer(d)
+	defer timer.Stop()
 	select {
 	case <-tg.ended:
 		return true
-	case <-patient.C:
+	case <-timer.C:
 		return false
 	}
 }

@@ -7,11 +7,11 @@ import (
 	"os/exec"
 )
 
-// group does nothing: process groups are a thing of Unix.
+// group does nothing, because process groups exist only on Unix.
 func group(*exec.Cmd, *os.File) {}
 
-// terminate ends a command at once; there is no way to ask.
+// terminate kills the command immediately, because this platform has no graceful termination signal.
 func terminate(cmd *exec.Cmd) { kill(cmd) }
 
-// kill ends a command; one that is gone is no error.
+// kill kills the command's process, and ignores one that has already exited.
 func kill(cmd *exec.Cmd) { _ = cmd.Process.Kill() }

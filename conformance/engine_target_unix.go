@@ -8,15 +8,15 @@ import (
 	"syscall"
 )
 
-// group gives a command a process group of its own, so that what a shell
-// started ends with it, and a file that all of them hold while they live.
+// group configures cmd to run in its own process group, so that a shell's children can be stopped with it, and to
+// inherit held, which all these processes keep open while they live.
 func group(cmd *exec.Cmd, held *os.File) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.ExtraFiles = []*os.File{held}
 }
 
-// terminate asks all processes of a command to end; one that is gone is no error.
+// terminate sends SIGTERM to the command's process group, and ignores one that has already exited.
 func terminate(cmd *exec.Cmd) { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
 
-// kill ends all processes of a command; one that is gone is no error.
+// kill sends SIGKILL to the command's process group, and ignores one that has already exited.
 func kill(cmd *exec.Cmd) { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }

@@ -7,13 +7,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A topic is one the case made.
+// A topic is a topic that the case created.
 type topic struct {
 	name    string
 	id      [16]byte
 	leaders []int32 // node id by partition
 	epochs  []int32 // leader epoch by partition
-	wide    bool    // the broker chose how many partitions
+	wide    bool    // the broker chose the number of partitions
 }
 
 // A partition is one partition of a topic.
@@ -26,40 +26,41 @@ func (tp *topic) at(index int32) partition { return partition{tp, index} }
 
 func (p partition) leader() int32 { return p.topic.leaders[p.index] }
 
-// newTopic makes a topic with one replica and waits until every broker knows
-// its leaders and every leader serves it. Configs are name, value pairs.
+// newTopic creates a topic with one replica, and waits until every broker knows its leaders and every leader serves it.
+// Configs are name, value pairs.
 func (t *T) newTopic(partitions int32, configs ...string) *topic {
 	tp := &topic{name: t.name("topic")}
 	t.makeTopic(tp, partitions, configs...)
 	return tp
 }
 
-// oneLog is a new topic of one partition.
+// oneLog creates a topic with one partition and returns that partition. Configs are name, value pairs.
 func (t *T) oneLog(configs ...string) partition { return t.newTopic(1, configs...).at(0) }
 
-// makeTopic makes the topic under the name it already has.
+// makeTopic creates the topic named tp.name with one replica, waits until it is served, and fills in tp's id and
+// leaders. Configs are name, value pairs.
 func (t *T) makeTopic(tp *topic, partitions int32, configs ...string) {
 	if !t.cluster.offers(keyCreateTopics) && len(configs) == 0 {
 		t.autoTopic(tp, int(partitions))
 		return
 	}
-	answer := t.createTopic(tp.name, partitions, 1, configs...)
-	t.mustCode("CreateTopics "+tp.name, answer.ErrorCode, codeNone)
+	result := t.createTopic(tp.name, partitions, 1, configs...)
+	t.mustCode("CreateTopics "+tp.name, result.ErrorCode, codeNone)
 	t.until("metadata and leaders of "+tp.name, func() (string, bool) { return t.located(tp, int(partitions)) })
 }
 
-// autoTopic has a broker that creates no topics by request make one for asking
-// after it, with as many partitions as it likes.
+// autoTopic creates tp through a Metadata request with auto-creation, for brokers without CreateTopics, and waits until
+// it is served with at least the given number of partitions. The broker chooses the actual number.
 func (t *T) autoTopic(tp *topic, partitions int) {
 	tp.wide = true
 	req := newest(t, kmsg.NewPtrMetadataRequest(), -1)
 	req.AllowAutoTopicCreation = true
 	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &tp.name}}
-	t.askMetadata(t.any(), req) // it may not be there yet in this answer
+	t.getMetadata(t.any(), req) // this response may not have the topic yet
 	t.until("metadata and leaders of "+tp.name, func() (string, bool) { return t.located(tp, partitions) })
 }
 
-// createTopic sends CreateTopics for one topic.
+// createTopic sends CreateTopics for one topic and returns its result. Configs are name, value pairs.
 func (t *T) createTopic(name string, partitions int32, replicas int16, configs ...string) kmsg.CreateTopicsResponseTopic {
 	one := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: partitions, ReplicationFactor: replicas}
 	for i := 0; i+1 < len(configs); i += 2 {
@@ -68,23 +69,23 @@ func (t *T) createTopic(name string, partitions int32, replicas int16, configs .
 	return single(t, t.createTopics(false, one))
 }
 
-// createTopics sends CreateTopics for topics as they are, and keeps in mind to
-// delete what was made.
+// createTopics sends one CreateTopics request and returns the result for each topic. Topics that were created are
+// deleted after the case.
 func (t *T) createTopics(validateOnly bool, all ...kmsg.CreateTopicsRequestTopic) []kmsg.CreateTopicsResponseTopic {
 	req := newest(t, kmsg.NewPtrCreateTopicsRequest(), -1)
 	req.TimeoutMillis = 10000
 	req.ValidateOnly = validateOnly
 	req.Topics = all
-	answers := ask[*kmsg.CreateTopicsResponse](t, t.any(), req).Topics
-	for _, one := range answers {
+	results := rpc[*kmsg.CreateTopicsResponse](t, t.any(), req).Topics
+	for _, one := range results {
 		if one.ErrorCode == codeNone && !validateOnly {
 			t.topics = append(t.topics, &topic{name: one.Topic})
 		}
 	}
-	return answers
+	return results
 }
 
-// together makes a topic whose partitions one broker leads.
+// together creates a topic with the given number of partitions, all led by the same broker.
 func (t *T) together(partitions int) *topic {
 	if len(t.cluster.brokers) == 1 {
 		return t.newTopic(int32(partitions))
@@ -92,14 +93,14 @@ func (t *T) together(partitions int) *topic {
 	return t.assigned(slices.Repeat([][]int32{{t.any()}}, partitions)...)
 }
 
-// assigned makes a topic with a partition on each of these lists of brokers.
+// assigned creates a topic with one partition for each list of replicas, and waits until it is served.
 func (t *T) assigned(replicas ...[]int32) *topic {
 	tp := &topic{name: t.name("topic")}
 	t.makeAssigned(tp, replicas...)
 	return tp
 }
 
-// makeAssigned makes such a topic under the name it already has.
+// makeAssigned creates the topic named tp.name with one partition for each list of replicas, and waits until it is served.
 func (t *T) makeAssigned(tp *topic, replicas ...[]int32) {
 	one := kmsg.CreateTopicsRequestTopic{Topic: tp.name, NumPartitions: -1, ReplicationFactor: -1}
 	for i, brokers := range replicas {
@@ -111,8 +112,8 @@ func (t *T) makeAssigned(tp *topic, replicas ...[]int32) {
 	t.until("metadata and leaders of "+tp.name, func() (string, bool) { return t.located(tp, len(replicas)) })
 }
 
-// located fills in id, leaders and epochs once all brokers agree on them and
-// each leader answers for its partition.
+// located reports whether every broker lists tp with the given number of partitions, all with leaders, and every leader
+// serves its partition. It fills in tp's id, leaders and epochs. If the topic is not ready, the string describes why.
 func (t *T) located(tp *topic, partitions int) (string, bool) {
 	for _, node := range t.cluster.nodes() {
 		meta := t.metadata(node, tp.name)
@@ -139,23 +140,24 @@ func (t *T) located(tp *topic, partitions int) (string, bool) {
 	return "", true
 }
 
-// metadata asks one broker for one topic, by name.
+// metadata returns the metadata of the named topic from the given broker, without auto-creating it.
 func (t *T) metadata(node int32, name string) kmsg.MetadataResponseTopic {
 	req := newest(t, kmsg.NewPtrMetadataRequest(), -1)
 	req.AllowAutoTopicCreation = false
 	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
-	resp := t.askMetadata(node, req)
+	resp := t.getMetadata(node, req)
 	return single(t, resp.Topics)
 }
 
-// askMetadata asks a broker for what the case needs to know of the cluster.
-func (t *T) askMetadata(node int32, req *kmsg.MetadataRequest) *kmsg.MetadataResponse {
+// getMetadata sends req to a broker and returns the response, tolerating trailing bytes in it. A connection error ends the case.
+func (t *T) getMetadata(node int32, req *kmsg.MetadataRequest) *kmsg.MetadataResponse {
 	resp, err := t.node(node).metadata(req)
 	t.must(requestName(req), "an answer", err)
 	return resp
 }
 
-// deleteTopic deletes a topic by name and waits until no broker lists it.
+// deleteTopic sends DeleteTopics for tp by name and returns the error code. It does not wait for the brokers to forget
+// the topic; see gone.
 func (t *T) deleteTopic(tp *topic) int16 {
 	req := newest(t, kmsg.NewPtrDeleteTopicsRequest(), -1)
 	req.TimeoutMillis = 10000
@@ -164,7 +166,7 @@ func (t *T) deleteTopic(tp *topic) int16 {
 	} else {
 		req.TopicNames = []string{tp.name}
 	}
-	resp := ask[*kmsg.DeleteTopicsResponse](t, t.any(), req)
+	resp := rpc[*kmsg.DeleteTopicsResponse](t, t.any(), req)
 	return single(t, resp.Topics).ErrorCode
 }
 

@@ -11,18 +11,18 @@ import (
 // transactionTimeout is the timeout of the transactions cases open, in ms.
 const transactionTimeout = 30000
 
-// isTransactionEnding is the answer while markers of the former transaction
-// are on their way, and what Kafka turns it into for Produce below 12.
+// isTransactionEnding reports whether code asks for a retry: CONCURRENT_TRANSACTIONS, which means that the previous
+// transaction's markers are still being written, or a code for a coordinator that is loading, unavailable or has moved.
 func isTransactionEnding(code int16) bool {
 	return code == codeConcurrentTransactions || isCoordinatorMoving(code)
 }
 
-// An initCall is one InitProducerId. The zero call asks for a new producer id.
+// An initCall holds the options of an InitProducerId request. The zero value requests a new producer id.
 type initCall struct {
 	version *int16
 	txid    string
-	timeout int32 // ms; 0: transactionTimeout
-	resume  bool  // carry id and epoch (KIP-360)
+	timeout int32 // in ms; 0 means transactionTimeout
+	resume  bool  // send id and epoch (KIP-360)
 	id      int64
 	epoch   int16
 }
@@ -37,26 +37,27 @@ func (t *T) initRequest(c initCall) *kmsg.InitProducerIDRequest {
 	return req
 }
 
-// initProducerID asks once; only a moving coordinator is asked again.
+// initProducerID sends InitProducerId, to the transaction coordinator if c has a transactional id, and returns the
+// response. It retries only while the coordinator is loading, unavailable or has moved.
 func (t *T) initProducerID(c initCall) *kmsg.InitProducerIDResponse {
 	req := t.initRequest(c)
 	var resp *kmsg.InitProducerIDResponse
 	if c.txid == "" {
 		t.settle("InitProducerId", isCoordinatorMoving, func() int16 {
-			resp = ask[*kmsg.InitProducerIDResponse](t, t.any(), req)
+			resp = rpc[*kmsg.InitProducerIDResponse](t, t.any(), req)
 			return resp.ErrorCode
 		})
 		return resp
 	}
 	req.TransactionalID = &c.txid
 	t.coordinate(transactionCoordinator, c.txid, func(node int32) int16 {
-		resp = ask[*kmsg.InitProducerIDResponse](t, node, req)
+		resp = rpc[*kmsg.InitProducerIDResponse](t, node, req)
 		return resp.ErrorCode
 	})
 	return resp
 }
 
-// initSettled asks until the transaction before it has ended.
+// initSettled sends InitProducerId, retries while the previous transaction is ending, and returns the final response.
 func (t *T) initSettled(c initCall) *kmsg.InitProducerIDResponse {
 	var resp *kmsg.InitProducerIDResponse
 	t.settle("InitProducerId "+c.txid, isTransactionEnding, func() int16 {
@@ -66,21 +67,20 @@ func (t *T) initSettled(c initCall) *kmsg.InitProducerIDResponse {
 	return resp
 }
 
-// transactional is a producer with a new transactional id, speaking the first
-// (tv 1) or the second (tv 2) transaction protocol.
+// transactional initializes a producer with a new transactional id that uses version tv (1 or 2) of the transaction protocol.
 func (t *T) transactional(tv int) *producer {
 	return t.producerOf(t.name("txid"), tv)
 }
 
-// producerOf initialises a producer under a transactional id.
+// producerOf sends InitProducerId for txid, which fences any earlier producer with that id, and returns a producer that
+// uses version tv of the transaction protocol.
 func (t *T) producerOf(txid string, tv int) *producer {
-	answer := t.initSettled(initCall{txid: txid})
-	t.mustCode("InitProducerId "+txid, answer.ErrorCode, codeNone)
-	return &producer{t: t, txid: txid, id: answer.ProducerID, epoch: answer.ProducerEpoch, tv: tv, next: map[partition]int32{}}
+	result := t.initSettled(initCall{txid: txid})
+	t.mustCode("InitProducerId "+txid, result.ErrorCode, codeNone)
+	return &producer{t: t, txid: txid, id: result.ProducerID, epoch: result.ProducerEpoch, tv: tv, next: map[partition]int32{}}
 }
 
-// addPartitions asks AddPartitionsToTxn once, at a version of 0-3, and
-// returns the code of the first partition.
+// addPartitions sends AddPartitionsToTxn at the given version (0-3) and returns the error code of the first partition.
 func (p *producer) addPartitions(version int16, parts ...partition) int16 {
 	req := newest(p.t, kmsg.NewPtrAddPartitionsToTxnRequest(), min(version, 3))
 	req.TransactionalID = p.txid
@@ -94,7 +94,7 @@ func (p *producer) addPartitions(version int16, parts ...partition) int16 {
 		last.Partitions = append(last.Partitions, part.index)
 	}
 	return p.t.coordinate(transactionCoordinator, p.txid, func(node int32) int16 {
-		resp := ask[*kmsg.AddPartitionsToTxnResponse](p.t, node, req)
+		resp := rpc[*kmsg.AddPartitionsToTxnResponse](p.t, node, req)
 		if len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 {
 			p.t.fatalf("AddPartitionsToTxn", "the partitions answered", "none")
 		}
@@ -102,8 +102,8 @@ func (p *producer) addPartitions(version int16, parts ...partition) int16 {
 	})
 }
 
-// begin opens a transaction: the first protocol names its partitions, the
-// second adds them with the first produce.
+// begin starts a transaction on the given partitions and returns p. With transaction protocol 1 it sends
+// AddPartitionsToTxn; with protocol 2 it does nothing, because the first Produce adds a partition.
 func (p *producer) begin(parts ...partition) *producer {
 	if p.tv != 1 {
 		return p
@@ -113,7 +113,7 @@ func (p *producer) begin(parts ...partition) *producer {
 	return p
 }
 
-// addOffsets asks AddOffsetsToTxn once.
+// addOffsets sends AddOffsetsToTxn for group at the given version and returns the error code.
 func (p *producer) addOffsets(version int16, group string) int16 {
 	req := newest(p.t, kmsg.NewPtrAddOffsetsToTxnRequest(), version)
 	req.TransactionalID = p.txid
@@ -121,11 +121,11 @@ func (p *producer) addOffsets(version int16, group string) int16 {
 	req.ProducerEpoch = p.epoch
 	req.Group = group
 	return p.t.coordinate(transactionCoordinator, p.txid, func(node int32) int16 {
-		return ask[*kmsg.AddOffsetsToTxnResponse](p.t, node, req).ErrorCode
+		return rpc[*kmsg.AddOffsetsToTxnResponse](p.t, node, req).ErrorCode
 	})
 }
 
-// endAt asks EndTxn once at a version.
+// endAt sends EndTxn at the given version, to commit or abort, and returns the response. It does not update the producer.
 func (p *producer) endAt(version int16, commit bool) *kmsg.EndTxnResponse {
 	req := newest(p.t, kmsg.NewPtrEndTxnRequest(), version)
 	req.TransactionalID = p.txid
@@ -134,22 +134,22 @@ func (p *producer) endAt(version int16, commit bool) *kmsg.EndTxnResponse {
 	req.Commit = commit
 	var resp *kmsg.EndTxnResponse
 	p.t.coordinate(transactionCoordinator, p.txid, func(node int32) int16 {
-		resp = ask[*kmsg.EndTxnResponse](p.t, node, req)
+		resp = rpc[*kmsg.EndTxnResponse](p.t, node, req)
 		return resp.ErrorCode
 	})
 	return resp
 }
 
-// endFinally is the answer to EndTxn once no former end is in the way.
-func (p *producer) endFinally(commit bool) (answer *kmsg.EndTxnResponse) {
+// endFinally sends EndTxn, retries while the previous transaction is ending, and returns the final response.
+func (p *producer) endFinally(commit bool) (result *kmsg.EndTxnResponse) {
 	p.t.settle("EndTxn", isTransactionEnding, func() int16 {
-		answer = p.endAt(p.endVersion(), commit)
-		return answer.ErrorCode
+		result = p.endAt(p.endVersion(), commit)
+		return result.ErrorCode
 	})
-	return answer
+	return result
 }
 
-// endVersion is EndTxn's version in the protocol of this producer.
+// endVersion returns the EndTxn version for the producer's transaction protocol: 4 for protocol 1, otherwise 5.
 func (p *producer) endVersion() int16 {
 	if p.tv == 1 {
 		return 4
@@ -157,8 +157,8 @@ func (p *producer) endVersion() int16 {
 	return 5
 }
 
-// end ends the transaction; it must succeed. In the second protocol the
-// producer goes on with the id and epoch of the answer.
+// end commits or aborts the transaction, and ends the case if that fails. With protocol 2 the producer adopts the id
+// and epoch from the response and restarts its sequences.
 func (p *producer) end(commit bool) {
 	resp := p.endFinally(commit)
 	p.t.mustCode(fmt.Sprintf("EndTxn commit=%t", commit), resp.ErrorCode, codeNone)
@@ -168,7 +168,7 @@ func (p *producer) end(commit bool) {
 	}
 }
 
-// endSettled ends the transaction and waits until its markers are written.
+// endSettled commits or aborts the transaction, and waits until its markers are written to the given partitions.
 func (p *producer) endSettled(commit bool, parts ...partition) {
 	p.end(commit)
 	for _, part := range parts {
@@ -176,14 +176,14 @@ func (p *producer) endSettled(commit bool, parts ...partition) {
 	}
 }
 
-// transact writes n records in a transaction of its own, and waits for its marker.
+// transact produces n records to log in a new transaction, commits or aborts it, and waits for its marker.
 func (p *producer) transact(log partition, n int, commit bool) {
 	p.begin(log).append(log, n)
 	p.endSettled(commit, log)
 }
 
-// openTransaction is a new partition, and a producer that has written n records there
-// in a transaction that is still open.
+// openTransaction creates a partition and a producer with transaction protocol tv, produces n records, and returns both
+// with the transaction still open.
 func (t *T) openTransaction(tv, n int) (partition, *producer) {
 	log := t.oneLog()
 	p := t.transactional(tv).begin(log)
@@ -191,8 +191,8 @@ func (t *T) openTransaction(tv, n int) (partition, *producer) {
 	return log, p
 }
 
-// again is a copy of the producer as it is now: what a zombie remembers.
-func (p *producer) again() *producer {
+// clone returns a copy of the producer with its current id, epoch and sequences, which a case can later use as a zombie.
+func (p *producer) clone() *producer {
 	old := *p
 	old.next = maps.Clone(p.next)
 	return &old

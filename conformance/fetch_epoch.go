@@ -33,7 +33,7 @@ var fetchEpochCases = []Case{{
 		fetch := func(offset int64, last int32) fetched {
 			req := t.fetchRequest(log, fetchCall{offset: offset})
 			req.Topics[0].Partitions[0].LastFetchedEpoch = last
-			return t.readFetch(ask[*kmsg.FetchResponse](t, log.leader(), req))
+			return t.readFetch(rpc[*kmsg.FetchResponse](t, log.leader(), req))
 		}
 		ends := func(f fetched) string {
 			return fmt.Sprint(codeName(f.ErrorCode), " ", f.DivergingEpoch.Epoch, " ", f.DivergingEpoch.EndOffset)

@@ -6,8 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A follower may answer reads itself (KIP-392), so only a broker that has nothing
-// is asked.
+// A follower may serve reads itself (KIP-392), so these cases use only a broker without a replica.
 var fetchLeaderCases = []Case{{
 	ID:          "fetch/leader/1",
 	Title:       "a fetch from a broker without a replica names the leader and where it is, from v16 on",
@@ -21,10 +20,10 @@ var fetchLeaderCases = []Case{{
 			15:                                      {-1, -1, nil},
 		} {
 			what := fmt.Sprintf("%s in version %d", one.what, version)
-			resp := ask[*kmsg.FetchResponse](t, one.node, t.fetchRequest(one.partition, fetchCall{version: &version}))
-			answer := t.readFetch(resp)
-			t.code(what, answer.ErrorCode, codeNotLeaderOrFollower)
-			leader := endpoint{answer.CurrentLeader.LeaderID, answer.CurrentLeader.LeaderEpoch, nil}
+			resp := rpc[*kmsg.FetchResponse](t, one.node, t.fetchRequest(one.partition, fetchCall{version: &version}))
+			result := t.readFetch(resp)
+			t.code(what, result.ErrorCode, codeNotLeaderOrFollower)
+			leader := endpoint{result.CurrentLeader.LeaderID, result.CurrentLeader.LeaderEpoch, nil}
 			for _, b := range resp.Brokers {
 				leader.at = append(leader.at, fmt.Sprintf("%d at %s:%d", b.NodeID, b.Host, b.Port))
 			}

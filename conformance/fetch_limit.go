@@ -23,7 +23,7 @@ var fetchLimitCases = []Case{{
 			for i := range int32(2) {
 				req.Topics[0].Partitions = append(req.Topics[0].Partitions, fetchPartition(tp.at(i+1), fetchCall{}))
 			}
-			resp := ask[*kmsg.FetchResponse](t, tp.leaders[0], req)
+			resp := rpc[*kmsg.FetchResponse](t, tp.leaders[0], req)
 			for _, p := range resp.Topics[0].Partitions {
 				t.code("its code", p.ErrorCode, codeNone)
 				total += len(p.RecordBatches)

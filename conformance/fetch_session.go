@@ -57,7 +57,7 @@ var fetchSessionCases = []Case{{
 		t.fill(tp.at(1), 1)
 		t.equal("partitions after a produce to the other", s.fetch(t).count, 1)
 
-		end := ask[*kmsg.FetchResponse](t, tp.leaders[0], s.request(t, -1))
+		end := rpc[*kmsg.FetchResponse](t, tp.leaders[0], s.request(t, -1))
 		t.code("Fetch that closes the session", end.ErrorCode, codeNone)
 		t.code("Fetch of the closed session", s.fetch(t).code, codeFetchSessionIDNotFound)
 	},
@@ -97,29 +97,30 @@ var fetchSessionCases = []Case{{
 	},
 }}
 
-// A session is a fetch session of one topic and its latest answer.
+// A session is a fetch session for one topic, with a summary of its latest response.
 type session struct {
 	topic *topic
 	call  fetchCall // rack and connection of its requests
 	id    int32
 	epoch int32
-	count int // partitions answered
+	count int // number of partitions in the response
 	last  kmsg.FetchResponseTopicPartition
 	code  int16
 }
 
-// session opens a fetch session; the case is skipped where none are given,
-// which is legal.
+// session opens a fetch session for the given partitions. It skips the case if the broker does not create sessions,
+// which is allowed.
 func (t *T) session(parts ...partition) *session { return t.sessionWith(fetchCall{}, parts...) }
 
-// sessionWith opens a fetch session with the rack and the connection of a call.
+// sessionWith opens a fetch session for the given partitions, with the rack and connection of c. It skips the case if
+// the broker does not create sessions.
 func (t *T) sessionWith(c fetchCall, parts ...partition) *session {
 	s := &session{topic: parts[0].topic, call: c}
-	var asked []kmsg.FetchRequestTopicPartition
+	var requested []kmsg.FetchRequestTopicPartition
 	for _, p := range parts {
-		asked = append(asked, fetchPartition(p, fetchCall{}))
+		requested = append(requested, fetchPartition(p, fetchCall{}))
 	}
-	s.fetch(t, asked...)
+	s.fetch(t, requested...)
 	t.mustCode("Fetch of a new session", s.code, codeNone)
 	if s.id == 0 {
 		t.skipf("the broker gives no fetch sessions")
@@ -127,13 +128,13 @@ func (t *T) sessionWith(c fetchCall, parts ...partition) *session {
 	return s
 }
 
-// fetch asks for the next answer, with partitions added or moved.
+// fetch sends the session's next Fetch, which adds or updates parts, stores the response in s, and returns s.
 func (s *session) fetch(t *T, parts ...kmsg.FetchRequestTopicPartition) *session {
 	on := cmp.Or(s.call.on, t.node(s.topic.leaders[0]))
-	return s.read(askOn[*kmsg.FetchResponse](t, on, s.request(t, s.epoch, parts...)))
+	return s.read(rpcOn[*kmsg.FetchResponse](t, on, s.request(t, s.epoch, parts...)))
 }
 
-// request builds a fetch of the session at an epoch, with partitions added or moved.
+// request builds a Fetch for the session with the given session epoch, which adds or updates parts.
 func (s *session) request(t *T, epoch int32, parts ...kmsg.FetchRequestTopicPartition) *kmsg.FetchRequest {
 	req := t.fetchRequest(s.topic.at(0), s.call)
 	req.SessionID, req.SessionEpoch = s.id, epoch
@@ -144,14 +145,15 @@ func (s *session) request(t *T, epoch int32, parts ...kmsg.FetchRequestTopicPart
 	return req
 }
 
-// forget sends a fetch that takes a partition out of the session.
+// forget sends a Fetch that removes a partition from the session, and returns the response without updating s.
 func (s *session) forget(t *T, index int32) *kmsg.FetchResponse {
 	req := s.request(t, s.epoch)
 	req.ForgottenTopics = []kmsg.FetchRequestForgottenTopic{{Topic: s.topic.name, TopicID: s.topic.id, Partitions: []int32{index}}}
-	return ask[*kmsg.FetchResponse](t, s.topic.leaders[0], req)
+	return rpc[*kmsg.FetchResponse](t, s.topic.leaders[0], req)
 }
 
-// read takes over what an answer tells of the session.
+// read stores a response's error code, partition count and last partition in s, and returns s. On success it also takes
+// the session id and advances the epoch.
 func (s *session) read(resp *kmsg.FetchResponse) *session {
 	s.code = resp.ErrorCode
 	s.count = 0

@@ -12,10 +12,10 @@ var fetchWaitCases = []Case{{
 	Requirement: "DelayedFetch; fetch.min.bytes, fetch.max.wait.ms",
 	Run: func(t *T) {
 		log := t.oneLog()
-		answer := send[*kmsg.FetchResponse](t, t.dialNode(log.leader()), t.fetchRequest(log, fetchCall{wait: 30000}))
+		result := send[*kmsg.FetchResponse](t, t.dialNode(log.leader()), t.fetchRequest(log, fetchCall{wait: 30000}))
 		started := time.Now()
 		t.fill(log, 1)
-		t.equal("batches", len(t.readFetch(answer()).batches), 1)
+		t.equal("batches", len(t.readFetch(result()).batches), 1)
 		t.record("wait", time.Since(started) < 10*time.Second, "below 10 s", time.Since(started).String())
 		started = time.Now()
 		empty := t.fetch(log, fetchCall{offset: 1, wait: 200})
@@ -37,13 +37,13 @@ var fetchWaitCases = []Case{{
 			return req
 		}
 		began := time.Now()
-		short := t.readFetch(ask[*kmsg.FetchResponse](t, log.leader(), request(300, one+1)))
+		short := t.readFetch(rpc[*kmsg.FetchResponse](t, log.leader(), request(300, one+1)))
 		t.equal("batches of too few bytes", len(short.batches), 1)
 		t.record("wait", time.Since(began) >= 290*time.Millisecond, "300 ms", time.Since(began).String())
 		began = time.Now()
-		answer := send[*kmsg.FetchResponse](t, t.dialNode(log.leader()), request(30000, 3*one))
+		result := send[*kmsg.FetchResponse](t, t.dialNode(log.leader()), request(30000, 3*one))
 		t.fill(log, 2)
-		t.equal("batches once there are enough", len(t.readFetch(answer()).batches), 3)
+		t.equal("batches once there are enough", len(t.readFetch(result()).batches), 3)
 		t.record("wait", time.Since(began) < 10*time.Second, "below 10 s", time.Since(began).String())
 	},
 }, {
@@ -56,11 +56,11 @@ var fetchWaitCases = []Case{{
 			goes := t.together(1).at(0)
 			req := t.fetchRequest(stays, fetchCall{version: &version, wait: 30000})
 			req.Topics = append(req.Topics, t.fetchRequest(goes, fetchCall{version: &version}).Topics...)
-			answer := send[*kmsg.FetchResponse](t, t.dialNode(stays.leader()), req)
-			t.fetch(stays, fetchCall{wait: 100}) // by the end of this one the other waits too
+			result := send[*kmsg.FetchResponse](t, t.dialNode(stays.leader()), req)
+			t.fetch(stays, fetchCall{wait: 100}) // when this fetch returns, the other one is waiting too
 			started := time.Now()
 			t.mustCode("DeleteTopics", t.deleteTopic(goes.topic), codeNone)
-			resp := answer()
+			resp := result()
 			t.record("wait", time.Since(started) < 10*time.Second, "below 10 s", time.Since(started).String())
 			if t.equal("topics in the answer", len(resp.Topics), 2) {
 				t.code("the topic that stays", resp.Topics[0].Partitions[0].ErrorCode, codeNone)
@@ -79,7 +79,7 @@ var fetchWaitCases = []Case{{
 		req := t.fetchRequest(here, fetchCall{wait: 30000})
 		req.Topics = append(req.Topics, t.fetchRequest(away.at(0), fetchCall{}).Topics...)
 		started := time.Now()
-		resp := ask[*kmsg.FetchResponse](t, here.leader(), req)
+		resp := rpc[*kmsg.FetchResponse](t, here.leader(), req)
 		t.record("wait", time.Since(started) < 10*time.Second, "below 10 s", time.Since(started).String())
 		if t.equal("topics in the answer", len(resp.Topics), 2) {
 			t.code("the partition that is here", resp.Topics[0].Partitions[0].ErrorCode, codeNone)

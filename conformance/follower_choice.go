@@ -51,14 +51,14 @@ var followerChoiceCases = []Case{{
 	Requirement: "KIP-392; ReplicaManager.fetchMessages",
 	Needs:       inRacks(),
 	Run: func(t *T) {
-		const wait = 2 * patience
+		const wait = 2 * waitTime
 		log, followers := t.replicatedOn(t.rackAwareBrokers())
 		t.store(log, 1)
 		t.awaitChoice(log, followers[0], 1)
 		began := time.Now()
 		f := t.fetch(log, fetchCall{offset: 1, rack: t.cluster.racks[followers[0]], wait: int32(wait.Milliseconds())})
 		t.equal("a fetch at the end of the log that may wait", f.outcome(), sentTo(followers[0]))
-		t.equal("it has waited", time.Since(began) >= patience, false)
+		t.equal("it has waited", time.Since(began) >= waitTime, false)
 	},
 }, {
 	ID:          "follower/choice/4",
@@ -90,12 +90,12 @@ var followerChoiceCases = []Case{{
 		call := fetchCall{rack: t.cluster.racks[followers[0]]}
 		req := t.fetchRequest(log, call)
 		req.Topics = append(req.Topics, t.fetchRequest(alone, call).Topics...)
-		resp := ask[*kmsg.FetchResponse](t, log.leader(), req)
+		resp := rpc[*kmsg.FetchResponse](t, log.leader(), req)
 		outcomes := map[*topic]string{}
-		for _, answer := range resp.Topics {
-			one := &kmsg.FetchResponse{ErrorCode: resp.ErrorCode, Topics: []kmsg.FetchResponseTopic{answer}}
+		for _, result := range resp.Topics {
+			one := &kmsg.FetchResponse{ErrorCode: resp.ErrorCode, Topics: []kmsg.FetchResponseTopic{result}}
 			for _, tp := range []*topic{log.topic, alone.topic} {
-				if answer.Topic == tp.name || answer.Topic == "" && answer.TopicID == tp.id {
+				if result.Topic == tp.name || result.Topic == "" && result.TopicID == tp.id {
 					outcomes[tp] = t.readFetch(one).outcome()
 				}
 			}

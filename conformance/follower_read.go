@@ -102,7 +102,7 @@ var followerReadCases = []Case{{
 		log, followers := t.replicated()
 		t.store(log, 1)
 		on := t.awaitFollower(log, followers[0])
-		listed := single(t, askOn[*kmsg.ListOffsetsResponse](t, on, t.listRequest(-1, offsetLatest, log.topic, log.index)).Topics)
+		listed := single(t, rpcOn[*kmsg.ListOffsetsResponse](t, on, t.listRequest(-1, offsetLatest, log.topic, log.index)).Topics)
 		t.code("ListOffsets", single(t, listed.Partitions).ErrorCode, codeNotLeaderOrFollower)
 		epoch := log.topic.epochs[0]
 		t.code("OffsetForLeaderEpoch", t.epochEndAt(followers[0], 3, log, epoch, epoch).ErrorCode, codeNotLeaderOrFollower)
@@ -150,8 +150,9 @@ var followerCommittedCases = []Case{{
 	}),
 }}
 
-// Kafka's followers respond OFFSET_OUT_OF_RANGE also when they merely lag, so a client must not reset its offset on a
-// follower's word. A follower that sends the client to the leader, or lets it wait, is as safe.
+// Kafka's followers also respond with OFFSET_OUT_OF_RANGE when they merely lag, so a client must not reset its offset
+// because of a follower's response. A follower that redirects the client to the leader, or makes it wait, is equally
+// safe.
 var followerRangeCases = []Case{{
 	ID:          "follower/range/1",
 	Title:       "a follower sends no records for an offset above its log end; only the leader's OFFSET_OUT_OF_RANGE is a reason to reset",
@@ -185,14 +186,14 @@ var followerRangeCases = []Case{{
 	},
 }}
 
-// fetchDuring sends a broker a fetch that waits for records, calls write, and returns the response, which must come before the
-// wait ends. The fetch has a connection of its own, because it holds up the requests behind it.
+// fetchDuring sends node a fetch that waits for records, calls write, and returns the response, which must arrive
+// before the wait expires. The fetch uses its own connection, because it blocks the requests behind it.
 func (t *T) fetchDuring(log partition, node int32, c fetchCall, write func()) fetched {
-	const wait = 2 * patience
+	const wait = 2 * waitTime
 	c.wait = int32(wait.Milliseconds())
 	began := time.Now()
 	response := send[*kmsg.FetchResponse](t, t.dialNode(node), t.fetchRequest(log, c))
-	t.pause(100 * time.Millisecond) // the fetch should wait by now; if it does not, the case shows less, and still passes
+	t.pause(100 * time.Millisecond) // the fetch should be waiting by now; if not, the case tests less, but still passes
 	write()
 	f := t.readFetch(response())
 	t.equal("the fetch has waited to its end", time.Since(began) >= wait, false)

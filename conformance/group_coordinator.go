@@ -9,26 +9,26 @@ var groupCoordinatorCases = []Case{{
 	Needs:       []Need{api(keyFindCoordinator, 4)},
 	Run: func(t *T) {
 		a, b := t.name("group"), t.name("group")
-		ask := func(version int16, kind int8, keys ...string) *kmsg.FindCoordinatorResponse {
+		rpc := func(version int16, kind int8, keys ...string) *kmsg.FindCoordinatorResponse {
 			req := kmsg.NewPtrFindCoordinatorRequest()
 			req.Version = version
 			req.CoordinatorType = kind
 			req.CoordinatorKey = keys[0]
 			req.CoordinatorKeys = keys
-			return ask[*kmsg.FindCoordinatorResponse](t, t.any(), req)
+			return rpc[*kmsg.FindCoordinatorResponse](t, t.any(), req)
 		}
 		t.coordinate(groupCoordinator, a, func(int32) int16 { return codeNone })
 		for _, version := range []int16{0, 3} {
-			old := ask(version, groupCoordinator, a)
+			old := rpc(version, groupCoordinator, a)
 			t.code("one key by the old shape", old.ErrorCode, codeNone)
 			t.equal("a broker of the cluster", t.cluster.brokers[old.NodeID] != "", true)
 		}
-		several := ask(4, groupCoordinator, a, b)
+		several := rpc(4, groupCoordinator, a, b)
 		if t.equal("keys answered", len(several.Coordinators), 2) {
 			t.equal("first key", several.Coordinators[0].Key, a)
 			t.code("its code", several.Coordinators[0].ErrorCode, codeNone)
 		}
-		unknown := ask(4, 77, a)
+		unknown := rpc(4, 77, a)
 		if t.equal("keys of an unknown kind answered", len(unknown.Coordinators), 1) {
 			t.code("an unknown kind", unknown.Coordinators[0].ErrorCode, codeInvalidRequest)
 		}

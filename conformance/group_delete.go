@@ -71,7 +71,7 @@ var groupDeleteCases = []Case{{
 	},
 }}
 
-// deleteOffset asks OffsetDelete for one partition.
+// deleteOffset sends OffsetDelete for a group's offset of one partition, and returns the error code.
 func (t *T) deleteOffset(group string, p partition) int16 {
 	req := kmsg.NewPtrOffsetDeleteRequest()
 	req.Group = group
@@ -79,7 +79,7 @@ func (t *T) deleteOffset(group string, p partition) int16 {
 		Topic: p.topic.name, Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: p.index}},
 	}}
 	return t.coordinate(groupCoordinator, group, func(node int32) int16 {
-		resp := ask[*kmsg.OffsetDeleteResponse](t, node, req)
+		resp := rpc[*kmsg.OffsetDeleteResponse](t, node, req)
 		if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 			return resp.ErrorCode
 		}

@@ -52,24 +52,24 @@ var groupJoinCases = []Case{{
 		m := t.newMember(t.newGroup(), "").alone()
 		empty := m.joinRequest(-1)
 		empty.Group = ""
-		t.code("empty group", askOn[joinResponse](t, m.c, empty).ErrorCode, codeInvalidGroupID)
+		t.code("empty group", rpcOn[joinResponse](t, m.c, empty).ErrorCode, codeInvalidGroupID)
 		short := m.joinRequest(-1)
 		short.SessionTimeoutMillis = 1
-		t.code("session timeout of 1 ms", askOn[joinResponse](t, m.c, short).ErrorCode, codeInvalidSessionTimeout)
+		t.code("session timeout of 1 ms", rpcOn[joinResponse](t, m.c, short).ErrorCode, codeInvalidSessionTimeout)
 		long := m.joinRequest(-1)
 		long.SessionTimeoutMillis = 1<<31 - 1
-		t.code("session timeout of 2147483647 ms", askOn[joinResponse](t, m.c, long).ErrorCode, codeInvalidSessionTimeout)
+		t.code("session timeout of 2147483647 ms", rpcOn[joinResponse](t, m.c, long).ErrorCode, codeInvalidSessionTimeout)
 		other := m.joinRequest(3)
 		other.MemberID, other.ProtocolType = "", "connect"
-		t.code("another protocol type", askOn[joinResponse](t, m.c, other).ErrorCode, codeInconsistentProtocol)
+		t.code("another protocol type", rpcOn[joinResponse](t, m.c, other).ErrorCode, codeInconsistentProtocol)
 		foreign := m.joinRequest(3)
 		foreign.MemberID = ""
 		foreign.Protocols = foreign.Protocols[:1]
 		foreign.Protocols[0].Name = "sticky"
-		t.code("no protocol in common", askOn[joinResponse](t, m.c, foreign).ErrorCode, codeInconsistentProtocol)
+		t.code("no protocol in common", rpcOn[joinResponse](t, m.c, foreign).ErrorCode, codeInconsistentProtocol)
 		none := m.joinRequest(-1)
 		none.Protocols = nil
-		t.code("no protocol at all", askOn[joinResponse](t, m.c, none).ErrorCode, codeInconsistentProtocol)
+		t.code("no protocol at all", rpcOn[joinResponse](t, m.c, none).ErrorCode, codeInconsistentProtocol)
 		t.code("Heartbeat of the member inside", m.heartbeat(), codeNone)
 		t.code("LeaveGroup", m.leave(), codeNone)
 	},

@@ -116,7 +116,7 @@ var groupOffsetCases = []Case{{
 			req.Groups = append(req.Groups, g)
 		}
 		seen := map[string]string{}
-		for _, g := range ask[*kmsg.OffsetFetchResponse](t, node, req).Groups {
+		for _, g := range rpc[*kmsg.OffsetFetchResponse](t, node, req).Groups {
 			offsets := map[int32]int64{}
 			for _, one := range g.Topics {
 				for _, p := range one.Partitions {

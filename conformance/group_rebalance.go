@@ -63,7 +63,7 @@ var groupRebalanceCases = []Case{{
 			req.ProtocolType = kind
 			req.Protocol = name
 			req.GroupAssignment = []kmsg.SyncGroupRequestGroupAssignment{{MemberID: m.id, MemberAssignment: []byte("all")}}
-			return askOn[*kmsg.SyncGroupResponse](t, m.c, req)
+			return rpcOn[*kmsg.SyncGroupResponse](t, m.c, req)
 		}
 		kind, name, other := "consumer", "range", "other"
 		t.code("another protocol type", sync(5, &other, &name).ErrorCode, codeInconsistentProtocol)

@@ -12,7 +12,7 @@ var groupSessionCases = []Case{{
 			m := t.newMember(group, "").identify()
 			req := m.joinRequest(-1)
 			req.SessionTimeoutMillis = 6000
-			resp := askOn[joinResponse](t, m.c, req)
+			resp := rpcOn[joinResponse](t, m.c, req)
 			t.mustCode("JoinGroup", resp.ErrorCode, codeNone)
 			m.generation = resp.Generation
 			t.mustCode("SyncGroup", m.sync(map[string]string{m.id: "all"}).ErrorCode, codeNone)

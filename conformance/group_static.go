@@ -37,7 +37,7 @@ var groupStaticCases = []Case{{
 		for _, instance := range []string{"instance-1", "instance-2"} {
 			req.Members = append(req.Members, kmsg.LeaveGroupRequestMember{InstanceID: &instance})
 		}
-		resp := askOn[*kmsg.LeaveGroupResponse](t, m.c, req)
+		resp := rpcOn[*kmsg.LeaveGroupResponse](t, m.c, req)
 		t.mustCode("LeaveGroup", resp.ErrorCode, codeNone)
 		if t.equal("members answered", len(resp.Members), 2) {
 			t.code("the member", resp.Members[0].ErrorCode, codeNone)

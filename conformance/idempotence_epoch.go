@@ -18,7 +18,7 @@ var idempotenceEpochCases = []Case{{
 	Run: func(t *T) {
 		log, p := t.oneLog(), t.idempotent()
 		p.append(log, 1)
-		old := p.again()
+		old := p.clone()
 		p.epoch++
 		t.code("first of the next epoch", p.send(log, 0, 1).ErrorCode, codeNone)
 		t.code("next sequence of the old epoch", old.send(log, 1, 1).ErrorCode, codeInvalidProducerEpoch)

@@ -48,9 +48,9 @@ var idempotenceSequenceCases = []Case{{
 	},
 }}
 
-// ahead is the producer one epoch on.
+// ahead returns a copy of p with its epoch incremented, without contacting the broker.
 func (t *T) ahead(p *producer) *producer {
-	q := p.again()
+	q := p.clone()
 	q.epoch++
 	return q
 }

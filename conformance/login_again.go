@@ -29,7 +29,7 @@ var loginAgainCases = []Case{{
 	Needs:       []Need{{Access: ownUsers}, api(keyAlterScram, 0)},
 	Run: func(t *T) {
 		u := t.newUser()
-		c := t.newcomer(t.any())
+		c := t.dialWithoutLogin(t.any())
 		t.mustCode("login", t.logInOn(c, u.name, "first").code, codeNone)
 		t.mustCode("deletion of the user", t.deleteUser(u.name), codeNone)
 		t.untilCode("the user is refused", codeAuthenticationFailed, func() int16 { return t.tryLogin(u.name, "first").code })
@@ -37,12 +37,13 @@ var loginAgainCases = []Case{{
 	},
 }}
 
-// expiring is a connection on which a user has logged in, and must do so again some time.
+// expiring returns a new connection on which u has logged in with a session that expires. It skips the case if the
+// broker does not require reauthentication.
 func (t *T) expiring(u *user) *conn {
-	c := t.newcomer(t.any())
-	answer := t.logInOn(c, u.name, "first")
-	t.mustCode("login", answer.code, codeNone)
-	if answer.expires == 0 {
+	c := t.dialWithoutLogin(t.any())
+	result := t.logInOn(c, u.name, "first")
+	t.mustCode("login", result.code, codeNone)
+	if result.expires == 0 {
 		t.skipf("needs logins that expire (connections.max.reauth.ms)")
 	}
 	return c

@@ -18,8 +18,8 @@ var loginOrderCases = []Case{{
 		early := kmsg.NewPtrSASLAuthenticateRequest()
 		early.Version = 1
 		for _, req := range []kmsg.Request{metadata, early} {
-			c := t.newcomer(t.any())
-			t.code("ApiVersions", askOn[*kmsg.ApiVersionsResponse](t, c, versions).ErrorCode, codeNone)
+			c := t.dialWithoutLogin(t.any())
+			t.code("ApiVersions", rpcOn[*kmsg.ApiVersionsResponse](t, c, versions).ErrorCode, codeNone)
 			t.post(c, req)
 			t.closed(requestName(req), c)
 		}
@@ -32,10 +32,10 @@ var loginMechanismCases = []Case{{
 	Requirement: "KIP-43; SaslServerAuthenticator.handleHandshakeRequest",
 	Needs:       []Need{{Access: anyLogin}},
 	Run: func(t *T) {
-		c := t.newcomer(t.any())
-		answer, err := c.handshake("UNKNOWN")
+		c := t.dialWithoutLogin(t.any())
+		result, err := c.handshake("UNKNOWN")
 		t.must("SaslHandshake", "an answer", err)
-		t.code("SaslHandshake", answer.ErrorCode, codeUnsupportedMechanism)
-		t.record("mechanisms", slices.Contains(answer.SupportedMechanisms, t.login.Name()), "with "+t.login.Name(), fmt.Sprint(answer.SupportedMechanisms))
+		t.code("SaslHandshake", result.ErrorCode, codeUnsupportedMechanism)
+		t.record("mechanisms", slices.Contains(result.SupportedMechanisms, t.login.Name()), "with "+t.login.Name(), fmt.Sprint(result.SupportedMechanisms))
 	},
 }}

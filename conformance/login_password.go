@@ -7,7 +7,7 @@ var loginPasswordCases = []Case{{
 	Needs:       []Need{{Access: ownUsers}, api(keyAlterScram, 0)},
 	Run: func(t *T) {
 		known := t.newUser()
-		c := t.newcomer(t.any())
+		c := t.dialWithoutLogin(t.any())
 		wrong, unknown := t.logInOn(c, known.name, "wrong"), t.tryLogin(t.name("ghost"), "wrong")
 		t.code("wrong password", wrong.code, codeAuthenticationFailed)
 		t.code("unknown user", unknown.code, codeAuthenticationFailed)
@@ -22,7 +22,7 @@ var loginPasswordCases = []Case{{
 	Run: func(t *T) {
 		u := t.newUser()
 		t.setPassword(u.name, "second")
-		t.welcome(u.name, "second")
+		t.awaitLogin(u.name, "second")
 		t.code("the old password", t.tryLogin(u.name, "first").code, codeAuthenticationFailed)
 	},
 }}

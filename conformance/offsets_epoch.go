@@ -25,13 +25,14 @@ var offsetsEpochCases = []Case{{
 	},
 }}
 
-// epochEnd asks the leader where an epoch ends; current is the epoch the
-// asker believes in, or -1.
+// epochEnd sends OffsetForLeaderEpoch to the leader of p to find the end offset of epoch, and returns the partition's
+// response. current is the client's current leader epoch, or -1.
 func (t *T) epochEnd(version int16, p partition, current, epoch int32) kmsg.OffsetForLeaderEpochResponseTopicPartition {
 	return t.epochEndAt(p.leader(), version, p, current, epoch)
 }
 
-// epochEndAt sends the same request to any broker.
+// epochEndAt sends OffsetForLeaderEpoch to the given node to find the end offset of epoch, and returns the partition's
+// response. current is the client's current leader epoch, or -1.
 func (t *T) epochEndAt(node int32, version int16, p partition, current, epoch int32) kmsg.OffsetForLeaderEpochResponseTopicPartition {
 	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
 	req.Version, req.ReplicaID = version, -1
@@ -39,7 +40,7 @@ func (t *T) epochEndAt(node int32, version int16, p partition, current, epoch in
 	req.Topics = []kmsg.OffsetForLeaderEpochRequestTopic{{
 		Topic: p.topic.name, Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{part},
 	}}
-	resp := ask[*kmsg.OffsetForLeaderEpochResponse](t, node, req)
+	resp := rpc[*kmsg.OffsetForLeaderEpochResponse](t, node, req)
 	topic := single(t, resp.Topics)
 	return single(t, topic.Partitions)
 }

@@ -13,18 +13,18 @@ var offsetsListCases = []Case{{
 	Needs:       []Need{api(keyListOffsets, 9)},
 	Run: func(t *T) {
 		log := t.oneLog()
-		ask := func(timestamp int64) string {
-			answer := t.listOffset(log, timestamp, readUncommitted)
-			return fmt.Sprintf("%s %d", codeName(answer.ErrorCode), answer.Offset)
+		rpc := func(timestamp int64) string {
+			result := t.listOffset(log, timestamp, readUncommitted)
+			return fmt.Sprintf("%s %d", codeName(result.ErrorCode), result.Offset)
 		}
-		t.equal("latest of an empty log", ask(offsetLatest), "NONE 0")
-		t.equal("earliest of an empty log", ask(offsetEarliest), "NONE 0")
-		t.equal("newest timestamp of an empty log", ask(offsetMaxTimestamp), "NONE -1")
+		t.equal("latest of an empty log", rpc(offsetLatest), "NONE 0")
+		t.equal("earliest of an empty log", rpc(offsetEarliest), "NONE 0")
+		t.equal("newest timestamp of an empty log", rpc(offsetMaxTimestamp), "NONE -1")
 		now := t.stamp(log, 300, 100, 200)
-		t.equal("latest", ask(offsetLatest), "NONE 3")
-		t.equal("earliest", ask(offsetEarliest), "NONE 0")
-		t.equal("earliest local", ask(offsetLocal), "NONE 0")
-		t.equal("latest tiered", ask(offsetTiered), "NONE -1")
+		t.equal("latest", rpc(offsetLatest), "NONE 3")
+		t.equal("earliest", rpc(offsetEarliest), "NONE 0")
+		t.equal("earliest local", rpc(offsetLocal), "NONE 0")
+		t.equal("latest tiered", rpc(offsetTiered), "NONE -1")
 		top := t.listOffset(log, offsetMaxTimestamp, readUncommitted)
 		t.equal("newest timestamp", fmt.Sprint(top.Offset, top.Timestamp-now), "0 300")
 	},
@@ -39,8 +39,8 @@ var offsetsListCases = []Case{{
 			at                int64
 			offset, timestamp int64
 		}{{0, 0, 100}, {100, 0, 100}, {101, 1, 300}, {200, 1, 300}, {301, 3, 500}, {500, 3, 500}} {
-			answer := t.listOffset(log, now+tt.at, readUncommitted)
-			t.equal(fmt.Sprintf("time %d", tt.at), fmt.Sprint(answer.Offset, answer.Timestamp-now), fmt.Sprint(tt.offset, tt.timestamp))
+			result := t.listOffset(log, now+tt.at, readUncommitted)
+			t.equal(fmt.Sprintf("time %d", tt.at), fmt.Sprint(result.Offset, result.Timestamp-now), fmt.Sprint(tt.offset, tt.timestamp))
 		}
 		behind := t.listOffset(log, now+501, readUncommitted)
 		t.code("time behind all", behind.ErrorCode, codeNone)
@@ -55,8 +55,8 @@ var offsetsListCases = []Case{{
 		b := plain("a", "b", "c") // a millisecond apart
 		b.timestamp = t.longAgo()
 		t.mustCode("Produce", t.produce(log, call{}, b).ErrorCode, codeNone)
-		answer := t.listOffset(log, b.timestamp+1, readUncommitted)
-		t.equal("offset and timestamp", fmt.Sprint(answer.Offset, answer.Timestamp-b.timestamp), "1 1")
+		result := t.listOffset(log, b.timestamp+1, readUncommitted)
+		t.equal("offset and timestamp", fmt.Sprint(result.Offset, result.Timestamp-b.timestamp), "1 1")
 	},
 }, {
 	ID:          "offsets/list/4",
@@ -94,7 +94,7 @@ var offsetsListCases = []Case{{
 		tp := t.together(2)
 		t.fill(tp.at(1), 1)
 		req := t.listRequest(-1, offsetLatest, tp, 0, 1, 0)
-		for _, topic := range ask[*kmsg.ListOffsetsResponse](t, tp.at(0).leader(), req).Topics {
+		for _, topic := range rpc[*kmsg.ListOffsetsResponse](t, tp.at(0).leader(), req).Topics {
 			for _, p := range topic.Partitions {
 				if p.Partition == 0 {
 					t.code("named twice", p.ErrorCode, codeInvalidRequest)
@@ -107,8 +107,8 @@ var offsetsListCases = []Case{{
 	},
 }}
 
-// stamp appends one batch for each delta to one point in time, in ms, and
-// returns that point.
+// stamp produces one single-record batch for each delta, with the timestamp base+delta, and returns base: the time one
+// hour ago in Unix milliseconds.
 func (t *T) stamp(log partition, deltas ...int64) int64 {
 	now := t.longAgo()
 	for _, delta := range deltas {

@@ -24,14 +24,14 @@ var offsetsRecordsCases = []Case{{
 	},
 }}
 
-// deleteRecords asks the leader to drop what lies before an offset.
+// deleteRecords sends DeleteRecords to the leader of p for the offsets below before, and returns the partition's response.
 func (t *T) deleteRecords(p partition, before int64) kmsg.DeleteRecordsResponseTopicPartition {
 	req := newest(t, kmsg.NewPtrDeleteRecordsRequest(), -1)
 	req.TimeoutMillis = 10000
 	req.Topics = []kmsg.DeleteRecordsRequestTopic{{
 		Topic: p.topic.name, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: p.index, Offset: before}},
 	}}
-	resp := ask[*kmsg.DeleteRecordsResponse](t, p.leader(), req)
+	resp := rpc[*kmsg.DeleteRecordsResponse](t, p.leader(), req)
 	topic := single(t, resp.Topics)
 	return single(t, topic.Partitions)
 }

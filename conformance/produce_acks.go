@@ -53,9 +53,9 @@ var produceAcksCases = []Case{{
 			log := t.oneLog()
 			req := t.produceRequest(log, call{}, plain("a").encode())
 			req.TimeoutMillis = timeout
-			answer := t.produced(ask[*kmsg.ProduceResponse](t, log.leader(), req))
-			t.code(fmt.Sprintf("Produce with a timeout of %d", timeout), answer.ErrorCode, codeNone)
-			t.equal("base offset", answer.BaseOffset, 0)
+			result := t.produced(rpc[*kmsg.ProduceResponse](t, log.leader(), req))
+			t.code(fmt.Sprintf("Produce with a timeout of %d", timeout), result.ErrorCode, codeNone)
+			t.equal("base offset", result.BaseOffset, 0)
 		}
 	},
 }}

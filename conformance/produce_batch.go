@@ -93,8 +93,8 @@ var produceBatchCases = []Case{{
 		t.code("LogAppendTime", t.produce(log, call{}, copied(attributeAppendTime)).ErrorCode, codeNone)
 		t.code("delete horizon", t.produce(log, call{}, copied(attributeDeleteHorizon)).ErrorCode, codeNone)
 		if all := t.log(log); t.equal("batches", len(all), 2) {
-			kept := fmt.Sprint(all[0].appendTime(), all[0].MaxTimestamp == hourAgo)
-			t.equal("LogAppendTime is now CreateTime, of the same time", kept, "false true")
+			caseRecord := fmt.Sprint(all[0].appendTime(), all[0].MaxTimestamp == hourAgo)
+			t.equal("LogAppendTime is now CreateTime, of the same time", caseRecord, "false true")
 			t.equal("the largest timestamp is that of the records again", all[1].MaxTimestamp > hourAgo, true)
 		}
 		stamped := t.oneLog("message.timestamp.type", "LogAppendTime")
@@ -114,9 +114,9 @@ var produceBatchCases = []Case{{
 		for range 3 {
 			uneven.packed += string(appendRecord(nil, 0, "", "c"))
 		}
-		answer := t.produce(log, call{}, uneven)
-		t.code("offset deltas 0, 0, 0", answer.ErrorCode, codeNone)
-		t.equal("its offset", answer.BaseOffset, 2)
+		result := t.produce(log, call{}, uneven)
+		t.code("offset deltas 0, 0, 0", result.ErrorCode, codeNone)
+		t.equal("its offset", result.BaseOffset, 2)
 		old := plain("f")
 		old.producerID, old.baseSequence = t.idempotent().id, 7
 		t.code("a producer id with epoch -1", t.produce(log, call{}, old).ErrorCode, codeNone)
@@ -142,18 +142,18 @@ var produceBatchCases = []Case{{
 		t.mustCode("DeleteRecords", t.deleteRecords(log, 2).ErrorCode, codeNone)
 		based := plain("a")
 		based.spoil = func(raw []byte) { binary.BigEndian.PutUint64(raw, 5) }
-		answer := t.produce(log, call{}, based)
-		t.code("base offset 5", answer.ErrorCode, codeInvalidRecord)
-		t.equal("its log start", answer.LogStartOffset, 2)
+		result := t.produce(log, call{}, based)
+		t.code("base offset 5", result.ErrorCode, codeInvalidRecord)
+		t.equal("its log start", result.LogStartOffset, 2)
 		p := t.idempotent()
 		p.append(log, 1)
-		answer = p.send(log, 9, 1)
-		t.code("a gap", answer.ErrorCode, codeOutOfOrderSequence)
-		t.equal("its log start", answer.LogStartOffset, 2)
+		result = p.send(log, 9, 1)
+		t.code("a gap", result.ErrorCode, codeOutOfOrderSequence)
+		t.equal("its log start", result.LogStartOffset, 2)
 		spoiled := plain("a")
 		spoiled.spoil = func(raw []byte) { raw[atCRC]++ }
-		answer = t.produce(log, call{}, spoiled)
-		t.code("a wrong checksum", answer.ErrorCode, codeCorruptMessage)
-		t.equal("its log start", answer.LogStartOffset, -1)
+		result = t.produce(log, call{}, spoiled)
+		t.code("a wrong checksum", result.ErrorCode, codeCorruptMessage)
+		t.equal("its log start", result.LogStartOffset, -1)
 	},
 }}

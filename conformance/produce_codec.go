@@ -119,9 +119,9 @@ var produceCodecCases = []Case{{
 		for i, p := range all {
 			b := plain("")
 			b.codec, b.packed = p.codec, p.bytes
-			answer := t.produce(log, call{}, b)
-			t.code(p.what, answer.ErrorCode, p.code)
-			t.equal("its offset", answer.BaseOffset, i)
+			result := t.produce(log, call{}, b)
+			t.code(p.what, result.ErrorCode, p.code)
+			t.equal("its offset", result.BaseOffset, i)
 		}
 		codecs := ""
 		for _, b := range t.log(log) {
@@ -158,8 +158,7 @@ var produceCodecCases = []Case{{
 	},
 }}
 
-// packed is one record in a compressed form that a library may write, and what
-// Kafka answers to it.
+// A packed is one record in a compressed form that a library may write, and the error code that Kafka returns for it.
 type packed struct {
 	what  string
 	codec uint16

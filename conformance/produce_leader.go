@@ -13,40 +13,41 @@ var produceLeaderCases = []Case{{
 	Needs:       []Need{api(keyProduce, 10), {Brokers: 3}},
 	Run: func(t *T) {
 		for _, one := range t.misled() {
-			resp := ask[*kmsg.ProduceResponse](t, one.node, t.produceRequest(one.partition, call{}, plain("a").encode()))
-			answer := t.produced(resp)
-			t.code(one.what, answer.ErrorCode, codeNotLeaderOrFollower)
-			leader := endpoint{answer.CurrentLeader.LeaderID, answer.CurrentLeader.LeaderEpoch, nil}
+			resp := rpc[*kmsg.ProduceResponse](t, one.node, t.produceRequest(one.partition, call{}, plain("a").encode()))
+			result := t.produced(resp)
+			t.code(one.what, result.ErrorCode, codeNotLeaderOrFollower)
+			leader := endpoint{result.CurrentLeader.LeaderID, result.CurrentLeader.LeaderEpoch, nil}
 			for _, b := range resp.Brokers {
 				leader.at = append(leader.at, fmt.Sprintf("%d at %s:%d", b.NodeID, b.Host, b.Port))
 			}
 			t.equal(one.what+", leader", leader, t.endpointOf(one.partition))
-			older := t.produced(ask[*kmsg.ProduceResponse](t, one.node, t.produceRequest(one.partition, call{version: at(9)}, plain("a").encode())))
+			older := t.produced(rpc[*kmsg.ProduceResponse](t, one.node, t.produceRequest(one.partition, call{version: at(9)}, plain("a").encode())))
 			t.equal(one.what+", leader in version 9", older.CurrentLeader.LeaderID, -1)
 		}
 	},
 }}
 
-// An endpoint is a partition's leader as an answer names it.
+// An endpoint is a partition's leader as a response names it.
 type endpoint struct {
 	id, epoch int32
-	at        []string // the brokers whose addresses it has
+	at        []string // the broker addresses in the response
 }
 
-// endpointOf is the leader of a partition as an answer should name it.
+// endpointOf returns the leader id, epoch and address that a response should name for p.
 func (t *T) endpointOf(p partition) endpoint {
 	id := p.leader()
 	return endpoint{id, p.topic.epochs[p.index], []string{fmt.Sprintf("%d at %s", id, t.cluster.brokers[id])}}
 }
 
-// A misled request is for a partition that its broker does not lead.
+// A misled describes a request for a partition to a broker that does not lead it.
 type misled struct {
 	what string
 	node int32
 	partition
 }
 
-// misled are requests to a follower and to a broker without a replica.
+// misled creates a topic with two partitions, and returns two pairs of a partition and a broker that does not lead it:
+// first a follower, then a broker without a replica.
 func (t *T) misled() []misled {
 	nodes := t.cluster.nodes()
 	tp := t.assigned([]int32{nodes[0], nodes[1]}, []int32{nodes[0], nodes[1]})

@@ -6,8 +6,8 @@ var produceMinISRCases = []Case{{
 	Requirement: "Partition.effectiveMinIsr = min(min.insync.replicas, replicas)",
 	Run: func(t *T) {
 		log := t.oneLog("min.insync.replicas", "3")
-		answer := t.produce(log, call{}, plain("one"))
-		t.code("acks=all, one replica, min.insync.replicas=3", answer.ErrorCode, codeNone)
+		result := t.produce(log, call{}, plain("one"))
+		t.code("acks=all, one replica, min.insync.replicas=3", result.ErrorCode, codeNone)
 		t.equal("high watermark", t.highWatermark(log), 1)
 	},
 }}

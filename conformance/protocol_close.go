@@ -48,24 +48,24 @@ var protocolCloseCases = []Case{{
 	},
 }}
 
-// header is a request header of version 1 with an empty client id.
+// header returns an encoded request header v1 with correlation id 1 and an empty client id.
 func header(key, version int16) []byte {
 	b := binary.BigEndian.AppendUint16(nil, uint16(key))
 	b = binary.BigEndian.AppendUint16(b, uint16(version))
 	return append(b, 0, 0, 0, 1, 0, 0)
 }
 
-// framed puts the length before a frame.
+// framed returns frame with its length prefix.
 func framed(frame []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(nil, uint32(len(frame))), frame...)
 }
 
-// stringTooLong is Metadata 1 with a topic name that goes beyond the frame.
+// stringTooLong returns a malformed Metadata v1 frame whose topic name extends beyond the frame.
 func stringTooLong() []byte {
 	return framed(append(header(keyMetadata, 1), 0, 0, 0, 1, 0x7f, 0xff, 'a'))
 }
 
-// arrayTooLong is Metadata 1 with 2147483647 topics and none in it.
+// arrayTooLong returns a malformed Metadata v1 frame that declares 2147483647 topics and contains none.
 func arrayTooLong() []byte {
 	return framed(append(header(keyMetadata, 1), 0x7f, 0xff, 0xff, 0xff))
 }

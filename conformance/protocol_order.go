@@ -13,12 +13,12 @@ var protocolOrderCases = []Case{{
 	Run: func(t *T) {
 		log := t.oneLog()
 		c := t.dialNode(log.leader())
-		var answers []func() *kmsg.ProduceResponse
+		var awaitTarget []func() *kmsg.ProduceResponse
 		for i := range 50 {
-			answers = append(answers, send[*kmsg.ProduceResponse](t, c, t.produceRequest(log, call{}, plain(fmt.Sprint(i)).encode())))
+			awaitTarget = append(awaitTarget, send[*kmsg.ProduceResponse](t, c, t.produceRequest(log, call{}, plain(fmt.Sprint(i)).encode())))
 		}
-		for i, answer := range answers {
-			one := t.produced(answer())
+		for i, result := range awaitTarget {
+			one := t.produced(result())
 			t.mustCode("Produce", one.ErrorCode, codeNone)
 			t.equal("base offset", one.BaseOffset, i)
 		}

@@ -13,7 +13,7 @@ var protocolSaslCases = []Case{{
 		for version := int16(0); version <= 1; version++ {
 			req := kmsg.NewPtrSASLHandshakeRequest()
 			req.Version, req.Mechanism = version, "PLAIN"
-			t.code("SaslHandshake", askOn[*kmsg.SASLHandshakeResponse](t, c, req).ErrorCode, codeIllegalSaslState)
+			t.code("SaslHandshake", rpcOn[*kmsg.SASLHandshakeResponse](t, c, req).ErrorCode, codeIllegalSaslState)
 		}
 		t.code("ApiVersions behind it", t.apiVersions(c, 3).ErrorCode, codeNone)
 	},

@@ -11,7 +11,7 @@ var protocolSweepCases = []Case{{
 	Title:       "every offered version of every client request is answered in its own shape",
 	Requirement: "the schemas of Apache Kafka's message definitions",
 	Run: func(t *T) {
-		for _, kind := range []int8{groupCoordinator, transactionCoordinator} { // a fresh broker makes their topics first
+		for _, kind := range []int8{groupCoordinator, transactionCoordinator} { // a new broker has to create their topics first
 			t.coordinate(kind, t.name("key"), func(int32) int16 { return codeNone })
 		}
 		for _, key := range clientKeys() {
@@ -21,16 +21,16 @@ var protocolSweepCases = []Case{{
 			}
 			switch key {
 			case keyProduce:
-				own.min = max(own.min, 3) // below it nothing is served, though Kafka tells 0 (KAFKA-18659)
+				own.min = max(own.min, 3) // lower versions are not served, although Kafka advertises 0 (KAFKA-18659)
 			case keyAddPartitionsToTxn:
-				own.max = min(own.max, 3) // brokers speak it from 4; Kafka never answers an empty one
+				own.max = min(own.max, 3) // from 4 on it is for brokers; Kafka never responds to an empty one
 			}
 			c := t.dialNode(t.any())
 			for version := own.min; version <= min(own.max, kmsg.RequestForKey(key).MaxVersion()); version++ {
 				req := emptyRequest(key)
 				req.SetVersion(version)
 				if offsets, ok := req.(*kmsg.OffsetFetchRequest); ok && version >= 8 {
-					// Kafka 3.9 never answers one of no groups, which no client sends: its RequestMetrics.markErrorMeter fails.
+					// Kafka 3.9 never responds to a request without groups, which no client sends: its RequestMetrics.markErrorMeter fails.
 					offsets.Groups = []kmsg.OffsetFetchRequestGroup{{Group: t.name("group"), MemberEpoch: -1}}
 				}
 				if _, err := c.request(req); err != nil {
@@ -50,7 +50,7 @@ var protocolSweepCases = []Case{{
 			own, ok := t.cluster.apis[key]
 			req := emptyRequest(key)
 			if !ok || key == keyApiVersions || own.max >= req.MaxVersion() {
-				continue // the library cannot speak a version beyond its own
+				continue // kmsg cannot encode a version above its own maximum
 			}
 			req.SetVersion(own.max + 1)
 			c := t.dialNode(t.any())
@@ -60,7 +60,7 @@ var protocolSweepCases = []Case{{
 	},
 }}
 
-// clientKeys are the requests of clients that do no harm when they are empty.
+// clientKeys returns the API keys of the client requests that are harmless when sent empty.
 func clientKeys() []int16 {
 	return []int16{
 		keyProduce, keyFetch, keyListOffsets, keyMetadata, keyOffsetCommit, keyOffsetFetch, keyFindCoordinator,
@@ -73,7 +73,7 @@ func clientKeys() []int16 {
 	}
 }
 
-// emptyRequest asks for nothing: no topics, groups or ids.
+// emptyRequest returns a request for the API key that names no topics, groups or ids.
 func emptyRequest(key int16) kmsg.Request {
 	req := kmsg.RequestForKey(key)
 	switch r := req.(type) {

@@ -15,7 +15,7 @@ var protocolTagsCases = []Case{{
 		one.UnknownTags.Set(31, []byte("inside"))
 		req.Topics = append(req.Topics, one)
 		req.UnknownTags.Set(1000, []byte("outside"))
-		resp := ask[*kmsg.MetadataResponse](t, t.any(), req)
+		resp := rpc[*kmsg.MetadataResponse](t, t.any(), req)
 		if t.equal("topics", len(resp.Topics), 1) {
 			t.code("its code", resp.Topics[0].ErrorCode, codeNone)
 		}

@@ -17,11 +17,11 @@ var protocolVersionsCases = []Case{{
 		frame := c.formatter.AppendRequest(nil, req, 77)[4:]
 		binary.BigEndian.PutUint16(frame[2:], 99)
 		t.must("ApiVersions 99", "sent", c.sendRaw(frame))
-		answer, err := c.readFrame()
+		result, err := c.readFrame()
 		t.must("ApiVersions 99", "an answer", err)
 		old := kmsg.NewPtrApiVersionsRequest()
 		old.Version = 0
-		resp, err := decode(old, 77, answer)
+		resp, err := decode(old, 77, result)
 		t.must("the answer at version 0", "it decodes", err)
 		v := resp.(*kmsg.ApiVersionsResponse)
 		t.code("its code", v.ErrorCode, codeUnsupportedVersion)
@@ -55,7 +55,7 @@ var protocolVersionsCases = []Case{{
 		for _, name := range []string{"", "-begins-with-a-dash", "white space"} {
 			req := versionsRequest(3)
 			req.ClientSoftwareName = name
-			resp := askOn[*kmsg.ApiVersionsResponse](t, t.dialNode(t.any()), req)
+			resp := rpcOn[*kmsg.ApiVersionsResponse](t, t.dialNode(t.any()), req)
 			t.code("client software name "+name, resp.ErrorCode, codeInvalidRequest)
 		}
 	},

@@ -7,24 +7,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// byteRate is the quota of these rules, in bytes a second. Kafka measures over ten seconds, so a
-// client can send or fetch ten times as much before it has to wait.
+// byteRate is the quota that these cases set, in bytes per second. Kafka measures over ten seconds, so a client can
+// send or fetch ten times as much before it is throttled.
 const byteRate = 10_000
 
-// large is a batch that a client may send in each second.
+// large returns a batch with one record of byteRate bytes, which uses up one second of the quota.
 func large() batch { return plain(strings.Repeat("x", byteRate)) }
 
-// fetchable is a batch of which a client may always fetch seven before it must wait, and never eight:
-// Kafka counts the ten seconds as up to eleven, depending on how fast the requests come. After the
-// wait there is always room for a small batch.
+// fetchable returns a batch sized so that a client can always fetch it seven times before it is throttled, and never
+// eight: Kafka's ten-second window lasts up to eleven, depending on how fast the requests arrive. After the throttle
+// time, the quota always allows a small batch.
 func fetchable() batch { return plain(strings.Repeat("x", 14*byteRate/10-100)) }
 
-// untilThrottled sends a request again and again until the client is told to wait. It returns
-// the last answer, and how long the client must wait since when.
+// untilThrottled sends req repeatedly until a response has a throttle time. It returns that response, the throttle
+// time, and when that request was sent.
 func untilThrottled[R kmsg.Response](t *T, node int32, req kmsg.Request) (last R, wait time.Duration, since time.Time) {
 	t.until("the client is told to wait", func() (string, bool) {
 		since = time.Now()
-		last = ask[R](t, node, req)
+		last = rpc[R](t, node, req)
 		wait = throttleTime(last)
 		return "throttle_time_ms 0", wait > 0
 	})
@@ -45,12 +45,12 @@ var quotaBytesCases = []Case{{
 	Run: func(t *T) {
 		p := t.oneLog()
 		t.as(t.limited("producer_byte_rate", byteRate), func() {
-			first := ask[*kmsg.ProduceResponse](t, p.leader(), t.produceRequest(p, call{}, plain("small").encode()))
+			first := rpc[*kmsg.ProduceResponse](t, p.leader(), t.produceRequest(p, call{}, plain("small").encode()))
 			t.equal("throttle_time_ms below the quota", first.ThrottleMillis, 0)
 			last, _, _ := untilThrottled[*kmsg.ProduceResponse](t, p.leader(), t.produceRequest(p, call{}, large().encode()))
-			answer := t.produced(last)
-			t.code("Produce above the quota", answer.ErrorCode, codeNone)
-			t.as(t.with(t.login, suiteClient), func() { t.equal("its records are the last ones", answer.BaseOffset+1 == t.highWatermark(p), true) })
+			result := t.produced(last)
+			t.code("Produce above the quota", result.ErrorCode, codeNone)
+			t.as(t.with(t.login, suiteClient), func() { t.equal("its records are the last ones", result.BaseOffset+1 == t.highWatermark(p), true) })
 		})
 	},
 }, {
@@ -64,7 +64,7 @@ var quotaBytesCases = []Case{{
 		t.as(t.limited("producer_byte_rate", byteRate), func() {
 			_, wait, since := untilThrottled[*kmsg.ProduceResponse](t, p.leader(), t.produceRequest(p, call{}, large().encode()))
 			t.as(other, func() {
-				free := ask[*kmsg.ProduceResponse](t, p.leader(), t.produceRequest(p, call{}, large().encode()))
+				free := rpc[*kmsg.ProduceResponse](t, p.leader(), t.produceRequest(p, call{}, large().encode()))
 				t.equal("throttle_time_ms of another client", free.ThrottleMillis, 0)
 			})
 			t.code("ApiVersions on the connection", t.apiVersions(t.node(p.leader()), 3).ErrorCode, codeNone)
@@ -83,14 +83,14 @@ var quotaBytesCases = []Case{{
 		t.as(t.limited("consumer_byte_rate", byteRate), func() {
 			last, _, _ := untilThrottled[*kmsg.FetchResponse](t, p.leader(), t.fetchRequest(p, fetchCall{maxBytes: byteRate}))
 			t.equal("bytes of the answer above the quota", fetchedBytes(last), 0)
-			small := ask[*kmsg.FetchResponse](t, p.leader(), t.fetchRequest(p, fetchCall{offset: 1}))
+			small := rpc[*kmsg.FetchResponse](t, p.leader(), t.fetchRequest(p, fetchCall{offset: 1}))
 			t.equal("throttle_time_ms of a small fetch after the wait", small.ThrottleMillis, 0)
 			t.equal("records", fetchedBytes(small) > 0, true)
 		})
 	},
 }}
 
-// fetchedBytes counts the bytes of records in an answer.
+// fetchedBytes returns the total size of the record batches in a Fetch response.
 func fetchedBytes(resp *kmsg.FetchResponse) (n int) {
 	for _, tp := range resp.Topics {
 		for _, p := range tp.Partitions {

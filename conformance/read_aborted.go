@@ -83,25 +83,25 @@ var readAbortedCases = []Case{{
 	Run: eachProtocol(func(t *T, tv int) {
 		log := t.oneLog()
 		p := t.transactional(tv)
-		began := p.begin(log).again()
+		began := p.begin(log).clone()
 		p.appendEach(log, 3)
 		p.endSettled(false, log)
 		t.fill(log, 1)
 		for from := range int64(4) {
 			f := t.fetch(log, fetchCall{offset: from, isolation: readCommitted})
-			t.equal(fmt.Sprintf("aborted, read from offset %d", from), told(f, began.id), "[own from 0]")
+			t.equal(fmt.Sprintf("aborted, read from offset %d", from), describeAborted(f, began.id), "[own from 0]")
 			t.equal("records shown", len(visible(f)), 1)
 		}
 		first := t.fetch(log, fetchCall{isolation: readCommitted, maxBytes: 1})
 		t.equal("batches of a fetch of 1 byte", len(first.batches), 1)
-		t.equal("aborted, as far as that reaches", told(first, began.id), "[own from 0]")
-		t.equal("aborted, read from offset 4", told(t.fetch(log, fetchCall{offset: 4, isolation: readCommitted}), began.id), "[]")
+		t.equal("aborted, as far as that reaches", describeAborted(first, began.id), "[own from 0]")
+		t.equal("aborted, read from offset 4", describeAborted(t.fetch(log, fetchCall{offset: 4, isolation: readCommitted}), began.id), "[]")
 	}),
 }}
 
-// told lists the aborted transactions of an answer; those of one producer id are
-// its own.
-func told(f fetched, id int64) []string {
+// describeAborted formats each aborted transaction of a Fetch response as "own from N" if it has the producer id id,
+// and otherwise as "another's from N". N is its first offset.
+func describeAborted(f fetched, id int64) []string {
 	all := []string{}
 	for _, a := range f.AbortedTransactions {
 		whose := "another's"

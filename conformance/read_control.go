@@ -10,7 +10,7 @@ var readControlCases = []Case{{
 		log := t.oneLog()
 		p := t.transactional(tv)
 		for round, commit := range []bool{true, false} {
-			began := p.begin(log).again()
+			began := p.begin(log).clone()
 			p.append(log, 2)
 			p.endSettled(commit, log)
 			end := int64(round+1) * 3

@@ -13,10 +13,10 @@ var readWaitCases = []Case{{
 	Run: eachProtocol(func(t *T, tv int) {
 		log, p := t.openTransaction(tv, 1)
 		c := fetchCall{isolation: readCommitted, wait: 30000}
-		answer := send[*kmsg.FetchResponse](t, t.dialNode(log.leader()), t.fetchRequest(log, c))
+		result := send[*kmsg.FetchResponse](t, t.dialNode(log.leader()), t.fetchRequest(log, c))
 		started := time.Now()
 		p.end(true)
-		t.equal("records shown", len(visible(t.readFetch(answer()))), 1)
+		t.equal("records shown", len(visible(t.readFetch(result()))), 1)
 		t.record("wait", time.Since(started) < 10*time.Second, "below 10 s", time.Since(started).String())
 	}),
 }, {

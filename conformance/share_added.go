@@ -31,7 +31,7 @@ var shareAddedCases = []Case{{
 		t.mustCode("subscribe to a second topic", c.send(req), codeNone)
 		c.awaitPartitions(2)
 		var got delivery
-		t.until("a new record of the second topic", func() (string, bool) { // the first fetch decides where the group begins
+		t.until("a new record of the second topic", func() (string, bool) { // the first fetch determines the group's start offset
 			if got = c.fetch(later, shareFetch{wait: 200}); len(got.acquired) == 0 {
 				t.store(later, 1)
 			}

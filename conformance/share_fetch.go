@@ -48,22 +48,22 @@ var shareFetchCases = []Case{{
 	Run: func(t *T) {
 		log, group := t.oneLog(), t.shareGroup()
 		c := t.shareConsumer(group, log.topic)
-		// The first fetch of a group may be answered when the leader has loaded the state of the partition.
+		// A group's first fetch may return as soon as the leader has loaded the partition's state.
 		t.equal("records of an empty partition, the first time", c.fetch(log, shareFetch{wait: 300}), "nothing")
 		started := time.Now()
 		t.equal("records of an empty partition", c.fetch(log, shareFetch{wait: 300}), "nothing")
 		t.record("wait", time.Since(started) >= 290*time.Millisecond, "300 ms", time.Since(started).String())
-		answer := c.startFetch(log, shareFetch{wait: 30000})
+		result := c.startFetch(log, shareFetch{wait: 30000})
 		started = time.Now()
 		t.store(log, 1)
-		t.equal("records once there is one", answer(), "0-0 (delivery 1)")
+		t.equal("records once there is one", result(), "0-0 (delivery 1)")
 		t.record("wait", time.Since(started) < 10*time.Second, "below 10 s", time.Since(started).String())
 	},
 }, {
 	ID:          "share/fetch/4",
 	Title:       "requests of a share group tell an unknown topic from an unknown partition",
 	Requirement: "KafkaApis.handleFetchFromShareFetchRequest, handleAcknowledgements",
-	// An authorizer of Kafka fails for a topic id without a name: UNKNOWN_SERVER_ERROR.
+	// Kafka's authorizer fails with UNKNOWN_SERVER_ERROR for a topic id without a name.
 	Needs: shareGroups(Need{Access: noLogin}),
 	Run: func(t *T) {
 		log, c := t.sharedByOne(1)
@@ -98,12 +98,12 @@ var shareLeaderCases = []Case{{
 		for _, one := range t.misled() {
 			c := t.newShareConsumer(t.shareGroup(), one.partition.topic).join(2)
 			c.conn = t.dialNode(one.node)
-			resp := askOn[*kmsg.ShareFetchResponse](t, c.conn, c.fetchRequest(one.partition, shareFetch{}))
+			resp := rpcOn[*kmsg.ShareFetchResponse](t, c.conn, c.fetchRequest(one.partition, shareFetch{}))
 			t.mustCode("ShareFetch "+one.what, resp.ErrorCode, codeNone)
 			topic := single(t, resp.Topics)
-			answer := single(t, topic.Partitions)
-			t.code(one.what, answer.ErrorCode, codeNotLeaderOrFollower)
-			leader := endpoint{answer.CurrentLeader.LeaderID, answer.CurrentLeader.LeaderEpoch, nil}
+			result := single(t, topic.Partitions)
+			t.code(one.what, result.ErrorCode, codeNotLeaderOrFollower)
+			leader := endpoint{result.CurrentLeader.LeaderID, result.CurrentLeader.LeaderEpoch, nil}
 			for _, b := range resp.NodeEndpoints {
 				leader.at = append(leader.at, fmt.Sprintf("%d at %s:%d", b.NodeID, b.Host, b.Port))
 			}

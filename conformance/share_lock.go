@@ -19,7 +19,7 @@ var shareLockCases = []Case{{
 		first := a.take(log, shareFetch{})
 		t.equal("records of the first member", first, "0-4 (delivery 1)")
 		t.equal("time until the lock expires, as the answer has it", first.lock, lock)
-		late := b.fetch(log, shareFetch{wait: int32((lock + patience).Milliseconds())})
+		late := b.fetch(log, shareFetch{wait: int32((lock + waitTime).Milliseconds())})
 		t.equal("records of the second member, whose fetch waits", late, "0-4 (delivery 2)")
 		t.code("the first accepts them too late", a.accept(log, 0, 4), codeInvalidRecordState)
 		t.code("the second accepts them", b.accept(log, 0, 4), codeNone)
@@ -40,7 +40,7 @@ var shareRenewCases = []Case{{
 		t.equal("next records", a.take(log, shareFetch{records: 1}), "5-9 (delivery 1)")
 		t.pause(lock / 2)
 		t.code("renew the first ones", a.renew(log, 0, 4), codeNone)
-		late := b.fetch(log, shareFetch{wait: int32((lock + patience).Milliseconds())})
+		late := b.fetch(log, shareFetch{wait: int32((lock + waitTime).Milliseconds())})
 		t.equal("records of another member, whose fetch waits", late, "5-9 (delivery 2)")
 		t.code("accept the renewed ones", a.accept(log, 0, 4), codeNone)
 	},
@@ -64,7 +64,7 @@ var shareRenewCases = []Case{{
 			req := c.fetchRequest(log, shareFetch{acks: []ack{renewed}})
 			req.IsRenewAck = true
 			edit(req)
-			return c.read(log, askOn[*kmsg.ShareFetchResponse](t, c.conn, req))
+			return c.read(log, rpcOn[*kmsg.ShareFetchResponse](t, c.conn, req))
 		}
 		t.code("ShareFetch that wants records", fetch(func(*kmsg.ShareFetchRequest) {}).code, codeInvalidRequest)
 		d := fetch(func(r *kmsg.ShareFetchRequest) {

@@ -68,7 +68,7 @@ var shareOffsetCases = []Case{{
 	},
 }}
 
-// shareOffset is how far a share group has come on a partition.
+// shareOffset returns a share group's start offset and lag for p, from DescribeShareGroupOffsets. An error ends the case.
 func (t *T) shareOffset(group string, p partition) (found kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition) {
 	req := newest(t, kmsg.NewPtrDescribeShareGroupOffsetsRequest(), 1)
 	req.Groups = []kmsg.DescribeShareGroupOffsetsRequestGroup{{
@@ -76,7 +76,7 @@ func (t *T) shareOffset(group string, p partition) (found kmsg.DescribeShareGrou
 		Topics:  []kmsg.DescribeShareGroupOffsetsRequestGroupTopic{{Topic: p.topic.name, Partitions: []int32{p.index}}},
 	}}
 	code := t.coordinate(groupCoordinator, group, func(node int32) int16 {
-		g := single(t, ask[*kmsg.DescribeShareGroupOffsetsResponse](t, node, req).Groups)
+		g := single(t, rpc[*kmsg.DescribeShareGroupOffsetsResponse](t, node, req).Groups)
 		if g.ErrorCode != codeNone {
 			return g.ErrorCode
 		}
@@ -88,7 +88,7 @@ func (t *T) shareOffset(group string, p partition) (found kmsg.DescribeShareGrou
 	return found
 }
 
-// moveShareGroup sets where a share group goes on.
+// moveShareGroup sets a share group's start offset for p with AlterShareGroupOffsets, and returns the error code.
 func (t *T) moveShareGroup(group string, p partition, to int64) int16 {
 	req := newest(t, kmsg.NewPtrAlterShareGroupOffsetsRequest(), 0)
 	req.GroupID = group
@@ -96,7 +96,7 @@ func (t *T) moveShareGroup(group string, p partition, to int64) int16 {
 		Topic: p.topic.name, Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{Partition: p.index, StartOffset: to}},
 	}}
 	return t.coordinate(groupCoordinator, group, func(node int32) int16 {
-		resp := ask[*kmsg.AlterShareGroupOffsetsResponse](t, node, req)
+		resp := rpc[*kmsg.AlterShareGroupOffsetsResponse](t, node, req)
 		if resp.ErrorCode != codeNone {
 			return resp.ErrorCode
 		}
@@ -105,13 +105,13 @@ func (t *T) moveShareGroup(group string, p partition, to int64) int16 {
 	})
 }
 
-// deleteShareOffsets has a share group forget a topic.
+// deleteShareOffsets deletes a share group's offsets for a topic and returns the error code.
 func (t *T) deleteShareOffsets(group string, tp *topic) int16 {
 	req := newest(t, kmsg.NewPtrDeleteShareGroupOffsetsRequest(), 0)
 	req.GroupID = group
 	req.Topics = []kmsg.DeleteShareGroupOffsetsRequestTopic{{Topic: tp.name}}
 	return t.coordinate(groupCoordinator, group, func(node int32) int16 {
-		resp := ask[*kmsg.DeleteShareGroupOffsetsResponse](t, node, req)
+		resp := rpc[*kmsg.DeleteShareGroupOffsetsResponse](t, node, req)
 		if resp.ErrorCode != codeNone {
 			return resp.ErrorCode
 		}

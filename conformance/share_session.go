@@ -81,7 +81,7 @@ var shareSessionCases = []Case{{
 		fetch := func(p partition, edit func(*kmsg.ShareFetchRequest)) string {
 			req := c.fetchRequest(p, shareFetch{wait: 200})
 			edit(req)
-			return c.read(p, askOn[*kmsg.ShareFetchResponse](t, c.conn, req)).String()
+			return c.read(p, rpcOn[*kmsg.ShareFetchResponse](t, c.conn, req)).String()
 		}
 		t.untilEqual("records of partition 0, which the fetch does not name", "1-1 (delivery 1)", func() any {
 			return fetch(first, func(r *kmsg.ShareFetchRequest) { r.Topics = nil })

@@ -53,7 +53,7 @@ var shareLogCases = []Case{{
 	Needs:       shareGroups(),
 	Run: func(t *T) {
 		log := t.oneLog("min.cleanable.dirty.ratio", "0", "segment.ms", "60000")
-		for i, values := range [][]string{{"0", "1"}, {"2"}, {"3"}} { // each begins a segment, and the last one is never compacted
+		for i, values := range [][]string{{"0", "1"}, {"2"}, {"3"}} { // each starts a segment, and the last one is never compacted
 			b := plain(values...)
 			b.key = "same"
 			b.timestamp = time.Now().Add(time.Duration(i-3) * time.Hour).UnixMilli()
@@ -63,7 +63,7 @@ var shareLogCases = []Case{{
 		t.equal("records", c.take(log, shareFetch{records: 1}), "0-1 (delivery 1)")
 		t.code("release", c.release(log, 0, 1), codeNone)
 		t.mustCode("compact the topic", t.alterConfig(log.topic, "cleanup.policy", kmsg.IncrementalAlterConfigOpSet, "compact"), codeNone)
-		t.untilWithin(45*time.Second, "compaction removes both records", func() (string, bool) { // Kafka looks every 15 s
+		t.untilWithin(45*time.Second, "compaction removes both records", func() (string, bool) { // Kafka checks every 15 s
 			left := fmt.Sprint(t.values(log))
 			return left, left == "[2 3]"
 		})

@@ -43,11 +43,12 @@ var topicAutoCases = []Case{{
 	},
 }}
 
-// mayCreate asks for the metadata of a topic, which creates the topic if the client allows it.
+// mayCreate requests the metadata of a topic at the given version, with AllowAutoTopicCreation set to allow, and
+// returns the topic's result.
 func (t *T) mayCreate(version int16, name string, allow bool) kmsg.MetadataResponseTopic {
 	req := newest(t, kmsg.NewPtrMetadataRequest(), version)
 	req.AllowAutoTopicCreation = allow
 	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
-	resp := ask[*kmsg.MetadataResponse](t, t.any(), req)
+	resp := rpc[*kmsg.MetadataResponse](t, t.any(), req)
 	return single(t, resp.Topics)
 }

@@ -42,7 +42,7 @@ var topicConfigCases = []Case{{
 			for _, one := range types {
 				req.ResourceTypes = append(req.ResourceTypes, int8(one))
 			}
-			resp := ask[*kmsg.ListConfigResourcesResponse](t, t.any(), req)
+			resp := rpc[*kmsg.ListConfigResourcesResponse](t, t.any(), req)
 			for _, one := range resp.ConfigResources {
 				found = append(found, fmt.Sprintf("%v %s", kmsg.ConfigResourceType(one.Type), one.Name))
 			}
@@ -143,7 +143,7 @@ var topicConfigCases = []Case{{
 	Requirement: "KIP-32, KIP-937; message.timestamp.type, message.timestamp.before.max.ms, max.message.bytes, compression.type",
 	Needs:       []Need{{Key: int16(kmsg.IncrementalAlterConfigs)}},
 	Run: func(t *T) {
-		t.races() // how many batches it takes until a config holds
+		t.races() // the number of batches until a config takes effect varies
 		log := t.oneLog()
 		old := plain("a value of some length")
 		old.timestamp = time.Now().Add(-time.Minute).UnixMilli()
@@ -200,7 +200,7 @@ var topicConfigCases = []Case{{
 	},
 }}
 
-// topicConfig describes one config of a topic.
+// topicConfig returns the value and the source of one config of a topic.
 func (t *T) topicConfig(tp *topic, name string) (value string, source kmsg.ConfigSource) {
 	found := t.describeConfigs(false, kmsg.ConfigResourceTypeTopic, tp.name, []string{name})
 	t.mustCode("DescribeConfigs", found.ErrorCode, codeNone)
@@ -208,7 +208,7 @@ func (t *T) topicConfig(tp *topic, name string) (value string, source kmsg.Confi
 	return text(c.Value), c.Source
 }
 
-// untilConfig waits until a config of a topic has a value.
+// untilConfig waits until the named config of a topic has the value want. what labels the check.
 func (t *T) untilConfig(what string, tp *topic, name, want string) {
 	t.untilEqual(what, want, func() any {
 		value, _ := t.topicConfig(tp, name)
@@ -216,23 +216,24 @@ func (t *T) untilConfig(what string, tp *topic, name, want string) {
 	})
 }
 
-// describeConfigs describes configs of one resource, all of them for nil.
+// describeConfigs sends DescribeConfigs for one resource to any broker and returns its result. A nil configs requests all configs.
 func (t *T) describeConfigs(synonyms bool, kind kmsg.ConfigResourceType, name string, configs []string) kmsg.DescribeConfigsResponseResource {
 	return t.describeConfigsAt(t.any(), synonyms, kind, name, configs)
 }
 
-// describeConfigsAt asks one broker.
+// describeConfigsAt sends DescribeConfigs for one resource to the given node and returns its result. A nil configs
+// requests all configs.
 func (t *T) describeConfigsAt(
 	node int32, synonyms bool, kind kmsg.ConfigResourceType, name string, configs []string,
 ) kmsg.DescribeConfigsResponseResource {
 	req := newest(t, kmsg.NewPtrDescribeConfigsRequest(), -1)
 	req.IncludeSynonyms = synonyms
 	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name, ConfigNames: configs}}
-	resp := ask[*kmsg.DescribeConfigsResponse](t, node, req)
+	resp := rpc[*kmsg.DescribeConfigsResponse](t, node, req)
 	return single(t, resp.Resources)
 }
 
-// alterConfig changes one config of a topic.
+// alterConfig applies op to one config of a topic with IncrementalAlterConfigs, and returns the error code.
 func (t *T) alterConfig(tp *topic, name string, op kmsg.IncrementalAlterConfigOp, value string) int16 {
 	return t.alterConfigs(false, setting{tp.name, name, op, value})[0]
 }
@@ -244,8 +245,8 @@ type setting struct {
 	value       string
 }
 
-// alterConfigs sends operations in one request and returns the code of each
-// topic, in the order they were first named.
+// alterConfigs sends the settings in one IncrementalAlterConfigs request and returns the error code of each topic, in
+// the order in which the settings name them.
 func (t *T) alterConfigs(validateOnly bool, settings ...setting) (codes []int16) {
 	req := newest(t, kmsg.NewPtrIncrementalAlterConfigsRequest(), -1)
 	req.ValidateOnly = validateOnly
@@ -261,11 +262,11 @@ func (t *T) alterConfigs(validateOnly bool, settings ...setting) (codes []int16)
 		last := &req.Resources[len(req.Resources)-1]
 		last.Configs = append(last.Configs, c)
 	}
-	resp := ask[*kmsg.IncrementalAlterConfigsResponse](t, t.any(), req)
-	for _, asked := range req.Resources {
-		for _, answer := range resp.Resources {
-			if answer.ResourceName == asked.ResourceName {
-				codes = append(codes, answer.ErrorCode)
+	resp := rpc[*kmsg.IncrementalAlterConfigsResponse](t, t.any(), req)
+	for _, resource := range req.Resources {
+		for _, result := range resp.Resources {
+			if result.ResourceName == resource.ResourceName {
+				codes = append(codes, result.ErrorCode)
 			}
 		}
 	}
@@ -275,7 +276,7 @@ func (t *T) alterConfigs(validateOnly bool, settings ...setting) (codes []int16)
 	return codes
 }
 
-// replaceConfigs sends AlterConfigs with name, value pairs.
+// replaceConfigs replaces all configs of a topic with the given name, value pairs, using AlterConfigs, and returns the error code.
 func (t *T) replaceConfigs(tp *topic, configs ...string) int16 {
 	req := newest(t, kmsg.NewPtrAlterConfigsRequest(), -1)
 	one := kmsg.AlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: tp.name}
@@ -283,7 +284,7 @@ func (t *T) replaceConfigs(tp *topic, configs ...string) int16 {
 		one.Configs = append(one.Configs, kmsg.AlterConfigsRequestResourceConfig{Name: configs[i], Value: &configs[i+1]})
 	}
 	req.Resources = append(req.Resources, one)
-	resp := ask[*kmsg.AlterConfigsResponse](t, t.any(), req)
+	resp := rpc[*kmsg.AlterConfigsResponse](t, t.any(), req)
 	return single(t, resp.Resources).ErrorCode
 }
 

@@ -14,20 +14,20 @@ var topicCreateCases = []Case{{
 	Needs:       []Need{api(keyCreateTopics, 7)},
 	Run: func(t *T) {
 		tp := &topic{name: t.name("topic")}
-		answer := t.createTopic(tp.name, 3, 1, "retention.ms", "3600000")
-		t.mustCode("CreateTopics", answer.ErrorCode, codeNone)
-		t.equal("partitions and replicas", fmt.Sprint(answer.NumPartitions, answer.ReplicationFactor), "3 1")
-		t.equal("has an id", answer.TopicID != [16]byte{}, true)
-		t.record("configs", answer.Configs != nil, "not null", fmt.Sprint(len(answer.Configs)))
+		result := t.createTopic(tp.name, 3, 1, "retention.ms", "3600000")
+		t.mustCode("CreateTopics", result.ErrorCode, codeNone)
+		t.equal("partitions and replicas", fmt.Sprint(result.NumPartitions, result.ReplicationFactor), "3 1")
+		t.equal("has an id", result.TopicID != [16]byte{}, true)
+		t.record("configs", result.Configs != nil, "not null", fmt.Sprint(len(result.Configs)))
 		retention := "not listed"
-		for _, c := range answer.Configs {
+		for _, c := range result.Configs {
 			if c.Name == "retention.ms" {
 				retention = text(c.Value)
 			}
 		}
 		t.equal("retention.ms", retention, "3600000")
 		t.until("metadata", func() (string, bool) { return t.located(tp, 3) })
-		t.equal("id in the metadata", tp.id, answer.TopicID)
+		t.equal("id in the metadata", tp.id, result.TopicID)
 		t.code("CreateTopics once more", t.createTopic(tp.name, 3, 1).ErrorCode, codeTopicExists)
 	},
 }, {
@@ -72,11 +72,11 @@ var topicCreateCases = []Case{{
 			for _, name := range names {
 				all = append(all, kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: -1, ReplicationFactor: -1})
 			}
-			answers := map[string]kmsg.CreateTopicsResponseTopic{}
+			awaitTarget := map[string]kmsg.CreateTopicsResponseTopic{}
 			for _, one := range t.createTopics(only, all...) {
-				answers[one.Topic] = one
+				awaitTarget[one.Topic] = one
 			}
-			return answers
+			return awaitTarget
 		}
 		name, other := t.name("topic"), t.name("topic")
 		judged := create(true, name)[name]
@@ -113,11 +113,11 @@ var topicCreateCases = []Case{{
 	},
 }}
 
-// createPartitions asks for a number of partitions of one topic.
+// createPartitions sends CreatePartitions to raise a topic's partition count to count, and returns the error code.
 func (t *T) createPartitions(name string, count int32) int16 {
 	req := newest(t, kmsg.NewPtrCreatePartitionsRequest(), -1)
 	req.TimeoutMillis = 10000
 	req.Topics = []kmsg.CreatePartitionsRequestTopic{{Topic: name, Count: count}}
-	resp := ask[*kmsg.CreatePartitionsResponse](t, t.any(), req)
+	resp := rpc[*kmsg.CreatePartitionsResponse](t, t.any(), req)
 	return single(t, resp.Topics).ErrorCode
 }

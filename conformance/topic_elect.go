@@ -54,12 +54,12 @@ const (
 	electUnclean   int8 = 1
 )
 
-// electLeader asks for an election in one partition.
+// electLeader requests a leader election of the given type for p, and returns the partition's error code.
 func (t *T) electLeader(kind int8, p partition) int16 {
 	req := newest(t, kmsg.NewPtrElectLeadersRequest(), -1)
 	req.ElectionType, req.TimeoutMillis = kind, 10000
 	req.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: p.topic.name, Partitions: []int32{p.index}}}
-	resp := ask[*kmsg.ElectLeadersResponse](t, t.any(), req)
+	resp := rpc[*kmsg.ElectLeadersResponse](t, t.any(), req)
 	t.mustCode("ElectLeaders", resp.ErrorCode, codeNone)
 	topic := single(t, resp.Topics)
 	return single(t, topic.Partitions).ErrorCode

@@ -14,18 +14,18 @@ var topicMetadataCases = []Case{{
 	Needs:       []Need{api(keyMetadata, 12)},
 	Run: func(t *T) {
 		tp := t.newTopic(2)
-		byID := t.askTopics([]kmsg.MetadataRequestTopic{{TopicID: tp.id}})
+		byID := t.topicsMetadata([]kmsg.MetadataRequestTopic{{TopicID: tp.id}})
 		if t.equal("topics by id", len(byID.Topics), 1) {
 			t.code("its code", byID.Topics[0].ErrorCode, codeNone)
 			t.equal("its name", text(byID.Topics[0].Topic), tp.name)
 			t.equal("its partitions", len(byID.Topics[0].Partitions), 2)
 		}
-		ghost := t.askTopics([]kmsg.MetadataRequestTopic{{TopicID: [16]byte{7}}})
+		ghost := t.topicsMetadata([]kmsg.MetadataRequestTopic{{TopicID: [16]byte{7}}})
 		if t.equal("topics of an unknown id", len(ghost.Topics), 1) {
 			t.code("its code", ghost.Topics[0].ErrorCode, codeUnknownTopicID)
 		}
-		t.equal("topics of an empty list", len(t.askTopics([]kmsg.MetadataRequestTopic{}).Topics), 0)
-		all := t.askTopics(nil)
+		t.equal("topics of an empty list", len(t.topicsMetadata([]kmsg.MetadataRequestTopic{}).Topics), 0)
+		all := t.topicsMetadata(nil)
 		found := false
 		for _, one := range all.Topics {
 			found = found || text(one.Topic) == tp.name
@@ -40,20 +40,20 @@ var topicMetadataCases = []Case{{
 	Needs:       []Need{api(keyMetadata, 12)},
 	Run: func(t *T) {
 		tp := t.newTopic(2)
-		empty, other := "", "conf-no-such-name" // Kafka's AdminClient asks for an id with an empty name
+		empty, other := "", "conf-no-such-name" // Kafka's AdminClient sends an empty name with a topic id
 		for _, name := range []*string{&empty, &other} {
-			known := t.askTopics([]kmsg.MetadataRequestTopic{{TopicID: tp.id, Topic: name}}).Topics
+			known := t.topicsMetadata([]kmsg.MetadataRequestTopic{{TopicID: tp.id, Topic: name}}).Topics
 			if t.equal(fmt.Sprintf("topics by id beside the name %q", *name), len(known), 1) {
 				t.code("its code", known[0].ErrorCode, codeNone)
 				t.equal("its name", text(known[0].Topic), tp.name)
 			}
-			ghost := t.askTopics([]kmsg.MetadataRequestTopic{{TopicID: [16]byte{7}, Topic: name}}).Topics
+			ghost := t.topicsMetadata([]kmsg.MetadataRequestTopic{{TopicID: [16]byte{7}, Topic: name}}).Topics
 			if t.equal(fmt.Sprintf("topics of an unknown id beside the name %q", *name), len(ghost), 1) {
 				t.code("its code", ghost[0].ErrorCode, codeUnknownTopicID)
 				t.equal("its name is null", ghost[0].Topic == nil, true)
 			}
 		}
-		both := t.askTopics([]kmsg.MetadataRequestTopic{{TopicID: tp.id}, {Topic: &other}}).Topics
+		both := t.topicsMetadata([]kmsg.MetadataRequestTopic{{TopicID: tp.id}, {Topic: &other}}).Topics
 		if t.equal("topics by id, with one by name in the list", len(both), 1) {
 			t.equal("its name", text(both[0].Topic), tp.name)
 		}
@@ -66,7 +66,7 @@ var topicMetadataCases = []Case{{
 	Run: func(t *T) {
 		req := newest(t, kmsg.NewPtrDescribeClusterRequest(), -1)
 		req.EndpointType = 1
-		resp := ask[*kmsg.DescribeClusterResponse](t, t.any(), req)
+		resp := rpc[*kmsg.DescribeClusterResponse](t, t.any(), req)
 		t.code("DescribeCluster", resp.ErrorCode, codeNone)
 		t.equal("cluster id", resp.ClusterID, t.cluster.id)
 		t.equal("endpoint type", resp.EndpointType, 1)
@@ -98,12 +98,12 @@ var topicMetadataCases = []Case{{
 		req := kmsg.NewPtrDescribeTopicPartitionsRequest()
 		req.Topics = []kmsg.DescribeTopicPartitionsRequestTopic{{Topic: first.name}}
 		req.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: second.name}
-		resp := ask[*kmsg.DescribeTopicPartitionsResponse](t, t.any(), req)
+		resp := rpc[*kmsg.DescribeTopicPartitionsResponse](t, t.any(), req)
 		if t.equal("topics of a cursor elsewhere", len(resp.Topics), 1) {
 			t.code("their code", resp.Topics[0].ErrorCode, codeInvalidRequest)
 		}
 		req.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: first.name, Partition: -1}
-		resp = ask[*kmsg.DescribeTopicPartitionsResponse](t, t.any(), req)
+		resp = rpc[*kmsg.DescribeTopicPartitionsResponse](t, t.any(), req)
 		if t.equal("topics of a cursor at partition -1", len(resp.Topics), 1) {
 			t.code("their code", resp.Topics[0].ErrorCode, codeInvalidRequest)
 		}
@@ -118,27 +118,29 @@ var topicMetadataCases = []Case{{
 		t.fill(tp.at(1), 5)
 		req := newest(t, kmsg.NewPtrDescribeLogDirsRequest(), -1)
 		req.Topics = []kmsg.DescribeLogDirsRequestTopic{{Topic: tp.name, Partitions: []int32{1, 1, 7}}, {Topic: t.name("absent"), Partitions: []int32{0}}}
-		sizes := t.folderSizes(tp, req)
+		sizes := t.logDirSizes(tp, req)
 		if t.equal("partitions asked for", len(sizes), 1) {
 			t.record("size of partition 1", sizes[1] > 0, "more than 0", fmt.Sprint(sizes[1]))
 		}
 		req.Topics = nil
-		if sizes = t.folderSizes(tp, req); t.equal("partitions among all", len(sizes), 2) {
+		if sizes = t.logDirSizes(tp, req); t.equal("partitions among all", len(sizes), 2) {
 			t.equal("size of partition 0", sizes[0], int64(0))
 		}
 		req.Topics = []kmsg.DescribeLogDirsRequestTopic{}
-		t.observe("partitions of an empty list", fmt.Sprint(len(t.folderSizes(tp, req))))
+		t.observe("partitions of an empty list", fmt.Sprint(len(t.logDirSizes(tp, req))))
 	},
 }}
 
-// askTopics asks for the metadata of topics, of all for nil.
-func (t *T) askTopics(topics []kmsg.MetadataRequestTopic) *kmsg.MetadataResponse {
+// topicsMetadata sends a Metadata request for the given topics, or for all if topics is nil, to any broker and returns
+// the response.
+func (t *T) topicsMetadata(topics []kmsg.MetadataRequestTopic) *kmsg.MetadataResponse {
 	req := newest(t, kmsg.NewPtrMetadataRequest(), -1)
 	req.Topics = topics
-	return ask[*kmsg.MetadataResponse](t, t.any(), req)
+	return rpc[*kmsg.MetadataResponse](t, t.any(), req)
 }
 
-// pages reads all pages of an answer, each in a line of text.
+// pages follows the cursor of DescribeTopicPartitions, with limit partitions per response, and returns a line of text
+// for each of up to ten pages.
 func (t *T) pages(topics []string, limit int32) (pages []string) {
 	req := kmsg.NewPtrDescribeTopicPartitionsRequest()
 	req.ResponsePartitionLimit = limit
@@ -146,7 +148,7 @@ func (t *T) pages(topics []string, limit int32) (pages []string) {
 		req.Topics = append(req.Topics, kmsg.DescribeTopicPartitionsRequestTopic{Topic: name})
 	}
 	for len(pages) < 10 {
-		resp := ask[*kmsg.DescribeTopicPartitionsResponse](t, t.any(), req)
+		resp := rpc[*kmsg.DescribeTopicPartitionsResponse](t, t.any(), req)
 		var page []string
 		for _, one := range resp.Topics {
 			line := text(one.Topic)
@@ -169,9 +171,10 @@ func (t *T) pages(topics []string, limit int32) (pages []string) {
 	return append(pages, "and so on")
 }
 
-// folderSizes asks the leader and returns the size of each partition of a topic.
-func (t *T) folderSizes(tp *topic, req *kmsg.DescribeLogDirsRequest) map[int32]int64 {
-	resp := ask[*kmsg.DescribeLogDirsResponse](t, tp.leaders[0], req)
+// logDirSizes sends req to the leader of tp's first partition and returns the size of each of tp's partitions in the
+// response, by index.
+func (t *T) logDirSizes(tp *topic, req *kmsg.DescribeLogDirsRequest) map[int32]int64 {
+	resp := rpc[*kmsg.DescribeLogDirsResponse](t, tp.leaders[0], req)
 	t.code("DescribeLogDirs", resp.ErrorCode, codeNone)
 	sizes := map[int32]int64{}
 	for i, dir := range resp.Dirs {

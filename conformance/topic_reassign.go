@@ -57,13 +57,13 @@ var topicReassignCases = []Case{{
 	},
 }}
 
-// reassign asks for the replicas of one partition; nil cancels.
+// reassign requests that p move to the given replicas, or cancels its reassignment if replicas is nil. It returns the error code.
 func (t *T) reassign(p partition, replicas []int32) int16 {
 	return t.alterReassignments(p.topic, p.index, [][]int32{replicas}, true)[0]
 }
 
-// alterReassignments sends AlterPartitionReassignments for partitions from first on.
-// Whether the number of replicas may change is asked from v1 on.
+// alterReassignments sends AlterPartitionReassignments with replicas[i] for partition first+i, and returns the error
+// code of each. otherFactor allows the replication factor to change; it is sent from v1 on.
 func (t *T) alterReassignments(tp *topic, first int32, replicas [][]int32, otherFactor bool) []int16 {
 	req := newest(t, kmsg.NewPtrAlterPartitionAssignmentsRequest(), -1)
 	req.TimeoutMillis, req.AllowReplicationFactorChange = 10000, otherFactor
@@ -73,7 +73,7 @@ func (t *T) alterReassignments(tp *topic, first int32, replicas [][]int32, other
 		one.Partitions = append(one.Partitions, p)
 	}
 	req.Topics = append(req.Topics, one)
-	resp := ask[*kmsg.AlterPartitionAssignmentsResponse](t, t.any(), req)
+	resp := rpc[*kmsg.AlterPartitionAssignmentsResponse](t, t.any(), req)
 	t.mustCode("AlterPartitionReassignments", resp.ErrorCode, codeNone)
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != len(replicas) {
 		t.fatalf("AlterPartitionReassignments", fmt.Sprintf("%d partitions answered", len(replicas)), "%d topics", len(resp.Topics))
@@ -87,7 +87,8 @@ func (t *T) alterReassignments(tp *topic, first int32, replicas [][]int32, other
 	return codes
 }
 
-// reassigning lists what ListPartitionReassignments says of a topic's partitions.
+// reassigning returns the ongoing reassignments among the first partitions of tp, from ListPartitionReassignments.
+// partitions is how many to query.
 func (t *T) reassigning(tp *topic, partitions int32) []kmsg.ListPartitionReassignmentsResponseTopicPartition {
 	req := newest(t, kmsg.NewPtrListPartitionReassignmentsRequest(), -1)
 	req.TimeoutMillis = 10000
@@ -96,7 +97,7 @@ func (t *T) reassigning(tp *topic, partitions int32) []kmsg.ListPartitionReassig
 		one.Partitions = append(one.Partitions, i)
 	}
 	req.Topics = append(req.Topics, one)
-	resp := ask[*kmsg.ListPartitionReassignmentsResponse](t, t.any(), req)
+	resp := rpc[*kmsg.ListPartitionReassignmentsResponse](t, t.any(), req)
 	t.mustCode("ListPartitionReassignments", resp.ErrorCode, codeNone)
 	var moving []kmsg.ListPartitionReassignmentsResponseTopicPartition
 	for _, of := range resp.Topics {
@@ -108,7 +109,7 @@ func (t *T) reassigning(tp *topic, partitions int32) []kmsg.ListPartitionReassig
 	return moving
 }
 
-// replicas are those that a broker's metadata names.
+// replicas returns the replicas of p according to the given broker's metadata, or nil if it does not list p.
 func (t *T) replicas(node int32, p partition) []int32 {
 	for _, one := range t.metadata(node, p.topic.name).Partitions {
 		if one.Partition == p.index {
@@ -118,8 +119,8 @@ func (t *T) replicas(node int32, p partition) []int32 {
 	return nil
 }
 
-// moved waits until a partition does not move any more, every broker knows that it
-// has these replicas, and it is led.
+// moved waits until the reassignment of p has finished, every broker lists the given replicas, and the partition has a
+// leader that serves it.
 func (t *T) moved(p partition, replicas []int32) {
 	t.until("end of the reassignment", func() (string, bool) {
 		if moving := t.reassigning(p.topic, p.index+1); len(moving) > 0 {

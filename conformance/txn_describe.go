@@ -53,25 +53,26 @@ var txnDescribeCases = []Case{{
 	}),
 }}
 
-// describeTransaction asks the coordinator of a transactional id.
+// describeTransaction returns the state of a transactional id from its coordinator, using DescribeTransactions.
 func (t *T) describeTransaction(txid string) (state kmsg.DescribeTransactionsResponseTransactionState) {
 	req := kmsg.NewPtrDescribeTransactionsRequest()
 	req.TransactionalIDs = []string{txid}
 	t.coordinate(transactionCoordinator, txid, func(node int32) int16 {
-		resp := ask[*kmsg.DescribeTransactionsResponse](t, node, req)
+		resp := rpc[*kmsg.DescribeTransactionsResponse](t, node, req)
 		state = single(t, resp.TransactionStates)
 		return state.ErrorCode
 	})
 	return state
 }
 
-// listedTransaction is the transactional id and state under a producer id.
+// listedTransaction sends ListTransactions, filtered by a producer id, to every broker. It returns the transactional id
+// and the state, separated by a space, or "" if none is listed.
 func (t *T) listedTransaction(id int64) string {
 	var seen string
 	for _, node := range t.cluster.nodes() {
 		req := kmsg.NewPtrListTransactionsRequest()
 		req.ProducerIDFilters, req.DurationFilterMillis = []int64{id}, -1
-		resp := ask[*kmsg.ListTransactionsResponse](t, node, req)
+		resp := rpc[*kmsg.ListTransactionsResponse](t, node, req)
 		t.mustCode("ListTransactions", resp.ErrorCode, codeNone)
 		for _, s := range resp.TransactionStates {
 			seen += s.TransactionalID + " " + s.TransactionState
@@ -80,11 +81,12 @@ func (t *T) listedTransaction(id int64) string {
 	return seen
 }
 
-// activeProducer is what the leader knows of one producer id.
+// activeProducer returns the state of a producer id on the leader of p, from DescribeProducers. It ends the case if the
+// id is not listed.
 func (t *T) activeProducer(p partition, id int64) (seen kmsg.DescribeProducersResponseTopicPartitionActiveProducer) {
 	req := kmsg.NewPtrDescribeProducersRequest()
 	req.Topics = []kmsg.DescribeProducersRequestTopic{{Topic: p.topic.name, Partitions: []int32{p.index}}}
-	resp := ask[*kmsg.DescribeProducersResponse](t, p.leader(), req)
+	resp := rpc[*kmsg.DescribeProducersResponse](t, p.leader(), req)
 	topic := single(t, resp.Topics)
 	part := single(t, topic.Partitions)
 	t.mustCode("DescribeProducers", part.ErrorCode, codeNone)

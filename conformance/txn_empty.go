@@ -20,11 +20,11 @@ var txnEmptyCases = []Case{{
 	Run: func(t *T) {
 		p := t.transactional(2)
 		for _, when := range []string{"before any transaction", "a second time", "after a commit"} {
-			answer := p.endFinally(false)
-			t.mustCode("abort "+when, answer.ErrorCode, codeNone)
-			t.equal("producer id", answer.ProducerID, p.id)
-			t.equal("epoch", answer.ProducerEpoch, p.epoch+1)
-			p.epoch = answer.ProducerEpoch
+			result := p.endFinally(false)
+			t.mustCode("abort "+when, result.ErrorCode, codeNone)
+			t.equal("producer id", result.ProducerID, p.id)
+			t.equal("epoch", result.ProducerEpoch, p.epoch+1)
+			p.epoch = result.ProducerEpoch
 			if when == "a second time" {
 				log := t.oneLog()
 				p.transact(log, 1, true)

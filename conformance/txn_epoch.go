@@ -9,7 +9,7 @@ var txnEpochCases = []Case{{
 	Needs:       tv2(),
 	Run: func(t *T) {
 		log, p := t.oneLog(), t.transactional(2)
-		old := p.again()
+		old := p.clone()
 		p.transact(log, 1, true)
 		p.append(log, 1)
 		late := t.dialNode(log.leader())
@@ -35,9 +35,9 @@ var txnEpochCases = []Case{{
 		p := t.transactional(1)
 		c := initCall{txid: p.txid, resume: true, id: p.id, epoch: p.epoch}
 		for _, what := range []string{"with the current epoch", "once more, its answer lost"} {
-			answer := t.initProducerID(c)
-			t.code("InitProducerId "+what, answer.ErrorCode, codeNone)
-			t.equal("producer id and epoch", fmt.Sprint(answer.ProducerID, answer.ProducerEpoch), fmt.Sprint(p.id, p.epoch+1))
+			result := t.initProducerID(c)
+			t.code("InitProducerId "+what, result.ErrorCode, codeNone)
+			t.equal("producer id and epoch", fmt.Sprint(result.ProducerID, result.ProducerEpoch), fmt.Sprint(p.id, p.epoch+1))
 		}
 		c.epoch = p.epoch + 1
 		t.code("InitProducerId with the bumped epoch", t.initProducerID(c).ErrorCode, codeNone)
@@ -51,13 +51,13 @@ var txnEpochCases = []Case{{
 	Run: func(t *T) {
 		seen := map[int64]bool{}
 		for range 20 {
-			answer := t.initProducerID(initCall{})
-			t.mustCode("InitProducerId", answer.ErrorCode, codeNone)
-			t.equal("epoch", answer.ProducerEpoch, 0)
-			if seen[answer.ProducerID] {
-				t.fatalf("producer id", "never given before", "%d given twice", answer.ProducerID)
+			result := t.initProducerID(initCall{})
+			t.mustCode("InitProducerId", result.ErrorCode, codeNone)
+			t.equal("epoch", result.ProducerEpoch, 0)
+			if seen[result.ProducerID] {
+				t.fatalf("producer id", "never given before", "%d given twice", result.ProducerID)
 			}
-			seen[answer.ProducerID] = true
+			seen[result.ProducerID] = true
 		}
 	},
 }, {
@@ -70,7 +70,7 @@ var txnEpochCases = []Case{{
 		log, p := t.oneLog(), t.transactional(1)
 		p.transact(log, 1, true)
 		p.begin(log).append(log, 1)
-		late := p.again()
+		late := p.clone()
 		t.code("late copy of the first EndTxn", late.endAt(4, true).ErrorCode, codeNone)
 		t.stable(log)
 		t.equal("records shown of a transaction its producer has not ended", len(t.committed(log)), 2)
@@ -83,7 +83,7 @@ var txnEpochCases = []Case{{
 	Needs:       tv2(),
 	Run: func(t *T) {
 		log, group, p := t.oneLog(), t.newGroup(), t.transactional(2)
-		old := p.again()
+		old := p.clone()
 		p.addOffset(group, log, 5, nil)
 		p.end(true)
 		t.equal("committed offset", t.settledOffset(group, log), 5)

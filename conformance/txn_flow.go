@@ -56,8 +56,8 @@ var txnFlowCases = []Case{{
 			t.mustCode("InitProducerId 0", first.ErrorCode, codeNone)
 			p.id, p.epoch = first.ProducerID, first.ProducerEpoch
 			t.mustCode("AddPartitionsToTxn 0", p.addPartitions(0, log), codeNone)
-			answer := t.produce(log, call{version: at(7), txid: p.txid}, p.batch(0, 1))
-			t.mustCode("Produce 7", answer.ErrorCode, codeNone)
+			result := t.produce(log, call{version: at(7), txid: p.txid}, p.batch(0, 1))
+			t.mustCode("Produce 7", result.ErrorCode, codeNone)
 			t.mustCode("AddOffsetsToTxn 0", p.addOffsets(0, group), codeNone)
 			t.mustCode("TxnOffsetCommit 0", p.commitOffset(0, group, log, int64(5+round), nil), codeNone)
 			t.mustCode("EndTxn 0", p.endAt(0, commit).ErrorCode, codeNone)

@@ -46,7 +46,8 @@ var txnInitCases = []Case{{
 	}),
 }}
 
-// epochOfMarker is the producer epoch of the one marker of a partition.
+// epochOfMarker waits until log has no open transaction and returns the producer epoch of its marker. It ends the case
+// unless there is exactly one marker.
 func (t *T) epochOfMarker(log partition) int16 {
 	t.stable(log)
 	markers := t.markers(log)

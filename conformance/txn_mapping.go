@@ -10,7 +10,7 @@ var txnMappingCases = []Case{{
 		log := t.oneLog()
 		a, b := t.transactional(tv), t.transactional(tv).begin(log)
 		b.append(log, 1)
-		mixed := b.again()
+		mixed := b.clone()
 		mixed.txid = a.txid
 		name := fmt.Sprintf("protocol %d: EndTxn of one id with the producer id of another", tv)
 		t.code(name, mixed.endAt(mixed.endVersion(), true).ErrorCode, codeInvalidPIDMapping)
@@ -26,8 +26,8 @@ var txnMappingCases = []Case{{
 	Needs:       []Need{api(keyInitProducerID, 4)},
 	Run: func(t *T) {
 		a, b := t.transactional(1), t.transactional(1)
-		answer := t.initProducerID(initCall{txid: a.txid, resume: true, id: b.id, epoch: b.epoch})
-		t.code("InitProducerId of one id with the producer id of another", answer.ErrorCode, codeProducerFenced)
+		result := t.initProducerID(initCall{txid: a.txid, resume: true, id: b.id, epoch: b.epoch})
+		t.code("InitProducerId of one id with the producer id of another", result.ErrorCode, codeProducerFenced)
 		own := t.initSettled(initCall{txid: b.txid, resume: true, id: b.id, epoch: b.epoch})
 		t.code("InitProducerId with its own producer id", own.ErrorCode, codeNone)
 		t.equal("producer id kept", own.ProducerID, b.id)

@@ -29,7 +29,7 @@ var txnOffsetCases = []Case{{
 		}
 		codes := map[string]int16{}
 		t.coordinate(groupCoordinator, req.Group, func(node int32) (last int16) {
-			for _, tp := range ask[*kmsg.TxnOffsetCommitResponse](t, node, req).Topics {
+			for _, tp := range rpc[*kmsg.TxnOffsetCommitResponse](t, node, req).Topics {
 				for _, part := range tp.Partitions {
 					codes[fmt.Sprint(tp.TopicID == ghost.id, part.Partition)] = part.ErrorCode
 					last = part.ErrorCode

@@ -9,7 +9,7 @@ var txnRetryCases = []Case{{
 		for _, commit := range []bool{true, false} {
 			log, p := t.oneLog(), t.transactional(2)
 			p.append(log, 1)
-			old := p.again()
+			old := p.clone()
 			p.endSettled(commit, log)
 			t.equal("epoch after the first answer", p.epoch, old.epoch+1)
 			for range 2 {

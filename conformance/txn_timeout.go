@@ -15,9 +15,9 @@ var txnTimeoutCases = []Case{{
 		started := time.Now()
 		for i, tv := range t.protocols() {
 			c := initCall{txid: t.name("txid"), timeout: 1000}
-			answer := t.initProducerID(c)
-			t.mustCode("InitProducerId", answer.ErrorCode, codeNone)
-			p := &producer{t: t, txid: c.txid, id: answer.ProducerID, epoch: answer.ProducerEpoch, tv: tv, next: map[partition]int32{}}
+			result := t.initProducerID(c)
+			t.mustCode("InitProducerId", result.ErrorCode, codeNone)
+			p := &producer{t: t, txid: c.txid, id: result.ProducerID, epoch: result.ProducerEpoch, tv: tv, next: map[partition]int32{}}
 			p.begin(tp.at(int32(i))).append(tp.at(int32(i)), 1)
 			producers = append(producers, p)
 		}
@@ -30,7 +30,7 @@ var txnTimeoutCases = []Case{{
 			t.code(name+"produce after it", p.send(log, 1, 1).ErrorCode, codeInvalidProducerEpoch)
 			refusal := codeProducerFenced
 			if p.tv == 2 {
-				refusal = codeInvalidTxnState // the old epoch is a retry of an end that was an abort
+				refusal = codeInvalidTxnState // with the old epoch, it counts as a retry of an EndTxn that aborted
 			}
 			t.code(name+"commit after it", p.endFinally(true).ErrorCode, refusal)
 			next := t.producerOf(p.txid, p.tv)

@@ -28,7 +28,7 @@ var txnUnknownCases = []Case{{
 		t.code("timeout -5 ms", negative.ErrorCode, codeInvalidTxnTimeout)
 		req := t.initRequest(initCall{version: at(4)})
 		req.TransactionalID = new(string)
-		t.code("empty transactional id", ask[*kmsg.InitProducerIDResponse](t, t.any(), req).ErrorCode, codeInvalidRequest)
+		t.code("empty transactional id", rpc[*kmsg.InitProducerIDResponse](t, t.any(), req).ErrorCode, codeInvalidRequest)
 	},
 }, {
 	ID:          "txn/unknown/3",
@@ -38,8 +38,8 @@ var txnUnknownCases = []Case{{
 	Run: func(t *T) {
 		log, p := t.oneLog(), t.transactional(1)
 		p.begin(log)
-		answer := t.produce(log, call{version: at(11)}, p.batch(0, 1))
-		t.code("transactional batch, null transactional id", answer.ErrorCode, codeTxnIDAuthorization)
+		result := t.produce(log, call{version: at(11)}, p.batch(0, 1))
+		t.code("transactional batch, null transactional id", result.ErrorCode, codeTxnIDAuthorization)
 		t.equal("high watermark", t.highWatermark(log), 0)
 	},
 }}

@@ -16,8 +16,8 @@ var txnVerifyCases = []Case{{
 		log, other, p := t.oneLog(), t.oneLog(), t.transactional(1)
 		p.begin(other)
 		for version := int16(7); version <= 10; version++ {
-			answer := t.produce(log, call{version: at(version), txid: p.txid}, p.batch(0, 1))
-			t.code(fmt.Sprintf("Produce %d, partition not added", version), answer.ErrorCode, codeInvalidTxnState)
+			result := t.produce(log, call{version: at(version), txid: p.txid}, p.batch(0, 1))
+			t.code(fmt.Sprintf("Produce %d, partition not added", version), result.ErrorCode, codeInvalidTxnState)
 		}
 		t.equal("high watermark", t.highWatermark(log), 0)
 		t.mustCode("AddPartitionsToTxn", p.addPartitions(3, log), codeNone)
@@ -86,13 +86,13 @@ var txnVerifyCases = []Case{{
 	Alone:       true,
 	Needs:       tv1(),
 	Run: func(t *T) {
-		t.races() // which partition the answer tells of first
+		t.races() // the order of the partitions in the response varies
 		tp, p := t.together(2), t.transactional(1)
 		p.begin(tp.at(0))
 		req := t.produceRequest(tp.at(0), call{version: at(10), txid: p.txid}, p.batch(0, 1).encode())
 		other := kmsg.ProduceRequestTopicPartition{Partition: 1, Records: p.batch(0, 1).encode()}
 		req.Topics[0].Partitions = append(req.Topics[0].Partitions, other)
-		resp := ask[*kmsg.ProduceResponse](t, tp.leaders[0], req)
+		resp := rpc[*kmsg.ProduceResponse](t, tp.leaders[0], req)
 		codes := map[int32]string{}
 		for _, one := range resp.Topics {
 			for _, part := range one.Partitions {
@@ -122,7 +122,7 @@ var txnVerifyCases = []Case{{
 		}
 		codes := map[string]int16{}
 		t.coordinate(transactionCoordinator, p.txid, func(node int32) int16 {
-			for _, tp := range ask[*kmsg.AddPartitionsToTxnResponse](t, node, req).Topics {
+			for _, tp := range rpc[*kmsg.AddPartitionsToTxnResponse](t, node, req).Topics {
 				codes[tp.Topic] = tp.Partitions[0].ErrorCode
 			}
 			return codes[log.topic.name]
@@ -130,8 +130,8 @@ var txnVerifyCases = []Case{{
 		t.code("the unknown topic", codes[ghost.name], codeUnknownTopicOrPartition)
 		t.code("the topic that exists", codes[log.topic.name], codeOperationNotAttempted)
 		t.equal("answers", fmt.Sprint(len(codes)), "2")
-		answer := t.produce(log, call{version: at(10), txid: p.txid}, p.batch(0, 1))
-		t.code("Produce 10 to the topic that exists", answer.ErrorCode, codeInvalidTxnState)
+		result := t.produce(log, call{version: at(10), txid: p.txid}, p.batch(0, 1))
+		t.code("Produce 10 to the topic that exists", result.ErrorCode, codeInvalidTxnState)
 	},
 }, {
 	ID:          "txn/verify/8",
@@ -144,7 +144,7 @@ var txnVerifyCases = []Case{{
 			log, p := t.oneLog(), t.transactional(1)
 			p.transact(log, 1, commit)
 			for version, refusal := range map[int16]int16{7: codeInvalidTxnState, 11: codeTransactionAbortable} {
-				// Below version 12 NOT_ENOUGH_REPLICAS says that the former end is under way.
+				// Below version 12, NOT_ENOUGH_REPLICAS means that the previous transaction is still ending.
 				ending := func(code int16) bool { return code == codeNotEnoughReplicas || isTransactionEnding(code) }
 				late := t.settle("late produce", ending, func() int16 {
 					return t.produce(log, call{version: at(version), txid: p.txid}, p.batch(1, 1)).ErrorCode

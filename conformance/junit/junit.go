@@ -1,5 +1,4 @@
-// Package junit writes test results as the XML that CI servers read. Ant's JUnit task
-// defined it.
+// Package junit writes test results in the XML format that CI servers read, as defined by Ant's JUnit task.
 package junit
 
 import (
@@ -8,7 +7,7 @@ import (
 	"io"
 )
 
-// Suites are all results of a run. Write counts them.
+// Suites holds all results of a run. Write fills in the counts.
 type Suites struct {
 	XMLName  xml.Name `xml:"testsuites"`
 	Name     string   `xml:"name,attr,omitempty"`
@@ -18,7 +17,7 @@ type Suites struct {
 	Suites   []Suite  `xml:"testsuite"`
 }
 
-// A Suite is tests that belong together.
+// A Suite is a group of related tests.
 type Suite struct {
 	Name      string  `xml:"name,attr"`
 	Tests     int     `xml:"tests,attr"`
@@ -40,23 +39,23 @@ type Case struct {
 	Output    string   `xml:"system-out,omitempty"`
 }
 
-// A Message says why a test was skipped or failed.
+// A Message explains why a test was skipped or failed.
 type Message struct {
 	Message string `xml:"message,attr"`
 	Type    string `xml:"type,attr,omitempty"`
 	Text    string `xml:",chardata"`
 }
 
-// Seconds are written with three decimals.
+// Seconds is a duration that is written with three decimals.
 type Seconds float64
 
-// MarshalText is for encoding/xml.
+// MarshalText formats s with three decimals, for encoding/xml.
 func (s Seconds) MarshalText() ([]byte, error) { return fmt.Appendf(nil, "%.3f", float64(s)), nil }
 
-// Timestamp is how a suite gives its time.
+// Timestamp is the time layout of Suite.Timestamp.
 const Timestamp = "2006-01-02T15:04:05"
 
-// Write counts the tests of each suite, and writes all as XML.
+// Write fills in the counts of tests, failures and skipped tests, and writes all to w as an XML document.
 func Write(w io.Writer, all Suites) error {
 	for i := range all.Suites {
 		s := &all.Suites[i]

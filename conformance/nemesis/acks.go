@@ -16,29 +16,30 @@ import (
 	"github.com/oncelog/oncelog/conformance/verify"
 )
 
-// Of a comparison of acks.
+// Parameters of CompareAcks.
 const (
-	acksPartitions = 6                      // of which one broker leads two at least
-	acksLoad       = 200                    // acknowledgements before a fault, and after it
-	acksBehind     = 50                     // acknowledgements that followers have not heard of when the leader is killed
+	acksPartitions = 6                      // so that one broker leads at least two
+	acksLoad       = 200                    // acknowledgements to wait for before a fault, and again after it
+	acksBehind     = 50                     // acknowledgements of records that the followers lack when the leader is killed
 	acksSlow       = 200 * time.Millisecond // how far followers are behind then
-	acksPatience   = time.Minute
+	acksTimeout    = time.Minute
 )
 
-// An AcksResult is what became of the records that one producer was told are
-// stored, when the broker that told so was replaced.
+// An AcksResult counts how many of one producer's acknowledged records were lost when the leader that acknowledged them
+// was replaced.
 type AcksResult struct {
 	Fault string   `json:"fault"`
 	Acks  string   `json:"acks"`
 	Acked int      `json:"acked"`
 	Lost  int      `json:"lost"`
-	Gone  []string `json:"gone"` // the first of them, with the offset that was answered
+	Gone  []string `json:"gone"` // the first few lost records, with their acknowledged offsets
 }
 
-// CompareAcks has a producer with acks=1 and one with acks=all write to the same
-// leader, which is parted from its followers, and then one that is killed while
-// they are behind. What was acknowledged is read back.
-func CompareAcks(ctx context.Context, c Cluster, topic string, say func(format string, args ...any)) ([]AcksResult, error) {
+// CompareAcks measures the data loss of acks=1 and acks=all. Two producers, one with each setting, write to partitions
+// of topic on the same leader, first while it is isolated from its followers, then while it is killed with its
+// followers behind. CompareAcks reads the partitions back and returns one result per fault and producer. It reports
+// progress through logf.
+func CompareAcks(ctx context.Context, c Cluster, topic string, logf func(format string, args ...any)) ([]AcksResult, error) {
 	client, err := newClient(c.Bootstrap())
 	if err != nil {
 		return nil, err
@@ -48,7 +49,7 @@ func CompareAcks(ctx context.Context, c Cluster, topic string, say func(format s
 	if err = errors.Join(err, created.Err); err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 		return nil, fmt.Errorf("create topic %s: %w", topic, err)
 	}
-	b := &bout{cluster: c, client: client, topic: topic, say: say}
+	b := &acksTrial{cluster: c, client: client, topic: topic, logf: logf}
 	var results []AcksResult
 	for _, f := range []struct {
 		name string
@@ -63,20 +64,21 @@ func CompareAcks(ctx context.Context, c Cluster, topic string, say func(format s
 	return results, nil
 }
 
-// A bout is one fault under two producers.
-type bout struct {
+// An acksTrial runs one fault while two producers write.
+type acksTrial struct {
 	cluster Cluster
 	client  *kgo.Client
 	topic   string
-	say     func(format string, args ...any)
+	logf    func(format string, args ...any)
 
 	leader    int32
 	producers []*ackedProducer
 }
 
-// run writes, does the fault, writes on, and reads.
-func (b *bout) run(ctx context.Context, name string, fault func(context.Context) error) (results []AcksResult, err error) {
-	ctx, cancel := context.WithTimeout(ctx, acksPatience)
+// run starts two producers on one leader, injects the fault while they write, and lets them write on. It then reads
+// their partitions and returns how many acknowledged records each has lost.
+func (b *acksTrial) run(ctx context.Context, name string, fault func(context.Context) error) (results []AcksResult, err error) {
+	ctx, cancel := context.WithTimeout(ctx, acksTimeout)
 	defer cancel()
 	leader, partitions, err := b.pickLeader(ctx)
 	if err != nil {
@@ -98,7 +100,7 @@ func (b *bout) run(ctx context.Context, name string, fault func(context.Context)
 	if err := b.progress(ctx, acksLoad); err != nil {
 		return nil, err
 	}
-	b.say("%s: broker %d, which leads %s-%d (acks=1) and %s-%d (acks=all)", name, leader, b.topic, partitions[0], b.topic, partitions[1])
+	b.logf("%s: broker %d, which leads %s-%d (acks=1) and %s-%d (acks=all)", name, leader, b.topic, partitions[0], b.topic, partitions[1])
 	if err := fault(ctx); err != nil {
 		return nil, err
 	}
@@ -112,14 +114,14 @@ func (b *bout) run(ctx context.Context, name string, fault func(context.Context)
 			return nil, err
 		}
 		r.Fault = name
-		b.say("%s, acks=%s: %d acknowledged, %d lost", name, r.Acks, r.Acked, r.Lost)
+		b.logf("%s, acks=%s: %d acknowledged, %d lost", name, r.Acks, r.Acked, r.Lost)
 		results = append(results, r)
 	}
 	return results, nil
 }
 
-// isolate parts the leader from its followers until they have elected another.
-func (b *bout) isolate(ctx context.Context) error {
+// isolate cuts the leader off from the other brokers until they have elected new leaders, and then heals the network.
+func (b *acksTrial) isolate(ctx context.Context) error {
 	var errs []error
 	for _, other := range without(b.cluster.Nodes(), b.leader) {
 		errs = append(errs, b.cluster.Cut(b.leader, other), b.cluster.Cut(other, b.leader))
@@ -127,8 +129,8 @@ func (b *bout) isolate(ctx context.Context) error {
 	return errors.Join(append(errs, b.awaitOther(ctx), b.cluster.Heal())...)
 }
 
-// kill kills the leader while its followers are behind.
-func (b *bout) kill(ctx context.Context) error {
+// kill blocks replication from the leader until the followers are behind, kills it, waits for new leaders, and restarts it.
+func (b *acksTrial) kill(ctx context.Context) error {
 	var errs []error
 	for _, other := range without(b.cluster.Nodes(), b.leader) {
 		errs = append(errs, b.cluster.Cut(b.leader, other))
@@ -137,8 +139,8 @@ func (b *bout) kill(ctx context.Context) error {
 	return errors.Join(append(errs, b.cluster.AwaitServing(ctx, b.leader))...)
 }
 
-// pickLeader finds a broker that leads two partitions, once all are led.
-func (b *bout) pickLeader(ctx context.Context) (leader int32, partitions []int32, err error) {
+// pickLeader waits until all partitions have leaders, and returns a broker that leads at least two, with those partitions.
+func (b *acksTrial) pickLeader(ctx context.Context) (leader int32, partitions []int32, err error) {
 	err = b.until(ctx, b.client, func(led map[int32][]int32) bool {
 		total := 0
 		leader, partitions = 0, nil
@@ -153,9 +155,8 @@ func (b *bout) pickLeader(ctx context.Context) (leader int32, partitions []int32
 	return leader, partitions, err
 }
 
-// awaitOther waits until the other brokers say that none of the partitions is
-// led by the old leader.
-func (b *bout) awaitOther(ctx context.Context) error {
+// awaitOther waits until the other brokers report that all partitions have a leader and that the old leader leads none.
+func (b *acksTrial) awaitOther(ctx context.Context) error {
 	var seeds []string
 	for i, node := range b.cluster.Nodes() {
 		if node != b.leader {
@@ -176,17 +177,17 @@ func (b *bout) awaitOther(ctx context.Context) error {
 	})
 }
 
-// until asks who leads what until it is as wanted. Each broker is asked in turn,
-// and only those the client began with.
-func (b *bout) until(ctx context.Context, client *kgo.Client, ok func(led map[int32][]int32) bool) error {
-	seeds, asked := client.SeedBrokers(), 0
-	return again(ctx, func(ctx context.Context) error {
+// until polls the topic's metadata until ok accepts the map from each leader to its partitions, or ctx is done. It
+// queries only the client's seed brokers, in round-robin order.
+func (b *acksTrial) until(ctx context.Context, client *kgo.Client, ok func(led map[int32][]int32) bool) error {
+	seeds, attempts := client.SeedBrokers(), 0
+	return retry(ctx, func(ctx context.Context) error {
 		led := map[int32][]int32{}
 		req := kmsg.NewPtrMetadataRequest()
 		req.Topics = []kmsg.MetadataRequestTopic{{Topic: &b.topic}}
-		answer, err := seeds[asked%len(seeds)].RetriableRequest(ctx, req)
-		asked++
-		if resp, ok := answer.(*kmsg.MetadataResponse); ok && err == nil && len(resp.Topics) == 1 {
+		raw, err := seeds[attempts%len(seeds)].RetriableRequest(ctx, req)
+		attempts++
+		if resp, ok := raw.(*kmsg.MetadataResponse); ok && err == nil && len(resp.Topics) == 1 {
 			for _, p := range resp.Topics[0].Partitions {
 				if p.Leader >= 0 {
 					led[p.Leader] = append(led[p.Leader], p.Partition)
@@ -200,8 +201,8 @@ func (b *bout) until(ctx context.Context, client *kgo.Client, ok func(led map[in
 	})
 }
 
-// progress waits until both producers got so many acknowledgements more.
-func (b *bout) progress(ctx context.Context, more int) error {
+// progress waits until each of the two producers has received the given number of further acknowledgements.
+func (b *acksTrial) progress(ctx context.Context, more int) error {
 	for _, p := range b.producers {
 		if err := p.await(ctx, more); err != nil {
 			return err
@@ -210,9 +211,9 @@ func (b *bout) progress(ctx context.Context, more int) error {
 	return nil
 }
 
-// compare reads a producer's partition and counts what is not there.
-func (b *bout) compare(ctx context.Context, p *ackedProducer) (AcksResult, error) {
-	acked := p.acked.History() // before the partition is read: a closed client may still be told of more
+// compare reads a producer's partition and counts the acknowledged records that are missing from it.
+func (b *acksTrial) compare(ctx context.Context, p *ackedProducer) (AcksResult, error) {
+	acked := p.acked.History() // taken before the read, because a closed client may still deliver acknowledgements
 	there, err := b.read(ctx, p.partition)
 	if err != nil {
 		return AcksResult{}, err
@@ -229,9 +230,9 @@ func (b *bout) compare(ctx context.Context, p *ackedProducer) (AcksResult, error
 	return r, nil
 }
 
-// read writes to a partition with acks=all, and returns the values that lie before:
-// all that is committed, also where followers were a moment behind.
-func (b *bout) read(ctx context.Context, partition int32) (map[string]bool, error) {
+// read writes a sentinel record to a partition with acks=all, and returns the set of values read up to it. That covers
+// everything committed, even if followers were briefly behind.
+func (b *acksTrial) read(ctx context.Context, partition int32) (map[string]bool, error) {
 	start := map[string]map[int32]kgo.Offset{b.topic: {partition: kgo.NewOffset().AtStart()}}
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.cluster.Bootstrap()...), kgo.ConsumePartitions(start), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
@@ -256,8 +257,7 @@ func (b *bout) read(ctx context.Context, partition int32) (map[string]bool, erro
 	return there, nil
 }
 
-// An ackedProducer writes as fast as a small window lets it, and keeps what was
-// acknowledged.
+// An ackedProducer writes as fast as a small window allows, and records the acknowledgements.
 type ackedProducer struct {
 	partition int32
 	acks      string
@@ -295,7 +295,7 @@ func newAckedProducer(bootstrap []string, topic string, partition int32, acks, n
 	return p, nil
 }
 
-// await waits until so many more records were acknowledged.
+// await blocks until the given number of further records has been acknowledged, or ctx is done.
 func (p *ackedProducer) await(ctx context.Context, more int) error {
 	want := p.acked.Tally().Acked + more
 	if err := p.acked.Await(ctx, func(t verify.Tally) bool { return t.Acked >= want }); err != nil {
@@ -304,7 +304,7 @@ func (p *ackedProducer) await(ctx context.Context, more int) error {
 	return nil
 }
 
-// close ends the producer.
+// close stops the producer and waits for its goroutine. It may be called more than once.
 func (p *ackedProducer) close() {
 	p.closing.Do(func() {
 		p.stop()

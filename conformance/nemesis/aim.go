@@ -13,46 +13,46 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// aimPatience bounds how long a nemesis looks for a victim.
-const aimPatience = 20 * time.Second
+// requestTimeout limits how long a nemesis retries an admin request, such as the search for a victim.
+const requestTimeout = 20 * time.Second
 
-// A role is what a broker is to the load when it becomes the victim.
+// A role is the function that a broker has for the load when it is chosen as the victim.
 type role string
 
 const (
 	leader      role = "leader"      // of one of the load's partitions
-	follower    role = "follower"    // of one
+	follower    role = "follower"    // of one of the load's partitions
 	coordinator role = "coordinator" // of a group, of transactions, or of the deliveries of a share group
 	controller  role = "controller"
-	anybody     role = "broker"
+	anyBroker   role = "broker"
 )
 
-// find picks a broker that has a role now.
-func (n *Nemesis) find(ctx context.Context, who role) (node int32, err error) {
-	ctx, cancel := context.WithTimeout(ctx, aimPatience)
+// find returns a random broker that currently has the given role. It retries for up to requestTimeout while there is none.
+func (n *Nemesis) find(ctx context.Context, want role) (node int32, err error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	err = again(ctx, func(ctx context.Context) (err error) { // during an election, no broker has the role
-		node, err = n.findNow(ctx, who)
+	err = retry(ctx, func(ctx context.Context) (err error) { // during an election, no broker has the role
+		node, err = n.findNow(ctx, want)
 		return err
 	})
 	if err != nil {
-		return 0, fmt.Errorf("find a %s: %w", who, err)
+		return 0, fmt.Errorf("find a %s: %w", want, err)
 	}
 	return node, nil
 }
 
-func (n *Nemesis) findNow(ctx context.Context, who role) (int32, error) {
-	if who == anybody {
+func (n *Nemesis) findNow(ctx context.Context, want role) (int32, error) {
+	if want == anyBroker {
 		return pick(n.random, n.cluster.Nodes()), nil
 	}
-	if who == coordinator {
+	if want == coordinator {
 		return n.findCoordinator(ctx)
 	}
 	meta, err := kadm.NewClient(n.client).Metadata(ctx, n.targets.Topics...)
 	if err != nil {
 		return 0, err
 	}
-	if who == controller {
+	if want == controller {
 		if meta.Controller < 0 {
 			return 0, errors.New("the cluster has no controller")
 		}
@@ -67,7 +67,7 @@ func (n *Nemesis) findNow(ctx context.Context, who role) (int32, error) {
 	if p.Leader < 0 {
 		return 0, fmt.Errorf("%s-%d has no leader", p.Topic, p.Partition)
 	}
-	if who == leader {
+	if want == leader {
 		return p.Leader, nil
 	}
 	for _, i := range n.random.Perm(len(p.Replicas)) {
@@ -104,7 +104,7 @@ func (n *Nemesis) findCoordinator(ctx context.Context) (int32, error) {
 	return resp.NodeID, kerr.ErrorForCode(resp.ErrorCode)
 }
 
-// shareKey names a partition of a share group, as the coordinators of its deliveries do.
+// shareKey returns the FindCoordinator key of a random share partition among the targets, in the form group:topicID:partition.
 func (n *Nemesis) shareKey(ctx context.Context) (string, error) {
 	topic := pick(n.random, n.targets.Topics)
 	meta, err := kadm.NewClient(n.client).Metadata(ctx, topic)
@@ -116,10 +116,10 @@ func (n *Nemesis) shareKey(ctx context.Context) (string, error) {
 	return fmt.Sprintf("%s:%s:%d", pick(n.random, n.targets.ShareGroups), base64.RawURLEncoding.EncodeToString(id[:]), partition), nil
 }
 
-// errNotOffered says that the brokers know nothing of what a fault needs.
+// errNotOffered indicates that the brokers do not support a feature that a fault needs.
 var errNotOffered = errors.New("the brokers do not offer it")
 
-// offered wants the brokers to serve an API.
+// offered returns an error that wraps errNotOffered if a reachable broker does not serve the API key.
 func (n *Nemesis) offered(ctx context.Context, key kmsg.Key) error {
 	versions, err := kadm.NewClient(n.client).ApiVersions(ctx)
 	if err != nil {
@@ -133,15 +133,15 @@ func (n *Nemesis) offered(ctx context.Context, key kmsg.Key) error {
 	return nil
 }
 
-// elect has all partitions led by their preferred replicas again.
+// elect requests a preferred leader election for all partitions.
 func (n *Nemesis) elect(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, aimPatience)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	if err := n.offered(ctx, kmsg.ElectLeaders); err != nil {
 		return err
 	}
 	req := kmsg.NewPtrElectLeadersRequest()
-	req.TimeoutMillis = int32(aimPatience.Milliseconds())
+	req.TimeoutMillis = int32(requestTimeout.Milliseconds())
 	resp, err := req.RequestWith(ctx, n.client)
 	if err != nil {
 		return err
@@ -149,23 +149,24 @@ func (n *Nemesis) elect(ctx context.Context) error {
 	return kerr.ErrorForCode(resp.ErrorCode)
 }
 
-// place has each of these partitions moved to replicas of its own choice, and
-// returns before they are.
+// place requests a reassignment of each partition to the replicas that a call of on returns, retrying until it is
+// accepted. It does not wait for the moves to finish.
 func (n *Nemesis) place(ctx context.Context, partitions []kadm.PartitionDetail, on func() []int32) error {
 	var req kadm.AlterPartitionAssignmentsReq
 	for _, p := range partitions {
 		req.Assign(p.Topic, p.Partition, on())
 	}
-	ctx, cancel := context.WithTimeout(ctx, aimPatience)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	return again(ctx, func(ctx context.Context) error {
+	return retry(ctx, func(ctx context.Context) error {
 		placed, err := kadm.NewClient(n.client).AlterPartitionAssignments(ctx, req)
 		return errors.Join(err, placed.Error())
 	})
 }
 
-// again tries until it succeeds or ctx ends, as operators do: there may be no controller now.
-func again(ctx context.Context, do func(context.Context) error) error {
+// retry calls do every 50 ms until it succeeds or ctx is done, as an operator would when the cluster has no controller
+// for a moment.
+func retry(ctx context.Context, do func(context.Context) error) error {
 	ticker := time.NewTicker(50 * time.Millisecond)
 	defer ticker.Stop()
 	for {
@@ -181,7 +182,7 @@ func again(ctx context.Context, do func(context.Context) error) error {
 	}
 }
 
-// newClient is one that hears of a change soon.
+// newClient returns a Kafka client with short backoffs and metadata ages, so that it notices changes quickly.
 func newClient(bootstrap []string) (*kgo.Client, error) {
 	return kgo.NewClient(kgo.SeedBrokers(bootstrap...), kgo.MetadataMinAge(20*time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }), kgo.RetryTimeout(3*time.Second))

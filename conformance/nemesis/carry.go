@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// serveLocked accepts the connections of a link until its listener is closed.
+// serveLocked stores listener in the link and starts a goroutine that accepts and proxies its connections until it is
+// closed. The caller must hold m.mu.
 func (m *Mesh) serveLocked(l *link, listener net.Listener) {
 	l.listener = listener
 	m.tasks.Go(func() {
@@ -19,20 +20,20 @@ func (m *Mesh) serveLocked(l *link, listener net.Listener) {
 	})
 }
 
-// connect carries the bytes of one connection both ways until one side ends it.
+// connect proxies one accepted connection to the link's target node, in both directions, until either side closes it.
 func (m *Mesh) connect(l *link, dialled net.Conn) {
-	if !m.keep(l, dialled) {
+	if !m.track(l, dialled) {
 		return
 	}
 	defer m.drop(l, dialled)
 	if !m.pass(l.pair, 0) || !m.pass(l.back(), 0) {
-		return // a handshake needs both ways
+		return // a handshake needs both directions
 	}
 	accepted, err := net.Dial("tcp", m.targets[l.to])
 	if err != nil {
-		return // nobody listens there, which the dialer hears
+		return // the target is not listening; the dialer sees the connection close
 	}
-	if !m.keep(l, accepted) {
+	if !m.track(l, accepted) {
 		return
 	}
 	defer m.drop(l, accepted)
@@ -42,8 +43,8 @@ func (m *Mesh) connect(l *link, dialled net.Conn) {
 	<-over
 }
 
-// keep has Close end a connection; not if it is too late.
-func (m *Mesh) keep(l *link, c net.Conn) bool {
+// track registers c with the link, so that Close closes it. If the mesh is already closed, it closes c and returns false.
+func (m *Mesh) track(l *link, c net.Conn) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	select {
@@ -56,10 +57,10 @@ func (m *Mesh) keep(l *link, c net.Conn) bool {
 	}
 }
 
-// drop ends a connection at once, as the end of a process does.
+// drop resets the connection immediately, as the exit of a process does, and removes it from the link.
 func (m *Mesh) drop(l *link, c net.Conn) {
 	if tcp, ok := c.(*net.TCPConn); ok {
-		_ = tcp.SetLinger(0) // what could not be sent is not wanted any more
+		_ = tcp.SetLinger(0) // discards unsent data
 	}
 	_ = c.Close()
 	m.mu.Lock()
@@ -67,8 +68,8 @@ func (m *Mesh) drop(l *link, c net.Conn) {
 	m.mu.Unlock()
 }
 
-// carry copies bytes as the way lets them. The end of the connection takes the
-// same way: who is cut off does not hear of it.
+// carry copies bytes from one connection to the other, subject to the cut or delay of direction p, until either fails.
+// A close is held back like data, so a node that is cut off does not notice it.
 func (m *Mesh) carry(to, from net.Conn, p pair) {
 	buffer := make([]byte, pieceSize)
 	for {
@@ -87,7 +88,7 @@ func (m *Mesh) carry(to, from net.Conn, p pair) {
 	}
 }
 
-// pass waits until the way lets n bytes through; false says that the mesh closes.
+// pass blocks while direction p is cut and then, if n > 0, for its delay. It returns false if the mesh is closed meanwhile.
 func (m *Mesh) pass(p pair, n int) bool {
 	delayed := n == 0
 	for {

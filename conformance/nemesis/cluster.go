@@ -5,29 +5,28 @@ import (
 	"time"
 )
 
-// A Cluster is what can be done to brokers. Nodes are named by their node.id.
+// A Cluster is a set of brokers on which faults can be injected. Nodes are identified by their node.id.
 type Cluster interface {
 	// Nodes lists the brokers, whether they run or not.
 	Nodes() []int32
-	// Bootstrap is where clients begin.
+	// Bootstrap returns the bootstrap addresses for clients.
 	Bootstrap() []string
 
-	// Kill ends a broker's process at once, and returns when it is gone.
+	// Kill kills a broker's process immediately, and returns when it has exited.
 	Kill(node int32) error
-	// Terminate asks a broker to end, and returns when it has.
+	// Terminate shuts a broker down gracefully, and returns when it has exited.
 	Terminate(node int32) error
-	// Ended says that a broker has no process.
+	// Ended reports whether a broker has no running process.
 	Ended(node int32) bool
-	// Start starts a broker that has ended, with the data that it has.
+	// Start restarts a broker that has exited, with its existing data.
 	Start(node int32) error
 	// AwaitServing waits until a broker that was started serves clients.
 	AwaitServing(ctx context.Context, node int32) error
-	// Pause stops a process as SIGSTOP does, and Resume lets it go on.
+	// Pause suspends a process as SIGSTOP does, and Resume continues it.
 	Pause(node int32) error
 	Resume(node int32) error
 
-	// Cut holds the bytes from one broker to another, Slow delays them, and Heal
-	// ends both for all.
+	// Cut holds back the bytes from one broker to another, Slow delays them, and Heal removes all cuts and delays.
 	Cut(from, to int32) error
 	Slow(from, to int32, delay time.Duration) error
 	Heal() error
@@ -36,10 +35,9 @@ type Cluster interface {
 // Members is a Cluster that brokers can join and leave.
 type Members interface {
 	Cluster
-	// Add starts one more broker, which joins the others, and returns when it
-	// serves; after an error it can be asked for again. Remove moves the replicas of
-	// a broker that was added elsewhere, takes it off the cluster and ends it. The
-	// links of such a broker cannot be cut.
+	// Add starts another broker, which joins the cluster, and returns when it serves clients; it may be retried after an
+	// error. Remove moves the replicas of an added broker elsewhere, removes it from the cluster and stops it. The links
+	// of an added broker cannot be cut.
 	Add(ctx context.Context) (node int32, err error)
 	Remove(ctx context.Context, node int32) error
 }

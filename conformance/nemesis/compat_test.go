@@ -27,7 +27,7 @@ func TestMendOpensOneDirection(t *testing.T) {
 	p := open(t, m, listeners)
 	must(t, m.Cut(1, 2))
 	must(t, m.Cut(2, 1))
-	p.say(p.dialled, "a")
+	p.logf(p.dialled, "a")
 	must(t, m.Mend(1, 2))
 	p.hear(p.accepted, "a")
 	if got := m.Ways(); !slices.Equal(got, []string{"2->1 cut"}) {

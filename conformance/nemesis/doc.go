@@ -1,7 +1,5 @@
-// Package nemesis does to a cluster of brokers what may happen to one: it kills
-// and stops processes, parts nodes from each other and slows their links, while
-// the load of package verify runs.
+// Package nemesis injects faults into a cluster of brokers while the load of package verify runs: it kills and pauses
+// processes, partitions the network and slows links.
 //
-// It knows brokers as processes that speak Kafka's protocol, behind the
-// interface Cluster, and nothing of what is inside of them.
+// It treats brokers as opaque processes that speak Kafka's protocol, behind the Cluster interface.
 package nemesis

@@ -13,31 +13,30 @@ import (
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
-// A fault is one thing that happens to a cluster. What it did and left so is
-// undone when it returns.
+// A fault is one kind of disturbance of a cluster. Any cuts and dead brokers that it leaves are repaired after it returns.
 type fault struct {
 	name  string
-	who   role // the victim has it; "": the fault looks for its victims itself
-	links bool // it cuts links of the victim, so that has to be a founder
+	role  role // the victim's role; "" if the fault chooses its own victims
+	links bool // it cuts the victim's links, so the victim must be a founder
 	do    func(*Nemesis, context.Context) error
 }
 
-// faults are all that there are. Their names stand in histories and reports.
+// faults lists all faults. Their names appear in histories and reports.
 var faults = []fault{
-	{name: "kill-leader", who: leader, do: (*Nemesis).killVictim},
-	{name: "kill-follower", who: follower, do: (*Nemesis).killVictim},
-	{name: "kill-coordinator", who: coordinator, do: (*Nemesis).killVictim},
-	{name: "kill-controller", who: controller, do: (*Nemesis).killVictim},
-	{name: "kill-twice", who: anybody, do: (*Nemesis).killTwice},
-	{name: "kill-majority", who: leader, do: (*Nemesis).killMajority},
+	{name: "kill-leader", role: leader, do: (*Nemesis).killVictim},
+	{name: "kill-follower", role: follower, do: (*Nemesis).killVictim},
+	{name: "kill-coordinator", role: coordinator, do: (*Nemesis).killVictim},
+	{name: "kill-controller", role: controller, do: (*Nemesis).killVictim},
+	{name: "kill-twice", role: anyBroker, do: (*Nemesis).killTwice},
+	{name: "kill-majority", role: leader, do: (*Nemesis).killMajority},
 	{name: "kill-all", do: (*Nemesis).killAll},
-	{name: "pause-leader", who: leader, do: (*Nemesis).pauseVictim},
-	{name: "pause-coordinator", who: coordinator, do: (*Nemesis).pauseVictim},
-	{name: "isolate-leader", who: leader, links: true, do: part(true, true)},
-	{name: "isolate-coordinator", who: coordinator, links: true, do: part(true, true)},
-	{name: "mute-leader", who: leader, links: true, do: part(true, false)},
-	{name: "deafen-leader", who: leader, links: true, do: part(false, true)},
-	{name: "cut-two", who: leader, links: true, do: (*Nemesis).cutTwo},
+	{name: "pause-leader", role: leader, do: (*Nemesis).pauseVictim},
+	{name: "pause-coordinator", role: coordinator, do: (*Nemesis).pauseVictim},
+	{name: "isolate-leader", role: leader, links: true, do: isolate(true, true)},
+	{name: "isolate-coordinator", role: coordinator, links: true, do: isolate(true, true)},
+	{name: "mute-leader", role: leader, links: true, do: isolate(true, false)},
+	{name: "deafen-leader", role: leader, links: true, do: isolate(false, true)},
+	{name: "cut-two", role: leader, links: true, do: (*Nemesis).cutTwo},
 	{name: "slow-links", do: (*Nemesis).slowLinks},
 	{name: "rolling-restart", do: (*Nemesis).rollingRestart},
 	{name: "elect-leaders", do: (*Nemesis).electLeaders},
@@ -46,19 +45,19 @@ var faults = []fault{
 	{name: removeBroker, do: (*Nemesis).members},
 }
 
-// The names of what is done only where it is asked for: it takes its time.
+// The faults that run only on request, because they are slow.
 const addBroker, removeBroker = "add-broker", "remove-broker"
 
-// A broker that came is given replicas at once, which is a fault of its own.
+// reassign is a fault of its own, and also follows add-broker to give the new broker replicas.
 const reassign = "reassign"
 
-// Usual lists the faults that are done unless others are chosen.
+// Usual returns the names of the faults that run by default: all but add-broker and remove-broker.
 func Usual() []string {
 	return slices.DeleteFunc(Names(), func(name string) bool { return name == addBroker || name == removeBroker })
 }
 
-// Moves lists, for a run about moving partitions and brokers that come and go,
-// what is done in a cycle: between two changes somebody is killed.
+// Moves returns the fault names for one cycle of a run that tests reassignments and membership changes, mixed with
+// kills and other faults. Some names are repeated to make them more frequent.
 func Moves() []string {
 	return []string{
 		addBroker, removeBroker, reassign, reassign, reassign, reassign, "elect-leaders", "elect-leaders",
@@ -66,7 +65,7 @@ func Moves() []string {
 	}
 }
 
-// Names lists the faults.
+// Names returns the names of all faults.
 func Names() (all []string) {
 	for _, f := range faults {
 		all = append(all, f.name)
@@ -74,63 +73,66 @@ func Names() (all []string) {
 	return all
 }
 
-// shortly is a while in which clients notice, and a leader may or may not be
-// replaced. lastingly is one in which it is: nodes give each other up after a
-// second.
-func (n *Nemesis) shortly() time.Duration { return time.Duration(n.random.Int64N(int64(time.Second))) }
-func (n *Nemesis) lastingly() time.Duration {
+// shortDuration returns a random duration below one second, in which clients notice a fault and a leader may or may not
+// be replaced. longDuration returns one of 1.5 to 3.5 s, in which it is replaced, because nodes give up on each other
+// after a second.
+func (n *Nemesis) shortDuration() time.Duration {
+	return time.Duration(n.random.Int64N(int64(time.Second)))
+}
+func (n *Nemesis) longDuration() time.Duration {
 	return 1500*time.Millisecond + time.Duration(n.random.Int64N(int64(2*time.Second)))
 }
 
-// awhile is either.
-func (n *Nemesis) awhile() time.Duration {
+// anyDuration returns a random fault duration: a short one a third of the time, otherwise a long one.
+func (n *Nemesis) anyDuration() time.Duration {
 	if n.random.IntN(3) == 0 {
-		return n.shortly()
+		return n.shortDuration()
 	}
-	return n.lastingly()
+	return n.longDuration()
 }
 
-// hold lets time pass in which the fault lasts.
+// hold sleeps for d, to let a fault last. If ctx is done, it returns early with the cause.
 func hold(ctx context.Context, d time.Duration) error {
 	sleep.For(ctx, d)
 	return context.Cause(ctx)
 }
 
 func (n *Nemesis) killVictim(ctx context.Context) error {
-	return errors.Join(n.kill(n.victim), hold(ctx, n.shortly()))
+	return errors.Join(n.kill(n.victim), hold(ctx, n.shortDuration()))
 }
 
-// killTwice kills a broker, and again while it starts.
+// killTwice kills the victim, restarts it, and kills it again while it starts.
 func (n *Nemesis) killTwice(ctx context.Context) error {
-	return errors.Join(n.kill(n.victim), n.cluster.Start(n.victim), hold(ctx, n.shortly()/4), n.kill(n.victim))
+	return errors.Join(n.kill(n.victim), n.cluster.Start(n.victim), hold(ctx, n.shortDuration()/4), n.kill(n.victim))
 }
 
 func (n *Nemesis) killMajority(ctx context.Context) error {
 	other := pick(n.random, without(n.cluster.Nodes(), n.victim))
-	return errors.Join(n.kill(n.victim), n.kill(other), hold(ctx, n.awhile()))
+	return errors.Join(n.kill(n.victim), n.kill(other), hold(ctx, n.anyDuration()))
 }
 
 func (n *Nemesis) killAll(ctx context.Context) error {
 	nodes := n.cluster.Nodes()
-	n.aimed("all")
+	n.recordFault("all")
 	var errs []error
 	for _, i := range n.random.Perm(len(nodes)) {
 		errs = append(errs, n.kill(nodes[i]))
 	}
-	return errors.Join(append(errs, hold(ctx, n.shortly()))...)
+	return errors.Join(append(errs, hold(ctx, n.shortDuration()))...)
 }
 
-// pauseVictim stops a process for long enough that others take its place, and lets
-// it go on with all that it believed.
+// pauseVictim suspends the victim's process for a random time, usually long enough for others to take its place, and
+// then resumes it with its stale state.
 func (n *Nemesis) pauseVictim(ctx context.Context) error {
 	if err := n.cluster.Pause(n.victim); err != nil {
 		return err
 	}
-	return errors.Join(hold(ctx, n.awhile()), n.cluster.Resume(n.victim))
+	return errors.Join(hold(ctx, n.anyDuration()), n.cluster.Resume(n.victim))
 }
 
-// part holds what a broker sends to the others, what they send to it, or both.
-func part(out, in bool) func(*Nemesis, context.Context) error {
+// isolate returns a fault that cuts, for a random time, the traffic from the victim to the other brokers (out), from
+// them to the victim (in), or both.
+func isolate(out, in bool) func(*Nemesis, context.Context) error {
 	return func(n *Nemesis, ctx context.Context) error {
 		var errs []error
 		for _, other := range n.linked(n.victim) {
@@ -141,31 +143,32 @@ func part(out, in bool) func(*Nemesis, context.Context) error {
 				errs = append(errs, n.cluster.Cut(other, n.victim))
 			}
 		}
-		return errors.Join(append(errs, hold(ctx, n.awhile()))...)
+		return errors.Join(append(errs, hold(ctx, n.anyDuration()))...)
 	}
 }
 
-// cutTwo parts two brokers that both reach the third.
+// cutTwo cuts both directions between the victim and one other broker, while both can still reach the rest, and waits
+// long enough for an election.
 func (n *Nemesis) cutTwo(ctx context.Context) error {
 	other := pick(n.random, n.linked(n.victim))
-	return errors.Join(n.cluster.Cut(n.victim, other), n.cluster.Cut(other, n.victim), hold(ctx, n.lastingly()))
+	return errors.Join(n.cluster.Cut(n.victim, other), n.cluster.Cut(other, n.victim), hold(ctx, n.longDuration()))
 }
 
-// slowLinks delays all that brokers send each other, each link by its own.
+// slowLinks gives each link between brokers its own random delay of up to 100 ms, and waits while the fault lasts.
 func (n *Nemesis) slowLinks(ctx context.Context) error {
-	n.aimed("all")
+	n.recordFault("all")
 	var errs []error
 	for _, from := range n.founders() {
 		for _, to := range n.linked(from) {
 			errs = append(errs, n.cluster.Slow(from, to, time.Duration(n.random.Int64N(int64(100*time.Millisecond)))))
 		}
 	}
-	return errors.Join(append(errs, hold(ctx, n.lastingly()))...)
+	return errors.Join(append(errs, hold(ctx, n.longDuration()))...)
 }
 
-// rollingRestart asks one broker after the other to end, as an upgrade does.
+// rollingRestart gracefully stops and restarts one broker after the other, as an upgrade does.
 func (n *Nemesis) rollingRestart(ctx context.Context) error {
-	n.aimed("all")
+	n.recordFault("all")
 	for _, node := range n.cluster.Nodes() {
 		if err := n.cluster.Terminate(node); err != nil {
 			return err
@@ -177,21 +180,20 @@ func (n *Nemesis) rollingRestart(ctx context.Context) error {
 	return nil
 }
 
-// electLeaders has the preferred replicas lead again, so leaders that are well
-// are replaced.
+// electLeaders triggers a preferred leader election, which replaces healthy leaders.
 func (n *Nemesis) electLeaders(ctx context.Context) error {
 	if err := n.elect(ctx); err != nil {
 		return fmt.Errorf("elect preferred leaders: %w", err)
 	}
-	n.aimed("all")
+	n.recordFault("all")
 	return nil
 }
 
-// movedAtOnce bounds the partitions of one reassignment.
-const movedAtOnce = 8
+// maxMoved limits the partitions in one reassignment.
+const maxMoved = 8
 
-// reassign takes a replica from a few partitions of any topic, and then, whether
-// that has come to its end or not, gives them all three on other brokers.
+// reassign moves a few random partitions of any topic to two random replicas and then, whether or not that has
+// finished, to three random replicas.
 func (n *Nemesis) reassign(ctx context.Context) error {
 	if err := n.offered(ctx, kmsg.AlterPartitionAssignments); err != nil {
 		return err
@@ -205,7 +207,7 @@ func (n *Nemesis) reassign(ctx context.Context) error {
 		moved = append(moved, topic.Partitions.Sorted()...)
 	}
 	n.random.Shuffle(len(moved), func(i, j int) { moved[i], moved[j] = moved[j], moved[i] })
-	moved = moved[:min(len(moved), movedAtOnce)]
+	moved = moved[:min(len(moved), maxMoved)]
 	all := n.cluster.Nodes()
 	some := func(count int) func() []int32 {
 		return func() (on []int32) {
@@ -216,6 +218,6 @@ func (n *Nemesis) reassign(ctx context.Context) error {
 		}
 	}
 	const replicas = 3
-	n.aimed(fmt.Sprintf("%d partitions over %d brokers", len(moved), len(all)))
-	return errors.Join(n.place(ctx, moved, some(replicas-1)), hold(ctx, n.awhile()), n.place(ctx, moved, some(replicas)))
+	n.recordFault(fmt.Sprintf("%d partitions over %d brokers", len(moved), len(all)))
+	return errors.Join(n.place(ctx, moved, some(replicas-1)), hold(ctx, n.anyDuration()), n.place(ctx, moved, some(replicas)))
 }

@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// memberPatience bounds how long brokers take to come or go while another is
-// killed: it is asked for again and again, as operators do.
-const memberPatience = 90 * time.Second
+// memberTimeout limits how long adding or removing a broker may take while another is killed. The operation is retried
+// meanwhile, as an operator would.
+const memberTimeout = 90 * time.Second
 
-// members adds a broker to those that began the cluster or, if one was added,
-// moves its replicas elsewhere and takes it off. Somebody is killed meanwhile.
+// members adds a broker to the cluster and reassigns partitions or, if one was added before, moves its replicas
+// elsewhere and removes it. One of the original brokers is killed and restarted meanwhile.
 func (n *Nemesis) members(ctx context.Context) error {
 	cluster, ok := n.cluster.(Members)
 	if !ok {
@@ -20,17 +20,17 @@ func (n *Nemesis) members(ctx context.Context) error {
 	}
 	if n.added != 0 {
 		n.name = removeBroker
-		n.aimed(fmt.Sprintf("broker %d", n.added))
-		if err := n.amid(ctx, func(ctx context.Context) error { return cluster.Remove(ctx, n.added) }); err != nil {
+		n.recordFault(fmt.Sprintf("broker %d", n.added))
+		if err := n.duringKill(ctx, func(ctx context.Context) error { return cluster.Remove(ctx, n.added) }); err != nil {
 			return fmt.Errorf("remove broker %d: %w", n.added, err)
 		}
 		n.added = 0
 		return nil
 	}
 	n.name = addBroker
-	n.aimed("a new one")
+	n.recordFault("a new one")
 	var added int32
-	err := n.amid(ctx, func(ctx context.Context) (err error) {
+	err := n.duringKill(ctx, func(ctx context.Context) (err error) {
 		added, err = cluster.Add(ctx)
 		return err
 	})
@@ -42,14 +42,13 @@ func (n *Nemesis) members(ctx context.Context) error {
 	return n.reassign(ctx)
 }
 
-// amid does something, again and again until it succeeds, while one of the brokers
-// that began the cluster is killed and started.
-func (n *Nemesis) amid(ctx context.Context, do func(context.Context) error) error {
-	victim, first, then := pick(n.random, n.founders()), n.shortly(), n.shortly()
-	ctx, cancel := context.WithTimeout(ctx, memberPatience)
+// duringKill retries do until it succeeds, while one of the original brokers is concurrently killed and restarted.
+func (n *Nemesis) duringKill(ctx context.Context, do func(context.Context) error) error {
+	victim, first, then := pick(n.random, n.founders()), n.shortDuration(), n.shortDuration()
+	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
 	done := make(chan error, 1)
-	go func() { done <- again(ctx, do) }()
+	go func() { done <- retry(ctx, do) }()
 	err := errors.Join(hold(ctx, first), n.kill(victim), hold(ctx, then), n.revive(ctx, victim))
 	if err != nil {
 		cancel()
@@ -57,10 +56,10 @@ func (n *Nemesis) amid(ctx context.Context, do func(context.Context) error) erro
 	return errors.Join(err, <-done)
 }
 
-// founders are the brokers that began the cluster: the links between them can be cut.
+// founders returns the cluster's original brokers, without an added one. Only the links between them can be cut.
 func (n *Nemesis) founders() []int32 {
 	return without(n.cluster.Nodes(), n.added)
 }
 
-// linked lists the other founders.
+// linked returns the original brokers other than node.
 func (n *Nemesis) linked(node int32) []int32 { return without(n.founders(), node) }

@@ -11,12 +11,11 @@ import (
 	"github.com/oncelog/oncelog/protocol/freeport"
 )
 
-// A Mesh is a TCP proxy for each ordered pair of nodes. Nodes that are told the
-// addresses of the proxies instead of each other's can be parted without the
-// rights that a firewall wants.
+// A Mesh is a TCP proxy for each ordered pair of nodes. If nodes are configured with the proxies' addresses instead of
+// each other's, they can be partitioned without the privileges that a firewall needs.
 //
-// Cut holds the bytes that go from one node to another, on the connections of
-// both; Heal delivers them, as a network does that was away for a while.
+// Cut holds back the bytes from one node to another, whichever of them opened the connection. Heal delivers them, as a
+// network does after an outage.
 type Mesh struct {
 	targets map[int32]string // where the nodes listen
 	tasks   sync.WaitGroup
@@ -24,35 +23,35 @@ type Mesh struct {
 
 	mu       sync.Mutex // guards the fields below
 	links    map[pair]*link
-	ways     map[pair]way   // what Cut and Slow have done
-	isolated map[int32]bool // which cuts all ways of a node, and leaves what Cut has done
+	ways     map[pair]way   // set by Cut and Slow
+	isolated map[int32]bool // cuts all directions of a node, independently of Cut
 	moved    chan struct{}  // closed and replaced whenever a way changes
 	down     map[int32]bool
 }
 
-// A pair is from whom, to whom.
+// A pair is a direction from one node to another.
 type pair struct{ from, to int32 }
 
 func (p pair) back() pair { return pair{p.to, p.from} }
 
-// A way is what happens to bytes from one node to another.
+// A way is the fault state of one direction.
 type way struct {
 	Cut   bool
-	Delay time.Duration // of each piece of pieceSize bytes at most
+	Delay time.Duration // applied to each piece of at most pieceSize bytes
 }
 
-// pieceSize bounds what a slow way carries in its delay.
+// pieceSize limits the bytes that a slow direction carries per delay.
 const pieceSize = 32 << 10
 
-// A link is where a node dials another.
+// A link is the proxy through which one node dials another.
 type link struct {
 	pair
 	address  string
-	listener net.Listener          // nil: nobody listens there, as where a process has ended
-	conns    map[net.Conn]struct{} // both sides of each
+	listener net.Listener          // nil while the target is down, so that dials are refused
+	conns    map[net.Conn]struct{} // both sides of each connection
 }
 
-// NewMesh listens for every pair of the nodes with these addresses.
+// NewMesh starts a proxy for every ordered pair of nodes. targets maps each node id to the address on which that node listens.
 func NewMesh(targets map[int32]string) (*Mesh, error) {
 	m := &Mesh{
 		targets: targets, done: make(chan struct{}), links: map[pair]*link{}, ways: map[pair]way{},
@@ -78,20 +77,20 @@ func NewMesh(targets map[int32]string) (*Mesh, error) {
 	return m, nil
 }
 
-// Address is where one node reaches another.
+// Address returns the proxy address that node from must dial to reach node to.
 func (m *Mesh) Address(from, to int32) string { return m.links[pair{from, to}].address }
 
-// Cut holds all bytes from one node to another.
+// Cut holds back all bytes from one node to another until Heal is called.
 func (m *Mesh) Cut(from, to int32) error {
 	return m.change(pair{from, to}, func(w *way) { w.Cut = true })
 }
 
-// Slow lets pieces of what one node sends to another take so long.
+// Slow delays each piece, of up to 32 KiB, that one node sends to another by delay.
 func (m *Mesh) Slow(from, to int32, delay time.Duration) error {
 	return m.change(pair{from, to}, func(w *way) { w.Delay = delay })
 }
 
-// Isolate holds all bytes between a node and the others, until Rejoin.
+// Isolate holds back all bytes between a node and the others, in both directions, until Rejoin or Heal is called.
 func (m *Mesh) Isolate(node int32) error {
 	if m.targets[node] == "" {
 		return fmt.Errorf("node %d has no links that can be cut", node)
@@ -99,10 +98,10 @@ func (m *Mesh) Isolate(node int32) error {
 	return m.set(m.isolated, node, true)
 }
 
-// Rejoin ends what Isolate has begun.
+// Rejoin undoes Isolate for a node. Cuts made with Cut remain.
 func (m *Mesh) Rejoin(node int32) error { return m.set(m.isolated, node, false) }
 
-// Heal delivers what was held, and holds nothing any more.
+// Heal removes all cuts, delays and isolations, and delivers the bytes that were held back.
 func (m *Mesh) Heal() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -111,13 +110,13 @@ func (m *Mesh) Heal() error {
 	return m.changedLocked()
 }
 
-// Down says that a node's process has ended: nobody listens there any more.
+// Down records that a node's process has exited, so that the proxies to it refuse connections.
 func (m *Mesh) Down(node int32) error { return m.set(m.down, node, true) }
 
-// Up says that a node's process is about to listen again.
+// Up records that a node's process is about to listen again, so that the proxies to it accept connections.
 func (m *Mesh) Up(node int32) error { return m.set(m.down, node, false) }
 
-// set changes one of the mesh's own maps.
+// set stores is for node in of, which is m.isolated or m.down, and applies the change to the links.
 func (m *Mesh) set(of map[int32]bool, node int32, is bool) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -125,7 +124,7 @@ func (m *Mesh) set(of map[int32]bool, node int32, is bool) error {
 	return m.changedLocked()
 }
 
-// wayLocked is what happens to bytes now.
+// wayLocked returns the effective state of direction p, which is also cut if either node is isolated. The caller must hold m.mu.
 func (m *Mesh) wayLocked(p pair) way {
 	w := m.ways[p]
 	w.Cut = w.Cut || m.isolated[p.from] || m.isolated[p.to]
@@ -144,8 +143,9 @@ func (m *Mesh) change(p pair, how func(*way)) error {
 	return m.changedLocked()
 }
 
-// changedLocked wakes all that wait, and listens where a dial has to succeed: of
-// a node that ended nothing is heard through a cut either.
+// changedLocked wakes all blocked connections and opens or closes each link's listener. A link listens unless its
+// target is down; it also listens while it is cut, because a refused connection would not be noticed through a cut. The
+// caller must hold m.mu.
 func (m *Mesh) changedLocked() error {
 	close(m.moved)
 	m.moved = make(chan struct{})
@@ -168,14 +168,14 @@ func (m *Mesh) changedLocked() error {
 	return errors.Join(errs...)
 }
 
-// Isolated says whether Isolate has parted a node from all others.
+// Isolated reports whether Isolate has cut a node off from all others.
 func (m *Mesh) Isolated(node int32) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.isolated[node]
 }
 
-// Ways lists what is not as it should be: "1->2 cut".
+// Ways returns a sorted description of each direction that is cut or slow, such as "1->2 cut".
 func (m *Mesh) Ways() []string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -192,7 +192,7 @@ func (m *Mesh) Ways() []string {
 	return all
 }
 
-// Close ends all connections and waits for whoever serves them.
+// Close closes all listeners and connections and waits for their goroutines.
 func (m *Mesh) Close() error {
 	m.mu.Lock()
 	err := m.closeLocked()
@@ -210,7 +210,7 @@ func (m *Mesh) closeLocked() error {
 			l.listener = nil
 		}
 		for c := range l.conns {
-			_ = c.Close() // its ends are gone
+			_ = c.Close() // both ends are gone
 		}
 	}
 	return errors.Join(errs...)

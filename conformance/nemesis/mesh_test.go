@@ -56,7 +56,7 @@ func open(t *testing.T, m *Mesh, listeners map[int32]net.Listener) pipe {
 	return pipe{t, dialled, accepted}
 }
 
-func (p pipe) say(from net.Conn, text string) {
+func (p pipe) logf(from net.Conn, text string) {
 	p.Helper()
 	if _, err := from.Write([]byte(text)); err != nil {
 		p.Fatal(err)
@@ -90,18 +90,18 @@ func must(t *testing.T, err error) {
 func TestACutWayHoldsBytesUntilItIsHealed(t *testing.T) {
 	m, listeners := newPair(t)
 	p := open(t, m, listeners)
-	p.say(p.dialled, "a")
+	p.logf(p.dialled, "a")
 	p.hear(p.accepted, "a")
 	must(t, m.Cut(1, 2))
-	p.say(p.dialled, "b")
-	p.say(p.accepted, "c")
+	p.logf(p.dialled, "b")
+	p.logf(p.accepted, "c")
 	p.hear(p.dialled, "c") // the other way is as it was
 	p.hearNothing(p.accepted)
 	if got := m.Ways(); !slices.Equal(got, []string{"1->2 cut"}) {
 		t.Errorf("ways %v", got)
 	}
 	must(t, m.Cut(2, 1))
-	p.say(p.accepted, "d")
+	p.logf(p.accepted, "d")
 	p.hearNothing(p.dialled)
 	must(t, m.Heal())
 	p.hear(p.accepted, "b")
@@ -155,7 +155,7 @@ func TestNobodyListensWhereANodeIsDown(t *testing.T) {
 	held.Close()
 	must(t, m.Up(2))
 	p := open(t, m, listeners)
-	p.say(p.dialled, "a")
+	p.logf(p.dialled, "a")
 	p.hear(p.accepted, "a")
 	if err := m.Cut(1, 3); err == nil {
 		t.Error("a link to nobody was cut")
@@ -168,13 +168,13 @@ func TestASlowWayTakesItsTime(t *testing.T) {
 	const delay = 50 * time.Millisecond
 	must(t, m.Slow(1, 2, delay))
 	began := time.Now()
-	p.say(p.dialled, "a")
+	p.logf(p.dialled, "a")
 	p.hear(p.accepted, "a")
 	if took := time.Since(began); took < delay {
 		t.Errorf("heard after %v, want %v at least", took, delay)
 	}
 	must(t, m.Slow(1, 2, time.Hour))
-	p.say(p.dialled, "b")
+	p.logf(p.dialled, "b")
 	must(t, m.Heal()) // who waits does not wait for the hour
 	p.hear(p.accepted, "b")
 }

@@ -13,54 +13,54 @@ import (
 	"github.com/oncelog/oncelog/conformance/verify"
 )
 
-// Check says whether all of these are names of faults.
+// Check returns an error if any of names is not the name of a fault.
 func Check(names []string) error {
 	_, err := choose(names)
 	return err
 }
 
-// What clients have to achieve between two faults, so that each meets load.
+// The numbers of acknowledged records and ended transactions that clients must reach between two faults, so that each
+// fault happens under load.
 const (
 	RoundAcked = 60
 	RoundEnded = 8
 )
 
-// How long things may take once everything is well.
+// Time limits that apply once the cluster is healthy.
 const (
 	serving        = 30 * time.Second // until a broker that was started serves
 	recovery       = 10 * time.Second // until a record is acknowledged
 	recoveryOfEach = 30 * time.Second // until one is in each partition
-	progress       = 70 * time.Second // until clients achieved what a round demands; the judge's patience is shorter
+	progress       = 70 * time.Second // until clients make the progress that a round requires; the checker's limits are shorter
 )
 
-// Options of a nemesis.
+// Options configures Run.
 type Options struct {
-	Seed   uint64        // of which faults there are, in which order
-	For    time.Duration // how long it goes on
-	Faults []string      // names; none: Usual
-	Every  time.Duration // from one to the next, at least
+	Seed   uint64        // determines the choice and order of faults
+	For    time.Duration // how long to inject faults
+	Faults []string      // fault names; empty means Usual
+	Every  time.Duration // minimum interval between faults
 	Say    func(format string, args ...any)
-	Calm   func() // called when all faults are done, so that nothing happens to clients either
+	Calm   func() // called after the last fault, so that the caller stops disturbing clients too
 }
 
-// A Nemesis does faults to a cluster under load, one after the other.
+// A Nemesis injects faults into a cluster under load, one at a time.
 type Nemesis struct {
 	cluster  Cluster
 	recorder *verify.Recorder
 	targets  verify.Targets
 	client   *kgo.Client
 	random   *rand.Rand
-	say      func(format string, args ...any)
-	name     string // of the fault that is being done
-	victim   int32  // the broker that it meets, 0: none or several
-	added    int32  // the broker that was added, 0: none
+	logf     func(format string, args ...any)
+	name     string // of the current fault
+	victim   int32  // the broker that it targets; 0 for none or several
+	added    int32  // the broker that was added; 0 for none
 	skipped  map[string]bool
 }
 
-// Run does faults for as long as the options say, and leaves the cluster well.
-// It returns how many rounds there were, and which of the faults the brokers
-// know nothing of. An error is one of
-// the cluster's or of the clients' that made no progress, not an anomaly.
+// Run injects faults for the duration in o, and at least one of each, and leaves the cluster healthy. It returns the
+// number of rounds and the names of the faults that the brokers do not support. An error means that a cluster operation
+// failed or that clients made no progress; it is not an anomaly.
 func Run(ctx context.Context, c Cluster, r *verify.Recorder, targets verify.Targets, o Options) (rounds int, skipped []string, err error) {
 	client, err := newClient(c.Bootstrap())
 	if err != nil {
@@ -68,7 +68,7 @@ func Run(ctx context.Context, c Cluster, r *verify.Recorder, targets verify.Targ
 	}
 	defer client.Close()
 	n := &Nemesis{
-		cluster: c, recorder: r, targets: targets, client: client, say: o.Say, skipped: map[string]bool{},
+		cluster: c, recorder: r, targets: targets, client: client, logf: o.Say, skipped: map[string]bool{},
 		random: rand.New(rand.NewPCG(o.Seed, 1)),
 	}
 	chosen, err := choose(o.Faults)
@@ -95,7 +95,7 @@ func Run(ctx context.Context, c Cluster, r *verify.Recorder, targets verify.Targ
 		err := n.round(ctx, round, f)
 		if errors.Is(err, errNotOffered) {
 			n.skipped[f.name] = true
-			n.say("     %s is skipped: %v", f.name, err)
+			n.logf("     %s is skipped: %v", f.name, err)
 			continue
 		}
 		if err != nil {
@@ -111,7 +111,7 @@ func Run(ctx context.Context, c Cluster, r *verify.Recorder, targets verify.Targ
 	return rounds, skipped, err
 }
 
-// choose finds faults by their names; none are the usual ones.
+// choose returns the faults with the given names, or the usual ones if names is empty. An unknown name is an error.
 func choose(names []string) ([]fault, error) {
 	if len(names) == 0 {
 		names = Usual()
@@ -127,7 +127,7 @@ func choose(names []string) ([]fault, error) {
 	return chosen, nil
 }
 
-// round waits for load, does one fault, and has everything well again.
+// round waits until clients have made progress, injects one fault, and heals the cluster.
 func (n *Nemesis) round(ctx context.Context, number int, f fault) error {
 	began := time.Now()
 	n.recorder.Add(verify.Event{Kind: verify.Round})
@@ -145,13 +145,14 @@ func (n *Nemesis) round(ctx context.Context, number int, f fault) error {
 	if err := n.heal(ctx); err != nil {
 		return err
 	}
-	n.say("%3d  loaded %-6v  done and well again %v", number, worked.Round(10*time.Millisecond), (time.Since(began) - worked).Round(10*time.Millisecond))
+	n.logf("%3d  loaded %-6v  done and well again %v", number, worked.Round(10*time.Millisecond), (time.Since(began) - worked).Round(10*time.Millisecond))
 	return nil
 }
 
-// await waits until clients were told enough that is new, something of each
-// partition, and then for a moment that nothing leads up to. In the end it waits for
-// pipelines too: their groups take their time to notice that a member is gone.
+// await blocks until clients have made progress: enough new acknowledgements and ended transactions, one
+// acknowledgement in each partition, and a random number of further events, so that faults hit at arbitrary moments. If
+// last is set, it also waits for the pipelines, whose groups are slow to notice that a member is gone. It fails if that
+// takes too long.
 func (n *Nemesis) await(ctx context.Context, last bool) error {
 	before, more := n.recorder.Tally(), n.random.IntN(1000)
 	waiting, cancel := context.WithTimeout(ctx, progress)
@@ -168,26 +169,27 @@ func (n *Nemesis) await(ctx context.Context, last bool) error {
 	return err
 }
 
-// aim picks the victim of a fault that has one, and says so.
+// aim sets n.victim to a broker with the role that f requires, and records the start of the fault. For a fault without
+// a role it only clears n.victim.
 func (n *Nemesis) aim(ctx context.Context, f fault) (err error) {
 	n.victim = 0
-	if f.who == "" {
+	if f.role == "" {
 		return nil
 	}
-	if n.victim, err = n.find(ctx, f.who); err != nil {
+	if n.victim, err = n.find(ctx, f.role); err != nil {
 		return err
 	}
 	if f.links && n.victim == n.added {
 		n.victim = pick(n.random, n.founders())
 	}
-	n.aimed(fmt.Sprintf("broker %d", n.victim))
+	n.recordFault(fmt.Sprintf("broker %d", n.victim))
 	return nil
 }
 
-// aimed notes that the fault begins.
-func (n *Nemesis) aimed(whom string) {
-	n.recorder.Add(verify.Event{Kind: verify.Fault, Value: n.name, Process: whom})
-	n.say("     %s: %s", n.name, whom)
+// recordFault records and logs the start of the current fault. target describes the brokers that it affects.
+func (n *Nemesis) recordFault(target string) {
+	n.recorder.Add(verify.Event{Kind: verify.Fault, Value: n.name, Process: target})
+	n.logf("     %s: %s", n.name, target)
 }
 
 func (n *Nemesis) kill(node int32) error {
@@ -198,7 +200,7 @@ func (n *Nemesis) kill(node int32) error {
 	return nil
 }
 
-// heal undoes cuts and starts whoever has ended.
+// heal removes all cuts, restarts the brokers that have exited, and records that the cluster is healthy.
 func (n *Nemesis) heal(ctx context.Context) error {
 	if err := n.cluster.Heal(); err != nil {
 		return err
@@ -233,7 +235,7 @@ func (n *Nemesis) revive(ctx context.Context, nodes ...int32) error {
 	return nil
 }
 
-// without lists the nodes but one.
+// without returns a copy of nodes with node removed.
 func without(nodes []int32, node int32) []int32 {
 	return slices.DeleteFunc(slices.Clone(nodes), func(other int32) bool { return other == node })
 }

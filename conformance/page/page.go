@@ -1,9 +1,7 @@
-// Package page writes HTML pages that need nothing else: no script, no font and no
-// picture from elsewhere.
+// Package page writes self-contained HTML pages, without scripts, external fonts or external images.
 //
-// html/template would do the same with more care. It calls methods by names that are
-// only known as a program runs, so the linker keeps every method of every type: a
-// broker that has it in its binary takes 2 MB more.
+// html/template would do the same more safely. But it calls methods by name at run time, so the linker keeps every
+// method of every type, which adds 2 MB to the broker's binary.
 package page
 
 import (
@@ -13,14 +11,13 @@ import (
 	"io"
 )
 
-// A Writer writes one page. What its formats say is markup; what fills them is text,
-// whoever it comes from.
+// A Writer writes one page. Its format strings are markup; their arguments are always escaped as text.
 type Writer struct {
 	w     *bufio.Writer
 	parts []any
 }
 
-// head is what each page begins with: the title and the style follow.
+// head is the start of each page, with a placeholder for the title. The style follows it.
 const head = `<!doctype html>
 <html lang="en">
 <head>
@@ -32,27 +29,27 @@ const head = `<!doctype html>
 <style>
 `
 
-// New begins a page. The style is CSS, written as it is.
+// New writes the start of a page to w, with title as its title and heading, and returns a Writer for the rest. style is
+// CSS and is written unescaped.
 func New(w io.Writer, title, style string) *Writer {
 	p := &Writer{w: bufio.NewWriter(w)}
 	p.Put(head, title)
-	p.w.WriteString(style) // Close tells of an error
+	p.w.WriteString(style) // Close reports any error
 	p.Put("</style>\n</head>\n<body>\n<h1>%s</h1>\n", title)
 	return p
 }
 
-// Put writes markup in which each %s stands for one of the texts, escaped so that it
-// is text wherever markup lets it stand: between tags and in quoted attributes, but
-// not as the address of a link, unless it is known to be one.
+// Put writes markup with each %s replaced by the next of texts, HTML-escaped. The result is safe between tags and in
+// quoted attributes, but a text used as a link's address must be a trusted URL.
 func (p *Writer) Put(markup string, texts ...string) {
 	p.parts = p.parts[:0]
 	for _, text := range texts {
 		p.parts = append(p.parts, html.EscapeString(text))
 	}
-	fmt.Fprintf(p.w, markup, p.parts...) // Close tells of an error
+	fmt.Fprintf(p.w, markup, p.parts...) // Close reports any error
 }
 
-// Close ends the page, and tells of the first error that writing it met.
+// Close writes the end of the page, flushes it, and returns the first write error.
 func (p *Writer) Close() error {
 	p.Put("</body>\n</html>\n")
 	return p.w.Flush()

@@ -12,13 +12,13 @@ type areaCases struct {
 	results []conformance.Result
 }
 
-// area is the first part of an id.
+// area returns the part of a case id before the first slash.
 func area(id string) string {
 	first, _, _ := strings.Cut(id, "/")
 	return first
 }
 
-// areas parts results by area, in the order in which those come first.
+// areas groups results by area, in order of first appearance.
 func areas(results []conformance.Result) (all []areaCases) {
 	at := map[string]int{}
 	for _, one := range results {
@@ -33,7 +33,7 @@ func areas(results []conformance.Result) (all []areaCases) {
 	return all
 }
 
-// count counts the cases with one of the verdicts, but those that were not run.
+// count returns the number of cases with one of the verdicts, excluding those that were not run.
 func (a areaCases) count(verdicts ...conformance.Verdict) (n int) {
 	for _, r := range a.results {
 		for _, v := range verdicts {
@@ -45,16 +45,16 @@ func (a areaCases) count(verdicts ...conformance.Verdict) (n int) {
 	return n
 }
 
-// kept, broken and differs count the rules of an area. A case that passed although it was
-// expected to fail is kept.
+// kept, broken and differs count the rules of an area that passed, that failed, and that differ in an allowed way. A
+// case that passed although it was expected to fail counts as kept.
 func (a areaCases) kept() int    { return a.count(conformance.Pass, conformance.UnexpectedPass) }
 func (a areaCases) broken() int  { return a.count(conformance.Fail, conformance.ExpectedFail) }
 func (a areaCases) differs() int { return a.count(conformance.Note) }
 
-// tested counts the rules that the target offers, and that the run came to.
+// tested returns the number of rules in the area that were run and not skipped.
 func (a areaCases) tested() int { return a.kept() + a.broken() + a.differs() }
 
-// shown are the cases that the report explains.
+// shown returns the results that the report explains in detail: those with a failed check, and unexpected passes.
 func (a areaCases) shown() (some []conformance.Result) {
 	for _, r := range a.results {
 		if len(differences(r)) > 0 || r.Verdict == conformance.UnexpectedPass {

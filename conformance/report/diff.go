@@ -9,17 +9,17 @@ import (
 	"github.com/oncelog/oncelog/conformance"
 )
 
-// A Change is one case on which two reports do not agree.
+// A Change is one case whose verdict differs between two reports.
 type Change struct {
 	ID     string              `json:"id"`
 	Title  string              `json:"title"`
 	Level  conformance.Level   `json:"level"`
-	Before conformance.Verdict `json:"before,omitempty"` // "": the case was not there, or not run
+	Before conformance.Verdict `json:"before,omitempty"` // "" if the case was absent or not run
 	After  conformance.Verdict `json:"after,omitempty"`
-	Why    string              `json:"why,omitempty"` // the first difference of the one that differs
+	Why    string              `json:"why,omitempty"` // the first failed check, in the later report if it has one
 }
 
-// Worse says that a rule was kept before and is not after.
+// Worse reports whether the case passed before, and was run but did not pass afterwards.
 func (c Change) Worse() bool {
 	kept := c.Before == conformance.Pass || c.Before == conformance.UnexpectedPass
 	return kept && c.After != conformance.Pass && c.After != conformance.UnexpectedPass && c.After != conformance.Skip && c.After != ""
@@ -48,7 +48,7 @@ func Diff(before, after conformance.Report) []Change {
 	return changes
 }
 
-// why is the first thing that the one that differs differs in.
+// why describes the first failed check of now, or its Reason. If now has neither, it describes that of was.
 func why(was, now conformance.Result) string {
 	if s := firstDifference(now); s != "" {
 		return s
@@ -66,7 +66,7 @@ func DiffText(w io.Writer, changes []Change) error {
 	return table.Flush()
 }
 
-// DiffMarkdown writes changes as a table for a page.
+// DiffMarkdown writes changes as a Markdown table.
 func DiffMarkdown(w io.Writer, changes []Change) error {
 	var b strings.Builder
 	b.WriteString("| case | rule | before | after | why |\n|---|---|---|---|---|\n")

@@ -15,7 +15,7 @@ import (
 //go:embed page.css
 var style string
 
-// HTML writes a report as one page that needs nothing else.
+// HTML writes a report as one self-contained HTML page.
 func HTML(w io.Writer, r conformance.Report) error {
 	p := page.New(w, "Conformance of "+strings.Join(r.Target.Addresses, ","), style)
 	p.Put("<p>%s<br>"+`<span class="soft">suite %s · run %s · %s · %s s</span></p>`+"\n",
@@ -45,7 +45,7 @@ func HTML(w io.Writer, r conformance.Report) error {
 	return p.Close()
 }
 
-// htmlAreas says for each area how many rules the target keeps, with links to the others.
+// htmlAreas writes a table with the number of kept and broken rules in each area, with links to the differences.
 func htmlAreas(p *page.Writer, all []areaCases) {
 	p.Put("<h2>By area</h2>\n<table class=\"areas\"><thead><tr><th>area</th><th>rules kept</th><th>broken</th><th>differs (allowed)</th><th>not supported or not run</th></tr></thead><tbody>\n")
 	for _, a := range all {
@@ -83,7 +83,8 @@ func htmlCounts(p *page.Writer, r conformance.Report) {
 	p.Put("</ul>\n")
 }
 
-// htmlDifference tells of one case what was expected and what came.
+// htmlDifference writes the section for one case that differs: the expected and actual values of its failed checks,
+// links to its trace, and the command that reruns it.
 func htmlDifference(p *page.Writer, r conformance.Result, addresses []string) {
 	p.Put(`<article class="%s" id="%s">`+"\n", class(r.Verdict), r.ID)
 	p.Put(`<p><b>%s</b> <span class="id">%s</span> %s<br>`, string(r.Verdict), r.ID, r.Title)
@@ -101,13 +102,13 @@ func htmlDifference(p *page.Writer, r conformance.Result, addresses []string) {
 	}
 	p.Put("</tbody></table>\n<p>")
 	if r.Trace != "" {
-		p.Put(`<a href="%s">every request and answer</a>, <a href="%s">as lines of JSON</a><br>`, kept(r.Trace, conformance.TimelineFile), kept(r.Trace, conformance.WireFile))
+		p.Put(`<a href="%s">every request and answer</a>, <a href="%s">as lines of JSON</a><br>`, traceURL(r.Trace, conformance.TimelineFile), traceURL(r.Trace, conformance.WireFile))
 	}
 	p.Put("rerun <code>%s</code></p>\n</article>\n", r.Rerun(addresses))
 }
 
-// kept is the address of a file of a trace, beside this page or where the trace is.
-func kept(trace, file string) string {
+// traceURL returns the link to a file in a case's trace directory. It is relative if trace is.
+func traceURL(trace, file string) string {
 	return (&url.URL{Path: filepath.ToSlash(filepath.Join(trace, file))}).String()
 }
 
@@ -126,18 +127,18 @@ func htmlArea(p *page.Writer, a areaCases) {
 			p.Put("%s", r.ID)
 		}
 		p.Put(`</td><td>%s</td><td>%s <span class="soft">%s</span></td><td><span class="%s">%s</span> <span class="soft">%s</span></td></tr>`+"\n",
-			r.Title, string(r.Level), known, class(r.Verdict), r.Label(), because(r))
+			r.Title, string(r.Level), known, class(r.Verdict), r.Label(), detail(r))
 	}
 	p.Put("</tbody></table></details>\n")
 }
 
-// because is why a case has no verdict or another than it seems, or how long it took.
-func because(r conformance.Result) string {
+// detail returns the text shown beside a verdict: the result's Reason or, if there is none, its duration.
+func detail(r conformance.Result) string {
 	if r.Reason != "" {
 		return r.Reason
 	}
 	return fmt.Sprintf("%.0f ms", r.Seconds*1000)
 }
 
-// class is the style of a verdict.
+// class returns the CSS class of a verdict.
 func class(v conformance.Verdict) string { return strings.ToLower(string(v)) }

@@ -5,10 +5,10 @@ import "strings"
 // An impact is what a broken rule means for applications.
 type impact struct {
 	Notice string // what an application would notice
-	Sender string // whose requests the rule is about
+	Sender string // the kind of client that the rule affects
 }
 
-// Who sends requests.
+// The kinds of clients that a rule can affect.
 const (
 	everyClient   = "every client"
 	producers     = "every producer"
@@ -25,8 +25,8 @@ const (
 	sharers       = "share consumers, such as Java's KafkaShareConsumer"
 )
 
-// impacts says what follows if a rule is broken, by case or by section. A case comes
-// before its section.
+// impacts maps a case id or a section to the consequence of breaking its rule. An entry for a case takes precedence
+// over that for its section.
 var impacts = map[string]impact{
 	"protocol/versions":   {"new and old clients cannot agree on a version, and fail to connect or do without features", everyClient},
 	"protocol/versions/4": {"some client versions reject the answer to ApiVersions, and cannot connect; others use a transaction protocol that the broker does not have", everyClient},
@@ -157,7 +157,7 @@ var impacts = map[string]impact{
 	"quota/partitions": {"one client overloads the cluster with new topics", "admin tools with quotas"},
 }
 
-// impactOf finds what a broken rule means; the zero impact if nothing is known.
+// impactOf returns the consequence of breaking the rule with the given case id, or the zero impact if none is known.
 func impactOf(id string) impact {
 	if found, ok := impacts[id]; ok {
 		return found
@@ -165,7 +165,7 @@ func impactOf(id string) impact {
 	return impacts[id[:max(strings.LastIndexByte(id, '/'), 0)]]
 }
 
-// subjects say what the rules of an area are about.
+// subjects describes what the rules of each area are about.
 var subjects = map[string]string{
 	"protocol":    "connections and versions",
 	"idempotence": "retries without duplicates",

@@ -9,8 +9,8 @@ import (
 	"github.com/oncelog/oncelog/conformance/junit"
 )
 
-// JUnit writes a report as JUnit XML: a suite an area, a test a case. What is
-// only noted passes, and says so in its output.
+// JUnit writes a report as JUnit XML, with a suite for each area and a test for each case. A case whose difference is
+// only noted passes, with the difference in its output.
 func JUnit(w io.Writer, r conformance.Report) error {
 	root := junit.Suites{Name: "conformance", Time: junit.Seconds(r.Seconds)}
 	for _, area := range areas(r.Results) {
@@ -40,7 +40,7 @@ func junitCase(r conformance.Result, brokers []string) junit.Case {
 	return c
 }
 
-// firstDifference is the shortest way to say what is wrong.
+// firstDifference describes the result's first failed check in one line, or returns its Reason if no check failed.
 func firstDifference(r conformance.Result) string {
 	if d := differences(r); len(d) > 0 {
 		return fmt.Sprintf("%s: expected %s, actual %s", d[0].What, d[0].Want, d[0].Got)

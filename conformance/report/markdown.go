@@ -8,7 +8,7 @@ import (
 	"github.com/oncelog/oncelog/conformance"
 )
 
-// Markdown writes a report as a page: what differs first, then every case.
+// Markdown writes a report as a Markdown page: a summary by area, the differences, and then a table of all cases.
 func Markdown(w io.Writer, r conformance.Report) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# Conformance of %s\n\n%s. Suite %s, run %s, %s.\n\n**%s**\n",
@@ -36,8 +36,7 @@ func Markdown(w io.Writer, r conformance.Report) error {
 	return err
 }
 
-// markdownAreas says for each area how many rules the target keeps, with links to the
-// others.
+// markdownAreas writes a table with the number of kept and broken rules in each area, with links to the differences.
 func markdownAreas(b *strings.Builder, all []areaCases) {
 	b.WriteString("\n| area | rules kept | broken | differs (allowed) | not supported or not run |\n|---|---|---|---|---|\n")
 	for _, a := range all {
@@ -67,5 +66,5 @@ func markdownDifference(b *strings.Builder, r conformance.Result, d []conformanc
 var markdownEscapes = strings.NewReplacer("\\", "\\\\", "|", "\\|", "\r", " ", "\n", " ", "<", "&lt;", ">", "&gt;", "&", "&amp;",
 	"`", "\\`", "*", "\\*", "_", "\\_", "[", "\\[", "]", "\\]")
 
-// escapeMarkdown makes text from a broker plain text in a cell of a table.
+// escapeMarkdown escapes s, which may come from a broker, so that it appears as plain text in a Markdown table cell.
 func escapeMarkdown(s string) string { return markdownEscapes.Replace(s) }

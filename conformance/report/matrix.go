@@ -8,7 +8,7 @@ import (
 	"github.com/oncelog/oncelog/conformance"
 )
 
-// A Named is a report and what the matrix calls its target.
+// A Named is a report with the name that Matrix shows for its target.
 type Named struct {
 	Name   string
 	Report conformance.Report
@@ -20,8 +20,8 @@ var cells = map[conformance.Verdict]string{
 	conformance.Note: "differs", conformance.ExpectedFail: "**fails**", conformance.UnexpectedPass: "✓",
 }
 
-// Matrix writes one table for several targets, a row a case: how many rules
-// each keeps, and which.
+// Matrix writes a Markdown comparison of several targets: a table with the counts of each target, and a table with a
+// row for each case and a column for each target.
 func Matrix(w io.Writer, reports []Named) error {
 	var b strings.Builder
 	b.WriteString("| target | kept | fails | differs (allowed) | not offered | seconds |\n|---|---|---|---|---|---|\n")
@@ -46,8 +46,7 @@ func Matrix(w io.Writer, reports []Named) error {
 	return err
 }
 
-// reached is the verdict on a case; "" where the run did not come to it, as where the
-// case is not in the report.
+// reached returns the result's verdict, or "" if the case was not run, just as for a case that is missing from a report.
 func reached(r conformance.Result) conformance.Verdict {
 	if r.NotRun {
 		return ""
@@ -55,8 +54,8 @@ func reached(r conformance.Result) conformance.Verdict {
 	return r.Verdict
 }
 
-// rows are the cases in the order in which the reports name them first: the
-// case, then its result in each report, empty where it was not run.
+// rows returns one row for each case, in order of first appearance. Element 0 of a row describes the case, and element
+// 1+i is its result in reports[i], or zero if that report lacks it.
 func rows(reports []Named) [][]conformance.Result {
 	var all [][]conformance.Result
 	at := map[string]int{}

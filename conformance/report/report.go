@@ -1,8 +1,7 @@
-// Package report writes what the conformance suite found: for machines (JSON
-// that is read back, JUnit), for people (Markdown, one HTML page), and what
-// differs between two runs.
+// Package report formats the results of the conformance suite for machines (JSON, which it also reads, and JUnit) and
+// for people (Markdown, one HTML page), and compares two runs.
 //
-// It knows reports only; it asks no broker.
+// It works only on reports and never contacts a broker.
 package report
 
 import (
@@ -19,13 +18,13 @@ import (
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
-// ErrNotAReport says that a file holds no report of a version that is known.
+// ErrNotAReport indicates that a file does not contain a report of a known schema version.
 var ErrNotAReport = errors.New("not a report of the conformance suite")
 
-// A Writer writes a report in one form.
+// A Writer writes a report in one format.
 type Writer func(io.Writer, conformance.Report) error
 
-// Forms are the forms a report can be written in, by name.
+// Forms maps the name of each output format to its Writer.
 var Forms = map[string]Writer{
 	"text":     func(w io.Writer, r conformance.Report) error { return r.WriteText(w) },
 	"json":     func(w io.Writer, r conformance.Report) error { return r.WriteJSON(w) },
@@ -34,7 +33,7 @@ var Forms = map[string]Writer{
 	"html":     HTML,
 }
 
-// FormNames lists the forms in order.
+// FormNames returns the names of the output formats, sorted and separated by commas.
 func FormNames() string { return strings.Join(slices.Sorted(maps.Keys(Forms)), ", ") }
 
 // maxLine bounds a line of a report, in bytes: its JSON may be one line.
@@ -66,7 +65,7 @@ func ReadFile(name string) (conformance.Report, error) {
 	return r, err
 }
 
-// WriteFile writes a report to a file in one form.
+// WriteFile writes r to the named file with write. It makes relative trace paths relative to that file's directory.
 func WriteFile(name string, write Writer, r conformance.Report) error {
 	file, err := os.Create(name)
 	if err != nil {
@@ -75,7 +74,7 @@ func WriteFile(name string, write Writer, r conformance.Report) error {
 	r.Results = slices.Clone(r.Results)
 	for i := range r.Results {
 		one := &r.Results[i]
-		// The file points to what lies beside it.
+		// Links in the file must be relative to its own directory.
 		if path, err := filepath.Rel(filepath.Dir(name), one.Trace); err == nil && one.Trace != "" && !filepath.IsAbs(one.Trace) {
 			one.Trace = path
 		}
@@ -83,12 +82,12 @@ func WriteFile(name string, write Writer, r conformance.Report) error {
 	return errors.Join(write(file, r), file.Close())
 }
 
-// differences are the checks that were not as demanded.
+// differences returns the result's failed checks.
 func differences(r conformance.Result) []conformance.Check {
 	return slices.DeleteFunc(slices.Clone(r.Checks), func(c conformance.Check) bool { return c.OK })
 }
 
-// targetLine says in one line what was judged.
+// targetLine describes the tested broker in one line: its addresses, Kafka version, broker count and features.
 func targetLine(r conformance.Report) string {
 	line := fmt.Sprintf("%s, speaks Kafka %s (from ApiVersions), brokers: %d", strings.Join(r.Target.Addresses, ","),
 		strings.TrimPrefix(r.Target.Speaks, "v"), r.Target.Brokers)

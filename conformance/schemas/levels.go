@@ -7,7 +7,7 @@ import (
 	"github.com/oncelog/oncelog/conformance"
 )
 
-// An evolution is a change of a schema. A subject with some levels accepts it, one with others does not.
+// An evolution is a change to a schema that some compatibility levels accept and others reject.
 type evolution struct {
 	what     string
 	from, to string
@@ -15,7 +15,7 @@ type evolution struct {
 	forward  bool // readers with the old schema can read newer records
 }
 
-// A language is a type of schemas, with changes that show its rules.
+// A language is a schema type, with changes that exercise its compatibility rules.
 type language struct {
 	id, kind, source string
 	changes          []evolution
@@ -49,7 +49,7 @@ var languages = []language{
 	}},
 }
 
-// levelRules are one for each type of schemas and level, and one for versions before the latest.
+// levelRules returns one rule for each schema type and compatibility level, and one for transitive compatibility.
 func levelRules() (all []rule) {
 	for _, l := range languages {
 		for _, level := range []string{"BACKWARD", "FORWARD", "FULL"} {
@@ -71,27 +71,27 @@ func (s *session) checkLevel(l language, level string) {
 	for i, e := range l.changes {
 		addition := fmt.Sprint("-", i)
 		versions := s.versions(addition)
-		s.ask(http.MethodPut, "/config/"+s.subject+addition, sent{"compatibility": level})
-		s.register(addition, sent{"schema": e.from, "schemaType": l.kind})
+		s.do(http.MethodPut, "/config/"+s.subject+addition, requestBody{"compatibility": level})
+		s.register(addition, requestBody{"schema": e.from, "schemaType": l.kind})
 		accepted := map[string]bool{"BACKWARD": e.backward, "FORWARD": e.forward, "FULL": e.backward && e.forward}[level]
-		next := sent{"schema": e.to, "schemaType": l.kind}
-		told := s.ask(http.MethodPost, "/compatibility"+versions+"/latest", next)
-		s.expect("asked about "+e.what, told.field("is_compatible"), accepted)
+		next := requestBody{"schema": e.to, "schemaType": l.kind}
+		resp := s.do(http.MethodPost, "/compatibility"+versions+"/latest", next)
+		s.expect("asked about "+e.what, resp.field("is_compatible"), accepted)
 		status := http.StatusConflict
 		if accepted {
 			status = http.StatusOK
 		}
-		s.expect("registering "+e.what, s.ask(http.MethodPost, versions, next).status, status)
+		s.expect("registering "+e.what, s.do(http.MethodPost, versions, next).status, status)
 	}
 }
 
 func checkTransitive(s *session) {
 	for level, status := range map[string]int{"BACKWARD": http.StatusOK, "BACKWARD_TRANSITIVE": http.StatusConflict} {
 		addition := "-" + level
-		s.ask(http.MethodPut, "/config/"+s.subject+addition, sent{"compatibility": "NONE"})
+		s.do(http.MethodPut, "/config/"+s.subject+addition, requestBody{"compatibility": "NONE"})
 		s.register(addition, avro(`"string"`))
 		s.register(addition, avro(`"int"`))
-		s.ask(http.MethodPut, "/config/"+s.subject+addition, sent{"compatibility": level})
-		s.expect(level, s.ask(http.MethodPost, s.versions(addition), avro(`"long"`)).status, status)
+		s.do(http.MethodPut, "/config/"+s.subject+addition, requestBody{"compatibility": level})
+		s.expect(level, s.do(http.MethodPost, s.versions(addition), avro(`"long"`)).status, status)
 	}
 }

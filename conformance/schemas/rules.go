@@ -9,7 +9,7 @@ import (
 	"github.com/oncelog/oncelog/conformance"
 )
 
-// Schemas of the rules.
+// The schemas that the rules use.
 const (
 	user        = `{"type":"record","name":"User","fields":[{"name":"id","type":"long"}]}`
 	spacedUser  = `{ "type": "record", "name": "User", "fields": [ { "name": "id", "type": "long" } ] }`
@@ -19,8 +19,8 @@ const (
 	userAddress = `{"type":"record","name":"User","namespace":"com.shop","fields":[{"name":"home","type":"com.shop.Address"}]}`
 )
 
-// enum is a schema that no other session has.
-func (s *session) enum(symbols string) sent {
+// enum returns a request body with an Avro enum schema that is unique to this session.
+func (s *session) enum(symbols string) requestBody {
 	return avro(fmt.Sprintf(`{"type":"enum","name":"E%x","symbols":["%s"]}`, s.subject, symbols))
 }
 
@@ -31,17 +31,17 @@ var rules = []rule{
 			s.expect("the id of the same schema", s.register("", avro(user)), id)
 			s.expect("with other white space", s.register("", avro(spacedUser)), id)
 			s.expect("in another subject", s.register("-2", avro(user)), id)
-			s.expect("versions", s.ask(http.MethodGet, s.versions(""), nil).text, "[1]")
+			s.expect("versions", s.do(http.MethodGet, s.versions(""), nil).text, "[1]")
 		}},
 	{"register/2", "a schema that breaks the level of its subject is refused with status 409",
 		"API reference, POST /subjects/(subject)/versions; RestIncompatibleSchemaException", "", func(s *session) {
 			s.register("", avro(user))
-			s.refused("a new field without a default", s.ask(http.MethodPost, s.versions(""), avro(userAge)), 40901)
+			s.refused("a new field without a default", s.do(http.MethodPost, s.versions(""), avro(userAge)), 40901)
 		}},
 	{"register/3", "a schema that cannot be parsed, or of an unknown type, is refused with code 42201",
 		"API reference, POST /subjects/(subject)/versions; RestInvalidSchemaException", "", func(s *session) {
-			s.refused("half a schema", s.ask(http.MethodPost, s.versions(""), avro(`{"type":"record"`)), 42201)
-			s.refused("type YAML", s.ask(http.MethodPost, s.versions(""), sent{"schema": "a: 1", "schemaType": "YAML"}), 42201)
+			s.refused("half a schema", s.do(http.MethodPost, s.versions(""), avro(`{"type":"record"`)), 42201)
+			s.refused("type YAML", s.do(http.MethodPost, s.versions(""), requestBody{"schema": "a: 1", "schemaType": "YAML"}), 42201)
 		}},
 	{"register/4", "different schemas that are registered at the same time get different ids",
 		"API reference: an id is unique in the registry", "", func(s *session) {
@@ -53,9 +53,9 @@ var rules = []rule{
 			var all sync.WaitGroup
 			for i := range writers {
 				all.Go(func() {
-					told, err := s.config.ask(s.ctx, http.MethodPost, fmt.Sprintf("/subjects/%s-%d/versions", s.subject, i), s.enum(fmt.Sprint("A", i)))
+					resp, err := s.config.do(s.ctx, http.MethodPost, fmt.Sprintf("/subjects/%s-%d/versions", s.subject, i), s.enum(fmt.Sprint("A", i)))
 					if err == nil {
-						ids[i] = fmt.Sprint(told.field("id"))
+						ids[i] = fmt.Sprint(resp.field("id"))
 					}
 				})
 			}
@@ -66,104 +66,104 @@ var rules = []rule{
 	{"lookup/1", "POST to a subject finds a schema, and says whether the subject or only the schema is missing",
 		"API reference, POST /subjects/(subject)", "", func(s *session) {
 			id := s.register("", avro(user))
-			found := s.ask(http.MethodPost, "/subjects/"+s.subject, avro(spacedUser))
+			found := s.do(http.MethodPost, "/subjects/"+s.subject, avro(spacedUser))
 			s.expect("id and version", fmt.Sprint(found.field("id"), " ", found.field("version")), fmt.Sprint(id, " ", 1))
-			s.refused("another schema", s.ask(http.MethodPost, "/subjects/"+s.subject, avro(userNote)), 40403)
-			s.refused("another subject", s.ask(http.MethodPost, "/subjects/"+s.subject+"-none", avro(user)), 40401)
+			s.refused("another schema", s.do(http.MethodPost, "/subjects/"+s.subject, avro(userNote)), 40403)
+			s.refused("another subject", s.do(http.MethodPost, "/subjects/"+s.subject+"-none", avro(user)), 40401)
 		}},
 	{"read/1", "latest and -1 are the newest version; 0 and words are no versions",
 		"API reference, GET /subjects/(subject)/versions/(versionId)", "", func(s *session) {
 			s.register("", avro(user))
 			s.register("", avro(userNote))
 			for _, name := range []string{"latest", "-1"} {
-				s.expect(name, s.ask(http.MethodGet, s.versions("")+"/"+name, nil).field("version"), 2)
+				s.expect(name, s.do(http.MethodGet, s.versions("")+"/"+name, nil).field("version"), 2)
 			}
-			s.refused("version 0", s.ask(http.MethodGet, s.versions("")+"/0", nil), 42202)
-			s.refused("version first", s.ask(http.MethodGet, s.versions("")+"/first", nil), 42202)
-			s.refused("version 9", s.ask(http.MethodGet, s.versions("")+"/9", nil), 40402)
+			s.refused("version 0", s.do(http.MethodGet, s.versions("")+"/0", nil), 42202)
+			s.refused("version first", s.do(http.MethodGet, s.versions("")+"/first", nil), 42202)
+			s.refused("version 9", s.do(http.MethodGet, s.versions("")+"/9", nil), 40402)
 		}},
 	{"read/2", "a schema can be read by its id, and an unknown id is answered with code 40403",
 		"API reference, GET /schemas/ids/(id)", "", func(s *session) {
 			id := s.register("", avro(spacedUser))
-			s.expect("schema", s.ask(http.MethodGet, fmt.Sprint("/schemas/ids/", id), nil).field("schema"), user)
-			s.expect("only the text", s.ask(http.MethodGet, s.versions("")+"/1/schema", nil).text, user)
-			s.refused("id 2147483647", s.ask(http.MethodGet, "/schemas/ids/2147483647", nil), 40403)
+			s.expect("schema", s.do(http.MethodGet, fmt.Sprint("/schemas/ids/", id), nil).field("schema"), user)
+			s.expect("only the text", s.do(http.MethodGet, s.versions("")+"/1/schema", nil).text, user)
+			s.refused("id 2147483647", s.do(http.MethodGet, "/schemas/ids/2147483647", nil), 40403)
 		}},
 	{"read/3", "the registry tells which subjects and versions have an id",
 		"API reference, GET /schemas/ids/(id)/versions", "", func(s *session) {
 			id := s.register("", s.enum("A"))
 			s.register("-2", s.enum("A"))
-			s.expect("subjects", s.ask(http.MethodGet, fmt.Sprintf("/schemas/ids/%v/subjects", id), nil).text,
+			s.expect("subjects", s.do(http.MethodGet, fmt.Sprintf("/schemas/ids/%v/subjects", id), nil).text,
 				fmt.Sprintf(`["%s","%[1]s-2"]`, s.subject))
 		}},
 	{"reference/1", "a schema can use one of another subject, which then cannot be deleted",
 		"API reference, GET /subjects/(subject)/versions/(versionId)/referencedby; RestReferenceExistsException", "", func(s *session) {
 			s.register("", avro(address))
 			uses := avro(userAddress)
-			uses["references"] = []sent{{"name": "com.shop.Address", "subject": s.subject, "version": 1}}
+			uses["references"] = []requestBody{{"name": "com.shop.Address", "subject": s.subject, "version": 1}}
 			id := s.register("-user", uses)
-			s.expect("referencedby", s.ask(http.MethodGet, s.versions("")+"/1/referencedby", nil).text, fmt.Sprintf("[%v]", id))
-			s.refused("delete the version", s.ask(http.MethodDelete, s.versions("")+"/1", nil), 42206)
-			s.refused("delete the subject", s.ask(http.MethodDelete, "/subjects/"+s.subject, nil), 42206)
+			s.expect("referencedby", s.do(http.MethodGet, s.versions("")+"/1/referencedby", nil).text, fmt.Sprintf("[%v]", id))
+			s.refused("delete the version", s.do(http.MethodDelete, s.versions("")+"/1", nil), 42206)
+			s.refused("delete the subject", s.do(http.MethodDelete, "/subjects/"+s.subject, nil), 42206)
 		}},
 	{"reference/2", "a reference to a missing version is refused with code 42201",
 		"AbstractSchemaProvider.resolveReferences", "", func(s *session) {
 			uses := avro(userAddress)
-			uses["references"] = []sent{{"name": "com.shop.Address", "subject": s.subject + "-none", "version": 1}}
-			s.refused("register", s.ask(http.MethodPost, s.versions(""), uses), 42201)
+			uses["references"] = []requestBody{{"name": "com.shop.Address", "subject": s.subject + "-none", "version": 1}}
+			s.refused("register", s.do(http.MethodPost, s.versions(""), uses), 42201)
 		}},
 	{"delete/1", "a deleted version is not listed, but can be read by its id",
 		"API reference, DELETE /subjects/(subject)/versions/(version)", "", func(s *session) {
 			id := s.register("", avro(user))
 			s.register("", avro(userNote))
-			s.expect("answer", s.ask(http.MethodDelete, s.versions("")+"/1", nil).text, "1")
-			s.expect("versions", s.ask(http.MethodGet, s.versions(""), nil).text, "[2]")
-			s.expect("versions with deleted=true", s.ask(http.MethodGet, s.versions("")+"?deleted=true", nil).text, "[1,2]")
-			s.expect("schema by its id", s.ask(http.MethodGet, fmt.Sprint("/schemas/ids/", id), nil).field("schema"), user)
-			s.refused("delete it again", s.ask(http.MethodDelete, s.versions("")+"/1", nil), 40406)
+			s.expect("answer", s.do(http.MethodDelete, s.versions("")+"/1", nil).text, "1")
+			s.expect("versions", s.do(http.MethodGet, s.versions(""), nil).text, "[2]")
+			s.expect("versions with deleted=true", s.do(http.MethodGet, s.versions("")+"?deleted=true", nil).text, "[1,2]")
+			s.expect("schema by its id", s.do(http.MethodGet, fmt.Sprint("/schemas/ids/", id), nil).field("schema"), user)
+			s.refused("delete it again", s.do(http.MethodDelete, s.versions("")+"/1", nil), 40406)
 		}},
 	{"delete/2", "only what was deleted can be deleted permanently",
 		"API reference, DELETE /subjects/(subject)", "", func(s *session) {
 			id := s.register("", s.enum("A"))
-			s.refused("subject", s.ask(http.MethodDelete, "/subjects/"+s.subject+"?permanent=true", nil), 40405)
-			s.refused("version", s.ask(http.MethodDelete, s.versions("")+"/1?permanent=true", nil), 40407)
-			s.expect("delete", s.ask(http.MethodDelete, "/subjects/"+s.subject, nil).text, "[1]")
-			s.refused("delete again", s.ask(http.MethodDelete, "/subjects/"+s.subject, nil), 40404)
-			s.expect("delete permanently", s.ask(http.MethodDelete, "/subjects/"+s.subject+"?permanent=true", nil).text, "[1]")
-			s.refused("schema by its id", s.ask(http.MethodGet, fmt.Sprint("/schemas/ids/", id), nil), 40403)
+			s.refused("subject", s.do(http.MethodDelete, "/subjects/"+s.subject+"?permanent=true", nil), 40405)
+			s.refused("version", s.do(http.MethodDelete, s.versions("")+"/1?permanent=true", nil), 40407)
+			s.expect("delete", s.do(http.MethodDelete, "/subjects/"+s.subject, nil).text, "[1]")
+			s.refused("delete again", s.do(http.MethodDelete, "/subjects/"+s.subject, nil), 40404)
+			s.expect("delete permanently", s.do(http.MethodDelete, "/subjects/"+s.subject+"?permanent=true", nil).text, "[1]")
+			s.refused("schema by its id", s.do(http.MethodGet, fmt.Sprint("/schemas/ids/", id), nil), 40403)
 		}},
 	{"delete/3", "a schema that is registered again after a deletion keeps its id, and gets the next version",
 		"KafkaSchemaRegistry.register", "", func(s *session) {
 			id := s.register("", avro(user))
-			s.ask(http.MethodDelete, "/subjects/"+s.subject, nil)
+			s.do(http.MethodDelete, "/subjects/"+s.subject, nil)
 			s.expect("id", s.register("", avro(user)), id)
-			s.expect("versions", s.ask(http.MethodGet, s.versions(""), nil).text, "[2]")
+			s.expect("versions", s.do(http.MethodGet, s.versions(""), nil).text, "[2]")
 		}},
 	{"config/1", "a subject has no level of its own until one is set, and its schemas are then checked with it",
 		"API reference, PUT /config/(subject)", "", func(s *session) {
 			path := "/config/" + s.subject
 			s.register("", avro(user))
-			s.refused("before", s.ask(http.MethodGet, path, nil), 40408)
-			s.expect("set", s.ask(http.MethodPut, path, sent{"compatibility": "NONE"}).field("compatibility"), "NONE")
-			s.expect("after", s.ask(http.MethodGet, path, nil).field("compatibilityLevel"), "NONE")
+			s.refused("before", s.do(http.MethodGet, path, nil), 40408)
+			s.expect("set", s.do(http.MethodPut, path, requestBody{"compatibility": "NONE"}).field("compatibility"), "NONE")
+			s.expect("after", s.do(http.MethodGet, path, nil).field("compatibilityLevel"), "NONE")
 			s.register("", avro(userAge))
-			s.refused("an unknown level", s.ask(http.MethodPut, path, sent{"compatibility": "SIDEWAYS"}), 42203)
+			s.refused("an unknown level", s.do(http.MethodPut, path, requestBody{"compatibility": "SIDEWAYS"}), 42203)
 		}},
 	{"mode/1", "nothing can be registered in a subject whose mode is READONLY",
 		"API reference, PUT /mode/(subject)", conformance.Should, func(s *session) {
 			s.versions("")
-			s.expect("set", s.ask(http.MethodPut, "/mode/"+s.subject, sent{"mode": "READONLY"}).field("mode"), "READONLY")
-			s.refused("register", s.ask(http.MethodPost, s.versions(""), avro(user)), 42205)
+			s.expect("set", s.do(http.MethodPut, "/mode/"+s.subject, requestBody{"mode": "READONLY"}).field("mode"), "READONLY")
+			s.refused("register", s.do(http.MethodPost, s.versions(""), avro(user)), 42205)
 		}},
 	{"context/1", "each context gives its own ids, beginning with 1",
 		"Documentation, Schema contexts; IncrementalIdGenerator", conformance.Should, func(s *session) {
 			name := ":." + s.subject + ":a"
 			s.used = append(s.used, name)
-			s.expect("the first id", s.ask(http.MethodPost, "/subjects/"+name+"/versions", avro(user)).field("id"), 1)
+			s.expect("the first id", s.do(http.MethodPost, "/subjects/"+name+"/versions", avro(user)).field("id"), 1)
 		}},
 	{"http/1", "answers have the media type of schema registries",
 		"API reference, Content types", "", func(s *session) {
-			kind := s.ask(http.MethodGet, "/subjects", nil).kind
+			kind := s.do(http.MethodGet, "/subjects", nil).kind
 			s.expect("type", kind, "application/vnd.schemaregistry.v1+json")
 		}},
 }

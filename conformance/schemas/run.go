@@ -1,7 +1,7 @@
-// Package schemas judges whether a schema registry answers as Confluent's does.
+// Package schemas tests whether a schema registry responds like Confluent's.
 //
-// Its rules are what serializers and build tools rely on. Each says where it comes from: the API reference, or a class of
-// Confluent's registry 8.3.1. They are in rules.go, those for each kind of schemas in levels.go.
+// Its rules cover what serializers and build tools rely on. Each names its source: the API reference, or a class of
+// Confluent's registry 8.3.1. They are in rules.go, and those for each schema type are in levels.go.
 package schemas
 
 import (
@@ -24,26 +24,26 @@ import (
 	"github.com/oncelog/oncelog/conformance"
 )
 
-// A Config says which registry to judge, and how.
+// A Config specifies which registry to test, and how.
 type Config struct {
 	URL         string
-	HTTP        *http.Client // logs in if the registry asks for it
-	Filter      []string     // ids or their beginnings; none: every rule
-	AllowRemote bool         // judge a registry that is not on this machine
+	HTTP        *http.Client // must log in if the registry requires it
+	Filter      []string     // rule ids or their leading parts; empty selects every rule
+	AllowRemote bool         // allow a registry that is not on this machine
 	Strict      bool         // a difference in a SHOULD rule fails
 }
 
 // A rule is one thing that clients rely on.
 type rule struct {
 	id, title, source string
-	level             conformance.Level // "": MUST
+	level             conformance.Level // "" means MUST
 	check             func(*session)
 }
 
-// Prefix begins the ids of all rules.
+// Prefix is the first part of every rule's id.
 const Prefix = "registry"
 
-// Cases lists the rules as those for brokers are listed.
+// Cases returns the registry rules as conformance cases, for listing and filtering. Their Run is nil.
 func Cases() []conformance.Case {
 	var cases []conformance.Case
 	for _, r := range slices.Concat(rules, levelRules()) {
@@ -54,9 +54,9 @@ func Cases() []conformance.Case {
 	return cases
 }
 
-// Run judges a registry. It creates subjects of its own, named oncelog-..., and deletes them.
+// Run tests a schema registry and returns the report. It creates its own subjects, named oncelog-..., and deletes them afterwards.
 //
-// Errors: conformance.ErrRemote, conformance.ErrConfig, and those of a registry that does not answer.
+// Errors: conformance.ErrRemote, conformance.ErrConfig, and the error of a registry that does not respond.
 func Run(ctx context.Context, c Config) (conformance.Report, error) {
 	at, err := url.Parse(c.URL)
 	if err != nil || at.Host == "" {
@@ -77,7 +77,7 @@ func Run(ctx context.Context, c Config) (conformance.Report, error) {
 		Schema: conformance.SchemaVersion, Suite: conformance.Version, Run: run, Started: time.Now().UTC(),
 		Target: conformance.Target{Addresses: []string{at.Redacted()}},
 	}
-	if _, err := c.ask(ctx, http.MethodGet, "/subjects", nil); err != nil {
+	if _, err := c.do(ctx, http.MethodGet, "/subjects", nil); err != nil {
 		return conformance.Report{}, err
 	}
 	for _, one := range cases {
@@ -87,7 +87,8 @@ func Run(ctx context.Context, c Config) (conformance.Report, error) {
 	return report, ctx.Err()
 }
 
-// judge checks one rule.
+// judge runs one rule against the registry, deletes its subjects, and returns the result. run is the run's id, which is
+// part of the subject names.
 func (c *Config) judge(ctx context.Context, run string, one conformance.Case) conformance.Result {
 	result := conformance.Result{
 		ID: one.ID, Title: one.Title, Requirement: one.Requirement, Level: one.Level, Verdict: conformance.Pass, Runs: 1,
@@ -102,7 +103,7 @@ func (c *Config) judge(ctx context.Context, run string, one conformance.Case) co
 	all := slices.Concat(rules, levelRules())
 	at := slices.IndexFunc(all, func(r rule) bool { return Prefix+"/"+r.id == one.ID })
 	done := make(chan struct{})
-	go func() { // which a failed demand may end
+	go func() { // a fatal check exits this goroutine
 		defer close(done)
 		all[at].check(s)
 	}()
@@ -120,28 +121,29 @@ func (c *Config) judge(ctx context.Context, run string, one conformance.Case) co
 	return result
 }
 
-// A session is one check of a rule.
+// A session is the state of one run of a rule.
 type session struct {
 	ctx     context.Context
 	config  *Config
-	subject string // one that nobody else uses; names that begin with it are this session's, too
+	subject string // unique; the session also owns all names that start with it
 	used    []string
 	checks  []conformance.Check
 }
 
-// A reply is an answer of the registry.
+// A reply is a response of the registry.
 type reply struct {
 	status int
 	kind   string // the media type
 	text   string
-	body   any // of JSON
+	body   any // decoded JSON, or the text if it is not JSON
 }
 
-// maxReply limits an answer, in bytes.
+// maxReply limits a response, in bytes.
 const maxReply = 16 << 20
 
-// ask sends a request. A body is JSON; a string is sent as it is.
-func (c *Config) ask(ctx context.Context, method, path string, body any) (*reply, error) {
+// do sends an HTTP request to the registry and returns its response. A string body is sent unchanged; any other non-nil
+// body is encoded as JSON.
+func (c *Config) do(ctx context.Context, method, path string, body any) (*reply, error) {
 	content, isText := body.(string)
 	if !isText && body != nil {
 		text, err := json.Marshal(body)
@@ -166,32 +168,33 @@ func (c *Config) ask(ctx context.Context, method, path string, body any) (*reply
 	if err != nil {
 		return nil, err
 	}
-	told := &reply{status: response.StatusCode, kind: response.Header.Get("Content-Type"), text: string(text)}
+	resp := &reply{status: response.StatusCode, kind: response.Header.Get("Content-Type"), text: string(text)}
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
-	if err := decoder.Decode(&told.body); err != nil && !errors.Is(err, io.EOF) {
-		told.body = told.text
+	if err := decoder.Decode(&resp.body); err != nil && !errors.Is(err, io.EOF) {
+		resp.body = resp.text
 	}
-	return told, nil
+	return resp, nil
 }
 
-// ask is Config.ask for a check, which ends if nothing answers.
-func (s *session) ask(method, path string, body any) *reply {
-	told, err := s.config.ask(s.ctx, method, path, body)
+// do sends an HTTP request to the registry and returns its response. If there is none, it records a failed check and ends the rule.
+func (s *session) do(method, path string, body any) *reply {
+	resp, err := s.config.do(s.ctx, method, path, body)
 	if err != nil {
 		s.expect(method+" "+path, err, "an answer")
 		runtime.Goexit()
 	}
-	return told
+	return resp
 }
 
-// expect compares what was seen with what must be.
+// expect records a check that got and want are equal when formatted with fmt.Sprint.
 func (s *session) expect(what string, got, want any) {
 	g, w := fmt.Sprint(got), fmt.Sprint(want)
 	s.checks = append(s.checks, conformance.Check{What: what, Want: w, Got: g, OK: g == w})
 }
 
-// refused expects an error. Its code can be the HTTP status alone, as in older versions.
+// refused checks that r has the registry error code code, and the HTTP status given by its first three digits. It also
+// accepts the status alone as the error code, as older versions send it.
 func (s *session) refused(what string, r *reply, code int) {
 	got, status := fmt.Sprint(r.field("error_code")), code/100
 	if got == fmt.Sprint(status) {
@@ -200,13 +203,13 @@ func (s *session) refused(what string, r *reply, code int) {
 	s.expect(what, fmt.Sprintf("%d %s", r.status, got), fmt.Sprintf("%d %d", status, code))
 }
 
-// field is one of a JSON object, nil if there is none.
+// field returns the named field of the response's JSON object, or nil if there is none.
 func (r *reply) field(name string) any {
 	object, _ := r.body.(map[string]any)
 	return object[name]
 }
 
-// versions is the address of a subject's versions. An addition to its name makes it another subject.
+// versions returns the URL path of the versions of the subject s.subject+addition, and registers that subject for cleanup.
 func (s *session) versions(addition string) string {
 	name := s.subject + addition
 	if !slices.Contains(s.used, name) {
@@ -216,13 +219,14 @@ func (s *session) versions(addition string) string {
 }
 
 // A sent is the body of a request about a schema.
-type sent map[string]any
+type requestBody map[string]any
 
-func avro(schema string) sent { return sent{"schema": schema} }
+func avro(schema string) requestBody { return requestBody{"schema": schema} }
 
-// register stores a schema that must be accepted, and returns its id.
-func (s *session) register(addition string, schema sent) any {
-	r := s.ask(http.MethodPost, s.versions(addition), schema)
+// register registers a schema under the subject s.subject+addition and returns its id. If the registry rejects it, the
+// rule ends as failed.
+func (s *session) register(addition string, schema requestBody) any {
+	r := s.do(http.MethodPost, s.versions(addition), schema)
 	if r.status != http.StatusOK {
 		s.expect("register "+fmt.Sprint(schema["schema"]), fmt.Sprint(r.status, " ", r.text), http.StatusOK)
 		runtime.Goexit()
@@ -230,7 +234,7 @@ func (s *session) register(addition string, schema sent) any {
 	return r.field("id")
 }
 
-// cleanUp deletes the subjects of the session, those that others refer to last.
+// cleanUp deletes the session's subjects in reverse order of use, so that referenced subjects go last.
 func (s *session) cleanUp() {
 	ctx := context.WithoutCancel(s.ctx)
 	for _, name := range slices.Backward(s.used) {
@@ -239,8 +243,8 @@ func (s *session) cleanUp() {
 			{http.MethodDelete, "/mode/" + url.PathEscape(name)}, {http.MethodDelete, "/config/" + url.PathEscape(name)},
 			{http.MethodDelete, path}, {http.MethodDelete, path + "?permanent=true"},
 		} {
-			if _, err := s.config.ask(ctx, one.method, one.path, nil); err != nil {
-				return // the registry is gone; the next rule says so
+			if _, err := s.config.do(ctx, one.method, one.path, nil); err != nil {
+				return // the registry is gone; the next rule reports that
 			}
 		}
 	}

@@ -1,5 +1,5 @@
-// Package sharegroup does what franz-go leaves to those who use share groups (KIP-932): it configures a group, and tells
-// it of a dead member.
+// Package sharegroup provides the share group (KIP-932) operations that franz-go lacks, such as configuring a group and
+// removing a dead member.
 package sharegroup
 
 import (
@@ -15,8 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The settings of a group that say where a new one begins, which records it gets, how long a worker may take, and how often a
-// record is delivered.
+// The group settings for a new group's start offset, the isolation level, the record lock duration and the delivery limit.
 const (
 	OffsetReset   = "share.auto.offset.reset"
 	Isolation     = "share.isolation.level"
@@ -24,7 +23,7 @@ const (
 	DeliveryLimit = "share.delivery.count.limit"
 )
 
-// Configure changes settings of a group, which need not exist yet.
+// Configure sets the given settings of a group, which need not exist yet.
 func Configure(ctx context.Context, client *kgo.Client, group string, settings map[string]string) error {
 	resource := kmsg.NewIncrementalAlterConfigsRequestResource()
 	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeGroupConfig, group
@@ -35,11 +34,11 @@ func Configure(ctx context.Context, client *kgo.Client, group string, settings m
 	}
 	request := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	request.Resources = append(request.Resources, resource)
-	answer, err := request.RequestWith(ctx, client)
+	resp, err := request.RequestWith(ctx, client)
 	if err != nil {
 		return fmt.Errorf("configure group %s: %w", group, err)
 	}
-	for _, r := range answer.Resources {
+	for _, r := range resp.Resources {
 		if err := kerr.ErrorForCode(r.ErrorCode); err != nil && r.ErrorMessage != nil {
 			return fmt.Errorf("configure group %s: %w (%s)", group, err, *r.ErrorMessage)
 		} else if err != nil {
@@ -49,8 +48,8 @@ func Configure(ctx context.Context, client *kgo.Client, group string, settings m
 	return nil
 }
 
-// Bury removes a dead member from its group, which otherwise leaves partitions to the member until its session has timed
-// out. The member is named by its client id: franz-go does not tell the member id.
+// Bury removes a dead member from its share group, which would otherwise keep partitions assigned to it until its
+// session times out. The member is identified by its client id, because franz-go does not expose the member id.
 func Bury(ctx context.Context, client *kgo.Client, group, clientID string) error {
 	groups, err := kadm.NewClient(client).DescribeShareGroups(ctx, group)
 	if err == nil {
@@ -70,19 +69,19 @@ func Bury(ctx context.Context, client *kgo.Client, group, clientID string) error
 	return nil
 }
 
-// Leave removes a member from its group.
+// Leave removes the member with the given id from a share group, by sending the leave heartbeat on its behalf.
 func Leave(ctx context.Context, client *kgo.Client, group, member string) error {
 	request := kmsg.NewPtrShareGroupHeartbeatRequest()
 	request.GroupID, request.MemberID = group, member
-	request.MemberEpoch = -1 // it leaves
-	answer, err := request.RequestWith(ctx, client)
+	request.MemberEpoch = -1 // the epoch that means "leave"
+	resp, err := request.RequestWith(ctx, client)
 	if err != nil {
 		return err
 	}
-	return kerr.ErrorForCode(answer.ErrorCode)
+	return kerr.ErrorForCode(resp.ErrorCode)
 }
 
-// Done says whether all records of some partitions are acknowledged or given up.
+// Done reports whether the share group has acknowledged or given up all records of the given partitions, so that its lag is zero.
 func Done(ctx context.Context, client *kgo.Client, group string, of kadm.TopicsSet) (bool, error) {
 	groups, err := kadm.NewClient(client).DescribeShareGroupOffsets(ctx, group)
 	if err == nil {
@@ -94,7 +93,7 @@ func Done(ctx context.Context, client *kgo.Client, group string, of kadm.TopicsS
 	done := true
 	of.Each(func(topic string, partition int32) {
 		offset, known := groups[group].Offsets.Lookup(topic, partition)
-		done = done && known && offset.Lag == 0 // -1: nothing was delivered yet
+		done = done && known && offset.Lag == 0 // the lag is -1 before the first delivery
 	})
 	return done, nil
 }

@@ -8,83 +8,80 @@ import (
 	"time"
 )
 
-// An Anomaly is a promise that a history shows broken.
+// An Anomaly is a violation of a guarantee, found in a history.
 type Anomaly struct {
-	Name   string `json:"name"`   // Jepsen's where it means the same, such as lost-write or G1a-aborted-read
-	Detail string `json:"detail"` // which values and offsets
-	Event  int    `json:"event"`  // where in the history it shows
+	Name   string `json:"name"`   // such as lost-write or G1a-aborted-read; Jepsen's name if it has one
+	Detail string `json:"detail"` // the values and offsets involved
+	Event  int    `json:"event"`  // the position in the history at which it appears
 }
 
-// NotJudged is the name of what is no anomaly: a check that was given up. Whether the
-// promise was kept is not known.
+// NotJudged is the Name of a pseudo-anomaly for a check that was abandoned. Whether its guarantee held is unknown.
 const NotJudged = "not-judged"
 
 func (a Anomaly) String() string { return fmt.Sprintf("%s: %s (event %d)", a.Name, a.Detail, a.Event) }
 
-// Floors are what a run has to achieve to count: a run without load finds no
-// anomaly, and proves nothing.
+// Floors are the minimum amounts of work that a run must do to count: a run without load finds no anomaly and proves nothing.
 type Floors struct {
 	Acked, Ended, Kills int // in each round
 	Aborted, Committed  int // transactions in the whole run
-	Transactions        int // of which it is known how they ended, likewise
-	Transformed         int // records of pipelines that a reader of committed data sees
-	Read, Positions     int // records read while following; commits of groups
-	Grants              int // producer ids given
+	Transactions        int // with a known outcome, in the whole run
+	Transformed         int // pipeline output records that a read_committed reader sees
+	Read, Positions     int // records read by tailing readers; offset commits of groups
+	Grants              int // producer ids granted
 
-	Faults    map[string]int // how often each was done
-	AllFaults int            // how often any was
+	Faults    map[string]int // how often each fault was injected
+	AllFaults int            // total number of injected faults
 
 	Transfers int // between accounts, committed
 	Polled    int // records that transactions read
 
 	ClientKills, Zombies, LateCopies, LostAnswers, Cuts int
 
-	Taken           int // records that members of the group were given that changes its protocol
-	ProtocolChanges int // of its members
+	Taken           int // records delivered to members of the group that changes its protocol
+	ProtocolChanges int // protocol changes of that group's members
 
-	Delivered, Redelivered int // records that workers of a share group were given; those that they were given again
+	Delivered, Redelivered int // records delivered to share group workers; redeliveries among them
 }
 
-// Figures say how much a run achieved.
+// Figures count how much work a run did.
 type Figures struct {
 	Events, Rounds, Kills      int
 	Acked, Failed              int // records
-	Committed, Aborted, Unsure int // transactions; unsure: not told how they ended
+	Committed, Aborted, Unsure int // transactions; Unsure counts those with an unknown outcome
 	Transformed                int
 	Transfers                  int // committed
 	Polled                     int // records that transactions read
 	Read, Positions, Grants    int
 	Took                       time.Duration
 
-	Faults                                              map[string]int // how often each was done
+	Faults                                              map[string]int // how often each fault was injected
 	ClientKills, Zombies, LateCopies, LostAnswers, Cuts int
 	Taken, ProtocolChanges                              int
 	Delivered, Redelivered                              int // to workers of share groups
 
-	Recovery       time.Duration // the longest from everything being well to the next acknowledgement
-	RecoveryOfEach time.Duration // the longest to the next one in a partition, of all partitions
+	Recovery       time.Duration // the longest time from a heal to the next acknowledgement
+	RecoveryOfEach time.Duration // the longest such time for any single partition
 }
 
-// A Verdict is what Judge says of a history. A run passes with no anomaly and
-// with nothing missed.
+// A Verdict is the result of Judge for a history. A run passes if Anomalies and Missed are empty.
 type Verdict struct {
 	Anomalies []Anomaly
-	Allowed   []Anomaly // what Kafka does not promise to prevent, for information
-	Missed    []string  // floors, each with what was demanded and what came; and what was not judged
-	NotJudged []Anomaly // checks that were given up, which are in Missed too
+	Allowed   []Anomaly // anomalies that Kafka does not promise to prevent, for information
+	Missed    []string  // floors that were not reached, with the required and actual counts, and abandoned checks
+	NotJudged []Anomaly // abandoned checks, which are also listed in Missed
 	Figures   Figures
 }
 
-// An Outcome is a verdict in a word.
+// An Outcome summarizes a verdict in one word.
 type Outcome string
 
 const (
-	Passed       Outcome = "passed"       // no promise was broken
-	Failed       Outcome = "failed"       // one was
-	Inconclusive Outcome = "inconclusive" // none is known to be, but too little was done or judged to say so of all
+	Passed       Outcome = "passed"       // no guarantee was violated
+	Failed       Outcome = "failed"       // a guarantee was violated
+	Inconclusive Outcome = "inconclusive" // no violation was found, but too little was done or checked
 )
 
-// Outcome sums a verdict up.
+// Outcome returns Failed if there is an anomaly, Inconclusive if a floor was missed or a check abandoned, and otherwise Passed.
 func (v Verdict) Outcome() Outcome {
 	switch {
 	case len(v.Anomalies) > 0:
@@ -95,7 +92,7 @@ func (v Verdict) Outcome() Outcome {
 	return Passed
 }
 
-// Judge checks a history and counts what it achieved.
+// Judge runs all checks on a history, counts the work that it contains, and compares the counts with the floors.
 func Judge(h History, f Floors) Verdict {
 	figures, x := figuresOf(h), newIndex(h)
 	v := Verdict{Allowed: x.run(allowedCycles), Missed: missed(h, f, figures), Figures: figures}
@@ -113,7 +110,7 @@ func Judge(h History, f Floors) Verdict {
 	return v
 }
 
-// checks are all there is to look for.
+// checks lists all checks that run on a history.
 var checks = []func(*index){
 	writes, order, gaps, reads, losses, sequences, producerIDs,
 	isolation, transactions, markers, doubled, zombies,
@@ -121,8 +118,7 @@ var checks = []func(*index){
 	positions, owners, taken, shares, registers, pipelines, balances, polls, circularReads,
 }
 
-// Check returns every anomaly of a history, in the order of its events. A check that
-// was given up is among them, under the name NotJudged.
+// Check returns every anomaly of a history, in the order of its events. An abandoned check is included under the name NotJudged.
 func Check(h History) []Anomaly { return newIndex(h).check() }
 
 func (x *index) check() []Anomaly {
@@ -131,7 +127,7 @@ func (x *index) check() []Anomaly {
 	return all
 }
 
-// run returns what some checks report.
+// run runs the given checks and returns the anomalies that they report.
 func (x *index) run(checks ...func(*index)) []Anomaly {
 	x.found = nil
 	for _, check := range checks {
@@ -140,50 +136,50 @@ func (x *index) run(checks ...func(*index)) []Anomaly {
 	return x.found
 }
 
-// report notes an anomaly that shows at position i of the history.
+// report records an anomaly with the given name and formatted detail at position i of the history.
 func (x *index) report(i int, name, format string, args ...any) {
 	x.found = append(x.found, Anomaly{name, fmt.Sprintf(format, args...), i})
 }
 
-// An index finds the events of a history. The maps hold positions in it.
+// An index provides lookups of the events of a history. Its maps hold positions in the history.
 type index struct {
 	history   History
 	sent      map[string]int
 	acked     map[string]int
 	txns      map[string]*transaction
-	names     []string             // of the transactions, by their first event
-	log       map[partition][]int  // the final log by offset
-	at        map[place]int        // the same by place
-	where     map[string][]int     // the same by value
-	view      map[string][]int     // the committed view by value
-	shown     map[partition][]int  // the committed view by offset
-	late      map[string][]int     // late copies of EndTxn by session
+	names     []string             // transaction names, ordered by their first event
+	log       map[partition][]int  // the final log, sorted by offset
+	at        map[place]int        // the final log, by place
+	where     map[string][]int     // the final log, by value
+	view      map[string][]int     // the committed view, by value
+	shown     map[partition][]int  // the committed view, sorted by offset
+	late      map[string][]int     // late copies of EndTxn, by session
 	tolerated map[string]bool      // names of anomalies
 	markers   bool                 // the log has control records
-	ends      map[partition]*Event // the answer that named the highest high watermark
-	found     []Anomaly            // what the checks that run have reported
+	ends      map[partition]*Event // the Watermark event with the highest high watermark
+	found     []Anomaly            // anomalies reported by the running checks
 }
 
-// A transaction is what became of one.
+// A transaction holds the positions of one transaction's events and its outcome.
 type transaction struct {
 	sends    []int
 	includes []int
-	asked    int // position of the End event; -1: its end was never asked for
+	endAt    int // position of the End event; -1 if the end was never requested
 	commit   bool
-	ended    int // position of the Ended event; -1: unknown
+	ended    int // position of the Ended event; -1 if the outcome is unknown
 	outcome  bool
 }
 
-// markersHidden says that the log was read by a client that shows no control records:
-// there are transactions, and none of their markers.
+// markersHidden reports whether the log was read by a client that hides control records: the history has transactions,
+// but the log has no markers.
 func (x *index) markersHidden() bool { return len(x.names) > 0 && !x.markers }
 
-// told says that the client knows of the outcome.
-func (t *transaction) told(commit bool) bool { return t.ended >= 0 && t.outcome == commit }
+// confirmed reports whether the client was informed that the transaction committed (commit is true) or aborted (commit is false).
+func (t *transaction) confirmed(commit bool) bool { return t.ended >= 0 && t.outcome == commit }
 
-// mayCommit says that nothing forbids the transaction to be seen as committed
-// by an answer at position i.
-func (t *transaction) mayCommit(i int) bool { return t.asked >= 0 && t.commit && t.asked < i }
+// mayCommit reports whether the client had requested the commit before position i, so that a response at i may show the
+// transaction as committed.
+func (t *transaction) mayCommit(i int) bool { return t.endAt >= 0 && t.commit && t.endAt < i }
 
 func newIndex(h History) *index {
 	x := &index{
@@ -235,7 +231,7 @@ func (x *index) addToTransaction(i int) {
 	}
 	t := x.txns[e.Txn]
 	if t == nil {
-		t = &transaction{asked: -1, ended: -1}
+		t = &transaction{endAt: -1, ended: -1}
 		x.txns[e.Txn] = t
 		x.names = append(x.names, e.Txn)
 	}
@@ -245,34 +241,34 @@ func (x *index) addToTransaction(i int) {
 	case Include:
 		t.includes = append(t.includes, i)
 	case End:
-		t.asked, t.commit = i, e.Commit
+		t.endAt, t.commit = i, e.Commit
 	case Ended:
 		t.ended, t.outcome = i, e.Commit
 	}
 }
 
-// partitions lists the partitions of a map in an order of their own, so that
-// the same history gives the same anomalies.
+// partitions returns the keys of m in sorted order, so that the same history always yields the same anomalies.
 func partitions[V any](m map[partition]V) []partition {
 	return slices.SortedFunc(maps.Keys(m), partition.compare)
 }
 
-// A summit knows how high something had been at any position of a history.
-type summit struct {
+// A runningMax records the highest value observed up to each position of a history.
+type runningMax struct {
 	at  []int
 	top []int64
 }
 
-// with is the summit with an answer at position i that named v.
-func (s summit) with(i int, v int64) summit {
+// with returns s updated with the value v, observed at position i. Positions must be added in ascending order.
+func (s runningMax) with(i int, v int64) runningMax {
 	if len(s.top) == 0 || v > s.top[len(s.top)-1] {
 		s.at, s.top = append(s.at, i), append(s.top, v)
 	}
 	return s
 }
 
-// before is the highest value that was named before position i, and where.
-func (s summit) before(i int) (v int64, at int) {
+// before returns the highest value observed before position i and the position at which it was observed, or -1, -1 if
+// there is none.
+func (s runningMax) before(i int) (v int64, at int) {
 	n, _ := slices.BinarySearch(s.at, i)
 	if n == 0 {
 		return -1, -1

@@ -7,11 +7,10 @@ import (
 	"strings"
 )
 
-// A graph has committed transactions for nodes, and an edge from one to another
-// that has to be after it.
+// A graph has committed transactions as nodes, and an edge from each to those that must be ordered after it.
 type graph struct {
 	names []string
-	edges map[string]map[string]string // from, to: why
+	edges map[string]map[string]string // from -> to -> reason
 }
 
 func (g *graph) add(from, to, why string) {
@@ -29,8 +28,8 @@ func (g *graph) add(from, to, why string) {
 	}
 }
 
-// writesReads has an edge to each committed transaction from those whose records it
-// read (wr).
+// writesReads adds the write-read (wr) dependencies to g: an edge to each committed transaction from every transaction
+// whose records it read.
 func (x *index) writesReads(g *graph) {
 	for _, e := range x.history.each(Poll) {
 		if sent, ok := x.sent[e.Value]; ok && x.committed(e.Txn) {
@@ -39,8 +38,8 @@ func (x *index) writesReads(g *graph) {
 	}
 }
 
-// writesWrites has an edge between committed transactions whose records are
-// neighbours in a partition's committed view (ww).
+// writesWrites adds the write-write (ww) dependencies to g: an edge between transactions whose records are adjacent in
+// a partition's committed view.
 func (x *index) writesWrites(g *graph) {
 	for _, p := range partitions(x.shown) {
 		before := ""
@@ -56,25 +55,23 @@ func (x *index) writesWrites(g *graph) {
 	}
 }
 
-// committed says that a transaction is known to be committed, or seen to be.
+// committed reports whether the named transaction's commit was confirmed, or one of its records is in the committed view.
 func (x *index) committed(name string) bool {
 	t := x.txns[name]
-	return t != nil && (t.told(true) || slices.ContainsFunc(t.sends, func(i int) bool { return len(x.view[x.history[i].Value]) > 0 }))
+	return t != nil && (t.confirmed(true) || slices.ContainsFunc(t.sends, func(i int) bool { return len(x.view[x.history[i].Value]) > 0 }))
 }
 
-// circularReads finds committed transactions each of which read what the next one
-// wrote, in a circle: G1c-circular-information-flow. With only committed data to
-// read, one of them was read before it was committed.
+// circularReads reports G1c-circular-information-flow: a cycle of committed transactions in which each read what the
+// next one wrote. Since they read only committed data, one of them was read before it committed.
 func circularReads(x *index) {
 	g := &graph{edges: make(map[string]map[string]string)}
 	x.writesReads(g)
 	x.cycles(g, "G1c-circular-information-flow")
 }
 
-// allowedCycles finds the cycles that Kafka allows: records of transactions that run
-// at the same time lie in one order in one partition and in another order in the
-// next (G0), and with reads between them (G1c). Transactions of Kafka are atomic, not
-// isolated from each other's writes; so Jepsen takes them for information, too.
+// allowedCycles reports the dependency cycles that Kafka allows: records of concurrent transactions in one order in one
+// partition and in another order in the next (G0), and such cycles that include reads (G1c). Kafka's transactions are
+// atomic but not isolated from each other's writes, so Jepsen also treats these as informational.
 func allowedCycles(x *index) {
 	g := &graph{edges: make(map[string]map[string]string)}
 	x.writesWrites(g)
@@ -83,8 +80,7 @@ func allowedCycles(x *index) {
 	x.cycles(g, "G1c-with-write-order")
 }
 
-// cycles reports one shortest cycle of each set of transactions that all lie behind each
-// other.
+// cycles reports one anomaly with the given name for each strongly connected component of g, with a short cycle as an example.
 func (x *index) cycles(g *graph, name string) {
 	for _, set := range g.components() {
 		steps := g.shortest(set)
@@ -92,16 +88,16 @@ func (x *index) cycles(g *graph, name string) {
 	}
 }
 
-// first is where a transaction begins.
+// first returns the history position of the transaction's first send or, if it has none, of its end.
 func (t *transaction) first() int {
 	if len(t.sends) > 0 {
 		return t.sends[0]
 	}
-	return max(t.asked, t.ended, 0)
+	return max(t.endAt, t.ended, 0)
 }
 
-// components are the strongly connected components of more than one node, by
-// Tarjan's algorithm with a stack of its own: paths are as long as histories.
+// components returns the strongly connected components that have more than one node. It uses Tarjan's algorithm with an
+// explicit stack, because paths can be as long as the history.
 func (g *graph) components() (all [][]string) {
 	type frame struct {
 		node string
@@ -156,12 +152,13 @@ func (g *graph) components() (all [][]string) {
 	return all
 }
 
-// after are the nodes that edges of one lead to, in an order of their own.
+// after returns the successors of node, sorted.
 func (g *graph) after(node string) []string {
 	return slices.Sorted(maps.Keys(g.edges[node]))
 }
 
-// shortest is a shortest cycle through the first of a component, step by step.
+// shortest returns a shortest cycle through the first node of the strongly connected component set, as one description
+// for each edge.
 func (g *graph) shortest(set []string) (steps []string) {
 	start := set[0]
 	within := make(map[string]bool, len(set))

@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// A groupPartition is what a group has one committed offset for.
+// A groupPartition is the key of one committed offset.
 type groupPartition struct {
 	group string
 	partition
@@ -17,7 +17,7 @@ func (p groupPartition) compare(other groupPartition) int {
 	return cmp.Or(cmp.Compare(p.group, other.group), p.partition.compare(other.partition))
 }
 
-// finalPositions are the last committed offsets that were told.
+// finalPositions returns the last committed offset that was fetched for each group and partition.
 func finalPositions(h History) map[groupPartition]int64 {
 	final := make(map[groupPartition]int64)
 	for _, e := range h.each(Position) {
@@ -26,27 +26,25 @@ func finalPositions(h History) map[groupPartition]int64 {
 	return final
 }
 
-// An asking is one offset that a group asked to commit, by itself or in a
-// transaction.
-type asking struct {
+// A commitAttempt is one request of a group to commit an offset, directly or in a transaction.
+type commitAttempt struct {
 	at  int
-	txn *transaction // nil: by itself
+	txn *transaction // nil for a direct commit
 }
 
-// positions wants committed offsets to be such that were asked for, within the
-// log, and never to go back unasked: group-offset-phantom,
-// group-offset-beyond-end, group-offset-regress.
+// positions checks that each fetched committed offset was requested, lies within the log, and does not go back without
+// a request. It reports group-offset-phantom, group-offset-beyond-end and group-offset-regress.
 func positions(x *index) {
-	asked := make(map[groupPartition]map[int64][]asking)
-	known := make(map[groupPartition]summit)
+	requested := make(map[groupPartition]map[int64][]commitAttempt)
+	known := make(map[groupPartition]runningMax)
 	for i, e := range x.history.each() {
 		p := e.groupPartition()
 		switch e.Kind {
 		case Commit, Include:
-			if asked[p] == nil {
-				asked[p] = make(map[int64][]asking)
+			if requested[p] == nil {
+				requested[p] = make(map[int64][]commitAttempt)
 			}
-			asked[p][e.Offset] = append(asked[p][e.Offset], asking{i, x.txns[e.Txn]})
+			requested[p][e.Offset] = append(requested[p][e.Offset], commitAttempt{i, x.txns[e.Txn]})
 		case Committed:
 			known[p] = known[p].with(i, e.Offset)
 		case Ended:
@@ -57,19 +55,21 @@ func positions(x *index) {
 				}
 			}
 		case Position:
-			x.position(i, asked[p], known[p])
+			x.position(i, requested[p], known[p])
 			known[p] = known[p].with(i, e.Offset)
 		}
 	}
 }
 
-// position judges one answer.
-func (x *index) position(i int, asked map[int64][]asking, known summit) {
+// position checks the fetched committed offset in the Position event at i, and reports it if it was never committed,
+// has regressed or is beyond the log end. requested holds the commit attempts by offset, and known the highest
+// confirmed offsets.
+func (x *index) position(i int, requested map[int64][]commitAttempt, known runningMax) {
 	e := &x.history[i]
 	highest, since := known.before(e.Since)
-	possible, later := e.Offset == -1, false // -1: none is committed
-	for _, a := range asked[e.Offset] {
-		if a.txn == nil || a.txn.mayCommit(i) && !a.txn.told(false) {
+	possible, later := e.Offset == -1, false // -1 means that no offset is committed
+	for _, a := range requested[e.Offset] {
+		if a.txn == nil || a.txn.mayCommit(i) && !a.txn.confirmed(false) {
 			possible, later = true, later || a.at > since
 		}
 	}
@@ -85,9 +85,8 @@ func (x *index) position(i int, asked map[int64][]asking, known summit) {
 	}
 }
 
-// pipelines compares what a pipeline wrote with what it read, as readers of
-// committed data see both: etl-duplicate, etl-lost, etl-phantom, etl-order, and
-// no-progress for input that it never came to.
+// pipelines compares each pipeline's output with its input in the committed view. It reports etl-duplicate, etl-lost,
+// etl-phantom, etl-order, and no-progress for input that the pipeline never reached.
 func pipelines(x *index) {
 	final := finalPositions(x.history)
 	for _, line := range x.history.each(Pipeline) {
@@ -101,7 +100,7 @@ func (x *index) pipeline(line *Event, final map[groupPartition]int64) {
 		if p.topic != line.To {
 			continue
 		}
-		newest := make(map[partition]int64) // of the input
+		newest := make(map[partition]int64) // newest input offset, by input partition
 		for i, e := range x.history.only(x.shown[p]) {
 			from, ok := x.source(e.Source, line.Topic)
 			switch {
@@ -137,7 +136,8 @@ func (x *index) pipeline(line *Event, final map[groupPartition]int64) {
 	}
 }
 
-// source finds a committed record of a topic by its value.
+// source returns the partition and offset of the record with the given value in the committed view of topic, and
+// reports whether there is one.
 func (x *index) source(value, topic string) (place, bool) {
 	for _, e := range x.history.only(x.view[value]) {
 		if e.Topic == topic {

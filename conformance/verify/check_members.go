@@ -6,16 +6,16 @@ import (
 	"time"
 )
 
-// An ownership is a partition that a group gave to a member in one generation, or epoch.
+// An ownership is a partition that a group assigned to a member in one generation or epoch.
 type ownership struct {
 	groupPartition
 	generation int32
 }
 
-// owners wants no partition to have two owners in one epoch of its group: group-two-owners.
+// owners checks that no partition has two owners in one epoch of its group, and reports group-two-owners.
 //
-// An empty group that changes its protocol numbers its epochs anew, as in Kafka. A member whose session has expired may not know
-// that yet. So epochs are not compared across a change of protocol if more than a session lies between them.
+// An empty group that changes its protocol restarts its epochs, as in Kafka, and a member whose session has expired may
+// not know that yet. So epochs are not compared across a protocol change if they are more than a session timeout apart.
 func owners(x *index) {
 	owner := map[ownership]*Event{}
 	var changed time.Duration // when a member last changed its protocol
@@ -26,7 +26,7 @@ func owners(x *index) {
 			if e.Value == ProtocolChange {
 				changed = e.At
 			}
-		case e.Kind == Disown: // the epoch of the client may be newer than that of the assignment
+		case e.Kind == Disown: // the client's epoch may be newer than that of the assignment
 			maps.DeleteFunc(owner, func(other ownership, own *Event) bool {
 				return own.Process == e.Process && other.groupPartition == of.groupPartition
 			})
@@ -39,13 +39,12 @@ func owners(x *index) {
 	}
 }
 
-// taken wants every committed record to have been given to a member of each group whose members
-// tell what they take: group-lost-record.
+// taken checks that each consumer group with Take events received every committed record, and reports group-lost-record.
 func taken(x *index) {
 	groups := map[string]map[place]bool{}
 	for _, e := range x.history.each(Take) {
 		if e.Deliveries > 0 {
-			continue // by a share group, which may read other topics: see shares
+			continue // from a share group, which may read other topics; see shares
 		}
 		if groups[e.Group] == nil {
 			groups[e.Group] = map[place]bool{}

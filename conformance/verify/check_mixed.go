@@ -7,10 +7,9 @@ import (
 	"strings"
 )
 
-// balances wants the money of all accounts to add up to what it was, nothing, for
-// every reader of committed data once it has seen all: bank-imbalance. Between
-// that a reader may see half of a transfer: the last stable offsets of two
-// partitions do not move at once.
+// balances checks that, for each read_committed reader, the transfers that it has seen by the end sum to zero over all
+// accounts, and reports bank-imbalance. Before the end a reader may see half of a transfer, because the last stable
+// offsets of two partitions do not move at the same moment.
 func balances(x *index) {
 	books := make(map[string]map[string]int64) // by reader, by account
 	last := make(map[string]int)
@@ -47,8 +46,8 @@ func balances(x *index) {
 	}
 }
 
-// polls compares what transactions read with the committed view: vanished,
-// nonmonotonic-poll, poll-skip. Sessions begin anywhere and need not come to the end.
+// polls compares the records that transactions read with the final log and the committed view, and reports vanished,
+// nonmonotonic-poll and poll-skip. A session may start at any offset and need not reach the end.
 func polls(x *index) {
 	newest := make(map[following]int64)
 	for i, e := range x.history.each(Poll) {
@@ -68,7 +67,7 @@ func polls(x *index) {
 	}
 }
 
-// between are the records of the committed view between two offsets of a partition.
+// between returns the history positions of the records in p's committed view with offsets strictly between after and before.
 func (x *index) between(p partition, after, before int64) []int {
 	find := func(offset int64) int {
 		n, _ := slices.BinarySearchFunc(x.shown[p], offset, func(i int, o int64) int { return int(x.history[i].Offset - o) })

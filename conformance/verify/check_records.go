@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// writes compares what was acknowledged with the final log: lost-write,
-// inconsistent-offsets, duplicate, phantom.
+// writes compares sent and acknowledged records with the final log, and reports lost-write, inconsistent-offsets,
+// duplicate and phantom.
 func writes(x *index) {
 	for i, e := range x.history.each() {
 		switch e.Kind {
@@ -33,8 +33,7 @@ func writes(x *index) {
 	}
 }
 
-// order finds records of a session that lie in the log in another order than
-// they were sent: nonmonotonic-send.
+// order reports nonmonotonic-send for records of one session that appear in the log in a different order than they were sent.
 func order(x *index) {
 	for _, p := range partitions(x.log) {
 		newest := make(map[string]int) // by session: position of the newest Send
@@ -53,11 +52,11 @@ func order(x *index) {
 	}
 }
 
-// gaps wants a record at each offset below the high watermark: offset-gap.
+// gaps checks that the final log has a record at every offset below the high watermark, and reports offset-gap.
 func gaps(x *index) {
 	for _, p := range partitions(x.ends) {
 		if len(x.log) == 0 || x.markersHidden() {
-			return // the log was not read, or not all of it
+			return // the log was not read, or not completely
 		}
 		end := x.ends[p]
 		next := end.Start
@@ -74,14 +73,14 @@ func gaps(x *index) {
 	}
 }
 
-// A following is a reader in one partition.
+// A following identifies one reader of one partition.
 type following struct {
 	process string
 	partition
 }
 
-// reads compares what readers that follow were given with the final log:
-// vanished, nonmonotonic-poll, poll-skip and unseen.
+// reads compares the records that tailing readers received with the final log, and reports vanished, nonmonotonic-poll,
+// poll-skip and unseen.
 func reads(x *index) {
 	newest := make(map[following]int64)
 	seen := make(map[string]map[place]bool) // by process
@@ -124,17 +123,17 @@ func reads(x *index) {
 	}
 }
 
-// losses are those that a client noticed by itself: the log was cut below its
-// position (KIP-320), which is vanished.
+// losses reports vanished for each data loss that a client detected itself, because the log was truncated below its
+// position (KIP-320).
 func losses(x *index) {
 	for i, e := range x.history.each(Loss) {
 		x.report(i, "vanished", "%s noticed at %s: %s", e.Process, e.place(), e.Error)
 	}
 }
 
-// sequences finds refusals that no producer earns which keeps the order:
-// sequence-broken (promise: a resend is a duplicate, and nothing between is
-// missing).
+// sequences reports sequence-broken for each send that failed with OUT_OF_ORDER_SEQUENCE_NUMBER or UNKNOWN_PRODUCER_ID.
+// A producer that sends in order must never get these errors: a retry is a duplicate, and no batch in between is
+// missing.
 func sequences(x *index) {
 	for i, e := range x.history.each(Fail) {
 		if strings.Contains(e.Error, "OUT_OF_ORDER_SEQUENCE_NUMBER") || strings.Contains(e.Error, "UNKNOWN_PRODUCER_ID") {
@@ -143,8 +142,8 @@ func sequences(x *index) {
 	}
 }
 
-// producerIDs finds a producer id that two sessions had in one epoch, and an
-// epoch that went back: pid-reuse, epoch-regress.
+// producerIDs reports pid-reuse if two sessions had the same producer id and epoch, and epoch-regress if a producer's
+// epoch went back.
 func producerIDs(x *index) {
 	type identity struct {
 		id    int64
@@ -159,9 +158,9 @@ func producerIDs(x *index) {
 		}
 		owner[who] = session
 	}
-	granted := make(map[int64]summit)
+	granted := make(map[int64]runningMax)
 	for i, e := range x.history.each(Grant) {
-		// Two that ask at the same time may be told in any order.
+		// Responses to concurrent requests may arrive in any order.
 		if before, _ := granted[e.ProducerID].before(cmp.Or(e.Since, i)); int64(e.Epoch) < before {
 			x.report(i, "epoch-regress", "%s was given producer id %d epoch %d after epoch %d", e.Process, e.ProducerID, e.Epoch, before)
 			continue

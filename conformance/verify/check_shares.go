@@ -2,11 +2,11 @@ package verify
 
 import "slices"
 
-// maxUnseen is how many deliveries of a record in a row may have been on their way to workers that were killed. More are so
-// unlikely that a lost record is the better explanation.
+// maxUnseen is how many consecutive deliveries of a record may have been in flight to workers that were killed. More
+// are so unlikely that a lost record is the better explanation.
 const maxUnseen = 2
 
-// A sharedPlace is a record as a share group has it.
+// A sharedPlace identifies a record within a share group.
 type sharedPlace struct {
 	group string
 	place
@@ -14,30 +14,30 @@ type sharedPlace struct {
 
 func (e *Event) sharedPlace() sharedPlace { return sharedPlace{e.Group, e.place()} }
 
-// A sharedRecord is what is known of a record in a share group.
+// A sharedRecord is the known state of a record in a share group.
 type sharedRecord struct {
 	last    int    // position of its newest delivery
-	asked   string // how its worker has asked to acknowledge it; "": not yet
-	askedAt int    // position of that request
-	late    bool   // the worker did so long after its lock must have ended
-	other   string // who has asked to acknowledge it while that worker had it
-	done    int    // position of the answer that it is accepted or rejected; 0: there is none
-	counted int32  // the count that the next leader must know of
+	ackType string // the acknowledgement type that its worker sent; "" if none yet
+	ackAt   int    // position of that request
+	late    bool   // the worker sent it long after its lock must have expired
+	other   string // another worker that acknowledged it while this one held it
+	done    int    // position of the response that confirmed an accept or reject; 0 if none
+	counted int32  // the delivery count that the next leader must know
 }
 
-// A shareCheck goes through the history of all share groups once.
+// A shareCheck holds the state of one pass over the history of all share groups.
 type shareCheck struct {
 	*index
 	leaders leaderships
 	records map[sharedPlace]*sharedRecord
-	limits  map[string]int32 // by group: how often it delivers a record
-	closed  map[string]int   // by worker: where it lost a connection, and the locks with it
-	lost    []int            // where any worker did
+	limits  map[string]int32 // delivery limit, by group
+	closed  map[string]int   // by worker: the position at which it last lost a connection, and its locks with it
+	lost    []int            // the positions at which any worker lost one
 }
 
-// shares wants the workers of a share group to have each record one at a time, until it is acknowledged or given up, and
-// its deliveries to be counted: share-two-workers, share-lock-kept, share-redelivered, share-count-lost,
-// share-over-limit, share-lost-record.
+// shares checks that a share group gives each record to one worker at a time, until it is acknowledged or given up, and
+// counts its deliveries correctly. It reports share-two-workers, share-lock-kept, share-redelivered, share-count-lost,
+// share-over-limit and share-lost-record.
 func shares(x *index) {
 	s := &shareCheck{
 		index: x, leaders: leadershipsOf(x.history),
@@ -93,11 +93,12 @@ func (s *shareCheck) delivered(i int, e *Event) {
 	*r = sharedRecord{last: i, done: r.done, counted: r.counted}
 }
 
-// locked says that the worker who was given a record last certainly has it at position i. Its lock began after it had
-// asked for records, and ends when it acknowledges, loses its connection, or the partition gets another leader.
+// locked reports whether the worker that last received r certainly still holds its lock at position i. The lock started
+// no earlier than the worker's fetch, and ends when it expires, the worker acknowledges or loses its connection, or the
+// partition's leader changes.
 func (s *shareCheck) locked(r *sharedRecord, i int) bool {
 	e := &s.history[r.last]
-	if e.Since == 0 || r.asked != "" && r.asked != renew || s.closed[e.Process] > r.last {
+	if e.Since == 0 || r.ackType != "" && r.ackType != renew || s.closed[e.Process] > r.last {
 		return false
 	}
 	began := s.history[min(e.Since, r.last)-1].At
@@ -112,18 +113,18 @@ func (s *shareCheck) acknowledge(i int, e *Event, r *sharedRecord) {
 		}
 		return
 	}
-	// A broker may be busy when a lock ends, so there is as much time again.
-	r.late = r.asked != renew && given.Within > 0 && e.At > given.At+2*given.Within
-	r.asked, r.askedAt = e.Type, i
+	// A broker may be busy when a lock expires, so twice the lock duration is allowed.
+	r.late = r.ackType != renew && given.Within > 0 && e.At > given.At+2*given.Within
+	r.ackType, r.ackAt = e.Type, i
 }
 
 func (s *shareCheck) acknowledged(i int, e *Event, r *sharedRecord) {
 	given := &s.history[r.last]
 	current := given.Process == e.Process
 	if e.Error != "" {
-		// After a lost connection the client repeats its request, which is refused if the first one took effect.
-		if current && s.closed[e.Process] < r.askedAt {
-			r.asked = release // it has to come again
+		// After a lost connection the client retries its request, which is rejected if the first one took effect.
+		if current && s.closed[e.Process] < r.ackAt {
+			r.ackType = release // the record must be redelivered
 		}
 		return
 	}
@@ -131,7 +132,7 @@ func (s *shareCheck) acknowledged(i int, e *Event, r *sharedRecord) {
 		s.report(i, "share-two-workers", "the broker took the acknowledgement of %s for %s, which was locked for %s",
 			e.Process, e.place(), given.Process)
 	}
-	// A record that was given up lies before the group's start, where a broker takes any acknowledgement.
+	// A record that was given up lies before the group's start offset, where a broker accepts any acknowledgement.
 	givenUp := given.Deliveries+1 >= s.limits[e.Group]
 	if r.late && current && !givenUp && s.leaders.stayed(e.partition(), given.Since, i) {
 		s.report(i, "share-lock-kept", "the broker took the acknowledgement of %s for %s, whose lock had ended long before",
@@ -145,7 +146,8 @@ func (s *shareCheck) acknowledged(i int, e *Event, r *sharedRecord) {
 	}
 }
 
-// ended wants every committed record of the groups' topics to be acknowledged or given up.
+// ended checks, at the end of the history, that every committed record of the share groups' topics was acknowledged or
+// given up, and reports share-lost-record.
 func (s *shareCheck) ended() {
 	groups := map[string][]*Event{} // by topic
 	for _, e := range s.history.each(Sharing) {
@@ -165,11 +167,11 @@ func (s *shareCheck) ended() {
 	}
 }
 
-// finished says that a record is acknowledged, or may be: its worker has asked, and got no answer. Or it is given up after
-// as many deliveries as the limit says.
+// finished reports whether r needs no further delivery: it was accepted or rejected, possibly without a response, or it
+// may have reached the delivery limit, counting deliveries that were lost with a connection.
 func (s *shareCheck) finished(r *sharedRecord, limit int32) bool {
 	deliveries := s.history[r.last].Deliveries
 	behind, _ := slices.BinarySearch(s.lost, r.last)
 	deliveries += int32(min(len(s.lost)-behind, maxUnseen))
-	return r.done > 0 || r.asked == accept || r.asked == reject || deliveries >= limit
+	return r.done > 0 || r.ackType == accept || r.ackType == reject || deliveries >= limit
 }

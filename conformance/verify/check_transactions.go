@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// isolation finds what a reader of committed data must not see:
-// G1a-aborted-read and precommitted-read.
+// isolation reports records that a read_committed reader received but must not see: G1a-aborted-read and precommitted-read.
 func isolation(x *index) {
 	for i, e := range x.history.each(View, Poll, Read, Take) {
 		sent, ok := x.sent[e.Value]
@@ -16,7 +15,7 @@ func isolation(x *index) {
 		name := x.history[sent].Txn
 		t := x.txns[name]
 		switch {
-		case t.told(false), t.asked < 0, !t.commit:
+		case t.confirmed(false), t.endAt < 0, !t.commit:
 			x.report(i, "G1a-aborted-read", "a consumer received %s at %s, but %s was not committed%s", e.Value, e.place(), name, x.lateEnd(t))
 		case !t.mayCommit(i):
 			x.report(i, "precommitted-read", "a consumer received %s at %s before the client requested the commit of %s", e.Value, e.place(), name)
@@ -24,8 +23,8 @@ func isolation(x *index) {
 	}
 }
 
-// lateEnd names the late copy of an older transaction's EndTxn that may have ended
-// this one: before KIP-890 both have the same producer id and epoch.
+// lateEnd returns a clause for an anomaly's detail if a late copy of an earlier transaction's EndTxn may have ended t,
+// and otherwise "". Before KIP-890, both transactions have the same producer id and epoch.
 func (x *index) lateEnd(t *transaction) string {
 	if len(t.sends) == 0 {
 		return ""
@@ -50,20 +49,20 @@ func (x *index) lateEnd(t *transaction) string {
 	return ""
 }
 
-// transactions wants each to be there as a whole, with the offsets of its
-// groups, or not at all: torn-txn.
+// transactions checks that each transaction is visible either completely, including its group offsets, or not at all,
+// and reports torn-txn.
 func transactions(x *index) {
 	final := finalPositions(x.history)
 	for _, name := range x.names {
 		t := x.txns[name]
-		seen, at := 0, max(t.asked, t.ended)
+		seen, at := 0, max(t.endAt, t.ended)
 		for _, i := range t.sends {
 			if places := x.view[x.history[i].Value]; len(places) > 0 {
 				seen++
 				at = places[0]
 			}
 		}
-		committed := t.told(true)
+		committed := t.confirmed(true)
 		if (committed || seen > 0) && seen < len(t.sends) {
 			acknowledged := "but its commit was not acknowledged"
 			if committed {
@@ -81,8 +80,8 @@ func transactions(x *index) {
 	}
 }
 
-// zombies wants nothing to come of what a client does after another has taken its
-// transactional id over: zombie-commit, zombie-write.
+// zombies checks that a client's writes and commits have no effect after another client has taken over its
+// transactional id, and reports zombie-write and zombie-commit.
 func zombies(x *index) {
 	woken := make(map[string]int) // by session
 	for i, e := range x.history.each() {
@@ -93,17 +92,17 @@ func zombies(x *index) {
 		case !zombie:
 		case e.Kind == Ack && x.sent[e.Value] > since:
 			x.report(i, "zombie-write", "%s of %s was acknowledged at %s after another client had taken over its transactional id", e.Value, e.Process, e.place())
-		case e.Kind == Ended && e.Commit && x.txns[e.Txn].asked > since:
+		case e.Kind == Ended && e.Commit && x.txns[e.Txn].endAt > since:
 			x.report(i, "zombie-commit", "the commit of %s by %s was acknowledged after another client had taken over its transactional id", e.Txn, e.Process)
 		}
 	}
 	for _, name := range x.names {
 		t := x.txns[name]
-		if t.asked < 0 {
+		if t.endAt < 0 {
 			continue
 		}
-		since, zombie := woken[x.history[t.asked].Process]
-		if !zombie || t.asked < since {
+		since, zombie := woken[x.history[t.endAt].Process]
+		if !zombie || t.endAt < since {
 			continue
 		}
 		for _, i := range t.sends {
@@ -114,9 +113,8 @@ func zombies(x *index) {
 	}
 }
 
-// doubled finds a marker that was written again: marker-mismatch. Where every
-// transaction has an epoch of its own (KIP-890), one that the epoch of its
-// records names is the only one.
+// doubled reports marker-mismatch for a transaction marker that appears twice in the final log. It checks only
+// transactions with their own epoch (KIP-890), whose marker has a higher epoch than their records and must be unique.
 func doubled(x *index) {
 	for _, p := range partitions(x.log) {
 		data, ended := make(map[int64]int16), make(map[int64]*Event) // by producer id, since its last marker
@@ -141,11 +139,11 @@ func doubled(x *index) {
 	}
 }
 
-// markers works the committed view out again from the control records of the
-// final log and compares: marker-mismatch.
+// markers recomputes the committed view from the control records of the final log, compares it with the view that was
+// read, and reports marker-mismatch.
 func markers(x *index) {
 	if len(x.shown) == 0 || x.markersHidden() {
-		return // the view was not read, or what it follows from
+		return // the view or the markers were not read
 	}
 	expected := make(map[place]bool)
 	for _, p := range partitions(x.log) {
@@ -180,20 +178,19 @@ func markers(x *index) {
 	}
 }
 
-// watermarks wants no answer to go back: hw-regress, lso-regress, lso-above-hw,
-// log-start-moved. An answer is compared with those that came before it was
-// asked for, and with the one before it of the same process.
+// watermarks checks that the reported offsets of a partition never go back, and reports hw-regress, lso-regress,
+// lso-above-hw and log-start-moved. A response is compared with those that arrived before its request was sent, and
+// with the previous response to the same process.
 //
-// A leader that was replaced and has not heard of it may tell what it last knew,
-// as in Kafka: answers that name a leader epoch are compared with those that name
-// the same or an older one.
+// As in Kafka, a deposed leader that does not know it yet may report stale values. So a response with a leader epoch is
+// compared only with responses of the same or an older epoch.
 func watermarks(x *index) {
-	high, stable := make(tide), make(tide)
+	high, stable := make(watermarkLog), make(watermarkLog)
 	for i, e := range x.history.each(Watermark) {
 		for _, look := range []struct {
 			name string
 			got  int64
-			tide tide
+			tide watermarkLog
 		}{{"hw-regress", e.HighWatermark, high}, {"lso-regress", e.LastStable, stable}} {
 			if look.got < 0 {
 				continue
@@ -212,17 +209,17 @@ func watermarks(x *index) {
 	}
 }
 
-// A tide knows how high something of each partition was told to be, by the
-// leader epoch of who told it.
-type tide map[partition]map[int32]*told
+// A watermarkLog records the reported values of one kind of watermark, by partition and by the leader epoch of the response.
+type watermarkLog map[partition]map[int32]*observed
 
-type told struct {
-	all  summit
+type observed struct {
+	all  runningMax
 	last map[string]int64 // by process
 }
 
-// before is the highest that the answer e may not be below.
-func (t tide) before(e *Event) int64 {
+// before returns the lowest watermark that the response e may report: the highest value among the earlier responses
+// that it is compared with, or -1.
+func (t watermarkLog) before(e *Event) int64 {
 	highest := int64(-1)
 	for epoch, told := range t[e.partition()] {
 		if e.LeaderEpoch > 0 && (epoch == 0 || epoch > e.LeaderEpoch) {
@@ -237,22 +234,22 @@ func (t tide) before(e *Event) int64 {
 	return highest
 }
 
-func (t tide) add(i int, e *Event, v int64) {
+func (t watermarkLog) add(i int, e *Event, v int64) {
 	if t[e.partition()] == nil {
-		t[e.partition()] = make(map[int32]*told)
+		t[e.partition()] = make(map[int32]*observed)
 	}
 	of := t[e.partition()][e.LeaderEpoch]
 	if of == nil {
-		of = &told{last: make(map[string]int64)}
+		of = &observed{last: make(map[string]int64)}
 		t[e.partition()][e.LeaderEpoch] = of
 	}
 	of.all = of.all.with(i, v)
 	of.last[e.Process] = v
 }
 
-// hanging wants every last stable offset at its high watermark soon after the
-// last transactional client left: hung-txn. An answer counts by the time at
-// which it was asked for, so that a slow machine hangs nothing.
+// hanging checks that every last stable offset reaches its high watermark soon after the last transactional client has
+// left, and reports hung-txn. A response counts by the time of its request, so that a slow machine causes no false
+// report.
 func hanging(x *index) {
 	for i, left := range x.history.each(Left) {
 		closed := make(map[partition]bool)
@@ -281,8 +278,8 @@ func hanging(x *index) {
 	}
 }
 
-// progress wants an acknowledgement soon after everything was well again, and one
-// in each partition somewhat later: no-progress.
+// progress checks that a record is acknowledged soon after each heal, and one in each partition somewhat later, and
+// reports no-progress.
 func progress(x *index) {
 	for _, r := range recoveries(x.history) {
 		if e := &x.history[r.at]; r.took > e.Within {
@@ -297,7 +294,7 @@ func progress(x *index) {
 	for _, r := range recoveriesOfEach(x.history) {
 		within := x.history[r.at].Each
 		if piped[r.of.topic] {
-			within *= 2 // its group has to notice first that members are gone
+			within *= 2 // its group must first notice that members are gone
 		}
 		if within > 0 && r.took > within {
 			x.report(r.at, "no-progress", "nothing was acknowledged in %v for %v after everything was well again, want %v at most (acknowledged in the end: %v)",

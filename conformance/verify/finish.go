@@ -11,17 +11,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// patience is how long Finish waits for what has to come, beyond the
-// transactions' timeout. What does not come is for Judge to name.
-const patience = 20 * time.Second
+// waitTime is how long Finish waits for an expected result, in addition to the transaction timeout. Judge reports
+// whatever is still missing.
+const waitTime = 20 * time.Second
 
-// ErrLogsNotRead says that no broker answered when the final logs were to be read. A
-// history without them would show every record as lost.
+// ErrLogsNotRead indicates that no broker responded when the final logs were to be read. A history without them would
+// show every record as lost.
 var ErrLogsNotRead = errors.New("the logs could not be read")
 
-// Finish ends the load with a broker that stays: the producers leave, some in
-// the middle of a transaction; what they left open is aborted; the pipeline and
-// the readers come to the end; the final log goes into the history.
+// Finish stops the load and completes the history; the brokers must stay up meanwhile. The producers leave, some in the
+// middle of a transaction, and their open transactions are aborted. The pipeline and the readers run to the end of the
+// logs, and the final log is added to the history.
 func (l *Load) Finish(ctx context.Context) error {
 	client, err := l.client()
 	if err != nil {
@@ -32,16 +32,16 @@ func (l *Load) Finish(ctx context.Context) error {
 	l.copies.Wait()
 	within := l.options.TransactionTimeout + l.options.Settle
 	l.recorder.Add(Event{Kind: Left, Topic: l.names.transactions, Within: within})
-	l.eventually(ctx, within+patience, func(ctx context.Context) bool { return l.lookAtEnds(ctx, client, "end", l.names.transactions) })
+	l.eventually(ctx, within+waitTime, func(ctx context.Context) bool { return l.lookAtEnds(ctx, client, "end", l.names.transactions) })
 	input, err := l.readTo(ctx, kgo.ReadCommitted(), l.names.transactions)
 	errs = append(errs, err)
 	if l.does(ETL) {
 		l.await(ctx, func(t Tally) int { return t.Transformed }, records(input))
 	}
 	errs = append(errs, l.pipes.stop())
-	l.copies.Wait() // those of the pipes
-	l.eventually(ctx, within+patience, func(ctx context.Context) bool { return l.lookAtEnds(ctx, client, "end", l.names.topics...) })
-	l.eventually(ctx, patience, func(ctx context.Context) bool { return l.lookAtGroups(ctx, client, "end") })
+	l.copies.Wait() // late copies of the pipelines' requests
+	l.eventually(ctx, within+waitTime, func(ctx context.Context) bool { return l.lookAtEnds(ctx, client, "end", l.names.topics...) })
+	l.eventually(ctx, waitTime, func(ctx context.Context) bool { return l.lookAtGroups(ctx, client, "end") })
 	log, err := l.readTo(ctx, kgo.ReadUncommitted(), l.names.topics...)
 	errs = append(errs, err)
 	view, err := l.readTo(ctx, kgo.ReadCommitted(), l.names.topics...)
@@ -68,8 +68,8 @@ func (l *Load) Finish(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// leave opens a transaction on every partition and goes, as a client that is
-// killed: only the timeout ends it.
+// leave starts a transaction that writes to every partition of the transactions topic and abandons it, as a killed
+// client would. Only the timeout ends it.
 func (l *Load) leave(ctx context.Context) error {
 	const session = "left/0"
 	client, err := l.client(kgo.TransactionalID(l.options.Name+"-left"), kgo.TransactionTimeout(l.options.TransactionTimeout))
@@ -77,7 +77,7 @@ func (l *Load) leave(ctx context.Context) error {
 		return err
 	}
 	defer client.Close()
-	if !l.eventually(ctx, 2*patience, func(ctx context.Context) bool { err = l.granted(ctx, client, session); return err == nil }) {
+	if !l.eventually(ctx, 2*waitTime, func(ctx context.Context) bool { err = l.granted(ctx, client, session); return err == nil }) {
 		return fmt.Errorf("open the transaction that is left: %w", err)
 	}
 	if err := client.BeginTransaction(); err != nil {
@@ -90,9 +90,9 @@ func (l *Load) leave(ctx context.Context) error {
 	return client.Flush(ctx)
 }
 
-// eventually asks cond until it holds, at most for so long.
-func (l *Load) eventually(ctx context.Context, most time.Duration, cond func(context.Context) bool) (held bool) {
-	ctx, cancel := context.WithTimeout(ctx, most)
+// eventually polls cond until it returns true or timeout has passed, and reports whether it did.
+func (l *Load) eventually(ctx context.Context, timeout time.Duration, cond func(context.Context) bool) (held bool) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	l.paced(ctx, 20*time.Millisecond, func() bool {
 		held = cond(ctx)
@@ -101,16 +101,15 @@ func (l *Load) eventually(ctx context.Context, most time.Duration, cond func(con
 	return held
 }
 
-// await waits until so many were counted, for as long as the count rises within the
-// patience.
+// await blocks until count of the recorder's tally reaches want. It gives up when the count has not risen for waitTime.
 func (l *Load) await(ctx context.Context, count func(Tally) int, want int) {
 	for before := -1; ; {
 		now := count(l.recorder.Tally())
 		if now >= want || now == before || ctx.Err() != nil {
-			return // what did not come shows in the history
+			return // the history shows what is missing
 		}
 		before = now
-		waiting, cancel := context.WithTimeout(ctx, patience)
+		waiting, cancel := context.WithTimeout(ctx, waitTime)
 		err := l.recorder.Await(waiting, func(t Tally) bool { return count(t) >= want })
 		cancel()
 		if err == nil {
@@ -119,14 +118,14 @@ func (l *Load) await(ctx context.Context, count func(Tally) int, want int) {
 	}
 }
 
-// Remove deletes the topics and groups of the load, once it has ended.
+// Remove deletes the topics and groups of the load. The load must have ended.
 func (l *Load) Remove(ctx context.Context) error {
 	client, err := l.client()
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, waitTime)
 	defer cancel()
 	admin := kadm.NewClient(client)
 	var errs []error
@@ -136,7 +135,7 @@ func (l *Load) Remove(ctx context.Context) error {
 		errs = append(errs, topic.Err)
 	}
 	var refused error
-	l.eventually(ctx, patience, func(ctx context.Context) bool { // members that were killed are in until their session ends
+	l.eventually(ctx, waitTime, func(ctx context.Context) bool { // killed members stay in the group until their session expires
 		refused = l.removeGroups(ctx, admin)
 		return !errors.Is(refused, kerr.NonEmptyGroup)
 	})
@@ -147,7 +146,8 @@ func (l *Load) Remove(ctx context.Context) error {
 	return nil
 }
 
-// removeGroups asks once. Not all workloads have groups.
+// removeGroups sends one DeleteGroups request for the load's groups. It ignores groups that do not exist, because not
+// all workloads create them.
 func (l *Load) removeGroups(ctx context.Context, admin *kadm.Client) error {
 	groups, err := admin.DeleteGroups(ctx, l.groups()...)
 	for _, group := range groups {
@@ -158,7 +158,7 @@ func (l *Load) removeGroups(ctx context.Context, admin *kadm.Client) error {
 	return err
 }
 
-// records counts those that are not control records.
+// records returns the number of events that are not control records.
 func records(events []Event) (n int) {
 	for i := range events {
 		if !events[i].Control {
@@ -168,7 +168,8 @@ func records(events []Event) (n int) {
 	return n
 }
 
-// endsOf asks how far each partition that holds anything can be read.
+// endsOf returns the end offset of each non-empty partition of topics: the last stable offset for read_committed,
+// otherwise the high watermark.
 func endsOf(ctx context.Context, client *kgo.Client, isolation kgo.IsolationLevel, topics []string) (map[partition]int64, error) {
 	list := kadm.NewClient(client).ListEndOffsets
 	if isolation == kgo.ReadCommitted() {
@@ -187,36 +188,36 @@ func endsOf(ctx context.Context, client *kgo.Client, isolation kgo.IsolationLeve
 	return ends, listed.Error()
 }
 
-// readTo reads topics from their beginning to the high watermark, or to the last
-// stable offset, by the isolation level.
+// readTo reads topics from the start to the high watermark or, for read_committed, to the last stable offset. It
+// returns a Log event for each record, including control records.
 func (l *Load) readTo(ctx context.Context, isolation kgo.IsolationLevel, topics ...string) ([]Event, error) {
 	client, err := l.client(kgo.FetchIsolationLevel(isolation), kgo.ConsumePartitions(fromStart(topics)), kgo.KeepControlRecords())
 	if err != nil {
 		return nil, err
 	}
 	defer client.Close()
-	ask := func() (ends map[partition]int64, err error) {
-		if !l.eventually(ctx, patience, func(ctx context.Context) bool { ends, err = endsOf(ctx, client, isolation, topics); return err == nil }) {
+	getEnds := func() (ends map[partition]int64, err error) {
+		if !l.eventually(ctx, waitTime, func(ctx context.Context) bool { ends, err = endsOf(ctx, client, isolation, topics); return err == nil }) {
 			return nil, fmt.Errorf("%w: %w", ErrLogsNotRead, err)
 		}
 		return ends, nil
 	}
-	ends, err := ask()
+	ends, err := getEnds()
 	if err != nil {
 		return nil, err
 	}
 	all := collect(ctx, client.PollFetches, ends, isolation == kgo.ReadCommitted())
 	if len(ends) > 0 {
-		_, err = ask() // a broker that answers has a hole in its log, which Judge names
+		_, err = getEnds() // if the broker responds, its log has a hole, which Judge reports
 	}
 	return all, err
 }
 
-// collect polls until every partition was read to its end, or until nothing came for as
-// long as the patience. It takes the partitions that it has read from ends.
+// collect polls until every partition in ends has been read to its end offset, or nothing has arrived for waitTime, and
+// returns the records as Log events. It deletes each finished partition from ends.
 func collect(ctx context.Context, poll func(context.Context) kgo.Fetches, ends map[partition]int64, stable bool) (all []Event) {
 	for len(ends) > 0 {
-		quiet, cancel := context.WithTimeout(ctx, patience)
+		quiet, cancel := context.WithTimeout(ctx, waitTime)
 		before := len(all)
 		for len(all) == before && quiet.Err() == nil {
 			poll(quiet).EachRecord(func(r *kgo.Record) {

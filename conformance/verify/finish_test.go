@@ -19,7 +19,7 @@ func TestLogsAreReadWhileRecordsCome(t *testing.T) {
 			next := int64(0)
 			poll := func(ctx context.Context) kgo.Fetches {
 				select {
-				case <-time.After(patience - time.Second):
+				case <-time.After(waitTime - time.Second):
 				case <-ctx.Done():
 					return nil
 				}
@@ -74,8 +74,8 @@ func TestAClientThatCannotLeaveIsClosed(t *testing.T) {
 		l.options.Dial = func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("no broker") }
 		ctx, leave := context.WithCancel(t.Context())
 		began := time.Now()
-		err := l.sessions(ctx, "p", func(_ string, one *life) error {
-			client, err := l.clientOf(one)
+		err := l.sessions(ctx, "p", func(_ string, sess *clientSession) error {
+			client, err := l.clientOf(sess)
 			if err != nil {
 				return err
 			}

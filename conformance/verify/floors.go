@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// figuresOf counts what a history achieved.
+// figuresOf counts the records, transactions, faults and other work in a history.
 func figuresOf(h History) Figures {
 	f := Figures{Events: len(h), Faults: make(map[string]int), Recovery: longest(recoveries(h)), RecoveryOfEach: longest(recoveriesOfEach(h))}
 	events := make(map[Kind]int)
 	mishaps := make(map[string]int)
-	ends := make(map[string]int) // 1: asked for, 2: known
+	ends := make(map[string]int) // 1 if started, 2 if the outcome is known
 	transfers := make(map[string]bool)
 	for _, e := range h.each() {
 		f.Took = max(f.Took, e.At)
@@ -73,7 +73,7 @@ func figuresOf(h History) Figures {
 	return f
 }
 
-// missed lists the floors that a history did not reach.
+// missed returns a description of each floor in f that the history, with the figures got, did not reach.
 func missed(h History, f Floors, got Figures) []string {
 	var all []string
 	want := func(what string, got, want int) {
@@ -134,17 +134,16 @@ func missed(h History, f Floors, got Figures) []string {
 	return all
 }
 
-// A recovery is how long it took from everything being well to the next
-// acknowledgement, or to whatever ended the wait.
+// A recovery is the time from a Healed event to the next acknowledgement, or to the event that ended the wait.
 type recovery struct {
-	of    partition // in which; of recoveries: any
+	of    partition // the partition; zero in the results of recoveries
 	at    int       // position of the Healed event
 	took  time.Duration
 	acked bool
 }
 
-// recoveries lists those of a history. A fault that comes before the
-// acknowledgement ends one without a result.
+// recoveries returns, for each Healed event, the time until the next acknowledgement. If a fault or the end of the
+// history comes first, the recovery ends there with acked false.
 func recoveries(h History) (all []recovery) {
 	open := -1
 	for i, e := range h.each() {
@@ -159,8 +158,9 @@ func recoveries(h History) (all []recovery) {
 	return all
 }
 
-// recoveriesOfEach lists those of each partition that was written to before. A
-// fault, or that the clients left, ends the wait of those that are not there yet.
+// recoveriesOfEach returns, for each Healed event and each partition written before it, the time until that partition's
+// next acknowledgement. If a Fault, Left or Healed event or the end of the history comes first, the recovery ends there
+// with acked false.
 func recoveriesOfEach(h History) (all []recovery) {
 	healed, written, waiting := 0, map[partition]bool{}, map[partition]bool{}
 	note := func(of partition, i int, acked bool) {

@@ -1,11 +1,10 @@
-// Package verify loads a Kafka-compatible broker with clients, keeps what they
-// were told as a history of events, and judges the history.
+// Package verify puts a Kafka-compatible broker under client load, records the clients' requests and results as a
+// history of events, and checks the history for anomalies.
 //
-// Judging is a pure function: a history that was saved can be judged again, and
-// histories bent by hand prove that each check finds its fault. Anomalies have
-// the names that Jepsen gives them where they mean the same. The package knows
-// nothing of the broker behind the address, nor of who kills it: that one puts
-// Round and Kill events in, so that a run without them is no verdict.
+// Checking is a pure function: a saved history can be checked again, and hand-edited histories prove that each check
+// detects its fault. Anomalies have Jepsen's names where the meaning is the same. The package knows nothing about the
+// broker behind the address, or about the code that kills it. That code adds the Round and Kill events; a run without
+// them is inconclusive.
 package verify
 
 import (
@@ -21,88 +20,89 @@ import (
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
-// A Kind says what an event is.
+// A Kind is the type of an event.
 type Kind string
 
 const (
-	Send      Kind = "send"      // Value is handed over for a partition, in Txn if that is named
+	Send      Kind = "send"      // Value is handed to the producer for a partition, in Txn if that is set
 	Ack       Kind = "ack"       // Value was acknowledged at Offset
-	Fail      Kind = "fail"      // the client gave Value up: it may or may not be in the log
-	Include   Kind = "include"   // Offset of Group is put into Txn
-	End       Kind = "end"       // the end of Txn is asked for; from here on it may be committed
-	Ended     Kind = "ended"     // Txn was told to have ended
-	Unsure    Kind = "unsure"    // nothing is known of how Txn ended
-	Grant     Kind = "grant"     // a session was given ProducerID and Epoch
-	Poll      Kind = "poll"      // the client of Txn, which reads committed data, was given a record in it
-	Read      Kind = "read"      // a reader that follows the log was given a record
-	Loss      Kind = "loss"      // a client noticed by itself that data is gone
-	Watermark Kind = "watermark" // an answer named HighWatermark or LastStable; one that it did not name is -1
-	Commit    Kind = "commit"    // Group asks to commit Offset
-	Committed Kind = "committed" // and was told that it is committed
-	Position  Kind = "position"  // a fetch of Group's committed Offset was answered
-	Own       Kind = "own"       // Process, a member of Group, was given a partition in Generation
-	Disown    Kind = "disown"    // it has given it up, or lost it
-	Take      Kind = "take"      // Process, a member of Group, was given Value to work on
-	Pipeline  Kind = "pipeline"  // Group makes a record of To from each committed record of Topic
-	Left      Kind = "left"      // the last transactional client of Topic left; Within is when no transaction is open any more
+	Fail      Kind = "fail"      // the client gave up on Value, which may or may not be in the log
+	Include   Kind = "include"   // Offset of Group is added to Txn
+	End       Kind = "end"       // the end of Txn is requested; from here on it may be committed
+	Ended     Kind = "ended"     // the end of Txn was confirmed
+	Unsure    Kind = "unsure"    // the outcome of Txn is unknown
+	Grant     Kind = "grant"     // a session was granted ProducerID and Epoch
+	Poll      Kind = "poll"      // the client of Txn, which reads committed data, received a record during it
+	Read      Kind = "read"      // a tailing reader received a record
+	Loss      Kind = "loss"      // a client detected that data is lost
+	Watermark Kind = "watermark" // a response reported HighWatermark or LastStable; an unreported one is -1
+	Commit    Kind = "commit"    // Group requests a commit of Offset
+	Committed Kind = "committed" // that commit was confirmed
+	Position  Kind = "position"  // a fetch of Group's committed offset returned Offset
+	Own       Kind = "own"       // Process, a member of Group, was assigned a partition in Generation
+	Disown    Kind = "disown"    // the member gave the partition up, or lost it
+	Take      Kind = "take"      // Process, a member of Group, received Value to work on
+	Pipeline  Kind = "pipeline"  // Group writes a record to To for each committed record of Topic
+	Left      Kind = "left"      // the last transactional client of Topic left; all transactions must end in Within
 	Log       Kind = "log"       // a record of the final log, control records and aborted ones included
-	View      Kind = "view"      // a record that a reader of committed data sees in the end
-	Round     Kind = "round"     // a round of faults begins
-	Tolerate  Kind = "tolerate"  // anomalies with the name Value are to be told, and no fault
-	Kill      Kind = "kill"      // a broker was killed, or asked to end
-	Fault     Kind = "fault"     // Value begins to be done to Process
-	Mishap    Kind = "mishap"    // Value happened to Process, a client, or to what one said
-	Zombie    Kind = "zombie"    // Process, which was stopped in Txn, goes on; another client has its transactional id since
-	Healed    Kind = "healed"    // everything is as it should be again; Within is when a record has to be acknowledged again, Each when one of each partition, twice that in those of pipelines
+	View      Kind = "view"      // a record that a read_committed reader sees at the end
+	Round     Kind = "round"     // a round of faults starts
+	Tolerate  Kind = "tolerate"  // anomalies named Value are reported, but do not fail the run
+	Kill      Kind = "kill"      // a broker was killed or shut down
+	Fault     Kind = "fault"     // the fault Value starts on Process
+	Mishap    Kind = "mishap"    // the client fault Value hit Process or one of its requests
+	Zombie    Kind = "zombie"    // Process, which was frozen in Txn, resumes after another client took its transactional id
+	// all faults are repaired; a record must be acknowledged in Within, and one per partition in Each (twice that for pipelines)
+	Healed Kind = "healed"
 
-	// Of the workers of share groups. Sharing says that those of Group get each record of Topic at most Deliveries times.
+	// The events of share group workers. Sharing declares that the workers of Group receive each record of Topic at most
+	// Deliveries times.
 	Sharing      Kind = "sharing"
-	Acknowledge  Kind = "acknowledge"  // Process asks to acknowledge a record, and Type says how
-	Acknowledged Kind = "acknowledged" // and was told that this is done
-	Disconnect   Kind = "disconnect"   // Process closes a connection, which ends its locks
+	Acknowledge  Kind = "acknowledge"  // Process sends an acknowledgement of the given Type
+	Acknowledged Kind = "acknowledged" // the broker responded to that acknowledgement
+	Disconnect   Kind = "disconnect"   // Process closes a connection, which releases its locks
 )
 
-// kinds are all of them.
+// kinds lists all event kinds.
 var kinds = []Kind{
 	Send, Ack, Fail, Include, End, Ended, Unsure, Grant, Poll, Read, Loss, Watermark, Commit, Committed, Position,
 	Own, Disown, Take, Pipeline, Left, Log, View, Round, Tolerate, Kill, Fault, Mishap, Zombie, Healed,
 	Sharing, Acknowledge, Acknowledged, Disconnect,
 }
 
-// What mishaps there are.
+// The values of a Mishap event.
 const (
 	ClientKill = "client-kill"
-	LateCopy   = "late-copy"   // of a request, which was answered
-	LostAnswer = "lost-answer" // to a request
-	Cut        = "cut"         // of a connection, in the middle of a request
+	LateCopy   = "late-copy"   // a duplicate of a request arrived late and got a response
+	LostAnswer = "lost-answer" // the response to a request was dropped
+	Cut        = "cut"         // a connection was cut in the middle of a request
 
-	ProtocolChange = "protocol-change" // a member of a group came back with the other protocol
+	ProtocolChange = "protocol-change" // a group member rejoined with the other protocol
 )
 
-// How a worker acknowledges a record, in Kafka's words.
+// The acknowledgement types, by Kafka's names.
 const (
-	accept  = "accept"  // it is done
-	release = "release" // the next worker is to try
-	reject  = "reject"  // nobody can process it
+	accept  = "accept"  // the record is processed
+	release = "release" // another worker should try it
+	reject  = "reject"  // the record cannot be processed
 	renew   = "renew"   // the worker needs more time
 )
 
-// An Event is one thing that a client did or was told. Which fields count
-// depends on its kind.
+// An Event is one action of a client or one result that it received. Which fields apply depends on its kind.
 type Event struct {
 	Kind    Kind          `json:"kind"`
-	At      time.Duration `json:"at"`              // since the history began
-	Since   int           `json:"since,omitempty"` // of an answer: how many events there were when it was asked for
+	At      time.Duration `json:"at"`              // since the start of the history
+	Since   int           `json:"since,omitempty"` // for a response: the length of the history when its request was sent
 	Process string        `json:"process,omitempty"`
 
 	Topic     string `json:"topic,omitempty"`
 	Partition int32  `json:"partition,omitempty"`
 	Offset    int64  `json:"offset,omitempty"`
-	Value     string `json:"value,omitempty"`  // unique in the history, but for reads of it
-	Source    string `json:"source,omitempty"` // the value that a pipeline made it from
+	Value     string `json:"value,omitempty"`  // unique for each sent record
+	Source    string `json:"source,omitempty"` // the input value from which a pipeline derived it
 
-	Account string `json:"account,omitempty"` // of a Send that is half of a transfer: whose money it moves
-	Amount  int64  `json:"amount,omitempty"`  // and how much it gets; less than 0: it loses
+	Account string `json:"account,omitempty"` // for a Send that is half of a transfer: the account
+	Amount  int64  `json:"amount,omitempty"`  // the amount credited to it; negative for a debit
 
 	Txn        string `json:"txn,omitempty"`        // one transaction, not the transactional id
 	Group      string `json:"group,omitempty"`      // a consumer group
@@ -111,24 +111,24 @@ type Event struct {
 	Type       string `json:"type,omitempty"`       // of an acknowledgement: accept, release, reject or renew
 	To         string `json:"to,omitempty"`         // where a pipeline writes
 	Commit     bool   `json:"commit,omitempty"`
-	Stable     bool   `json:"stable,omitempty"` // read with isolation read_committed
+	Stable     bool   `json:"stable,omitempty"` // read with read_committed
 
 	ProducerID    int64 `json:"producer_id,omitempty"`
 	Epoch         int16 `json:"epoch,omitempty"`
-	Control       bool  `json:"control,omitempty"`       // a control record: Commit says which
-	Transactional bool  `json:"transactional,omitempty"` // of a transaction
+	Control       bool  `json:"control,omitempty"`       // a control record; Commit gives its type
+	Transactional bool  `json:"transactional,omitempty"` // the record belongs to a transaction
 
 	HighWatermark int64         `json:"high_watermark,omitempty"`
 	LastStable    int64         `json:"last_stable,omitempty"`
-	LeaderEpoch   int32         `json:"leader_epoch,omitempty"` // of who answered; 0: not named
+	LeaderEpoch   int32         `json:"leader_epoch,omitempty"` // of the responding broker; 0 if not reported
 	Start         int64         `json:"start,omitempty"`        // log start offset
-	Within        time.Duration `json:"within,omitempty"`       // of a Take: how long a share group locks the record
+	Within        time.Duration `json:"within,omitempty"`       // a time limit; for a Take, how long the share group locks the record
 	Each          time.Duration `json:"each,omitempty"`
-	Request       string        `json:"request,omitempty"` // of a late copy, whose Since is when it was sent first
+	Request       string        `json:"request,omitempty"` // for a late copy: the API name; Since is when the original was sent
 	Error         string        `json:"error,omitempty"`
 }
 
-// A partition of a topic.
+// A partition identifies one partition of a topic.
 type partition struct {
 	topic string
 	index int32
@@ -150,12 +150,11 @@ func (p partition) compare(other partition) int {
 func (p partition) String() string { return fmt.Sprintf("%s-%d", p.topic, p.index) }
 func (p place) String() string     { return fmt.Sprintf("%s@%d", p.partition, p.offset) }
 
-// A History lists events in the order in which they were recorded. An action
-// is recorded before it begins and an answer after it came.
+// A History lists events in the order in which they were recorded. An action is recorded before it starts, and a
+// response after it has arrived.
 type History []Event
 
-// each yields the events of some kinds with their positions, or all events if it is
-// given no kind.
+// each yields the events of the given kinds with their positions, or all events if no kind is given.
 func (h History) each(kinds ...Kind) iter.Seq2[int, *Event] {
 	return func(yield func(int, *Event) bool) {
 		for i := range h {
@@ -167,7 +166,7 @@ func (h History) each(kinds ...Kind) iter.Seq2[int, *Event] {
 	}
 }
 
-// only yields the events at some positions.
+// only yields the events at the given positions, each with its position.
 func (h History) only(positions []int) iter.Seq2[int, *Event] {
 	return func(yield func(int, *Event) bool) {
 		for _, i := range positions {
@@ -178,7 +177,7 @@ func (h History) only(positions []int) iter.Seq2[int, *Event] {
 	}
 }
 
-// Write saves a history, a line of JSON for each event.
+// Write writes the history to w, one line of JSON for each event.
 func (h History) Write(w io.Writer) error {
 	out := bufio.NewWriter(w)
 	encoder := json.NewEncoder(out)
@@ -193,9 +192,8 @@ func (h History) Write(w io.Writer) error {
 // maxEvent bounds a line of a history, in bytes.
 const maxEvent = 64 << 20
 
-// ReadHistory reads what Write saved, or what another program wrote: a line of JSON
-// for each event. A kind or a field that is not known is an error: the checks would
-// pass over what it tells.
+// ReadHistory reads a history with one line of JSON for each event, as Write or another program wrote it. An unknown
+// kind or field is an error, because the checks would silently ignore its information.
 func ReadHistory(r io.Reader) (History, error) {
 	var h History
 	lines := textfile.NewScanner(r, maxEvent)

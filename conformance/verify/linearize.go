@@ -6,59 +6,58 @@ import (
 	"slices"
 )
 
-// A registerOperation sets a committed offset, or is told of it. Both take the
-// time from call to answered, which are positions in the history.
+// A registerOperation is a commit (set) or a fetch of a committed offset. It lasts from call to returned, which are
+// positions in the history.
 type registerOperation struct {
 	client   int
 	set      bool
 	offset   int64
 	call     int
-	answered int // never: the client was not told
+	returned int // never if the client got no response
 }
 
-// never is when an operation ends of whose end nobody was told.
+// never is the end position of an operation that got no response.
 const never = math.MaxInt
 
-// A registerSearch goes through operations of one register in the order of their
-// beginnings and ends and keeps all states that are possible. A state is forgotten
-// when another allows all that it allows. So where no operation is open, a few values
-// are all that is left, and the work grows with the length of the history only.
+// A registerSearch is a linearizability check. It visits the starts and ends of one register's operations in order, and
+// keeps all possible states. A state is dropped if another state allows everything that it allows. So whenever no
+// operation is open, only a few values remain, and the work grows only with the length of the history.
 //
-// A commit takes effect when an answer needs its offset, or when it ends. One that
-// ends after another took effect may have come just before that one, unseen: it leaves
-// the state as it is.
+// A commit takes effect when a fetch needs its offset, or when it ends. A commit that ends after another took effect
+// may have happened just before that one, unobserved, and then leaves the state unchanged.
 //
-// Many operations with the same offsets at the same time can make too many states. After
-// a bounded amount of work the search follows only a few. If one of them comes to the
-// end, there is an order that explains all. If none does, nothing is known.
+// Many concurrent operations with the same offsets can create too many states. After a bounded amount of work, the
+// search follows only a few. If one of them reaches the end, an order exists that explains all results. If none does,
+// the result is unknown.
 type registerSearch struct {
 	operations []registerOperation
 	now        int
-	began      []int           // the step at which each operation begins
-	asked      map[int64]int   // the step at which the last answer with an offset begins
-	commits    map[int64][]int // open commits by offset, those that end first before the others
-	answers    map[int64][]int // answers by offset, by their beginnings; the last of each list is open
-	ended      []bool          // which answers are not open any more
-	ending     []int           // open commits that will end, by their beginnings
+	began      []int           // the step at which each operation starts
+	lastFetch  map[int64]int   // by offset: the step at which the last fetch that returned it starts
+	commits    map[int64][]int // open commits by offset, sorted by their ends
+	fetches    map[int64][]int // fetches by offset, sorted by their starts; the last of each list is open
+	ended      []bool          // which fetches have ended
+	ending     []int           // open commits that will end, sorted by their starts
 	states     []registerState
 	bounds     searchBounds
-	work       int  // states, and parts of them, that were made or compared
+	work       int  // states, and parts of them, that were created or compared
 	cut        bool // some states were not followed
 }
 
-// A registerStep is the beginning or the end of an operation.
+// A registerStep is the start or the end of an operation.
 type registerStep struct {
 	at, operation int
 	ends          bool
 }
 
-// steps are the beginnings and ends in order. Operations that touch overlap.
+// steps returns the starts and ends of the operations in time order. At the same position, starts come first, so that
+// operations that touch overlap.
 func steps(operations []registerOperation) []registerStep {
 	all := make([]registerStep, 0, 2*len(operations))
 	for i, o := range operations {
 		all = append(all, registerStep{o.call, i, false})
-		if o.answered != never {
-			all = append(all, registerStep{max(o.call, o.answered), i, true})
+		if o.returned != never {
+			all = append(all, registerStep{max(o.call, o.returned), i, true})
 		}
 	}
 	slices.SortStableFunc(all, func(a, b registerStep) int {
@@ -73,24 +72,23 @@ func steps(operations []registerOperation) []registerStep {
 	return all
 }
 
-// searchBounds say how many states are made and compared before only a few of them
-// are followed, and how many are a few.
+// searchBounds limit a search: once it has done more than work, it follows at most states states.
 type searchBounds struct{ work, states int }
 
-// linearize looks for an order of the operations that explains each answer. It
-// returns the first answer that no order explains, or -1, and whether that is known:
-// where some states were not followed it may not be.
+// linearize searches for a linearization of a register's commits and fetches. It returns the index of the first fetch
+// that no order explains, or -1 if there is none. known is false if the search exceeded its bounds and reached no
+// result.
 func linearize(operations []registerOperation, bounds searchBounds) (unexplained int, known bool) {
 	s := &registerSearch{
-		operations: operations, began: make([]int, len(operations)), ended: make([]bool, len(operations)), asked: make(map[int64]int),
-		commits: make(map[int64][]int), answers: make(map[int64][]int), bounds: bounds, states: []registerState{{value: -1}},
+		operations: operations, began: make([]int, len(operations)), ended: make([]bool, len(operations)), lastFetch: make(map[int64]int),
+		commits: make(map[int64][]int), fetches: make(map[int64][]int), bounds: bounds, states: []registerState{{value: -1}},
 	}
 	all := steps(operations)
 	for now, step := range all {
 		if !step.ends {
 			s.began[step.operation] = now + 1
 			if o := operations[step.operation]; !o.set {
-				s.asked[o.offset] = now + 1
+				s.lastFetch[o.offset] = now + 1
 			}
 		}
 	}
@@ -111,27 +109,27 @@ func linearize(operations []registerOperation, bounds searchBounds) (unexplained
 	return -1, true
 }
 
-// begin opens an operation. It changes no state: what it may do, it does when it is
-// needed, or when it ends.
+// begin registers operation i as open. It changes no state: a commit takes effect only when a fetch needs it, or when it ends.
 func (s *registerSearch) begin(i int) {
 	o := s.operations[i]
 	if !o.set {
-		s.answers[o.offset] = append(s.answers[o.offset], i)
+		s.fetches[o.offset] = append(s.fetches[o.offset], i)
 		return
 	}
-	if o.answered != never {
+	if o.returned != never {
 		s.ending = append(s.ending, i)
 	}
-	if s.asked[o.offset] < s.now && len(s.answers[o.offset]) == 0 {
-		return // no answer will need it
+	if s.lastFetch[o.offset] < s.now && len(s.fetches[o.offset]) == 0 {
+		return // no fetch will need it
 	}
 	at, _ := slices.BinarySearchFunc(s.commits[o.offset], i, func(a, b int) int {
-		return cmp.Or(cmp.Compare(s.operations[a].answered, s.operations[b].answered), cmp.Compare(a, b))
+		return cmp.Or(cmp.Compare(s.operations[a].returned, s.operations[b].returned), cmp.Compare(a, b))
 	})
 	s.commits[o.offset] = slices.Insert(s.commits[o.offset], at, i)
 }
 
-// end closes an operation: in each state it has taken effect by now.
+// end processes the end of operation i: it replaces each state with those in which the operation has taken effect, and
+// drops the states in which that is impossible.
 func (s *registerSearch) end(i int) {
 	o := s.operations[i]
 	var next []registerState
@@ -153,14 +151,14 @@ func (s *registerSearch) end(i int) {
 	s.retire()
 }
 
-// close takes an operation from the open ones.
+// close removes operation i from the lists of open commits or fetches.
 func (s *registerSearch) close(i int) {
 	o, open := s.operations[i], s.commits
 	if o.set {
 		open[o.offset] = remove(open[o.offset], i)
 		s.ending = remove(s.ending, i)
 	} else {
-		open = s.answers
+		open = s.fetches
 		s.ended[i] = true
 		for list := open[o.offset]; len(list) > 0 && s.ended[list[len(list)-1]]; list = open[o.offset] {
 			open[o.offset] = list[:len(list)-1]
@@ -169,12 +167,12 @@ func (s *registerSearch) close(i int) {
 	if len(open[o.offset]) == 0 {
 		delete(open, o.offset)
 	}
-	if s.asked[o.offset] < s.now && len(s.answers[o.offset]) == 0 {
-		delete(s.commits, o.offset) // no answer will need them
+	if s.lastFetch[o.offset] < s.now && len(s.fetches[o.offset]) == 0 {
+		delete(s.commits, o.offset) // no fetch will need them
 	}
 }
 
-// remove takes a number from a list that has it once, if at all.
+// remove deletes the first occurrence of i from list, if there is one, and returns the list.
 func remove(list []int, i int) []int {
 	if at := slices.Index(list, i); at >= 0 {
 		return slices.Delete(list, at, at+1)
@@ -182,7 +180,7 @@ func remove(list []int, i int) []int {
 	return list
 }
 
-// endCommit adds what a state becomes when a commit ends.
+// endCommit appends to next the states that can follow state when commit i ends, and returns the result.
 func (s *registerSearch) endCommit(next []registerState, state registerState, i int) []registerState {
 	if _, used := slices.BinarySearch(state.used, i); used {
 		return append(next, state)
@@ -196,26 +194,25 @@ func (s *registerSearch) endCommit(next []registerState, state registerState, i 
 	return append(next, state)
 }
 
-// explained says that the register held the offset of an open answer since that was
-// asked for.
+// explained reports whether, in state, the register has held the offset of the open fetch i at some time since that fetch started.
 func (s *registerSearch) explained(state registerState, i int) bool {
 	offset := s.operations[i].offset
 	return state.value == offset || state.held[offset] >= s.began[i]
 }
 
-// waits says that an open answer with an offset is not explained yet.
+// waits reports whether an open fetch that returned offset is not yet explained in state.
 func (s *registerSearch) waits(state registerState, offset int64) bool {
-	open := s.answers[offset]
+	open := s.fetches[offset]
 	return len(open) > 0 && !s.explained(state, open[len(open)-1])
 }
 
-// wanted says that an answer may need the register to hold an offset from now on.
+// wanted reports whether an open or future fetch may still need the register to hold offset.
 func (s *registerSearch) wanted(state registerState, offset int64) bool {
-	return s.asked[offset] > s.now || s.waits(state, offset)
+	return s.lastFetch[offset] > s.now || s.waits(state, offset)
 }
 
-// available is the commit of an offset that can still take effect in a state. Of
-// several it is the one that ends first: the others can do so for longer.
+// available returns an open commit of offset that has not yet taken effect in state, and reports whether there is one.
+// It picks the one that ends first, because the others stay usable for longer.
 func (s *registerSearch) available(state registerState, offset int64) (int, bool) {
 	for _, i := range s.commits[offset] {
 		s.work++
@@ -226,9 +223,9 @@ func (s *registerSearch) available(state registerState, offset int64) (int, bool
 	return 0, false
 }
 
-// effects adds the states after a commit took effect. Others can have done so just
-// before it, for answers that wait for their offsets. Each of them is taken, or kept
-// for an answer that is asked for later; where there is none, it is taken.
+// effects appends to next the states in which commit has taken effect, starting from state. Other open commits may have
+// taken effect just before it, to explain open fetches. Each of those is either applied or saved for a later fetch; if
+// there is no later fetch, it is applied.
 func (s *registerSearch) effects(next []registerState, state registerState, commit int) []registerState {
 	made := []registerState{state}
 	for _, offset := range s.waiting(state, s.operations[commit].offset) {
@@ -239,7 +236,7 @@ func (s *registerSearch) effects(next []registerState, state registerState, comm
 		for n := range made {
 			s.work += 1 + len(made[n].held)/8
 			switch {
-			case s.asked[offset] <= s.now:
+			case s.lastFetch[offset] <= s.now:
 			case s.tooMany(len(made)):
 				s.cut = true
 			default:
@@ -254,12 +251,11 @@ func (s *registerSearch) effects(next []registerState, state registerState, comm
 	return append(next, made...)
 }
 
-// waiting lists the offsets, but for one, that open answers wait for and that open
-// commits have, in order.
+// waiting returns the sorted offsets, other than but, that have both an open fetch that is unexplained in state and an open commit.
 func (s *registerSearch) waiting(state registerState, but int64) (offsets []int64) {
 	fewer := s.commits
-	if len(s.answers) < len(fewer) {
-		fewer = s.answers
+	if len(s.fetches) < len(fewer) {
+		fewer = s.fetches
 	}
 	s.work += len(fewer) / 8
 	for offset := range fewer {
@@ -271,17 +267,17 @@ func (s *registerSearch) waiting(state registerState, but int64) (offsets []int6
 	return offsets
 }
 
-// take lets a commit take effect. All that are open may have come just before it, so
-// none has to come any more.
+// take applies commit to state: it sets the register's value and marks the commit as used. All other open commits may
+// have happened just before it, so none of them has to take effect any more.
 func (s *registerSearch) take(state *registerState, commit int) {
 	s.leave(state)
 	at, _ := slices.BinarySearch(state.used, commit)
 	state.value, state.effect, state.used = s.operations[commit].offset, s.now, slices.Insert(state.used, at, commit)
 }
 
-// leave notes, for the answers that are open, that the register held its value.
+// leave records in state that the register held its current value until now, if an open fetch returned that value.
 func (s *registerSearch) leave(state *registerState) {
-	if len(s.answers[state.value]) == 0 {
+	if len(s.fetches[state.value]) == 0 {
 		return
 	}
 	if state.held == nil {
@@ -290,12 +286,13 @@ func (s *registerSearch) leave(state *registerState) {
 	state.held[state.value] = s.now
 }
 
-// settle takes from a state what makes no difference after the end of an operation.
+// settle normalizes state after the operation ended has ended, by removing the held offsets, value and used commits
+// that no longer affect any fetch.
 func (s *registerSearch) settle(state *registerState, ended int) {
-	if offset := s.operations[ended].offset; len(s.answers[offset]) == 0 {
+	if offset := s.operations[ended].offset; len(s.fetches[offset]) == 0 {
 		delete(state.held, offset)
 	}
-	if s.asked[state.value] <= s.now {
+	if s.lastFetch[state.value] <= s.now {
 		s.leave(state)
 		state.value = nowhere
 	}
@@ -303,14 +300,14 @@ func (s *registerSearch) settle(state *registerState, ended int) {
 	state.used = slices.DeleteFunc(state.used, func(i int) bool { return i == ended || !s.wanted(*state, s.operations[i].offset) })
 }
 
-// retire forgets the commits that took effect in every state.
+// retire removes from the search the commits without a response that have taken effect in every state.
 func (s *registerSearch) retire() {
 	if len(s.states) == 0 {
 		return
 	}
 	for _, i := range slices.Clone(s.states[0].used) {
 		s.work += len(s.states)
-		if s.operations[i].answered != never || slices.ContainsFunc(s.states, func(state registerState) bool { return !slices.Contains(state.used, i) }) {
+		if s.operations[i].returned != never || slices.ContainsFunc(s.states, func(state registerState) bool { return !slices.Contains(state.used, i) }) {
 			continue
 		}
 		s.close(i)

@@ -7,16 +7,15 @@ import (
 	"slices"
 )
 
-// nowhere is the value of a register that no answer will name any more.
+// nowhere replaces a register value that no later fetch returns.
 const nowhere = math.MinInt64
 
-// A registerState is one way in which everything may have happened that was answered so
-// far. Times are steps of the search.
+// A registerState is one possible explanation of all responses so far. Times are steps of the search.
 type registerState struct {
 	value  int64
-	effect int           // when a commit took effect last; open commits that began later still have to
-	used   []int         // open commits that took effect and may not do so again, in order
-	held   map[int64]int // when the register left an offset, of those that open answers have
+	effect int           // when a commit last took effect; open commits that started later still have to
+	used   []int         // open commits that took effect and may not do so again, sorted
+	held   map[int64]int // for the offsets of open fetches: until when the register held each
 }
 
 func (a registerState) clone() registerState {
@@ -24,7 +23,8 @@ func (a registerState) clone() registerState {
 	return a
 }
 
-// prune forgets each state that another makes needless.
+// prune returns states without those that another state subsumes. If the search is over its bounds, it keeps only a few
+// and sets s.cut.
 func (s *registerSearch) prune(states []registerState) []registerState {
 	if len(states) < 2 {
 		return states
@@ -46,12 +46,12 @@ func (s *registerSearch) prune(states []registerState) []registerState {
 	return kept
 }
 
-// tooMany says that no more than so many states are to be followed.
+// tooMany reports whether the search has used up its work budget and the given number of states has reached the limit.
 func (s *registerSearch) tooMany(states int) bool {
 	return s.work > s.bounds.work && states >= s.bounds.states
 }
 
-// allows says that all that can follow on state b can follow on a.
+// allows reports whether state a subsumes state b: every continuation that is possible from b is also possible from a.
 func (s *registerSearch) allows(a, b registerState) bool {
 	s.work += 1 + len(b.held)/8
 	if a.value != b.value && b.value != nowhere || s.due(a) < s.due(b) {
@@ -60,30 +60,29 @@ func (s *registerSearch) allows(a, b registerState) bool {
 	return subset(a.used, b.used) && s.explainsAll(a, b)
 }
 
-// due is the first open commit that has to take effect in a state, as its place among
-// those that will end.
+// due returns the index in s.ending of the first open commit that still has to take effect in state.
 func (s *registerSearch) due(state registerState) int {
 	at, _ := slices.BinarySearchFunc(s.ending, state.effect+1, func(i, from int) int { return cmp.Compare(s.began[i], from) })
 	return at
 }
 
-// explainsAll says that each open answer that is explained in state b is so in a. It
-// looks at all of them, so that the work does not depend on the order of a map.
+// explainsAll reports whether every open fetch that is explained by b's held offsets is also explained in a. It does
+// not return early, so that the counted work does not depend on map order.
 func (s *registerSearch) explainsAll(a, b registerState) bool {
 	all := true
 	for offset, until := range b.held {
 		if a.value == offset || a.held[offset] >= until {
 			continue
 		}
-		s.work += len(s.answers[offset]) / 8
-		all = all && !slices.ContainsFunc(s.answers[offset], func(i int) bool {
+		s.work += len(s.fetches[offset]) / 8
+		all = all && !slices.ContainsFunc(s.fetches[offset], func(i int) bool {
 			return !s.ended[i] && s.began[i] <= until && s.began[i] > a.held[offset]
 		})
 	}
 	return all
 }
 
-// subset says that all of a list is in another. Both are in order.
+// subset reports whether every element of a is in b. Both must be sorted.
 func subset(a, b []int) bool {
 	for _, i := range a {
 		at, ok := slices.BinarySearch(b, i)

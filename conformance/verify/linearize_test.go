@@ -17,12 +17,12 @@ func someOperations(r *rand.Rand) []registerOperation {
 	all := make([]registerOperation, 1+r.IntN(9))
 	for i := range all {
 		call := r.IntN(20)
-		all[i] = registerOperation{client: i, set: r.IntN(2) == 0, offset: int64(r.IntN(4)), call: call, answered: call + r.IntN(12)}
+		all[i] = registerOperation{client: i, set: r.IntN(2) == 0, offset: int64(r.IntN(4)), call: call, returned: call + r.IntN(12)}
 		if !all[i].set && r.IntN(4) == 0 {
 			all[i].offset = -1
 		}
 		if all[i].set && r.IntN(4) == 0 {
-			all[i].answered = never
+			all[i].returned = never
 		}
 	}
 	slices.SortStableFunc(all, func(a, b registerOperation) int { return a.call - b.call })
@@ -69,14 +69,14 @@ func TestSearchAgreesWithEveryOrder(t *testing.T) {
 // answeredBefore are the operations as they were known when one was answered, with its
 // answer or without.
 func answeredBefore(operations []registerOperation, answered int, with bool) (known []registerOperation) {
-	end := operations[answered].answered
+	end := operations[answered].returned
 	for i, o := range operations {
 		switch {
 		case o.call > end:
-		case o.answered < end || i == answered && with:
+		case o.returned < end || i == answered && with:
 			known = append(known, o)
 		case o.set:
-			o.answered = never
+			o.returned = never
 			known = append(known, o)
 		}
 	}
@@ -116,14 +116,14 @@ func TestSearchGrowsWithTheHistory(t *testing.T) {
 	const rounds = 20_000
 	for name, add := range map[string]func(i int) []registerOperation{
 		"an offset is committed again and again, unanswered": func(i int) []registerOperation {
-			return []registerOperation{{set: true, offset: 5, call: 7 * i, answered: never}, {set: true, offset: 6, call: 7*i + 1, answered: 7*i + 2},
-				{offset: 6, call: 7*i + 3, answered: 7*i + 4}, {offset: 5, call: 7*i + 5, answered: 7*i + 6}}
+			return []registerOperation{{set: true, offset: 5, call: 7 * i, returned: never}, {set: true, offset: 6, call: 7*i + 1, returned: 7*i + 2},
+				{offset: 6, call: 7*i + 3, returned: 7*i + 4}, {offset: 5, call: 7*i + 5, returned: 7*i + 6}}
 		},
 		"answers that may have been asked for at any time": func(i int) []registerOperation {
-			return []registerOperation{{set: true, offset: int64(i), call: 3 * i, answered: 3*i + 1}, {offset: int64(i), answered: 3*i + 2}}
+			return []registerOperation{{set: true, offset: int64(i), call: 3 * i, returned: 3*i + 1}, {offset: int64(i), returned: 3*i + 2}}
 		},
 		"four clients and fifty offsets": func(i int) []registerOperation {
-			return []registerOperation{{set: true, offset: int64(i % 50), call: 3 * i, answered: 3*i + 6}, {offset: int64(i % 50), call: 3 * i, answered: 3*i + 12}}
+			return []registerOperation{{set: true, offset: int64(i % 50), call: 3 * i, returned: 3*i + 6}, {offset: int64(i % 50), call: 3 * i, returned: 3*i + 12}}
 		},
 	} {
 		var operations []registerOperation

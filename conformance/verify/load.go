@@ -18,26 +18,28 @@ import (
 
 const partitionsOfTopic = 3
 
-// Options of a load.
+// Options configures a load.
 type Options struct {
-	Brokers            []string      // where clients begin
+	Brokers            []string      // bootstrap addresses
 	TransactionTimeout time.Duration // of the transactional producers
-	Seed               uint64        // of what clients do; when is up to the machine
-	Settle             time.Duration // 0: 1 s; how long after its timeout a transaction that was left may still be seen
-	Name               string        // begins the name of every topic, group and transactional id; "": verify
+	Seed               uint64        // determines the clients' choices, but not their timing
+	Settle             time.Duration // how long after its timeout an abandoned transaction may still appear open; 0 means 1 s
+	Name               string        // prefix of every topic, group and transactional id; "" means "verify"
 
-	Dial func(ctx context.Context, network, address string) (net.Conn, error) // nil: TCP
-	Pace int                                                                  // 0: 1; how many times longer clients pause between what they do
+	Dial func(ctx context.Context, network, address string) (net.Conn, error) // nil for TCP
+	// factor by which the clients' pauses are lengthened; 0 means 1
+	Pace int
 	Mishaps
-	Transactors int                       // transactional producers beyond the least
-	Rate        int                       // 0: as many as the pauses allow; how many records an idempotent producer writes a second
-	Workloads   []string                  // nil: append, etl, idem and churn, without those that poll in transactions or come and go
-	Upgrades    bool                      // the workload upgrade too
-	Shares      bool                      // the workload share too
-	Lock        time.Duration             // 0: 15 s, the least that Kafka allows by default; how long a share group locks a record
-	Racks       []string                  // nil: none; readers and groups take these in turn as their client.rack
-	Shrinking   bool                      // topics too of which brokers drop records
-	Only        func(process string) bool // nil: all of a load's processes; at least one of each kind makes it whole
+	Transactors int // number of additional transactional producers
+	Rate        int // records per second of each idempotent producer; 0 means as many as the pauses allow
+	// nil means append, etl, idem and churn, without the processes that poll in transactions or come and go
+	Workloads []string
+	Upgrades  bool                      // also run the workload upgrade
+	Shares    bool                      // also run the workload share
+	Lock      time.Duration             // record lock duration of the share group; 0 means 15 s, Kafka's default minimum
+	Racks     []string                  // assigned in round-robin order to readers and groups as client.rack; nil for none
+	Shrinking bool                      // also write to topics from which the brokers drop records
+	Only      func(process string) bool // selects the processes to run; nil for all. A complete load needs at least one of each kind
 }
 
 // names are the topics and groups of a load.
@@ -45,11 +47,11 @@ type names struct {
 	base         string
 	plain        string // topic of the idempotent producers
 	transactions string // topic of the transactional producers
-	derived      string // topic made from transactions by the group pipe
+	derived      string // topic that the group pipe derives from transactions
 	bank         string // topic of the transfers
 	topics       []string
 	pipe         string // group
-	readers      string // group that reads plain and commits by itself
+	readers      string // group that reads plain and commits without transactions
 	upgraded     string // group that reads all topics, and changes its protocol
 	offsets      string // group without members; transactors commit offsets of plain for it
 	shared       string // share group that reads all topics
@@ -66,34 +68,32 @@ func namesOf(name string) names {
 	return n
 }
 
-// A Load is a set of clients at work: idempotent producers, transactional ones
-// of both protocols (KIP-98, KIP-890), a pipeline that consumes, transforms and
-// produces in transactions, a group that commits by itself, readers of each
-// isolation level that follow the log, and a watcher of what a broker answers
-// about the log's ends, the groups' offsets and producer ids.
+// A Load is a set of running clients: idempotent producers, transactional producers of both protocols (KIP-98,
+// KIP-890), a pipeline that consumes, transforms and produces in transactions, a group that commits without
+// transactions, tailing readers of each isolation level, and a watcher that polls the log end offsets, the groups'
+// offsets and producer ids.
 //
-// Its clients go on through whatever happens to the brokers. They write what
-// they do and are told into a Recorder.
+// Its clients keep running whatever happens to the brokers. They record their actions and results in a Recorder.
 type Load struct {
 	options  Options
 	recorder *Recorder
 	names    names
 
-	writers, pipes, members, followers crew
-	copies                             sync.WaitGroup // requests that arrive a second time
-	calm                               atomic.Bool    // no mishap happens any more
+	writers, pipes, members, followers workGroup
+	copies                             sync.WaitGroup // goroutines that send late copies of requests
+	calm                               atomic.Bool    // no more client faults are injected
 }
 
-// A crew is a set of goroutines that end together.
-type crew struct {
+// A workGroup is a set of goroutines that are stopped together.
+type workGroup struct {
 	cancel context.CancelFunc
 	group  sync.WaitGroup
 	mu     sync.Mutex // guards the fields below
 	errs   []error
 }
 
-// run starts one of the crew.
-func (c *crew) run(ctx context.Context, work func(context.Context) error) {
+// run starts work in a new goroutine of the group, and keeps its error for stop.
+func (c *workGroup) run(ctx context.Context, work func(context.Context) error) {
 	c.group.Go(func() {
 		if err := work(ctx); err != nil {
 			c.mu.Lock()
@@ -103,16 +103,15 @@ func (c *crew) run(ctx context.Context, work func(context.Context) error) {
 	})
 }
 
-// stop ends the crew and waits for it. Its errors are mistakes of the load,
-// such as a client that could not be made; what a broker refuses is in the
-// history.
-func (c *crew) stop() error {
+// stop cancels the group's goroutines, waits for them, and returns their errors. These are failures of the load itself,
+// such as a client that could not be created; errors from brokers go into the history.
+func (c *workGroup) stop() error {
 	c.cancel()
 	c.group.Wait()
 	return errors.Join(c.errs...)
 }
 
-// Start makes the topics and starts the clients.
+// Start creates the topics and starts the clients, which record their events in r.
 func Start(ctx context.Context, r *Recorder, o Options) (*Load, error) {
 	o.Name, o.Settle, o.Pace = cmp.Or(o.Name, "verify"), cmp.Or(o.Settle, time.Second), max(o.Pace, 1)
 	o.Lock = cmp.Or(o.Lock, 15*time.Second)
@@ -134,7 +133,7 @@ func Start(ctx context.Context, r *Recorder, o Options) (*Load, error) {
 			return nil, err
 		}
 	}
-	start := func(c *crew) context.Context {
+	start := func(c *workGroup) context.Context {
 		inner, cancel := context.WithCancel(ctx)
 		c.cancel = cancel
 		return inner
@@ -143,10 +142,10 @@ func Start(ctx context.Context, r *Recorder, o Options) (*Load, error) {
 	l.followers.run(followers, l.watch)
 	l.followers.run(followers, func(ctx context.Context) error { return l.follow(ctx, "reader-committed", kgo.ReadCommitted()) })
 	l.followers.run(followers, func(ctx context.Context) error { return l.follow(ctx, "reader-all", kgo.ReadUncommitted()) })
-	under := map[*crew]context.Context{&l.pipes: pipes, &l.members: members, &l.writers: writers}
+	under := map[*workGroup]context.Context{&l.pipes: pipes, &l.members: members, &l.writers: writers}
 	for _, p := range l.processes() {
 		if l.runs(p) {
-			p.crew.run(under[p.crew], func(ctx context.Context) error { return p.work(ctx, p.name) })
+			p.group.run(under[p.group], func(ctx context.Context) error { return p.work(ctx, p.name) })
 		}
 	}
 	if o.Shrinking {
@@ -175,30 +174,30 @@ func (l *Load) createTopics(ctx context.Context, configs map[string]*string, top
 	return nil
 }
 
-// dialPatience is how long a client goes on dialling a broker that is away.
-const dialPatience = 3 * time.Second
+// dialTimeout is how long a client keeps dialing a broker that is down.
+const dialTimeout = 3 * time.Second
 
-// clientOf makes the client of a life, which is closed when it ends.
-func (l *Load) clientOf(one *life, options ...kgo.Opt) (*kgo.Client, error) {
-	client, err := l.client(append(one.options(l.dialAgain), options...)...)
+// clientOf creates the Kafka client of a session. The client is closed when the session ends.
+func (l *Load) clientOf(sess *clientSession, options ...kgo.Opt) (*kgo.Client, error) {
+	client, err := l.client(append(sess.options(l.dialAgain), options...)...)
 	if err == nil {
-		one.adopt(client)
+		sess.setClient(client)
 	}
 	return client, err
 }
 
-// options tie a client to its life.
-func (one *life) options(dial func(context.Context, string, string) (net.Conn, error)) []kgo.Opt {
-	return []kgo.Opt{kgo.WithContext(one.body), kgo.Dialer(one.dial(dial))}
+// options returns the client options that tie a client to the session: its context, and a wrapper of dial through which
+// the session injects faults.
+func (sess *clientSession) options(dial func(context.Context, string, string) (net.Conn, error)) []kgo.Opt {
+	return []kgo.Opt{kgo.WithContext(sess.body), kgo.Dialer(sess.dial(dial))}
 }
 
-// client makes a client that outlives the restart of a broker and comes back
-// quickly: it tries again every 20 ms, and as often as it takes.
+// client creates a Kafka client that survives broker restarts and reconnects quickly: it retries every 20 ms, up to 1000 times.
 func (l *Load) client(options ...kgo.Opt) (*kgo.Client, error) {
-	return kgo.NewClient(append(l.patient(), options...)...)
+	return kgo.NewClient(append(l.baseOptions(), options...)...)
 }
 
-func (l *Load) patient() []kgo.Opt {
+func (l *Load) baseOptions() []kgo.Opt {
 	return []kgo.Opt{
 		kgo.SeedBrokers(l.options.Brokers...),
 		kgo.RetryBackoffFn(func(int) time.Duration { return l.pause(20 * time.Millisecond) }),
@@ -208,11 +207,10 @@ func (l *Load) patient() []kgo.Opt {
 	}
 }
 
-// dialAgain dials until a broker that restarts is back. franz-go would fail the
-// request otherwise, and a request whose answer was lost is to be sent again:
-// that is where duplicates come from.
+// dialAgain dials repeatedly, for up to dialTimeout, until a restarting broker is back. Otherwise franz-go would fail
+// the request, but a request whose response was lost should be retried: that is how duplicates arise.
 func (l *Load) dialAgain(ctx context.Context, network, address string) (conn net.Conn, err error) {
-	ctx, cancel := context.WithTimeout(ctx, dialPatience)
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	l.paced(ctx, 10*time.Millisecond, func() bool {
 		conn, err = l.options.Dial(ctx, network, address)
@@ -221,8 +219,8 @@ func (l *Load) dialAgain(ctx context.Context, network, address string) (conn net
 	return conn, err
 }
 
-// random is a source of its own for each process, so that one seed lets each
-// of them choose the same things.
+// random returns a generator seeded from the load's seed and the process name, so that the same seed lets each process
+// make the same choices.
 func (l *Load) random(process string) *rand.Rand {
 	var id uint64
 	for _, b := range []byte(process) {
@@ -231,18 +229,18 @@ func (l *Load) random(process string) *rand.Rand {
 	return rand.New(rand.NewPCG(l.options.Seed, id))
 }
 
-// sessions runs sessions one after the other, each with a name and a life of its
-// own, and none quicker than a broker that is away can be asked again.
-func (l *Load) sessions(ctx context.Context, process string, session func(name string, one *life) error) (err error) {
+// sessions calls session repeatedly, each time with a new name and clientSession, until it returns an error or ctx is
+// done. It paces the calls, so that a broker that is down is not retried too fast.
+func (l *Load) sessions(ctx context.Context, process string, session func(name string, sess *clientSession) error) (err error) {
 	n := 0
 	l.paced(ctx, 20*time.Millisecond, func() bool {
 		name := fmt.Sprintf("%s/%d", process, n)
-		one := l.born(ctx, process, name)
-		watching := one.closeIfStuck()
-		err = session(name, one)
+		sess := l.newSession(ctx, process, name)
+		watching := sess.closeIfStuck()
+		err = session(name, sess)
 		watching()
-		if !one.kept {
-			one.end()
+		if !sess.kept {
+			sess.end()
 		}
 		n++
 		return err == nil && ctx.Err() == nil
@@ -250,7 +248,7 @@ func (l *Load) sessions(ctx context.Context, process string, session func(name s
 	return err
 }
 
-// granted records the identity of a new session.
+// granted obtains the client's producer id and epoch, and records them as a Grant event of the session.
 func (l *Load) granted(ctx context.Context, client *kgo.Client, session string) error {
 	_, err := l.grantedEpoch(ctx, client, session)
 	return err
@@ -265,8 +263,8 @@ func (l *Load) grantedEpoch(ctx context.Context, client *kgo.Client, session str
 	return epoch, err
 }
 
-// send hands a record over and records what becomes of it. done is called once
-// that is known.
+// send records a Send event, produces e's value asynchronously, and records the result as an Ack or Fail event. It then
+// calls done with the error.
 func (l *Load) send(ctx context.Context, client *kgo.Client, session string, e Event, done func(error)) {
 	e.Kind, e.Process = Send, session
 	l.recorder.Add(e)
@@ -281,11 +279,10 @@ func (l *Load) send(ctx context.Context, client *kgo.Client, session string, e E
 	})
 }
 
-// pause is how long clients wait that would wait for so long at full speed.
+// pause returns d multiplied by the load's pace factor.
 func (l *Load) pause(d time.Duration) time.Duration { return d * time.Duration(l.options.Pace) }
 
-// paced calls work at most every so often at the load's pace, until ctx ends or
-// work says so.
+// paced calls work at most once per interval every, scaled by the load's pace, until ctx is done or work returns false.
 func (l *Load) paced(ctx context.Context, every time.Duration, work func() bool) {
 	ticker := time.NewTicker(l.pause(every))
 	defer ticker.Stop()
@@ -298,15 +295,15 @@ func (l *Load) paced(ctx context.Context, every time.Duration, work func() bool)
 	}
 }
 
-// Targets are what a nemesis aims at.
+// Targets lists the resources whose brokers a nemesis targets.
 type Targets struct {
 	Topics           []string
 	Groups           []string
 	TransactionalIDs []string
-	ShareGroups      []string // which are among Groups; their deliveries have coordinators too
+	ShareGroups      []string // a subset of Groups; their share partitions also have coordinators
 }
 
-// Targets names what the load works on.
+// Targets returns the topics, groups and transactional ids that the load uses.
 func (l *Load) Targets() Targets {
 	var shared []string
 	if l.does(Share) {
@@ -318,7 +315,7 @@ func (l *Load) Targets() Targets {
 	}
 }
 
-// groups lists those of the load.
+// groups returns the names of the load's consumer and share groups.
 func (l *Load) groups() []string {
 	groups := []string{l.names.pipe, l.names.readers, l.names.offsets}
 	if l.does(Upgrade) {

@@ -12,18 +12,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// sessionTimeout is that of the members of classic groups.
+// sessionTimeout is the session timeout of classic group members.
 const sessionTimeout = 6 * time.Second
 
-// member are the options of a group member that comes back quickly.
-func (l *Load) member(one *life, group, topic string, options ...kgo.Opt) []kgo.Opt {
-	return append(slices.Concat(l.patient(), one.options(l.dialAgain), options),
+// member returns the client options for a read_committed member of group that consumes topic, rejoins quickly and does
+// not auto-commit. They include options.
+func (l *Load) member(sess *clientSession, group, topic string, options ...kgo.Opt) []kgo.Opt {
+	return append(slices.Concat(l.baseOptions(), sess.options(l.dialAgain), options),
 		kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.HeartbeatInterval(200*time.Millisecond), kgo.SessionTimeout(sessionTimeout), kgo.RebalanceTimeout(5*time.Second),
 		kgo.DisableAutoCommit(), kgo.FetchIsolationLevel(kgo.ReadCommitted()), l.rack(2))
 }
 
-// rack gives a client the i-th of the load's racks, if it has any.
+// rack returns an option that sets client.rack to the load's i-th rack, modulo their number, or to "" if the load has none.
 func (l *Load) rack(i int) kgo.Opt {
 	if len(l.options.Racks) == 0 {
 		return kgo.Rack("")
@@ -31,21 +32,20 @@ func (l *Load) rack(i int) kgo.Opt {
 	return kgo.Rack(l.options.Racks[i%len(l.options.Racks)])
 }
 
-// transform consumes committed records, makes one of each and commits both in
-// one transaction, as a member of a group. It fetches little of a partition at a time:
-// a client takes all that it has of one before it looks at the next, and a backlog
-// would have the others wait for longer than they may.
+// transform runs a pipeline process: as a group member, it consumes committed records, produces one record for each,
+// and commits output and offsets in one transaction. It fetches little of a partition at a time, because a client
+// drains one partition before the next, and a backlog would delay the others beyond their time limit.
 func (l *Load) transform(ctx context.Context, process string) error {
-	return l.sessions(ctx, process, func(name string, one *life) error {
-		ctx := one.ctx
-		one.copies = true
-		s, err := kgo.NewGroupTransactSession(l.member(one, l.names.pipe, l.names.transactions,
+	return l.sessions(ctx, process, func(name string, sess *clientSession) error {
+		ctx := sess.ctx
+		sess.copies = true
+		s, err := kgo.NewGroupTransactSession(l.member(sess, l.names.pipe, l.names.transactions,
 			kgo.TransactionalID(l.options.Name+"-"+process), kgo.TransactionTimeout(l.options.TransactionTimeout),
 			kgo.FetchMaxPartitionBytes(16<<10))...)
 		if err != nil {
 			return err
 		}
-		one.adopt(s.Client())
+		sess.setClient(s.Client())
 		if l.granted(ctx, s.Client(), name) == nil {
 			for n := 0; l.transformOnce(ctx, s, name, fmt.Sprintf("%s/%d", name, n)); n++ {
 			}
@@ -54,8 +54,8 @@ func (l *Load) transform(ctx context.Context, process string) error {
 	})
 }
 
-// transformOnce is one transaction of a pipeline. It says whether the session
-// is good for another.
+// transformOnce polls records and transforms them in one transaction named txn. It reports whether the session can be
+// used for another.
 func (l *Load) transformOnce(ctx context.Context, s *kgo.GroupTransactSession, session, txn string) bool {
 	fetches := s.PollRecords(ctx, 50)
 	if ctx.Err() != nil {
@@ -88,24 +88,24 @@ func (l *Load) transformOnce(ctx context.Context, s *kgo.GroupTransactSession, s
 	return err == nil
 }
 
-// consume reads as a member of a group that commits by itself.
+// consume runs a process that reads as a group member and commits its offsets without transactions.
 func (l *Load) consume(ctx context.Context, process string) error {
 	return l.sessions(ctx, process, l.consumeSession)
 }
 
-func (l *Load) consumeSession(name string, one *life) error {
-	client, err := kgo.NewClient(l.member(one, l.names.readers, l.names.plain)...)
+func (l *Load) consumeSession(name string, sess *clientSession) error {
+	client, err := kgo.NewClient(l.member(sess, l.names.readers, l.names.plain)...)
 	if err != nil {
 		return err
 	}
-	one.adopt(client)
-	for one.ctx.Err() == nil {
-		l.consumeOnce(one.ctx, client, name)
+	sess.setClient(client)
+	for sess.ctx.Err() == nil {
+		l.consumeOnce(sess.ctx, client, name)
 	}
 	return nil
 }
 
-// consumeOnce reads a little and commits how far.
+// consumeOnce polls up to 200 records, commits the resulting offsets, and records the commit and its confirmation.
 func (l *Load) consumeOnce(ctx context.Context, client *kgo.Client, process string) {
 	client.PollRecords(ctx, 200)
 	offsets := client.UncommittedOffsets()
@@ -129,7 +129,8 @@ func (l *Load) consumeOnce(ctx context.Context, client *kgo.Client, process stri
 	}
 }
 
-// follow reads every partition of every topic as it grows.
+// follow tails every partition of the load's topics at the given isolation level until ctx is done, and records the
+// records and watermarks that it receives.
 func (l *Load) follow(ctx context.Context, process string, isolation kgo.IsolationLevel) error {
 	stable := isolation == kgo.ReadCommitted()
 	options := []kgo.Opt{kgo.FetchIsolationLevel(isolation), kgo.ConsumePartitions(fromStart(l.names.topics)), kgo.ConsumeResetOffset(kgo.NoResetOffset())}
@@ -162,7 +163,7 @@ func (l *Load) follow(ctx context.Context, process string, isolation kgo.Isolati
 	return nil
 }
 
-// fromStart is the beginning of every partition of some topics of the load.
+// fromStart returns a franz-go assignment with offset 0 for every partition of the given topics of the load.
 func fromStart(topics []string) map[string]map[int32]kgo.Offset {
 	all := make(map[string]map[int32]kgo.Offset)
 	for _, topic := range topics {
@@ -174,7 +175,7 @@ func fromStart(topics []string) map[string]map[int32]kgo.Offset {
 	return all
 }
 
-// recordEvent is a record as a reader was given it.
+// recordEvent converts a consumed record to an event of the given kind. stable is set if it was read with read_committed.
 func recordEvent(kind Kind, process string, stable bool, r *kgo.Record) Event {
 	e := Event{Kind: kind, Process: process, Stable: stable, Topic: r.Topic, Partition: r.Partition, Offset: r.Offset,
 		ProducerID: r.ProducerID, Epoch: r.ProducerEpoch, Transactional: r.Attrs.IsTransactional(), Control: r.Attrs.IsControl()}
@@ -186,12 +187,12 @@ func recordEvent(kind Kind, process string, stable bool, r *kgo.Record) Event {
 	return e
 }
 
-// isCommitMarker reads the key of a control record: version, type; 1 is COMMIT
-// (KIP-98).
+// isCommitMarker reports whether the key of a control record denotes a commit. The key is a version and a type, and
+// type 1 is COMMIT (KIP-98).
 func isCommitMarker(key []byte) bool { return len(key) >= 4 && key[2] == 0 && key[3] == 1 }
 
-// noteLosses records what a reader noticed of data that is gone. All other
-// errors of fetches are of a broker that is away: clients try again.
+// noteLosses records a Loss event for each fetch error that indicates lost data. Other fetch errors come from a broker
+// that is down, and clients retry them.
 func (l *Load) noteLosses(process string, fetches kgo.Fetches) {
 	fetches.EachError(func(topic string, partition int32, err error) {
 		var lost *kgo.ErrDataLoss
@@ -201,7 +202,7 @@ func (l *Load) noteLosses(process string, fetches kgo.Fetches) {
 	})
 }
 
-// commit commits offsets and returns the first error of any partition.
+// commit commits offsets synchronously and returns the request's error, or the joined errors of all partitions.
 func (l *Load) commit(ctx context.Context, client *kgo.Client, offsets map[string]map[int32]kgo.EpochOffset) error {
 	var failure error
 	client.CommitOffsetsSync(ctx, offsets, func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse, err error) {

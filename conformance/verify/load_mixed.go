@@ -11,11 +11,11 @@ import (
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
-// accounts is between how many money moves; each has a partition.
+// accounts is the number of bank accounts. Each is mapped to one partition.
 const accounts = 8
 
-// transfer are the two records of a transaction that moves money: what one account
-// loses, another gets. They say so themselves, for whoever reads the log.
+// transfer returns the two records of a transaction that moves a random amount between two random accounts. Each value
+// states its account and amount, for readers of the log.
 func (t *transactor) transfer(txn string) []Event {
 	from := t.random.IntN(accounts)
 	to := (from + 1 + t.random.IntN(accounts-1)) % accounts
@@ -30,15 +30,15 @@ func (t *transactor) transfer(txn string) []Event {
 	return []Event{half(0, from, -amount), half(1, to, amount)}
 }
 
-// An owner knows who has a transactional id that several take from each other.
+// An owner tracks which session holds a transactional id that several instances compete for.
 type owner struct {
 	mu      sync.Mutex // guards the fields below
 	session string
 	epoch   int16
 }
 
-// takeover says who has lost the id now that a session was granted an epoch: whoever
-// had it, or the session itself if another was granted a newer one meanwhile.
+// takeover records that session was granted epoch, and returns the session that has lost the id: the previous holder,
+// if any, or session itself if another was granted a newer epoch meanwhile.
 func (o *owner) takeover(session string, epoch int16) (lost string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -50,34 +50,33 @@ func (o *owner) takeover(session string, epoch int16) (lost string) {
 	return lost
 }
 
-// Who lost its transactional id to another instance lets that one work for a while,
-// before it takes the id back.
+// fenceRest is the longest that a fenced instance lets the other one work before it takes the id back.
 const fenceRest = 500 * time.Millisecond
 
-// rest waits until a client whose id is shared may take it, again.
+// rest sleeps for a random time of up to fenceRest, scaled by the load's pace, before a client takes a shared transactional id.
 func (t *transactor) rest(ctx context.Context) {
 	sleep.For(ctx, t.pause(time.Duration(t.random.Int64N(int64(fenceRest)))))
 }
 
-// pollTime bounds one poll in a transaction, pollRecords what it may give.
+// pollTime limits the duration of one poll in a transaction, and pollRecords the number of its records.
 const (
 	pollTime    = 20 * time.Millisecond
 	pollRecords = 20
-	pollBehind  = 50 // how far behind the end a session begins to read
+	pollBehind  = 50 // how far before the log end a session starts to read
 )
 
-// reader makes the consumer of a session whose transactions read too. Jepsen's
-// list-append over Kafka has such transactions: sends and polls of the same logs.
-func (t *transactor) reader(one *life) (*kgo.Client, error) {
+// reader creates the read_committed consumer for a session whose transactions also read; it starts near the end of the
+// transactions topic. Jepsen's list-append over Kafka has such transactions, which send to and poll the same logs.
+func (t *transactor) reader(sess *clientSession) (*kgo.Client, error) {
 	from := make(map[int32]kgo.Offset)
 	for p := range int32(partitionsOfTopic) {
 		from[p] = kgo.NewOffset().AtEnd().Relative(-pollBehind)
 	}
-	return t.client(append(one.options(t.dialAgain), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+	return t.client(append(sess.options(t.dialAgain), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{t.names.transactions: from}))...)
 }
 
-// poll reads a little, in a transaction.
+// poll briefly reads a few records with reader, and records them as Poll events of the transaction txn.
 func (t *transactor) poll(ctx context.Context, reader *kgo.Client, session, txn string) {
 	ctx, cancel := context.WithTimeout(ctx, t.pause(pollTime))
 	defer cancel()
@@ -88,19 +87,18 @@ func (t *transactor) poll(ctx context.Context, reader *kgo.Client, session, txn 
 	})
 }
 
-// How long a member stays that comes and goes.
+// A member that comes and goes stays for stayLeast plus a random part of stayMore.
 const (
 	stayLeast = time.Second
 	stayMore  = 2 * time.Second
 )
 
-// comeAndGo consumes as a member that leaves its group after a short while, and comes
-// back as another.
+// comeAndGo runs a process that consumes as a group member, leaves after a short random time, and rejoins as a new member.
 func (l *Load) comeAndGo(ctx context.Context, process string) error {
 	random := l.random(process)
-	return l.sessions(ctx, process, func(name string, one *life) error {
-		stay := time.AfterFunc(l.pause(stayLeast+time.Duration(random.Int64N(int64(stayMore)))), one.leave)
+	return l.sessions(ctx, process, func(name string, sess *clientSession) error {
+		stay := time.AfterFunc(l.pause(stayLeast+time.Duration(random.Int64N(int64(stayMore)))), sess.leave)
 		defer stay.Stop()
-		return l.consumeSession(name, one)
+		return l.consumeSession(name, sess)
 	})
 }

@@ -8,15 +8,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// produce writes with an idempotent producer, several requests in flight. Where
-// perSession is above 0 the client is dropped after that many records, with
-// whatever is in flight, and another takes its place.
+// produce runs a process that writes with an idempotent producer, with several requests in flight. If perSession is
+// positive, the client is abandoned after that many records, with any requests in flight, and a new one replaces it.
 func (l *Load) produce(ctx context.Context, process string, perSession int) error {
 	random := l.random(process)
-	return l.sessions(ctx, process, func(name string, one *life) error {
-		ctx := one.ctx
-		one.copies = true
-		client, err := l.clientOf(one, kgo.MaxBufferedRecords(100+l.options.Rate))
+	return l.sessions(ctx, process, func(name string, sess *clientSession) error {
+		ctx := sess.ctx
+		sess.copies = true
+		client, err := l.clientOf(sess, kgo.MaxBufferedRecords(100+l.options.Rate))
 		if err != nil {
 			return err
 		}
@@ -27,7 +26,7 @@ func (l *Load) produce(ctx context.Context, process string, perSession int) erro
 		began := time.Now()
 		l.paced(ctx, 3*time.Millisecond, func() bool {
 			burst := 1 + random.IntN(4)
-			if l.options.Rate > 0 { // it catches up after a broker was away
+			if l.options.Rate > 0 { // catches up after a broker was down
 				burst = int(time.Since(began).Seconds()*float64(l.options.Rate)) - sent
 			}
 			for range burst {

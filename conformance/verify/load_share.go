@@ -19,24 +19,24 @@ import (
 	"github.com/oncelog/oncelog/conformance/sharegroup"
 )
 
-// sharers is how many workers the share group has.
+// sharers is the number of workers in the share group.
 const sharers = 10
 
-// slowWorker is the one that works for longer than its locks last. It is never killed: a broker ends the locks of a dead
-// worker at once.
+// slowWorker is the worker that holds records longer than its locks last. It is never killed, because a broker releases
+// the locks of a dead worker immediately.
 const slowWorker = Share + "-0"
 
-// idleWait is short because a worker asks one broker after the other: one without records holds up the rest.
-// At any pace, a round of five brokers must take less time than a lock lasts.
+// idleWait is short because a worker fetches from one broker after the other, so a broker without records delays the
+// rest. At any pace, a round of five brokers must take less time than a lock lasts.
 const idleWait = 50 * time.Millisecond
 
-// Records whose value ends like this fail whenever they are processed, and are given up: one in a hundred.
+// alwaysFails is the value suffix of the records, one in a hundred, that fail at every delivery and are given up.
 const alwaysFails = "13"
 
-// errNoShareGroups says that the brokers cannot do what the workload share needs.
+// errNoShareGroups indicates that the brokers lack the features that the workload share needs.
 var errNoShareGroups = errors.New("the brokers do not support share groups")
 
-// startSharing configures the share group, and says in the history what to expect of it.
+// startSharing configures the share group and records a Sharing event with the delivery limit for each topic.
 func (l *Load) startSharing(ctx context.Context) error {
 	client, err := l.client()
 	if err != nil {
@@ -61,7 +61,8 @@ func (l *Load) startSharing(ctx context.Context) error {
 	return nil
 }
 
-// deliveryLimit asks how often the brokers deliver a record of a share group before they give it up.
+// deliveryLimit returns the brokers' group.share.delivery.count.limit: how often they deliver a record before giving it
+// up. The error wraps errNoShareGroups if they do not support share groups.
 func deliveryLimit(ctx context.Context, admin *kadm.Client) (int32, error) {
 	versions, err := admin.ApiVersions(ctx)
 	if err != nil {
@@ -91,64 +92,66 @@ func deliveryLimit(ctx context.Context, admin *kadm.Client) (int32, error) {
 	return 0, fmt.Errorf("%w: they have no group.share.delivery.count.limit", errNoShareGroups)
 }
 
-// share works as a worker of the share group. A slow one acknowledges its records long after their locks have ended.
+// share returns the body of a process that works as a member of the share group. A slow worker acknowledges its records
+// long after their locks have expired.
 func (l *Load) share(slow bool) func(ctx context.Context, process string) error {
 	return func(ctx context.Context, process string) error {
-		undertaker, err := l.client()
+		admin, err := l.client()
 		if err != nil {
 			return err
 		}
-		defer undertaker.Close()
-		return l.sessions(ctx, process, func(name string, one *life) error {
-			one.shares = true
-			w := &worker{Load: l, life: one, slow: slow, random: l.random(name), results: map[partition]*ackResult{}}
-			client, err := l.clientOf(one, kgo.ClientID(name), kgo.ShareGroup(l.names.shared), kgo.ConsumeTopics(l.names.topics...),
+		defer admin.Close()
+		return l.sessions(ctx, process, func(name string, sess *clientSession) error {
+			sess.shares = true
+			w := &worker{Load: l, sess: sess, slow: slow, random: l.random(name), results: map[partition]*ackResult{}}
+			client, err := l.clientOf(sess, kgo.ClientID(name), kgo.ShareGroup(l.names.shared), kgo.ConsumeTopics(l.names.topics...),
 				kgo.MaxConcurrentFetches(0), kgo.ShareMaxRecords(50), kgo.ConnIdleTimeout(10*time.Minute),
 				kgo.FetchMaxWait(min(l.pause(idleWait), l.options.Lock/5)),
-				kgo.WithHooks(w), kgo.ShareAckCallback(w.answered))
+				kgo.WithHooks(w), kgo.ShareAckCallback(w.onAckResults))
 			if err != nil {
 				return err
 			}
-			for one.ctx.Err() == nil {
-				w.work(one.ctx, client)
+			for sess.ctx.Err() == nil {
+				w.work(sess.ctx, client)
 			}
-			if one.body.Err() != nil && ctx.Err() == nil {
-				burying, cancel := context.WithTimeout(ctx, answerTime)
+			if sess.body.Err() != nil && ctx.Err() == nil {
+				burying, cancel := context.WithTimeout(ctx, requestTimeout)
 				defer cancel()
-				_ = sharegroup.Bury(burying, undertaker, l.names.shared, name) // else the group waits for its session to end
+				_ = sharegroup.Bury(burying, admin, l.names.shared, name) // otherwise the group waits for its session to expire
 			}
 			return nil
 		})
 	}
 }
 
-// A worker is one life of a worker of the share group.
+// A worker is one session of a share group worker.
 type worker struct {
 	*Load
-	life   *life
+	sess   *clientSession
 	slow   bool
 	random *rand.Rand
 
-	mu      sync.Mutex // guards results: the client tells them while the worker waits
+	mu      sync.Mutex // guards results, which the client's callback writes while the worker waits
 	results map[partition]*ackResult
 }
 
-// An ackResult is what brokers said to the acknowledgements of a partition, which may go out in several requests.
+// An ackResult summarizes the responses to the acknowledgements of one partition, which may be sent in several requests.
 type ackResult struct {
-	taken  bool  // some were
-	failed error // the last one that was not
+	taken  bool  // some succeeded
+	failed error // the last failure
 }
 
-// OnFetchRecordBuffered is called when the client was given a record, which is locked from then on.
+// OnFetchRecordBuffered is a franz-go hook that records a Take event when the client receives a record, which is locked
+// for it from then on.
 func (w *worker) OnFetchRecordBuffered(r *kgo.Record) {
-	e := recordEvent(Take, w.life.name, true, r)
+	e := recordEvent(Take, w.sess.name, true, r)
 	e.Group, e.Deliveries = w.names.shared, r.DeliveryCount()
-	e.Since, e.Within = int(w.life.asked.Load()), time.Until(r.AcquisitionDeadline())
-	w.life.tell(e)
+	e.Since, e.Within = int(w.sess.fetchedAt.Load()), time.Until(r.AcquisitionDeadline())
+	w.sess.record(e)
 }
 
-// answered is called with what the brokers say to acknowledgements.
-func (w *worker) answered(_ *kgo.Client, results kgo.ShareAckResults) {
+// onAckResults is the franz-go callback for the responses to acknowledgements. It stores each partition's result in w.results.
+func (w *worker) onAckResults(_ *kgo.Client, results kgo.ShareAckResults) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, r := range results {
@@ -164,7 +167,7 @@ func (w *worker) answered(_ *kgo.Client, results kgo.ShareAckResults) {
 	}
 }
 
-// work takes a few records, and says what became of them.
+// work polls once, acknowledges each record with a randomly chosen type, and records the acknowledgements and their responses.
 func (w *worker) work(ctx context.Context, client *kgo.Client) {
 	polling, cancel := context.WithTimeout(ctx, time.Second)
 	records := client.PollFetches(polling).Records()
@@ -180,19 +183,19 @@ func (w *worker) work(ctx context.Context, client *kgo.Client) {
 	w.mu.Unlock()
 	var asked []Event
 	for _, r := range records {
-		how := w.judge(r)
+		how := w.chooseAck(r)
 		e := Event{
-			Kind: Acknowledge, Process: w.life.name, Group: w.names.shared, Topic: r.Topic, Partition: r.Partition, Offset: r.Offset,
+			Kind: Acknowledge, Process: w.sess.name, Group: w.names.shared, Topic: r.Topic, Partition: r.Partition, Offset: r.Offset,
 			Deliveries: r.DeliveryCount(), Type: how.String(),
 		}
-		w.life.tell(e)
+		w.sess.record(e)
 		asked = append(asked, e)
 		r.Ack(how)
 	}
-	waiting, cancel := context.WithTimeout(ctx, answerTime)
+	waiting, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	if client.FlushAcks(waiting) != nil {
-		return // nobody knows
+		return // the result is unknown
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -200,19 +203,20 @@ func (w *worker) work(ctx context.Context, client *kgo.Client) {
 		e.Kind = Acknowledged
 		result := w.results[e.partition()]
 		switch {
-		case result == nil: // nobody said anything
+		case result == nil: // there was no response
 			continue
 		case !result.taken && errors.Is(result.failed, kerr.InvalidRecordState):
 			e.Error = result.failed.Error()
-		case result.failed != nil: // the broker may have taken it
+		case result.failed != nil: // the broker may have applied it
 			continue
 		}
 		w.recorder.Add(e)
 	}
 }
 
-// judge decides what to do with a record.
-func (w *worker) judge(r *kgo.Record) kgo.AckStatus {
+// chooseAck returns the acknowledgement type for a record: release if it always fails, otherwise accept, or at random a
+// release (5%) or reject (2%).
+func (w *worker) chooseAck(r *kgo.Record) kgo.AckStatus {
 	chance := w.random.IntN(100)
 	switch {
 	case strings.HasSuffix(string(r.Value), alwaysFails), chance < 5:
@@ -223,8 +227,8 @@ func (w *worker) judge(r *kgo.Record) kgo.AckStatus {
 	return kgo.AckAccept
 }
 
-// awaitShared waits until all committed records are acknowledged or given up, for as long as the group makes progress. What
-// does not come shows in the history.
+// awaitShared waits until the share group has acknowledged or given up all records of view, for as long as it makes
+// progress. The history shows what is missing.
 func (l *Load) awaitShared(ctx context.Context, client *kgo.Client, view []Event) {
 	var written kadm.TopicsSet
 	for i := range view {
@@ -249,14 +253,15 @@ func (l *Load) awaitShared(ctx context.Context, client *kgo.Client, view []Event
 	})
 }
 
-// awaitNoLag waits until the lag is 0, for as long as it falls or workers get records. The latter alone is not enough: brokers
-// also deliver transaction markers, one at a time near the delivery limit, and the client shows none of them to its worker.
-func (l *Load) awaitNoLag(ctx context.Context, askLag func(context.Context) (int64, error)) {
+// awaitNoLag polls getLag until it returns 0, for as long as the lag falls or workers receive records. The latter alone
+// is not enough: brokers also deliver transaction markers, one at a time near the delivery limit, and the client does
+// not show them to its worker.
+func (l *Load) awaitNoLag(ctx context.Context, getLag func(context.Context) (int64, error)) {
 	lowest := int64(math.MaxInt64)
 	for ctx.Err() == nil {
 		given, before := l.recorder.Tally().Shared, lowest
-		l.eventually(ctx, l.options.Lock+patience, func(ctx context.Context) bool {
-			if lag, err := askLag(ctx); err == nil {
+		l.eventually(ctx, l.options.Lock+waitTime, func(ctx context.Context) bool {
+			if lag, err := getLag(ctx); err == nil {
 				lowest = min(lowest, lag)
 			}
 			return lowest == 0

@@ -13,9 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// shrinking are the topics of which brokers drop records all the time, each with
-// its configs. A history cannot say what has to be left of them; their replicas
-// can be compared.
+// shrinking returns the names and configs of the topics from which brokers constantly drop records, by compaction or
+// retention. A history cannot determine what must remain of them, but their replicas can be compared.
 func (n names) shrinking() map[string]map[string]*string {
 	short := func(policy string) map[string]*string {
 		return map[string]*string{
@@ -28,8 +27,8 @@ func (n names) shrinking() map[string]map[string]*string {
 	}
 }
 
-// startShrinking makes the topics and starts their writers, a plain one and one
-// with transactions for each.
+// startShrinking creates the topics that brokers compact or trim, and starts a plain and a transactional writer for
+// each. The writers run under the context writers.
 func (l *Load) startShrinking(ctx, writers context.Context) error {
 	topics := l.names.shrinking()
 	for topic, configs := range topics {
@@ -50,8 +49,8 @@ func (l *Load) startShrinking(ctx, writers context.Context) error {
 	return nil
 }
 
-// A shrinkWriter writes few keys again and again, deletes some, and now and then
-// all that it was told is stored.
+// A shrinkWriter repeatedly writes a few keys, deletes some with tombstones, and occasionally deletes all records
+// before an acknowledged one.
 type shrinkWriter struct {
 	*Load
 	topic, process string
@@ -64,21 +63,22 @@ func (w shrinkWriter) run(ctx context.Context) error {
 	if w.transactions {
 		options = append(options, kgo.TransactionalID(w.process), kgo.TransactionTimeout(w.options.TransactionTimeout))
 	}
-	return w.sessions(ctx, w.process, func(name string, one *life) error {
-		one.copies = true
-		client, err := w.clientOf(one, options...)
+	return w.sessions(ctx, w.process, func(name string, sess *clientSession) error {
+		sess.copies = true
+		client, err := w.clientOf(sess, options...)
 		if err != nil {
 			return err
 		}
-		if w.granted(one.ctx, client, name) == nil {
-			w.paced(one.ctx, 10*time.Millisecond, func() bool { return w.write(one.ctx, client) == nil })
+		if w.granted(sess.ctx, client, name) == nil {
+			w.paced(sess.ctx, 10*time.Millisecond, func() bool { return w.write(sess.ctx, client) == nil })
 		}
 		return nil
 	})
 }
 
-// write writes some records, in a transaction or not. After an error the client is
-// good for nothing more, or its broker is away: another goes on.
+// write produces a few random records and tombstones, in a transaction if the writer is transactional; a plain writer
+// occasionally also deletes older records. After an error the client is unusable or its broker is down, and a new
+// session continues.
 func (w shrinkWriter) write(ctx context.Context, client *kgo.Client) error {
 	if w.transactions {
 		if err := client.BeginTransaction(); err != nil {
@@ -106,10 +106,10 @@ func (w shrinkWriter) write(ctx context.Context, client *kgo.Client) error {
 	return nil
 }
 
-// deleteBefore raises the log start. A topic that is only compacted refuses that,
-// and a broker may be away: it is not asked again.
+// deleteBefore sends DeleteRecords to raise the log start offset to that of r. It does not retry, and ignores a
+// timeout: a broker may be down, and a topic that is only compacted rejects the request.
 func (w shrinkWriter) deleteBefore(ctx context.Context, client *kgo.Client, r *kgo.Record) error {
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	_, err := kadm.NewClient(client).DeleteRecords(ctx, kadm.Offsets{r.Topic: {r.Partition: {Topic: r.Topic, Partition: r.Partition, At: r.Offset, LeaderEpoch: -1}}})
 	if errors.Is(err, context.DeadlineExceeded) {

@@ -13,29 +13,28 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 )
 
-// A transactor is an application with a transactional id. Beside records its
-// transactions hold offsets of a group, one higher each time, on a partition of
-// its own, if it has one.
+// A transactor is an application with a transactional id. If it has its own partition, its transactions also commit a
+// group's offset for that partition, one higher each time.
 type transactor struct {
 	*Load
-	id        string // begins the names of its sessions
+	id        string // prefix of its session names
 	name      string // its transactional id
 	partition int32
 	position  int64
 	random    *rand.Rand
-	tv1       bool                     // speaks the first transaction protocol only (before KIP-890)
-	hasty     bool                     // gives up when a broker is away for a second, and never knows
+	tv1       bool                     // uses only transaction protocol 1 (before KIP-890)
+	hasty     bool                     // gives up when a broker is down for a second, and never learns the outcome
 	polls     bool                     // its transactions read, too
-	aborting  bool                     // commits one in ten
-	owner     *owner                   // who has the id, if another instance takes it too
-	records   func(txn string) []Event // of a transaction
+	aborting  bool                     // commits about one transaction in ten
+	owner     *owner                   // tracks the holder of the id, if another instance shares it
+	records   func(txn string) []Event // returns the records of a transaction
 	took      chan struct{}            // closed when the next session has the id
 }
 
-// noOffsets is the partition of a transactor that commits none.
+// noOffsets is the partition of a transactor that commits no offsets.
 const noOffsets = -1
 
-// transact is the work of a transactor; set makes it a special one.
+// transact returns the body of a process that runs a transactor. set customizes the transactor before it starts.
 func (l *Load) transact(set func(*transactor)) func(context.Context, string) error {
 	return func(ctx context.Context, id string) error {
 		t := &transactor{Load: l, id: id, name: l.options.Name + "-" + id, partition: noOffsets, random: l.random(id), took: make(chan struct{})}
@@ -45,14 +44,14 @@ func (l *Load) transact(set func(*transactor)) func(context.Context, string) err
 	}
 }
 
-// clients are the options of its clients.
-func (t *transactor) clients(one *life) []kgo.Opt {
+// clients returns the options for the transactor's Kafka client in the given session.
+func (t *transactor) clients(sess *clientSession) []kgo.Opt {
 	options := []kgo.Opt{kgo.TransactionalID(t.name), kgo.TransactionTimeout(t.options.TransactionTimeout)}
 	if t.tv1 {
 		options = append(options, kgo.MaxVersions(kversion.V3_8_0()))
 	}
 	if t.hasty {
-		options = append(options, kgo.Dialer(one.dial(t.options.Dial)))
+		options = append(options, kgo.Dialer(sess.dial(t.options.Dial)))
 	}
 	return options
 }
@@ -61,37 +60,38 @@ func (t *transactor) clients(one *life) []kgo.Opt {
 // without one, a new client takes over the transactional id, as a restarted
 // application would.
 func (t *transactor) run(ctx context.Context) error {
-	return t.sessions(ctx, t.id, func(name string, one *life) error {
-		one.copies = !t.tv1 // which has no defence against them (KIP-890)
+	return t.sessions(ctx, t.id, func(name string, sess *clientSession) error {
+		sess.copies = !t.tv1 // protocol 1 has no defense against late copies (KIP-890)
 		if t.owner != nil {
-			t.rest(one.ctx)
+			t.rest(sess.ctx)
 		}
-		client, err := t.clientOf(one, t.clients(one)...)
+		client, err := t.clientOf(sess, t.clients(sess)...)
 		if err != nil {
 			return err
 		}
 		var reader *kgo.Client
 		if t.polls {
-			if reader, err = t.reader(one); err != nil {
+			if reader, err = t.reader(sess); err != nil {
 				return err
 			}
 			defer reader.Close()
 		}
-		if !t.take(one, client, name) {
+		if !t.take(sess, client, name) {
 			return nil
 		}
 		n := 0
-		t.paced(one.ctx, 10*time.Millisecond, func() bool {
+		t.paced(sess.ctx, 10*time.Millisecond, func() bool {
 			n++
-			return t.transaction(one, client, reader, name, fmt.Sprintf("%s/%d", name, n))
+			return t.transaction(sess, client, reader, name, fmt.Sprintf("%s/%d", name, n))
 		})
 		return nil
 	})
 }
 
-// take takes the transactional id over, and says whether that was granted.
-func (t *transactor) take(one *life, client *kgo.Client, session string) bool {
-	epoch, err := t.grantedEpoch(one.ctx, client, session)
+// take initializes the client's producer id, which takes over the transactional id, and reports whether it succeeded.
+// If the id is shared, it records the displaced session as a zombie.
+func (t *transactor) take(sess *clientSession, client *kgo.Client, session string) bool {
+	epoch, err := t.grantedEpoch(sess.ctx, client, session)
 	if err != nil {
 		return false
 	}
@@ -105,7 +105,7 @@ func (t *transactor) take(one *life, client *kgo.Client, session string) bool {
 	return true
 }
 
-// several are up to six records for any partitions.
+// several returns one to six records for the transaction txn, each for a random partition.
 func (t *transactor) several(txn string) []Event {
 	all := make([]Event, 1+t.random.IntN(6))
 	for i := range all {
@@ -114,8 +114,8 @@ func (t *transactor) several(txn string) []Event {
 	return all
 }
 
-// choose draws how a transaction ends: below 5 it is aborted with records in flight,
-// below 12 left open, below 30 aborted, else committed.
+// choose returns a random number that determines how a transaction ends: below 5 it is aborted with records in flight,
+// below 12 left open, below 30 aborted, and otherwise committed.
 func (t *transactor) choose() int {
 	if t.aborting {
 		return t.random.IntN(33)
@@ -123,10 +123,10 @@ func (t *transactor) choose() int {
 	return t.random.IntN(100)
 }
 
-// transaction writes a few records to several partitions, and offsets, and ends
-// the transaction, or leaves it. It says whether the client is good for another.
-func (t *transactor) transaction(one *life, client, reader *kgo.Client, session, txn string) bool {
-	ctx := one.ctx
+// transaction runs one transaction: it writes a few records and possibly offsets, and then at random commits, aborts or
+// abandons it. It reports whether the client can be used for another. reader is nil unless the transaction also polls.
+func (t *transactor) transaction(sess *clientSession, client, reader *kgo.Client, session, txn string) bool {
+	ctx := sess.ctx
 	if err := client.BeginTransaction(); err != nil {
 		return false
 	}
@@ -156,8 +156,8 @@ func (t *transactor) transaction(one *life, client, reader *kgo.Client, session,
 	case failed != nil:
 		t.end(ctx, client, session, txn, kgo.TryAbort)
 		return false
-	case one.mishap(t.options.Zombies):
-		t.stop(one, client, session, txn)
+	case sess.shouldInject(t.options.Zombies):
+		t.startZombie(sess, client, session, txn)
 		return false
 	case choice < 12, ctx.Err() != nil:
 		return false // left open: the next session, or the timeout, aborts it
@@ -165,35 +165,35 @@ func (t *transactor) transaction(one *life, client, reader *kgo.Client, session,
 	return t.end(ctx, client, session, txn, choice >= 30)
 }
 
-// stop stops a client in the middle of its transaction, with a record on its way.
-// When another client has taken over it goes on, as after a long pause of its
-// process: nothing of what it does then may have an effect (KIP-98).
-func (t *transactor) stop(one *life, client *kgo.Client, session, txn string) {
-	id, epoch, err := client.ProducerID(one.ctx) // as the transaction began
+// startZombie freezes a client in the middle of its transaction, with a record in flight. A goroutine resumes it after
+// another client has taken over the transactional id, as after a long process pause, and tries to write and commit.
+// None of that may have an effect (KIP-98).
+func (t *transactor) startZombie(sess *clientSession, client *kgo.Client, session, txn string) {
+	id, epoch, err := client.ProducerID(sess.ctx) // as at the start of the transaction
 	if err != nil {
 		return
 	}
-	one.kept = true
-	one.freeze()
+	sess.kept = true
+	sess.freeze()
 	took, record := t.took, Event{Topic: t.names.transactions, Partition: t.random.Int32N(partitionsOfTopic), Txn: txn}
-	t.writers.run(one.ctx, func(ctx context.Context) error {
-		defer one.end()
+	t.writers.run(sess.ctx, func(ctx context.Context) error {
+		defer sess.end()
 		sent := make(chan error, 2)
 		record.Value = txn + "#late"
 		t.send(ctx, client, session, record, func(err error) { sent <- err })
 		select {
 		case <-took:
 		case <-ctx.Done():
-			one.thaw()
+			sess.thaw()
 			return nil
 		}
-		<-time.After(one.upTo(zombieWithin))
+		<-time.After(sess.upTo(zombieWithin))
 		t.recorder.Add(Event{Kind: Zombie, Process: session, Txn: txn})
-		one.thaw()
+		sess.thaw()
 		ctx, cancel := context.WithTimeout(ctx, zombieTime)
 		defer cancel()
 		on := 1
-		if one.chance(0.5) {
+		if sess.chance(0.5) {
 			record.Value = txn + "#zombie"
 			t.send(ctx, client, session, record, func(err error) { sent <- err })
 			on++
@@ -204,14 +204,14 @@ func (t *transactor) stop(one *life, client *kgo.Client, session, txn string) {
 			case <-ctx.Done():
 			}
 		}
-		t.insist(ctx, client, session, txn, id, epoch)
+		t.forceCommit(ctx, client, session, txn, id, epoch)
 		return nil
 	})
 }
 
-// insist asks to commit, by a request of its own: the client, once it was refused,
-// would not ask.
-func (t *transactor) insist(ctx context.Context, client *kgo.Client, session, txn string, id int64, epoch int16) {
+// forceCommit sends a raw EndTxn commit with the given producer id and epoch, and records the attempt and its result.
+// The client itself would not send one after it has been fenced.
+func (t *transactor) forceCommit(ctx context.Context, client *kgo.Client, session, txn string, id int64, epoch int16) {
 	t.recorder.Add(Event{Kind: End, Process: session, Txn: txn, Commit: true})
 	end := kmsg.NewPtrEndTxnRequest()
 	end.TransactionalID, end.ProducerID, end.ProducerEpoch, end.Commit = t.name, id, epoch, true
@@ -226,8 +226,8 @@ func (t *transactor) insist(ctx context.Context, client *kgo.Client, session, tx
 	t.ended(session, txn, true, err)
 }
 
-// include puts the next offset into the transaction, by requests of its own: the
-// client does that only as a member of a group, and only when it commits.
+// include adds the transactor's next group offset to the transaction. It sends raw requests, because the client does
+// this only as a group member, and only when it commits.
 func (t *transactor) include(ctx context.Context, client *kgo.Client, session, txn string) error {
 	id, epoch, err := client.ProducerID(ctx)
 	if err != nil {
@@ -263,12 +263,12 @@ func (t *transactor) include(ctx context.Context, client *kgo.Client, session, t
 	return err
 }
 
-// hastyTime is how long a hasty client waits to be told how its transaction ended.
+// hastyTime is how long a hasty client waits for the outcome of its transaction.
 const hastyTime = time.Second
 
-// end ends a transaction and says whether it is known how. The client asks again until
-// it is answered, unless it is hasty. Where it was not answered it is good for nothing
-// more: the commit may have happened.
+// end commits or aborts a transaction, records the result, and reports whether the outcome is known. The client retries
+// until it gets a response, unless it is hasty. Without a response the client is unusable, because the commit may have
+// happened.
 func (t *transactor) end(ctx context.Context, client *kgo.Client, session, txn string, how kgo.TransactionEndTry) bool {
 	if t.hasty {
 		var cancel context.CancelFunc
@@ -281,7 +281,7 @@ func (t *transactor) end(ctx context.Context, client *kgo.Client, session, txn s
 	return err == nil
 }
 
-// ended records how a transaction ended, or why that is not known.
+// ended records an Ended event with the transaction's outcome or, if err is not nil, an Unsure event.
 func (l *Load) ended(session, txn string, committed bool, err error) {
 	e := Event{Kind: Ended, Process: session, Txn: txn, Commit: committed}
 	if err != nil {

@@ -7,44 +7,45 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// upgraders is how many members the group has that changes its protocol.
+// upgraders is the number of members in the group that changes its protocol.
 const upgraders = 5
 
 // upgradeStep is the time from one member's change of protocol to the next one's, at any pace.
 const upgradeStep = 3 * time.Second
 
-// usesNewProtocol says which protocol a member uses after so many steps. One after the other they
-// change to the new protocol (KIP-848), and then back to the classic one.
+// usesNewProtocol reports whether the given member uses the new group protocol (KIP-848) after that many steps. The
+// members switch to it one per step, and then back to the classic protocol.
 func usesNewProtocol(member, steps int) bool { return (steps+upgraders-1-member)/upgraders%2 == 1 }
 
-// upgrade consumes all topics as a member of a group whose members change their protocol one by one.
-// Once the load is calm, each keeps the one that it has.
+// upgrade returns the body of a process that consumes all topics as the given member of a group whose members change
+// their protocol one by one. After Calm, each member keeps its current protocol.
 func (l *Load) upgrade(member int) func(ctx context.Context, process string) error {
 	began := time.Now()
 	return func(ctx context.Context, process string) error {
 		now := func() bool { return usesNewProtocol(member, int(time.Since(began)/upgradeStep)) }
 		modern := false
-		return l.sessions(ctx, process, func(name string, one *life) error {
+		return l.sessions(ctx, process, func(name string, sess *clientSession) error {
 			if next := now(); next != modern && !l.calm.Load() {
 				modern = next
 				l.recorder.Add(Event{Kind: Mishap, Process: name, Value: ProtocolChange})
 			}
-			client, err := l.groupMember(one, name, modern)
+			client, err := l.groupMember(sess, name, modern)
 			if err != nil {
 				return err
 			}
-			one.adopt(client)
-			for one.ctx.Err() == nil && (l.calm.Load() || now() == modern) {
-				l.takeOnce(one.ctx, client, name)
+			sess.setClient(client)
+			for sess.ctx.Err() == nil && (l.calm.Load() || now() == modern) {
+				l.takeOnce(sess.ctx, client, name)
 			}
 			return nil
 		})
 	}
 }
 
-// groupMember makes a client that tells which partitions it has.
-func (l *Load) groupMember(one *life, session string, modern bool) (*kgo.Client, error) {
-	tell := func(kind Kind) func(context.Context, *kgo.Client, map[string][]int32) {
+// groupMember creates a client for the group that changes its protocol, using KIP-848 if modern is set. The client
+// records Own and Disown events when its assignment changes.
+func (l *Load) groupMember(sess *clientSession, session string, modern bool) (*kgo.Client, error) {
+	record := func(kind Kind) func(context.Context, *kgo.Client, map[string][]int32) {
 		return func(_ context.Context, client *kgo.Client, moved map[string][]int32) {
 			_, generation := client.GroupMetadata()
 			for topic, partitions := range moved {
@@ -54,16 +55,15 @@ func (l *Load) groupMember(one *life, session string, modern bool) (*kgo.Client,
 			}
 		}
 	}
-	options := append(l.member(one, l.names.upgraded, l.names.plain), kgo.ConsumeTopics(l.names.topics...), kgo.BlockRebalanceOnPoll(),
-		kgo.OnPartitionsAssigned(tell(Own)), kgo.OnPartitionsRevoked(tell(Disown)), kgo.OnPartitionsLost(tell(Disown)), kgo.Balancers(kgo.RangeBalancer()))
+	options := append(l.member(sess, l.names.upgraded, l.names.plain), kgo.ConsumeTopics(l.names.topics...), kgo.BlockRebalanceOnPoll(),
+		kgo.OnPartitionsAssigned(record(Own)), kgo.OnPartitionsRevoked(record(Disown)), kgo.OnPartitionsLost(record(Disown)), kgo.Balancers(kgo.RangeBalancer()))
 	if modern {
 		options = append(options, kgo.ServerSideBalancer(), kgo.Balancers(kgo.StickyBalancer()))
 	}
 	return kgo.NewClient(options...)
 }
 
-// takeOnce takes a few records, and commits that they are done. Until then, no rebalance takes
-// their partitions away.
+// takeOnce polls a few records, records a Take event for each, and commits their offsets. Rebalances are blocked until it returns.
 func (l *Load) takeOnce(ctx context.Context, client *kgo.Client, session string) {
 	defer client.AllowRebalance()
 	polling, cancel := context.WithTimeout(ctx, time.Second)
@@ -75,5 +75,5 @@ func (l *Load) takeOnce(ctx context.Context, client *kgo.Client, session string)
 	fetches.EachRecord(func(r *kgo.Record) {
 		l.recorder.Add(Event{Kind: Take, Process: session, Group: l.names.upgraded, Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Value: string(r.Value)})
 	})
-	_ = l.commit(ctx, client, client.UncommittedOffsets()) // if it fails, the next member takes them again
+	_ = l.commit(ctx, client, client.UncommittedOffsets()) // if it fails, the next member receives them again
 }

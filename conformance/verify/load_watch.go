@@ -10,12 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// answerTime bounds one look of the watcher: a broker that is away is asked
-// again.
-const answerTime = 5 * time.Second
+// requestTimeout limits one poll of the watcher and similar requests, so that a broker that is down is tried again.
+const requestTimeout = 5 * time.Second
 
-// watch asks again and again for the ends of the logs, the groups' offsets and
-// a new producer id.
+// watch polls the log end offsets and the groups' committed offsets, and requests a new producer id, until ctx is done.
+// It records all results.
 func (l *Load) watch(ctx context.Context) error {
 	client, err := l.client()
 	if err != nil {
@@ -23,19 +22,18 @@ func (l *Load) watch(ctx context.Context) error {
 	}
 	defer client.Close()
 	l.paced(ctx, 20*time.Millisecond, func() bool {
-		looking, cancel := context.WithTimeout(ctx, answerTime)
+		looking, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
 		l.lookAtEnds(looking, client, "watcher", l.names.topics...)
 		l.lookAtGroups(looking, client, "watcher")
-		l.askProducerID(looking, client)
+		l.requestProducerID(looking, client)
 		return true
 	})
 	return nil
 }
 
-// lookAtEnds records the high watermark and the last stable offset of each
-// partition, the second asked for first. It says whether no transaction is
-// open.
+// lookAtEnds records the last stable offset and the high watermark of each partition of topics, requested in that
+// order. It reports whether they are known and equal for all, so that no transaction is open.
 func (l *Load) lookAtEnds(ctx context.Context, client *kgo.Client, process string, topics ...string) (settled bool) {
 	admin := kadm.NewClient(client)
 	asked := l.recorder.Now()
@@ -53,7 +51,7 @@ func (l *Load) lookAtEnds(ctx context.Context, client *kgo.Client, process strin
 		if !ok || s.Err != nil || h.Err != nil {
 			return
 		}
-		for _, e := range endsTold(h, s) {
+		for _, e := range watermarkEvents(h, s) {
 			e.Process, e.Since = process, asked
 			l.recorder.Add(e)
 		}
@@ -65,9 +63,9 @@ func (l *Load) lookAtEnds(ctx context.Context, client *kgo.Client, process strin
 	return known == len(topics)*partitionsOfTopic && equal == known
 }
 
-// endsTold is what a partition's two answers tell: together, or each by itself where
-// a leader was replaced between them.
-func endsTold(high, stable kadm.ListedOffset) []Event {
+// watermarkEvents converts a partition's high watermark and last stable offset responses to one Watermark event, or to
+// two if their leader epochs differ.
+func watermarkEvents(high, stable kadm.ListedOffset) []Event {
 	e := Event{Kind: Watermark, Topic: high.Topic, Partition: high.Partition, HighWatermark: high.Offset, LastStable: stable.Offset, LeaderEpoch: max(high.LeaderEpoch, 0)}
 	if high.LeaderEpoch == stable.LeaderEpoch {
 		return []Event{e}
@@ -78,9 +76,8 @@ func endsTold(high, stable kadm.ListedOffset) []Event {
 	return []Event{e, other}
 }
 
-// lookAtGroups records the committed offsets of the groups; those that a
-// transaction holds open are not answered (KIP-447). It says whether there were
-// none such.
+// lookAtGroups records the committed offsets of the load's groups, and reports whether it could fetch all of them.
+// Offsets that are pending in a transaction are not returned (KIP-447).
 func (l *Load) lookAtGroups(ctx context.Context, client *kgo.Client, process string) (settled bool) {
 	settled = true
 	for group, topic := range map[string]string{l.names.readers: l.names.plain, l.names.pipe: l.names.transactions, l.names.offsets: l.names.plain} {
@@ -101,8 +98,8 @@ func (l *Load) lookAtGroups(ctx context.Context, client *kgo.Client, process str
 	return settled
 }
 
-// askProducerID takes a producer id that nobody will use.
-func (l *Load) askProducerID(ctx context.Context, client *kgo.Client) {
+// requestProducerID requests a new producer id, which is never used, and records it as a Grant event.
+func (l *Load) requestProducerID(ctx context.Context, client *kgo.Client) {
 	resp, err := kmsg.NewPtrInitProducerIDRequest().RequestWith(ctx, client)
 	if err == nil && kerr.ErrorForCode(resp.ErrorCode) == nil {
 		l.recorder.Add(Event{Kind: Grant, Process: "watcher", ProducerID: resp.ProducerID, Epoch: resp.ProducerEpoch})

@@ -17,67 +17,67 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Mishaps are what happens to the clients of a load, and to what they say. Where
-// one is zero, it does not happen.
+// Mishaps configures the faults that are injected into a load's clients and their requests. A zero field disables that fault.
 type Mishaps struct {
-	Lifetime time.Duration // of a client, about, until it is killed; members of groups live longer
-	Zombies  float64       // share of the transactions that are stopped until another client has taken over, and then go on
-	Late     float64       // share of a producer's requests that arrive a second time, later and by another connection
-	Lost     float64       // share of them whose answer is lost, and the connection with it
-	Cut      float64       // share of them that arrive in part only, because the connection is cut
+	Lifetime time.Duration // average time until a client is killed; group members live longer
+	Zombies  float64       // fraction of transactions that are frozen until another client has taken over, and then resume
+	Late     float64       // fraction of a producer's requests that are sent again later, on another connection
+	Lost     float64       // fraction of them whose response is lost, together with the connection
+	Cut      float64       // fraction of them that arrive only in part, because the connection is cut
 }
 
-// How late copies and zombies come.
+// The delays and timeouts of late copies and zombies.
 const (
 	copyWithin   = 4 * time.Second
-	copyTime     = 5 * time.Second // until its answer
-	zombieWithin = time.Second     // after its successor began
+	copyTime     = 5 * time.Second // until its response
+	zombieWithin = time.Second     // after its successor has started
 	zombieTime   = 10 * time.Second
 )
 
-// A life is that of one client: under its context it works, and its connections
-// are how it is killed or stopped.
-type life struct {
-	load   *Load
-	name   string          // of the session
-	ctx    context.Context // ends when the client is to leave, or is killed
-	leave  context.CancelFunc
-	body   context.Context // of the client's own goroutines; ends when it is killed
-	killed context.CancelFunc
-	timer  *time.Timer
-	ending sync.WaitGroup // the timer's work
-	once   sync.Once      // closes the client
-	kept   bool           // a zombie goes on with it
-	copies bool           // its requests may arrive a second time
-	shares bool           // it is a worker of a share group: its locks end with its connections
-	asked  atomic.Int64   // how many events there were when it last asked a share group for records
+// A clientSession is the lifetime of one Kafka client. The client works under its context, and is killed or frozen
+// through its connections.
+type clientSession struct {
+	load      *Load
+	name      string          // of the session
+	ctx       context.Context // canceled when the client should leave, or is killed
+	leave     context.CancelFunc
+	body      context.Context // for the client's own goroutines; canceled when it is killed
+	killed    context.CancelFunc
+	timer     *time.Timer
+	ending    sync.WaitGroup // waits for the timer's callback
+	once      sync.Once      // closes the client
+	kept      bool           // a zombie continues to use the session
+	copies    bool           // its requests may be sent a second time
+	shares    bool           // it is a share group worker, whose locks end with its connections
+	fetchedAt atomic.Int64   // length of the history at its last ShareFetch
 
 	mu     sync.Mutex // guards the fields below
 	client *kgo.Client
 	random *rand.Rand
 	conns  map[net.Conn]struct{}
-	frozen chan struct{} // closed when it thaws; nil: not frozen
+	frozen chan struct{} // closed by thaw; nil if not frozen
 	dead   bool
 }
 
-// born begins the life of a client. Under a lifetime it is killed at some moment.
-func (l *Load) born(ctx context.Context, process, session string) *life {
-	one := &life{load: l, name: session, random: l.random(session), conns: map[net.Conn]struct{}{}}
-	one.ctx, one.leave = context.WithCancel(ctx)
-	one.body, one.killed = context.WithCancel(context.WithoutCancel(ctx))
-	if most := l.lifetime(process); most > 0 {
-		one.ending.Add(1)
-		one.timer = time.AfterFunc(time.Duration(one.random.Int64N(int64(2*most))), func() {
-			defer one.ending.Done()
+// newSession starts a client session with the given name. If the process has a lifetime, it schedules a kill of the
+// client at a random time.
+func (l *Load) newSession(ctx context.Context, process, session string) *clientSession {
+	sess := &clientSession{load: l, name: session, random: l.random(session), conns: map[net.Conn]struct{}{}}
+	sess.ctx, sess.leave = context.WithCancel(ctx)
+	sess.body, sess.killed = context.WithCancel(context.WithoutCancel(ctx))
+	if mean := l.lifetime(process); mean > 0 {
+		sess.ending.Add(1)
+		sess.timer = time.AfterFunc(time.Duration(sess.random.Int64N(int64(2*mean))), func() {
+			defer sess.ending.Done()
 			if !l.calm.Load() {
-				one.kill()
+				sess.kill()
 			}
 		})
 	}
-	return one
+	return sess
 }
 
-// lifetime is how long a process's clients live, about.
+// lifetime returns the average time until a client of the process is killed, or 0 if it is never killed.
 func (l *Load) lifetime(process string) time.Duration {
 	if strings.HasPrefix(process, Upgrade) {
 		return 0 // brokers remove a killed member of the new protocol after 45 s, unless they are configured otherwise
@@ -86,44 +86,45 @@ func (l *Load) lifetime(process string) time.Duration {
 		return 3 * l.options.Mishaps.Lifetime // a new worker may get its partitions only with its second heartbeat, after 5 s
 	}
 	switch process {
-	case "idempotent-0", slowWorker: // they outlive everything
+	case "idempotent-0", slowWorker: // they are never killed
 		return 0
-	case "etl-0", "etl-1", "member-0", "member-1": // the group waits for its session to end
+	case "etl-0", "etl-1", "member-0", "member-1": // the group waits for a killed member's session to expire
 		return 6 * l.options.Mishaps.Lifetime
 	default:
 		return l.options.Mishaps.Lifetime
 	}
 }
 
-// adopt gives the life its client.
-func (one *life) adopt(client *kgo.Client) {
-	one.mu.Lock()
-	defer one.mu.Unlock()
-	one.client = client
+// setClient attaches the Kafka client to the session, which closes it when it ends.
+func (sess *clientSession) setClient(client *kgo.Client) {
+	sess.mu.Lock()
+	defer sess.mu.Unlock()
+	sess.client = client
 }
 
-// close closes the client, once.
-func (one *life) close() {
-	one.mu.Lock()
-	client := one.client
-	one.mu.Unlock()
+// close closes the session's Kafka client, if it has one. Repeated calls have no effect.
+func (sess *clientSession) close() {
+	sess.mu.Lock()
+	client := sess.client
+	sess.mu.Unlock()
 	if client != nil {
-		one.once.Do(client.Close)
+		sess.once.Do(client.Close)
 	}
 }
 
 // leaveTime is how long a client may take to leave.
 const leaveTime = time.Minute
 
-// closeIfStuck closes the client if it is still at work leaveTime after it was asked to leave: an idempotent producer waits
-// forever for a partition without a leader. The caller calls stop when the work has ended.
-func (one *life) closeIfStuck() (stop func()) {
+// closeIfStuck starts a watchdog that closes the client if it is still working leaveTime after it was asked to leave:
+// an idempotent producer waits forever for a partition without a leader. The caller must call stop when the work has
+// ended.
+func (sess *clientSession) closeIfStuck() (stop func()) {
 	working, ended := context.WithCancel(context.Background())
-	unwatch := context.AfterFunc(one.ctx, func() {
+	unwatch := context.AfterFunc(sess.ctx, func() {
 		select {
 		case <-working.Done():
 		case <-time.After(leaveTime):
-			one.close()
+			sess.close()
 		}
 	})
 	return func() {
@@ -132,159 +133,163 @@ func (one *life) closeIfStuck() (stop func()) {
 	}
 }
 
-// end lets the client leave in its own way.
-func (one *life) end() {
-	if one.timer != nil && one.timer.Stop() {
-		one.ending.Done()
+// end shuts the session down gracefully: it cancels any scheduled kill, closes the client, and cancels the session's contexts.
+func (sess *clientSession) end() {
+	if sess.timer != nil && sess.timer.Stop() {
+		sess.ending.Done()
 	}
-	one.close()
-	one.ending.Wait()
-	one.leave()
-	one.killed()
+	sess.close()
+	sess.ending.Wait()
+	sess.leave()
+	sess.killed()
 }
 
-// kill ends the client as SIGKILL ends a process: its connections are closed
-// wherever they are, and it says nothing more.
-func (one *life) kill() {
-	one.mu.Lock()
-	if one.dead || one.frozen != nil {
-		one.mu.Unlock()
+// kill stops the client as SIGKILL stops a process: it closes its connections abruptly, so that nothing more is sent,
+// and records the event. It does nothing if the client is frozen or already dead.
+func (sess *clientSession) kill() {
+	sess.mu.Lock()
+	if sess.dead || sess.frozen != nil {
+		sess.mu.Unlock()
 		return
 	}
-	one.dead = true
-	conns := one.conns
-	one.conns = nil
-	one.load.recorder.Add(Event{Kind: Mishap, Process: one.name, Value: ClientKill})
-	one.mu.Unlock()
+	sess.dead = true
+	conns := sess.conns
+	sess.conns = nil
+	sess.load.recorder.Add(Event{Kind: Mishap, Process: sess.name, Value: ClientKill})
+	sess.mu.Unlock()
 	for c := range conns {
-		_ = c.(*wire).Conn.Close() // that is the kill
+		_ = c.(*faultConn).Conn.Close() // this is the kill
 	}
-	one.killed()
-	one.leave()
-	one.close() // nothing is sent any more; whoever waits for an answer is told
+	sess.killed()
+	sess.leave()
+	sess.close() // sends nothing more; fails the calls that wait for a response
 }
 
-// killedAlready is true from the moment of the kill. Its connections are closed only a moment later.
-func (one *life) killedAlready() bool {
-	one.mu.Lock()
-	defer one.mu.Unlock()
-	return one.dead
+// killedAlready reports whether kill has marked the client as dead. Its connections are closed only a moment after that.
+func (sess *clientSession) killedAlready() bool {
+	sess.mu.Lock()
+	defer sess.mu.Unlock()
+	return sess.dead
 }
 
-// tell records what the client got or is about to send, unless it was killed: by then others may have got the same records.
-func (one *life) tell(e Event) {
-	one.mu.Lock()
-	defer one.mu.Unlock()
-	if !one.dead {
-		one.load.recorder.Add(e)
+// record adds e to the history unless the client was killed, in which case other workers may already have received the
+// same records.
+func (sess *clientSession) record(e Event) {
+	sess.mu.Lock()
+	defer sess.mu.Unlock()
+	if !sess.dead {
+		sess.load.recorder.Add(e)
 	}
 }
 
-// freeze stops all that the client says and hears, until thaw.
-func (one *life) freeze() {
-	one.mu.Lock()
-	defer one.mu.Unlock()
-	one.frozen = make(chan struct{})
+// freeze blocks all dials, reads and writes of the client until thaw is called.
+func (sess *clientSession) freeze() {
+	sess.mu.Lock()
+	defer sess.mu.Unlock()
+	sess.frozen = make(chan struct{})
 }
 
-func (one *life) thaw() {
-	one.mu.Lock()
-	defer one.mu.Unlock()
-	close(one.frozen)
-	one.frozen = nil
+func (sess *clientSession) thaw() {
+	sess.mu.Lock()
+	defer sess.mu.Unlock()
+	close(sess.frozen)
+	sess.frozen = nil
 }
 
-// awake waits while the client is frozen.
-func (one *life) awake() {
-	one.mu.Lock()
-	frozen := one.frozen
-	one.mu.Unlock()
+// awake blocks while the client is frozen, or until it is killed.
+func (sess *clientSession) awake() {
+	sess.mu.Lock()
+	frozen := sess.frozen
+	sess.mu.Unlock()
 	if frozen != nil {
 		select {
 		case <-frozen:
-		case <-one.body.Done():
+		case <-sess.body.Done():
 		}
 	}
 }
 
 var errDead = errors.New("verify: this client was killed")
 
-// dial makes connections by the life's own door.
-func (one *life) dial(through func(context.Context, string, string) (net.Conn, error)) func(context.Context, string, string) (net.Conn, error) {
+// dial wraps the dial function through, so that its connections belong to the session and can be frozen, killed and
+// disturbed by it.
+func (sess *clientSession) dial(through func(context.Context, string, string) (net.Conn, error)) func(context.Context, string, string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		one.awake()
-		if one.body.Err() != nil {
+		sess.awake()
+		if sess.body.Err() != nil {
 			return nil, errDead
 		}
 		c, err := through(ctx, network, address)
 		if err != nil {
 			return nil, err
 		}
-		mine := &wire{Conn: c, life: one, network: network, address: address}
-		one.mu.Lock()
-		defer one.mu.Unlock()
-		if one.dead {
+		mine := &faultConn{Conn: c, sess: sess, network: network, address: address}
+		sess.mu.Lock()
+		defer sess.mu.Unlock()
+		if sess.dead {
 			return nil, errors.Join(errDead, c.Close())
 		}
-		one.conns[mine] = struct{}{}
+		sess.conns[mine] = struct{}{}
 		return mine, nil
 	}
 }
 
-// Calm has no more mishaps happen to clients: what is waited for from now on comes,
-// however long it takes. On a busy machine a pipeline's members may else be killed as
-// fast as its group takes them in.
+// Calm stops injecting faults into the clients, so that they eventually finish their work. Otherwise, on a busy
+// machine, a pipeline's members may be killed as fast as its group admits them.
 func (l *Load) Calm() { l.calm.Store(true) }
 
-// mishap is chance, until the load is calm.
-func (one *life) mishap(share float64) bool { return !one.load.calm.Load() && one.chance(share) }
+// shouldInject reports whether to inject a client fault: true with probability share, and always false after Calm.
+func (sess *clientSession) shouldInject(share float64) bool {
+	return !sess.load.calm.Load() && sess.chance(share)
+}
 
-// chance is true in a share of all cases; where that is 0 it draws nothing.
-func (one *life) chance(share float64) bool {
+// chance returns true with probability share. If share is 0, it draws no random number.
+func (sess *clientSession) chance(share float64) bool {
 	if share == 0 {
 		return false
 	}
-	one.mu.Lock()
-	defer one.mu.Unlock()
-	return float64(one.random.Uint32()) < share*(1<<32)
+	sess.mu.Lock()
+	defer sess.mu.Unlock()
+	return float64(sess.random.Uint32()) < share*(1<<32)
 }
 
-func (one *life) upTo(d time.Duration) time.Duration {
-	one.mu.Lock()
-	defer one.mu.Unlock()
-	return time.Duration(one.random.Int64N(int64(d)))
+func (sess *clientSession) upTo(d time.Duration) time.Duration {
+	sess.mu.Lock()
+	defer sess.mu.Unlock()
+	return time.Duration(sess.random.Int64N(int64(d)))
 }
 
-// A wire is one connection of a client.
-type wire struct {
+// A faultConn is one connection of a client, on which faults are injected.
+type faultConn struct {
 	net.Conn
-	life             *life
+	sess             *clientSession
 	network, address string
 	mu               sync.Mutex // guards the fields below
-	deaf             bool       // the next answer is lost, and the connection with it
+	deaf             bool       // the next response is dropped, and the connection closed
 }
 
-// keyed are the API keys that a late copy or a lost answer may hit: Produce,
-// AddPartitionsToTxn, AddOffsetsToTxn, EndTxn, TxnOffsetCommit, ShareAcknowledge.
+// keyed lists the API keys that a cut, a late copy or a lost response may hit: Produce, AddPartitionsToTxn,
+// AddOffsetsToTxn, EndTxn, TxnOffsetCommit, ShareAcknowledge.
 var keyed = []uint16{0, 24, 25, 26, 28, 79}
 
 const shareFetch = 78
 
-// Write is given one whole request by franz-go.
-func (w *wire) Write(b []byte) (int, error) {
-	w.life.awake()
-	if w.life.killedAlready() { // or it could acknowledge a record that tell has left out of the history
+// Write sends b, which franz-go passes as one whole request. At random it cuts the connection midway, schedules a late
+// copy, or arranges to drop the response. It blocks while the client is frozen, and fails once it is killed.
+func (w *faultConn) Write(b []byte) (int, error) {
+	w.sess.awake()
+	if w.sess.killedAlready() { // otherwise it could acknowledge a record that is missing from the history
 		return 0, errDead
 	}
 	if len(b) >= 8 && binary.BigEndian.Uint16(b[4:]) == shareFetch {
-		w.life.asked.Store(int64(w.life.load.recorder.Now()))
+		w.sess.fetchedAt.Store(int64(w.sess.load.recorder.Now()))
 	}
 	if len(b) < 8 || int(binary.BigEndian.Uint32(b)) != len(b)-4 || !slices.Contains(keyed, binary.BigEndian.Uint16(b[4:])) {
 		return w.Conn.Write(b)
 	}
-	m := w.life.load.options.Mishaps
-	if w.life.mishap(m.Cut) {
-		w.life.load.recorder.Add(Event{Kind: Mishap, Process: w.life.name, Value: Cut})
+	m := w.sess.load.options.Mishaps
+	if w.sess.shouldInject(m.Cut) {
+		w.sess.load.recorder.Add(Event{Kind: Mishap, Process: w.sess.name, Value: Cut})
 		n, err := w.Conn.Write(b[:len(b)/2])
 		return n, errors.Join(io.ErrClosedPipe, err, w.Conn.Close())
 	}
@@ -292,11 +297,11 @@ func (w *wire) Write(b []byte) (int, error) {
 	if err != nil {
 		return n, err
 	}
-	if w.life.copies && w.life.mishap(m.Late) {
-		w.life.load.copyLater(w, slices.Clone(b), w.life.upTo(copyWithin))
+	if w.sess.copies && w.sess.shouldInject(m.Late) {
+		w.sess.load.copyLater(w, slices.Clone(b), w.sess.upTo(copyWithin))
 	}
-	if w.life.mishap(m.Lost) {
-		w.life.load.recorder.Add(Event{Kind: Mishap, Process: w.life.name, Value: LostAnswer})
+	if w.sess.shouldInject(m.Lost) {
+		w.sess.load.recorder.Add(Event{Kind: Mishap, Process: w.sess.name, Value: LostAnswer})
 		w.mu.Lock()
 		w.deaf = true
 		w.mu.Unlock()
@@ -304,9 +309,9 @@ func (w *wire) Write(b []byte) (int, error) {
 	return n, nil
 }
 
-func (w *wire) Read(b []byte) (int, error) {
+func (w *faultConn) Read(b []byte) (int, error) {
 	n, err := w.Conn.Read(b)
-	w.life.awake()
+	w.sess.awake()
 	w.mu.Lock()
 	deaf := w.deaf
 	w.mu.Unlock()
@@ -316,27 +321,27 @@ func (w *wire) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func (w *wire) Close() error {
-	if w.life.shares {
-		w.life.load.recorder.Add(Event{Kind: Disconnect, Process: w.life.name})
+func (w *faultConn) Close() error {
+	if w.sess.shares {
+		w.sess.load.recorder.Add(Event{Kind: Disconnect, Process: w.sess.name})
 	}
-	w.life.mu.Lock()
-	delete(w.life.conns, w)
-	w.life.mu.Unlock()
+	w.sess.mu.Lock()
+	delete(w.sess.conns, w)
+	w.sess.mu.Unlock()
 	return w.Conn.Close()
 }
 
-// copyLater sends a request once more, after a while, by a connection of its own,
-// as a network does that had lost sight of it. What it is answered nobody reads.
-func (l *Load) copyLater(w *wire, request []byte, after time.Duration) {
-	came := Event{Kind: Mishap, Value: LateCopy, Process: w.life.name, Since: l.recorder.Now(), Request: kmsg.NameForKey(int16(binary.BigEndian.Uint16(request[4:])))}
+// copyLater resends request on a new connection after a delay, like a network that delivers a duplicate late. If a
+// response arrives, it records a late-copy event and discards the response.
+func (l *Load) copyLater(w *faultConn, request []byte, after time.Duration) {
+	came := Event{Kind: Mishap, Value: LateCopy, Process: w.sess.name, Since: l.recorder.Now(), Request: kmsg.NameForKey(int16(binary.BigEndian.Uint16(request[4:])))}
 	l.copies.Go(func() {
 		<-time.After(after)
 		ctx, cancel := context.WithTimeout(context.Background(), copyTime)
 		defer cancel()
 		c, err := l.options.Dial(ctx, w.network, w.address)
 		if err != nil {
-			return // the broker is away: this copy got lost
+			return // the broker is down, so the copy is lost
 		}
 		defer c.Close()
 		deadline, _ := ctx.Deadline()

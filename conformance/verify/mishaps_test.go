@@ -64,21 +64,21 @@ func frame(key uint16) []byte {
 }
 
 // a life with these mishaps, and one connection of it to s.
-func lived(t *testing.T, s *server, m Mishaps) (*life, net.Conn) {
+func lived(t *testing.T, s *server, m Mishaps) (*clientSession, net.Conn) {
 	t.Helper()
 	l := &Load{options: Options{Mishaps: m, Dial: new(net.Dialer).DialContext}, recorder: NewRecorder()}
-	one := l.born(t.Context(), "p", "p/0")
-	one.copies = true
+	sess := l.newSession(t.Context(), "p", "p/0")
+	sess.copies = true
 	t.Cleanup(func() {
-		one.end()
+		sess.end()
 		l.copies.Wait()
 	})
-	c, err := one.dial(l.options.Dial)(t.Context(), "tcp", s.Addr().String())
+	c, err := sess.dial(l.options.Dial)(t.Context(), "tcp", s.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Close() })
-	return one, c
+	return sess, c
 }
 
 func write(t *testing.T, c net.Conn, b []byte) {
@@ -104,12 +104,12 @@ func (s *server) want(t *testing.T, keys ...uint16) {
 
 func TestProducersRequestsComeAgain(t *testing.T) {
 	s := newServer(t)
-	one, c := lived(t, s, Mishaps{Late: 1})
+	sess, c := lived(t, s, Mishaps{Late: 1})
 	write(t, c, frame(3)) // Metadata is no producer's
 	write(t, c, frame(26))
 	s.want(t, 3, 26, 26)
-	one.load.copies.Wait()
-	if h := one.load.recorder.History(); len(h) != 1 || h[0].Value != LateCopy || h[0].Process != "p/0" || h[0].Request != "EndTxn" {
+	sess.load.copies.Wait()
+	if h := sess.load.recorder.History(); len(h) != 1 || h[0].Value != LateCopy || h[0].Process != "p/0" || h[0].Request != "EndTxn" {
 		t.Errorf("recorded %v, want one late copy", h)
 	}
 	select {
@@ -135,10 +135,10 @@ func TestAnAnswerGetsLost(t *testing.T) {
 
 func TestAFrozenClientSaysAndHearsNothing(t *testing.T) {
 	s := newServer(t)
-	one, c := lived(t, s, Mishaps{})
+	sess, c := lived(t, s, Mishaps{})
 	write(t, c, frame(3))
 	s.want(t, 3)
-	one.freeze()
+	sess.freeze()
 	written, heard := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(written)
@@ -155,7 +155,7 @@ func TestAFrozenClientSaysAndHearsNothing(t *testing.T) {
 		t.Error("a frozen client heard something")
 	case <-time.After(30 * time.Millisecond):
 	}
-	one.thaw()
+	sess.thaw()
 	<-written
 	<-heard
 	s.want(t, 0)
@@ -163,31 +163,31 @@ func TestAFrozenClientSaysAndHearsNothing(t *testing.T) {
 
 func TestAKilledClientSaysNothingMore(t *testing.T) {
 	s := newServer(t)
-	one, c := lived(t, s, Mishaps{})
+	sess, c := lived(t, s, Mishaps{})
 	write(t, c, frame(3))
-	one.kill()
+	sess.kill()
 	if _, err := c.Write(frame(3)); err == nil {
 		t.Error("a killed client wrote")
 	}
-	if _, err := one.dial(one.load.options.Dial)(t.Context(), "tcp", s.Addr().String()); !errors.Is(err, errDead) {
+	if _, err := sess.dial(sess.load.options.Dial)(t.Context(), "tcp", s.Addr().String()); !errors.Is(err, errDead) {
 		t.Errorf("%v, want no connection of a killed client", err)
 	}
-	if one.ctx.Err() == nil || one.body.Err() == nil {
+	if sess.ctx.Err() == nil || sess.body.Err() == nil {
 		t.Error("what the client does goes on")
 	}
-	if h := one.load.recorder.History(); len(h) != 1 || h[0].Value != ClientKill || h[0].Process != "p/0" {
+	if h := sess.load.recorder.History(); len(h) != 1 || h[0].Value != ClientKill || h[0].Process != "p/0" {
 		t.Errorf("recorded %v, want the kill", h)
 	}
-	one.kill() // once is enough
-	if len(one.load.recorder.History()) != 1 {
+	sess.kill() // once is enough
+	if len(sess.load.recorder.History()) != 1 {
 		t.Error("killed twice")
 	}
 }
 
 // A worker once acknowledged a record in this moment. The history did not say that it had got the record, so that counted as lost.
 func TestAKilledClientSendsNothingWhileItsConnectionsAreStillOpen(t *testing.T) {
-	one, c := lived(t, newServer(t), Mishaps{})
-	one.dead = true // the first step of kill
+	sess, c := lived(t, newServer(t), Mishaps{})
+	sess.dead = true // the first step of kill
 	if _, err := c.Write(frame(uint16(kmsg.ShareAcknowledge))); !errors.Is(err, errDead) {
 		t.Errorf("%v, want that a killed client cannot write", err)
 	}
@@ -196,29 +196,29 @@ func TestAKilledClientSendsNothingWhileItsConnectionsAreStillOpen(t *testing.T) 
 func TestNothingHappensToClientsOfACalmLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &Load{options: Options{Mishaps: Mishaps{Lifetime: time.Minute, Lost: 1}}, recorder: NewRecorder()}
-		one := l.born(t.Context(), "p", "p/0")
-		defer one.end()
-		if !one.mishap(1) {
+		sess := l.newSession(t.Context(), "p", "p/0")
+		defer sess.end()
+		if !sess.shouldInject(1) {
 			t.Error("nothing happens to clients though the load is not calm")
 		}
 		l.Calm()
 		time.Sleep(time.Hour)
-		if one.ctx.Err() != nil || one.mishap(1) {
-			t.Errorf("context: %v; want a client that nothing happens to", one.ctx.Err())
+		if sess.ctx.Err() != nil || sess.shouldInject(1) {
+			t.Errorf("context: %v; want a client that nothing happens to", sess.ctx.Err())
 		}
 	})
 }
 
 func TestAClientIsKilledWithinItsTime(t *testing.T) {
 	l := &Load{options: Options{Mishaps: Mishaps{Lifetime: time.Millisecond}}, recorder: NewRecorder()}
-	one := l.born(t.Context(), "p", "p/0")
-	defer one.end()
+	sess := l.newSession(t.Context(), "p", "p/0")
+	defer sess.end()
 	select {
-	case <-one.ctx.Done():
+	case <-sess.ctx.Done():
 	case <-time.After(time.Minute):
 		t.Error("it lives")
 	}
-	if other := l.born(t.Context(), "idempotent-0", "idempotent-0/0"); other.timer != nil {
+	if other := l.newSession(t.Context(), "idempotent-0", "idempotent-0/0"); other.timer != nil {
 		t.Error("the producer that outlives everything is to be killed")
 	}
 }

@@ -289,7 +289,7 @@ func TestAConnectionIsCut(t *testing.T) {
 		t.Errorf("%d bytes, %v; want a part of the request, and an error", n, err)
 	}
 	s.want(t, 3)
-	if _, err := c.(*wire).Conn.Read(make([]byte, 4)); err == nil {
+	if _, err := c.(*faultConn).Conn.Read(make([]byte, 4)); err == nil {
 		t.Error("the connection is open")
 	} else if _, timeout := err.(net.Error); timeout && err.(net.Error).Timeout() {
 		t.Errorf("%v, want a closed connection", err)

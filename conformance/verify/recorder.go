@@ -6,23 +6,22 @@ import (
 	"time"
 )
 
-// A Tally counts what the clients achieved so far.
+// A Tally counts the clients' progress so far.
 type Tally struct {
 	Events      int
 	Acked       int // records
-	Ended       int // transactions, of which it is known how they ended
-	Transformed int // records that pipelines made, as a reader of committed data was given them
-	Read        int // by readers that follow, control records included
-	ReadStable  int // by those of committed data
+	Ended       int // transactions with a known outcome
+	Transformed int // pipeline output records that a read_committed reader received
+	Read        int // records that tailing readers received, including control records
+	ReadStable  int // the part of Read with read_committed
 	Positions   int // commits of groups without a transaction
-	Taken       int // records that members of the group upgrade were given, each counted once
-	Shared      int // records that workers of the share group were given, each time
-	Waiting     int // partitions that producers wrote to, where nothing was acknowledged since all was well again
-	Piped       int // likewise, those that pipelines wrote to: they wait for their groups too
+	Taken       int // distinct records that members of the group upgrade received
+	Shared      int // deliveries to workers of the share group
+	Waiting     int // partitions of producers without an acknowledgement since the last heal
+	Piped       int // the same for partitions of pipelines, which also wait for their groups
 }
 
-// A Recorder collects the history of a run. Its methods may be called from any
-// goroutine.
+// A Recorder collects the history of a run. It is safe for concurrent use.
 type Recorder struct {
 	began time.Time
 
@@ -34,16 +33,16 @@ type Recorder struct {
 	waiters map[*waiter]struct{}
 }
 
-// A writtenTo is a partition that was written to.
+// A writtenTo is the state of a partition that was written to.
 type writtenTo struct{ piped, served bool }
 
-// A waiter waits for a tally.
+// A waiter is a call of Await that waits for a condition on the tally.
 type waiter struct {
 	cond func(Tally) bool
 	done chan struct{}
 }
 
-// NewRecorder begins a history.
+// NewRecorder returns a Recorder with an empty history whose clock starts now.
 func NewRecorder() *Recorder {
 	return &Recorder{began: time.Now(), written: make(map[partition]writtenTo), taken: make(map[place]struct{}), waiters: make(map[*waiter]struct{})}
 }
@@ -103,8 +102,8 @@ func (r *Recorder) countLocked(e *Event) {
 	}
 }
 
-// waitLocked notes what is known of a partition, and counts it among those that wait, or
-// no longer.
+// waitLocked stores w as the state of partition p, and adds by to the count of partitions that await an
+// acknowledgement: Tally.Piped for a pipeline's, otherwise Tally.Waiting. The caller must hold r.mu.
 func (r *Recorder) waitLocked(p partition, w writtenTo, by int) {
 	r.written[p] = w
 	if w.piped {
@@ -114,22 +113,22 @@ func (r *Recorder) waitLocked(p partition, w writtenTo, by int) {
 	}
 }
 
-// Now is what an answer to a request that is sent now has as its Since.
+// Now returns the current length of the history. A caller reads it before sending a request, and uses it as Since in
+// the event for the response.
 func (r *Recorder) Now() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return len(r.history)
 }
 
-// Tally returns what was achieved so far.
+// Tally returns the current progress counts.
 func (r *Recorder) Tally() Tally {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.tally
 }
 
-// Await waits until cond holds. It is asked at every event and must not call
-// the recorder.
+// Await blocks until cond is true for the tally, or ctx is done. cond is called for every event and must not call the recorder.
 func (r *Recorder) Await(ctx context.Context, cond func(Tally) bool) error {
 	w := &waiter{cond, make(chan struct{})}
 	r.mu.Lock()

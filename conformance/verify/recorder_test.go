@@ -41,13 +41,13 @@ func TestEndsToldByTwoLeaders(t *testing.T) {
 		return kadm.ListedOffset{Topic: "t", Partition: 2, Offset: offset, LeaderEpoch: epoch}
 	}
 	both := Event{Kind: Watermark, Topic: "t", Partition: 2, HighWatermark: 7, LastStable: 5, LeaderEpoch: 80}
-	if got := endsTold(listed(7, 80), listed(5, 80)); !reflect.DeepEqual(got, []Event{both}) {
+	if got := watermarkEvents(listed(7, 80), listed(5, 80)); !reflect.DeepEqual(got, []Event{both}) {
 		t.Errorf("one leader told %+v", got)
 	}
 	high, stable := both, both
 	high.LastStable = -1
 	stable.HighWatermark, stable.LeaderEpoch = -1, 79
-	if got := endsTold(listed(7, 80), listed(5, 79)); !reflect.DeepEqual(got, []Event{high, stable}) {
+	if got := watermarkEvents(listed(7, 80), listed(5, 79)); !reflect.DeepEqual(got, []Event{high, stable}) {
 		t.Errorf("two leaders told %+v", got)
 	}
 }

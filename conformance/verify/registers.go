@@ -6,16 +6,14 @@ import (
 	"slices"
 )
 
-// registerBounds bound the search of one register, to about a second and then to time
-// that grows with its operations. They are no time themselves: a history is judged alike
-// on every machine.
+// registerBounds limit the search of one register to about a second, plus time proportional to its operations. They
+// count work instead of time, so that a history gets the same result on every machine.
 var registerBounds = searchBounds{work: 5_000_000, states: 16}
 
-// operations are what was done to each committed offset, as operations of a register, by their
-// beginnings. Time is the position in the history. A commit of which nobody was told may come
-// at any time after, and counts only if its offset is ever read: else it changes
-// nothing. That of a transaction comes between the asking for the transaction's end
-// and the answer: who asks for stable offsets is told none in between (KIP-447).
+// operations returns the commits and fetches of each committed offset as register operations, sorted by their starts.
+// Time is the position in the history. A commit without a response may take effect at any later time, and is included
+// only if its offset is ever read. A transactional commit takes effect between the request to end the transaction and
+// its response; a client that requires stable offsets gets none in between (KIP-447).
 func (x *index) operations() map[groupPartition][]registerOperation {
 	all := make(map[groupPartition][]registerOperation)
 	clients := make(map[string]int)
@@ -48,14 +46,14 @@ func (x *index) operations() map[groupPartition][]registerOperation {
 			add(e, false, min(e.Since, i), i)
 		case Include:
 			t := x.txns[e.Txn]
-			if t.asked < 0 || !t.commit || t.told(false) {
+			if t.endAt < 0 || !t.commit || t.confirmed(false) {
 				continue
 			}
 			answered := never
 			if t.ended >= 0 {
 				answered = t.ended
 			}
-			add(e, true, t.asked, answered)
+			add(e, true, t.endAt, answered)
 		}
 	}
 	for asked, at := range pending {
@@ -67,8 +65,8 @@ func (x *index) operations() map[groupPartition][]registerOperation {
 	return all
 }
 
-// withoutIdle leaves the commits out that nobody was told of and whose offset nobody
-// read. They make no difference.
+// withoutIdle removes the commits that got no response and whose offset was never read, since they make no difference.
+// It returns the rest sorted by start.
 func withoutIdle(operations []registerOperation) []registerOperation {
 	read := make(map[int64]bool)
 	for _, o := range operations {
@@ -76,14 +74,13 @@ func withoutIdle(operations []registerOperation) []registerOperation {
 			read[o.offset] = true
 		}
 	}
-	operations = slices.DeleteFunc(operations, func(o registerOperation) bool { return o.set && o.answered == never && !read[o.offset] })
+	operations = slices.DeleteFunc(operations, func(o registerOperation) bool { return o.set && o.returned == never && !read[o.offset] })
 	slices.SortStableFunc(operations, func(a, b registerOperation) int { return cmp.Compare(a.call, b.call) })
 	return operations
 }
 
-// registers wants each committed offset to behave as one register that all clients
-// share: group-offset-nonlinearizable. Where the search for an order of the commits
-// and answers is given up, it says NotJudged.
+// registers checks that each committed offset behaves as a linearizable register shared by all clients, and reports
+// group-offset-nonlinearizable. If the search is abandoned, it reports NotJudged.
 func registers(x *index) {
 	all := x.operations()
 	for _, p := range slices.SortedFunc(maps.Keys(all), groupPartition.compare) {
@@ -95,7 +92,7 @@ func registers(x *index) {
 				len(operations), p.group, p.partition)
 		case unexplained >= 0:
 			answer := operations[unexplained]
-			x.report(answer.answered, "group-offset-nonlinearizable", "no order of the %d commits and answers explains what group %s was told of %s: offset %d",
+			x.report(answer.returned, "group-offset-nonlinearizable", "no order of the %d commits and answers explains what group %s was told of %s: offset %d",
 				len(operations), p.group, p.partition, answer.offset)
 		}
 	}

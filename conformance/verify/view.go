@@ -12,18 +12,16 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// Bounds of a drawing. Its search remembers every operation in every state, so its
-// memory grows with the square of their number.
+// Limits of a visualization. Its search stores every operation in every state, so its memory grows with the square of their number.
 const (
 	drawnOperations = 2000
 	drawTime        = 10 * time.Second
 )
 
-// unknown is what a register holds before the first operation that is drawn.
+// unknown is the register's value before the first operation that is drawn.
 const unknown = math.MinInt64
 
-// register is the model of a group's committed offset of one partition: what is read
-// is what was written last.
+// register is the model of a group's committed offset of one partition: a read returns the last value written.
 var register = porcupine.Model{
 	Init: func() any { return int64(-1) },
 	Step: func(state, input, _ any) (bool, any) {
@@ -38,22 +36,21 @@ var register = porcupine.Model{
 	},
 }
 
-// porcupineOperations are operations as porcupine takes them.
+// porcupineOperations converts register operations to porcupine's type.
 func porcupineOperations(operations []registerOperation) []porcupine.Operation {
 	all := make([]porcupine.Operation, len(operations))
 	for i, o := range operations {
-		all[i] = porcupine.Operation{ClientId: o.client, Input: o, Call: int64(o.call), Return: int64(o.answered)}
+		all[i] = porcupine.Operation{ClientId: o.client, Input: o, Call: int64(o.call), Return: int64(o.returned)}
 	}
 	return all
 }
 
-// ErrNothingToDraw says that a history has no committed offset.
+// ErrNothingToDraw indicates that a history has no committed offset.
 var ErrNothingToDraw = errors.New("the history has no commit, include or position events")
 
-// ViewRegisters draws what was done to one committed offset as an HTML page: the
-// first that no order explains, or else the one to which most was done. It says which.
-// Of many operations it draws the last before the answer that nothing explains, or
-// before the end.
+// ViewRegisters writes an HTML visualization of the commits and fetches of one committed offset, and returns a
+// description of its group and partition. It chooses the first that is not linearizable, or else the one with the most
+// operations. If there are too many, it draws only the last ones before the unexplained fetch, or before the end.
 func ViewRegisters(w io.Writer, h History) (string, error) {
 	all := newIndex(h).operations()
 	var best groupPartition
@@ -61,7 +58,7 @@ func ViewRegisters(w io.Writer, h History) (string, error) {
 	for _, p := range slices.SortedFunc(maps.Keys(all), groupPartition.compare) {
 		operations := all[p]
 		if unexplained, _ := linearize(operations, registerBounds); unexplained >= 0 {
-			best, drawn = p, until(operations, operations[unexplained].answered)
+			best, drawn = p, until(operations, operations[unexplained].returned)
 			break
 		}
 		if len(operations) > len(drawn) {
@@ -80,7 +77,7 @@ func ViewRegisters(w io.Writer, h History) (string, error) {
 	return what, porcupine.Visualize(model, info, w)
 }
 
-// until are the operations that began by then.
+// until returns the prefix of the sorted operations that started at or before the position then.
 func until(operations []registerOperation, then int) []registerOperation {
 	for i, o := range operations {
 		if o.call > then {

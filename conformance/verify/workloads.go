@@ -7,24 +7,24 @@ import (
 	"strings"
 )
 
-// Workloads of a load. Each is a set of processes; some are of several.
+// The workloads of a load. Each is a set of processes, and some processes belong to several.
 const (
-	Append = "append" // transactions over several partitions, some of which read too; offsets of a group in them; both protocols
-	Bank   = "bank"   // transfers: what one account loses another gets
+	Append = "append" // multi-partition transactions of both protocols, with group offsets; some also read
+	Bank   = "bank"   // transfers of money between accounts
 	ETL    = "etl"    // consume, transform and produce in transactions
 	Idem   = "idem"   // idempotent producers without transactions
 	Fence  = "fence"  // two instances of one transactional id take it from each other
-	Abort  = "abort"  // transactions that are aborted, or left, nearly all of them
+	Abort  = "abort"  // transactions, nearly all of which are aborted or abandoned
 	Churn  = "churn"  // members of a group that come and go
 
 	Upgrade = "upgrade" // five members of a group change to the new protocol and back, one by one
 	Share   = "share"   // ten workers of a share group, of which some are slow and some records always fail
 )
 
-// Workloads lists those that run on any broker: all but Upgrade and Share.
+// Workloads returns the names of the workloads that run on any broker: all but Upgrade and Share.
 func Workloads() []string { return []string{Append, Bank, ETL, Idem, Fence, Abort, Churn} }
 
-// CheckWorkloads says which name is no workload.
+// CheckWorkloads returns an error for the first name that is not a workload.
 func CheckWorkloads(names []string) error {
 	all := append(Workloads(), Upgrade, Share)
 	for _, name := range names {
@@ -35,16 +35,16 @@ func CheckWorkloads(names []string) error {
 	return nil
 }
 
-// A process is one of a load's; it goes on through the lives of its clients.
+// A process is one actor of a load. It runs a series of client sessions.
 type process struct {
 	name  string
-	crew  *crew
-	usual bool     // of a load that names no workloads, too
+	group *workGroup
+	usual bool     // also runs in a load that names no workloads
 	of    []string // workloads
 	work  func(ctx context.Context, process string) error
 }
 
-// processes are all that a load may have, in the order in which they start.
+// processes returns all processes that a load may run, in the order in which they start.
 func (l *Load) processes() []process {
 	appends, owner := []string{Append}, &owner{}
 	all := []process{
@@ -55,7 +55,8 @@ func (l *Load) processes() []process {
 		{"idempotent-0", &l.writers, true, []string{Idem, Churn, Upgrade, Share}, func(ctx context.Context, process string) error { return l.produce(ctx, process, 0) }},
 		{"idempotent-1", &l.writers, true, []string{Idem, Upgrade}, func(ctx context.Context, process string) error { return l.produce(ctx, process, 300) }},
 		{"tv2-0", &l.writers, true, []string{Append, ETL, Share}, l.transact(func(t *transactor) { t.partition = 0 })},
-		{"tv2-1", &l.writers, true, appends, l.transact(func(t *transactor) { t.partition, t.hasty = 1, true })}, // gives up, and never knows
+		// gives up without learning the outcome
+		{"tv2-1", &l.writers, true, appends, l.transact(func(t *transactor) { t.partition, t.hasty = 1, true })},
 		{"tv1-0", &l.writers, true, appends, l.transact(func(t *transactor) { t.partition, t.tv1 = 2, true })},
 	}
 	for i := range l.options.Transactors {
@@ -78,7 +79,7 @@ func (l *Load) processes() []process {
 	return all
 }
 
-// runs says whether a process is one of this load.
+// runs reports whether the load's options select the process p.
 func (l *Load) runs(p process) bool {
 	if l.options.Only != nil && !l.options.Only(p.name) {
 		return false
@@ -89,7 +90,7 @@ func (l *Load) runs(p process) bool {
 	return slices.ContainsFunc(p.of, l.does)
 }
 
-// does says whether the load has a workload.
+// does reports whether the load includes the workload.
 func (l *Load) does(workload string) bool {
 	if len(l.options.Workloads) == 0 {
 		return slices.Contains([]string{Append, ETL, Idem, Churn}, workload) || l.options.Upgrades && workload == Upgrade ||
@@ -98,9 +99,8 @@ func (l *Load) does(workload string) bool {
 	return slices.Contains(l.options.Workloads, workload)
 }
 
-// FloorsOf are what a load of workloads with mishaps has to achieve in so many
-// rounds to prove anything. Of mishaps, which come by chance, each has to come in
-// the whole run.
+// FloorsOf returns the minimum work that a load with the given workloads and client faults must do in that many rounds
+// for its result to count. Client faults happen at random, so their floors apply to the whole run.
 func FloorsOf(workloads []string, m Mishaps, rounds int) Floors {
 	f := Floors{Acked: 20, Read: 50 * rounds, Grants: 5 * rounds}
 	for _, workload := range workloads {

@@ -6,8 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A Batch is what the header of a record batch says (KIP-98), and of a control
-// batch its kind.
+// A Batch holds the header fields of a record batch (KIP-98), and the type of a control batch.
 type Batch struct {
 	BaseOffset    int64
 	Records       int32
@@ -23,7 +22,8 @@ type Batch struct {
 
 const batchHeader = 61
 
-// batches reads the headers of record batches; what is no batch ends it.
+// batches decodes the headers of the record batches in b. If it meets bytes that are not a batch, it ends the list with
+// an entry that has Problem set.
 func batches(b []byte) []Batch {
 	all := []Batch{}
 	for len(b) > 0 {
@@ -59,8 +59,8 @@ func header(b kmsg.RecordBatch) Batch {
 	return h
 }
 
-// controlKind reads the key of a control record, which says whether it is for an abort or
-// a commit (KIP-98).
+// controlKind returns the type in the key of the first control record, such as "COMMIT" or "ABORT" (KIP-98), or "no
+// key" if it cannot be decoded.
 func controlKind(records []byte) string {
 	var record kmsg.Record
 	var key kmsg.ControlRecordKey

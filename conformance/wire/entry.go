@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// An Entry is one request or answer, decoded. Its JSON is one line.
+// An Entry is one decoded request or response. It is written as one line of JSON.
 type Entry struct {
 	N           int             `json:"n"`
 	Millis      float64         `json:"ms"` // since the first frame
@@ -27,14 +27,14 @@ type Entry struct {
 	Correlation int32           `json:"correlation"`
 	ClientID    string          `json:"client_id,omitempty"`
 	Bytes       int             `json:"bytes"`
-	Retried     bool            `json:"retried,omitempty"` // of an attempt that was made again
+	Retried     bool            `json:"retried,omitempty"` // part of an attempt that was retried
 	Body        json.RawMessage `json:"body,omitempty"`
-	Raw         string          `json:"raw,omitempty"`     // hex, of what could not be decoded
-	Problem     string          `json:"problem,omitempty"` // why it could not
-	Codes       []string        `json:"-"`                 // names of the error codes of an answer, in order
+	Raw         string          `json:"raw,omitempty"`     // hex of a frame that could not be decoded
+	Problem     string          `json:"problem,omitempty"` // why it could not be decoded
+	Codes       []string        `json:"-"`                 // names of the error codes in a response, in order
 }
 
-// What names the message: "Produce v13".
+// What returns the name and version of the message, such as "Produce v13".
 func (e Entry) What() string {
 	if e.API == "" {
 		return "bytes that are no request"
@@ -42,7 +42,7 @@ func (e Entry) What() string {
 	return fmt.Sprintf("%s v%d", e.API, e.Version)
 }
 
-// Entries decodes all that was recorded.
+// Entries decodes and returns all recorded frames, in order. If frames were dropped, a last entry reports how many.
 func (r *Recorder) Entries() []Entry {
 	if r == nil {
 		return nil
@@ -63,7 +63,7 @@ func (r *Recorder) Entries() []Entry {
 	return entries
 }
 
-// WriteLines writes all that was recorded, one JSON object a line.
+// WriteLines writes all recorded entries to w, one JSON object per line.
 func (r *Recorder) WriteLines(w io.Writer) error {
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
@@ -75,36 +75,37 @@ func (r *Recorder) WriteLines(w io.Writer) error {
 	return nil
 }
 
-// asked finds the request of an answer.
-type asked struct {
+// A requestID matches a response with its request.
+type requestID struct {
 	conn        int
 	correlation int32
 }
 
-// A Frame is one request or answer as it was on the wire, without its length.
+// A Frame is one request or response as it was on the wire, without its length prefix.
 type Frame struct {
 	Conn    int
 	Address string
 	Answer  bool
-	Size    int    // bytes it had
-	Raw     []byte // those that are kept
+	Size    int    // full size in bytes
+	Raw     []byte // the bytes that were kept; may be truncated
 }
 
-// A Decoder decodes the frames of any connections, in the order of each. The zero
-// value is ready; one goroutine uses it.
+// A Decoder decodes frames of any number of connections; those of each connection must be passed in order. The zero
+// value is ready to use. It is not safe for concurrent use.
 type Decoder struct {
-	asked  map[asked]Entry
-	secret map[int]bool // connections that authenticate with frames that are no requests
+	pending map[requestID]Entry
+	secret  map[int]bool // connections that authenticate with raw SASL frames
 }
 
-// maxAsked is how many requests a Decoder remembers that had no answer. All are
-// forgotten when there are more, as of a producer that wants no answers.
-const maxAsked = 64 << 10
+// maxPending is how many requests without a response a Decoder remembers. Beyond that, as with a producer that uses
+// acks=0, it forgets them all.
+const maxPending = 64 << 10
 
-// Decode tells one frame. N, Millis and Retried are the caller's.
+// Decode decodes one request or response frame into an Entry, with secrets removed. A decoding error is reported in
+// Problem. The caller sets N, Millis and Retried.
 func (d *Decoder) Decode(f Frame) Entry {
-	if d.asked == nil || len(d.asked) >= maxAsked {
-		d.asked = map[asked]Entry{}
+	if d.pending == nil || len(d.pending) >= maxPending {
+		d.pending = map[requestID]Entry{}
 	}
 	if d.secret == nil {
 		d.secret = map[int]bool{}
@@ -113,7 +114,7 @@ func (d *Decoder) Decode(f Frame) Entry {
 	var err error
 	if f.Answer {
 		e.Direction = "answer"
-		err = d.answer(&e, f.Raw)
+		err = d.response(&e, f.Raw)
 	} else {
 		err = d.request(&e, f.Raw)
 	}
@@ -143,7 +144,7 @@ func (d *Decoder) request(e *Entry, raw []byte) error {
 		return errOther
 	}
 	e.API = kmsg.NameForKey(e.Key)
-	d.asked[asked{e.Conn, e.Correlation}] = *e
+	d.pending[requestID{e.Conn, e.Correlation}] = *e
 	if e.Key == kmsg.SASLHandshake.Int16() && e.Version == 0 {
 		d.secret[e.Conn] = true
 	}
@@ -160,16 +161,16 @@ func (d *Decoder) request(e *Entry, raw []byte) error {
 	return e.decode(req, r.Src)
 }
 
-func (d *Decoder) answer(e *Entry, raw []byte) error {
+func (d *Decoder) response(e *Entry, raw []byte) error {
 	if len(raw) < 4 {
 		return errShort
 	}
 	e.Correlation = int32(binary.BigEndian.Uint32(raw))
-	of, ok := d.asked[asked{e.Conn, e.Correlation}]
+	of, ok := d.pending[requestID{e.Conn, e.Correlation}]
 	if !ok {
 		return errors.New("no request has that correlation id")
 	}
-	delete(d.asked, asked{e.Conn, e.Correlation})
+	delete(d.pending, requestID{e.Conn, e.Correlation})
 	e.API, e.Key, e.Version = of.API, of.Key, of.Version
 	if e.Bytes > len(raw) {
 		return errShort
@@ -185,15 +186,15 @@ func (d *Decoder) answer(e *Entry, raw []byte) error {
 	}
 	err := e.decode(resp, r.Src)
 	if err != nil && e.Key == kmsg.ApiVersions.Int16() {
-		// A version that a broker does not know is refused in the shape of version 0 (KIP-511).
+		// A broker rejects an unknown version with a v0 response (KIP-511).
 		resp.SetVersion(0)
 		err = e.decode(resp, r.Src)
 	}
 	return err
 }
 
-// SkipTags passes over the tags of a header. kmsg's own goes on for as many as it is
-// told of, up to 2^32, also when there are no bytes left.
+// SkipTags skips the tagged fields of a header, and reports whether they were well formed. kmsg's own function loops
+// for the declared count, up to 2^32, even when no bytes are left.
 func SkipTags(r *kbin.Reader) bool {
 	for left := r.Uvarint(); left > 0 && r.Ok(); left-- {
 		r.Uvarint()
@@ -202,12 +203,12 @@ func SkipTags(r *kbin.Reader) bool {
 	return r.Ok()
 }
 
-// decode reads a body.
+// decode parses body into m, and stores its JSON form and the names of its error codes in e.
 func (e *Entry) decode(m interface{ ReadFrom([]byte) error }, body []byte) error {
 	if err := m.ReadFrom(body); err != nil {
 		return err
 	}
-	var t teller
+	var t jsonWriter
 	t.value(m)
 	e.Body, e.Codes = t.out, t.codes
 	return nil

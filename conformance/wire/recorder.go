@@ -1,8 +1,7 @@
-// Package wire records what goes over connections to a Kafka-compatible
-// broker, and tells it as decoded requests and answers without their secrets.
+// Package wire records the traffic on connections to a Kafka-compatible broker, and presents it as decoded requests and
+// responses with secrets removed.
 //
-// Recording keeps bytes and nothing more; they are decoded only when somebody
-// asks, so that a run in which all is well pays little.
+// Recording only stores bytes. They are decoded on demand, so that a successful run pays little.
 package wire
 
 import (
@@ -18,11 +17,10 @@ const (
 	maxRecorder = 16 << 20  // bytes that one recorder keeps
 )
 
-// A Recorder keeps the frames of the connections that it dials, in the order
-// in which they were sent and received. The zero value is ready, and a nil
-// Recorder dials and keeps nothing.
+// A Recorder stores the frames of the connections that it dials or wraps, in the order in which they were sent and
+// received. The zero value is ready to use, and a nil Recorder dials without recording.
 //
-// Any goroutine may use it and its connections.
+// A Recorder and its connections are safe for concurrent use.
 type Recorder struct {
 	mu      sync.Mutex // guards the fields below
 	started time.Time
@@ -32,15 +30,14 @@ type Recorder struct {
 	dropped int // frames beyond maxRecorder
 }
 
-// A frame is one that a Recorder keeps.
+// A frame is a recorded Frame with its time.
 type frame struct {
 	Frame
 	at      time.Duration
 	retried bool
 }
 
-// DialContext dials as a net.Dialer does; the connection is recorded. It is
-// what kgo.Dialer wants.
+// DialContext dials like a net.Dialer and records the connection's traffic. It has the signature that kgo.Dialer requires.
 func (r *Recorder) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	var d net.Dialer
 	nc, err := d.DialContext(ctx, network, addr)
@@ -50,7 +47,7 @@ func (r *Recorder) DialContext(ctx context.Context, network, addr string) (net.C
 	return r.Wrap(nc, addr), nil
 }
 
-// Wrap records what is read from and written to a connection.
+// Wrap returns a connection that records all frames read from and written to nc, labeled with addr.
 func (r *Recorder) Wrap(nc net.Conn, addr string) net.Conn {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -64,7 +61,7 @@ func (r *Recorder) Wrap(nc net.Conn, addr string) net.Conn {
 	return c
 }
 
-// keep takes one frame.
+// keep appends f to the recording, or counts it as dropped if that would exceed maxRecorder.
 func (r *Recorder) keep(f Frame) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -79,7 +76,7 @@ func (r *Recorder) keep(f Frame) {
 	r.frames = append(r.frames, frame{Frame: f, at: time.Since(r.started)})
 }
 
-// Mark is how many frames there are; see Retried.
+// Mark returns the number of frames recorded so far, for a later call to Retried.
 func (r *Recorder) Mark() int {
 	if r == nil {
 		return 0
@@ -89,8 +86,7 @@ func (r *Recorder) Mark() int {
 	return len(r.frames)
 }
 
-// Retried marks all frames since a Mark as those of an attempt that was made
-// again.
+// Retried flags all frames recorded since mark, a result of Mark, as belonging to an attempt that was retried.
 func (r *Recorder) Retried(mark int) {
 	if r == nil {
 		return
@@ -102,10 +98,10 @@ func (r *Recorder) Retried(mark int) {
 	}
 }
 
-// recorded is a connection whose bytes pass by two splitters.
+// recorded is a connection that feeds its bytes to a splitter for each direction.
 type recorded struct {
 	net.Conn
-	mu      sync.Mutex // of the two splitters
+	mu      sync.Mutex // guards the two splitters
 	in, out splitter
 }
 
@@ -118,7 +114,7 @@ func (c *recorded) Read(b []byte) (int, error) {
 }
 
 func (c *recorded) Write(b []byte) (int, error) {
-	// Before the write: the answer must not be recorded before its request.
+	// Record before writing, so that the response is not recorded before its request.
 	c.mu.Lock()
 	c.out.feed(b)
 	c.mu.Unlock()
@@ -128,11 +124,11 @@ func (c *recorded) Write(b []byte) (int, error) {
 // A splitter cuts a stream of bytes into frames.
 type splitter struct {
 	emit func(raw []byte, size int)
-	head []byte // of the length, while it is not whole
+	head []byte // the length prefix, while it is incomplete
 	size int
 	left int // bytes of the frame that are still to come
 	raw  []byte
-	lost bool // a length made no sense: what follows is one frame a piece
+	lost bool // a length was invalid; each later chunk is emitted as one frame
 }
 
 func (s *splitter) feed(b []byte) {
@@ -160,7 +156,8 @@ func (s *splitter) feed(b []byte) {
 	}
 }
 
-// begin takes the length of the next frame.
+// begin parses the complete length prefix in s.head and starts the next frame. After a negative length, the splitter
+// stops looking for frame boundaries.
 func (s *splitter) begin() {
 	size := int32(binary.BigEndian.Uint32(s.head))
 	switch {

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 )
 
-// FirstRelease is the first release of Kafka that speaks all that a broker does, such
-// as "v4.1". Of a broker that speaks what no release does it is franz-go's guess.
+// FirstRelease returns the oldest Kafka release, such as "v4.1", that supports every API version in resp. If no release
+// does, it returns franz-go's guess.
 func FirstRelease(resp *kmsg.ApiVersionsResponse) string {
 	for _, name := range slices.Backward(kversion.VersionStrings()) {
 		release := kversion.FromString(name)

@@ -13,11 +13,11 @@ import (
 //go:embed timeline.css
 var timelineStyle string
 
-// A Fact is one line of what a timeline says before it begins.
+// A Fact is one name and value in the header of a timeline.
 type Fact struct{ Name, Value string }
 
-// Timeline writes one page with a line for each request and answer, in order,
-// and their decoded fields to unfold.
+// Timeline writes an HTML page with the facts and a row for each recorded request and response, in order. Each row
+// expands to the decoded fields.
 func (r *Recorder) Timeline(w io.Writer, title string, facts []Fact) error {
 	p := page.New(w, title, timelineStyle)
 	p.Put("<dl>")
@@ -33,7 +33,7 @@ func (r *Recorder) Timeline(w io.Writer, title string, facts []Fact) error {
 	return p.Close()
 }
 
-// row writes the line of the table that the entry is.
+// row writes the entry as one row of the timeline's HTML table.
 func (e Entry) row(p *page.Writer) {
 	class, arrow, refused := "", "→", ""
 	if e.Retried {

@@ -12,11 +12,11 @@ import (
 	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
-// varies stands for an answer that was not the same in each round.
+// varies is recorded in place of a result that differed between rounds.
 const varies = "(varies)"
 
-// salient are the fields of requests and answers that rules are about. Names
-// of topics and groups, messages, throttling and the like are left out.
+// salient is the set of request and response fields that rules are about. Names of topics and groups, messages,
+// throttle times and the like are left out.
 var salient = map[string]bool{
 	"Acks": true, "ProducerID": true, "ProducerEpoch": true, "BaseSequence": true, "Records": true, "Control": true, "Commit": true,
 	"Error": true, "BaseOffset": true, "HighWatermark": true, "LastStableOffset": true, "LogStartOffset": true, "FirstOffset": true,
@@ -28,28 +28,27 @@ var salient = map[string]bool{
 	"Rack": true, "PreferredReadReplica": true,
 }
 
-// unset are the fields that are not told where they have these values, for none.
+// unset maps fields to the value that means "none". A field with that value is left out.
 var unset = map[string]string{
 	"LeaderEpoch": "-1", "CurrentLeaderEpoch": "-1", "LogStartOffset": "-1", "EndOffset": "-1",
 	"ShareAcquireMode": "0", "IsRenewAck": "false", "AcknowledgeError": "NONE", "PreferredReadReplica": "-1",
 }
 
-// noWatermark is the high watermark of a fetch that tells none (KIP-1166).
+// noWatermark is the high watermark in a fetch request that does not report one (KIP-1166).
 const noWatermark = "9223372036854775807"
 
-// exchangeSeparator stands between a request and its answer.
+// exchangeSeparator separates a request from its response.
 const exchangeSeparator = " -> "
 
-// A normaliser takes out of what one case saw all that another run of it would
-// see otherwise: names, ids, ports and times.
-type normaliser struct {
-	prefix    string // of the names that the case gave
+// A normalizer removes from the observations of one case everything that differs between runs: names, ids, ports and times.
+type normalizer struct {
+	prefix    string // of the names that the case created
 	producers map[string]string
 	addresses []string
 }
 
-func newNormaliser(prefix string, addresses []string) *normaliser {
-	return &normaliser{prefix: prefix + "-", producers: map[string]string{}, addresses: addresses}
+func newNormalizer(prefix string, addresses []string) *normalizer {
+	return &normalizer{prefix: prefix + "-", producers: map[string]string{}, addresses: addresses}
 }
 
 var (
@@ -58,11 +57,11 @@ var (
 	timeText     = lazy.Regexp(`\b1[5-9]\d{11}\b`) // ms since 1970, of this century's first half
 	durationText = lazy.Regexp(`\b\d+(\.\d+)?(ns|µs|ms|s|m\d+s)\b`)
 	numberText   = lazy.Regexp(`\b\d{2,}\b`)
-	valueText    = lazy.Regexp(`\b(\d+)/(\d+)/(\d+)\b`) // producer id, epoch and sequence, as batch names its records
+	valueText    = lazy.Regexp(`\b(\d+)/(\d+)/(\d+)\b`) // producer id, epoch and sequence, as in the record values of producer.batch
 )
 
-// text is a text without what differs from run to run.
-func (n *normaliser) text(s string) string {
+// text returns s without the case's name prefix, and with placeholders for addresses, ids, times, durations and producer ids.
+func (n *normalizer) text(s string) string {
 	s = strings.ReplaceAll(s, n.prefix, "")
 	for _, addr := range n.addresses {
 		s = strings.ReplaceAll(s, addr, "host:port")
@@ -77,9 +76,9 @@ func (n *normaliser) text(s string) string {
 	})
 }
 
-// looked is what a check saw. A producer id is known there only by what the
-// check is called.
-func (n *normaliser) looked(what, got string) string {
+// checkValue normalizes got, the value that a check observed. Bare numbers are replaced with producer placeholders only
+// if the check's name, what, contains "producer id".
+func (n *normalizer) checkValue(what, got string) string {
 	got = n.text(got)
 	if !strings.Contains(what, "producer id") {
 		return got
@@ -89,8 +88,9 @@ func (n *normaliser) looked(what, got string) string {
 	})
 }
 
-// producer names a producer id by the order in which it was seen.
-func (n *normaliser) producer(id string) string {
+// producer returns a stable placeholder for a producer id: P1, P2 and so on, in order of first appearance. "-1" is
+// returned unchanged.
+func (n *normalizer) producer(id string) string {
 	if id == "-1" {
 		return id
 	}
@@ -100,21 +100,20 @@ func (n *normaliser) producer(id string) string {
 	return n.producers[id]
 }
 
-// exchanges tells each request that the case sent and its answer, by their
-// salient fields, each pair once. Attempts that were made again are left out,
-// and so is what whole clients send, which nobody chose.
-func (n *normaliser) exchanges(entries []wire.Entry) []string {
-	type asked struct {
+// exchanges returns a normalized line "request -> response", with only the salient fields, for each distinct exchange
+// in entries. It omits attempts that were retried, and the requests of full kgo clients, which the case did not choose.
+func (n *normalizer) exchanges(entries []wire.Entry) []string {
+	type requestID struct {
 		conn        int
 		correlation int32
 	}
-	answers := map[asked]wire.Entry{}
+	responses := map[requestID]wire.Entry{}
 	for _, e := range entries {
 		if e.Direction == "answer" {
-			answers[asked{e.Conn, e.Correlation}] = e
+			responses[requestID{e.Conn, e.Correlation}] = e
 		}
 	}
-	var told []string
+	var lines []string
 	for _, e := range entries {
 		if e.Direction != "request" || e.Retried || e.ClientID == wholeClient {
 			continue
@@ -124,20 +123,20 @@ func (n *normaliser) exchanges(entries []wire.Entry) []string {
 			request += " (" + e.Problem + ")"
 		}
 		line := strings.TrimSpace(request+" "+n.fields(e.Body)) + exchangeSeparator
-		if answer, ok := answers[asked{e.Conn, e.Correlation}]; ok && e.API != "" {
-			line += strings.TrimSpace(n.fields(answer.Body) + " " + answer.Problem)
+		if result, ok := responses[requestID{e.Conn, e.Correlation}]; ok && e.API != "" {
+			line += strings.TrimSpace(n.fields(result.Body) + " " + result.Problem)
 		} else {
 			line += "no answer"
 		}
-		if !slices.Contains(told, line) {
-			told = append(told, line)
+		if !slices.Contains(lines, line) {
+			lines = append(lines, line)
 		}
 	}
-	return told
+	return lines
 }
 
-// fields lists the salient fields of a body in order, as name=value.
-func (n *normaliser) fields(body json.RawMessage) string {
+// fields formats the salient fields of a JSON body as normalized name=value pairs, in order and separated by spaces.
+func (n *normalizer) fields(body json.RawMessage) string {
 	var out []string
 	dec := json.NewDecoder(bytes.NewReader(body))
 	dec.UseNumber()
@@ -146,7 +145,7 @@ func (n *normaliser) fields(body json.RawMessage) string {
 	for {
 		token, err := dec.Token()
 		if err != nil {
-			return strings.Join(settled(out), " ") // the end: the body was written by this program
+			return strings.Join(settled(out), " ") // end of input; this program wrote the body, so it is valid
 		}
 		if d, ok := token.(json.Delim); ok {
 			if d == '{' || d == '[' {
@@ -154,7 +153,7 @@ func (n *normaliser) fields(body json.RawMessage) string {
 			} else {
 				inObject = inObject[:len(inObject)-1]
 			}
-			if d != '[' { // the values of a list have its name
+			if d != '[' { // the elements of a list take its name
 				name = ""
 			}
 			continue
@@ -178,9 +177,8 @@ func (n *normaliser) fields(body json.RawMessage) string {
 	}
 }
 
-// settled takes out what is told by a cluster's other topics and by the order
-// in which Kafka's hash tables list partitions: codes in a row are sorted, and
-// a field that is told again at once is told once.
+// settled makes a list of name=value fields independent of the cluster's other topics and of the order of Kafka's hash
+// tables: it sorts each run of error codes and removes consecutive duplicates. It modifies fields.
 func settled(fields []string) []string {
 	const code = "Error="
 	for i := 0; i < len(fields); i++ {

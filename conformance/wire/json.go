@@ -14,29 +14,28 @@ import (
 	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
-// removed stands where a secret was.
+// removed replaces a secret in the output.
 const removed = `"(removed)"`
 
-// secretFields are the fields that hold secrets, by name: what SASL exchanges
-// (KIP-152), what SCRAM stores (KIP-554), delegation tokens (KIP-48), and whole
-// requests that a controller was handed (KIP-590).
+// secretFields is the set of field names that hold secrets: SASL messages (KIP-152), SCRAM credentials (KIP-554),
+// delegation tokens (KIP-48), and whole requests forwarded to a controller (KIP-590).
 var secretFields = map[string]bool{
 	"SASLAuthBytes": true, "SaltedPassword": true, "Salt": true, "HMAC": true, "RequestData": true, "ResponseData": true,
 }
 
-// secretConfig finds the configs whose values are secrets, by name.
+// secretConfig matches the names of configs whose values are secrets.
 var secretConfig = lazy.Regexp(`(?i)password|secret|jaas|credential|\bkey\b|token`)
 
-// A teller writes a message as JSON, in the order of its fields.
-type teller struct {
+// A jsonWriter encodes a message as JSON, in the order of its fields.
+type jsonWriter struct {
 	out   []byte
 	codes []string
 }
 
-func (t *teller) value(m any) { t.any("", reflect.ValueOf(m)) }
+func (t *jsonWriter) value(m any) { t.any("", reflect.ValueOf(m)) }
 
-// any writes one value; name is the field it is in.
-func (t *teller) any(name string, v reflect.Value) {
+// any appends v as JSON. name is the name of the field that contains v.
+func (t *jsonWriter) any(name string, v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Interface:
 		if v.IsNil() {
@@ -80,8 +79,8 @@ func (t *teller) any(name string, v reflect.Value) {
 	}
 }
 
-// fields writes a struct. The name of an error code follows the code.
-func (t *teller) fields(v reflect.Value) {
+// fields appends the struct v as a JSON object, with secrets removed and with the name of each error code after the code.
+func (t *jsonWriter) fields(v reflect.Value) {
 	t.out = append(t.out, '{')
 	first := true
 	field := func(name string) {
@@ -114,15 +113,15 @@ func (t *teller) fields(v reflect.Value) {
 	t.out = append(t.out, '}')
 }
 
-// secretPair says whether a struct is a config with a secret value.
+// secretPair reports whether the struct v is a config entry whose Name suggests a secret value.
 func secretPair(v reflect.Value) bool {
 	name := v.FieldByName("Name")
 	return name.IsValid() && name.Kind() == reflect.String && secretConfig().MatchString(name.String())
 }
 
-// bytes writes record batches as their headers, text as text and all else as
-// hex.
-func (t *teller) bytes(name string, b []byte, null bool) {
+// bytes appends the byte field name as JSON: record batches as their headers, valid UTF-8 as a string, and anything
+// else as hex of at most 1 KiB.
+func (t *jsonWriter) bytes(name string, b []byte, null bool) {
 	switch {
 	case null:
 		t.out = append(t.out, "null"...)
@@ -135,15 +134,15 @@ func (t *teller) bytes(name string, b []byte, null bool) {
 	}
 }
 
-func (t *teller) text(s string) {
+func (t *jsonWriter) text(s string) {
 	quoted, err := json.Marshal(s)
-	if err != nil { // no string is refused
+	if err != nil { // marshaling a string cannot fail
 		quoted = []byte(`""`)
 	}
 	t.out = append(t.out, quoted...)
 }
 
-// CodeName is an error code as Kafka names it.
+// CodeName returns Kafka's name for an error code, or "NONE" for 0.
 func CodeName(code int16) string {
 	if code == 0 {
 		return "NONE"

@@ -11,15 +11,15 @@ import (
 	"github.com/oncelog/oncelog/conformance/wire"
 )
 
-// The files of the folder of a case that differs.
+// The files in the trace directory of a case that differs.
 const (
-	WireFile     = "wire.jsonl"    // each request and answer, decoded, a line each
+	WireFile     = "wire.jsonl"    // each request and response, decoded, one per line
 	TimelineFile = "timeline.html" // the same as a page
 	caseFile     = "case.json"     // the result, the seed and how to run it again
 )
 
-// A kept is what the folder says of the case itself.
-type kept struct {
+// A caseRecord is the content of caseFile.
+type caseRecord struct {
 	Result
 	Suite  string `json:"suite"`
 	Run    string `json:"run"`
@@ -28,14 +28,18 @@ type kept struct {
 	Rerun  string `json:"rerun"`
 }
 
-// keep writes the folder of a case that differs, and names it in the result.
-func (s *suite) keep(r *Result, recorder *wire.Recorder) error {
-	dir, err := newFolder(filepath.Join(s.config.Traces, s.run), strings.ReplaceAll(r.ID, "/", "-"))
+// writeTrace writes the trace directory of a case that differs, with the recorded traffic, a timeline page and the
+// result, and stores its path in r.Trace.
+func (s *suite) writeTrace(r *Result, recorder *wire.Recorder) error {
+	dir, err := newTraceDir(filepath.Join(s.config.Traces, s.run), strings.ReplaceAll(r.ID, "/", "-"))
 	if err != nil {
 		return err
 	}
 	r.Trace = dir
-	k := kept{Result: *r, Suite: Version, Run: s.run, Seed: s.config.Seed, Target: s.cluster.Load().target(s.config.Brokers), Rerun: r.Rerun(s.config.Brokers)}
+	k := caseRecord{
+		Result: *r, Suite: Version, Run: s.run, Seed: s.config.Seed,
+		Target: s.cluster.Load().target(s.config.Brokers), Rerun: r.Rerun(s.config.Brokers),
+	}
 	facts := []wire.Fact{
 		{Name: "verdict", Value: string(r.Verdict)}, {Name: "comes from", Value: r.Requirement + "; " + string(r.Level)},
 		{Name: "seed", Value: fmt.Sprint(k.Seed)}, {Name: "rerun", Value: k.Rerun},
@@ -52,9 +56,9 @@ func (s *suite) keep(r *Result, recorder *wire.Recorder) error {
 	)
 }
 
-// newFolder makes a folder that is not there yet: name, name-2, name-3 and so
-// on, for the repetitions of a case.
-func newFolder(parent, name string) (string, error) {
+// newTraceDir creates a new directory in parent and returns its path. If name exists, as for a repeated case, it tries
+// name-2, name-3 and so on.
+func newTraceDir(parent, name string) (string, error) {
 	if err := os.MkdirAll(parent, 0o755); err != nil {
 		return "", err
 	}
