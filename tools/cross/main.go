@@ -1,4 +1,4 @@
-// Command cross checks the types of the program for other systems, each given as linux/arm64.
+// Command cross type-checks the program for other platforms, each given as in linux/arm64.
 //
 // It reads the sources and compiles nothing, which takes seconds where a first build takes minutes. So it does not find what only
 // the linker finds; make release builds all programs.
@@ -23,15 +23,15 @@ func main() {
 	}
 }
 
-// check reads a program of the module in a folder, with all packages that it imports.
-func check(folder, program, target string) error {
+// check type-checks the package program of the module in dir, and all its imports, for target (GOOS/GOARCH).
+func check(dir, program, target string) error {
 	system, processor, ok := strings.Cut(target, "/")
 	if !ok {
 		return errors.New("a target must be SYSTEM/PROCESSOR, such as linux/arm64")
 	}
 	loaded, err := packages.Load(&packages.Config{
 		Mode: packages.LoadAllSyntax &^ packages.NeedTypesInfo,
-		Dir:  folder,
+		Dir:  dir,
 		Env:  append(os.Environ(), "GOOS="+system, "GOARCH="+processor, "CGO_ENABLED=0"),
 	}, program)
 	if err != nil {

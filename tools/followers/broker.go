@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// racks are those of the brokers 1, 2 and 3.
+// racks lists the racks of brokers 1, 2 and 3.
 var racks = []string{"a", "b", "c"}
 
 // A cluster is three brokers of oncelog dev.
@@ -26,7 +26,7 @@ type cluster struct {
 	dir     string
 	log     *os.File // of the brokers and the clients
 	process *exec.Cmd
-	input   io.Closer // the brokers end with it
+	input   io.Closer // closing it stops the brokers
 }
 
 func startCluster(ctx context.Context, parent, name string) (*cluster, error) {
@@ -79,7 +79,7 @@ func (c *cluster) act(ctx context.Context, action string, node int32) error {
 	return err
 }
 
-// A readerEvent says from which broker a client reads.
+// A readerEvent reports from which broker a client reads.
 type readerEvent struct {
 	Client string `json:"client"`
 	Node   int32  `json:"node"`

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// abortedPrefix begins the values of aborted transactions.
+// abortedPrefix is the prefix of the values in aborted transactions.
 const abortedPrefix = "aborted-"
 
 // The values of jobs, which are also the names of Java's AcknowledgeType.
@@ -44,8 +44,8 @@ func checkRecords(got, committed []record) error {
 	return nil
 }
 
-// readsFrom reports whether the last event about a client says that the follower serves it. A redirection to the follower
-// proves nothing, and a late one does not mean that the client has left.
+// readsFrom reports whether the last event about a client, other than a redirection, shows that the follower serves it.
+// A redirection to the follower proves nothing, and a late one does not mean that the client has left.
 func readsFrom(events []readerEvent, client string, follower int32) bool {
 	for _, e := range slices.Backward(events) {
 		if e.Client == client && e.State != "redirected" {

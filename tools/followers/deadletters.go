@@ -18,7 +18,7 @@ const (
 	deliveryLimit = "3"
 )
 
-// tryDeadLetters has Java's share consumer accept, reject and release ten records each, and checks the dead-letter topic.
+// tryDeadLetters runs Java's share consumer to accept, reject and release ten records each, and checks the dead-letter topic.
 func tryDeadLetters(ctx context.Context, c *cluster) error {
 	client, err := c.client(kgo.DefaultProduceTopic(jobsTopic), kgo.ConsumeTopics(deadTopic))
 	if err != nil {
@@ -31,7 +31,7 @@ func tryDeadLetters(ctx context.Context, c *cluster) error {
 	}
 	worker := startReader(ctx, c, "java-share", jobsTopic, workersGroup)
 	defer worker.stop()
-	_, err = c.command(ctx, "wait", "group", workersGroup, "--topic", jobsTopic, "-b", c.Bootstrap, "--timeout", patience.String())
+	_, err = c.command(ctx, "wait", "group", workersGroup, "--topic", jobsTopic, "-b", c.Bootstrap, "--timeout", stepTimeout.String())
 	if _, _, stopped := worker.result(); err != nil || stopped != nil {
 		return errors.Join(err, stopped)
 	}
@@ -46,7 +46,8 @@ func tryDeadLetters(ctx context.Context, c *cluster) error {
 	return nil
 }
 
-// prepareJobs creates both topics, configures the group, and writes records whose values say how to acknowledge them.
+// prepareJobs creates both topics, configures the group, and writes and returns records whose values specify how to
+// acknowledge them.
 func prepareJobs(ctx context.Context, c *cluster, client *kgo.Client) (jobs []record, err error) {
 	for _, topic := range [][]string{{jobsTopic}, {deadTopic, "--config", "errors.deadletterqueue.group.enable=true"}} {
 		if _, err := c.command(ctx, append([]string{"topic", "create", "-p", "1", "-b", c.Bootstrap}, topic...)...); err != nil {

@@ -23,12 +23,12 @@ import (
 )
 
 var (
-	program   = flag.String("program", "../../bin/oncelog", "the oncelog to check")
-	classpath = flag.String("classpath", "", "of the Java clients; run.sh sets it")
-	python    = flag.String("python", "", "the Python that has the clients; run.sh sets it")
-	clients   = flag.String("clients", strings.Join(allClients, ","), "the clients that read from the follower")
-	trials    = flag.String("trials", strings.Join(allTrials, ","), "what to check")
-	patience  = flag.Duration("patience", 2*time.Minute, "how long each step may take")
+	program     = flag.String("program", "../../bin/oncelog", "the oncelog to check")
+	classpath   = flag.String("classpath", "", "of the Java clients; run.sh sets it")
+	python      = flag.String("python", "", "the Python that has the clients; run.sh sets it")
+	clients     = flag.String("clients", strings.Join(allClients, ","), "the clients that read from the follower")
+	trials      = flag.String("trials", strings.Join(allTrials, ","), "what to check")
+	stepTimeout = flag.Duration("patience", 2*time.Minute, "how long each step may take")
 )
 
 var (
@@ -83,7 +83,7 @@ func runTrial(ctx context.Context, dir, kind string, names []string) (err error)
 	return tryFault(ctx, c, kind, names)
 }
 
-// chosen splits the value of a flag, and checks that all its words are known.
+// chosen splits the comma-separated value of a flag into words, and returns an error if one is not in known.
 func chosen(flagName, value string, known []string) ([]string, error) {
 	words := strings.Split(value, ",")
 	for _, word := range words {
@@ -96,7 +96,7 @@ func chosen(flagName, value string, known []string) ([]string, error) {
 
 // waitFor calls condition until it returns true or an error, for at most the time of -patience.
 func waitFor(ctx context.Context, what string, condition func() (bool, error)) error {
-	ctx, cancel := context.WithTimeout(ctx, *patience)
+	ctx, cancel := context.WithTimeout(ctx, *stepTimeout)
 	defer cancel()
 	for {
 		if ok, err := condition(); ok || err != nil {
@@ -104,7 +104,7 @@ func waitFor(ctx context.Context, what string, condition func() (bool, error)) e
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("wait %v until %s: %w", *patience, what, ctx.Err())
+			return fmt.Errorf("wait %v until %s: %w", *stepTimeout, what, ctx.Err())
 		case <-time.After(100 * time.Millisecond):
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 const (
 	ordersTopic = "orders"
-	stepRecords = 60 // are committed before, during and after the fault
+	stepRecords = 60 // records to commit before, during and after the fault
 )
 
 // repairs are the commands that end the faults.
@@ -92,7 +92,7 @@ func createTopic(ctx context.Context, c *cluster, client *kgo.Client) (follower 
 	return follower, err
 }
 
-// perform causes and repairs the fault. The readers must get new records before it, during it and after it.
+// perform injects and then repairs the fault. The readers must receive new records before, during and after it.
 func (t *trial) perform(ctx context.Context, fault string) error {
 	t.eachReader(func(r *reader) error {
 		return waitFor(ctx, "it reads from the follower", func() (bool, error) {
@@ -158,7 +158,8 @@ func (t *trial) eachReader(do func(*reader) error) {
 	all.Wait()
 }
 
-// judge compares what each reader got with what the writer, which has stopped, committed.
+// judge compares each reader's records with those that the stopped writer committed, and prints a line per reader. It
+// returns an error if any reader failed.
 func (t *trial) judge(ctx context.Context, fault string) (failure error) {
 	committed, err := t.writer.result()
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 
 const writerID = "writer" // its transactional id
 
-// A writer writes transactions of three records to one partition, and aborts each third one.
+// A writer writes transactions of three records to one partition, and aborts every third one.
 type writer struct {
 	client *kgo.Client
 
@@ -22,7 +22,7 @@ type writer struct {
 
 func newWriter(c *cluster, topic string) (*writer, error) {
 	client, err := c.client(kgo.DefaultProduceTopic(topic), kgo.TransactionalID(writerID), kgo.TransactionTimeout(5*time.Minute),
-		kgo.ProducerLinger(0), kgo.RetryTimeout(*patience), kgo.MetadataMinAge(time.Second))
+		kgo.ProducerLinger(0), kgo.RetryTimeout(*stepTimeout), kgo.MetadataMinAge(time.Second))
 	return &writer{client: client}, err
 }
 
@@ -49,7 +49,7 @@ func (w *writer) run(ctx context.Context, stop <-chan struct{}) {
 	}
 }
 
-// transact writes one transaction, a batch for each record.
+// transact writes transaction number n with three records, a batch for each, and commits or aborts it. It returns the records.
 func (w *writer) transact(ctx context.Context, n int, commit bool) (written []record, err error) {
 	if err := w.client.BeginTransaction(); err != nil {
 		return nil, fmt.Errorf("begin transaction %d: %w", n, err)

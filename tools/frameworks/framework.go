@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// A framework is a folder of examples/frameworks. The exported fields are its framework.json.
+// A framework is a directory of examples/frameworks. The exported fields come from its framework.json.
 type framework struct {
 	Name       string   `json:"name"`
 	Language   string   `json:"language"`
@@ -20,21 +20,21 @@ type framework struct {
 	Version    string   `json:"version"`
 	Source     string   `json:"source"`          // the page that the program follows
 	Settings   string   `json:"settings"`        // the defaults that decide the guarantee
-	Build      string   `json:"build"`           // a line for the shell
-	Default    string   `json:"default"`         // likewise: the program as people first write it
-	Safe       string   `json:"safe"`            // the same with one change
-	Change     string   `json:"change"`          // which one
+	Build      string   `json:"build"`           // a shell command
+	Default    string   `json:"default"`         // a shell command for the program as people first write it
+	Safe       string   `json:"safe"`            // the same program with one change
+	Change     string   `json:"change"`          // describes that change
 	SafeSource string   `json:"safe_source"`     // the page that recommends it
-	Flags      []string `json:"flags,omitempty"` // more of them for oncelog try
+	Flags      []string `json:"flags,omitempty"` // additional flags for oncelog try
 
 	Verdicts []verdict `json:"-"` // verdicts.json
-	earlier  []verdict // before it was judged anew
+	earlier  []verdict // the verdicts from before the current rerun
 	dir      string
-	built    string // the folder with the built programs; "": they are not built yet
-	Folder   string `json:"-"` // its name
+	built    string // the directory with the built programs; "" if they are not built yet
+	Folder   string `json:"-"` // the name of the directory
 }
 
-// A verdict is what one try of a program came to.
+// A verdict is the result of one oncelog try of a program.
 type verdict struct {
 	Program string `json:"program"` // default or safe
 	Seed    int    `json:"seed"`
@@ -84,12 +84,12 @@ func readJSON(file string, into any) error {
 
 func (f *framework) verdictsFile() string { return filepath.Join(f.dir, "verdicts.json") }
 
-// has says that there is a verdict.
+// has reports whether there is a verdict for the program and seed.
 func (f *framework) has(program string, seed int) bool {
 	return slices.ContainsFunc(f.Verdicts, func(v verdict) bool { return v.Program == program && v.Seed == seed })
 }
 
-// add stores a verdict.
+// add appends a verdict and rewrites the framework's verdicts.json.
 func (f *framework) add(v verdict) error {
 	f.Verdicts = append(f.Verdicts, v)
 	text, err := json.MarshalIndent(f.Verdicts, "", "  ")

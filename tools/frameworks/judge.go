@@ -15,10 +15,11 @@ import (
 // output is the topic that all programs write to.
 const output = "receipts"
 
-// budget is how long failures are caused in each try. The most telling ones come first.
+// budget is how long each try injects failures. The most revealing ones come first.
 const budget = time.Minute
 
-// judge has both programs judged with a seed, unless they were. A later seed is only for a program whose verdict has changed.
+// judge runs oncelog try with seed on the default and the safe program, and stores the verdicts. It skips a program
+// that already has a verdict for the seed and, for seeds above 1, one whose guarantee has not changed.
 func (f *framework) judge(root, commit string, seed int) error {
 	for _, program := range []struct{ name, line string }{{"default", f.Default}, {"safe", f.Safe}} {
 		if program.line == "" || f.has(program.name, seed) || seed > 1 && !f.changed(program.name) {
@@ -47,13 +48,14 @@ func (f *framework) judge(root, commit string, seed int) error {
 	return nil
 }
 
-// changed reports whether a program that is judged anew has another guarantee than before.
+// changed reports whether a program that is being rerun now has a different guarantee than before.
 func (f *framework) changed(program string) bool {
 	before := framework{Verdicts: f.earlier}
 	return len(f.earlier) > 0 && before.together(program).Guarantee != f.together(program).Guarantee
 }
 
-// build builds the programs in a copy of their folder, which is kept for the next time.
+// build builds the programs in a copy of their directory in the user's cache, which is kept for the next run, and
+// returns the copy's path.
 func (f *framework) build() (dir string, err error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
@@ -75,7 +77,7 @@ func (f *framework) build() (dir string, err error) {
 	return dir, nil
 }
 
-// try has oncelog judge one program.
+// try runs oncelog try with the given seed on the shell command line, and returns the verdict. oncelog is the path of the binary.
 func (f *framework) try(oncelog, line string, seed int) (v verdict, err error) {
 	args := append([]string{"try", "-o", "json", "--input", "orders", "--seed", fmt.Sprint(seed), "--budget", budget.String()}, f.Flags...)
 	cmd := exec.Command(oncelog, append(args, "--", "sh", "-c", "exec "+line)...)
@@ -91,7 +93,7 @@ func (f *framework) try(oncelog, line string, seed int) (v verdict, err error) {
 	return v, err
 }
 
-// readVerdict takes from the result of oncelog try what the table says.
+// readVerdict parses the JSON output of oncelog try and returns the verdict for the output topic.
 func readVerdict(result []byte) (v verdict, err error) {
 	var r struct {
 		Seconds       float64
@@ -124,36 +126,36 @@ func readVerdict(result []byte) (v verdict, err error) {
 }
 
 const (
-	quiet   = 0.25 // of a processor may be used by others
-	glance  = 3 * time.Second
-	patient = 10 * time.Minute
+	quiet        = 0.25 // fraction of one processor that other programs may use
+	sampleTime   = 3 * time.Second
+	quietTimeout = 10 * time.Minute
 )
 
-// waitUntilQuiet waits until other programs leave the processors free: a busy machine is slow, and a slow
-// program can be judged in fewer runs.
+// waitUntilQuiet blocks until other programs leave the processors idle, and fails after ten minutes; -now skips the
+// wait. On a busy machine, fewer runs fit into the time budget.
 func waitUntilQuiet() error {
 	if *now {
 		return nil
 	}
-	for until := time.Now().Add(patient); time.Now().Before(until); {
+	for until := time.Now().Add(quietTimeout); time.Now().Before(until); {
 		before, err := busyTime()
 		if err != nil {
 			return err
 		}
-		time.Sleep(glance)
+		time.Sleep(sampleTime)
 		after, err := busyTime()
 		if err != nil {
 			return err
 		}
-		if (after - before).Seconds() < quiet*glance.Seconds() {
+		if (after - before).Seconds() < quiet*sampleTime.Seconds() {
 			return nil
 		}
 	}
 	return errors.New("other programs keep this machine busy")
 }
 
-// busyTime is for how long processors have worked since the machine was started. Processes with a low
-// priority do not count, because they give way.
+// busyTime returns the total user and system CPU time since boot, from /proc/stat. Low-priority processes do not count,
+// because they yield the processor.
 func busyTime() (time.Duration, error) {
 	stat, err := os.ReadFile("/proc/stat")
 	if err != nil {
@@ -166,7 +168,8 @@ func busyTime() (time.Duration, error) {
 	return time.Duration(user+system) * time.Second / 100, nil
 }
 
-// judgingCommit is the newest commit that changed the program, from which bin/oncelog must have been built.
+// judgingCommit returns the short hash of the newest commit that changed oncelog's source, from which bin/oncelog must
+// have been built. It fails if that source has uncommitted changes.
 func judgingCommit(root string) (string, error) {
 	program := []string{"--", "*.go", "go.mod", ":!tools", ":!examples"}
 	changed, err := git(root, append([]string{"status", "--porcelain"}, program...)...)

@@ -1,10 +1,10 @@
-// Command frameworks has oncelog try judge the programs of examples/frameworks, and writes docs/frameworks.md.
+// Command frameworks runs oncelog try on the programs of examples/frameworks, and writes docs/frameworks.md.
 //
-// Each verdict is stored beside its program as soon as it is there, so a run that was ended goes on where it was.
+// Each verdict is stored beside its program immediately, so an interrupted run continues where it stopped.
 //
 //	main.go       goes through the programs
-//	framework.go  what is known about one: framework.json, which people write, and verdicts.json
-//	judge.go      builds a program, waits until the machine has nothing else to do, and has it judged
+//	framework.go  one framework: its hand-written framework.json, and verdicts.json
+//	judge.go      builds a program, waits until the machine is idle, and runs oncelog try on it
 //	page.go       writes the table
 package main
 
@@ -29,7 +29,8 @@ func main() {
 	}
 }
 
-// run judges what has no verdict yet, or some programs anew. One that cannot be judged does not keep the others from it.
+// run tests the programs that have no verdict yet or, if again is not empty, reruns the frameworks that it names. It
+// then writes the page. A framework that fails does not stop the others.
 func run(root string, again []string) error {
 	root, err := filepath.Abs(root)
 	if err != nil {
@@ -69,15 +70,16 @@ func run(root string, again []string) error {
 	return nil
 }
 
-// forget finds frameworks by their folders, without their verdicts.
-func forget(all []*framework, folders []string) (found []*framework, err error) {
-	if slices.Equal(folders, []string{"all"}) {
-		folders = nil
+// forget returns the frameworks with the given directory names, or all for "all", after moving their verdicts to
+// earlier so that they are tested again.
+func forget(all []*framework, dirs []string) (found []*framework, err error) {
+	if slices.Equal(dirs, []string{"all"}) {
+		dirs = nil
 		for _, f := range all {
-			folders = append(folders, f.Folder)
+			dirs = append(dirs, f.Folder)
 		}
 	}
-	for _, name := range folders {
+	for _, name := range dirs {
 		at := slices.IndexFunc(all, func(f *framework) bool { return f.Folder == name })
 		if at < 0 {
 			return nil, fmt.Errorf("examples/frameworks has no %s", name)

@@ -16,31 +16,31 @@ import (
 //go:embed page.md.tmpl
 var page string
 
-// A row of the table.
+// A row is one framework's row in the table.
 type row struct {
 	*framework
 	Default, Safe judged
 }
 
-// Helps says that the program with the change has a better guarantee.
+// Helps reports whether the program with the change has a better guarantee than the default one.
 func (r row) Helps() bool {
 	worstFirst := []string{"none", "stops", "at most once", "at least once", "differs", "effectively once"}
 	return slices.Index(worstFirst, r.Safe.Guarantee) > slices.Index(worstFirst, r.Default.Guarantee)
 }
 
-// short is the row as the README has it.
+// short formats the row for the shorter Markdown table in the README.
 func (r row) short() string {
 	return fmt.Sprintf("| %s | %s | %s: %s |", r.Name, r.Default.Guarantee, r.Change, r.Safe.Guarantee)
 }
 
-// judged is what all verdicts on one program say together: a failure that happened once can happen.
+// judged combines all verdicts on one program: a failure that happened once can happen.
 type judged struct {
 	Guarantee   string
-	failures    verdict // that show it
+	failures    verdict // the failures that show the guarantee
 	Tries, Runs int
 }
 
-// writePage writes the table of all frameworks that have been judged.
+// writePage writes docs/frameworks.md with the table of all frameworks that have verdicts.
 func writePage(root string, all []*framework) error {
 	text, err := render(all)
 	if err != nil {
@@ -49,7 +49,7 @@ func writePage(root string, all []*framework) error {
 	return os.WriteFile(filepath.Join(root, "docs", "frameworks.md"), []byte(text), 0o644)
 }
 
-// rowsOf are those of the frameworks that have been judged.
+// rowsOf returns a table row for each framework that has verdicts.
 func rowsOf(all []*framework) (rows []row) {
 	for _, f := range all {
 		if len(f.Verdicts) > 0 {
@@ -69,7 +69,8 @@ func render(all []*framework) (string, error) {
 	return text.String(), err
 }
 
-// together joins the verdicts on one program.
+// together combines all verdicts on one program ("default" or "safe") into its overall guarantee, the failures that
+// show it, and the counts of tries and runs.
 func (f *framework) together(program string) (j judged) {
 	all := verdict{}
 	for _, v := range f.Verdicts {
@@ -106,7 +107,7 @@ func guaranteeOf(v verdict) string {
 	return "effectively once"
 }
 
-// Takes says what it takes to lose or double a record.
+// Takes lists the failures that made the program lose or duplicate records, stop, or change a value, separated by <br>.
 func (j judged) Takes() string {
 	var all []string
 	for _, harm := range []struct{ what, failure string }{

@@ -1,4 +1,4 @@
 // Package pages holds tests only: they open the pages that oncelog writes in a browser.
 //
-// It is a module of its own, so that what drives the browser is no part of oncelog's.
+// It is a separate module, so that the browser driver is not a dependency of oncelog.
 package pages

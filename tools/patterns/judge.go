@@ -92,7 +92,7 @@ func (j *judge) try(ctx context.Context, t task, dir string) (v verdict, err err
 	cmd.Dir = dir
 	cmd.Env = env
 	cmd.Stderr = &stderr
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // so that it ends the program
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // so that it stops the program under test
 	cmd.WaitDelay = time.Minute
 	out, exit := cmd.Output()
 	if v, err = readVerdict(out); err != nil {
@@ -104,7 +104,7 @@ func (j *judge) try(ctx context.Context, t task, dir string) (v verdict, err err
 
 func (p *pattern) usesDatabase() bool { return p.sql || p.table != "" }
 
-// command returns the task's line for the shell.
+// command returns the shell command that runs oncelog try for the task, with PostgreSQL or SQLite as its database.
 func (t *task) command(postgres bool) string {
 	words := []string{`exec "$ONCELOG" try -o json --expect effectively-once --budget 1h`, t.flags, fmt.Sprint("--seed ", t.seed)}
 	if t.runs > 0 {

@@ -1,6 +1,6 @@
 //go:build unix
 
-// Command patterns has oncelog try judge the programs of examples/patterns, and writes docs/patterns.md. It fails if a
+// Command patterns runs oncelog try on the programs of examples/patterns, and writes docs/patterns.md. It fails if a
 // verdict is not the true one. run.sh installs the Python packages for it.
 //
 // Each true verdict is stored as soon as it is known, so an interrupted run continues where it was.
@@ -84,7 +84,8 @@ func named(names string) (found []pattern, err error) {
 	return found, nil
 }
 
-// judgeAll adds the true verdicts to stored, and returns the others as errors.
+// judgeAll runs the tasks, at most jobs concurrently. It adds each verdict that matches the pattern's true one to
+// stored and saves the file; the others are returned as errors.
 func (j *judge) judgeAll(ctx context.Context, tasks []task, jobs int, stored verdicts) error {
 	var mu sync.Mutex // guards stored and failed
 	var failed []error

@@ -53,7 +53,7 @@ func render(stored verdicts) (string, error) {
 	return text.String(), err
 }
 
-// newRow joins the verdicts on a pattern, which all agree.
+// newRow combines the verdicts on a pattern, which all agree, into a table row.
 func newRow(p pattern, all []verdict) row {
 	r := row{pattern: p, Seeds: len(all)}
 	var failures []string

@@ -24,18 +24,19 @@ func guarded(p *types.Package) bool {
 // stubFile holds the exported declarations of one package.
 const stubFile = "exported.go"
 
-// A stub writes the exported declarations of a package as Go source: a form that every
-// later Go reads. What they name of other packages of the module is written with those.
+// A stub writes the exported declarations of a package as Go source, a form that every later Go version can read. Types
+// that they reference in other packages of the module go into those packages' stubs.
 type stub struct {
 	*types.Package
 	imports map[string]string // path by name
 	wanted  []types.Object    // not yet written
 	seen    map[types.Object]bool
 	source  bytes.Buffer
-	others  func(types.Object) // told of what is named of other packages of the module
+	others  func(types.Object) // called for each referenced object of another package of the module
 }
 
-// writeStubs writes the guarded packages, and of other packages the types that those name.
+// writeStubs writes, below dir, a stub file with the exported declarations of each guarded package, and stubs for the
+// types of other packages that those reference.
 func (m *module) writeStubs(dir string) error {
 	stubs := make(map[string]*stub)
 	var want func(types.Object)
@@ -68,8 +69,8 @@ func (m *module) writeStubs(dir string) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		folder := filepath.Join(dir, strings.TrimPrefix(name, modulePath+"/"))
-		if err := errors.Join(os.MkdirAll(folder, 0o755), os.WriteFile(filepath.Join(folder, stubFile), source, 0o644)); err != nil {
+		pkgDir := filepath.Join(dir, strings.TrimPrefix(name, modulePath+"/"))
+		if err := errors.Join(os.MkdirAll(pkgDir, 0o755), os.WriteFile(filepath.Join(pkgDir, stubFile), source, 0o644)); err != nil {
 			return err
 		}
 	}
@@ -83,7 +84,7 @@ func (s *stub) want(o types.Object) {
 	}
 }
 
-// writeWanted writes what is wanted now, which may name more. It says whether there was any.
+// writeWanted writes the declarations that are queued in s.wanted, which may queue more. It reports whether there were any.
 func (s *stub) writeWanted() bool {
 	wanted := s.wanted
 	s.wanted = nil
@@ -102,7 +103,7 @@ func (s *stub) writeWanted() bool {
 	return len(wanted) > 0
 }
 
-// typed is the type of a constant, nothing for an untyped one.
+// typed returns the source text of a constant's type, or "" for an untyped constant.
 func (s *stub) typed(t types.Type) string {
 	if basic, ok := t.(*types.Basic); ok && basic.Info()&types.IsUntyped != 0 {
 		return ""
@@ -164,8 +165,8 @@ func (s *stub) seals(method *types.Func) bool {
 	})
 }
 
-// underlying writes a struct field by field. All that is not exported becomes one field,
-// which can be compared if they can. Embedded fields stay, because they promote fields and methods.
+// underlying returns the source text of the type t. In a struct, all unexported fields become one blank field, which is
+// comparable if they are. Embedded fields stay, because they promote fields and methods.
 func (s *stub) underlying(t types.Type) string {
 	fields, ok := t.(*types.Struct)
 	if !ok {
@@ -213,7 +214,7 @@ func (s *stub) qualify(p *types.Package) string {
 	return name
 }
 
-// names has the types of the module written that t names.
+// names walks t and queues every named type of the module that it references, so that its declaration is written too.
 func (s *stub) names(t types.Type) {
 	switch t := t.(type) {
 	case *types.Named:

@@ -15,7 +15,8 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// compareStubs lists what today's Go packages lack of a release's.
+// compareStubs compares a release's stubs in dir with today's Go packages, and returns the removed packages and
+// incompatible changes, sorted.
 func (m *module) compareStubs(dir string) (gone []string, err error) {
 	then := &release{module: m, dir: dir, files: token.NewFileSet(), read: make(map[string]*types.Package)}
 	var names []string
@@ -49,8 +50,8 @@ func (m *module) compareStubs(dir string) (gone []string, err error) {
 	return gone, nil
 }
 
-// A release is the Go packages that it had, type-checked. They import each other, and
-// today's packages of other modules.
+// A release holds the type-checked Go packages of an earlier release. They import each other, and today's packages of
+// other modules.
 type release struct {
 	*module
 	dir   string
@@ -58,7 +59,8 @@ type release struct {
 	read  map[string]*types.Package
 }
 
-// Import has the shape of types.Importer.
+// Import implements types.Importer. It type-checks the release's stub for a package of this module, and returns today's
+// package for any other path.
 func (r *release) Import(name string) (*types.Package, error) {
 	if p := r.read[name]; p != nil {
 		return p, nil
@@ -76,7 +78,7 @@ func (r *release) Import(name string) (*types.Package, error) {
 	return p, err
 }
 
-// foreign is a package of another module, or of the standard library.
+// foreign returns the types of a package of another module or of the standard library, loading it if no current package imports it.
 func (r *release) foreign(name string) (*types.Package, error) {
 	for _, p := range r.packages {
 		for _, imported := range p.Types.Imports() {

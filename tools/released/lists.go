@@ -14,7 +14,7 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// modulePath begins the path of every package.
+// modulePath is the prefix of every package path.
 const modulePath = "github.com/oncelog/oncelog"
 
 // A module is the packages of a source tree, with syntax and types.
@@ -42,7 +42,7 @@ func load(dir string) (*module, error) {
 	return m, nil
 }
 
-// lists tells what the sources show of settings, HTTP routes, JSON and exit codes.
+// lists scans the module's sources and returns a line for each setting, HTTP route, JSON field and exit code.
 func (m *module) lists() (all []string) {
 	for _, p := range m.packages {
 		for _, file := range p.Syntax {
@@ -56,7 +56,7 @@ func (m *module) lists() (all []string) {
 	return all
 }
 
-// nameOf names a function. Of other declarations each part has a name of its own.
+// nameOf returns the name of a function declaration, or "" for any other declaration, whose parts have their own names.
 func nameOf(declaration ast.Decl) string {
 	if f, ok := declaration.(*ast.FuncDecl); ok {
 		return f.Name.Name
@@ -64,7 +64,7 @@ func nameOf(declaration ast.Decl) string {
 	return ""
 }
 
-// A scan looks through one declaration.
+// A scan collects the interface lines of one declaration.
 type scan struct {
 	*packages.Package
 	within string
@@ -95,7 +95,7 @@ func (s *scan) node(n ast.Node) bool {
 	return true
 }
 
-// text is the value of a constant expression, "" for another one.
+// text returns the value of a constant string expression, or "" for any other expression.
 func (s *scan) text(e ast.Expr) string {
 	if v := s.TypesInfo.Types[e].Value; v != nil && v.Kind() == constant.String {
 		return constant.StringVal(v)
@@ -103,7 +103,8 @@ func (s *scan) text(e ast.Expr) string {
 	return ""
 }
 
-// setting tells of a row of the tables of settings.
+// setting adds a line for the broker or topic setting that row declares, and another if it is dynamic. It ignores
+// literals that are not rows of a settings table.
 func (s *scan) setting(row *ast.CompositeLit) {
 	named, ok := types.Unalias(s.TypesInfo.TypeOf(row)).(*types.Named)
 	if !ok || named.Obj().Name() != "key" || named.TypeArgs().Len() != 1 {
@@ -134,7 +135,7 @@ func (s *scan) setting(row *ast.CompositeLit) {
 	}
 }
 
-// call tells of a route, and of a map that is written as JSON.
+// call adds a line for the HTTP route that n registers, or for each key of a map literal that n writes as JSON.
 func (s *scan) call(n *ast.CallExpr) {
 	method, ok := n.Fun.(*ast.SelectorExpr)
 	if !ok || len(n.Args) == 0 {
@@ -160,7 +161,7 @@ func (s *scan) call(n *ast.CallExpr) {
 	}
 }
 
-// fields tells how a struct is written as JSON, if it has tags that say so.
+// fields adds a line for each field of the struct that has a JSON name in its tag, including those of embedded structs.
 func (s *scan) fields(t *types.Struct) {
 	for i := range t.NumFields() {
 		field := t.Field(i)
@@ -179,10 +180,10 @@ func (s *scan) field(name string, t types.Type) {
 	s.add("json %s.%s.%s %s", strings.TrimPrefix(s.PkgPath, modulePath+"/"), s.within, name, kind(t))
 }
 
-// kind is the kind of JSON value that a Go type becomes.
+// kind returns the kind of JSON value that a Go type is encoded as, such as "number" or "array of string".
 func kind(t types.Type) string {
 	if types.NewMethodSet(t).Lookup(nil, "MarshalJSON") != nil {
-		return path.Base(t.String()) // says itself what it becomes
+		return path.Base(t.String()) // it defines its own encoding
 	}
 	switch t := t.Underlying().(type) {
 	case *types.Pointer:
@@ -208,8 +209,8 @@ func kind(t types.Type) string {
 	return "any"
 }
 
-// missing lists what was there and is not any more. Go names of JSON's types mean nothing
-// to those who read it: all fields of one may be those of another now.
+// missing returns the lines of then that are no longer in now, sorted. Go type names do not matter to readers of JSON,
+// so a type's fields count as present if any one type now has them all.
 func missing(then, now []string) (gone []string) {
 	today := make(map[string][]string) // fields by type
 	for _, line := range now {
@@ -240,7 +241,7 @@ func missing(then, now []string) (gone []string) {
 	return gone
 }
 
-// instead tells the default of a flag that had another one, or none.
+// instead returns " (now VALUE)" with the current default of the flag in line, if now has that flag, and otherwise "".
 func instead(line string, now []string) string {
 	flag, _, _ := strings.Cut(line, byDefault)
 	for _, other := range now {
@@ -251,7 +252,7 @@ func instead(line string, now []string) string {
 	return ""
 }
 
-// cutField parts a field from the type it is of.
+// cutField splits a "json" line into its type and its field with the kind. ok is false for any other line.
 func cutField(line string) (of, field string, ok bool) {
 	if !strings.HasPrefix(line, "json ") {
 		return "", "", false

@@ -1,12 +1,10 @@
-// Command released holds today's interface against that of earlier releases: what
-// Go programs, scripts and configurations of then use must still be there.
+// Command released compares today's interface with that of earlier releases: everything that their Go programs, scripts
+// and configurations use must still exist.
 //
-// It reads the sources of the module around tools, and asks the program that is built
-// of them. What a release had is in testdata, in the folder of its name:
-// lists.txt, a line for each thing, and its Go packages as declarations without bodies.
-// All packages are guarded, except main packages and those below cmd or internal.
-// testdata/known.txt lists the differences that were reviewed and accepted.
-// To add a release:
+// It reads the sources of the module that contains tools, and queries the program built from them. Each release's
+// interface is in the testdata directory of its name: lists.txt, with a line for each item, and its Go packages as
+// declarations without bodies. All packages are guarded, except main packages and those below cmd or internal.
+// testdata/known.txt lists the differences that were reviewed and accepted. To add a release:
 //
 //	go run -C tools ./released -source /path/to/its/sources -program /path/to/its/oncelog -write v1.2.0
 package main
@@ -23,7 +21,7 @@ import (
 
 const (
 	listsFile = "lists.txt"
-	kept      = "released/testdata" // a folder for each release, below tools
+	kept      = "released/testdata" // a directory for each release, below tools
 	knownFile = kept + "/known.txt"
 )
 
@@ -53,11 +51,11 @@ func run(source, program, write string) error {
 	if err != nil {
 		return err
 	}
-	asked, err := ask(program)
+	queried, err := queryProgram(program)
 	if err != nil {
 		return err
 	}
-	lists := append(module.lists(), asked...)
+	lists := append(module.lists(), queried...)
 	slices.Sort(lists)
 	lists = slices.Compact(lists)
 	if write != "" {
@@ -71,7 +69,8 @@ func run(source, program, write string) error {
 	return compareAll(module, lists, program)
 }
 
-// compareAll compares with every release there is.
+// compareAll compares the module and its interface lines with every stored release. It returns an error unless the
+// differences are exactly those in knownFile.
 func compareAll(module *module, lists []string, program string) error {
 	files, err := filepath.Glob(filepath.Join(kept, "*", listsFile))
 	if err != nil || len(files) == 0 {
@@ -89,7 +88,7 @@ func compareAll(module *module, lists []string, program string) error {
 			return err
 		}
 		for _, what := range append(missing(strings.Split(strings.TrimSpace(string(text)), "\n"), lists), changed...) {
-			if takes(program, what) {
+			if acceptsFlag(program, what) {
 				continue
 			}
 			gone = append(gone, fmt.Sprintf("%s: %s", filepath.Base(dir), what))

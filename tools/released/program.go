@@ -14,8 +14,8 @@ import (
 	"strings"
 )
 
-// ask has a program tell its commands and flags, and the metrics of its broker.
-func ask(program string) ([]string, error) {
+// queryProgram runs the oncelog binary and returns a line for each of its commands, flags and broker metrics.
+func queryProgram(program string) ([]string, error) {
 	commands, err := commandsOf(program)
 	if err != nil {
 		return nil, err
@@ -24,16 +24,16 @@ func ask(program string) ([]string, error) {
 	return append(commands, metrics...), err
 }
 
-// flagLine is a flag in the help of a command: shorthand, name and default. Between them
-// stands a word for its value, which may be put better at any time.
+// flagLine matches a flag in a command's help and captures its shorthand, name and default. The placeholder for its
+// value is ignored, because it may be reworded at any time.
 var flagLine = regexp.MustCompile(`^  +(?:(-\w), )?(--[\w-]+)(?: \S+)?  .*?(?: \(default (.*)\))?$`)
 
 // continued is a line break within the description of a flag.
 var continued = regexp.MustCompile(`\n {20,}`)
 
-// takes says that a program still takes a flag that its help does not show: one that has
-// another name now, or that is described elsewhere.
-func takes(program, line string) bool {
+// acceptsFlag reports whether line describes a flag that program still accepts although its help does not list it,
+// because it was renamed or is documented elsewhere.
+func acceptsFlag(program, line string) bool {
 	flag, isFlag := strings.CutPrefix(line, "flag of oncelog ")
 	command, names, _ := strings.Cut(flag, ": ")
 	names, _, _ = strings.Cut(names, byDefault)
@@ -52,10 +52,11 @@ func takes(program, line string) bool {
 	return true
 }
 
-// byDefault stands between a flag and its default.
+// byDefault separates a flag from its default.
 const byDefault = ", by default "
 
-// commandsOf reads the help of a command, and of those below it.
+// commandsOf parses the help of the subcommand given by names, and recursively of those below it, and returns a line
+// for each command and flag.
 func commandsOf(program string, names ...string) (all []string, err error) {
 	help, err := exec.Command(program, append(slices.Clone(names), "--help")...).Output()
 	if err != nil {
@@ -100,7 +101,7 @@ func commandsOf(program string, names ...string) (all []string, err error) {
 	return all, nil
 }
 
-// metricsOf runs a broker, has it produce and consume, and reads its metrics.
+// metricsOf starts a development broker, produces and consumes a record, and returns a line for each of its metrics.
 func metricsOf(program string) (all []string, err error) {
 	broker := exec.Command(program, "dev", "--port", "0", "--console-port", "0", "-o", "json")
 	broker.Stderr = os.Stderr
@@ -128,20 +129,20 @@ func metricsOf(program string) (all []string, err error) {
 			return nil, fmt.Errorf("%v: %w: %s", client.Args, err, out)
 		}
 	}
-	answer, err := http.Get(banner.HTTP + "/metrics")
+	resp, err := http.Get(banner.HTTP + "/metrics")
 	if err != nil {
 		return nil, err
 	}
-	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
 	return series(string(text)), err
 }
 
-// label is a label's name.
+// label matches a label's name.
 var label = regexp.MustCompile(`(\w+)="`)
 
-// series lists metrics with their labels, but those that each system and version of Go
-// has of its own.
+// series returns a line with the name and label names of each sample in Prometheus text. It omits go_ and process_
+// metrics, which vary by system and Go version.
 func series(text string) (all []string) {
 	for line := range strings.SplitSeq(text, "\n") {
 		name, _, _ := strings.Cut(line, " ")

@@ -1,5 +1,5 @@
-// Command page writes the table of clients in docs/works-with.md. It reads what each client did from standard input, as
-// tools/interop/run prints it: its name, its version, a step and the result, separated by tabs.
+// Command page writes the table of clients in docs/works-with.md. It reads each client's results from standard input,
+// as tools/interop/run prints them: name, version, step and result, separated by tabs.
 package main
 
 import (
@@ -11,13 +11,13 @@ import (
 	"strings"
 )
 
-// The table stands between these lines.
+// The table is between these lines.
 const (
 	begin = "<!-- clients: make interop writes this -->\n"
 	end   = "<!-- end -->\n"
 )
 
-// newGroups ends the name of a client that uses the new group protocol (KIP-848).
+// newGroups is the suffix of the name of a client that uses the new group protocol (KIP-848).
 const newGroups = "-848"
 
 // libraries are the clients of clients.txt, in the order of the table.
@@ -42,7 +42,7 @@ var columns = []struct{ step, title string }{
 	{"share", "share group"},
 }
 
-// A result is how one step of a client ended: ok, or n/a if the client does not offer it.
+// A result is the outcome of one step of a client: ok, or n/a if the client does not support it.
 type result struct{ name, version, step, outcome string }
 
 func main() {
@@ -72,7 +72,7 @@ func run(in io.Reader, page string) error {
 	return os.WriteFile(page, []byte(before+table(results)+after), 0o644)
 }
 
-// cut finds the table of the page.
+// cut splits page into the table between the marker lines and the text before and after it. It fails if the markers are missing.
 func cut(page string) (before, table, after string, err error) {
 	from := strings.Index(page, begin)
 	to := strings.Index(page, end)
@@ -83,7 +83,8 @@ func cut(page string) (before, table, after string, err error) {
 	return page[:from], page[from:to], page[to:], nil
 }
 
-// parse reads results. To join a group is a step of its own with the new group protocol. All others are the same with it.
+// parse parses one tab-separated result per line. A client's results with the new group protocol are listed under its
+// plain name, and only its group step counts as a separate step.
 func parse(text string) (all []result, err error) {
 	for line := range strings.Lines(text) {
 		fields := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
@@ -102,7 +103,7 @@ func parse(text string) (all []result, err error) {
 	return all, nil
 }
 
-// table has a row for each library.
+// table formats results as a Markdown table with a row for each library.
 func table(results []result) string {
 	var b strings.Builder
 	b.WriteString("| language | client | versions |")
@@ -122,7 +123,7 @@ func table(results []result) string {
 	return b.String()
 }
 
-// versions lists the versions of some results, each once.
+// versions returns the distinct client versions of the results for which some returns true.
 func versions(results []result, some func(result) bool) (all []string) {
 	for _, r := range results {
 		if some(r) && !slices.Contains(all, r.version) {
@@ -132,7 +133,8 @@ func versions(results []result, some func(result) bool) (all []string) {
 	return all
 }
 
-// mark says which of the tested versions are able to do something.
+// mark returns the table cell for a feature: a check mark if all tested versions support it, a dash if none does, and
+// otherwise the versions in able.
 func mark(able, tested []string) string {
 	switch len(able) {
 	case 0:

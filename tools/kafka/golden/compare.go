@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// A verdict is what became of one step.
+// A verdict is the result of comparing one step.
 type verdict struct {
 	command string
 	result  string // same, explained (ID) or DIFFERENT
@@ -25,8 +25,9 @@ func byCommand(steps []step) map[string]step {
 	return all
 }
 
-// compare judges each step of ours: it is Kafka's, or it is what explained
-// says and reasons has a row for that, or it is different.
+// compare returns a verdict for each step of ours: same if it matches Kafka's, explained if it matches the step in
+// explained and reasons has a row for its reason, and otherwise different. A Kafka step that ours lacks is also
+// different.
 func compare(ours, kafka, explained []step, reasons string) []verdict {
 	recorded, allowed, ran := byCommand(kafka), byCommand(explained), byCommand(ours)
 	var all []verdict
@@ -60,8 +61,8 @@ func compare(ours, kafka, explained []step, reasons string) []verdict {
 	return all
 }
 
-// accept is the new list of explained steps: what differs now, with the reason
-// that stood there, or "?" which compare refuses.
+// accept returns the new list of explained steps: those of ours that differ from Kafka's, each with its existing
+// reason, or with "?", which compare rejects.
 func accept(ours, kafka, explained []step) []step {
 	recorded, allowed := byCommand(kafka), byCommand(explained)
 	var differing []step
@@ -77,8 +78,7 @@ func accept(ours, kafka, explained []step) []step {
 	return differing
 }
 
-// diff shows the lines of want (-) and got (+) that the longest common
-// subsequence of both does not hold.
+// diff returns the lines of want (prefixed with -) and got (prefixed with +) that are not in their longest common subsequence.
 func diff(want, got []string) []string {
 	longest := make([][]int, len(want)+1)
 	for i := range longest {
@@ -110,7 +110,7 @@ func diff(want, got []string) []string {
 	return lines
 }
 
-// report prints the table, then what is different, and fails if anything is.
+// report prints a table of the verdicts and the details of each unexplained difference. It returns an error if there is one.
 func report(all []verdict) error {
 	count := make(map[string]int)
 	for _, v := range all {

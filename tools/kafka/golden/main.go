@@ -1,13 +1,12 @@
 // Golden compares what Kafka's own command-line tools print against oncelog
 // with what they printed against Apache Kafka.
 //
-//	golden record  RAW KAFKA                      normalises a transcript taken on Apache Kafka
+//	golden record  RAW KAFKA                      normalizes a transcript taken on Apache Kafka
 //	golden compare RAW KAFKA ONCELOG DIFFERENCES  prints a table; fails where a difference is not explained
-//	golden accept  RAW KAFKA ONCELOG DIFFERENCES  rewrites ONCELOG from RAW, keeping the reasons that stand in it
+//	golden accept  RAW KAFKA ONCELOG DIFFERENCES  rewrites ONCELOG from RAW, keeping the reasons that it contains
 //
-// ONCELOG holds the steps in which oncelog differs on purpose, each with the
-// name of the row of DIFFERENCES that says why. Such a step is compared too,
-// with what stands in ONCELOG, so an explained difference cannot grow unseen.
+// ONCELOG holds the steps in which oncelog differs on purpose, each with the name of the row of DIFFERENCES that
+// explains why. Such a step is compared with its copy in ONCELOG, so an explained difference cannot grow unnoticed.
 package main
 
 import (
@@ -45,7 +44,7 @@ func run(pairs, args []string) error {
 	if len(raw) == 0 {
 		return fmt.Errorf("%s holds no steps", args[1])
 	}
-	newNormaliser(pairs).steps(raw)
+	newNormalizer(pairs).steps(raw)
 	if args[0] == "record" && len(args) == 3 {
 		return writeTranscript(args[2], raw)
 	}

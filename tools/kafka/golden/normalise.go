@@ -7,9 +7,8 @@ import (
 	"strings"
 )
 
-// A rule replaces what differs from run to run. Where numbered, each distinct
-// text gets a number by its first appearance, so that two answers that should
-// name the same thing still must.
+// A rule replaces text that differs from run to run. If numbered is set, each distinct text gets a number in order of
+// first appearance, so that two outputs that should name the same thing still must.
 type rule struct {
 	pattern  *regexp.Regexp
 	with     string
@@ -29,12 +28,12 @@ var rules = []rule{
 	{pattern: regexp.MustCompile(`(HighWatermark: +)\d+`), with: "${1}<n>"},
 	{pattern: regexp.MustCompile(`tries=\d+`), with: "tries=<n>"},
 	{pattern: regexp.MustCompile(`after \d+ attempt`), with: "after <n> attempt"},
-	// Where a call of Kafka's Admin client was at its deadline: between two attempts, or in one.
+	// Whether a call of Kafka's Admin client reached its deadline between two attempts or during one.
 	{pattern: regexp.MustCompile(`Timed out waiting (?:for a node assignment|to send the call)\. Call: (\w+\(api=\w+\))`), with: "Call(callName=$1, deadlineMs=<ms>, tries=<n>, nextAllowedTryMs=<ms>) timed out at <ms> after <n> attempt(s)"},
-	{pattern: regexp.MustCompile(`with correlation id \d+`), with: "with correlation id <n>"}, // how often a client has asked before
+	{pattern: regexp.MustCompile(`with correlation id \d+`), with: "with correlation id <n>"}, // depends on the number of earlier requests
 	// How long a transaction has been open, padded to its column.
 	{pattern: regexp.MustCompile(`(<ms> +\t)\d+ *`), with: "${1}<duration>"},
-	// What the broker compressed, and what holds the time of day.
+	// Sizes and checksums that depend on the broker's compression or on the time of day.
 	{pattern: regexp.MustCompile(`size: \d+ magic: 2 compresscodec: gzip crc: \d+`), with: "size: <n> magic: 2 compresscodec: gzip crc: <n>"},
 	{pattern: regexp.MustCompile(`(CreateTime: <ms>.* crc: )\d+`), with: "${1}<n>"},
 	// Rates of the performance tools.
@@ -42,25 +41,25 @@ var rules = []rule{
 	{pattern: regexp.MustCompile(`(<time>, <time>, [\d.]+), [\d.]+, (\d+), .*`), with: "$1, <n>, $2, <n>"},
 }
 
-// id is a topic or cluster id, 22 characters of base64, behind its name.
+// id matches a topic or cluster id, 22 characters of base64, after its label.
 var id = regexp.MustCompile(`((?:[tT]opicId|Cluster ?I[dD])"?: *"?)([A-Za-z0-9_-]{22})\b`)
 
-// A normaliser replaces what differs from run to run in the lines of one transcript.
-type normaliser struct {
+// A normalizer replaces the parts of a transcript's lines that differ from run to run.
+type normalizer struct {
 	fixed *strings.Replacer
 	seen  map[string]string
 	count map[string]int
 }
 
-// newNormaliser takes texts that are known to differ and what stands for them, in pairs.
-func newNormaliser(pairs []string) *normaliser {
-	return &normaliser{fixed: strings.NewReplacer(pairs...), seen: make(map[string]string), count: make(map[string]int)}
+// newNormalizer returns a normalizer that also applies fixed replacements, given as old, new pairs.
+func newNormalizer(pairs []string) *normalizer {
+	return &normalizer{fixed: strings.NewReplacer(pairs...), seen: make(map[string]string), count: make(map[string]int)}
 }
 
-// steps normalises every line, and sorts those of steps that ask for it (the
-// exit code stays last: output begins with a digit). Frames of stack traces are left out: they tell
-// of the tool and of how it was started.
-func (n *normaliser) steps(steps []step) {
+// steps normalizes the lines of each step in place, and sorts them if the command starts with "sorted " (the exit code
+// stays last, because output lines start with a digit). It drops stack trace frames, which depend on the tool and how
+// it was started.
+func (n *normalizer) steps(steps []step) {
 	for i := range steps {
 		lines := steps[i].lines[:0]
 		for _, line := range steps[i].lines {
@@ -76,7 +75,7 @@ func (n *normaliser) steps(steps []step) {
 	}
 }
 
-func (n *normaliser) line(line string) string {
+func (n *normalizer) line(line string) string {
 	line = n.fixed.Replace(line)
 	for _, r := range rules {
 		line = r.pattern.ReplaceAllStringFunc(line, func(found string) string {
@@ -92,8 +91,9 @@ func (n *normaliser) line(line string) string {
 	})
 }
 
-// name is the text that stands for found: "<id>" becomes "<id 3>".
-func (n *normaliser) name(with, found string) string {
+// name returns the numbered placeholder for found, such as "<id 3>" if with is "<id>". The same text always gets the
+// same placeholder.
+func (n *normalizer) name(with, found string) string {
 	if _, known := n.seen[found]; !known {
 		n.count[with]++
 		n.seen[found] = fmt.Sprintf("%s %d>", strings.TrimSuffix(with, ">"), n.count[with])

@@ -6,24 +6,23 @@ import (
 	"strings"
 )
 
-// A step is one command with what it was given, printed and returned, as in
+// A step is one command with its input, output and exit code, as in
 //
 //	$ kafka-topics --bootstrap-server $B --list
 //	1 orders
 //	exit 0
 //
-// Lines that begin with < are its input, with 1 its standard output, with 2
-// its standard error. A line "why ID" names the row of docs/differences.md that
-// explains why the step is not Kafka's.
+// Lines that start with < are its input, with 1 its standard output, and with 2 its standard error. A line "why ID"
+// names the row of docs/differences.md that explains why the step differs from Kafka's.
 type step struct {
-	command string // with " (n)" behind it where the same command ran before
+	command string // with " (n)" appended if the same command ran before
 	why     string
 	lines   []string // all but the command and the why
 }
 
 func (s step) text() string { return strings.Join(s.lines, "\n") }
 
-// readTranscript reads the steps of a file. A file that is not there has none.
+// readTranscript parses the steps of the named file. A missing file has no steps and is not an error.
 func readTranscript(name string) ([]step, error) {
 	text, err := os.ReadFile(name)
 	if os.IsNotExist(err) {
@@ -58,7 +57,7 @@ func readTranscript(name string) ([]step, error) {
 	return steps, nil
 }
 
-// writeTranscript writes steps so that readTranscript gives them again.
+// writeTranscript writes steps to the named file, in the format that readTranscript reads.
 func writeTranscript(name string, steps []step) error {
 	var text strings.Builder
 	for i, s := range steps {

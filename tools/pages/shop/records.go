@@ -32,7 +32,7 @@ var (
 	products = []string{"kettle", "lamp", "mug", "notebook", "pen", "umbrella"}
 )
 
-// An order makes its records from its number alone.
+// An order derives all its records from its number.
 type order struct {
 	number int
 	at     time.Time
@@ -42,7 +42,8 @@ func (o order) id() string       { return fmt.Sprintf("order-%d", o.number) }
 func (o order) customer() string { return fmt.Sprintf("c-%d", o.number*7%997) }
 func (o order) total() string    { return fmt.Sprintf("%d.%02d", 5+o.number*13%190, o.number*31%100) }
 
-// record returns a record that is written so many milliseconds after the order.
+// record returns a record for topic with the formatted value, a trace-id header, and a timestamp that is after
+// milliseconds later than the order.
 func (o order) record(after time.Duration, topic, key, format string, args ...any) *kgo.Record {
 	return &kgo.Record{
 		Topic: topic, Key: []byte(key), Value: fmt.Appendf(nil, format, args...), Timestamp: o.at.Add(after * time.Millisecond),
@@ -82,7 +83,7 @@ func (o order) effects(schemaID uint32) []*kgo.Record {
 	return all
 }
 
-// profile returns the customer in Avro behind Confluent's header, or a tombstone for each hundredth.
+// profile returns the order's customer record in Avro with Confluent's header, or a tombstone for every hundredth order.
 func (o order) profile(schemaID uint32) *kgo.Record {
 	r := o.record(5, Customers, o.customer(), "")
 	if o.number%100 == 0 {

@@ -37,7 +37,7 @@ type Shop struct {
 	Records                      int // about how many, at least 2,000
 }
 
-// A writer has the state of one Fill.
+// A writer holds the state of one Fill.
 type writer struct {
 	Shop
 	client   *kgo.Client
@@ -129,7 +129,8 @@ func (w *writer) writeOrders(ctx context.Context) error {
 	return nil
 }
 
-// double sends a record without idempotence, and has the broker lose its response.
+// double stores record twice: it sends it without idempotence, after adding a fault rule that makes the broker drop the
+// response, so that the client retries.
 func (w *writer) double(ctx context.Context, record *kgo.Record) error {
 	client, err := w.connect("checkout", kgo.DisableIdempotentWrite())
 	if err != nil {
@@ -158,7 +159,7 @@ func (w *writer) shipTwice(ctx context.Context, o order) error {
 	return nil
 }
 
-// commitOffsets has each group read a part of the orders.
+// commitOffsets commits offsets for the groups shipping, billing and mailer, as if they had read 100%, 98% and 60% of the orders.
 func (w *writer) commitOffsets(ctx context.Context) error {
 	for group, percent := range map[string]int{"shipping": 100, "billing": 98, "mailer": 60} {
 		next := map[int32]int64{}

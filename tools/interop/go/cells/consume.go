@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// group: two members share six partitions and commit; one leaves, and a third resumes from what is committed.
+// group tests consumer groups: two members share six partitions and commit, then one leaves and a third resumes from
+// the committed offsets. It returns a summary, or fails the cell.
 func (s suite) group(ctx context.Context) string {
 	const partitions, half = 6, 50
 	topic, group := s.topic(ctx, "-group", partitions), s.prefix+"-group"
@@ -19,7 +20,7 @@ func (s suite) group(ctx context.Context) string {
 	for i, who := range []string{"first and second member", "second and third member"} {
 		must(who, share(ctx, first, second, partitions/2))
 		s.fill(ctx, topic, partitions, half)
-		// Whatever was committed before must not come again, and what is new comes to one of the two.
+		// Committed records must not be delivered again, and each new record goes to one of the two members.
 		read, err := drain(ctx, first, second, partitions*half)
 		must(who, err)
 		must(who, inOrder(read, int64(i*half), partitions, half))
@@ -36,7 +37,8 @@ func (s suite) group(ctx context.Context) string {
 	return fmt.Sprintf("%d records, three members", 2*partitions*half)
 }
 
-// share polls two members until each has its part. Nothing is in the way of a rebalance but empty polls.
+// share polls two members until each is assigned part partitions. It returns an error if a poll yields a record,
+// because all earlier ones were committed.
 func share(ctx context.Context, a, b Member, part int) error {
 	for a.Assigned() != part || b.Assigned() != part {
 		if ctx.Err() != nil {
@@ -55,7 +57,7 @@ func share(ctx context.Context, a, b Member, part int) error {
 	return nil
 }
 
-// fill writes records to each partition.
+// fill writes the given number of records to each partition of topic.
 func (s suite) fill(ctx context.Context, topic string, partitions int32, records int) {
 	var all []Record
 	for p := range partitions {
@@ -66,7 +68,8 @@ func (s suite) fill(ctx context.Context, topic string, partitions int32, records
 	s.send(ctx, topic, all)
 }
 
-// drain polls two members until they have read so many records between them, each a part.
+// drain polls two members until they have read the given number of records in total, and returns them. It is an error
+// if either member read none.
 func drain(ctx context.Context, a, b Member, records int) ([]Record, error) {
 	var all []Record
 	counts := [2]int{}
@@ -89,7 +92,8 @@ func drain(ctx context.Context, a, b Member, records int) ([]Record, error) {
 	return all, nil
 }
 
-// inOrder checks that each partition gave so many records, one offset after the other.
+// inOrder returns an error unless read has, for each partition, exactly the given number of records at consecutive
+// offsets starting at from.
 func inOrder(read []Record, from int64, partitions int32, records int) error {
 	all := byPartition(read)
 	for p := range partitions {
@@ -100,7 +104,8 @@ func inOrder(read []Record, from int64, partitions int32, records int) error {
 	return nil
 }
 
-// consecutive checks that these are so many records of a partition, one offset after the other.
+// consecutive returns an error unless read has exactly the given number of records, at consecutive offsets starting at
+// from. partition is used only in the message.
 func consecutive(read []Record, partition int32, from int64, records int) error {
 	if len(read) != records {
 		return fmt.Errorf("partition %d: read %d records, want %d", partition, len(read), records)
@@ -113,7 +118,8 @@ func consecutive(read []Record, partition int32, from int64, records int) error 
 	return nil
 }
 
-// etl: what is consumed is produced again with its offsets in the same transaction; the first attempt is aborted and redone.
+// etl tests consume-transform-produce: output and input offsets are written in the same transaction, and the first
+// attempt is aborted and redone. It returns a summary, or fails the cell.
 func (s suite) etl(ctx context.Context) string {
 	const partitions, records = 2, 100
 	from, to, group := s.topic(ctx, "-etl-in", partitions), s.topic(ctx, "-etl-out", partitions), s.prefix+"-etl"
@@ -137,7 +143,8 @@ func (s suite) etl(ctx context.Context) string {
 	return fmt.Sprintf("%d records, %d of them redone after an abort", partitions*records, len(aborted))
 }
 
-// attempts transforms until at least so many records are consumed.
+// attempts runs transformer attempts, which it commits or aborts, until at least the given number of records has been
+// consumed. It returns those records.
 func attempts(ctx context.Context, transformer Transformer, records int, commit bool) ([]Record, error) {
 	var all []Record
 	for len(all) < records {
@@ -177,7 +184,7 @@ func (s suite) output(ctx context.Context, topic string, partitions int32, input
 	}
 }
 
-// committed checks the offsets that a group has committed.
+// committed returns an error unless the group's committed offsets for topic match want.
 func (s suite) committed(ctx context.Context, group, topic string, want map[int32]int64) error {
 	got, err := s.library.Committed(ctx, group, topic)
 	if err == nil {
@@ -189,8 +196,8 @@ func (s suite) committed(ctx context.Context, group, topic string, want map[int3
 	return nil
 }
 
-// settled waits for the committed offsets of a transaction: Kafka answers the commit before they are there,
-// and not every library asks for stable offsets.
+// settled waits until the group's committed offsets match want, or ctx is done. Kafka responds to a transaction's
+// commit before its offsets are visible, and not every library requests stable offsets.
 func (s suite) settled(ctx context.Context, group, topic string, want map[int32]int64) error {
 	again := time.NewTicker(50 * time.Millisecond)
 	defer again.Stop()

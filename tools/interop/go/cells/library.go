@@ -1,12 +1,12 @@
-// Package cells holds what every client library must show, said once for all Go libraries.
+// Package cells holds the tests, called cells, that every client library must pass, written once for all Go libraries.
 //
-// A library is an adapter of a few methods; the cells call them and judge what comes back.
-// The same cells stand in ../../python/cells.py, ../../js/cells.js and ../../java.
+// Each library has a small adapter; the cells call its methods and check the results. The same cells exist in
+// ../../python/cells.py, ../../js/cells.js and ../../java.
 package cells
 
 import "context"
 
-// A Record is what went in, or, with its place in the log, what came out.
+// A Record is a record to send, or one that was read, with its offset.
 type Record struct {
 	Partition  int32
 	Offset     int64
@@ -22,27 +22,27 @@ type Header struct {
 
 // A Library is one client library.
 type Library interface {
-	// CreateTopic makes a topic with one replica and returns when metadata shows it, which in Kafka is later than the answer.
+	// CreateTopic creates a topic with one replica and returns when the metadata shows it, which in Kafka is later than the response.
 	CreateTopic(ctx context.Context, topic string, partitions int32) error
-	// ListTopics names all topics that the library is told of.
+	// ListTopics returns the names of all topics that the library sees.
 	ListTopics(ctx context.Context) ([]string, error)
-	// HighWatermarks returns that offset for each partition.
+	// HighWatermarks returns the high watermark of each partition.
 	HighWatermarks(ctx context.Context, topic string) (map[int32]int64, error)
 	// Committed returns the offsets that a group has committed.
 	Committed(ctx context.Context, group, topic string) (map[int32]int64, error)
-	// Read returns the records of each partition, from the first to the one that isLast, with no group.
+	// Read reads each partition without a group, from its first record through the one for which isLast returns true.
 	Read(ctx context.Context, topic string, partitions int32, committedOnly bool, isLast func(Record) bool) ([]Record, error)
-	// Producer is an idempotent producer, and a transactional one if the id is not empty.
+	// Producer returns an idempotent producer, which is transactional if the id is not empty.
 	Producer(ctx context.Context, transactionalID string) (Producer, error)
-	// Member joins a group; the group starts at the earliest offset and commits only when told.
+	// Member joins a group. The member starts at the earliest offset and commits only when Commit is called.
 	Member(ctx context.Context, group, topic string) (Member, error)
-	// Pattern is a Member for all topics whose names match a regular expression.
+	// Pattern is like Member, but subscribes to all topics whose names match a regular expression.
 	Pattern(ctx context.Context, group, pattern string) (Member, error)
-	// Transformer consumes one topic in a group and produces to another, both in one transaction.
+	// Transformer returns a Transformer that consumes one topic in a group and produces to another, both in one transaction.
 	Transformer(ctx context.Context, transactionalID, group, from, to string) (Transformer, error)
 }
 
-// A Producer sends records; each method returns when the broker has answered.
+// A Producer sends records. Each method returns when the broker has responded.
 type Producer interface {
 	Send(ctx context.Context, topic string, records []Record) error
 	Begin(ctx context.Context) error
@@ -53,11 +53,11 @@ type Producer interface {
 
 // A Member is one consumer of a group.
 type Member interface {
-	// Assigned says how many partitions it has now.
+	// Assigned returns the number of partitions that are currently assigned.
 	Assigned() int
-	// Poll returns what there is, or nothing after about 100 ms.
+	// Poll returns the available records, or none after about 100 ms.
 	Poll(ctx context.Context) ([]Record, error)
-	// Commit commits the offsets after all that Poll returned.
+	// Commit commits the offsets after all records that Poll has returned.
 	Commit(ctx context.Context) error
 	// Close leaves the group.
 	Close()
@@ -65,8 +65,8 @@ type Member interface {
 
 // A Transformer is a loop of consume, transform and produce, whose offsets are part of the transaction.
 type Transformer interface {
-	// Attempt polls once and, if there is anything, produces f of it in one transaction.
-	// It returns what it has consumed. An aborted attempt is consumed again.
+	// Attempt polls once and, if there are records, produces f of each in one transaction, which it commits or aborts. It
+	// returns the consumed records. After an abort they are consumed again.
 	Attempt(ctx context.Context, commit bool, f func(Record) Record) ([]Record, error)
 	Close()
 }

@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// idempotent: 1,000 records over three partitions come back once, in order, as they were.
+// idempotent tests that 1,000 records from an idempotent producer, over three partitions, are read back once, in order
+// and unchanged. It returns a summary, or fails the cell.
 func (s suite) idempotent(ctx context.Context) string {
 	const partitions, records = 3, 1000
 	topic := s.topic(ctx, "-idempotent", partitions)
@@ -32,7 +33,8 @@ func (s suite) idempotent(ctx context.Context) string {
 	return fmt.Sprintf("%d records", len(read))
 }
 
-// sample is a record with what is easily lost: bytes that are no text, an empty header, a null value.
+// sample returns test record number i, with content that is easily corrupted: non-text bytes, an empty header and, in
+// every hundredth, a null value.
 func sample(i int, partition int32) Record {
 	r := Record{
 		Partition: partition,
@@ -46,7 +48,8 @@ func sample(i int, partition int32) Record {
 	return r
 }
 
-// txn: five transactions, the second and fourth aborted. A marker takes one offset in each partition.
+// txn runs five transactions, aborts the second and fourth, and checks what both isolation levels read. A marker takes
+// one offset in each partition. It returns a summary, or fails the cell.
 func (s suite) txn(ctx context.Context) string {
 	const partitions, transactions, records = 2, 5, 10
 	topic := s.topic(ctx, "-txn", partitions)
@@ -79,7 +82,7 @@ func (s suite) txn(ctx context.Context) string {
 			}
 		}
 	}
-	// Only now: Kafka answers a commit before it has written the markers, and who reads committed records waits for them.
+	// Check this last: Kafka responds to a commit before it has written the markers, and the read_committed read above waits for them.
 	s.highWatermarks(ctx, topic, each(partitions, end))
 	return "3 committed, 2 aborted"
 }

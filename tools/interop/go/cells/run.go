@@ -9,17 +9,17 @@ import (
 	"time"
 )
 
-// cellTimeout is far above what a cell takes; a library that hangs fails its cell, not the whole program.
+// cellTimeout is far above what a cell takes. A library that hangs fails its cell, not the whole program.
 const cellTimeout = 60 * time.Second
 
-// A suite is one library at work under one prefix of names.
+// A suite runs the cells with one library, under one name prefix.
 type suite struct {
 	library Library
 	prefix  string
 }
 
-// Main runs the cells for the library that open makes, and prints a line for each.
-// The library has no part in the cells that lacks names, each with its reason.
+// Main runs the cells with the library that open returns, and prints a result line for each. lacks maps the names of
+// the cells that the library does not support to the reason; those are reported as n/a.
 func Main(open func(bootstrap string) (Library, error), lacks map[string]string) {
 	if len(os.Args) != 3 {
 		fmt.Fprintln(os.Stderr, "usage: "+os.Args[0]+" BOOTSTRAP PREFIX")
@@ -50,10 +50,10 @@ func Main(open func(bootstrap string) (Library, error), lacks map[string]string)
 	}
 }
 
-// A failure ends a cell; judge recovers it.
+// A failure is the panic value that ends a cell; judge recovers it.
 type failure struct{ error }
 
-// judge runs one cell, which tells what it has seen.
+// judge runs one cell with a timeout. It returns "ok" and the cell's summary, or "fail" and the error.
 func judge(cell func(context.Context) string) (verdict, detail string) {
 	ctx, cancel := context.WithTimeout(context.Background(), cellTimeout)
 	defer cancel()
@@ -69,23 +69,23 @@ func judge(cell func(context.Context) string) (verdict, detail string) {
 	return "ok", cell(ctx)
 }
 
-// fail ends the cell.
+// fail ends the current cell as failed, with the formatted message, by panicking.
 func fail(format string, args ...any) { panic(failure{fmt.Errorf(format, args...)}) }
 
-// must ends the cell if one of its steps failed.
+// must ends the current cell as failed if err is not nil. step names the operation.
 func must(step string, err error) {
 	if err != nil {
 		fail("%s: %w", step, err)
 	}
 }
 
-// topic creates a topic of this run.
+// topic creates a topic named with the run's prefix and name, and returns the full name.
 func (s suite) topic(ctx context.Context, name string, partitions int32) string {
 	must("create topic", s.library.CreateTopic(ctx, s.prefix+name, partitions))
 	return s.prefix + name
 }
 
-// send writes records with a producer of its own.
+// send writes records to topic with a new producer, and fails the cell on an error.
 func (s suite) send(ctx context.Context, topic string, records []Record) {
 	producer, err := s.library.Producer(ctx, "")
 	must("open a producer", err)
@@ -93,14 +93,14 @@ func (s suite) send(ctx context.Context, topic string, records []Record) {
 	must("send", producer.Send(ctx, topic, records))
 }
 
-// highWatermarks demands that offset of each partition.
+// highWatermarks fails the cell unless the high watermarks of topic's partitions match want.
 func (s suite) highWatermarks(ctx context.Context, topic string, want map[int32]int64) {
 	got, err := s.library.HighWatermarks(ctx, topic)
 	must("ask for high watermarks", err)
 	must("high watermarks", sameOffsets(got, want))
 }
 
-// byPartition sorts records into their partitions, in the order they were read.
+// byPartition groups records by partition, keeping their order.
 func byPartition(records []Record) map[int32][]Record {
 	all := map[int32][]Record{}
 	for _, r := range records {
@@ -109,7 +109,7 @@ func byPartition(records []Record) map[int32][]Record {
 	return all
 }
 
-// equal compares what was read with what was written, a null value being no empty one.
+// equal returns an error if the key, value or headers of two records differ. A null value differs from an empty one.
 func equal(got, want Record) error {
 	if string(got.Key) != string(want.Key) || string(got.Value) != string(want.Value) || (got.Value == nil) != (want.Value == nil) {
 		return fmt.Errorf("partition %d offset %d holds %q=%q, want %q=%q", got.Partition, got.Offset, got.Key, got.Value, want.Key, want.Value)
@@ -121,7 +121,7 @@ func equal(got, want Record) error {
 	return nil
 }
 
-// sameOffsets compares an offset of each partition.
+// sameOffsets returns an error unless got has the same offset as want for each partition in want.
 func sameOffsets(got, want map[int32]int64) error {
 	for p, offset := range want {
 		if g, found := got[p]; !found || g != offset {
@@ -131,7 +131,7 @@ func sameOffsets(got, want map[int32]int64) error {
 	return nil
 }
 
-// each gives all partitions the same offset.
+// each returns a map that gives each of the partitions the same offset.
 func each(partitions int32, offset int64) map[int32]int64 {
 	all := map[int32]int64{}
 	for p := range partitions {

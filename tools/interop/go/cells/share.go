@@ -7,19 +7,20 @@ import (
 
 // A Sharer is a library with share groups (KIP-932).
 type Sharer interface {
-	// Share joins a share group that begins with the first record of the topic.
+	// Share joins a share group that starts at the first record of the topic.
 	Share(ctx context.Context, group, topic string) (SharedMember, error)
 }
 
 // A SharedMember is a member of a share group.
 type SharedMember interface {
-	// Poll gives what came within about 100 ms to judge, which says whether a record is accepted or else comes again. It returns
-	// when the broker has the answers. deliveries counts from 1.
+	// Poll passes each record that arrives within about 100 ms to judge, which returns true to accept it or false to
+	// release it. Poll returns when the broker has the acknowledgements. deliveries counts from 1.
 	Poll(ctx context.Context, judge func(r Record, deliveries int32) (accept bool)) error
 	Close()
 }
 
-// share has a member release one record in ten, and accept all others. What it released comes again.
+// share tests share groups: a member releases one record in ten and accepts the others, and the released ones must be
+// delivered again. It returns a summary, or fails the cell.
 func (s suite) share(ctx context.Context) string {
 	const partitions, records = 2, 100
 	topic := s.topic(ctx, "-share", partitions)

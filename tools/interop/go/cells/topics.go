@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// list: of all topics that a client lists, those just made are some.
+// list tests that two new topics appear in the library's list of all topics. It returns a summary, or fails the cell.
 func (s suite) list(ctx context.Context) string {
 	made := []string{s.topic(ctx, "-list-a", 1), s.topic(ctx, "-list-b", 1)}
 	listed, err := s.library.ListTopics(ctx)
@@ -24,7 +24,8 @@ func (s suite) list(ctx context.Context) string {
 	return "2 topics found"
 }
 
-// pattern: a member that subscribes by a regular expression reads the two topics that match, and not the third.
+// pattern tests that a member that subscribes with a regular expression reads the two topics that match, and not the
+// third. It returns a summary, or fails the cell.
 func (s suite) pattern(ctx context.Context) string {
 	for _, name := range []string{"-pattern-in-a", "-pattern-in-b", "-pattern-out"} {
 		s.fill(ctx, s.topic(ctx, name, 1), 1, 10)
@@ -49,8 +50,8 @@ func (s suite) pattern(ctx context.Context) string {
 // oddPatience is how long one odd batch may take to read.
 const oddPatience = 20 * time.Second
 
-// odd: what the library reads of batches that few clients send. The file $ODD names a topic of each kind; ../../run holds
-// the answer against what the same library reads from Apache Kafka.
+// odd reads batches that few clients send, and returns what the library got for each kind. The file $ODD names a topic
+// for each kind; ../../run compares the result with what the same library reads from Apache Kafka.
 func (s suite) odd(ctx context.Context) string {
 	kinds, err := os.ReadFile(os.Getenv("ODD"))
 	must("find the odd batches", err)

@@ -1,4 +1,4 @@
-// The cells with franz-go.
+// Command franz runs the cells with franz-go.
 package main
 
 import (
@@ -31,7 +31,7 @@ func main() {
 
 type library struct {
 	bootstrap string
-	connect   []kgo.Opt // and log in
+	connect   []kgo.Opt // options for TLS and login
 	admin     *kadm.Client
 }
 
@@ -199,7 +199,7 @@ func (m *member) Poll(ctx context.Context) ([]cells.Record, error) {
 	return poll(ctx, m.client.PollFetches)
 }
 
-// poll bounds one poll; a poll that ends empty is no error.
+// poll calls fetch with a timeout of 100 ms and returns its records. The timeout is not an error.
 func poll(ctx context.Context, fetch func(context.Context) kgo.Fetches) ([]cells.Record, error) {
 	short, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
 	defer cancel()
@@ -284,7 +284,7 @@ func (t transformer) Attempt(ctx context.Context, commit bool, f func(cells.Reco
 		return nil, err
 	}
 	if committed != commit {
-		return nil, nil // a rebalance came between; the session has gone back to what is committed
+		return nil, nil // a rebalance intervened; the session has gone back to the committed offsets
 	}
 	return consumed, nil
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/segmentio/kafka-go"
 )
 
-// A member runs a reader for each partition of its generation and gathers what they read.
+// A member runs a reader for each partition of its generation and collects their records.
 type member struct {
 	bootstrap, topic string
 	dialer           *kafka.Dialer
@@ -64,7 +64,7 @@ func (m *member) run(ctx context.Context) {
 	}
 }
 
-// read hands on one partition until the generation ends.
+// read forwards the messages of one assigned partition to m.messages until the generation ends.
 func (m *member) read(ctx context.Context, a kafka.PartitionAssignment) {
 	reader := kafka.NewReader(kafka.ReaderConfig{
 		Brokers: []string{m.bootstrap}, Dialer: m.dialer, Topic: m.topic, Partition: a.ID, MaxWait: 100 * time.Millisecond, ErrorLogger: errorLogger,
@@ -91,7 +91,7 @@ func (m *member) read(ctx context.Context, a kafka.PartitionAssignment) {
 	}
 }
 
-// fail keeps the first failure for Poll.
+// fail stores err for Poll to return, unless an error is already pending.
 func (m *member) fail(err error) {
 	select {
 	case m.failed <- err:
@@ -121,7 +121,7 @@ func (m *member) Poll(ctx context.Context) ([]cells.Record, error) {
 
 func (m *member) Commit(context.Context) error {
 	generation, offsets := m.generation.Load(), map[int]int64{}
-	for _, a := range generation.Assignments[m.topic] { // what it had before is another's to commit
+	for _, a := range generation.Assignments[m.topic] { // partitions of earlier generations are now another member's to commit
 		if offset, read := m.next[a.ID]; read {
 			offsets[a.ID] = offset
 		}

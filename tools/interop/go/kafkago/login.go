@@ -10,7 +10,8 @@ import (
 	"github.com/segmentio/kafka-go/sasl/scram"
 )
 
-// connect says how the clients, writers and readers of this run connect and log in.
+// connect returns the transport and the dialer, with this run's TLS and login settings, for kafka-go's clients, writers
+// and readers.
 func connect() (*kafka.Transport, *kafka.Dialer, error) {
 	l := login.Get()
 	config, err := l.TLS()

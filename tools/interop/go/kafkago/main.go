@@ -1,4 +1,5 @@
-// The cells with kafka-go, which writes batches without a producer id: it has no idempotence and no transactions.
+// Command kafkago runs the cells with kafka-go, which writes batches without a producer id: it has no idempotence and
+// no transactions.
 package main
 
 import (
@@ -25,7 +26,7 @@ func main() {
 	}, map[string]string{"idempotent": reason, "txn": reason, "etl": reason, "pattern": "kafka-go subscribes to names only"})
 }
 
-// errorLogger leaves out what ends because this program closes a reader.
+// errorLogger logs to standard error, except for the cancellations that this program causes by closing a reader.
 var errorLogger = kafka.LoggerFunc(func(format string, args ...any) {
 	for _, arg := range args {
 		if err, ok := arg.(error); ok && errors.Is(err, context.Canceled) {
@@ -139,7 +140,7 @@ func (p producer) Close() {
 	}
 }
 
-// Only the cells that kafka-go lacks ask for these.
+// Only the cells that kafka-go does not support call these methods.
 
 func (l library) HighWatermarks(context.Context, string) (map[int32]int64, error) {
 	return nil, errors.ErrUnsupported

@@ -1,4 +1,4 @@
-// Package login reads how the clients log in: run sets it in the environment.
+// Package login reads the clients' login settings from the environment, where the script run sets them.
 package login
 
 import (
@@ -7,21 +7,22 @@ import (
 	"os"
 )
 
-// MTLS is the Mechanism of clients that show a certificate, and use no SASL.
+// MTLS is the Mechanism of clients that present a certificate and do not use SASL.
 const MTLS = "mTLS"
 
-// A Login is over TLS. Without Mechanism, clients connect in plaintext and do not log in.
+// A Login holds the credentials for a connection over TLS. If Mechanism is empty, clients connect in plaintext and do not log in.
 type Login struct {
 	Mechanism, User, Password string
 	Token                     string // for OAUTHBEARER
 }
 
-// Get is that of this run.
+// Get returns this run's login, from the LOGIN environment variables.
 func Get() Login {
 	return Login{Mechanism: os.Getenv("LOGIN"), User: os.Getenv("LOGIN_USER"), Password: os.Getenv("LOGIN_PASSWORD"), Token: os.Getenv("LOGIN_TOKEN")}
 }
 
-// TLS trusts the CA of the broker, and has the client's certificate for MTLS; nil without a login.
+// TLS returns a configuration that trusts the broker's CA and, for MTLS, has the client's certificate. It returns nil
+// if there is no login.
 func (l Login) TLS() (*tls.Config, error) {
 	if l.Mechanism == "" {
 		return nil, nil

@@ -1,5 +1,5 @@
-// odd writes batches that Apache Kafka stores and few clients send, each to a topic of its own behind which an ordinary
-// record "end" follows, and prints KIND<TAB>TOPIC for each.
+// Command odd writes batches that Apache Kafka stores but few clients send. Each goes to its own topic and is followed
+// by an ordinary record "end". It prints KIND<TAB>TOPIC for each.
 package main
 
 import (
@@ -17,15 +17,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A batch is what is odd about one; the rest is as a producer without an id writes it.
+// A batch describes what is unusual about a batch. The rest is as a producer without an id writes it.
 type batch struct {
 	kind       string
-	attributes int16 // the codec among them
+	attributes int16 // includes the codec
 	age        time.Duration
 	producerID int64
 	sequence   int32
 	count      int
-	records    string // as they stand in the batch
+	records    string // encoded, as in the batch
 	after      string
 }
 
@@ -110,7 +110,8 @@ func write(ctx context.Context, bootstrap, prefix string) error {
 	return nil
 }
 
-// send asks again while the topic is new.
+// send produces the batch to partition 0 of the topic with a raw request. It retries retriable errors, which occur
+// while the topic is new.
 func (b batch) send(ctx context.Context, client *kgo.Client, topic string, id [16]byte) error {
 	req := kmsg.NewPtrProduceRequest()
 	req.Acks, req.TimeoutMillis = -1, 10_000

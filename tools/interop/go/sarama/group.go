@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/tools/interop/go/cells"
 )
 
-// A member hands on, one by one, what sarama's handler gets; next is where its reader is.
+// A member forwards the messages of sarama's handler one by one. next holds the offsets that Poll has reached.
 type member struct {
 	topic    string
 	group    sarama.ConsumerGroup
@@ -113,7 +113,7 @@ func (m *member) Close() {
 	m.running.Wait()
 }
 
-// A transformer whose attempt was aborted joins the group anew: sarama does not go back to the committed offsets itself.
+// A transformer rejoins the group after an aborted attempt, because sarama does not go back to the committed offsets by itself.
 type transformer struct {
 	library  library
 	producer producer

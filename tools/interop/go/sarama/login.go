@@ -6,7 +6,7 @@ import (
 	"github.com/xdg-go/scram"
 )
 
-// logIn has clients log in, if this run wants it.
+// logIn adds this run's TLS and SASL settings to c. It does nothing if there is no login.
 func logIn(c *sarama.Config) error {
 	l := login.Get()
 	config, err := l.TLS()
@@ -32,7 +32,7 @@ func (t token) Token() (*sarama.AccessToken, error) {
 	return &sarama.AccessToken{Token: string(t)}, nil
 }
 
-// A scramClient is what sarama leaves to its users.
+// A scramClient implements the SCRAM exchange, which sarama leaves to its users.
 type scramClient struct {
 	*scram.ClientConversation
 	hash scram.HashGeneratorFcn

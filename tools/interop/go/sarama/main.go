@@ -1,4 +1,4 @@
-// The cells with sarama.
+// Command sarama runs the cells with sarama.
 package main
 
 import (
@@ -40,8 +40,8 @@ func open(bootstrap string) (cells.Library, error) {
 	return library{client, admin}, err
 }
 
-// trouble passes on what would be a warning, for sarama's log has no levels. A consumer that is closed may find that
-// it has closed its own connection; that is nothing.
+// trouble is a writer that passes on only the log lines that look like warnings, because sarama's log has no levels. It
+// also drops the harmless message of a closing consumer whose connection is already closed.
 type trouble struct{}
 
 var words = regexp.MustCompile(`(?i)kafka server|error|fail|unable|unknown|retry|abandon|not available|leaderless|timed? ?out|unexpected|EOF`)
@@ -59,12 +59,12 @@ func config() *sarama.Config {
 	c.Producer.RequiredAcks = sarama.WaitForAll
 	c.Producer.Idempotent = true
 	c.Producer.Partitioner = sarama.NewManualPartitioner
-	c.Net.MaxOpenRequests = 1 // sarama asks for it of an idempotent producer
+	c.Net.MaxOpenRequests = 1 // sarama requires this for an idempotent producer
 	c.Consumer.Offsets.Initial = sarama.OffsetOldest
 	c.Consumer.Offsets.AutoCommit.Enable = false
 	c.Consumer.Return.Errors = true
 	c.Consumer.Group.Heartbeat.Interval = 500 * time.Millisecond // so that a rebalance is soon noticed
-	_ = logIn(c)                                                 // open has tried it
+	_ = logIn(c)                                                 // open has checked the error
 	return c
 }
 

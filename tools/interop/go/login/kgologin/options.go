@@ -1,4 +1,4 @@
-// Package kgologin has franz-go's clients log in.
+// Package kgologin provides the login options for franz-go clients.
 package kgologin
 
 import (
@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
-// Options are those of this run: none without a login.
+// Options returns the franz-go options for this run's TLS and SASL login, or nil if there is no login.
 func Options() ([]kgo.Opt, error) {
 	l := login.Get()
 	config, err := l.TLS()
