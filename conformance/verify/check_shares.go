@@ -23,6 +23,9 @@ type sharedRecord struct {
 	other   string // another worker that acknowledged it while this one held it
 	done    int    // position of the response that confirmed an accept or reject; 0 if none
 	counted int32  // the delivery count that the next leader must know
+
+	// rival is a delivery to another worker that may be the newest one instead, because it may come from another leader.
+	rival *sharedRecord
 }
 
 // A shareCheck holds the state of one pass over the history of all share groups.
@@ -57,11 +60,11 @@ func shares(x *index) {
 			s.closed[e.Process] = i
 			s.lost = append(s.lost, i)
 		case Acknowledge:
-			if r := s.records[e.sharedPlace()]; r != nil {
+			for r := s.records[e.sharedPlace()]; r != nil; r = r.rival {
 				s.acknowledge(i, e, r)
 			}
 		case Acknowledged:
-			if r := s.records[e.sharedPlace()]; r != nil {
+			for r := s.records[e.sharedPlace()]; r != nil; r = r.rival {
 				s.acknowledged(i, e, r)
 			}
 		}
@@ -79,6 +82,9 @@ func (s *shareCheck) delivered(i int, e *Event) {
 		s.records[e.sharedPlace()] = &sharedRecord{last: i}
 		return
 	}
+	if s.overtaken(i, e, r) {
+		return
+	}
 	before := &s.history[r.last]
 	if r.done > 0 {
 		s.report(i, "share-redelivered", "%s was given %s, which had been acknowledged (event %d)", e.Process, e.place(), r.done)
@@ -91,6 +97,22 @@ func (s *shareCheck) delivered(i int, e *Event) {
 			e.Process, e.place(), e.Deliveries, before.Deliveries)
 	}
 	*r = sharedRecord{last: i, done: r.done, counted: r.counted}
+}
+
+// overtaken reports whether the broker may have made the delivery e, at position i, before the newest delivery of r, although
+// its worker received it later. A broker that reads slowly can respond long after it has locked a record. If the order is
+// unknown, overtaken keeps e as r.rival.
+func (s *shareCheck) overtaken(i int, e *Event, r *sharedRecord) bool {
+	newest := &s.history[r.last]
+	if e.Since == 0 || e.Since > r.last || e.Process == newest.Process || e.Deliveries > newest.Deliveries {
+		return false
+	}
+	if !s.leaders.stayed(e.partition(), e.Since, r.last) {
+		r.rival = &sharedRecord{last: i}
+		return true
+	}
+	lockEnded := s.history[e.Since-1].At+e.Within <= newest.At || s.closed[e.Process] >= e.Since
+	return lockEnded && e.Deliveries < newest.Deliveries
 }
 
 // locked reports whether the worker that last received r certainly still holds its lock at position i. The lock started
@@ -170,6 +192,9 @@ func (s *shareCheck) ended() {
 // finished reports whether r needs no further delivery: it was accepted or rejected, possibly without a response, or it
 // may have reached the delivery limit, counting deliveries that were lost with a connection.
 func (s *shareCheck) finished(r *sharedRecord, limit int32) bool {
+	if r.rival != nil && s.finished(r.rival, limit) {
+		return true
+	}
 	deliveries := s.history[r.last].Deliveries
 	behind, _ := slices.BinarySearch(s.lost, r.last)
 	deliveries += int32(min(len(s.lost)-behind, maxUnseen))

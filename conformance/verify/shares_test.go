@@ -219,3 +219,51 @@ func TestWhatAShareGroupMayDo(t *testing.T) {
 		}
 	}
 }
+
+// overtaken returns a history in which worker a fetches, worker b receives delivery count of the record after delay, and only
+// then a receives delivery 1. between adds events before that.
+func overtaken(delay time.Duration, count int32, between func(*queue)) *queue {
+	q := newQueue()
+	q.happens(Round, "")
+	fetched := len(q.History)
+	q.now += delay
+	q.gives("b", 0, count)
+	between(q)
+	e := q.add(Take, "a", 0, 1, "")
+	e.Since, e.Within = fetched, 10*time.Second
+	return q
+}
+
+// A broker that reads slowly can respond after the locks in its response have expired, and after the next delivery.
+func TestAShareDeliveryCanBeOvertaken(t *testing.T) {
+	const expired, locked = 11 * time.Second, time.Second
+	nothing := func(*queue) {}
+	inDoubt := func(q *queue) { q.add(Acknowledge, "b", 0, 2, accept) }
+	accepted := func(q *queue) { q.takes("b", accept, 0, 2) }
+	released := func(q *queue) { q.takes("b", release, 0, 2) }
+	failover := func(q *queue) { q.History[2].Kind = Fault }
+	for name, c := range map[string]struct {
+		delay   time.Duration
+		count   int32
+		between func(*queue)
+		ack     string // of worker a, without a response
+		want    string
+	}{
+		"the newer delivery is accepted without a response": {expired, 2, inDoubt, release, ""},
+		"the newer delivery is accepted":                    {expired, 2, accepted, release, ""},
+		"the newer delivery is released":                    {expired, 2, released, accept, "share-lost-record"},
+		"the older lock cannot have expired":                {locked, 2, accepted, release, "share-redelivered"},
+		"one leader counts both as the first":               {expired, 1, inDoubt, release, "share-count-lost"},
+		"two leaders, and the first worker accepts":         {locked, 1, func(q *queue) { failover(q); inDoubt(q) }, release, ""},
+		"two leaders, and the second worker accepts":        {locked, 1, failover, accept, ""},
+		"two leaders, and no worker accepts":                {locked, 1, failover, release, "share-lost-record"},
+		"the newer delivery is never acknowledged":          {expired, 2, nothing, release, "share-lost-record"},
+	} {
+		q := overtaken(c.delay, c.count, c.between)
+		q.add(Acknowledge, "a", 0, 1, c.ack)
+		h := q.ends(1)
+		if found := sharedBadly(h); c.want == "" && len(found) > 0 || c.want != "" && !finds(h, c.want) {
+			t.Errorf("%s: found %v, want %q", name, found, c.want)
+		}
+	}
+}
