@@ -9,12 +9,12 @@ import (
 	"slices"
 )
 
-// errDiverged ends a run that does not come to the point at which the first one failed.
+// errDiverged ends a repeated run that does not reach the point at which the original run failed.
 var errDiverged = errors.New("the program did not come to this step as it did before")
 
-// Again repeats a run of an earlier try. Options.Progress is told of each attempt when it begins: Done is how many came
-// before it, and Total how many there are at most. One that cannot be judged is made again.
-// The count begins anew if Again turns to another failure.
+// Again repeats run n of an earlier try with the same failure, in several attempts if necessary, and returns the
+// result. Options.Progress is called at the start of each attempt: Done is the number of earlier attempts, and Total
+// the maximum. An attempt that cannot be judged is retried. The count restarts if Again switches to another failure.
 func Again(ctx context.Context, o Options, earlier *Result, n int) (Run, error) {
 	if n < 1 || n > len(earlier.Tried) {
 		return Run{}, fmt.Errorf("%s has no run %d (it has 1-%d)", earlier.Try, n, len(earlier.Tried))
@@ -38,7 +38,8 @@ func Again(ctx context.Context, o Options, earlier *Result, n int) (Run, error) 
 	return r, errors.Join(err, context.Cause(ctx), end())
 }
 
-// reopen opens an earlier try to repeat one of its runs, whose files will be in dir.
+// reopen creates a session with the settings of an earlier try, to repeat one of its runs. It also returns the cleared
+// directory for that run's files, and a cleanup function that the caller must call even after an error.
 func reopen(ctx context.Context, o Options, earlier *Result) (s *session, dir string, end func() error, err error) {
 	o.Settings = earlier.Settings
 	if err := o.resolve(ctx); err != nil {
@@ -52,11 +53,12 @@ func reopen(ctx context.Context, o Options, earlier *Result) (s *session, dir st
 		s.guard.close()
 		return removeLogin()
 	}
-	return s, dir, end, errors.Join(err, os.RemoveAll(dir)) // it may have what this run will not write
+	return s, dir, end, errors.Join(err, os.RemoveAll(dir)) // it may contain files that this run will not overwrite
 }
 
-// again is the command that repeats a run. It names the users, whose passwords are not stored.
-func (s *Settings) again(run int) string {
+// againCommand returns the command line that repeats a run. It includes a --user flag for each user, because passwords
+// are not stored.
+func (s *Settings) againCommand(run int) string {
 	command := fmt.Sprintf("oncelog try again %d", run)
 	for _, user := range s.Users {
 		command += fmt.Sprintf(" --user %s:PASSWORD", user.Name)
@@ -64,13 +66,13 @@ func (s *Settings) again(run int) string {
 	return command
 }
 
-// atSameRequest is the failure at the request that it hit in a run. Where a program has several
-// producers, or writes to several partitions, which of them comes first differs: so they are
-// named, if the run without failures, usual, has the same request. It has not where an id is
-// new at each start, or the client packs records into requests as they come.
+// atSameRequest returns f with its step narrowed to the request that it hit in run, so that a repetition hits the same
+// one. With several producers or partitions, the order of requests varies. So the step names the transactional ID and
+// the partition, provided that usual, the baseline run, has the same request. It does not if the ID changes at each
+// start, or if the client batches records as they arrive.
 func (f Failure) atSameRequest(run, usual []Line) Failure {
 	hit := slices.IndexFunc(run, func(l Line) bool { return l.Act != "" && l.stepAPI() == f.Step.API })
-	if hit < 0 || f.Step.Service != "" { // which is found by its name
+	if hit < 0 || f.Step.Service != "" { // a service step is identified by its name
 		return f
 	}
 	f.Step.Txid = knownTxid(run[hit].Txid, usual)
@@ -90,10 +92,11 @@ func (f Failure) atSameRequest(run, usual []Line) Failure {
 	return f
 }
 
-// atCommit is a kill that depends on the time as one at a commit, with the same effect each
-// time. A record is doubled if its work is done and not committed: before the next commit. It
-// is lost if it is committed and its work not done: after the last one. The time is that since
-// an answer, or what the client had fetched and packed into its Produce requests until then.
+// atCommit converts a timing-dependent kill into a kill at a commit, which does the same harm deterministically. If
+// effects has duplicates, the kill comes before the next commit, when the work is done but not committed. Otherwise it
+// comes after the last commit, when the offset is committed but the work is not done. A kill depends on timing if it
+// follows a response after a delay, or if it depends on how the client batched its Produce requests. A failure at
+// TxnOffsetCommit moves to EndTxn, and others are returned unchanged.
 func (f Failure) atCommit(effects []Wrong, t *trace, usual []Line) Failure {
 	if f.Step.API == "TxnOffsetCommit" {
 		return f.atEnd(t)
@@ -121,8 +124,8 @@ func (f Failure) atCommit(effects []Wrong, t *trace, usual []Line) Failure {
 	return f
 }
 
-// atEnd moves a failure from the commit of offsets to the end of the same transaction. Clients
-// send the commit before the records or after them; the end is always last.
+// atEnd returns f moved from a TxnOffsetCommit to the EndTxn of the same transaction. Clients commit offsets before or
+// after they send the records, but EndTxn is always last.
 func (f Failure) atEnd(t *trace) Failure {
 	end := Step{API: "EndTxn", Txid: f.Step.Txid, Nth: 1}
 	for _, then := range t.untilFailure {

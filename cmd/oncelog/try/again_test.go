@@ -66,7 +66,7 @@ func TestARepeatedRunComesAsFar(t *testing.T) {
 		commit.Nth = 1 + n%2
 		past := []tally{{Step: write}, {Step: commit}}
 		s.earlier = trace{untilFailure: past, inAll: past}
-		r := s.one(t.Context(), s.Store.RunFolder("try", n+1), n+1, Failure{Act: KillApplied, Step: write})
+		r := s.runOne(t.Context(), s.Store.RunFolder("try", n+1), n+1, Failure{Act: KillApplied, Step: write})
 		if r.Outcome != want {
 			t.Errorf("after %d commits, %s: %s, want it %s", commit.Nth, r.What, r.Result(), want)
 		}
@@ -88,7 +88,7 @@ func TestAMissedCommitGivesWayToTheFirstFailure(t *testing.T) {
 			s.earlier = trace{untilFailure: past, inAll: append(past, tally{Step: Step{API: "OffsetCommit", Topic: "orders"}})}
 			was := Run{N: 1, Outcome: Broken, Effects: []Wrong{{Effect: "receipts", Doubled: []string{"order-1"}}}}
 			f := Failure{Act: act, Step: write}
-			r := s.repetition(t.Context(), s.Store.RunFolder("try", 1), &was).cause(t.Context(), f, Failure{Act: KillBefore, Step: never})
+			r := s.repetition(t.Context(), s.Store.RunFolder("try", 1), &was).reproduce(t.Context(), f, Failure{Act: KillBefore, Step: never})
 			if r.Outcome != Broken || r.Failure != f || !slices.Equal(s.earlier.untilFailure, past) {
 				t.Errorf("%s: %s, held to %v; want records doubled by the first failure, held to %v",
 					r.What, r.Result(), s.earlier.untilFailure, past)
@@ -109,7 +109,7 @@ func TestEachAttemptIsTold(t *testing.T) {
 	}
 	was := Run{N: 1, Outcome: Broken, Effects: []Wrong{{Effect: "receipts", Lost: []string{"order-1"}}}}
 	f := Failure{Act: KillBefore, Step: Step{API: "Produce", Topic: "receipts", Nth: 1}}
-	r := s.repetition(t.Context(), s.Store.RunFolder("try", 1), &was).cause(t.Context(), f, f)
+	r := s.repetition(t.Context(), s.Store.RunFolder("try", 1), &was).reproduce(t.Context(), f, f)
 	want := []Progress{{Total: maxAttempts, Done: 0}, {Total: maxAttempts, Done: 1}, {Total: maxAttempts, Done: 2}}
 	if !slices.Equal(told, want) || r.Outcome != Kept {
 		t.Errorf("told %v, want %v; %s", told, want, r.Result())

@@ -8,53 +8,54 @@ import (
 	"slices"
 )
 
-// What a program does beside its requests takes a different time in each run. So a run that had
-// broken a guarantee, and does not do so again, begins anew.
+// Limits on the attempts to repeat a run. A program's timing varies between runs, so a run that once broke a guarantee
+// is retried if it does not break it again.
 const (
-	maxAttempts = 3   // runs that were judged
-	maxRaces    = 100 // the same, for a reused sequence: in Sarama it needs a race, which may come in one run of twenty
-	maxUnjudged = 3   // runs in a row that missed the step, crashed or did not end
-	maxDiverged = 3   // runs in which the program did not come to the same point
-	maxMoved    = 3   // runs that missed the step, after which another one is chosen
+	maxAttempts = 3   // judged runs
+	maxRaces    = 100 // judged runs for a reused sequence: Sarama needs a race for it, which may occur in one run of twenty
+	maxUnjudged = 3   // consecutive runs that missed the step, crashed or did not end
+	maxDiverged = 3   // runs in which the program did not reach the same point
+	maxMoved    = 3   // runs that missed the step, after which another step is chosen
 )
 
-// A repetition makes the attempts to repeat one run.
+// A repetition holds the state of the attempts to repeat one run.
 type repetition struct {
 	*session
 	was    *Run
-	dir    string            // has the files of the latest attempt
-	run    func(Failure) Run // makes one attempt
-	judged int               // attempts that were judged, also those before cause turned to another failure
-	other  *Run              // the first attempt that did other harm than was; its files are in aside()
+	dir    string            // contains the files of the latest attempt
+	run    func(Failure) Run // runs one attempt
+	judged int               // judged attempts, including those before reproduce switched to another failure
+	other  *Run              // the first attempt whose harm differs from that of was; its files are in asideDir()
 }
 
 func (s *session) repetition(ctx context.Context, dir string, was *Run) *repetition {
-	return &repetition{session: s, was: was, dir: dir, run: func(f Failure) Run { return s.one(ctx, dir, was.N, f) }}
+	return &repetition{session: s, was: was, dir: dir, run: func(f Failure) Run { return s.runOne(ctx, dir, was.N, f) }}
 }
 
-func (p *repetition) aside() string { return p.dir + "-aside" }
+func (p *repetition) asideDir() string { return p.dir + "-aside" }
 
-// repeat returns the attempt that did the same harm again, or else one that did other harm, or else the last one.
-// The files of that attempt are in dir.
+// repeat reruns the program with failure f, or with its fallback atCommit. It returns the attempt that reproduced the
+// original harm, or else one that did other harm, or else the last one. The files of that attempt are left in p.dir.
 func (p *repetition) repeat(ctx context.Context, f, atCommit Failure) (Run, error) {
-	r := p.cause(ctx, f, atCommit)
+	r := p.reproduce(ctx, f, atCommit)
 	if r.repeats(p.was) || p.other == nil {
 		r.Attempts = p.judged
-		return r, os.RemoveAll(p.aside())
+		return r, os.RemoveAll(p.asideDir())
 	}
 	p.other.Attempts = p.judged
-	return *p.other, replaceFolder(p.dir, p.aside())
+	return *p.other, replaceDir(p.dir, p.asideDir())
 }
 
-// cause causes the failure f again. If f is a timed kill, it causes atCommit instead. A program that commits
-// by a timer may never send that commit: then it causes f itself.
-func (p *repetition) cause(ctx context.Context, f, atCommit Failure) Run {
+// reproduce injects the failure f again and returns the last attempt. If f is a timed kill, it first tries the
+// equivalent atCommit instead. A program that commits on a timer may never send that commit; reproduce then falls back
+// to f.
+func (p *repetition) reproduce(ctx context.Context, f, atCommit Failure) Run {
 	past := p.earlier
-	past.untilFailure = slices.Clone(past.untilFailure) // retarget changes it
+	past.untilFailure = slices.Clone(past.untilFailure) // retarget modifies it
 	first := f
 	if f.Act == KillAnswered && atCommit != f {
 		first = atCommit
-		p.earlier = trace{} // it needs nothing but its step
+		p.earlier = trace{} // this failure depends only on its step
 	}
 	r := p.attempt(ctx, first, atCommit)
 	replaced := r.Failure.Act != f.Act || r.Failure.Step.API != f.Step.API
@@ -65,16 +66,15 @@ func (p *repetition) cause(ctx context.Context, f, atCommit Failure) Run {
 	return p.attempt(ctx, f, f)
 }
 
-// attempt runs the program until it breaks the same guarantee as in the run that is repeated,
-// or has shown that it does not. If it does not come to the same point, the failure at the
-// commit takes the place of f.
+// attempt runs the program with failure f until it breaks the same guarantee as the original run, or the attempts are
+// used up, and returns the last run. If the program repeatedly fails to reach the same point, atCommit replaces f.
 func (p *repetition) attempt(ctx context.Context, f, atCommit Failure) (r Run) {
 	var judged, unjudged, diverged, moved int
 	for total := p.was.attempts(); judged < total && unjudged < maxUnjudged; {
-		p.tell(Progress{Total: total, Done: judged})
+		p.reportProgress(Progress{Total: total, Done: judged})
 		p.earlier.strict = p.was.Outcome == Broken && diverged < maxDiverged
 		r = p.run(f)
-		counts := r.Outcome == Kept || r.Outcome == Broken // also without a failure
+		counts := r.Outcome == Kept || r.Outcome == Broken // even if the run had no failure
 		if counts {
 			p.judged++
 		}
@@ -110,26 +110,26 @@ func (p *repetition) attempt(ctx context.Context, f, atCommit Failure) (r Run) {
 	return r
 }
 
-// keepHarm remembers the first attempt that broke a guarantee, so that later attempts cannot hide it.
+// keepHarm saves r and its files if it is the first attempt that broke a guarantee, so that later attempts cannot hide it.
 func (p *repetition) keepHarm(r Run) error {
 	if r.Outcome != Broken || p.other != nil {
 		return nil
 	}
-	if err := replaceFolder(p.aside(), p.dir); err != nil {
+	if err := replaceDir(p.asideDir(), p.dir); err != nil {
 		return err
 	}
 	p.other = &r
 	return nil
 }
 
-func replaceFolder(old, with string) error {
+func replaceDir(old, with string) error {
 	if err := os.RemoveAll(old); err != nil {
 		return err
 	}
 	return os.Rename(with, old)
 }
 
-// attempts is how many runs are judged at most to repeat this one.
+// attempts returns the maximum number of judged attempts to make when repeating r.
 func (r *Run) attempts() int {
 	switch {
 	case r.Outcome != Broken:
@@ -144,7 +144,8 @@ func (r *Run) reusedSequence() bool {
 	return slices.ContainsFunc(r.Causes, func(c Cause) bool { return c.Name == reusedSequence })
 }
 
-// repeats says that a run shows the harm of another. Only a loss repeats a reused sequence: duplicates come without it, too.
+// repeats reports whether r shows the same kind of harm as the earlier run was. A reused sequence is reproduced only by
+// a loss, because duplicates also occur without it.
 func (r *Run) repeats(was *Run) bool {
 	return r.Stops != nil && was.Stops != nil || alike(r.Effects, was.Effects) && (r.lost() || !was.reusedSequence())
 }

@@ -71,8 +71,8 @@ func TestAttempts(t *testing.T) {
 		if story, err := readStory(p.dir); err != nil || story[0].Ms != float64(r.N) {
 			t.Errorf("%s: the story is %v, %v; want that of attempt %d", name, story, err, r.N)
 		}
-		if _, err := os.Stat(p.aside()); !os.IsNotExist(err) {
-			t.Errorf("%s: %s is left (%v)", name, p.aside(), err)
+		if _, err := os.Stat(p.asideDir()); !os.IsNotExist(err) {
+			t.Errorf("%s: %s is left (%v)", name, p.asideDir(), err)
 		}
 	}
 }

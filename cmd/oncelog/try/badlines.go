@@ -9,11 +9,12 @@ import (
 	"unicode"
 )
 
-// clientPosition is in lines in which Java's client tells from where it reads. They are about no record.
+// clientPosition marks the log lines in which the Java client prints its fetch position. They do not refer to a record.
 const clientPosition = "FetchPosition"
 
-// linesAbout looks for lines that name a bad record. Many programs print a line for each record. So a line reports
-// a problem only if it has a word that no line about a good record has. report is the first that does.
+// linesAbout searches a program's output for lines that mention the bad record w. Many programs print a line for every
+// record, so a line counts as a problem report only if it has a word that no line about a good record has. report is
+// the first such line, or "". usual reports whether w also has an ordinary line, like those of good records.
 func linesAbout(text []byte, w *watched, good []watched, topics []string) (usual bool, report string) {
 	known := map[string]bool{}
 	for _, word := range lettersOnly(w.name + " " + string(w.value)) {
@@ -46,10 +47,11 @@ func linesAbout(text []byte, w *watched, good []watched, topics []string) (usual
 	return usual, report
 }
 
-// pattern finds lines that name a record: by its key, or by topic, partition and offset, as "orders-0@7" does.
+// pattern returns a regular expression for lines that mention the record: by its key, or by topic, partition and
+// offset, as in "orders-0@7".
 func (w *watched) pattern(topics []string) *regexp.Regexp {
 	var ways []string
-	if strings.ContainsFunc(w.name, unicode.IsLetter) || len(w.name) > 3 { // else it may be any number
+	if strings.ContainsFunc(w.name, unicode.IsLetter) || len(w.name) > 3 { // a short numeric key could match any number
 		ways = append(ways, `(^|[^\pL\pN])`+regexp.QuoteMeta(w.name)+`($|[^\pL\pN])`)
 	}
 	for _, topic := range topics {
@@ -60,7 +62,8 @@ func (w *watched) pattern(topics []string) *regexp.Regexp {
 	return regexp.MustCompile(`(?i)` + strings.Join(ways, "|"))
 }
 
-// lettersOnly lists the words of a text that have three letters or more, and no digits: others may be numbers or IDs.
+// lettersOnly returns, in lower case, the words of text that have at least three letters and no digits. Other words may
+// be numbers or IDs.
 func lettersOnly(text string) []string {
 	words := strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
 	return slices.DeleteFunc(words, func(word string) bool { return len(word) < 3 || strings.ContainsFunc(word, unicode.IsDigit) })

@@ -11,33 +11,35 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// MinWithBad is how many records with results of their own are needed, so that each bad one has good neighbors.
+// MinWithBad is the minimum number of input records with distinct results that the bad-records run needs, so that each
+// bad record has good neighbors.
 const MinWithBad = 6
 
-// schemaID is what serializers for a schema registry put before a value: a zero, and the number of the schema.
+// schemaID is the prefix that schema registry serializers put before a value: a zero byte and the schema ID.
 const schemaID = "\x00\x00\x01\x86\xa2"
 
-// A watched record has results of its own, which tell what became of it.
+// A watched record is an input record with results of its own, so that the bad-records run can track it.
 type watched struct {
-	name   string // by which results name it
+	name   string // the key by which results refer to it
 	offset int64
 	value  []byte
-	flaw   string // what is wrong with its value; "": it is good
+	flaw   string // the defect of its value; "" for a good record
 }
 
-// A badRun is the run in which the program meets two records that it cannot read. All records are in one
-// partition. The last one is written late: it shows whether the program goes on.
+// A badRun is the run in which the program receives two unreadable records. All records are in one partition. The last
+// one is written late, to show whether the program continues.
 type badRun struct {
 	*trial
 	watched []watched
-	last    *kgo.Record // nil: it is written
-	crashes string      // how the program ended again and again; "": it did not
+	last    *kgo.Record // nil once it is written
+	crashes string      // describes the program's repeated exits; "" if there were none
 }
 
-// tryBadRecords is run n. It says what the program does with records that it cannot read.
+// tryBadRecords runs the program on input with two unreadable records, as run n with its files in dir, and returns how
+// the program handled them. A run that fails has the outcome BadUnknown; the error is non-nil only if ctx ends.
 func (s *session) tryBadRecords(ctx context.Context, dir string, n int) (*BadRecords, error) {
-	s.tell(Progress{BadRecords: true})
-	s.beside = false
+	s.reportProgress(Progress{BadRecords: true})
+	s.concurrent = false
 	settings := s.result.Settings
 	settings.inOrder = true
 	b := &badRun{trial: s.laterTrial(dir)}
@@ -56,7 +58,7 @@ func (s *session) tryBadRecords(ctx context.Context, dir string, n int) (*BadRec
 	return r, nil
 }
 
-// BadRecordsAgain repeats the run with bad records of an earlier try.
+// BadRecordsAgain repeats the bad-records run of an earlier try and returns its result.
 func BadRecordsAgain(ctx context.Context, o Options, earlier *Result) (*BadRecords, error) {
 	s, dir, end, err := reopen(ctx, o, earlier)
 	if err != nil {
@@ -70,7 +72,7 @@ func (b *badRun) run(ctx context.Context) (*BadRecords, error) {
 	if err := b.prepare(ctx); err != nil {
 		return nil, err
 	}
-	if err := b.spoil(); err != nil {
+	if err := b.corruptInput(); err != nil {
 		return nil, err
 	}
 	if b.phase == working {
@@ -92,12 +94,13 @@ func (b *badRun) run(ctx context.Context) (*BadRecords, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.advise(b.bad(), restarts(b.cluster.traffic.story()))
+	r.advise(b.bad(), offsetsAtCrashes(b.cluster.traffic.story()))
 	return r, nil
 }
 
-// spoil breaks two records of the input, and puts the last one aside.
-func (b *badRun) spoil() error {
+// corruptInput corrupts the values of two input records, moves all records to partition 0, and holds the last one back
+// in b.last. It returns an error if too few records have distinct results.
+func (b *badRun) corruptInput() error {
 	m, err := b.matcher()
 	if err != nil {
 		return err
@@ -148,7 +151,7 @@ func (b *badRun) spoil() error {
 	return nil
 }
 
-// nameOf is how results name a record; "" if none does.
+// nameOf returns the key by which the results of the baseline run refer to r, or "" if none does.
 func (b *badRun) nameOf(m *matcher, r *kgo.Record) string {
 	hasResults := func(name string) bool {
 		return slices.ContainsFunc(b.learned.Yields, func(y Yield) bool { return y.Counts[name] > 0 })
@@ -162,14 +165,14 @@ func (b *badRun) nameOf(m *matcher, r *kgo.Record) string {
 	return ""
 }
 
-// play runs the program until it has processed the good records, or has shown that it does not. One that
-// ends by itself is started again, like in other runs. One that does not go on is restarted once.
+// play runs the program until it has processed the good records, or has shown that it will not. A program that exits is
+// restarted, as in other runs. One that makes no progress is restarted once.
 func (b *badRun) play(ctx context.Context) error {
 	if _, err := b.start(); err != nil {
 		return err
 	}
 	for restarted := false; ; restarted = true {
-		goesOn, err := b.workOff(ctx)
+		goesOn, err := b.awaitLastRecord(ctx)
 		var own *programError
 		if errors.As(err, &own) {
 			b.crashes = own.why
@@ -196,9 +199,9 @@ func (b *badRun) play(ctx context.Context) error {
 	}
 }
 
-// workOff waits until the program has processed the last record. goesOn is false if it ends before, or does not
-// in half of the time that other runs have.
-func (b *badRun) workOff(ctx context.Context) (goesOn bool, err error) {
+// awaitLastRecord writes the withheld last record once the program is idle, and waits until the program has processed
+// it. goesOn is false if the program exits first, or needs more than half of the usual timeout.
+func (b *badRun) awaitLastRecord(ctx context.Context) (goesOn bool, err error) {
 	half := *b.settings
 	half.Timeout /= 2
 	within, cancel := half.bound(ctx, b.learned)
@@ -232,7 +235,7 @@ func (b *badRun) workOff(ctx context.Context) (goesOn bool, err error) {
 	}
 }
 
-// processed says that a good record has all its results.
+// processed reports whether got contains all results that the record w has in the baseline run.
 func (b *badRun) processed(w *watched, got []Yield) bool {
 	for i, want := range b.learned.Yields {
 		if got[i].Counts[w.name] < want.Counts[w.name] {
@@ -242,19 +245,19 @@ func (b *badRun) processed(w *watched, got []Yield) bool {
 	return true
 }
 
-// bad lists the records that cannot be read.
+// bad returns the corrupted records.
 func (b *badRun) bad() []watched {
 	return slices.DeleteFunc(slices.Clone(b.watched), func(w watched) bool { return w.flaw == "" })
 }
 
-// good lists a few of the others. What the program prints about them is the same for all.
+// good returns up to five uncorrupted records. That is enough, because the program prints the same kind of line for each.
 func (b *badRun) good() []watched {
 	const enough = 5
 	all := slices.DeleteFunc(slices.Clone(b.watched), func(w watched) bool { return w.flaw != "" })
 	return all[:min(len(all), enough)]
 }
 
-// missing lists the good records that are not processed.
+// missing returns the good records that lack results in got.
 func (b *badRun) missing(got []Yield) (all []watched) {
 	for _, w := range b.watched {
 		if w.flaw == "" && !b.processed(&w, got) {
@@ -264,7 +267,8 @@ func (b *badRun) missing(got []Yield) (all []watched) {
 	return all
 }
 
-// judge compares the results with those of good records.
+// judge classifies how the program handled the bad records, from its results got, its printed output and the topics
+// that it wrote to.
 func (b *badRun) judge(ctx context.Context, got []Yield) (*BadRecords, error) {
 	missing := b.missing(got)
 	if !b.processed(&b.watched[len(b.watched)-1], got) {
@@ -281,26 +285,27 @@ func (b *badRun) judge(ctx context.Context, got []Yield) (*BadRecords, error) {
 	if err != nil {
 		return nil, err
 	}
-	var fates []badFate
+	var fates []badResult
 	for _, w := range b.bad() {
-		f := badFate{watched: w}
-		if f.topics, err = b.asides(ctx, &w); err != nil {
+		f := badResult{watched: w}
+		if f.topics, err = b.asideTopics(ctx, &w); err != nil {
 			return nil, err
 		}
 		if len(f.topics) == 0 {
 			f.topics, f.givenUp = deadLetterTopicsOf(&w, letters), true
 		}
 		_, f.report = linesAbout(said, &w, b.good(), b.settings.Inputs)
-		if f.processed, err = b.tookForGood(ctx, &w, got); err != nil {
+		if f.processed, err = b.processedAsGood(ctx, &w, got); err != nil {
 			return nil, err
 		}
 		fates = append(fates, f)
 	}
-	return sumUp(fates), nil
+	return summarizeBad(fates), nil
 }
 
-// tookForGood says that a bad record has results. A copy of it is one, and a line that reports a problem with it is none.
-func (b *badRun) tookForGood(ctx context.Context, w *watched, got []Yield) (bool, error) {
+// processedAsGood reports whether the program produced results for the bad record w. A copy of the record in an output
+// topic counts as a result; a line that reports a problem with it does not.
+func (b *badRun) processedAsGood(ctx context.Context, w *watched, got []Yield) (bool, error) {
 	isCopy := func(r *kgo.Record) bool { return bytes.Equal(r.Value, w.value) }
 	for i, y := range got {
 		counted := y.Counts[w.name] > 0 && b.learned.Yields[i].Counts[w.name] > 0
@@ -313,7 +318,7 @@ func (b *badRun) tookForGood(ctx context.Context, w *watched, got []Yield) (bool
 			counted, _ = linesAbout(text, w, b.good(), b.settings.Inputs)
 		}
 		if !counted && isTopic {
-			copied, err := b.has(ctx, y.Effect, isCopy)
+			copied, err := b.topicContains(ctx, y.Effect, isCopy)
 			if err != nil {
 				return false, err
 			}
@@ -326,8 +331,8 @@ func (b *badRun) tookForGood(ctx context.Context, w *watched, got []Yield) (bool
 	return false, nil
 }
 
-// asides lists the topics that have a bad record, and to which the program writes nothing else.
-func (b *badRun) asides(ctx context.Context, w *watched) (topics []string, err error) {
+// asideTopics returns the topics to which the program wrote the bad record w, and to which it writes nothing in the baseline run.
+func (b *badRun) asideTopics(ctx context.Context, w *watched) (topics []string, err error) {
 	isAbout := func(r *kgo.Record) bool {
 		return mentions(string(r.Key), w.name) || mentions(string(r.Value), w.name) || bytes.Equal(r.Value, w.value)
 	}
@@ -335,7 +340,7 @@ func (b *badRun) asides(ctx context.Context, w *watched) (topics []string, err e
 		if b.learned.writesTo(topic) {
 			continue
 		}
-		found, err := b.has(ctx, topic, isAbout)
+		found, err := b.topicContains(ctx, topic, isAbout)
 		if err != nil {
 			return nil, err
 		}
@@ -346,13 +351,13 @@ func (b *badRun) asides(ctx context.Context, w *watched) (topics []string, err e
 	return topics, nil
 }
 
-// has says that a topic has such a record.
-func (b *badRun) has(ctx context.Context, topic string, wanted func(*kgo.Record) bool) (found bool, err error) {
+// topicContains reports whether topic has a committed record for which wanted returns true.
+func (b *badRun) topicContains(ctx context.Context, topic string, wanted func(*kgo.Record) bool) (found bool, err error) {
 	err = b.cluster.read(ctx, topic, kgo.ReadCommitted(), func(r *kgo.Record) { found = found || wanted(r) })
 	return found, err
 }
 
-// readPrinted reads all that the program has printed.
+// readPrinted returns the program's stdout followed by its stderr.
 func (b *badRun) readPrinted() ([]byte, error) {
 	out, err := b.printed.text(b.printed.stdout)
 	if err != nil {

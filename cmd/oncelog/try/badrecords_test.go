@@ -141,13 +141,13 @@ func TestLinesAboutBadRecords(t *testing.T) {
 func TestTheWorstOutcomeIsNamed(t *testing.T) {
 	cut := watched{name: "order-8", flaw: "cut off"}
 	foreign := watched{name: "order-16", flaw: "not UTF-8"}
-	for want, fates := range map[string][]badFate{
+	for want, fates := range map[string][]badResult{
 		"skips [order-16] []":                 {{watched: cut, processed: true}, {watched: foreign}},
 		"skips [order-8] []":                  {{watched: cut}, {watched: foreign, topics: []string{"dlt"}}},
 		"processes [order-8] []":              {{watched: cut, processed: true}, {watched: foreign, report: "no order-16"}},
 		"puts-aside [order-8 order-16] [dlt]": {{watched: cut, report: "no order-8"}, {watched: foreign, topics: []string{"dlt"}}},
 	} {
-		r := sumUp(fates)
+		r := summarizeBad(fates)
 		if got := fmt.Sprint(r.Outcome, " ", r.Keys, " ", r.Topics); got != want {
 			t.Errorf("%s, want %s", got, want)
 		}
@@ -188,7 +188,7 @@ func TestCrashesAtBadRecordsAreTold(t *testing.T) {
 			"The program stops at order-8.",
 		},
 	} {
-		c.advise(bad, restarts(c.story))
+		c.advise(bad, offsetsAtCrashes(c.story))
 		if c.Crashes != c.crashes || c.What != c.what || c.BadRecords.title() != c.title || c.Advice == "" {
 			t.Errorf("%s: %s: %+v", name, c.BadRecords.title(), c.BadRecords)
 		}

@@ -10,37 +10,37 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// BadRecords is what the program does with records that it cannot read.
+// BadRecords describes how the program handles records that it cannot read.
 type BadRecords struct {
 	Run     int        `json:"run"`
 	Outcome BadOutcome `json:"outcome"`
-	Keys    []string   `json:"keys"`              // of the bad records that came to this
+	Keys    []string   `json:"keys"`              // of the bad records with this outcome
 	Lost    []string   `json:"lost,omitempty"`    // keys of good records that were not processed
-	Topics  []string   `json:"topics,omitempty"`  // that have the bad records
-	Crashes int        `json:"crashes,omitempty"` // how often it ended with an error. After each, it was started again
+	Topics  []string   `json:"topics,omitempty"`  // topics that received the bad records
+	Crashes int        `json:"crashes,omitempty"` // number of exits with an error, each followed by a restart
 	What    string     `json:"what"`              // what happened, in sentences
 	Advice  string     `json:"advice,omitempty"`  // what to do
 	Seconds float64    `json:"seconds"`
 }
 
-// A BadOutcome is what becomes of bad records, and of those behind them.
+// A BadOutcome classifies what happens to bad records and to the records after them.
 type BadOutcome string
 
 // The outcomes, the worst first.
 const (
 	BadStops       BadOutcome = "stops"        // the program never gets past a bad record
-	BadLosesOthers BadOutcome = "loses-others" // it goes on, but good records are missing
-	BadSkipped     BadOutcome = "skips"        // nothing tells which records it has left out
-	BadProcessed   BadOutcome = "processes"    // it has not noticed that they are bad
-	BadPutAside    BadOutcome = "puts-aside"   // another topic has them, or a line that it printed names them
+	BadLosesOthers BadOutcome = "loses-others" // it continues, but good records are missing
+	BadSkipped     BadOutcome = "skips"        // it drops them without a trace
+	BadProcessed   BadOutcome = "processes"    // it does not notice that they are bad
+	BadPutAside    BadOutcome = "puts-aside"   // it writes them to another topic, or prints a line that identifies them
 	BadUnknown     BadOutcome = "unknown"      // the run could not be judged
 )
 
-// endedWell is the detail of a start that ended without an error.
+// endedWell is the Line.Detail of an instance that exited without an error.
 const endedWell = "exit code 0"
 
-// badWords say an outcome in large letters, and what to do.
-var badWords = map[BadOutcome]struct{ title, advice string }{
+// badTexts holds the headline and the advice for each outcome.
+var badTexts = map[BadOutcome]struct{ title, advice string }{
 	BadStops: {"STOPS FOR EVER", "Catch the error, write the record to a dead-letter topic, and go on with the next one."},
 	BadLosesOthers: {"LOSES GOOD RECORDS",
 		"Catch the error of each record by itself, and commit an offset only after the work for all records before it."},
@@ -51,27 +51,28 @@ var badWords = map[BadOutcome]struct{ title, advice string }{
 	BadUnknown:   {title: "NOT KNOWN"},
 }
 
-// title says the outcome in large letters.
+// title returns the outcome as an uppercase headline.
 func (r *BadRecords) title() string {
 	if r.needsRestarts() {
-		return "CRASHES, THEN " + badWords[r.Outcome].title
+		return "CRASHES, THEN " + badTexts[r.Outcome].title
 	}
-	return badWords[r.Outcome].title
+	return badTexts[r.Outcome].title
 }
 
-// needsRestarts says that the program went on only because it was started again.
+// needsRestarts reports whether the program crashed, and got past the bad records only because it was restarted.
 func (r *BadRecords) needsRestarts() bool {
 	return r.Crashes > 0 && r.Outcome != BadStops && r.Outcome != BadUnknown
 }
 
-// advise says what to do. The program may have ended with errors: the next starts have then gone on from these offsets.
+// advise sets r.Advice and r.Crashes, and adds a sentence to r.What if the program needed restarts. restartedAt holds,
+// for each crash, the offset from which the next instance continued.
 func (r *BadRecords) advise(bad []watched, restartedAt []int64) {
-	r.Advice = badWords[r.Outcome].advice
+	r.Advice = badTexts[r.Outcome].advice
 	r.Crashes = len(restartedAt)
 	if !r.needsRestarts() {
 		return
 	}
-	r.Advice = badWords[BadStops].advice
+	r.Advice = badTexts[BadStops].advice
 	when := protocol.Count(r.Crashes, "time")
 	switch {
 	case !slices.ContainsFunc(bad, func(w watched) bool { return !slices.Contains(restartedAt, w.offset+1) }):
@@ -82,9 +83,9 @@ func (r *BadRecords) advise(bad []watched, restartedAt []int64) {
 	r.What = fmt.Sprintf("The program ended with an error %s, and went on only because it was started again. %s", when, r.What)
 }
 
-// restarts lists what the program had committed each time that it ended with an error; -1: nothing. All records are in
-// the first partition.
-func restarts(story []Line) (offsets []int64) {
+// offsetsAtCrashes returns, for each exit of the program with an error, the offset that it had committed in partition
+// 0, or -1 if it had committed none. The bad-records run has all records in that partition.
+func offsetsAtCrashes(story []Line) (offsets []int64) {
 	committed := int64(-1)
 	for i := range story {
 		l := &story[i]
@@ -102,14 +103,15 @@ func restarts(story []Line) (offsets []int64) {
 	return offsets
 }
 
-// Breaks says that good records were not processed, though the expected guarantee excludes that.
+// Breaks reports whether good records went unprocessed although the expected guarantee forbids losses.
 func (r *BadRecords) Breaks(expected Guarantee) bool {
 	missing := Wrong{Lost: r.Lost}
 	return missing.breaks(expected)
 }
 
-// stops says at which bad record the program stands: the first one behind all that it has processed. If it has
-// processed nothing, it works on many records at once, and it may be any.
+// stops returns the BadStops result for a program that never processed the missing records. It blames the first bad
+// record after the last processed one. If the program processed nothing, it works in batches, and all bad records are
+// named.
 func (b *badRun) stops(missing []watched) *BadRecords {
 	furthest := int64(-1)
 	for _, w := range b.watched {
@@ -144,16 +146,16 @@ func (b *badRun) losesOthers(missing []watched) *BadRecords {
 	}
 }
 
-// A badFate is what became of a bad record where all good ones were processed.
-type badFate struct {
+// A badResult describes what happened to one bad record in a run that processed all good ones.
+type badResult struct {
 	watched
-	processed bool     // as if it was good
-	topics    []string // that have it, and no results
-	givenUp   bool     // its share group has written it there, and not the program
-	report    string   // a line that the program printed about it; "": none
+	processed bool     // as if it were good
+	topics    []string // topics that received it and that get no regular results
+	givenUp   bool     // the share group wrote it there, not the program
+	report    string   // a line that the program printed about it, or ""
 }
 
-func (f *badFate) outcome() BadOutcome {
+func (f *badResult) outcome() BadOutcome {
 	switch {
 	case len(f.topics) > 0:
 		return BadPutAside
@@ -165,19 +167,19 @@ func (f *badFate) outcome() BadOutcome {
 	return BadSkipped
 }
 
-// sumUp says what became of the bad records. The worst names the outcome.
-func sumUp(fates []badFate) *BadRecords {
-	rank := func(f badFate) int {
+// summarizeBad combines the results for single bad records into one BadRecords. The worst of them determines the outcome.
+func summarizeBad(results []badResult) *BadRecords {
+	rank := func(f badResult) int {
 		return slices.Index([]BadOutcome{BadSkipped, BadProcessed, BadPutAside}, f.outcome())
 	}
-	slices.SortStableFunc(fates, func(a, b badFate) int { return cmp.Compare(rank(a), rank(b)) })
-	r := &BadRecords{Outcome: fates[0].outcome()}
-	for len(fates) > 0 {
-		first := fates[0]
+	slices.SortStableFunc(results, func(a, b badResult) int { return cmp.Compare(rank(a), rank(b)) })
+	r := &BadRecords{Outcome: results[0].outcome()}
+	for len(results) > 0 {
+		first := results[0]
 		var came []watched
-		for len(fates) > 0 && fates[0].sentence() == first.sentence() {
-			came = append(came, fates[0].watched)
-			fates = fates[1:]
+		for len(results) > 0 && results[0].sentence() == first.sentence() {
+			came = append(came, results[0].watched)
+			results = results[1:]
 		}
 		if first.outcome() == r.Outcome {
 			r.Keys = append(r.Keys, namesOf(came)...)
@@ -193,12 +195,12 @@ func sumUp(fates []badFate) *BadRecords {
 }
 
 const (
-	theRecords = "{records}" // stands for the bad records in a sentence
+	theRecords = "{records}" // placeholder for the bad records in a sentence
 	reported   = "The program left out " + theRecords + ", and said so."
 )
 
-// sentence says what the program did with the record.
-func (f *badFate) sentence() string {
+// sentence returns a sentence that describes what happened to the record, with the placeholder theRecords in place of its name.
+func (f *badResult) sentence() string {
 	switch {
 	case len(f.topics) > 0 && f.givenUp:
 		return "The share group gave up " + theRecords + ", with dead letters in " + strings.Join(f.topics, " and ") + "."
@@ -212,10 +214,10 @@ func (f *badFate) sentence() string {
 	return "The program skipped " + theRecords + ". No other topic has the record, and no line that was printed says which one it was."
 }
 
-// maxReport is how much of a line that reports a bad record is shown.
+// maxReport limits the displayed length of a line that reports a bad record.
 const maxReport = 300
 
-// describe names bad records and their flaws.
+// describe formats each record as "name (flaw)", and joins them with the separator between.
 func describe(all []watched, between string) string {
 	var texts []string
 	for _, w := range all {
@@ -231,7 +233,7 @@ func namesOf(all []watched) (names []string) {
 	return names
 }
 
-// Write tells what the program does with bad records.
+// Write prints the outcome, its description and the advice to w as text.
 func (r *BadRecords) Write(w io.Writer) {
 	fmt.Fprintf(w, "  bad records  %s\n  run %-3d %s\n", r.title(), r.Run, r.What)
 	if r.Advice != "" {

@@ -19,9 +19,9 @@ import (
 )
 
 const (
-	// maxCalls is how many effects of calls a run keeps. A program that makes more never ends.
+	// maxCalls limits the calls that a run records. A program that makes more will never finish.
 	maxCalls = 200_000
-	// maxIdempotencyKey is how much of a key the story has.
+	// maxIdempotencyKey limits the length of a key in the story.
 	maxIdempotencyKey = 100
 )
 
@@ -32,18 +32,19 @@ type call struct {
 	text    string // method, path and body
 }
 
-// A callLog has the calls that took effect in a run, over all starts of the program.
+// A callLog holds the calls that took effect in a run, from all instances of the program.
 type callLog struct {
 	mu     sync.Mutex // guards the fields below
 	calls  []call
-	keys   map[idempotencyKey]call // the first call with each
+	keys   map[idempotencyKey]call // the first call with each key
 	reused string                  // describes the first key that came with two different calls
 }
 
 // An idempotencyKey is valid for one endpoint of a service.
 type idempotencyKey struct{ service, endpoint, key string }
 
-// add counts a call, unless one with the same Idempotency-Key came before.
+// add records a call, unless an earlier call had the same non-empty Idempotency-Key or the log is full. It also notes
+// the first key that is reused for a different call.
 func (c *callLog) add(one call, key idempotencyKey) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -64,7 +65,7 @@ func (c *callLog) add(one call, key idempotencyKey) {
 	}
 }
 
-// of returns the calls of a service that took effect.
+// of returns the calls to service that took effect.
 func (c *callLog) of(service string) []call {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -81,7 +82,8 @@ func (c *callLog) checkKeys() error {
 	return &programError{c.reused + ", so the second call had no effect. Derive the key from the id of the record"}
 }
 
-// openCalls opens the HTTP service of a variable for one start of the program.
+// openCalls starts the mock HTTP service for the --calls variable name, for the instance with the number program. m
+// finds the input record that a call refers to.
 func (t *trial) openCalls(program int, name string, m *matcher) (*service, error) {
 	l, err := relay.Listen()
 	if err != nil {
@@ -106,14 +108,15 @@ func (t *trial) openCalls(program int, name string, m *matcher) (*service, error
 	server := &http.Server{
 		Handler:           http.HandlerFunc(serve),
 		ReadHeaderTimeout: time.Minute,
-		ErrorLog:          slog.NewLogLogger(slog.DiscardHandler, slog.LevelError), // about connections that a failure has cut
+		ErrorLog:          slog.NewLogLogger(slog.DiscardHandler, slog.LevelError), // errors about connections that a failure has cut
 	}
-	go func() { _ = server.Serve(l) }() // it returns when the program's start closes the server
+	go func() { _ = server.Serve(l) }() // returns when the instance's services are closed
 	s.close = server.Close
 	return s, nil
 }
 
-// serveCall lets a call take effect and responds, as far as the failures allow. An abort closes the connection.
+// serveCall handles one call to the mock service: it calls takeEffect and writes the response, subject to the injected
+// faults. If a fault loses the request or the response, it aborts the handler, which closes the connection.
 func (t *trial) serveCall(w http.ResponseWriter, r *http.Request, s *service, x *exchange, takeEffect func()) {
 	if !x.Send(r.Context()) {
 		panic(http.ErrAbortHandler)
@@ -136,8 +139,8 @@ func (t *trial) serveCall(w http.ResponseWriter, r *http.Request, s *service, x 
 	_, _ = io.WriteString(w, body) // the program is gone, or the status has no body
 }
 
-// recordOfCall returns the input record that a call names in its body, its URL or its Idempotency-Key; "" for none. The
-// calls of a producer stand for themselves.
+// recordOfCall returns the key of the input record that an HTTP call mentions in its body, its URL or its
+// Idempotency-Key key, or "" if there is none. If the program has no input, the text of the call serves as the key.
 func recordOfCall(m *matcher, r *http.Request, body []byte, key string) string {
 	texts := []string{string(body), r.URL.RequestURI(), key}
 	for _, text := range texts[:2] {

@@ -11,32 +11,34 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 )
 
-// explain says what a mistake is, and what to do, in the words of the program's client.
+// explain returns the Cause for the mistake with the given name in a run: its description, and advice in the terms of
+// the program's client library.
 func (e *evidence) explain(name string, run int) Cause {
 	m, known := mistakes[name]
 	if !known {
 		m = serviceMistakes[name]
 	}
-	said := clientWords(e.client).say(m.remedy, len(e.outputs) > 0)
+	said := clientWords(e.client).advice(m.remedy, len(e.outputs) > 0)
 	return Cause{Name: name, Run: run, What: m.what, Advice: cmp.Or(said, m.advice)}
 }
 
-// evidence is what a run has recorded, as far as causes are found in it.
+// evidence holds the data of a run from which causes are derived.
 type evidence struct {
 	story        []Line
 	input        []*kgo.Record
 	outputs      []string // topics
 	commitsEarly bool     // Learned.CommitsFirst
 	commitsNever bool     // Learned.NeverCommits
-	fromEnd      bool     // a program asked for the end of its input
+	fromEnd      bool     // an instance requested the end offset of its input
 	producer     bool     // there is no input topic
-	posted       bool     // the input comes by HTTP
+	posted       bool     // the input is sent by HTTP
 	remembers    bool     // Learned.Remembers
-	topics       int      // that get the input
+	topics       int      // number of input topics
 	client       string   // Client.Name
 }
 
-// causes names the mistakes that a run shows. What is not recognised has no cause.
+// causes returns the mistakes that explain the losses and duplicates in wrong, for the given run. Harm that matches no
+// known mistake has no cause.
 func (e *evidence) causes(run int, wrong []Wrong) (found []Cause) {
 	add := func(name, effect string, harm Harm, seen ...string) {
 		if e.inShareGroup() {
@@ -76,16 +78,17 @@ func (e *evidence) causes(run int, wrong []Wrong) (found []Cause) {
 	return found
 }
 
-// lost finds why an input record has no effect.
+// lost returns the name of the mistake that explains why the input record key has no result, or "" if none is
+// recognized. inTopic reports whether the output is a Kafka topic.
 func (e *evidence) lost(key string, inTopic bool) string {
 	writes, commit := e.writes(key), e.committed(key)
-	if inTopic && e.unstored(writes, commit) {
+	if inTopic && e.assumedStored(writes, commit) {
 		return "acks"
 	}
 	if e.producer {
 		return "gives-up"
 	}
-	// On a busy machine, a program whose timer commits can commit late, so one run shows little.
+	// On a busy machine, a program that commits on a timer can commit late, so one run proves little.
 	_, workedFirst := e.commits()
 	switch {
 	case !e.inGroup():
@@ -115,50 +118,53 @@ func endsInFailure(writes []*Line) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(last)), (*Line).failed)
 }
 
-// unstored says that the program took a record for stored when it had only been sent. What was not
-// sent before its offset was committed is lost with any acks, if the program is killed. A run shows that only of a
-// program that always commits first: a write with acks=0 may be on its way for longer than the commit after it.
-func (e *evidence) unstored(writes []*Line, commit *Line) bool {
+// assumedStored reports whether a loss is explained by acks=0 or acks=1: the program treated a record as stored when it
+// had only been sent. writes are the record's Produce requests, and commit is the commit of its offset, or nil.
+//
+// A record whose offset is committed before it is sent is lost in a kill with any acks. A run proves that only for a
+// program that always commits first, because a write with acks=0 can be overtaken by the commit that follows it.
+func (e *evidence) assumedStored(writes []*Line, commit *Line) bool {
 	isOutput := func(topic string) bool { return slices.Contains(e.outputs, topic) }
-	blindly := func(l Line) bool { return !l.wantsAnswer() && slices.ContainsFunc(l.topics(), isOutput) }
+	blindly := func(l Line) bool { return !l.expectsResponse() && slices.ContainsFunc(l.topics(), isOutput) }
 	if !e.commitsEarly && slices.ContainsFunc(e.story, blindly) {
 		return true
 	}
 	if len(writes) == 0 {
-		// What a producer with acks=0 sends on a connection that has failed shows nowhere.
-		return slices.ContainsFunc(e.story, func(l Line) bool { return !l.wantsAnswer() && l.failed() })
+		// Records that a producer with acks=0 sends on a failed connection leave no trace.
+		return slices.ContainsFunc(e.story, func(l Line) bool { return !l.expectsResponse() && l.failed() })
 	}
 	return slices.ContainsFunc(writes, func(l *Line) bool {
 		killed := l.Act != "" && l.Hangs
-		return l.Acks == 1 && l.OK() || !l.wantsAnswer() && !(killed && commit != nil && commit.precedes(l))
+		return l.Acks == 1 && l.OK() || !l.expectsResponse() && !(killed && commit != nil && commit.precedes(l))
 	})
 }
 
-// rebalancedBefore says that the program knew of a rebalance when it sent a commit.
+// rebalancedBefore reports whether the instance that sent commit had already received REBALANCE_IN_PROGRESS for a heartbeat.
 func (e *evidence) rebalancedBefore(commit *Line) bool {
 	return slices.ContainsFunc(e.story, func(l Line) bool {
 		return l.Program == commit.Program && l.Ms < commit.Ms && l.API == "Heartbeat" && slices.Contains(l.Codes, "REBALANCE_IN_PROGRESS")
 	})
 }
 
-// failed says that the program was told that a request came to nothing, or lost the
-// connection over it.
+// failed reports whether the request got an error code, or was hit by a fault that the program could notice, such as a
+// lost connection.
 func (l *Line) failed() bool {
 	lost := l.Act != "" && l.Act != fault.Hold && !l.Hangs
 	return lost || len(l.Codes) > 0
 }
 
-// unsent says that a request was kept from the broker.
+// unsent reports whether a fault kept the request from reaching the broker.
 func (l *Line) unsent() bool {
 	return l.Act == fault.Drop || l.HeldBack && l.AnsweredMs == 0
 }
 
-// inGroup says that the program has asked for the offsets of a group, or would have committed some.
+// inGroup reports whether the program used a consumer group: it joined one, named one in a request, or sent a commit.
 func (e *evidence) inGroup() bool {
 	return slices.ContainsFunc(e.story, func(l Line) bool { return l.joins || l.Group != "" || l.commits() })
 }
 
-// doubled finds why an input record has an effect too many.
+// doubled returns the name of the mistake that explains why the input record key has a duplicate result, or "" if none
+// is recognized. inTopic reports whether the output is a Kafka topic.
 func (e *evidence) doubled(key string, inTopic bool) string {
 	if !e.producer && !e.inGroup() {
 		return "no-group"
@@ -184,7 +190,7 @@ func (e *evidence) doubled(key string, inTopic bool) string {
 		return ""
 	case first.Txid != "" && e.onlyRebalanced():
 		return "revoked-in-transaction"
-	case e.refused():
+	case e.commitRejected():
 		return "revoked-partition"
 	case first.Txid == "":
 		return "output-and-offset-apart"
@@ -196,14 +202,16 @@ func (e *evidence) doubled(key string, inTopic bool) string {
 	return ""
 }
 
-// onlyRebalanced reports whether a program that commits offsets in its transactions ran to the end, beside a second instance.
+// onlyRebalanced reports whether the program commits offsets in its transactions, and a second instance joined the
+// group while no instance was killed, paused or exited.
 func (e *evidence) onlyRebalanced() bool {
 	return slices.ContainsFunc(e.story, func(l Line) bool { return l.API == "TxnOffsetCommit" }) &&
 		slices.ContainsFunc(e.story, func(l Line) bool { return l.Program > 1 && l.joins }) &&
 		!slices.ContainsFunc(e.story, func(l Line) bool { return l.Change != "" && l.Change != Started })
 }
 
-// readBetween says that a program may have got a record between two of its requests. Not all records of a Fetch are named.
+// readBetween reports whether the program may have fetched the record key between the requests first and last. It is
+// not certain, because a line lists only some keys of a large Fetch.
 func (e *evidence) readBetween(key string, first, last *Line) bool {
 	mayHaveIt := func(p Part) bool { return slices.Contains(p.Keys, key) || p.Records > len(p.Keys) }
 	return slices.ContainsFunc(e.story, func(l Line) bool {
@@ -212,9 +220,9 @@ func (e *evidence) readBetween(key string, first, last *Line) bool {
 	})
 }
 
-// promised leaves out the records that a producer has reported as failed: it ended with an
-// error, and no broker had acknowledged them.
-func (e *evidence) promised(all []Wrong) (wrong []Wrong) {
+// withoutReportedLosses returns all without the lost records that no broker had acknowledged. It applies to a producer
+// that exited with an error, and so has reported those records as failed.
+func (e *evidence) withoutReportedLosses(all []Wrong) (wrong []Wrong) {
 	for _, w := range all {
 		w.Lost = slices.DeleteFunc(w.Lost, func(key string) bool {
 			return !slices.ContainsFunc(e.writes(key), func(l *Line) bool { return l.Acks == 0 || l.OK() && l.Act == "" })
@@ -226,7 +234,7 @@ func (e *evidence) promised(all []Wrong) (wrong []Wrong) {
 	return wrong
 }
 
-// writes lists the requests that write a record's result.
+// writes returns the Produce requests that write a result of the input record key to an output topic.
 func (e *evidence) writes(key string) (all []*Line) {
 	for i := range e.story {
 		l := &e.story[i]
@@ -239,8 +247,7 @@ func (e *evidence) writes(key string) (all []*Line) {
 	return all
 }
 
-// committed finds the first commit that covers an input record, and that nothing kept from
-// the broker.
+// committed returns the first commit that covers the input record key and neither failed nor was kept from the broker, or nil.
 func (e *evidence) committed(key string) *Line {
 	topic, at, read := readAt(e.story, key)
 	if !read {
@@ -258,8 +265,7 @@ func (e *evidence) committed(key string) *Line {
 	return nil
 }
 
-// readsUncommitted says that a consumer reads a topic without isolation that has
-// transactions.
+// readsUncommitted reports whether the program fetched with read_uncommitted from a topic that it had written to in a transaction.
 func (e *evidence) readsUncommitted() bool {
 	var transactional []string
 	for i := range e.story {
@@ -274,8 +280,8 @@ func (e *evidence) readsUncommitted() bool {
 	return false
 }
 
-// refused says that a commit came from a member that had lost its partitions.
-func (e *evidence) refused() bool {
+// commitRejected reports whether the broker rejected a commit because the member had lost its partitions in a rebalance.
+func (e *evidence) commitRejected() bool {
 	return slices.ContainsFunc(e.story, func(l Line) bool {
 		return l.commits() && slices.ContainsFunc(l.Codes, func(code string) bool {
 			return code == "ILLEGAL_GENERATION" || code == "UNKNOWN_MEMBER_ID" || code == "REBALANCE_IN_PROGRESS"

@@ -184,7 +184,7 @@ func TestNeverCommitting(t *testing.T) {
 func TestPromised(t *testing.T) {
 	wrong := []Wrong{{Effect: "receipts", Lost: []string{"a", "c"}}}
 	e := evidence{story: script(write(Line{})), outputs: []string{"receipts"}}
-	if got := e.promised(wrong); len(got) != 1 || !slices.Equal(got[0].Lost, []string{"a"}) {
+	if got := e.withoutReportedLosses(wrong); len(got) != 1 || !slices.Equal(got[0].Lost, []string{"a"}) {
 		t.Errorf("%v, want only a, which was acknowledged", got)
 	}
 }

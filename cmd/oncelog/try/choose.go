@@ -6,34 +6,34 @@ import (
 	"slices"
 )
 
-// deciding are the requests that decide what becomes of records, the most telling first. In a
-// transaction, a kill anywhere comes to the same as one before its EndTxn.
-var deciding = []string{
+// decisiveAPIs are the requests that determine what happens to records, the most informative first. Within a
+// transaction, a kill at any point is equivalent to a kill before its EndTxn.
+var decisiveAPIs = []string{
 	"OffsetCommit", "ShareAcknowledge", "Produce", "EndTxn", "Fetch", "ShareFetch",
 	"TxnOffsetCommit", "AddPartitionsToTxn", "AddOffsetsToTxn", "InitProducerID", "JoinGroup", apiCall, apiPost,
 }
 
 const (
-	// most is how many failures are tried unless the user says otherwise, or more are essential.
-	most = 46
-	// fewestOthers is how many are tried beside the essential ones.
-	fewestOthers = 20
+	// defaultMaxFailures is the number of failures to try, unless --runs is set or more are essential.
+	defaultMaxFailures = 46
+	// minOthers is the minimum number of failures to try in addition to the essential ones.
+	minOthers = 20
 )
 
-// A candidate is a failure that may be tried, those with a low rank first.
+// A candidate is a failure that may be tried. Lower ranks are tried first.
 type candidate struct {
 	Failure
 	rank      float64
-	essential bool // it is at a step of the first record at a service, so it is not left out
+	essential bool // it is at a service step of the first record, so the default limit does not drop it
 }
 
-// choose lists the failures to try, the most telling first. The same seed chooses the same
-// ones. Steps that look alike are sampled: the first one, the last one and some between.
+// choose returns the failures to try, the most informative first, after an initial entry with no failure. The same seed
+// gives the same list. Similar steps are sampled: the first, the last and some in between.
 func choose(l *Learned, s *Settings) []Failure {
 	random := rand.New(rand.NewPCG(s.Seed, 19))
 	all := atSteps(l, s, random)
 	for i := range all {
-		if all[i].Act == KillAnswered && len(l.ServiceSteps) > 0 { // kills at those steps find more than kills at random times
+		if all[i].Act == KillAnswered && len(l.ServiceSteps) > 0 { // kills at service steps find more than kills at random times
 			all[i].rank += 5
 		}
 	}
@@ -42,7 +42,7 @@ func choose(l *Learned, s *Settings) []Failure {
 	}
 	slices.SortStableFunc(all, func(a, b candidate) int { return cmp.Compare(a.rank, b.rank) })
 	essential := len(slices.DeleteFunc(slices.Clone(all), func(c candidate) bool { return !c.essential }))
-	others := max(most-essential, fewestOthers)
+	others := max(defaultMaxFailures-essential, minOthers)
 	chosen := []Failure{{Act: Nothing}}
 	for _, c := range all {
 		if !c.essential {
@@ -55,7 +55,8 @@ func choose(l *Learned, s *Settings) []Failure {
 	return chosen
 }
 
-// atSteps returns the failures at Learned.Steps.
+// atSteps returns the ranked candidate failures for the steps in l.Steps: each kind of failure that applies, at a
+// sample of each kind of step.
 func atSteps(l *Learned, s *Settings, random *rand.Rand) (all []candidate) {
 	first, last := map[Step]Step{}, map[Step]Step{} // by kind
 	for _, step := range l.Steps {
@@ -66,7 +67,7 @@ func atSteps(l *Learned, s *Settings, random *rand.Rand) (all []candidate) {
 			last[step.kind()] = step
 		}
 	}
-	for _, api := range deciding {
+	for _, api := range decisiveAPIs {
 		for _, step := range l.Steps {
 			if step.API != api || step != first[step.kind()] {
 				continue
@@ -81,28 +82,29 @@ func atSteps(l *Learned, s *Settings, random *rand.Rand) (all []candidate) {
 	return all
 }
 
-// planned is how many failures there are to try if the user sets no limit.
+// planned returns the number of failures that would be tried without --runs, or with it if that is more.
 func planned(l *Learned, s *Settings) int {
 	unlimited := *s
 	unlimited.Runs = 0
-	return max(len(choose(l, s)), len(choose(l, &unlimited))) - 1 // the first run has none
+	return max(len(choose(l, s)), len(choose(l, &unlimited))) - 1 // the first run has no failure
 }
 
-// kindsAt are the failures that are tried at the requests of an API, in their order there.
+// kindsAt returns the kinds of failure that are tried at requests of api, in order of priority.
 func kindsAt(api string) (all []*kind) {
 	for i := range kinds {
-		if _, tried := kinds[i].turns[api]; tried {
+		if _, tried := kinds[i].priorities[api]; tried {
 			all = append(all, &kinds[i])
 		}
 	}
-	slices.SortStableFunc(all, func(a, b *kind) int { return cmp.Compare(a.turns[api], b.turns[api]) })
+	slices.SortStableFunc(all, func(a, b *kind) int { return cmp.Compare(a.priorities[api], b.priorities[api]) })
 	return all
 }
 
-// candidates are the failures of one kind at requests that look alike, up to the last of them.
+// candidates returns ranked failures of kind k at a sample of the requests that are similar to last, which is the final
+// one of them in the baseline run.
 func (k *kind) candidates(last Step, random *rand.Rand) (all []candidate) {
 	if isFetch(last.API) {
-		last.Nth = 1 // how many answers the records come in differs
+		last.Nth = 1 // the number of responses that carry the records varies
 	}
 	for round, nth := range sample(last.Nth, random) {
 		if round > 0 && k.slow {
@@ -110,7 +112,7 @@ func (k *kind) candidates(last Step, random *rand.Rand) (all []candidate) {
 		}
 		f := Failure{Act: k.act, Step: last}
 		f.Step.Nth = nth
-		rank := float64(k.turns[last.API]) + 4*float64(round) + random.Float64()
+		rank := float64(k.priorities[last.API]) + 4*float64(round) + random.Float64()
 		if f.Act != KillAnswered {
 			all = append(all, candidate{Failure: f, rank: rank})
 			continue
@@ -123,7 +125,7 @@ func (k *kind) candidates(last Step, random *rand.Rand) (all []candidate) {
 	return all
 }
 
-// sample picks some of n requests: the first, the last, one in the middle and one at random.
+// sample returns up to four distinct numbers from 1 to n: the first, the last, the middle one and a random one.
 func sample(n int, random *rand.Rand) []int {
 	all := []int{1}
 	for _, nth := range []int{n, (n + 1) / 2, 1 + random.IntN(max(n, 1))} {
@@ -134,8 +136,8 @@ func sample(n int, random *rand.Rand) []int {
 	return all
 }
 
-// delays are how many milliseconds after an answer the program is killed. What it does
-// with the records that it has read may show in no request, so there are more for these.
+// delays returns random delays, in milliseconds, between a response to api and the kill of the program. Fetches get
+// several, because the work on fetched records may not show in any request.
 func delays(api string, random *rand.Rand) []int {
 	if !isFetch(api) {
 		return []int{random.IntN(20)}

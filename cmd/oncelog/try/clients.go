@@ -1,30 +1,31 @@
 package try
 
-// ifItFailed ends the advice for clients whose programs say which offsets to commit.
+// ifItFailed ends the advice for clients whose programs choose the offsets to commit.
 const ifItFailed = "If it failed, stop or try again: the offset of a later record covers this one, too."
 
-// newerSarama is the first version that numbers the records which arrive during a retry (IBM/sarama#3362).
+// newerSarama recommends the first version that assigns sequence numbers to records that arrive during a retry (IBM/sarama#3362).
 const newerSarama = "Use Sarama 1.46.3 or later: with idempotence, older versions can lose records."
 
-// knownClients are the libraries and frameworks that are recognised, with what each calls a remedy.
-// To add one, add a row. The first row whose signs a program shows is taken, so frameworks come
-// before the clients that they use. A remedy that a row does not name is said in general words.
+// knownClients lists the recognized libraries and frameworks, each with its wording of the remedies. To add one, add a
+// row. The first row whose signs match is used, so frameworks come before the clients that they are built on. A remedy
+// that a row omits gets the generic advice.
 //
-// The signs are a regular expression for a line of what a program shows (see recognise.go):
+// The signs are a regular expression that matches a line derived from the program (see recognize.go):
 //
-//	software NAME VERSION    its client says so when it connects
+//	software NAME VERSION    from the ApiVersions request
 //	client.id ID             in each request
 //	assignor NAME            of its group; few clients have names of their own
 //	library NAME VERSION     linked into a Go program
 //
-// or for an argument of the program, or for a line that it prints. The first group is the version.
-// A client that has signs with and without a version has a second row for the latter. Its words are in the first one.
+// They may also match an argument of the program, or a line that it prints. The first group is the version. A client
+// that has signs with and without a version has a second row for the latter; its remedies are in the first row.
 //
-// A remedy can say <one thing|another>: the first is for programs that also write to topics, the second for others.
+// A remedy may contain <one thing|another>: the first alternative is for programs that also write to topics, the second
+// for the others.
 var knownClients = []knownClient{
 	{"oncelog", `^client\.id oncelog$`, nil},
 
-	// On the Java client, which all call apache-kafka-java.
+	// Frameworks built on the Java client, which all identify as apache-kafka-java.
 	{"Kafka Streams", `^client\.id .*-StreamThread-\d+-consumer$`, words{
 		useTransaction: "Set processing.guarantee=exactly_once_v2.",
 		useIdempotence: "Remove producer.enable.idempotence=false, or set processing.guarantee=exactly_once_v2.",
@@ -103,7 +104,7 @@ var knownClients = []knownClient{
 	}},
 	{"apache-kafka-java", `^software apache-kafka-java (\S*)`, nil},
 
-	// On librdkafka, which has the names of settings that the Java client has.
+	// Clients built on librdkafka, whose settings have the same names as the Java client's.
 	{"Quix Streams", `\[quixstreams\]`, words{
 		startAtBeginning: `Use Application(auto_offset_reset="earliest").`,
 		useTransaction:   `Use Application(processing_guarantee="exactly-once").`,
@@ -178,7 +179,7 @@ var knownClients = []knownClient{
 		addOffsets:     "Add the offsets to the transaction (rd_kafka_send_offsets_to_transaction).",
 	}},
 
-	// Clients with names of their own.
+	// Clients with their own names for settings.
 	{"Faust", `^client\.id faust-(\S+)`, words{
 		waitForWork:   "Await the <result in the agent, not only the call: await (await topic.send(...))|work in the agent>.",
 		commitOffsets: "Remove noack() from the stream, or call event.ack() when the work on the event is done.",

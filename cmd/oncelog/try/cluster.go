@@ -26,39 +26,39 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// A cluster is the brokers of one run. Programs reach them by proxies, one for each start
-// of a program; the run itself reaches them directly.
+// A cluster holds the brokers of one run. Each instance of the program reaches them through its own proxy; oncelog
+// itself connects directly.
 type cluster struct {
 	rig           rig.Rig
-	faults        *fault.Set // of programs that start from now on
-	serviceFaults *fault.Set // the same for their requests outside Kafka
+	faults        *fault.Set // for instances that start from now on
+	serviceFaults *fault.Set // the same, for their requests outside Kafka
 	events        *event.Ring
-	seeds         []string // where the brokers are without a proxy
+	seeds         []string // the brokers' direct addresses
 	nodes         []proxy.Node
 	plain         *kgo.Client
 	traffic       *traffic
-	ends          map[topicPartition]int64 // of the input
+	ends          map[topicPartition]int64 // end offsets of the input
 	input         []*kgo.Record            // as it was written, with offsets
 	login         *login.Setup
 	commands      *proxy.Proxy // for --before and --effects; nil until one runs
-	created       []string     // topics that a program asked for before they were there
+	created       []string     // topics that the program requested before they existed
 
-	shareSettings map[string]string // of each share group that a program joins
+	shareSettings map[string]string // for each share group that the program joins
 
 	schemas      *http.Server // a schema registry
 	schemasAt    string       // its URL
 	schemaClient *serde.Client
 
-	mu     sync.Mutex // guards the fields below; startShareGroup holds it while it asks the brokers
-	shared []string   // share groups that a program has joined
-	failed error      // why the last of them could not be configured
+	mu     sync.Mutex // guards the fields below; startShareGroup holds it during its request to the brokers
+	shared []string   // share groups that the program has joined
+	failed error      // the error from configuring the last of them
 }
 
 const (
 	maxEvents = 4096
 	// consumerSession is the session timeout of members of the new group protocol, in ms: Kafka's default.
 	consumerSession = 45_000
-	// closeTime bounds how long brokers take to close. They keep nothing.
+	// closeTime limits the time that brokers may take to close. They persist nothing.
 	closeTime = 10 * time.Second
 )
 
@@ -95,7 +95,7 @@ func startCluster(ctx context.Context, s *Settings) (c *cluster, err error) {
 	if s.inOrder {
 		partitioner = kgo.ManualPartitioner()
 	}
-	c.plain, err = kgo.NewClient(append(c.directly(), kgo.RecordPartitioner(partitioner))...)
+	c.plain, err = kgo.NewClient(append(c.directOpts(), kgo.RecordPartitioner(partitioner))...)
 	if err == nil {
 		err = c.login.StoreUsers(ctx, c.rig.Broker(1))
 	}
@@ -114,12 +114,12 @@ func startCluster(ctx context.Context, s *Settings) (c *cluster, err error) {
 	return c, nil
 }
 
-// ownClient is what the brokers call the client that writes the input and reads the output.
+// ownClient is the client ID with which oncelog writes the input and reads the output.
 const ownClient = "oncelog-try"
 
-// directly are the options of a client that no fault can hit. Not every program can read
-// compressed records.
-func (c *cluster) directly() []kgo.Opt {
+// directOpts returns the options for a client that bypasses the proxies, so that no fault hits it. Compression is off,
+// because not every program can read compressed records.
+func (c *cluster) directOpts() []kgo.Opt {
 	return append(asBroker(c.login),
 		kgo.SeedBrokers(c.seeds...), kgo.ClientID(ownClient), kgo.MetadataMinAge(10*time.Millisecond),
 		kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()))
@@ -150,7 +150,7 @@ func (c *cluster) createTopics(ctx context.Context, s *Settings) error {
 	return nil
 }
 
-// ownPartitions finds the outputs that do not have the usual number of partitions.
+// ownPartitions returns the partition count of each output topic whose count differs from s.Partitions.
 func (c *cluster) ownPartitions(ctx context.Context, s *Settings) (map[string]int32, error) {
 	topics, err := kadm.NewClient(c.plain).ListTopics(ctx)
 	if err != nil {
@@ -165,7 +165,8 @@ func (c *cluster) ownPartitions(ctx context.Context, s *Settings) (map[string]in
 	return own, nil
 }
 
-// createMissing makes the topics that programs expect to be there.
+// createMissing creates, with the given number of partitions, the nonexistent topics that the program has requested
+// since the last call.
 func (c *cluster) createMissing(ctx context.Context, partitions int32) error {
 	for _, topic := range c.traffic.takeMissing() {
 		_, err := kadm.NewClient(c.plain).CreateTopic(ctx, partitions, -1, nil, topic)
@@ -179,7 +180,7 @@ func (c *cluster) createMissing(ctx context.Context, partitions int32) error {
 	return nil
 }
 
-// write writes the input to each topic that gets it.
+// write produces a copy of the input records to each of the topics, and records their offsets in c.input and c.ends.
 func (c *cluster) write(ctx context.Context, topics []string, input []*kgo.Record) error {
 	var records []*kgo.Record
 	for _, topic := range topics {
@@ -200,14 +201,16 @@ func (c *cluster) write(ctx context.Context, topics []string, input []*kgo.Recor
 	return nil
 }
 
-// resetFaults has the rules that are in force apply only to the programs that run.
+// resetFaults installs empty fault sets for future instances, so that the current rules apply only to instances that
+// are already running.
 func (c *cluster) resetFaults() {
 	c.faults = new(fault.Set)
 	c.faults.Tell(c.events)
 	c.serviceFaults = new(fault.Set)
 }
 
-// openProxy opens the proxy by which one start of a program reaches the brokers.
+// openProxy starts the proxy through which the instance with the number program reaches the brokers. The proxy applies
+// faults and records the traffic.
 func (c *cluster) openProxy(program int) (*proxy.Proxy, error) {
 	observe := func(m proxy.Message) {
 		c.startShareGroup(m)
@@ -220,8 +223,9 @@ func (c *cluster) openProxy(program int) (*proxy.Proxy, error) {
 	return proxy.Open(config)
 }
 
-// forCommands returns the addresses by which the user's commands reach the brokers. Their requests are not part of the story.
-func (c *cluster) forCommands() (brokers string, err error) {
+// commandBrokers returns the bootstrap addresses for the commands of --before and --effects, and starts their proxy on
+// first use. Their requests are not recorded in the story.
+func (c *cluster) commandBrokers() (brokers string, err error) {
 	if c.commands == nil {
 		config := proxy.Config{Nodes: c.nodes}
 		if err := accept(c.login, &config); err != nil {
@@ -234,7 +238,8 @@ func (c *cluster) forCommands() (brokers string, err error) {
 	return c.bootstrap(c.commands), nil
 }
 
-// removeMembers has the groups of a dead program give its partitions to others at once.
+// removeMembers removes the members of a dead instance from their groups, so that their partitions are reassigned
+// immediately. Unknown members are ignored.
 func (c *cluster) removeMembers(ctx context.Context, members []member) error {
 	for _, m := range members {
 		leave := func() error { return clients.Leave(ctx, c.plain, m.group, m.id, m.static) }
@@ -249,15 +254,15 @@ func (c *cluster) removeMembers(ctx context.Context, members []member) error {
 	return nil
 }
 
-// expire lets the sessions of dead members time out.
+// expire advances the brokers' clock by a second more than session, so that the sessions of dead members time out.
 func (c *cluster) expire(ctx context.Context, session time.Duration) error {
 	if b := c.rig.Healthy(); b != nil {
 		return b.PassTime(ctx, session+time.Second)
 	}
-	return nil // no session goes on
+	return nil // no broker is running, so there are no sessions
 }
 
-// abortOpen ends transactions that nobody will end, as their timeout would.
+// abortOpen aborts all ongoing transactions, as their timeout would.
 func (c *cluster) abortOpen(ctx context.Context) error {
 	listed, err := kadm.NewClient(c.plain).ListTransactions(ctx, nil, []string{"Ongoing"})
 	if err != nil {
@@ -273,7 +278,7 @@ func (c *cluster) abortOpen(ctx context.Context) error {
 	return nil
 }
 
-// allEvents are those that the ring has kept, in its two lanes.
+// allEvents returns the broker events that the ring buffer still holds, from both of its lanes.
 func (c *cluster) allEvents() []event.Event {
 	events := make([]event.Event, 2*maxEvents)
 	n, _ := c.events.Read(0, events)

@@ -6,17 +6,17 @@ import (
 	"time"
 )
 
-// slowestTimer is how long clients wait at most until they commit by themselves, unless they are told otherwise, and a
-// little more: Pekko Connectors waits for 10 s, most others for 5 s.
+// slowestTimer is slightly more than the longest default auto-commit interval: 10 s for Pekko Connectors, 5 s for most
+// other clients.
 const slowestTimer = 11 * time.Second
 
-// commits says that the program has committed offsets, or acknowledged records.
+// commits reports whether the program committed offsets or acknowledged records in the baseline run.
 func (l *Learned) commits() bool {
 	return l.Kinds["OffsetCommit"]+l.Kinds["TxnOffsetCommit"]+l.Kinds["ShareAcknowledge"] > 0
 }
 
-// awaitCommit lets a program go on that has committed nothing yet. Most clients do so by a timer, after more time than
-// a run takes.
+// awaitCommit waits up to slowestTimer for a commit, if a running program is in a group and has never committed. Most
+// clients commit on a timer whose interval is longer than a run.
 func (t *trial) awaitCommit(ctx context.Context) error {
 	committed := t.cluster.traffic.watch((*Line).commits)
 	if len(t.programs) == 0 || !t.evidence().neverCommits(t.learned) {
@@ -26,8 +26,8 @@ func (t *trial) awaitCommit(ctx context.Context) error {
 	return err
 }
 
-// neverCommits says that the program is in a group that has no offset to go on from. Kafka Streams commits every 30 s, which
-// is not waited for.
+// neverCommits reports whether the program consumes in a group but committed no offset, in this run or in the baseline
+// run l. It returns false for Kafka Streams, whose commit interval of 30 s is not waited for.
 func (e *evidence) neverCommits(l *Learned) bool {
 	if e.producer || e.client == "Kafka Streams" || l.commits() || !e.inGroup() {
 		return false
@@ -35,7 +35,8 @@ func (e *evidence) neverCommits(l *Learned) bool {
 	return !slices.ContainsFunc(e.story, func(l Line) bool { return l.commits() })
 }
 
-// explainRestarts corrects the causes of runs that have ended before it was known that the program never commits.
+// explainRestarts updates the causes of all runs if the program turned out never to commit offsets. Runs may have ended
+// before that was known.
 func (r *Result) explainRestarts() {
 	e := evidence{outputs: r.Settings.Outputs, client: r.Learned.Client.Name}
 	for i := range r.Tried {
@@ -46,7 +47,8 @@ func (r *Result) explainRestarts() {
 	}
 }
 
-// withoutCommits names the missing commits as the cause, where it was that an offset is committed apart from its result.
+// withoutCommits returns causes with each "offset is committed separately" cause replaced by "never-commits", and with
+// duplicates merged.
 func (e *evidence) withoutCommits(causes []Cause) (all []Cause) {
 	for _, c := range causes {
 		if c.Name == "output-and-offset-apart" || c.Name == "effect-and-offset-apart" {
@@ -65,15 +67,14 @@ func (e *evidence) withoutCommits(causes []Cause) (all []Cause) {
 	return all
 }
 
-// commitsFirst says that the program commits the offset of each record before it writes the
-// result.
+// commitsFirst reports whether the program committed the offset of each record before it wrote the result.
 func (e *evidence) commitsFirst() bool {
 	before, after := e.commits()
 	return before > 0 && after == 0
 }
 
-// commits counts the records whose offset was committed before and after their result was
-// written.
+// commits counts the input records whose offset was committed before their first result was written, and those whose
+// offset was committed after.
 func (e *evidence) commits() (before, after int) {
 	for _, r := range e.input {
 		key := identity(r.Key, r.Value)
@@ -89,10 +90,11 @@ func (e *evidence) commits() (before, after int) {
 	return before, after
 }
 
-// precedes says that an offset was committed before a result was written. Nobody waits for the answer to a write with
-// acks=0. So the commit that follows it at once, on another connection, can overtake it.
+// precedes reports whether the commit l happened before the Produce request write. A client does not wait for a write
+// with acks=0, so a commit that follows it on another connection can overtake it. In that case the commit's response
+// must also precede the write.
 func (l *Line) precedes(write *Line) bool {
-	if write.wantsAnswer() {
+	if write.expectsResponse() {
 		return l.Ms < write.Ms
 	}
 	return l.AnsweredMs > 0 && l.AnsweredMs < write.Ms

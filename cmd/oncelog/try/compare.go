@@ -14,11 +14,11 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// maxShownValue is how much of a result that differs is stored and shown.
+// maxShownValue limits the stored and displayed length of a result that differs.
 const maxShownValue = 400
 
-// compare returns the losses and duplicates of a run: each input record must have as many effects as
-// without a failure. An output that stayed empty then is not judged.
+// compare returns the losses and duplicates in each output of a run: each input record must have as many results in got
+// as in the baseline want. An output that is empty in the baseline is not judged.
 func compare(want, got []Yield) (wrong []Wrong) {
 	for i := range want {
 		if w := compareCounts(&want[i], &got[i]); !want[i].isEmpty() && w.isNotable() {
@@ -51,13 +51,15 @@ func compareCounts(want, got *Yield) Wrong {
 	return w
 }
 
-// isEmpty reports whether the program has done nothing to an output. Lines that name no record count if they may be a total.
+// isEmpty reports whether the program left the output empty or unchanged. Lines that name no record count as content if
+// they may be a total.
 func (y *Yield) isEmpty() bool {
 	isTotal := func(text string) bool { return strings.ContainsAny(text, "123456789") }
 	return y.Unchanged || len(y.Counts) == 0 && !slices.ContainsFunc(y.Values[""], isTotal)
 }
 
-// assess compares the results of a run with those without a failure: their number, their values and their order.
+// assess compares the number, the values and the order of a run's results with those of the baseline run, and returns
+// the deviations for each affected output.
 func (t *trial) assess(ctx context.Context, yields []Yield) ([]Wrong, error) {
 	all := compare(t.learned.Yields, yields)
 	for i := range t.learned.Yields {
@@ -86,7 +88,8 @@ func (t *trial) assess(ctx context.Context, yields []Yield) ([]Wrong, error) {
 	return slices.DeleteFunc(all, func(w Wrong) bool { return !w.isNotable() }), nil
 }
 
-// addCount adds how many results the first of the keys has, if "twice" or "missing" would not say it.
+// addCount appends to w.Values the actual and the usual number of results of keys[0], if the key usually has several,
+// so that "twice" or "missing" would be inaccurate.
 func (t *trial) addCount(w *Wrong, harm Harm, keys []string, yields []Yield) {
 	if len(keys) == 0 {
 		return
@@ -97,7 +100,7 @@ func (t *trial) addCount(w *Wrong, harm Harm, keys []string, yields []Yield) {
 	}
 }
 
-// countIn returns how many results of a key an output has.
+// countIn returns the number of results that key has in the output named effect.
 func countIn(yields []Yield, effect, key string) int {
 	for i := range yields {
 		if yields[i].Effect == effect {
@@ -107,8 +110,8 @@ func countIn(yields []Yield, effect, key string) int {
 	return 0
 }
 
-// baseline returns what the values of an output are compared with, and the values of the run. Of running totals, both have
-// only the last one.
+// baseline prepares the comparison of one output's values. It returns the Baseline built from want, the texts of got,
+// and the keys whose results are running totals. For those keys, both sides keep only the last value.
 func (t *trial) baseline(want, got *Yield) (b *values.Baseline, texts values.Texts, totals map[string]bool) {
 	b = &values.Baseline{Texts: maps.Clone(want.Values), Initial: want.Initial, Ignore: t.settings.ignore, Inputs: t.inputValues}
 	texts = maps.Clone(got.Values)
@@ -137,7 +140,7 @@ func (t *trial) compareValues(ctx context.Context, w *Wrong, want, got *Yield) e
 	b, texts, totals := t.baseline(want, got)
 	isTotal := func(key string) bool { return totals[key] }
 	w.Lost, w.Doubled = slices.DeleteFunc(w.Lost, isTotal), slices.DeleteFunc(w.Doubled, isTotal)
-	if t.calm {
+	if t.control {
 		return nil
 	}
 	var found []values.Difference
@@ -150,7 +153,7 @@ func (t *trial) compareValues(ctx context.Context, w *Wrong, want, got *Yield) e
 	if look(); len(found)+len(w.Reordered) == 0 {
 		return nil
 	}
-	if err := t.awaitCalm(ctx); err != nil { // only now, because it may take a while
+	if err := t.awaitControl(ctx); err != nil { // waits only now, because it may take a while
 		return err
 	}
 	b.Unstable = t.learned.Unstable[want.Effect]
@@ -180,20 +183,21 @@ func (w *Wrong) addDifference(d values.Difference) {
 	w.Values = append(w.Values, v)
 }
 
-// awaitCalm waits until the second run without a failure has shown which values are unstable.
-func (t *trial) awaitCalm(ctx context.Context) error {
-	if t.calmEnded == nil {
+// awaitControl blocks until the control run (run 1, without a failure) has determined which values are unstable, or ctx ends.
+func (t *trial) awaitControl(ctx context.Context) error {
+	if t.controlDone == nil {
 		return nil
 	}
 	select {
-	case <-t.calmEnded:
+	case <-t.controlDone:
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
 }
 
-// findUnstable returns what differs between the two runs without a failure: fields by output, and outputs whose order does.
+// findUnstable compares the control run's yields with the baseline run; neither has a failure. It returns the fields
+// that differ, by output, and the outputs whose order differs.
 func (t *trial) findUnstable(yields []Yield) (fields map[string][]string, unordered []string) {
 	fields = map[string][]string{}
 	for i := range t.learned.Yields {
@@ -242,10 +246,10 @@ func (t *trial) redeliveries() func(key string) bool {
 	}
 }
 
-// excusePutAside takes the records out of Lost that are in a topic where they are not without a failure, such as a
-// dead-letter topic. They are no duplicates there, either.
+// excusePutAside moves keys from Lost to Aside in all if the record is found in a topic that does not get it in the
+// baseline run, such as a dead-letter topic. The record does not count as a duplicate there, either.
 func (t *trial) excusePutAside(ctx context.Context, all []Wrong, yields []Yield) error {
-	if !slices.ContainsFunc(all, func(w Wrong) bool { return len(w.Lost) > 0 }) || t.calm {
+	if !slices.ContainsFunc(all, func(w Wrong) bool { return len(w.Lost) > 0 }) || t.control {
 		return nil
 	}
 	for _, topic := range written(t.cluster.traffic.story(), t.settings.Inputs) {
@@ -293,7 +297,7 @@ func putAside(all []Wrong, w *Wrong, key, topic string) {
 	}
 }
 
-// writesTo reports whether the program writes to a topic without a failure.
+// writesTo reports whether the program wrote to topic in the baseline run.
 func (l *Learned) writesTo(topic string) bool {
 	return slices.ContainsFunc(l.Steps, func(s Step) bool { return s.API == "Produce" && s.Topic == topic })
 }

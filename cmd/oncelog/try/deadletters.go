@@ -16,13 +16,13 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// This file is about the dead letters that brokers write for share groups (KIP-1191). Only a record in a dead-letter topic counts,
-// and never a setting or an event.
+// This file handles the dead letters that brokers write for share groups (KIP-1191). Only a record in a dead-letter
+// topic counts as evidence, never a setting or an event.
 
 // letterTime bounds the wait for dead letters that the brokers are still writing.
 const letterTime = 5 * time.Second
 
-// A deadLetter stands for an input record that a share group has given up.
+// A deadLetter represents an input record that a share group has given up on.
 type deadLetter struct {
 	topic, group string
 	input        *kgo.Record
@@ -39,7 +39,7 @@ func (s *Settings) shareSettings() map[string]string {
 	return all
 }
 
-// enableDeadLetters allows share groups to write to a topic.
+// enableDeadLetters configures topic so that share groups may use it as a dead-letter topic.
 func (c *cluster) enableDeadLetters(ctx context.Context, topic string) error {
 	enable := []kadm.AlterConfig{{Name: deadletters.Enable, Value: new("true")}}
 	responses, err := kadm.NewClient(c.plain).AlterTopicConfigs(ctx, enable, topic)
@@ -52,7 +52,8 @@ func (c *cluster) enableDeadLetters(ctx context.Context, topic string) error {
 	return nil
 }
 
-// deadLetters reads the dead letters of input records. Each one is listed once, however often it was written.
+// deadLetters reads the dead-letter topics of the program's share groups and returns the dead letters of input records,
+// without duplicates. It first waits up to letterTime for pending writes.
 func (c *cluster) deadLetters(ctx context.Context) (all []deadLetter, err error) {
 	topics, err := c.deadLetterTopics(ctx)
 	if err != nil || len(topics) == 0 {
@@ -76,7 +77,8 @@ func (c *cluster) deadLetters(ctx context.Context) (all []deadLetter, err error)
 	return all, nil
 }
 
-// deadLetterTopics lists the topics that the program's share groups name, whoever has configured them.
+// deadLetterTopics returns the dead-letter topics that are configured for the program's share groups, whether by
+// oncelog or by the user.
 func (c *cluster) deadLetterTopics(ctx context.Context) (topics []string, err error) {
 	c.mu.Lock()
 	groups := slices.Clone(c.shared)
@@ -93,7 +95,7 @@ func (c *cluster) deadLetterTopics(ctx context.Context) (topics []string, err er
 	return topics, nil
 }
 
-// isArchiving reports whether more records were given up than have got their dead letters, or lost them.
+// isArchiving reports whether the events show records that a share group has given up on and whose dead letters are still pending.
 func isArchiving(events []event.Event) bool {
 	open := int64(0)
 	for i := range events {
@@ -108,7 +110,8 @@ func isArchiving(events []event.Event) bool {
 	return open > 0
 }
 
-// letterOf finds the input record that the headers of a record name.
+// letterOf returns the deadLetter for the record r of a dead-letter topic. Its input field is the input record that r's
+// headers identify, or nil.
 func letterOf(r *kgo.Record, input []*kgo.Record) deadLetter {
 	h := map[string]string{}
 	for _, one := range r.Headers {
@@ -128,7 +131,7 @@ func isSameRecord(a, b *kgo.Record) bool {
 	return bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Value, b.Value)
 }
 
-// lettersOf returns the dead letters of a key's input records, and all these records.
+// lettersOf returns those of letters that belong to the input records of key, and all of these input records.
 func (t *trial) lettersOf(key string, letters []deadLetter) (own []deadLetter, inputs []*kgo.Record) {
 	for _, in := range t.cluster.input {
 		if slices.ContainsFunc(t.inputsOf(key), func(i int) bool { return isSameRecord(t.input[i], in) }) {
@@ -138,7 +141,7 @@ func (t *trial) lettersOf(key string, letters []deadLetter) (own []deadLetter, i
 	return slices.DeleteFunc(slices.Clone(letters), func(l deadLetter) bool { return !slices.Contains(inputs, l.input) }), inputs
 }
 
-// learnDeadLetters notes the records that are given up without a failure.
+// learnDeadLetters stores in l the keys of the input records that get a dead letter in the baseline run, and the dead-letter topic.
 func (t *trial) learnDeadLetters(ctx context.Context, l *Learned) error {
 	letters, err := t.cluster.deadLetters(ctx)
 	for _, one := range letters {
@@ -150,7 +153,8 @@ func (t *trial) learnDeadLetters(ctx context.Context, l *Learned) error {
 	return err
 }
 
-// excuseDeadLetters takes the records out of Lost whose dead letters make up for all missing results.
+// excuseDeadLetters moves keys from Lost to Aside in all if their dead letters account for all missing results. If a
+// dead letter lacks the copy of its record, it notes that in Wrong.DeadLetter.
 func (t *trial) excuseDeadLetters(ctx context.Context, all []Wrong, yields []Yield) error {
 	letters, err := t.cluster.deadLetters(ctx)
 	if err != nil || len(letters) == 0 {
@@ -175,8 +179,9 @@ func (t *trial) excuseDeadLetters(ctx context.Context, all []Wrong, yields []Yie
 	return nil
 }
 
-// countKept counts the input records of which each group that reads their topic has written a copy. Those that get a dead letter
-// without a failure do not count, because their dead letter does not replace a result.
+// countKept counts the inputs for which every group that reads their topic has written a dead letter with a copy.
+// readers maps topics to those groups. The keys in usual do not count: they get a dead letter in the baseline run too,
+// so it does not replace a result.
 func countKept(letters []deadLetter, inputs []*kgo.Record, readers map[string][]string, usual []string) (n int) {
 	for _, in := range inputs {
 		lacksCopy := func(group string) bool {
@@ -190,7 +195,7 @@ func countKept(letters []deadLetter, inputs []*kgo.Record, readers map[string][]
 	return n
 }
 
-// readersOf lists by topic the groups that have given records to the program. A consumer without a share group is listed as "".
+// readersOf returns, by topic, the share groups through which the program received records. A plain Fetch is listed as "".
 func readersOf(story []Line) map[string][]string {
 	readers := map[string][]string{}
 	for i := range story {
@@ -208,7 +213,8 @@ func readersOf(story []Line) map[string][]string {
 	return readers
 }
 
-// deadLetterTopicsOf lists the topics in which a bad record has a dead letter. One that names only the offset is enough here.
+// deadLetterTopicsOf returns the topics in which the bad record w has a dead letter. A dead letter without a copy of
+// the record is enough here.
 func deadLetterTopicsOf(w *watched, letters []deadLetter) (topics []string) {
 	for _, l := range letters {
 		if l.input.Offset == w.offset && !slices.Contains(topics, l.topic) {

@@ -16,7 +16,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// requestLocked makes the line of a request.
+// requestLocked decodes the request m of an instance, updates the traffic state with it, and returns its Line.
 func (t *traffic) requestLocked(program int, m proxy.Message) *Line {
 	e := m.Event
 	l := &Line{Ms: t.sinceLocked(), Program: program, API: e.API(), Port: e.Port, Txid: e.TransactionalID, emptyPoll: isPoll(e.API())}
@@ -30,16 +30,15 @@ func (t *traffic) requestLocked(program int, m proxy.Message) *Line {
 	t.signLocked("client.id", e.ClientID)
 	r, body, err := protocol.ParseRequest(m.Raw)
 	if err != nil {
-		return l // the proxy has parsed it
+		return l // unreachable: the proxy has already parsed it
 	}
 	message := kmsg.RequestForKey(r.Key)
 	message.SetVersion(r.Version)
 	if protocol.Decode(message, body) == nil {
 		t.describeLocked(l, message, e.Node)
 	}
-	l.emptyPoll = t.offsets.sent(l) || l.emptyPoll
-	// A client that looks for its coordinator has something to send. After a lost OffsetCommit,
-	// librdkafka can take 20 s until it sends it again.
+	l.emptyPoll = t.offsets.noteRequest(l) || l.emptyPoll
+	// A client that looks for its coordinator has something to send. After a lost OffsetCommit, librdkafka can take 20 s to resend it.
 	if !l.emptyPoll || l.API == "FindCoordinator" {
 		t.busy = time.Now()
 	}
@@ -49,7 +48,8 @@ func (t *traffic) requestLocked(program int, m proxy.Message) *Line {
 	return l
 }
 
-// describeLocked adds what a request to a broker says.
+// describeLocked fills in l from the decoded request message, which was sent to the broker node. It also records fetch
+// positions, group members and client signs.
 func (t *traffic) describeLocked(l *Line, message kmsg.Request, node int32) {
 	add := func(topic string, id [16]byte, partition int32, offset int64) *Part {
 		l.Parts = append(l.Parts, Part{Topic: t.nameLocked(topic, id), Partition: partition, Offset: offset})
@@ -71,7 +71,7 @@ func (t *traffic) describeLocked(l *Line, message kmsg.Request, node int32) {
 					part.batch = t.numberedLocked(b)
 				}
 				t.recordsLocked(part, p.Records)
-				part.Offset = -1 // the broker gives them theirs
+				part.Offset = -1 // the broker assigns the offsets
 				t.written += part.Records
 			}
 		}
@@ -127,7 +127,7 @@ func (t *traffic) describeLocked(l *Line, message kmsg.Request, node int32) {
 	}
 }
 
-// heartbeatLocked notes what a member of the new protocol or of a share group says of itself. Epoch 0 joins.
+// heartbeatLocked records a heartbeat of m, a member of a KIP-848 group or a share group. Epoch 0 means that it joins.
 func (t *traffic) heartbeatLocked(l *Line, epoch int32, m member) {
 	l.joins = epoch == 0
 	if l.joins {
@@ -144,7 +144,7 @@ func (t *traffic) nameLocked(name string, id [16]byte) string {
 	return name
 }
 
-// joinedLocked notes which member of its group the program is.
+// joinedLocked records that the instance that sent l is the group member m, and reports whether that member is new.
 func (t *traffic) joinedLocked(l *Line, m member) (isNew bool) {
 	of := t.instances[l.Program]
 	isNew = m.id != "" && !slices.ContainsFunc(of.members, func(known member) bool { return known.id == m.id })
@@ -154,12 +154,13 @@ func (t *traffic) joinedLocked(l *Line, m member) (isNew bool) {
 	return isNew
 }
 
-// recordsLocked adds what batches hold.
+// recordsLocked adds the record count and the keys of the encoded batches to part, and sets its offset if that is
+// unset. It skips control batches.
 func (t *traffic) recordsLocked(part *Part, batches []byte) {
 	for len(batches) > 0 {
 		b, err := record.Peek(batches)
 		if err != nil {
-			return // the last batch of an answer may be cut
+			return // the last batch of a response may be truncated
 		}
 		batches = batches[b.Size():]
 		if b.IsControl() {
@@ -178,13 +179,14 @@ func (t *traffic) recordsLocked(part *Part, batches []byte) {
 	}
 }
 
-// maxKeys is how many records of one partition in one request are named.
+// maxKeys limits the keys that are listed for one partition in one request.
 const maxKeys = 100
 
 // maxIdentity bounds the name of a record, in bytes.
 const maxIdentity = 1000
 
-// identity names a record: by its key or, without one, by its value. Of a long one it is the beginning and a checksum.
+// identity returns the name of a record: its key, or its value if the key is empty. A long name is truncated and
+// followed by a checksum.
 func identity(key, value []byte) string {
 	if len(key) == 0 {
 		key = value
@@ -195,13 +197,13 @@ func identity(key, value []byte) string {
 	return fmt.Sprintf("%s... (%x)", key[:maxIdentity], sha256.Sum256(key))
 }
 
-// answerLocked adds what the answer to a request says.
-func (t *traffic) answerLocked(l *Line, m proxy.Message) {
+// responseLocked decodes the response m, adds its records and error codes to the request's line l, and updates the traffic state.
+func (t *traffic) responseLocked(l *Line, m proxy.Message) {
 	response := kmsg.ResponseForKey(m.Event.Key)
 	response.SetVersion(m.Event.Version)
 	_, body, err := protocol.ParseResponse(m.Event.Key, m.Event.Version, m.Raw)
 	if err != nil || protocol.Decode(response, body) != nil {
-		return // such as an ApiVersions that is refused
+		return // such as a rejected ApiVersions request
 	}
 	switch r := response.(type) {
 	case *kmsg.FetchResponse:
@@ -254,5 +256,5 @@ func (t *traffic) answerLocked(l *Line, m proxy.Message) {
 	if isHeartbeat(l.API) && len(l.Codes) > 0 {
 		l.emptyPoll = false
 	}
-	t.offsets.answered(l)
+	t.offsets.noteResponse(l)
 }

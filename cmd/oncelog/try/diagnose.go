@@ -15,7 +15,8 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// describe says why the run without failures came to nothing, and what to do.
+// describe converts an error of the baseline run into a message for the user, with the cause, the program's last output
+// and advice. Errors other than timeouts and program errors are returned unchanged.
 func (t *trial) describe(err error) error {
 	var own *programError
 	other := t.otherInput()
@@ -49,8 +50,8 @@ func (t *trial) tlsAdvice() string {
 		"turn TLS or that check off for this test, such as with sslmode=disable", strings.Join(services, " and "))
 }
 
-// withPrinted adds to a message what the program printed last, and then what to do. The program's own error says more
-// than oncelog can guess.
+// withPrinted returns the message why, followed by the program's last output from the run directory dir, and then
+// advice. The program's own error is more informative than oncelog's guess.
 func withPrinted(why, dir, advice string) string {
 	printed := lastPrinted(dir)
 	switch {
@@ -62,8 +63,8 @@ func withPrinted(why, dir, advice string) string {
 	return why + printed + "\n" + advice
 }
 
-// missedTopic says how to create the topic that the program could not write to; "" if nothing speaks for
-// that. Many clients create no topics, and some do not even name the one that they miss.
+// missedTopic returns advice on creating a topic that the program seems to need, or "" if there is no sign of that.
+// Many clients do not create topics, and some do not even name the missing one.
 func (t *trial) missedTopic() string {
 	if t.cluster == nil {
 		return ""
@@ -86,8 +87,8 @@ func (t *trial) missedTopic() string {
 	return "If its client does not create the topic that it writes to, use --output " + topic
 }
 
-// lastPrinted has the lines that a program printed last, to be added to a message. Clients log to one output, and
-// the program's own error may be in the other.
+// lastPrinted returns excerpts of the stderr and stdout files in the run directory dir, formatted for appending to a
+// message. It includes both, because the client may log to one and the program's own error may be in the other.
 func lastPrinted(dir string) string {
 	all := ""
 	for _, output := range []struct{ file, name string }{{StderrFile, "stderr"}, {StdoutFile, "stdout"}} {
@@ -99,7 +100,7 @@ func lastPrinted(dir string) string {
 	return all
 }
 
-// whyLate says what a run waited for when its time was over.
+// whyLate returns a message that explains what the run was waiting for when it timed out.
 func (t *trial) whyLate() string {
 	if t.cluster == nil {
 		return "its brokers did not start"
@@ -135,7 +136,8 @@ func (t *trial) whyLate() string {
 		"Use a longer --timeout, or a shorter --quiet than the pause between them", within, strings.Join(busy, ", "))
 }
 
-// busyWith lists the last requests that were no polls, and says when the last one was sent.
+// busyWith returns the sorted APIs of the last 20 requests that were not empty polls, and the time of the last one
+// since the start of the run. It modifies story.
 func busyWith(story []Line) (apis []string, last time.Duration) {
 	work := slices.DeleteFunc(story, func(l Line) bool { return l.API == "" || l.emptyPoll })
 	for _, l := range work[max(0, len(work)-20):] {
@@ -148,10 +150,10 @@ func busyWith(story []Line) (apis []string, last time.Duration) {
 	return apis, last
 }
 
-// unsent is what to do if a program ends before its client has sent anything.
+// unsent is the advice for a program that exits before its client has sent anything.
 const unsent = "Clients send records in the background. Have the program call flush() or close() on its producer before it ends"
 
-// whyNoEffects says why no effect was found, and what to do.
+// whyNoEffects returns an explanation and advice for a baseline run in which no results were found.
 func (t *trial) whyNoEffects(l *Learned) (why, advice string) {
 	wrote := written(t.cluster.traffic.story(), t.settings.Inputs)
 	places := strings.Join(t.settings.outputNames(), " and ")
@@ -191,7 +193,8 @@ func (t *trial) whyNoEffects(l *Learned) (why, advice string) {
 	return "the program wrote nothing to " + places, strings.Join(todo, ". ")
 }
 
-// whyNoOtherEffects is whyNoEffects for a program with results outside Kafka.
+// whyNoOtherEffects returns an explanation and advice for a baseline run without results, if the program has outputs
+// outside Kafka. places names the outputs.
 func (t *trial) whyNoOtherEffects(l *Learned, places string) (why, advice string) {
 	unmatched := ""
 	for _, y := range l.Yields {
@@ -219,35 +222,38 @@ func (t *trial) whyNoOtherEffects(l *Learned, places string) (why, advice string
 		"Otherwise say where the key is with --match, or use another --effects"
 }
 
-// unlike says why a run without a failure was not like the one before, and what to do.
-func (r *Run) unlike(s *Settings, dir string) error {
+// mismatchError returns the error, with advice, for a control run r whose results differ from the baseline run although
+// neither had a failure. dir is the run's directory.
+func (r *Run) mismatchError(s *Settings, dir string) error {
 	const unlike = "the program does not do the same twice: "
 	if r.Outcome != Broken {
 		advice := ""
-		if s.keeps() {
+		if s.keepsState() {
 			advice = "If the run before has left something in its way, remove it with --before, " +
 				"or start each run in an empty folder with --own-folder"
 		}
 		return errors.New(withPrinted(unlike+"without any failure, a second run came to nothing: "+r.Problem, dir, advice))
 	}
 	for _, w := range r.Effects {
-		if source := s.effectSource(w.Effect); s.keeps() && source != "" && isOutside(source) && len(w.Lost) == 0 {
+		if source := s.effectSource(w.Effect); s.keepsState() && source != "" && isOutside(source) && len(w.Lost) == 0 {
 			return fmt.Errorf("%s still has the results of the run before, so records seem to be processed twice. Use %s",
-				protocol.Shorten(w.Effect, maxName), emptied(source))
+				protocol.Shorten(w.Effect, maxName), resetAdvice(source))
 		}
 	}
 	return fmt.Errorf(unlike+"after a second run without any failure, %s. "+
 		"Make its results depend only on its input, or name what stays the same with --match", r.Effects[0])
 }
 
-// keeps says that each run finds what the run before has left behind.
-func (s *Settings) keeps() bool { return s.Before == "" && !s.OwnFolder }
+// keepsState reports whether files and databases carry over from one run to the next, because neither --before nor
+// --own-folder is set.
+func (s *Settings) keepsState() bool { return s.Before == "" && !s.OwnFolder }
 
-// isOutside says that an effect of Settings.Effects is in a file or a database, which outlive a run.
+// isOutside reports whether an element of Settings.Effects refers to a file or a database, which outlive a run, rather
+// than to stdout.
 func isOutside(effect string) bool { return effect != "stdout" }
 
-// emptied names the flags with which each run begins without earlier results.
-func emptied(effect string) string {
+// resetAdvice returns advice on the flags that clear the given --effects source before each run.
+func resetAdvice(effect string) string {
 	file, known := strings.CutPrefix(effect, "file:")
 	if words := strings.Fields(effect); len(words) > 1 && words[0] == "sqlite3" {
 		file = words[1]
@@ -260,7 +266,7 @@ func emptied(effect string) string {
 	return before + ", or --own-folder, which starts each run in an empty folder"
 }
 
-// notes are what the user should know beside the guarantees.
+// notes returns the remarks that accompany the verdict, such as runs that could not be judged or a budget that ran out.
 func notes(r *Result) (notes []string) {
 	if r.Apart != "" {
 		notes = append(notes, "The runs went one after the other, because the program failed beside another run: "+r.Apart)
@@ -286,10 +292,10 @@ func notes(r *Result) (notes []string) {
 		notes = append(notes, fmt.Sprintf("%s in the dead-letter topic %s, even without a failure.", subject(given), r.Learned.DeadLetterTopic))
 	}
 	at := slices.IndexFunc(r.Settings.Effects, isOutside)
-	if at >= 0 && r.Settings.keeps() {
+	if at >= 0 && r.Settings.keepsState() {
 		effect := r.Settings.Effects[at]
 		notes = append(notes, fmt.Sprintf("A lost record does not show if %s still has its result from the run before. Use %s.",
-			protocol.Shorten(r.Settings.effectName(at), maxName), emptied(effect)))
+			protocol.Shorten(r.Settings.effectName(at), maxName), resetAdvice(effect)))
 	}
 	if r.Learned.IgnoresSIGTERM {
 		notes = append(notes, fmt.Sprintf("The program does not end on SIGTERM within %v, so it was killed.", grace))

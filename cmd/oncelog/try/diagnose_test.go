@@ -103,7 +103,7 @@ func TestResultsOfTheRunBeforeAreNamed(t *testing.T) {
 		"a lock was left":  {Settings{}, crashed, "exit code 1. If the run before has left something in its way"},
 		"it has no reason": {Settings{OwnFolder: true}, crashed, "came to nothing: it ended by itself with exit code 1"},
 	} {
-		if err := c.second.unlike(&c.settings, t.TempDir()); !strings.Contains(err.Error(), c.want) {
+		if err := c.second.mismatchError(&c.settings, t.TempDir()); !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %s", name, err, c.want)
 		}
 	}

@@ -29,13 +29,13 @@ import (
 const (
 	// maxLine bounds a line that a program or a command prints.
 	maxLine = 1 << 20
-	// maxValue is how much of a result is compared field by field, and maxValues how much of an output.
+	// maxValue limits the bytes of a result that are compared field by field, and maxValues the bytes of a whole output.
 	maxValue, maxValues = 8 << 10, 16 << 20
 	// noKey names a record without a key and without a value.
 	noKey = "(empty)"
 )
 
-// yields counts the effects of a run, for each input record.
+// yields aborts open transactions, and returns the committed results of each output, by input record.
 func (t *trial) yields(ctx context.Context) ([]Yield, error) {
 	if err := t.cluster.abortOpen(ctx); err != nil {
 		return nil, err
@@ -43,8 +43,9 @@ func (t *trial) yields(ctx context.Context) ([]Yield, error) {
 	return t.count(ctx, kgo.ReadCommitted())
 }
 
-// count is yields for programs that may still be at work. Only records that are read as uncommitted do not wait for
-// the end of a transaction.
+// count reads all outputs and returns their results by input record. It reads topics with the isolation level usual.
+// Unlike yields it aborts no transactions, so it suits a running program; only read_uncommitted avoids waiting for
+// their end.
 func (t *trial) count(ctx context.Context, usual kgo.IsolationLevel) ([]Yield, error) {
 	m, err := t.matcher()
 	if err != nil {
@@ -79,7 +80,8 @@ func newYield(effect string) Yield {
 	return Yield{Effect: effect, Counts: map[string]int{}, Values: values.Texts{}}
 }
 
-// add counts a result of a key, and keeps its text. The key "" is for a line that names no record.
+// add counts a result of key and stores its text, unless the texts exceed maxValues. The key "" is for a line that
+// names no record, which is not counted.
 func (y *Yield) add(key, text string) {
 	if key != "" {
 		y.Counts[key]++
@@ -119,7 +121,7 @@ func (t *trial) countTopic(ctx context.Context, m *matcher, topic string, usual 
 	})
 }
 
-// sortByLocation sorts the values of a key that is in several partitions, which have no order among each other.
+// sortByLocation sorts the values of each key whose results span several partitions, because partitions have no common order.
 func (y *Yield) sortByLocation() {
 	for key, at := range y.stored {
 		if slices.ContainsFunc(at, func(l location) bool { return l.Partition != at[0].Partition }) {
@@ -130,7 +132,7 @@ func (y *Yield) sortByLocation() {
 
 // textOf returns a value as text: decoded with its schema, as a number if it has the size of one, or else in hexadecimal.
 func (c *cluster) textOf(ctx context.Context, topic string, value []byte) string {
-	const header = 5 // a zero and the id of the schema
+	const header = 5 // a zero byte and the schema ID
 	if len(value) >= header && value[0] == 0 && binary.BigEndian.Uint32(value[1:]) > 0 {
 		// Other bytes can begin in the same way, so an error only means that the value has no schema.
 		if known, err := c.schemaClient.Schema(ctx, serde.Place{Topic: topic}, int(binary.BigEndian.Uint32(value[1:]))); err == nil {
@@ -150,7 +152,8 @@ func (c *cluster) textOf(ctx context.Context, topic string, value []byte) string
 	return fmt.Sprintf("0x%x", value)
 }
 
-// comparable masks what differs from run to run, and the passwords. Of a long text it returns the beginning and a checksum.
+// comparable returns text with times, UUIDs and passwords masked, so that it can be compared across runs. A long text
+// is truncated and followed by a checksum.
 func (t *trial) comparable(text string) string {
 	text = strings.ToValidUTF8(values.Mask(t.settings.secrets.hide(text), t.began), "\uFFFD")
 	if len(text) <= maxValue {
@@ -162,7 +165,8 @@ func (t *trial) comparable(text string) string {
 	return fmt.Sprintf("%s rest=%x", strings.ToValidUTF8(text[:min(len(text), maxValue)], ""), sha256.Sum256([]byte(text)))
 }
 
-// countLines counts the lines of Settings.Effects[i].
+// countLines reads the output Settings.Effects[i] and returns its lines as results, grouped by the input record that m
+// finds in each.
 func (t *trial) countLines(ctx context.Context, m *matcher, i int) (Yield, error) {
 	from := t.settings.Effects[i]
 	y := newYield(t.settings.effectName(i))
@@ -186,14 +190,15 @@ func (t *trial) countLines(ctx context.Context, m *matcher, i int) (Yield, error
 	return y, nil
 }
 
-// readEffect gives the text in which each line is an effect.
+// readEffect returns the current text of an --effects source: the program's stdout, the contents of a file, or the
+// output of a command.
 func (t *trial) readEffect(ctx context.Context, from string) ([]byte, error) {
 	if from == "stdout" {
 		return t.printed.text(t.printed.stdout)
 	}
 	if file, ok := strings.CutPrefix(t.settings.unfold(from), "file:"); ok {
 		if !filepath.IsAbs(file) {
-			file = filepath.Join(t.folder(), file)
+			file = filepath.Join(t.workDir(), file)
 		}
 		text, err := os.ReadFile(file)
 		if os.IsNotExist(err) {
@@ -214,14 +219,14 @@ func (t *trial) readEffect(ctx context.Context, from string) ([]byte, error) {
 	return text, nil
 }
 
-// colors are what steers a terminal to write in color.
+// colors matches ANSI color escape sequences.
 var colors = lazy.Regexp(`\x1b\[[0-9;]*m`)
 
-// tail is what a program has said in the end. Of a long text it has some lines from the
-// beginning, too: there a stack trace names the error.
-func tail(said []byte) string {
+// tail returns an excerpt of a program's output: its last five lines, without color codes. It also keeps the first
+// three, because a stack trace names the error there.
+func tail(output []byte) string {
 	const first, last, wide = 3, 5, 300
-	all := strings.Split(strings.TrimSpace(colors().ReplaceAllString(string(said), "")), "\n")
+	all := strings.Split(strings.TrimSpace(colors().ReplaceAllString(string(output), "")), "\n")
 	if len(all) > first+last {
 		all = append(append(all[:first:first], "..."), all[len(all)-last:]...)
 	}
@@ -231,7 +236,7 @@ func tail(said []byte) string {
 	return strings.Join(all, "\n")
 }
 
-// endsOf is where the partitions of a topic end; none if nobody has made the topic.
+// endsOf returns the end offset of each partition of topic, or nil if the topic does not exist. It retries retriable errors.
 func (c *cluster) endsOf(ctx context.Context, topic string) (map[int32]int64, error) {
 	for {
 		listed, err := kadm.NewClient(c.plain).ListEndOffsets(ctx, topic)
@@ -254,11 +259,11 @@ func (c *cluster) endsOf(ctx context.Context, topic string) (map[int32]int64, er
 	}
 }
 
-// read goes through a topic as a consumer does that starts later.
+// read calls each for every record of topic, from the beginning to the current end, at the given isolation level.
 func (c *cluster) read(ctx context.Context, topic string, level kgo.IsolationLevel, each func(*kgo.Record)) error {
 	ends, err := c.endsOf(ctx, topic)
 	if err != nil {
 		return fmt.Errorf("read %s: %w", topic, err)
 	}
-	return clients.Read(ctx, topic, ends, each, append(c.directly(), kgo.FetchIsolationLevel(level))...)
+	return clients.Read(ctx, topic, ends, each, append(c.directOpts(), kgo.FetchIsolationLevel(level))...)
 }

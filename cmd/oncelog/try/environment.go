@@ -13,8 +13,8 @@ import (
 	"github.com/oncelog/oncelog/broker/proxy"
 )
 
-// addressed are the variables from which programs and frameworks read their bootstrap servers.
-var addressed = []string{
+// brokerVariables are the environment variables from which programs and frameworks read their bootstrap servers.
+var brokerVariables = []string{
 	"KAFKA_BOOTSTRAP_SERVERS", "BOOTSTRAP_SERVERS", "KAFKA_BROKERS",
 	"SPRING_KAFKA_BOOTSTRAP_SERVERS", "SPRING_CLOUD_STREAM_KAFKA_BINDER_BROKERS",
 	"QUARKUS_KAFKA_BOOTSTRAP_SERVERS", "QUARKUS_KAFKA_STREAMS_BOOTSTRAP_SERVERS", "MP_MESSAGING_CONNECTOR_SMALLRYE_KAFKA_BOOTSTRAP_SERVERS",
@@ -23,7 +23,7 @@ var addressed = []string{
 // portVariables are set to the port that stands for {port} in --post.
 var portVariables = []string{"PORT", "SERVER_PORT", "QUARKUS_HTTP_PORT"}
 
-// bootstrap returns the addresses of the brokers at a proxy.
+// bootstrap returns the comma-separated addresses at which the proxy p serves the brokers.
 func (c *cluster) bootstrap(p *proxy.Proxy) string {
 	var at []string
 	for _, n := range c.nodes {
@@ -32,10 +32,11 @@ func (c *cluster) bootstrap(p *proxy.Proxy) string {
 	return strings.Join(at, ",")
 }
 
-// environment returns the variables of a process that reaches the run's brokers at these addresses.
+// environment returns the environment for a child process: oncelog's own, plus variables for the bootstrap addresses
+// brokers, the schema registry, the port and the login.
 func (t *trial) environment(brokers string) []string {
 	all := append(os.Environ(), "PYTHONUNBUFFERED=1")
-	for _, name := range addressed {
+	for _, name := range brokerVariables {
 		all = append(all, name+"="+brokers)
 	}
 	for _, name := range registryVariables {
@@ -49,7 +50,8 @@ func (t *trial) environment(brokers string) []string {
 	return append(all, loginEnvironment(&t.settings.Setup)...)
 }
 
-// programCommand returns the command for one start of the program.
+// programCommand returns the command that starts the instance p, with its environment set and the placeholders in its
+// arguments replaced.
 func (t *trial) programCommand(p *program) *exec.Cmd {
 	brokers := t.cluster.bootstrap(p.proxy)
 	env := t.environment(brokers)
@@ -73,13 +75,13 @@ func (t *trial) programCommand(p *program) *exec.Cmd {
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Stdout = t.printed.stdout
 	cmd.Stderr = t.printed.stderr
-	cmd.Dir = t.folder()
+	cmd.Dir = t.workDir()
 	cmd.Env = env
 	return cmd
 }
 
-// absolute makes an argument that names a file, or a list of files, name it from any
-// folder.
+// absolute returns arg with absolute paths if it names an existing file or a list of such paths, so that it works from
+// any directory. Otherwise it returns arg unchanged.
 func absolute(arg string) string {
 	parts := filepath.SplitList(arg)
 	for i, part := range parts {
@@ -94,9 +96,10 @@ func absolute(arg string) string {
 	return strings.Join(parts, string(filepath.ListSeparator))
 }
 
-// shell returns the command of --before or --effects. No failure hits its requests, to the brokers or to a service.
+// shell returns a command that runs line, from --before or --effects, in the system's shell. No fault hits its requests
+// to the brokers or to a service.
 func (t *trial) shell(ctx context.Context, line string) (*exec.Cmd, error) {
-	brokers, err := t.cluster.forCommands()
+	brokers, err := t.cluster.commandBrokers()
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +108,7 @@ func (t *trial) shell(ctx context.Context, line string) (*exec.Cmd, error) {
 		program, flag = "cmd", "/C"
 	}
 	cmd := exec.CommandContext(ctx, program, flag, t.settings.unfold(line))
-	cmd.Dir = t.folder()
+	cmd.Dir = t.workDir()
 	cmd.Env = t.environment(brokers)
 	cmd.WaitDelay = time.Second
 	asGroup(cmd)
@@ -116,8 +119,8 @@ func (t *trial) shell(ctx context.Context, line string) (*exec.Cmd, error) {
 	return cmd, nil
 }
 
-// folder is where the program and the user's commands run; "" is where oncelog does.
-func (t *trial) folder() string {
+// workDir returns the working directory of the program and the user's commands, or "" for oncelog's own.
+func (t *trial) workDir() string {
 	if t.settings.OwnFolder {
 		return filepath.Join(t.dir, "folder")
 	}

@@ -7,26 +7,27 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 )
 
-// The APIs of lines and steps that are no requests of Kafka's protocol.
+// The API names of lines and steps that are not Kafka requests.
 const (
 	apiRequest = "Request" // a step at a service of --uses
 	apiCall    = "Call"    // an HTTP request to a service of --calls
 	apiPost    = "Post"    // an HTTP request of oncelog to the program
 )
 
-// pollingAfter is how long after the program's last work its repeated steps are left out of the story.
+// pollingAfter is the time since the program's last work after which repeated steps are omitted from the story.
 const pollingAfter = 500 * time.Millisecond
 
-// An exchange is a request outside Kafka and its response. It is a line of the story, and the rules of failures hit it
-// as they hit requests to the brokers. The zero value lets everything pass.
+// An exchange is a request outside Kafka and its response. It is a line of the story, and fault rules apply to it as
+// they do to Kafka requests. The zero value lets everything pass.
 type exchange struct {
 	traffic *traffic
 	line    *Line
 	hit     *fault.Hit
 }
 
-// begin adds a request to the story. It returns the zero exchange until the program has input: what it sends earlier
-// depends on no record. repeated says that the same bytes were sent before.
+// begin adds the non-Kafka request l to the story and returns its exchange. Until the program has input, it returns the
+// zero exchange, because earlier requests depend on no record. repeated reports that the same bytes were sent before,
+// so the request counts as a poll.
 func (t *traffic) begin(l *Line, repeated bool) *exchange {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -54,7 +55,7 @@ func (t *traffic) begin(l *Line, repeated bool) *exchange {
 	return &exchange{traffic: t, line: l}
 }
 
-// count makes the exchange a step, and lets the rules decide whether it fails.
+// count numbers the exchange as a step, applies the rules in faults to decide whether it fails, and returns x.
 func (x *exchange) count(faults *fault.Set) *exchange {
 	if x.line == nil {
 		return x
@@ -72,7 +73,7 @@ func (x *exchange) count(faults *fault.Set) *exchange {
 		l.Fault = string(l.Act)
 		l.emptyPoll = false
 		t.noteRetryLocked(l, x.hit)
-		if n := len(t.lines); n == 0 || t.lines[n-1].Ms < l.Ms { // it was left out as a poll
+		if n := len(t.lines); n == 0 || t.lines[n-1].Ms < l.Ms { // it was omitted as a poll
 			t.addLocked(l)
 		}
 	}
@@ -94,7 +95,7 @@ func (x *exchange) Send(ctx context.Context) bool {
 	return true
 }
 
-// Names records that a later part of the request names an input record.
+// Names records that a later part of the request mentions the given input record, unless the request already has one.
 func (x *exchange) Names(record string) {
 	if x.line == nil {
 		return
@@ -108,10 +109,10 @@ func (x *exchange) Names(record string) {
 	}
 }
 
-// Respond reports whether the response may go to its receiver.
+// Respond records the response and reports whether it may be delivered. It returns false if a fault loses the response.
 func (x *exchange) Respond(ctx context.Context) bool { return x.respond(ctx, "") }
 
-// respond is Respond for a response with an HTTP status that is an error; "" for none.
+// respond implements Respond. status is the response's HTTP error status, or "" if it is not an error.
 func (x *exchange) respond(ctx context.Context, status string) bool {
 	if x.line == nil {
 		return true
@@ -120,7 +121,8 @@ func (x *exchange) respond(ctx context.Context, status string) bool {
 	return x.hit == nil || x.hit.Act != fault.LoseAnswer || x.lose(ctx)
 }
 
-// end records that the exchange has a response, or will get none.
+// end records that the exchange is over, with a response if answered is true, and notifies the watches. status is an
+// HTTP error status, or "".
 func (x *exchange) end(answered bool, status string) {
 	t, l := x.traffic, x.line
 	t.mu.Lock()
@@ -142,7 +144,8 @@ func (x *exchange) end(answered bool, status string) {
 	t.showLocked(l)
 }
 
-// lose carries out a rule that loses the request or its response, and returns false.
+// lose carries out a rule that loses the request or its response, and returns false. If the rule has then=hang, it
+// blocks until ctx ends.
 func (x *exchange) lose(ctx context.Context) bool {
 	x.hit.Done("lost")
 	if x.hit.Rule.Then == "hang" {
@@ -154,21 +157,22 @@ func (x *exchange) lose(ctx context.Context) bool {
 	return false
 }
 
-// usedServiceWithin reports whether a program has sent anything outside Kafka in the last d.
+// usedServiceWithin reports whether there was a request outside Kafka in the last d.
 func (t *traffic) usedServiceWithin(d time.Duration) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return time.Since(t.lastExchange) < d
 }
 
-// hasContacted reports whether a program has sent anything to a service.
+// hasContacted reports whether the program has sent anything to service.
 func (t *traffic) hasContacted(service string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.contacted[service]
 }
 
-// expectRetry keeps the run going until the program sends something to a service that was down.
+// expectRetry marks the step's service as awaiting a retry after its downtime. The run does not count as quiet until
+// the instance sends it another request, or retryTime passes.
 func (t *traffic) expectRetry(program int, step Step) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -11,20 +11,20 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// A finding is what the page says about a run above all else (panels/finding.js), and where it
-// shows.
+// A finding is the summary at the top of a run's page (panels/finding.js), with the places that show the problem.
 type finding struct {
 	Title    string            `json:"title"`
-	What     string            `json:"what"` // what failed
+	What     string            `json:"what"` // the injected failure
 	Followed []followed        `json:"followed"`
 	Causes   []Cause           `json:"causes"`
-	Starts   int               `json:"starts"` // of the program
-	Marks    map[string]string `json:"marks"`  // by batch, such as receipts-0/9: what is wrong with its records
-	Chosen   string            `json:"chosen"` // what the page explains at first
-	Event    uint64            `json:"event"`  // which event it shows at first: the one that duplicated a record; 0: the end
+	Starts   int               `json:"starts"` // number of instances of the program
+	Marks    map[string]string `json:"marks"`  // labels by batch, such as receipts-0/9: what is wrong with its records
+	Chosen   string            `json:"chosen"` // the item that the page explains initially
+	Event    uint64            `json:"event"`  // the event shown initially, which duplicated a record; 0 for the end
 }
 
-// find says what a run did wrong, for people who have not seen it.
+// find builds the summary for a run's page: the title, the timelines of the affected records, the labels of the marked
+// batches, and the initial selection.
 func find(run *Run, snap *snapshot, story []Line, events []event.Event, marks []mark) finding {
 	all := run.followed(run.Effects...)
 	f := finding{What: capital(run.What) + ".", Causes: run.Causes, Marks: map[string]string{}, Followed: follow(story, all)}
@@ -52,7 +52,8 @@ func find(run *Run, snap *snapshot, story []Line, events []event.Event, marks []
 	return f
 }
 
-// findEvents finds for each moment the last event until its answer, or until the next moment.
+// findEvents sets the Event of each moment to the last broker event up to the moment's response, or up to the next
+// moment. began is the start of the run.
 func findEvents(moments []moment, events []event.Event, began time.Time) {
 	for i := range moments {
 		until := math.Inf(1)
@@ -71,7 +72,8 @@ func findEvents(moments []moment, events []event.Event, began time.Time) {
 	}
 }
 
-// momentWith is the last event of the moment in which a copy was stored; 0 if there is none.
+// momentWith returns the Event of the first timeline moment at or after the event number stored, which stored a
+// duplicate, or 0 if there is none.
 func (f *finding) momentWith(stored uint64) uint64 {
 	for _, one := range f.Followed {
 		for _, s := range one.Steps {
@@ -83,18 +85,18 @@ func (f *finding) momentWith(stored uint64) uint64 {
 	return 0
 }
 
-// A mark says that records of a batch were lost or duplicated.
+// A mark flags a batch whose records were lost or duplicated.
 type mark struct {
-	fate
+	incident
 	batch batch
-	how   string // ends the label above the batch; "": it has none
+	how   string // the end of the label above the batch; "" for no label
 	note  string
 }
 
 const (
-	// again is above the second copy of a record.
+	// again ends the label of a record's second copy.
 	again = " again"
-	// maxLabel is how much of a name is written above a batch.
+	// maxLabel limits the length of a name in the label of a batch.
 	maxLabel = 24
 )
 
@@ -105,10 +107,10 @@ func (m *mark) label() string {
 	return protocol.Shorten(m.keys[0], maxLabel) + m.how
 }
 
-// marks finds the batches that show what went wrong: those that have a record twice in a topic,
-// else those of the input.
+// marks returns the batches to highlight on a run's page: for a record that is duplicated in a topic, the batches with
+// its copies; otherwise the batch of the input record.
 func marks(r *Result, run *Run, snap *snapshot, story []Line, events []event.Event) (all []mark) {
-	for _, f := range fates(run.Effects...) {
+	for _, f := range incidents(run.Effects...) {
 		// add marks a record, unless its batch is too old to be shown.
 		add := func(topic string, at location, key, how, note string) {
 			for b, last := range snap.batches {
@@ -118,7 +120,7 @@ func marks(r *Result, run *Run, snap *snapshot, story []Line, events []event.Eve
 				same := slices.IndexFunc(all, func(m mark) bool { return m.batch == b && m.how == how && m.effect == f.effect })
 				if same < 0 {
 					same = len(all)
-					all = append(all, mark{fate: fate{effect: f.effect, lost: f.lost}, batch: b, how: how, note: note})
+					all = append(all, mark{incident: incident{effect: f.effect, lost: f.lost}, batch: b, how: how, note: note})
 				}
 				if m := &all[same]; !slices.Contains(m.keys, key) {
 					m.keys = append(m.keys, key)
@@ -152,10 +154,10 @@ func marks(r *Result, run *Run, snap *snapshot, story []Line, events []event.Eve
 	return all
 }
 
-// count is how often a record has an effect without a failure.
+// count returns the number of results that key has in the output effect in the baseline run.
 func (l *Learned) count(effect, key string) int { return countIn(l.Yields, effect, key) }
 
-// readAt finds where the program read an input record.
+// readAt returns the topic, partition and offset at which the program first fetched the record key. read is false if it never did.
 func readAt(story []Line, key string) (topic string, at location, read bool) {
 	for i := range story {
 		if !story[i].hasRecords() {
@@ -170,7 +172,7 @@ func readAt(story []Line, key string) (topic string, at location, read bool) {
 	return "", at, false
 }
 
-// storedAt is the place among the events at which a record was stored; 0 if that was too long ago.
+// storedAt returns the index of the event that appended the record at the given location, or 0 if that event is no longer kept.
 func storedAt(events []event.Event, topic string, at location) int {
 	return max(0, slices.IndexFunc(events, func(e event.Event) bool {
 		return e.Kind == event.Append && e.Topic == topic && e.Partition == at.Partition && e.Offset <= at.Offset && at.Offset <= e.LastOffset

@@ -10,9 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// play runs the program, has the failure happen, and counts the effects.
+// play starts the brokers and the program, injects the failure f, lets the program finish, and returns its results.
+// came is false if the program never reached the failure's step.
 func (t *trial) play(ctx context.Context, f Failure) (yields []Yield, came bool, err error) {
-	t.calm = f.Act == Nothing
+	t.control = f.Act == Nothing
 	if k, err := kindOf(f.Act); err == nil && k.arriving {
 		t.withheld = len(t.input) * 2 / 3
 	}
@@ -26,11 +27,12 @@ func (t *trial) play(ctx context.Context, f Failure) (yields []Yield, came bool,
 	return yields, true, err
 }
 
-// canRestart reports whether the program continues its work when it is started again, and does not begin anew.
+// canRestart reports whether the program continues its work after a restart, instead of starting over.
 func (t *trial) canRestart() bool { return restartable(nil, t.learned, t.settings) }
 
-// finish lets the program work to its end. If results are missing or the program makes no progress, it is started once more:
-// what it does then was not lost. If it then still makes no progress, t.stopped describes that.
+// finish lets the program work to its end, stops it, and returns its results. If results are missing or the program
+// makes no progress, it is restarted once more: work that it does then was not lost. If it still makes no progress,
+// finish sets t.stopped.
 func (t *trial) finish(ctx context.Context) ([]Yield, error) {
 	var earlier []Yield // before the last restart
 	for restarted := false; ; restarted = true {
@@ -60,9 +62,11 @@ func (t *trial) finish(ctx context.Context) ([]Yield, error) {
 	}
 }
 
-// workToEnd waits until the program has done all that it will do. stalled reports that it has not come to the end of its input.
+// workToEnd waits until the program has done all the work that it will do. stalled reports that it stopped making
+// progress before the end of its input. restarted must be true after the final restart, and enables the check for a
+// silent hang.
 func (t *trial) workToEnd(ctx context.Context, restarted bool) (stalled bool, err error) {
-	if !t.calm && t.canRestart() {
+	if !t.control && t.canRestart() {
 		t.watchProgress()
 	}
 	switch err := t.settle(ctx); {
@@ -70,7 +74,7 @@ func (t *trial) workToEnd(ctx context.Context, restarted bool) (stalled bool, er
 		return true, nil
 	case err != nil:
 		return false, err
-	case t.calm:
+	case t.control:
 		return false, t.awaitCommit(ctx)
 	case restarted:
 		return t.hangs(ctx)
@@ -78,8 +82,8 @@ func (t *trial) workToEnd(ctx context.Context, restarted bool) (stalled bool, er
 	return false, nil
 }
 
-// settle waits until the run is over. Steps that name no record may be polls or work, so while there are some, the results
-// must also have stopped changing.
+// settle waits until the run is over. Service requests that name no record may be polls or work, so while they
+// continue, it also waits until the results stop changing.
 func (t *trial) settle(ctx context.Context) error {
 	var earlier []Yield
 	for first := true; ; first = false {
@@ -108,12 +112,13 @@ func sameResults(a, b []Yield) bool {
 		return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 	}
 	return slices.EqualFunc(a, b, func(a, b Yield) bool {
-		// What a program prints about its retries is no progress.
+		// Lines that a program prints about its retries are not progress.
 		return a.printed && len(a.Counts) == len(b.Counts) || maps.Equal(a.Counts, b.Counts) && maps.EqualFunc(a.Values, b.Values, sameTexts)
 	})
 }
 
-// missing returns the keys whose results are not complete. A value that differs may be one that is not final yet.
+// missing returns the keys whose results in yields are lost or differ from the baseline run. A value that differs may
+// not be final yet.
 func (t *trial) missing(ctx context.Context, yields []Yield) (keys []string, err error) {
 	wrong, err := t.assess(ctx, yields)
 	for _, w := range wrong {
@@ -122,8 +127,9 @@ func (t *trial) missing(ctx context.Context, yields []Yield) (keys []string, err
 	return keys, err
 }
 
-// hangs reports whether a program that is quiet has neither processed nor committed some records. It may retry one of them
-// for ever, without a request that oncelog sees. A commit by a timer is waited for.
+// hangs reports whether an idle program has left some records both unprocessed and uncommitted. It may be retrying one
+// forever, without a request that oncelog sees. hangs waits up to slowestTimer for an auto-commit before it returns
+// true.
 func (t *trial) hangs(ctx context.Context) (bool, error) {
 	const interval = 250 * time.Millisecond
 	if len(t.programs) == 0 {
@@ -151,7 +157,8 @@ func (t *trial) hangs(ctx context.Context) (bool, error) {
 	}
 }
 
-// salvage returns the duplicates of a run that failed to end: a run that cannot be judged must not hide them.
+// salvage kills the program of a run that failed to end, and returns the duplicates found so far, or nil on an error. A
+// run that cannot be judged must not hide them.
 func (t *trial) salvage(ctx context.Context) []Wrong {
 	ctx, cancel := context.WithTimeout(ctx, closeTime)
 	defer cancel()
@@ -169,7 +176,7 @@ func (t *trial) salvage(ctx context.Context) []Wrong {
 	return onlyDoubled(wrong)
 }
 
-// onlyDoubled leaves out what is missing or different, which says nothing if the program has not finished.
+// onlyDoubled returns only the duplicates of all. Missing or different results mean nothing if the program has not finished.
 func onlyDoubled(all []Wrong) (doubled []Wrong) {
 	for _, w := range all {
 		if len(w.Doubled) > 0 {

@@ -7,8 +7,8 @@ import (
 	"sync"
 )
 
-// guardScript kills the groups of processes that it was told of once its input ends, as it
-// does when oncelog is killed and cannot do it.
+// guardScript reads process group IDs from stdin, and kills those groups when stdin closes. That happens when oncelog
+// is killed and cannot clean up itself.
 const guardScript = `trap '' INT TERM HUP
 all=
 while read -r what group; do
@@ -19,45 +19,45 @@ while read -r what group; do
 done
 for one in $all; do kill -s KILL -- "-$one"; done 2>/dev/null`
 
-// A guard outlives oncelog and ends the programs that it has left behind. Without a shell
-// there is none: a nil guard does nothing.
+// A guard is a shell process that outlives oncelog and kills the programs that oncelog leaves behind. Without a shell
+// there is none; a nil guard does nothing.
 type guard struct {
-	mu   sync.Mutex
-	tell io.WriteCloser
-	cmd  *exec.Cmd
+	mu    sync.Mutex
+	stdin io.WriteCloser
+	cmd   *exec.Cmd
 }
 
 func startGuard() *guard {
 	shell, err := exec.LookPath("sh")
-	if err != nil || !canPause { // Windows has other processes
+	if err != nil || !canPause { // Windows has no process groups
 		return nil
 	}
 	cmd := exec.Command(shell, "-c", guardScript)
 	asGroup(cmd)
-	tell, err := cmd.StdinPipe()
+	stdin, err := cmd.StdinPipe()
 	if err != nil || cmd.Start() != nil {
 		return nil
 	}
-	return &guard{tell: tell, cmd: cmd}
+	return &guard{stdin: stdin, cmd: cmd}
 }
 
-func (g *guard) add(group int)    { g.say("add", group) }
-func (g *guard) remove(group int) { g.say("remove", group) }
+func (g *guard) add(group int)    { g.send("add", group) }
+func (g *guard) remove(group int) { g.send("remove", group) }
 
-func (g *guard) say(what string, group int) {
+func (g *guard) send(what string, group int) {
 	if g == nil {
 		return
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	_, _ = fmt.Fprintln(g.tell, what, group) // a guard that was killed guards nothing
+	_, _ = fmt.Fprintln(g.stdin, what, group) // fails only if the guard was killed
 }
 
-// close ends the guard, which has nothing left to guard.
+// close ends the guard process and waits for it. The guarded programs must have ended already.
 func (g *guard) close() {
 	if g == nil {
 		return
 	}
-	_ = g.tell.Close()
+	_ = g.stdin.Close()
 	_ = g.cmd.Wait()
 }

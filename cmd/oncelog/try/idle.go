@@ -1,8 +1,8 @@
 package try
 
-// offsets are what the groups of the programs have committed, as far as the brokers' answers say.
-// They tell a program that works from one that waits: many commit the same offsets again after
-// each empty poll, some of them in a transaction.
+// offsets tracks the offsets that the program's groups have committed, according to the brokers' responses. They
+// distinguish a working program from an idle one: many programs commit the same offsets again after each empty poll,
+// some of them in a transaction.
 type offsets struct {
 	committed map[groupPartition]int64
 	open      map[string]*openTransaction // by transactional.id
@@ -13,7 +13,7 @@ type groupPartition struct {
 	topicPartition
 }
 
-// An openTransaction has not ended.
+// An openTransaction tracks a transaction that has not ended.
 type openTransaction struct {
 	changes bool    // it writes records, or moves an offset
 	opening []*Line // requests that only matter if it changes something
@@ -24,13 +24,13 @@ func newOffsets() offsets {
 	return offsets{committed: map[groupPartition]int64{}, open: map[string]*openTransaction{}}
 }
 
-// sent notes a request, and says whether it changes nothing for any record. A request that is hit
-// by a fault counts as a change, as the program has to do something about it.
-func (o *offsets) sent(l *Line) (idle bool) {
+// noteRequest records the request l, and reports whether it is a commit or a transactional request that changes
+// nothing. A request that a fault hits is never idle, because the program has to react to it.
+func (o *offsets) noteRequest(l *Line) (idle bool) {
 	switch l.API {
 	case "OffsetCommit":
 		idle = !o.moves(l)
-	case "InitProducerID": // it aborts what the program before has left open
+	case "InitProducerID": // it aborts the transaction that the previous instance left open
 		delete(o.open, l.Txid)
 	case "Produce", "AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn":
 		idle = l.Txid != "" && o.sentInTransaction(l)
@@ -38,7 +38,8 @@ func (o *offsets) sent(l *Line) (idle bool) {
 	return idle && l.Act == ""
 }
 
-// sentInTransaction is sent for a request of a transaction.
+// sentInTransaction records a request of a transaction, and reports whether the transaction has so far written no
+// record and moved no offset. Once it has, its earlier requests stop counting as empty polls.
 func (o *offsets) sentInTransaction(l *Line) (idle bool) {
 	in := o.open[l.Txid]
 	if in == nil {
@@ -64,7 +65,7 @@ func (o *offsets) sentInTransaction(l *Line) (idle bool) {
 	return false
 }
 
-// moves says that a commit has an offset that its group has not committed yet.
+// moves reports whether the commit l has an offset that differs from the one that its group last committed.
 func (o *offsets) moves(l *Line) bool {
 	for _, p := range l.Parts {
 		at, known := o.committed[groupPartition{l.Group, topicPartition{p.Topic, p.Partition}}]
@@ -75,9 +76,9 @@ func (o *offsets) moves(l *Line) bool {
 	return false
 }
 
-// answered notes what a request has changed. Where a fault has hit it, the program may not know,
-// and sends it again: that is no idle request.
-func (o *offsets) answered(l *Line) {
+// noteResponse updates the committed offsets after a successful OffsetCommit or EndTxn. It ignores a request that a
+// fault has hit: the program may not know its outcome and resend it, and that retry must not count as idle.
+func (o *offsets) noteResponse(l *Line) {
 	if l.Act != "" || !l.OK() {
 		return
 	}

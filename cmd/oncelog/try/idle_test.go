@@ -52,9 +52,9 @@ func TestIdleRequests(t *testing.T) {
 		o, got := newOffsets(), ""
 		for i := range c.sent {
 			l := &c.sent[i]
-			l.emptyPoll = o.sent(l)
+			l.emptyPoll = o.noteRequest(l)
 			l.AnsweredMs = 1
-			o.answered(l)
+			o.noteResponse(l)
 		}
 		for _, l := range c.sent {
 			if l.emptyPoll {

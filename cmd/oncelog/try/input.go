@@ -9,7 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// generate makes records with distinct keys: order-1, order-2 and so on for orders.
+// generate returns the default input: JSON records with distinct keys, such as order-1, order-2 and so on for the topic
+// orders. It returns nil for a program without input.
 func generate(s *Settings) (all []*kgo.Record) {
 	if s.isProducer() {
 		return nil
@@ -32,7 +33,7 @@ func (t *trial) encodeInput(ctx context.Context) error {
 		return nil
 	}
 	var encode func([]byte) ([]byte, error)
-	for _, topic := range t.settings.Inputs { // all get the same id
+	for _, topic := range t.settings.Inputs { // all get the same schema ID
 		var err error
 		if encode, err = t.encoder(ctx, t.cluster.schemaClient, topic); err != nil {
 			return err
@@ -87,8 +88,8 @@ func (t *trial) inputsOf(key string) []int {
 	return found
 }
 
-// inputValues returns the values of the input records of a key, once for each topic. Of a producer's records, only the
-// number is known.
+// inputValues returns the values of the input records of key, once for each input topic. For a producer only the number
+// of records is known, so the values are empty.
 func (t *trial) inputValues(key string) (all []string) {
 	if t.settings.isProducer() {
 		return make([]string, t.sent[key])

@@ -6,12 +6,12 @@ import (
 	"slices"
 )
 
-// judged says that the run had a failure, and shows what it did.
+// judged reports whether the run had a failure and a conclusive outcome, Kept or Broken.
 func (r *Run) judged() bool {
 	return r.Failure.Act != Nothing && (r.Outcome == Kept || r.Outcome == Broken)
 }
 
-// wrong is what went wrong with one effect.
+// wrong returns the run's deviations in the output named effect. They are empty if there were none.
 func (r *Run) wrong(effect string) Wrong {
 	for _, w := range r.Effects {
 		if w.Effect == effect {
@@ -21,53 +21,54 @@ func (r *Run) wrong(effect string) Wrong {
 	return Wrong{Effect: effect}
 }
 
-// broken says that the effect is not what it was without a failure.
+// broken reports whether records were lost or duplicated.
 func (w Wrong) broken() bool { return len(w.Lost)+len(w.Doubled) > 0 }
 
-// isNotable reports whether there is anything to tell.
+// isNotable reports whether w has any deviation to report, including those that do not break a guarantee.
 func (w Wrong) isNotable() bool {
 	return w.broken() || len(w.Uncommitted)+len(w.Differs)+len(w.Reordered)+len(w.Aside) > 0
 }
 
-// A fate is what became of some input records in an effect.
-type fate struct {
+// An incident describes input records that suffered the same harm in one output.
+type incident struct {
 	effect string
 	keys   []string
-	lost   bool   // else they are there twice
-	value  *Value // of the first key, if its number shows the fate
+	lost   bool   // false if they were duplicated
+	value  *Value // of the first key, if a number shows the harm
 	calls  bool   // the effect is a service of --calls
-	other  string // what became of them, if they are neither lost nor there twice
+	other  string // describes the harm if it is neither a loss nor a duplicate
 }
 
-// fates are those of the records that a run has lost or duplicated.
-func fates(wrong ...Wrong) (all []fate) {
+// incidents returns, for each output in wrong, one incident for its lost records and one for its duplicated records, if it has any.
+func incidents(wrong ...Wrong) (all []incident) {
 	for _, w := range wrong {
 		if len(w.Lost) > 0 {
-			all = append(all, w.fate(w.Lost, Lost))
+			all = append(all, w.incident(w.Lost, Lost))
 		}
 		if len(w.Doubled) > 0 {
-			all = append(all, w.fate(w.Doubled, Doubled))
+			all = append(all, w.incident(w.Doubled, Doubled))
 		}
 	}
 	return all
 }
 
-func (w *Wrong) fate(keys []string, harm Harm) fate {
-	f := fate{effect: w.Effect, keys: keys, lost: harm == Lost, calls: w.Calls}
+func (w *Wrong) incident(keys []string, harm Harm) incident {
+	f := incident{effect: w.Effect, keys: keys, lost: harm == Lost, calls: w.Calls}
 	if at := slices.IndexFunc(w.Values, func(v Value) bool { return v.Key == keys[0] && v.Harm == harm }); at >= 0 {
 		f.value = &w.Values[at]
 	}
 	return f
 }
 
-// inOrder lists keys as people count them: order-9 stands before order-10.
+// inOrder returns the keys of counts sorted by length and then alphabetically, so that order-9 comes before order-10.
 func inOrder(counts map[string]int) []string {
 	return slices.SortedFunc(maps.Keys(counts), func(a, b string) int {
 		return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
 	})
 }
 
-// alike says that two runs have both lost records of an effect, both doubled some, or both changed a value.
+// alike reports whether a and b have the same kind of harm in some output: both lost records, both duplicated records,
+// or both changed a value.
 func alike(a, b []Wrong) bool {
 	return slices.ContainsFunc(a, func(x Wrong) bool {
 		return slices.ContainsFunc(b, func(y Wrong) bool {
@@ -77,7 +78,8 @@ func alike(a, b []Wrong) bool {
 	})
 }
 
-// judge says which guarantee each effect has, by all runs.
+// judge derives the guarantee of each non-empty output of the baseline want from all runs. It also returns the number
+// of runs that could be judged.
 func judge(want []Yield, runs []Run) (effects []Effect, judged int) {
 	for i := range want {
 		if !want[i].isEmpty() {
@@ -100,7 +102,7 @@ func judge(want []Yield, runs []Run) (effects []Effect, judged int) {
 	return effects, judged
 }
 
-// add counts what one of the runs did to the effect.
+// add counts the harm that r, one of runs, did to this output, and updates the simplest example run for each kind of harm.
 func (e *Effect) add(runs []Run, r *Run) {
 	w := r.wrong(e.Name)
 	if len(w.Uncommitted) > 0 && !w.broken() {
@@ -121,8 +123,9 @@ func (e *Effect) add(runs []Run, r *Run) {
 	count(&e.Aside, &e.AsideRun, len(w.Aside) > 0, first)
 }
 
-// simpler picks the run that shows a fault best: one whose failure has a low rank; one that only lost or only doubled
-// records; one with few of them; of two alike the first.
+// simpler returns whichever of the run numbers a and b is the clearer example of a fault, or b if a is 0. It prefers,
+// in this order: a failure with a lower rank, a run that only lost or only duplicated records, fewer affected records
+// according to size, and the earlier run.
 func simpler(runs []Run, a, b int, size func(Wrong) int) int {
 	if a == 0 {
 		return b
@@ -131,11 +134,11 @@ func simpler(runs []Run, a, b int, size func(Wrong) int) int {
 		if k, err := kindOf(runs[n-1].Failure.Act); err == nil {
 			return k.rank
 		}
-		return 0 // of another release of oncelog
+		return 0 // a failure of another release of oncelog
 	}
 	mixed := func(n int) int {
-		fates := fates(runs[n-1].Effects...)
-		if slices.ContainsFunc(fates, func(f fate) bool { return f.lost != fates[0].lost }) {
+		found := incidents(runs[n-1].Effects...)
+		if slices.ContainsFunc(found, func(f incident) bool { return f.lost != found[0].lost }) {
 			return 1
 		}
 		return 0
@@ -152,7 +155,7 @@ func simpler(runs []Run, a, b int, size func(Wrong) int) int {
 	return b
 }
 
-// conclude names the guarantee, and the causes that the simplest runs show.
+// conclude sets the guarantee from the counts of losses and duplicates, and the causes from the simplest runs that show them.
 func (e *Effect) conclude(runs []Run) {
 	switch {
 	case e.Lost > 0 && e.Doubled > 0:
@@ -171,7 +174,7 @@ func (e *Effect) conclude(runs []Run) {
 	}
 }
 
-// explain adds the cause of what a run proves. The run may have done other harm, too.
+// explain appends to e.Causes the causes that run n found for the given harm in this output. It does nothing if n is 0.
 func (e *Effect) explain(runs []Run, n int, harm Harm) {
 	if n == 0 {
 		return
@@ -183,12 +186,13 @@ func (e *Effect) explain(runs []Run, n int, harm Harm) {
 	}
 }
 
-// why has the causes of what a run proves about the effect.
-func (e *Effect) why(run int) []Cause {
+// causesIn returns those of e.Causes that were found in the given run.
+func (e *Effect) causesIn(run int) []Cause {
 	return slices.DeleteFunc(slices.Clone(e.Causes), func(c Cause) bool { return c.Run != run })
 }
 
-// leaveOpen notes what the failures that were not tried could still do.
+// leaveOpen sets r.Untried. If some planned failures were not tried, it adds to each effect's Open the harms that were
+// not seen but are still possible.
 func (r *Result) leaveOpen() {
 	r.Untried = r.Planned
 	for i := range r.Tried {
@@ -211,8 +215,9 @@ func (r *Result) leaveOpen() {
 	}
 }
 
-// counts reports whether a run counts as a failure that was tried. One that missed its step does if another run had the same
-// failure at a step of that kind: clients pack records into more requests or fewer.
+// counts reports whether the run one counts as a tried failure. It does if it was judged and finished. A run that
+// missed its step counts if another run had the same failure at a step of that kind, because clients batch records into
+// varying numbers of requests.
 func (r *Result) counts(one *Run) bool {
 	if one.Outcome != Missed {
 		return one.judged() && !one.Unfinished
@@ -222,13 +227,13 @@ func (r *Result) counts(one *Run) bool {
 	})
 }
 
-// fewestRuns are enough to say that nothing went wrong so far. The first failures find most.
-const fewestRuns = 5
+// minRuns is the number of judged runs needed to state that nothing has gone wrong so far. The first failures find the most.
+const minRuns = 5
 
-// hasTooFewRuns says that too few runs were judged to tell anything, and not by the user's wish.
-// One that shows a fault is enough.
+// hasTooFewRuns reports whether too few runs were judged for a verdict, and not because the user limited them. A single
+// run that shows a fault is enough.
 func (r *Result) hasTooFewRuns() bool {
 	harmless := !slices.ContainsFunc(r.Effects, func(e Effect) bool { return e.Lost+e.Doubled+e.Stops+e.Differs > 0 })
 	failed := slices.ContainsFunc(r.Tried, func(one Run) bool { return one.Outcome == Crashed || one.Outcome == Late })
-	return harmless && r.Runs < fewestRuns && r.Untried > 0 && (r.Settings.Runs == 0 || r.cutShort || failed)
+	return harmless && r.Runs < minRuns && r.Untried > 0 && (r.Settings.Runs == 0 || r.cutShort || failed)
 }

@@ -145,7 +145,7 @@ func TestFewRunsNameNoGuarantee(t *testing.T) {
 		"the user wanted more":      {30, 20, []Run{judged(1, Kept, 0, 0)}, true},
 		"the others crashed":        {30, 2, []Run{judged(1, Kept, 0, 0), judged(2, Crashed, 0, 0)}, true},
 		"one run shows a fault":     {30, 0, []Run{judged(1, Broken, 1, 0)}, false},
-		"enough are without faults": {30, 0, slices.Repeat([]Run{judged(1, Kept, 0, 0)}, fewestRuns), false},
+		"enough are without faults": {30, 0, slices.Repeat([]Run{judged(1, Kept, 0, 0)}, minRuns), false},
 	} {
 		r := &Result{Planned: c.planned, Tried: c.runs, Settings: Settings{Runs: c.limit}, cutShort: len(c.runs) < c.limit}
 		r.Effects, r.Runs = judge(oneReceipt, r.Tried)
@@ -202,7 +202,7 @@ func TestChoose(t *testing.T) {
 	if first[1].Act != "kill-overtaken" { // it finds most
 		t.Errorf("the first failure is %s", first[1])
 	}
-	if len(first) != most+1 || first[0].Act != Nothing {
+	if len(first) != defaultMaxFailures+1 || first[0].Act != Nothing {
 		t.Errorf("%d failures, the first is %s", len(first), first[0])
 	}
 	if reflect.DeepEqual(first, choose(l, &Settings{Inputs: s.Inputs, Seed: 2})) {

@@ -37,7 +37,7 @@ func (r *Result) junitSuite(e *Effect, expected Guarantee) junit.Suite {
 		}
 		if wrong.breaks(expected) || expected != "" && (run.Stops != nil || run.Unfinished) {
 			c.Skipped = nil
-			c.Failure = &junit.Message{Message: c.Output, Text: run.advice(r.Settings.again(run.N))}
+			c.Failure = &junit.Message{Message: c.Output, Text: run.advice(r.Settings.againCommand(run.N))}
 		}
 		suite.Cases = append(suite.Cases, c)
 	}
@@ -59,19 +59,20 @@ func (r *BadRecords) junitSuite(of *Result, expected Guarantee) junit.Suite {
 	case r.Outcome == BadUnknown:
 		c.Skipped = &junit.Message{Message: r.What}
 	case r.Breaks(expected):
-		c.Failure = &junit.Message{Message: r.What, Text: r.Advice + "\nRepeat it: " + of.Settings.again(r.Run)}
+		c.Failure = &junit.Message{Message: r.What, Text: r.Advice + "\nRepeat it: " + of.Settings.againCommand(r.Run)}
 	}
 	return junit.Suite{Name: name, Time: c.Time, Timestamp: of.Began.Format(junit.Timestamp), Cases: []junit.Case{c}}
 }
 
-// breaks says whether that may not happen under a guarantee.
+// breaks reports whether the deviations in w violate the expected guarantee.
 func (w *Wrong) breaks(expected Guarantee) bool {
 	return len(w.Lost) > 0 && (expected == AtLeastOnce || expected == EffectivelyOnce) ||
 		len(w.Doubled) > 0 && (expected == AtMostOnce || expected == EffectivelyOnce) ||
 		len(w.Differs) > 0 && expected == EffectivelyOnce
 }
 
-// advice says why a run went wrong, and again how to repeat it.
+// advice returns the text of a failed JUnit test: the run's details, its causes with their advice, and the command
+// again, which repeats it.
 func (r *Run) advice(again string) string {
 	var lines []string
 	for _, detail := range r.details(r.Effects...) {

@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// learn runs the program without failures.
+// learn performs the baseline run, without failures, and stores what it shows in s.result.Learned. It returns an error
+// with advice if the program produces no results.
 func (s *session) learn(ctx context.Context) error {
 	t := s.trial(0, working)
 	learned, err := s.observe(ctx, t)
@@ -35,7 +36,8 @@ func (s *session) learn(ctx context.Context) error {
 	return nil
 }
 
-// checkUsed returns an error if the program has done its work without a relay of --uses: no failure could hit it there.
+// checkUsed returns an error if the program produced results without contacting a relay of --uses, because no failure
+// could then be injected there.
 func (t *trial) checkUsed(l *Learned) error {
 	for _, name := range t.settings.Uses {
 		if l.Out > 0 && !t.cluster.traffic.hasContacted(name) {
@@ -61,7 +63,8 @@ func (s *session) observe(ctx context.Context, t *trial) (l *Learned, err error)
 	return l, s.learnInitial(ctx, l)
 }
 
-// observeWork is the part of run 0 in which the program does its work.
+// observeWork runs the program without failures until it has done its work, stops it, and returns what the run showed:
+// its requests, results, CPU use and client library.
 func (s *session) observeWork(ctx context.Context, t *trial) (l *Learned, err error) {
 	ctx, cancel := t.settings.bound(ctx, new(Learned))
 	defer cancel()
@@ -76,7 +79,7 @@ func (s *session) observeWork(ctx context.Context, t *trial) (l *Learned, err er
 	}
 	l = &Learned{Seconds: time.Since(t.began).Seconds(), In: len(s.Input), Stays: t.phase != exited}
 	after := readLoad()
-	working := t.cluster.traffic.story() // what it sends while it shuts down does not come in a run until then
+	working := t.cluster.traffic.story() // requests sent during the shutdown are not steps for failures
 	if l.IgnoresSIGTERM, err = t.stop(ctx); err != nil {
 		return nil, err
 	}
@@ -86,11 +89,11 @@ func (s *session) observeWork(ctx context.Context, t *trial) (l *Learned, err er
 	if err := s.learnResults(ctx, t, l); err != nil {
 		return nil, err
 	}
-	shown, err := t.shows()
+	shown, err := t.clientHints()
 	if err != nil {
 		return nil, err
 	}
-	l.Client = recognise(shown, libraries(goProgram(t.settings.Program)))
+	l.Client = recognize(shown, libraries(goProgram(t.settings.Program)))
 	l.CommitsFirst = t.evidence().commitsFirst()
 	return l, nil
 }
@@ -105,7 +108,7 @@ func (t *trial) workWithoutFailure(ctx context.Context) error {
 	if _, err := t.wait(ctx, t.cluster.traffic.readsOther(t.settings)); err != nil {
 		return err
 	}
-	if t.otherInput() != "" { // it would wait for records until its time is over
+	if t.otherInput() != "" { // it would wait for records until the timeout
 		return errLate
 	}
 	if !t.cluster.traffic.usedServiceWithin(t.settings.Quiet) || len(t.programs) == 0 {
@@ -114,7 +117,8 @@ func (t *trial) workWithoutFailure(ctx context.Context) error {
 	return t.settle(ctx)
 }
 
-// learnRequests adds what the requests show. Failures are tried only at those that were sent while the program was working.
+// learnRequests fills in the fields of l that derive from the baseline run's requests, such as Steps and Kinds.
+// Failures are tried only at the requests in working, which were sent before the shutdown.
 func (t *trial) learnRequests(l *Learned, working []Line) {
 	traffic := t.cluster.traffic
 	l.Encrypted = traffic.encryptedServices()
@@ -124,7 +128,7 @@ func (t *trial) learnRequests(l *Learned, working []Line) {
 	}
 	for i := range working {
 		for _, step := range working[i].steps {
-			if slices.Contains(deciding, step.API) && (!working[i].emptyPoll || step.API == apiCall) {
+			if slices.Contains(decisiveAPIs, step.API) && (!working[i].emptyPoll || step.API == apiCall) {
 				l.Steps = append(l.Steps, step)
 			}
 		}
@@ -138,14 +142,15 @@ func (t *trial) learnRequests(l *Learned, working []Line) {
 			l.Kinds[api]++
 		}
 		for _, topic := range line.topics() {
-			if !line.wantsAnswer() && !slices.Contains(l.Unacknowledged, topic) {
+			if !line.expectsResponse() && !slices.Contains(l.Unacknowledged, topic) {
 				l.Unacknowledged = append(l.Unacknowledged, topic)
 			}
 		}
 	}
 }
 
-// learnResults adds the results that every run must come to.
+// learnResults reads the outputs of the baseline run t, and stores them in l as the expected results of every run. If
+// the user named no outputs, it uses the topics that the program wrote to.
 func (s *session) learnResults(ctx context.Context, t *trial, l *Learned) (err error) {
 	story := t.cluster.traffic.story()
 	if len(t.settings.Outputs)+len(t.settings.Effects) == 0 {
@@ -192,8 +197,9 @@ func sentKeys(story []Line) map[string]int {
 	return sent
 }
 
-// learnInitial adds what --before alone puts into each effect, such as the balances that the program changes. It has a run
-// of its own, without the program, because even a query may change something: sqlite3 creates the file that it reads.
+// learnInitial stores in l the content that --before alone puts into each output, such as the balances that the program
+// later changes. It uses a separate run without the program, because even a query may change something: sqlite3 creates
+// the file that it reads.
 func (s *session) learnInitial(ctx context.Context, l *Learned) (err error) {
 	if s.Settings.Before == "" || !slices.ContainsFunc(s.Settings.Effects, isOutside) {
 		return nil
@@ -226,8 +232,8 @@ func (l *Learned) startupLimit(s *Settings) time.Duration {
 	return time.Duration(3*l.Startup*float64(time.Second)) + 2*s.Quiet
 }
 
-// remembers starts a producer once more, and reports whether it writes nothing again, as an outbox relay does. Such a
-// program can be killed. This start is left out of the story.
+// remembers restarts a producer after the baseline run, and reports whether it writes nothing again, as an outbox relay
+// does. Such a program can be killed in later runs. The extra instance is omitted from the story.
 func (t *trial) remembers(ctx context.Context, l *Learned) (bool, error) {
 	traffic, phase := t.cluster.traffic, t.phase
 	defer traffic.forgetLinesAfter(t.starts)
@@ -253,14 +259,15 @@ func (t *trial) remembers(ctx context.Context, l *Learned) (bool, error) {
 	return err == nil && len(compare(l.Yields, yields)) == 0, err
 }
 
-// forgetLinesAfter removes the lines of later starts of the program from the story.
+// forgetLinesAfter removes from the story the lines of all instances with a number above program.
 func (t *traffic) forgetLinesAfter(program int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.lines = slices.DeleteFunc(t.lines, func(l *Line) bool { return l.Program > program })
 }
 
-// leftOut lists the input records without a result, if most have one.
+// leftOut returns the keys of the input records that have no result in yields, or nil if that applies to more than half
+// of the input.
 func (t *trial) leftOut(yields []Yield) (keys []string) {
 	for _, r := range t.input {
 		key := identity(r.Key, r.Value)
@@ -274,8 +281,7 @@ func (t *trial) leftOut(yields []Yield) (keys []string) {
 	return keys
 }
 
-// written lists the topics that the program writes to, but not those of Kafka Streams that
-// hold its state.
+// written returns the topics that the program produced to, except for inputs and the internal topics of Kafka Streams.
 func written(story []Line, inputs []string) (topics []string) {
 	for i := range story {
 		if story[i].API != "Produce" {
@@ -290,7 +296,7 @@ func written(story []Line, inputs []string) (topics []string) {
 	return topics
 }
 
-// isState says that a topic holds the state of Kafka Streams.
+// isState reports whether topic is a changelog or repartition topic of Kafka Streams.
 func isState(topic string) bool {
 	return strings.HasSuffix(topic, "-changelog") || strings.HasSuffix(topic, "-repartition")
 }

@@ -9,63 +9,62 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 )
 
-// A Line is one thing that happened in a run: a request of the program and what it was
-// answered, or something that was done to the program. Requests that only ask or poll and
-// get nothing have no line.
+// A Line is one entry in the story of a run: a request of the program with its response, or an event of the program's
+// process. Lookups and empty polls have no line.
 type Line struct {
 	Ms      float64 `json:"ms"`                // since the run began
-	Program int     `json:"program,omitempty"` // the start of the program that sent it, from 1
+	Program int     `json:"program,omitempty"` // the number of the instance that sent it, from 1
 
-	// What happened to the program. Lines of requests have none of these.
+	// The process event. Lines of requests have none of these fields.
 	Change Change `json:"change,omitempty"`
 	Detail string `json:"detail,omitempty"` // such as the signal or the exit code
-	Text   string `json:"text,omitempty"`   // all of it, for people
+	Text   string `json:"text,omitempty"`   // the event as a sentence
 
 	API         string   `json:"api,omitempty"`
-	Port        int32    `json:"client_port,omitempty"` // of the connection, as event.Event has it
+	Port        int32    `json:"client_port,omitempty"` // of the connection, as in event.Event
 	Group       string   `json:"group,omitempty"`
 	Txid        string   `json:"txid,omitempty"`
-	ProducerID  int64    `json:"pid,omitempty"`              // -1: a producer without idempotence
+	ProducerID  int64    `json:"pid,omitempty"`              // -1 for a producer without idempotence
 	Acks        int16    `json:"acks,omitempty"`             // of Produce
 	Uncommitted bool     `json:"read_uncommitted,omitempty"` // Fetch: it reads open and aborted transactions, too
 	Abort       bool     `json:"abort,omitempty"`            // of EndTxn
-	AnsweredMs  float64  `json:"answered_ms,omitempty"`      // 0: there was no answer
-	Codes       []string `json:"codes,omitempty"`            // the errors of the answer
+	AnsweredMs  float64  `json:"answered_ms,omitempty"`      // 0 if there was no response
+	Codes       []string `json:"codes,omitempty"`            // the error codes of the response
 	Parts       []Part   `json:"parts,omitempty"`
 
-	// Of a request outside Kafka. Nothing else of its bytes is kept.
+	// Fields of a request outside Kafka. Nothing else of its bytes is kept.
 	Service        string `json:"service,omitempty"` // as in Step
 	Word           string `json:"word,omitempty"`
 	Record         string `json:"record,omitempty"`          // the key of the input record that it names
 	IdempotencyKey string `json:"idempotency_key,omitempty"` // of a call
 
 	// The fault that hit the request.
-	Act      fault.Act `json:"fault_act,omitempty"`   // "": none
-	Hangs    bool      `json:"fault_hangs,omitempty"` // the connection stays open, so the program waits for an answer
-	HeldBack bool      `json:"held_back,omitempty"`   // the run is repeated, and had not sent this request when it failed at first
-	Fault    string    `json:"fault,omitempty"`       // the rule, for people
+	Act      fault.Act `json:"fault_act,omitempty"`   // "" if no fault hit it
+	Hangs    bool      `json:"fault_hangs,omitempty"` // the connection stays open, so the program waits for a response
+	HeldBack bool      `json:"held_back,omitempty"`   // held in a repeated run, because the original run had not sent it before its failure
+	Fault    string    `json:"fault,omitempty"`       // the rule as text
 
 	joins      bool // it joins a group
-	rebalances bool // its answer changes the partitions of a member of the new group protocol
+	rebalances bool // its response changes the assignment of a member of the new group protocol
 
-	emptyPoll bool   // it only asked or polled, and got nothing; or it committed what was committed
-	steps     []Step // that the request is, one for each topic
+	emptyPoll bool   // a lookup, a poll without records, or a commit of unchanged offsets
+	steps     []Step // the steps that the request counts as, one for each topic
 }
 
-// A Change is what happened to a program.
+// A Change is an event in the life cycle of the program's process.
 type Change string
 
 // The changes.
 const (
 	Started     Change = "started"
 	Killed      Change = "killed"
-	Interrupted Change = "interrupted" // it was asked to end
+	Interrupted Change = "interrupted" // it was sent SIGTERM
 	Paused      Change = "paused"      // until its session had timed out
 	Resumed     Change = "resumed"
 	Exited      Change = "exited"
 )
 
-// changes say in words what happened to a program.
+// changes describes each Change in words.
 var changes = map[Change]string{
 	Started:     "starts",
 	Killed:      "is killed",
@@ -75,10 +74,10 @@ var changes = map[Change]string{
 	Exited:      "ends",
 }
 
-// changed says in words what happened to the program, without a subject.
+// changed returns the line's process event as a phrase without a subject, such as "is killed (SIGKILL)".
 func (l *Line) changed() string { return fmt.Sprintf("%s (%s)", changes[l.Change], l.Detail) }
 
-// hitBy notes the rule that a request met.
+// hitBy records in l the fault rule that hit its request.
 func (l *Line) hitBy(rule *fault.Rule) {
 	l.Fault = rule.String()
 	l.Act = rule.Act
@@ -86,20 +85,20 @@ func (l *Line) hitBy(rule *fault.Rule) {
 	l.HeldBack = rule.Act == fault.Hold && rule.Times == 0 // the rules of failures hit only once
 }
 
-// A Part is what a request does with one partition.
+// A Part is the portion of a request that concerns one partition.
 type Part struct {
 	Topic     string   `json:"topic"`
 	Partition int32    `json:"partition"`
 	Offset    int64    `json:"offset"`         // OffsetCommit: the next to read; Fetch and acknowledgements: the first record
 	Last      int64    `json:"last,omitempty"` // of the records that are acknowledged
-	Ack       Ack      `json:"ack,omitempty"`  // what the program says of them; "": it is no acknowledgement
+	Ack       Ack      `json:"ack,omitempty"`  // the acknowledgement type; "" if the part is not an acknowledgement
 	Keys      []string `json:"keys,omitempty"` // of the records that were written or read; the first 100
 	Records   int      `json:"records,omitempty"`
 
 	batch *numberedBatch // of Produce; nil without idempotence
 }
 
-// topics are those that the line names, once each; "" where it names none.
+// topics returns the distinct topics of the line's parts, or a single "" if it has none.
 func (l *Line) topics() (names []string) {
 	for _, p := range l.Parts {
 		if !slices.Contains(names, p.Topic) {
@@ -112,12 +111,12 @@ func (l *Line) topics() (names []string) {
 	return names
 }
 
-// commits says that the program tells which records are done: it commits offsets, also in a transaction, or acknowledges records.
+// commits reports whether the request commits offsets, also in a transaction, or acknowledges records of a share group.
 func (l *Line) commits() bool {
 	return l.API == "OffsetCommit" || l.API == "TxnOffsetCommit" || l.acknowledges()
 }
 
-// finishes says that a commit covers a record.
+// finishes reports whether this part of a commit or acknowledgement marks the record at offset as done.
 func (p *Part) finishes(offset int64) bool {
 	if p.Ack == "" {
 		return p.Offset > offset
@@ -125,12 +124,13 @@ func (p *Part) finishes(offset int64) bool {
 	return p.Ack.finishes() && p.Offset <= offset && offset <= p.Last
 }
 
-// hasRecords says that the program got records.
+// hasRecords reports whether the line is a fetch that returned records.
 func (l *Line) hasRecords() bool { return isFetch(l.API) && len(l.Parts) > 0 && !l.acknowledges() }
 
 func isFetch(api string) bool { return api == "Fetch" || api == "ShareFetch" }
 
-// stepAPI is how steps call the request; "": they leave it out. Acknowledgements are a ShareAcknowledge, whatever request has them.
+// stepAPI returns the API under which the request is counted as a step, or "" if it is not counted. Acknowledgements
+// count as ShareAcknowledge, whichever request carries them.
 func (l *Line) stepAPI() string {
 	switch {
 	case l.acknowledges():
@@ -141,18 +141,18 @@ func (l *Line) stepAPI() string {
 	return l.API
 }
 
-// asksForEnd says that the program wants to know where a topic ends, to begin there.
+// asksForEnd reports whether the line is a ListOffsets request for the latest offset of a partition.
 func (l *Line) asksForEnd() bool {
 	return l.API == "ListOffsets" && slices.ContainsFunc(l.Parts, func(p Part) bool { return p.Offset == -1 })
 }
 
-// wantsAnswer says that the broker answers such a request.
-func (l *Line) wantsAnswer() bool { return l.API != "Produce" || l.Acks != 0 }
+// expectsResponse reports whether the request gets a response, which all do except Produce with acks=0.
+func (l *Line) expectsResponse() bool { return l.API != "Produce" || l.Acks != 0 }
 
-// OK says that the request was answered, and without an error.
+// OK reports whether the request got a response without an error.
 func (l *Line) OK() bool { return l.AnsweredMs > 0 && len(l.Codes) == 0 }
 
-// name is the API of a request, or what is known about one outside Kafka.
+// name returns the API name of a Kafka request, or a short description of a request outside Kafka.
 func (l *Line) name() string {
 	if l.Service == "" {
 		return l.API
@@ -170,7 +170,7 @@ func (l *Line) name() string {
 	return name
 }
 
-// String is the line without its time.
+// String returns a description of the line, without its time.
 func (l *Line) String() string {
 	if l.API == "" {
 		return l.Text
@@ -203,7 +203,7 @@ func (l *Line) String() string {
 	switch {
 	case len(l.Codes) > 0:
 		b.WriteString(" → " + strings.Join(l.Codes, ", "))
-	case l.AnsweredMs == 0 && l.wantsAnswer():
+	case l.AnsweredMs == 0 && l.expectsResponse():
 		b.WriteString(" → no answer")
 	}
 	if l.Fault != "" {
@@ -212,8 +212,8 @@ func (l *Line) String() string {
 	return b.String()
 }
 
-// polls are requests that change nothing for any record. They do not keep a run going. Others
-// may change nothing, too: offsets.sent finds them.
+// polls are the APIs that change nothing for any record, so they do not keep a run going. Other requests may change
+// nothing, too: offsets.noteRequest finds them.
 var polls = []string{
 	"ApiVersions", "Metadata", "FindCoordinator", "ListOffsets", "OffsetFetch", "OffsetForLeaderEpoch", "Fetch", "ShareFetch",
 	"Heartbeat", "ConsumerGroupHeartbeat", "ShareGroupHeartbeat",
@@ -221,7 +221,7 @@ var polls = []string{
 	"SASLHandshake", "SASLAuthenticate",
 }
 
-// isHeartbeat says that members of a group send such requests all the time, in each protocol.
+// isHeartbeat reports whether api is the heartbeat of one of the group protocols.
 func isHeartbeat(api string) bool {
 	return api == "Heartbeat" || api == "ConsumerGroupHeartbeat" || api == "ShareGroupHeartbeat"
 }

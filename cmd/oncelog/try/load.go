@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// A load is how busy the processors were since the system has started. Only Linux tells.
+// A load is a sample of the machine's cumulative CPU statistics since boot. They are available only on Linux.
 type load struct {
 	at     time.Time
 	idle   time.Duration // of all processors together
-	waited time.Duration // in which a process was ready to run and got no processor
+	waited time.Duration // time in which a runnable process waited for a processor
 }
 
 // tick is the unit of /proc/stat.
@@ -29,7 +29,7 @@ func readLoad() load {
 	return l
 }
 
-// idleOf reads /proc/stat; 0: it does not say.
+// idleOf returns the total idle and I/O wait time in the text of /proc/stat, or 0 if it cannot be parsed.
 func idleOf(stat string) time.Duration {
 	var user, nice, system, idle, disk int64
 	if _, err := fmt.Sscanf(stat, "cpu %d %d %d %d %d", &user, &nice, &system, &idle, &disk); err != nil {
@@ -38,7 +38,8 @@ func idleOf(stat string) time.Duration {
 	return time.Duration(idle+disk) * tick
 }
 
-// waitedOf reads /proc/pressure/cpu; 0: it does not say.
+// waitedOf returns the total time that processes waited for a CPU according to the text of /proc/pressure/cpu, or 0 if
+// it cannot be parsed.
 func waitedOf(pressure string) time.Duration {
 	var short, middle, long float64
 	var total int64
@@ -48,7 +49,8 @@ func waitedOf(pressure string) time.Duration {
 	return time.Duration(total) * time.Microsecond
 }
 
-// freeSince is how many processors had nothing to do since then, where a program took some of them.
+// freeSince returns the average number of idle processors between the samples then and l. Without system statistics, it
+// returns GOMAXPROCS minus taken, the number that the program used.
 func (l load) freeSince(then load, taken float64) float64 {
 	all := float64(runtime.GOMAXPROCS(0))
 	if l.idle == 0 {
@@ -57,11 +59,12 @@ func (l load) freeSince(then load, taken float64) float64 {
 	return min((l.idle-then.idle).Seconds()/l.at.Sub(then.at).Seconds(), all)
 }
 
-// busySince says that processes waited for a processor most of the time since then.
+// busySince reports whether processes waited for a processor for more than half of the time between the samples then and l.
 func (l load) busySince(then load) bool { return l.waited-then.waited > l.at.Sub(then.at)/2 }
 
-// patiently bounds a run. It gets its time twice if the processors were busy.
-func patiently(ctx context.Context, limit time.Duration, busy func() bool) (context.Context, context.CancelFunc) {
+// withLoadTimeout returns a context that is canceled with errLate after limit. If busy returns true at that time, the
+// timeout is extended once by the same amount.
+func withLoadTimeout(ctx context.Context, limit time.Duration, busy func() bool) (context.Context, context.CancelFunc) {
 	ctx, end := context.WithCancelCause(ctx)
 	go func() {
 		_, err := waitFor(ctx, limit, nil)

@@ -33,7 +33,7 @@ func TestARunHasLongerOnABusyMachine(t *testing.T) {
 	for busy, want := range map[bool]time.Duration{true: 2 * time.Minute, false: time.Minute} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
-			ctx, cancel := patiently(t.Context(), time.Minute, func() bool { return busy })
+			ctx, cancel := withLoadTimeout(t.Context(), time.Minute, func() bool { return busy })
 			defer cancel()
 			<-ctx.Done()
 			if took := time.Since(began); took != want || !errors.Is(context.Cause(ctx), errLate) {

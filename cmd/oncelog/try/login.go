@@ -13,25 +13,26 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/login"
 )
 
-// openLogin makes what programs need that use TLS or log in, the same for all runs. Its
-// files are gone after remove.
+// openLogin creates, in a temporary directory, the certificates and client files for --tls and --user, which all runs
+// share. The returned function removes them.
 func (s *Settings) openLogin() (remove func() error, err error) {
 	remove = func() error { return nil }
 	if !s.On() {
 		return remove, nil
 	}
-	folder, err := os.MkdirTemp("", "oncelog-try-*")
+	dir, err := os.MkdirTemp("", "oncelog-try-*")
 	if err != nil {
 		return remove, err
 	}
-	remove = func() error { return os.RemoveAll(folder) }
-	if err = s.Open(folder); err == nil {
+	remove = func() error { return os.RemoveAll(dir) }
+	if err = s.Open(dir); err == nil {
 		err = s.WriteFiles("")
 	}
 	return remove, err
 }
 
-// behindProxy are the properties of brokers that ask for a login. Their proxies end TLS.
+// behindProxy returns the broker properties that require a SASL login, or nil if there are no users. The brokers use no
+// TLS, because their proxies terminate it.
 func behindProxy(s *login.Setup) map[string]string {
 	if len(s.Users) == 0 {
 		return nil
@@ -42,7 +43,7 @@ func behindProxy(s *login.Setup) map[string]string {
 	return all
 }
 
-// asBroker lets a client log in that goes past the proxies.
+// asBroker returns the SASL option with which oncelog's own client logs in directly to the brokers, or nil if no login is required.
 func asBroker(s *login.Setup) []kgo.Opt {
 	if own := s.AsBroker(); own != nil {
 		return []kgo.Opt{kgo.SASL(own)}
@@ -50,7 +51,7 @@ func asBroker(s *login.Setup) []kgo.Opt {
 	return nil
 }
 
-// accept has a proxy take only clients as the program must be.
+// accept sets up a proxy's config to require the TLS and the login that s specifies.
 func accept(s *login.Setup, config *proxy.Config) error {
 	config.Login = s.AsBroker()
 	if !s.TLS {
@@ -61,12 +62,13 @@ func accept(s *login.Setup, config *proxy.Config) error {
 	return err
 }
 
-// served says that the brokers have answered a request that needs a login, if there are logins.
+// served reports whether the request got a response and is not part of the handshake, which shows that the client got
+// past any login.
 func (l *Line) served() bool {
 	return l.AnsweredMs > 0 && !slices.Contains([]string{"ApiVersions", "SASLHandshake", "SASLAuthenticate"}, l.API)
 }
 
-// asUser names the users that a program can be.
+// asUser returns the phrase " and log in as A or B" for the users of s, or "" if there are none.
 func asUser(s *login.Setup) string {
 	var names []string
 	for _, user := range s.Users {
@@ -78,11 +80,11 @@ func asUser(s *login.Setup) string {
 	return " and log in as " + strings.Join(names, " or ")
 }
 
-// prefixes begin the variables by which frameworks learn the properties of Java's clients:
-// Quarkus and many programs, Spring, and Quarkus with Kafka Streams.
+// prefixes are the prefixes of the environment variables from which frameworks read Java client properties: for Quarkus
+// and many programs, for Spring, and for Quarkus with Kafka Streams.
 var prefixes = []string{"KAFKA_", "SPRING_KAFKA_PROPERTIES_", "QUARKUS_KAFKA_STREAMS_"}
 
-// loginEnvironment are the variables by which a program learns how to connect.
+// loginEnvironment returns the environment variables that give a program its TLS and SASL settings, or nil if it needs none.
 func loginEnvironment(s *login.Setup) (all []string) {
 	if !s.On() {
 		return nil
@@ -102,7 +104,8 @@ func loginEnvironment(s *login.Setup) (all []string) {
 	return all
 }
 
-// placeholders are replaced in the program's arguments.
+// placeholders returns a replacer for the placeholders in the program's arguments: {brokers}, and {ca}, {user},
+// {password} and {config} where they apply.
 func placeholders(s *login.Setup, brokers string) *strings.Replacer {
 	all := []string{"{brokers}", brokers}
 	if s.TLS {

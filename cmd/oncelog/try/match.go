@@ -12,16 +12,16 @@ import (
 	"unicode/utf8"
 )
 
-// A matcher finds the input record that an effect belongs to.
+// A matcher finds the input record that a result belongs to.
 type matcher struct {
 	keys    []string // of the input, the longest first
-	open    bool     // there is no input: an effect that names none of the keys stands for itself
+	open    bool     // there is no input, so a result that names none of the keys is its own key
 	field   string
 	pattern *regexp.Regexp
 }
 
-// newMatcher reads --match: the name of a JSON field, or a regular expression whose first
-// group is the key.
+// newMatcher returns a matcher for the given input keys. match is the value of --match: empty, the name of a JSON
+// field, or a regular expression whose first group is the key.
 func newMatcher(match string, keys []string) (*matcher, error) {
 	m := &matcher{keys: longestFirst(keys), open: len(keys) == 0}
 	if !strings.Contains(match, "(") {
@@ -39,14 +39,14 @@ func newMatcher(match string, keys []string) (*matcher, error) {
 	return m, nil
 }
 
-// longestFirst sorts keys so that none is taken for a shorter one that it contains.
+// longestFirst returns the distinct keys sorted by decreasing length, so that none is mistaken for a shorter one that it contains.
 func longestFirst(keys []string) []string {
 	sorted := slices.Clone(keys)
 	slices.SortFunc(sorted, func(a, b string) int { return cmp.Or(cmp.Compare(len(b), len(a)), cmp.Compare(a, b)) })
 	return slices.Compact(sorted)
 }
 
-// inputMatcher finds the records of the run's input.
+// inputMatcher returns a matcher for the keys of the run's input records.
 func (t *trial) inputMatcher() (*matcher, error) {
 	var keys []string
 	for _, r := range t.input {
@@ -55,7 +55,8 @@ func (t *trial) inputMatcher() (*matcher, error) {
 	return newMatcher(t.settings.Match, keys)
 }
 
-// matcher is inputMatcher, but for a producer it finds the records that it writes.
+// matcher returns a matcher for the keys of the run's input or, for a program without input, for the keys that it
+// produced in the baseline run.
 func (t *trial) matcher() (*matcher, error) {
 	m, err := t.inputMatcher()
 	if err == nil && m.open {
@@ -64,7 +65,7 @@ func (t *trial) matcher() (*matcher, error) {
 	return m, err
 }
 
-// record finds the key of the input record that a record of an output belongs to.
+// record returns the key of the input record that an output record with this key and value belongs to, and whether there is one.
 func (m *matcher) record(key, value []byte) (string, bool) {
 	if m.field == "" && m.pattern == nil {
 		if own := identity(key, value); m.open || slices.Contains(m.keys, own) {
@@ -77,7 +78,7 @@ func (m *matcher) record(key, value []byte) (string, bool) {
 	return m.line(string(value))
 }
 
-// line finds the key of the input record that a line or a value is about.
+// line returns the key of the input record that a line or a value refers to, and whether there is one.
 func (m *matcher) line(text string) (string, bool) {
 	switch {
 	case m.field != "":
@@ -108,19 +109,19 @@ func JSONField(object []byte, name string) (text string, found bool) {
 	if !found || string(value) == "null" {
 		return "", false
 	}
-	if json.Unmarshal(value, &text) != nil { // it is no string
+	if json.Unmarshal(value, &text) != nil { // it is not a string
 		text = string(value)
 	}
 	return text, true
 }
 
-// isEffect says that a line names an input record.
+// isEffect reports whether text names an input record.
 func (m *matcher) isEffect(text string) bool {
 	_, found := m.line(text)
 	return found
 }
 
-// find looks for a key as a whole word, so that order-1 is not found in order-12.
+// find returns the first of the matcher's keys that occurs in text as a whole word, so that order-1 is not found in order-12.
 func (m *matcher) find(text string) (string, bool) {
 	for _, key := range m.keys {
 		for from := 0; key != ""; {
@@ -140,7 +141,7 @@ func (m *matcher) find(text string) (string, bool) {
 	return "", false
 }
 
-// mentions says whether the key of a written record names an input record.
+// mentions reports whether written equals key or contains it as a whole word.
 func mentions(written, key string) bool {
 	_, found := (&matcher{keys: []string{key}}).find(written)
 	return written == key || found

@@ -1,16 +1,15 @@
 package try
 
-// reusedSequence is a mistake that the same failure may show only now and then, so a run with it has more attempts.
+// reusedSequence is a mistake that the same failure shows only occasionally, so a run with it gets more attempts.
 const reusedSequence = "reused-sequence"
 
-// A mistake is what a program does wrong, and what to do about it.
+// A mistake describes a bug of a program, and how to fix it.
 type mistake struct {
 	what, advice string
 	remedy       remedy
 }
 
-// mistakes are what is recognised, and what to do about it. The advice is for clients that have
-// no words of their own for the remedy.
+// mistakes holds the recognized mistakes by name. The advice is used for clients that have no wording of their own for the remedy.
 var mistakes = map[string]mistake{
 	"commit-before-work": {
 		"The program commits the offset before the work is done.",
@@ -90,7 +89,7 @@ var mistakes = map[string]mistake{
 		"Commit or abort the transaction in the callback for revoked partitions (onPartitionsRevoked, on_revoke).", 0,
 	},
 
-	// Of programs that read with a share group.
+	// Mistakes of programs that read with a share group.
 	"acknowledged-early": {
 		"The program acknowledges records before the work on them is done.",
 		"Ask for more records only when the work on those before is done, or set share.acknowledgement.mode=explicit " +

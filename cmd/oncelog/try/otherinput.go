@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// otherInput says which topics the program reads that get no input, and how to name them; "" if it reads its input.
+// otherInput returns a message, with the --input flags to use, if the program reads topics that get no input. It
+// returns "" if the program reads its input.
 func (t *trial) otherInput() string {
 	if t.cluster == nil {
 		return ""
@@ -15,7 +16,7 @@ func (t *trial) otherInput() string {
 	others, unread := t.cluster.traffic.misread(t.settings.Inputs)
 	joined := func(l *Line) bool { return l.joins }
 	if len(others) == 0 && len(unread) == len(t.settings.Inputs) && t.cluster.traffic.wrote() == 0 && t.cluster.traffic.any(joined) {
-		others = t.cluster.created // it has come no further than to ask for them
+		others = t.cluster.created // it got no further than requesting their metadata
 	}
 	flags := "--input " + strings.Join(others, " --input ")
 	switch {
@@ -28,7 +29,7 @@ func (t *trial) otherInput() string {
 		strings.Join(others, " and "), strings.Join(unread, " and "), flags, strings.Join(unread, " --input "))
 }
 
-// readsOther gives a channel that is closed once the programs only wait for records of topics that get none.
+// readsOther returns a channel that is closed once the program is idle and waits for records from topics that get no input.
 func (t *traffic) readsOther(s *Settings) <-chan struct{} {
 	return t.watch(func(*Line) bool {
 		if time.Since(t.busy) < 3*s.Quiet {
@@ -39,8 +40,8 @@ func (t *traffic) readsOther(s *Settings) <-chan struct{} {
 	})
 }
 
-// misread lists the topics that the programs read though they get no input, and the inputs that they do not read.
-// Both are empty for programs that read all their input, or write what they read.
+// misread returns the topics that the program reads although they get no input, and the inputs that it does not read.
+// Both are empty if the program reads all its inputs, or has none and has written records.
 func (t *traffic) misread(inputs []string) (others, unread []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -50,7 +51,7 @@ func (t *traffic) misread(inputs []string) (others, unread []string) {
 func (t *traffic) misreadLocked(inputs []string) (others, unread []string) {
 	var read []string
 	for _, l := range t.lines {
-		if l.API != "ListOffsets" && !isFetch(l.API) { // consumers first ask where a topic begins or ends
+		if l.API != "ListOffsets" && !isFetch(l.API) { // consumers first request the start or end offset of a topic
 			continue
 		}
 		for _, p := range l.Parts {

@@ -9,21 +9,20 @@ import (
 )
 
 const (
-	// autoCommit is how long clients wait between commits unless they are told otherwise,
-	// and a little more.
+	// autoCommit is slightly more than the usual default auto-commit interval of clients.
 	autoCommit = 7 * time.Second
-	// heartbeat is how long members need at most to hear of a rebalance, and a little more.
+	// heartbeat is slightly more than the longest time that members need to learn of a rebalance.
 	heartbeat = 4 * time.Second
-	// drain is how long the work that a program has begun may take while it ends.
+	// drain is the time that a terminating program gets to finish its pending work.
 	drain = time.Second
-	// asking is how long a program may take that is refused until it asks who leads.
-	asking = 2 * time.Second
-	// arrival is how long a request that is let go needs at most to reach the broker.
+	// metadataWait limits the wait for a rejected program to look up the new leader.
+	metadataWait = 2 * time.Second
+	// arrival is the longest time that a released request needs to reach the broker.
 	arrival = 100 * time.Millisecond
 )
 
-// perform has the failure happen when the program comes to its step. came is false if it
-// never does.
+// perform starts the program, waits until it reaches the step of f, and carries out the failure. came is false if the
+// program never reaches the step.
 func (t *trial) perform(ctx context.Context, f Failure) (came bool, err error) {
 	if f.Act == Nothing {
 		_, err := t.start()
@@ -57,7 +56,7 @@ func (t *trial) perform(ctx context.Context, f Failure) (came bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if len(t.programs) > 0 && !slices.Contains(t.programs, p) { // it has ended by itself and was started again
+	if len(t.programs) > 0 && !slices.Contains(t.programs, p) { // it has exited and was restarted
 		p = t.programs[len(t.programs)-1]
 	}
 	t.failed = true
@@ -68,19 +67,20 @@ func (t *trial) perform(ctx context.Context, f Failure) (came bool, err error) {
 	return true, k.perform(t, ctx, p, in)
 }
 
-// An injection is a failure that waits for the program to come to its step.
+// An injection is a failure that waits for the program to reach its step.
 type injection struct {
 	Failure
-	reached <-chan struct{} // closed when it has
+	reached <-chan struct{} // closed when the step is reached
 	stop    func()          // ends the wait
 	faults  *fault.Set
-	rule    string // of faults; "" where the failure comes after the answer
+	rule    string // the rule's ID in faults; "" if the failure comes after the response
 }
 
-// release lets the request go that the failure holds.
+// release removes the injection's fault rule, which lets a held request continue.
 func (in *injection) release() error { return in.faults.Remove(in.rule) }
 
-// inject puts the rule of a failure in force.
+// inject arms the failure f by adding the fault rule line, and returns an injection whose channel is closed when the
+// rule hits. If line is empty, the channel is closed when the step gets its response.
 func (t *trial) inject(ctx context.Context, f Failure, line string) (*injection, error) {
 	if line == "" {
 		answered := func(l *Line) bool { return l.AnsweredMs > 0 && slices.Contains(l.steps, f.Step) }
@@ -97,7 +97,7 @@ func (t *trial) inject(ctx context.Context, f Failure, line string) (*injection,
 	return in, err
 }
 
-// injectRule adds a rule to a set, and watches for its first hit.
+// injectRule parses the rule line, adds it to faults, and returns an injection whose channel is closed at its first hit.
 func (t *trial) injectRule(ctx context.Context, faults *fault.Set, line string) (*injection, error) {
 	rule, err := fault.Parse(line)
 	if err != nil {
@@ -126,7 +126,7 @@ func (t *trial) killNow(ctx context.Context, p *program, _ *injection) error {
 	return t.kill(ctx, p, false)
 }
 
-// killUntilExpired lets the session of the program time out before it starts again.
+// killUntilExpired kills the instance p, lets its group session time out, and starts a new instance.
 func (t *trial) killUntilExpired(ctx context.Context, p *program, _ *injection) error {
 	return t.kill(ctx, p, true)
 }
@@ -138,19 +138,21 @@ func (t *trial) killLater(ctx context.Context, p *program, in *injection) error 
 	return t.kill(ctx, p, false)
 }
 
-// refuseUntilAsked refuses also what the program has sent meanwhile, as a broker does that no longer leads. If it took
-// the second batch after it had refused the first one, the first would be out of order for ever.
-func (t *trial) refuseUntilAsked(ctx context.Context, p *program, in *injection) error {
+// rejectUntilLookup keeps the injected error in force until p sends Metadata or FindCoordinator, or metadataWait
+// passes, and then removes it. So pipelined requests are rejected too, as by a broker that is no longer the leader. If
+// the broker accepted the second batch after rejecting the first, the first would be out of order forever.
+func (t *trial) rejectUntilLookup(ctx context.Context, p *program, in *injection) error {
 	asks := t.cluster.traffic.watch(func(l *Line) bool {
 		return l.Program == p.number && (l.API == "Metadata" || l.API == "FindCoordinator")
 	})
-	if _, err := waitFor(ctx, asking, asks); err != nil {
+	if _, err := waitFor(ctx, metadataWait, asks); err != nil {
 		return err
 	}
 	return in.release()
 }
 
-// killAfterCommit gives the program time to commit offsets while the request waits.
+// killAfterCommit waits up to autoCommit for p to commit offsets while its dropped request hangs, then kills and
+// restarts it. It sets t.noCommit if no commit came.
 func (t *trial) killAfterCommit(ctx context.Context, p *program, _ *injection) error {
 	committed := func(l Line) bool { return l.commits() && l.OK() && !l.emptyPoll }
 	if _, err := waitFor(ctx, autoCommit, t.cluster.traffic.watch(func(l *Line) bool { return committed(*l) })); err != nil {
@@ -162,7 +164,8 @@ func (t *trial) killAfterCommit(ctx context.Context, p *program, _ *injection) e
 	return t.kill(ctx, p, false)
 }
 
-// killUncommitted kills the program when it has done all its work, and keeps its commits from the broker until then.
+// killUncommitted kills and restarts p when it has done all its work or sends its first OffsetCommit, which is kept
+// from the broker.
 func (t *trial) killUncommitted(ctx context.Context, p *program, _ *injection) error {
 	commit, err := t.injectRule(ctx, p.faults, "drop then=hang api=OffsetCommit")
 	if err != nil {
@@ -175,7 +178,8 @@ func (t *trial) killUncommitted(ctx context.Context, p *program, _ *injection) e
 	return t.kill(ctx, p, false)
 }
 
-// killUnconfirmed gives a program without offsets time to mark a record as sent, or to accept it, while its request waits.
+// killUnconfirmed waits for the quiet period while a request of p hangs, then kills and restarts p. The wait gives a
+// program without offsets time to mark the record as sent, or to accept it.
 func (t *trial) killUnconfirmed(ctx context.Context, p *program, _ *injection) error {
 	if _, err := waitFor(ctx, t.settings.Quiet, nil); err != nil {
 		return err
@@ -183,11 +187,12 @@ func (t *trial) killUnconfirmed(ctx context.Context, p *program, _ *injection) e
 	return t.kill(ctx, p, false)
 }
 
-// interrupt asks the program to end in the middle of its work, as each new release of it does.
+// interrupt sends SIGTERM to p while one of its requests is held, as a deployment would. It then releases the request,
+// kills p if it has not exited within the grace period, and starts a new instance.
 func (t *trial) interrupt(ctx context.Context, p *program, in *injection) error {
 	t.cluster.traffic.note(p.number, Interrupted, "SIGTERM")
 	answered := t.cluster.traffic.watch(func(l *Line) bool { return l.Program == p.number && l.Act != "" && !l.HeldBack && l.AnsweredMs > 0 })
-	askGroup(p.process.cmd.Process)
+	terminateGroup(p.process.cmd.Process)
 	if _, err := waitFor(ctx, drain, p.process.done); err != nil {
 		return err
 	}
@@ -206,7 +211,7 @@ func (t *trial) interrupt(ctx context.Context, p *program, in *injection) error 
 	if _, err := waitFor(ctx, grace, p.process.done); err != nil {
 		return err
 	}
-	p.process.kill() // nothing, if it has ended
+	p.process.kill() // does nothing if it has exited
 	t.cluster.traffic.note(p.number, Exited, p.process.ended())
 	if err := t.end(ctx, p, false); err != nil {
 		return err
@@ -215,7 +220,8 @@ func (t *trial) interrupt(ctx context.Context, p *program, in *injection) error 
 	return err
 }
 
-// waitFor waits for something that may come, but not for long.
+// waitFor blocks until the channel until is closed, atMost has passed, or ctx ends. came reports whether the channel
+// was closed; only the end of ctx is an error. With a nil channel it sleeps.
 func waitFor(ctx context.Context, atMost time.Duration, until <-chan struct{}) (came bool, err error) {
 	timer := time.NewTimer(atMost)
 	defer timer.Stop()

@@ -16,7 +16,7 @@ func TestARequestUnderWayArrives(t *testing.T) {
 		t.Fatal(err)
 	}
 	for n := 1; n <= 3; n++ {
-		r := s.one(t.Context(), s.Store.RunFolder("try", n), n, Failure{Act: "stop", Step: Step{API: "Produce", Topic: "receipts", Nth: 1}})
+		r := s.runOne(t.Context(), s.Store.RunFolder("try", n), n, Failure{Act: "stop", Step: Step{API: "Produce", Topic: "receipts", Nth: 1}})
 		if r.Outcome != Broken || len(r.Effects[0].Doubled) != 1 {
 			t.Errorf("%s: %s, want one record twice", r.What, r.Result())
 		}
@@ -34,7 +34,7 @@ func TestABrokerThatDoesNotLeadRefusesAll(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := s.Store.RunFolder("try", 1)
-	r := s.one(t.Context(), dir, 1, Failure{Act: "move", Step: Step{API: "OffsetCommit", Topic: "orders", Nth: 1}})
+	r := s.runOne(t.Context(), dir, 1, Failure{Act: "move", Step: Step{API: "OffsetCommit", Topic: "orders", Nth: 1}})
 	printed, err := os.ReadFile(filepath.Join(dir, StdoutFile))
 	if err != nil || r.Outcome != Kept || !strings.HasPrefix(string(printed), "[16 16 ") {
 		t.Errorf("%s, %v: %s", r.Result(), err, printed)
@@ -63,7 +63,7 @@ func TestAProgramWithItsOwnTopicThatWaitsForItsWrites(t *testing.T) {
 		t.Fatal(err)
 	}
 	f := Failure{Act: "kill-overtaken", Step: Step{API: "Produce", Topic: "receipts", Nth: 1}}
-	r := s.one(t.Context(), s.Store.RunFolder("try", 1), 1, f)
+	r := s.runOne(t.Context(), s.Store.RunFolder("try", 1), 1, f)
 	if want := "killed while the 1st Produce to receipts was under way, after 7 s without a commit"; r.Outcome != Kept || r.What != want {
 		t.Errorf("%s: %s; want every record once when %s", r.What, r.Result(), want)
 	}

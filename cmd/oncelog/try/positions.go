@@ -1,12 +1,12 @@
 package try
 
-// consumed says that the programs read on from the end of each partition, or beyond. While a
-// partition goes from one program to another, the requests of both keep the run going.
+// consumed reports whether, for each partition in ends, some instance fetches from the given offset or beyond, or has
+// drained it with a share group. While a partition moves between instances, the requests of both keep the run going.
 func (t *traffic) consumed(ends map[topicPartition]int64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for at, end := range ends {
-		furthest := int64(-1) // it is not read
+		furthest := int64(-1) // no instance reads it
 		for _, one := range t.instances {
 			if from, known := one.positions[at]; known {
 				furthest = max(furthest, from)
@@ -22,7 +22,7 @@ func (t *traffic) consumed(ends map[topicPartition]int64) bool {
 	return true
 }
 
-// polls says that programs have begun to read all partitions of these topics.
+// polls reports whether the program has started to fetch from all partitions of the topics.
 func (t *traffic) polls(topics []string, partitions int32) bool {
 	beginnings := map[topicPartition]int64{}
 	for _, topic := range topics {
@@ -33,7 +33,7 @@ func (t *traffic) polls(topics []string, partitions int32) bool {
 	return t.consumed(beginnings)
 }
 
-// startedAtEnd says that a program asked where a topic ends, and read nothing.
+// startedAtEnd reports whether the program requested the end offset of a topic and received no records.
 func (t *traffic) startedAtEnd() bool {
 	return t.any((*Line).asksForEnd) && !t.any((*Line).hasRecords)
 }

@@ -30,7 +30,8 @@ const (
 	postService = "--post"
 	// postInterval is the pause before a record is posted again.
 	postInterval = 100 * time.Millisecond
-	// refusalTime is how long a program may refuse a record without a failure. Frameworks open their port before they are ready.
+	// refusalTime is how long a program may reject a record in a run without a failure. Frameworks open their port before
+	// they are ready.
 	refusalTime = 10 * time.Second
 	// conflictTime is how long 409 may mean that an earlier request is still being processed.
 	conflictTime = time.Second
@@ -47,13 +48,14 @@ type poster struct {
 	done    chan struct{}
 
 	mu       sync.Mutex // guards the fields below
-	program  int        // the start that has the port
+	program  int        // the instance that has the port
 	accepted int        // records
-	refusal  string     // the last response that was no 2xx to the current record
+	refusal  string     // the last non-2xx response for the current record
 	since    time.Time  // of the first such response
 }
 
-// openPoster begins to post the input. It fails if another process has the port, because that would get the records.
+// openPoster starts a goroutine that posts the input to the URL of --post. It fails if another process listens on the
+// port, because that process would get the records.
 func (t *trial) openPoster(ctx context.Context) error {
 	target := t.settings.Post
 	if strings.Contains(target, portPlaceholder) {
@@ -88,7 +90,7 @@ func (p *poster) dial(ctx context.Context) (net.Conn, error) {
 func (p *poster) run(ctx context.Context, input []*kgo.Record) {
 	defer close(p.done)
 	for i, r := range input {
-		key := fmt.Sprintf("oncelog-try-%d", i+1) // the same in each attempt, and another one for each record
+		key := fmt.Sprintf("oncelog-try-%d", i+1) // the same in each attempt, and different for each record
 		for reached := 0; ; {
 			accepted, sent := p.attempt(ctx, r, key, reached > 0)
 			if accepted {
@@ -108,8 +110,9 @@ func (p *poster) run(ctx context.Context, input []*kgo.Record) {
 	}
 }
 
-// attempt posts a record once, on a connection of its own, so that nothing retries it unseen. A repeated record also counts as
-// accepted if the program keeps responding with 409: it claims to have the record.
+// attempt posts r once with the Idempotency-Key key, on a new connection, so that nothing retries it unseen. It reports
+// whether the program accepted the record, and whether a connection was established. If repeated is true, a persistent
+// 409 also counts as accepted: the program claims to have the record.
 func (p *poster) attempt(ctx context.Context, r *kgo.Record, key string, repeated bool) (accepted, sent bool) {
 	conn, err := p.dial(ctx)
 	if err != nil { // the program does not listen yet
@@ -149,7 +152,7 @@ func (p *poster) request(r *kgo.Record, key string) *http.Request {
 	}
 }
 
-// roundTrip returns the status of the response, and the beginning of its body.
+// roundTrip sends request on conn and returns the response's status and, unless it is 2xx, the beginning of its body.
 func roundTrip(conn net.Conn, request *http.Request) (status int, body string, err error) {
 	if err := request.Write(conn); err != nil {
 		return 0, "", err
@@ -158,21 +161,22 @@ func roundTrip(conn net.Conn, request *http.Request) (status int, body string, e
 	if err != nil {
 		return 0, "", err
 	}
-	if response.StatusCode/100 == 2 { // a caller may rely on it at once, so the failure must not wait for the body
+	if response.StatusCode/100 == 2 { // a client may rely on it immediately, so the failure must not wait for the body
 		return response.StatusCode, "", nil
 	}
 	text, _ := io.ReadAll(io.LimitReader(response.Body, maxQuoted)) // the status says enough if the body is cut off
 	return response.StatusCode, string(text), nil
 }
 
-// mayHaveGot reports whether the program got a record without refusing it, though no acceptance reached oncelog.
+// mayHaveGot reports whether an earlier POST of record may have been processed although oncelog saw no 2xx: its
+// response was lost or missing, or was a 5xx.
 func (t *traffic) mayHaveGot(record string) bool {
 	return t.any(func(l *Line) bool {
 		return l.API == apiPost && l.Record == record && (l.Act != "" || !l.OK()) && (len(l.Codes) == 0 || l.Codes[0] >= "500")
 	})
 }
 
-// refuse records a failed attempt, and returns how long the current record has been refused.
+// refuse records the reason for a failed attempt, and returns the time since the current record first failed.
 func (p *poster) refuse(why string) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -183,7 +187,7 @@ func (p *poster) refuse(why string) time.Duration {
 	return time.Since(p.since)
 }
 
-// state returns how many records were accepted, and why and for how long the next one has been refused.
+// state returns the number of accepted records, and why and for how long the next one has been rejected.
 func (p *poster) state() (accepted int, refusal string, refusedFor time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -193,7 +197,7 @@ func (p *poster) state() (accepted int, refusal string, refusedFor time.Duration
 	return p.accepted, p.refusal, time.Since(p.since)
 }
 
-// setProgram records which start of the program gets the next requests.
+// setProgram sets the number of the instance that gets the next requests.
 func (p *poster) setProgram(number int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -214,7 +218,7 @@ func (t *trial) posted() bool {
 	return accepted == len(t.input)
 }
 
-// checkPosts returns an error if the program refuses a record in the run that learns.
+// checkPosts returns an error if, in the baseline run, the program has rejected a posted record for refusalTime.
 func (t *trial) checkPosts() error {
 	if t.poster == nil || t.learned != nil {
 		return nil

@@ -11,24 +11,24 @@ import (
 )
 
 const (
-	// maxPrinted is how many bytes the programs of a run may print.
+	// maxPrinted limits the bytes that the instances of a run may print.
 	maxPrinted = 64 << 20
-	// maxKept is how much of each output is kept when the run is over.
+	// maxKept limits the bytes of stdout, and of stderr, that are kept when the run is over.
 	maxKept = 1 << 20
 )
 
-// A printed is what the programs of a run print, over all their starts.
+// A printed captures the stdout and stderr of all instances in a run.
 type printed struct {
 	dir            string
 	secrets        secrets
 	stdout, stderr *os.File
-	isResult       func(line string) bool // nil: nothing that is printed is a result
+	isResult       func(line string) bool // nil if printed lines are not results
 	read           int64                  // how many bytes of stdout were searched for results
 	worked         time.Time              // when the last result was found
 }
 
-// open creates the files in the folder of a run. If there are secrets, the program writes to temporary files without a
-// name, and close stores them masked: so nothing is left if oncelog is killed.
+// open creates the stdout and stderr files in the run directory dir. If there are secrets, the program writes to
+// unlinked temporary files, and close stores them masked, so that no secret is left if oncelog is killed.
 func (p *printed) open(dir string, hide secrets) (err error) {
 	p.dir, p.secrets = dir, hide
 	create := func(name string) (*os.File, error) {
@@ -48,7 +48,7 @@ func (p *printed) open(dir string, hide secrets) (err error) {
 	return err
 }
 
-// text returns all that one of the files has, masked.
+// text returns the contents of file, the captured stdout or stderr, with passwords masked.
 func (p *printed) text(file *os.File) ([]byte, error) {
 	text, err := io.ReadAll(io.NewSectionReader(file, 0, 2*maxPrinted))
 	return p.secrets.hideBytes(text), err
@@ -68,7 +68,7 @@ func (p *printed) lastError() (line, rest string, err error) {
 	return line, rest, nil
 }
 
-// check ends the run of a program that prints too much.
+// check returns an error if the program has printed more than maxPrinted bytes.
 func (p *printed) check() error {
 	out, err := p.stdout.Stat()
 	if err != nil {
@@ -92,8 +92,8 @@ func (p *printed) check() error {
 	return &programError{why}
 }
 
-// newResult says whether there is a result that was not there at the last call. Many programs
-// print while they wait, so other lines say nothing.
+// newResult reports whether the program has printed a result line to stdout since the last call. Other lines are
+// ignored, because many programs print while they are idle.
 func (p *printed) newResult() (found bool, err error) {
 	if p.isResult == nil {
 		return false, nil
@@ -121,7 +121,8 @@ func (p *printed) newResult() (found bool, err error) {
 	return false, nil
 }
 
-// close ends the files. All that is in them was searched for results until now.
+// close closes the stdout and stderr files, after shortening them to maxKept and masking passwords. They are kept whole
+// until now so that all results can be found.
 func (p *printed) close() error {
 	var errs []error
 	for name, file := range map[string]*os.File{StdoutFile: p.stdout, StderrFile: p.stderr} {
@@ -152,7 +153,7 @@ func (p *printed) storeMasked(temporary *os.File, name string) error {
 	return errors.Join(err, shorten(file, maxKept), file.Close())
 }
 
-// shorten keeps the beginning and the end of a long file, and says between them how much it left out.
+// shorten cuts the middle out of a file that is longer than keep bytes, and inserts a note with the number of omitted bytes.
 func shorten(file *os.File, keep int64) error {
 	info, err := file.Stat()
 	if err != nil || info.Size() <= keep {

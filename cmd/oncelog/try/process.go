@@ -8,15 +8,15 @@ import (
 	"time"
 )
 
-// A process is a started program with all processes that it starts.
+// A process is a started program together with its child processes.
 type process struct {
 	cmd   *exec.Cmd
-	done  chan struct{} // closed when it has ended, and all that it started with it
+	done  chan struct{} // closed when it has exited and its children are killed
 	guard *guard
 }
 
-// startProcess starts a program as the leader of a group of its own. The command has
-// files for what it prints, so that nobody waits for a pipe that a child holds open.
+// startProcess starts cmd as the leader of a new process group, and registers the group with g. The command must write
+// to files, so that Wait does not block on a pipe that a child holds open.
 func startProcess(cmd *exec.Cmd, g *guard) (*process, error) {
 	p := &process{cmd: cmd, done: make(chan struct{}), guard: g}
 	began := make(chan error)
@@ -35,7 +35,7 @@ func startProcess(cmd *exec.Cmd, g *guard) (*process, error) {
 			return
 		}
 		defer close(p.done)
-		_ = cmd.Wait() // how it ended is in ProcessState
+		_ = cmd.Wait() // the exit status is in ProcessState
 		killGroup(cmd.Process)
 		g.remove(cmd.Process.Pid)
 	}()
@@ -54,7 +54,7 @@ func (p *process) over() bool {
 	}
 }
 
-// kill ends the program where it is, and all that it has started.
+// kill kills the process and its children, and waits until it has exited.
 func (p *process) kill() {
 	if !p.over() {
 		killGroup(p.cmd.Process)
@@ -62,13 +62,13 @@ func (p *process) kill() {
 	<-p.done
 }
 
-// stop asks the program to end, and kills it when it does not within the time. killed says
-// that it had to.
+// stop sends SIGTERM to the process group, and kills it if it has not exited within the given time. It reports whether
+// the kill was necessary.
 func (p *process) stop(within time.Duration) (killed bool) {
 	if p.over() {
 		return false
 	}
-	askGroup(p.cmd.Process)
+	terminateGroup(p.cmd.Process)
 	if ended, _ := waitFor(context.Background(), within, p.done); ended {
 		return false
 	}
@@ -76,7 +76,7 @@ func (p *process) stop(within time.Duration) (killed bool) {
 	return true
 }
 
-// ended says how the program ended: "exit code 1", or a signal.
+// ended returns a description of how the process exited, such as "exit code 1" or a signal.
 func (p *process) ended() string {
 	state := p.cmd.ProcessState
 	if state.Exited() {
@@ -85,7 +85,7 @@ func (p *process) ended() string {
 	return state.String()
 }
 
-// used is the time of processors that it took.
+// used returns the user and system CPU time of the exited process.
 func (p *process) used() time.Duration {
 	return p.cmd.ProcessState.UserTime() + p.cmd.ProcessState.SystemTime()
 }

@@ -5,6 +5,5 @@ import (
 	"syscall"
 )
 
-// dieWithParent has the system kill the program when oncelog is gone. What the program has
-// started is left to the guard.
+// dieWithParent configures cmd so that the kernel kills it when oncelog exits. Its children are left to the guard.
 func dieWithParent(cmd *exec.Cmd) { cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL }

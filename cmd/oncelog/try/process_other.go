@@ -4,5 +4,5 @@ package try
 
 import "os/exec"
 
-// dieWithParent does nothing: the guard ends the program when oncelog is gone.
+// dieWithParent does nothing on this system. The guard kills the program when oncelog exits.
 func dieWithParent(*exec.Cmd) {}

@@ -8,15 +8,15 @@ import (
 	"syscall"
 )
 
-// canPause says that the system can stop a program and let it go on.
+// canPause reports whether the system can suspend and resume a process.
 const canPause = true
 
-// asGroup makes a command the leader of a group of processes.
+// asGroup configures cmd to start as the leader of a new process group.
 func asGroup(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} }
 
-// An error of these says that all processes of the group have ended.
+// These functions signal a process group. They ignore errors, which mean that all its processes have exited.
 
-func killGroup(p *os.Process)   { _ = syscall.Kill(-p.Pid, syscall.SIGKILL) }
-func askGroup(p *os.Process)    { _ = syscall.Kill(-p.Pid, syscall.SIGTERM) }
-func pauseGroup(p *os.Process)  { _ = syscall.Kill(-p.Pid, syscall.SIGSTOP) }
-func resumeGroup(p *os.Process) { _ = syscall.Kill(-p.Pid, syscall.SIGCONT) }
+func killGroup(p *os.Process)      { _ = syscall.Kill(-p.Pid, syscall.SIGKILL) }
+func terminateGroup(p *os.Process) { _ = syscall.Kill(-p.Pid, syscall.SIGTERM) }
+func pauseGroup(p *os.Process)     { _ = syscall.Kill(-p.Pid, syscall.SIGSTOP) }
+func resumeGroup(p *os.Process)    { _ = syscall.Kill(-p.Pid, syscall.SIGCONT) }

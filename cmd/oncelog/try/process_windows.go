@@ -6,20 +6,19 @@ import (
 	"strconv"
 )
 
-// canPause says that the system can stop a program and let it go on.
+// canPause reports whether the system can suspend and resume a process.
 const canPause = false
 
 func asGroup(*exec.Cmd) {}
 
-// killGroup ends a program and those that it has started. One that has ended already is
-// no error.
+// killGroup kills the process p and its children. It does nothing if p has exited.
 func killGroup(p *os.Process) {
 	_ = exec.Command("taskkill", "/T", "/F", "/PID", strconv.Itoa(p.Pid)).Run()
 	_ = p.Kill()
 }
 
-// askGroup ends a program: this system cannot ask it to.
-func askGroup(p *os.Process) { killGroup(p) }
+// terminateGroup kills the process p and its children, because Windows has no SIGTERM.
+func terminateGroup(p *os.Process) { killGroup(p) }
 
 func pauseGroup(*os.Process)  {}
 func resumeGroup(*os.Process) {}

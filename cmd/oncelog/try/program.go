@@ -12,15 +12,16 @@ import (
 )
 
 const (
-	// grace is how long a program may take to end when it is asked to.
+	// grace is the time that a program gets to exit after SIGTERM.
 	grace = 5 * time.Second
-	// maxRestarts is how often a program is started again that ends by itself.
+	// maxRestarts limits the restarts of a program that exits by itself.
 	maxRestarts = 5
-	// crowdedRestarts is how often before other runs are taken for the reason. Some programs fail now and then.
+	// crowdedRestarts is the number of restarts after which concurrent runs are blamed for the exits. Some programs fail
+	// occasionally anyway.
 	crowdedRestarts = 2
 )
 
-// A program is one start of the user's program.
+// A program is one instance of the user's program.
 type program struct {
 	number   int
 	began    time.Time
@@ -28,10 +29,10 @@ type program struct {
 	faults   *fault.Set // of its proxy
 	services []*service
 	process  *process
-	paused   bool // it is paused, and nobody waits for it
+	paused   bool // it is suspended, so the run does not wait for it
 }
 
-// start starts the program once more, with a proxy and services of its own.
+// start starts a new instance of the program, with its own proxy and services.
 func (t *trial) start() (*program, error) {
 	t.starts++
 	p := &program{number: t.starts, faults: t.cluster.faults, began: time.Now()}
@@ -54,7 +55,8 @@ func (t *trial) start() (*program, error) {
 	return p, nil
 }
 
-// end notes that a program has ended, and has its groups know.
+// end cleans up after the instance p has exited: it closes its proxy and services, and removes its members from their
+// groups. If expires is true, it lets their sessions time out instead.
 func (t *trial) end(ctx context.Context, p *program, expires bool) error {
 	err := p.close()
 	t.programs = slices.DeleteFunc(t.programs, func(o *program) bool { return o == p })
@@ -66,7 +68,8 @@ func (t *trial) end(ctx context.Context, p *program, expires bool) error {
 	return errors.Join(err, t.cluster.removeMembers(ctx, members))
 }
 
-// kill kills a program and starts it again.
+// kill kills the instance p and starts a new one. If expires is true, p's group sessions time out; otherwise its
+// members are removed immediately.
 func (t *trial) kill(ctx context.Context, p *program, expires bool) error {
 	p.process.kill()
 	t.cluster.traffic.note(p.number, Killed, "SIGKILL")
@@ -77,7 +80,7 @@ func (t *trial) kill(ctx context.Context, p *program, expires bool) error {
 	return err
 }
 
-// stop ends all programs, as an operator does. killed says that one of them had to be killed.
+// stop terminates all instances gracefully, as an operator would. It reports whether one of them had to be killed.
 func (t *trial) stop(ctx context.Context) (killed bool, err error) {
 	var errs []error
 	for _, p := range slices.Clone(t.programs) {
@@ -91,8 +94,9 @@ func (t *trial) stop(ctx context.Context) (killed bool, err error) {
 	return killed, errors.Join(errs...)
 }
 
-// connected says that each program has reached the brokers. Some take long to start. Some without --input
-// connect only when they have a record to send: after a restart, they count as connected when their startup time is over.
+// connected reports whether every instance that is not paused has reached the brokers. Some take long to start. Some
+// without --input connect only when they have a record to send: after a restart, they count as connected when their
+// startup time is over.
 func (t *trial) connected() bool {
 	return !slices.ContainsFunc(t.programs, func(p *program) bool {
 		silent := t.startup > 0 && p.number > 1 && time.Since(p.began) > t.startup
@@ -100,7 +104,8 @@ func (t *trial) connected() bool {
 	})
 }
 
-// ended decides what follows when a program has ended by itself. done says that its input is consumed.
+// ended handles an instance that has exited by itself: it cleans up, and then restarts the program, reports that the
+// run is over, or returns an error. done reports whether all input has been consumed.
 func (t *trial) ended(ctx context.Context, p *program, done bool) (over bool, err error) {
 	how := p.process.ended()
 	t.cluster.traffic.note(p.number, Exited, how)
@@ -119,7 +124,8 @@ func (t *trial) ended(ctx context.Context, p *program, done bool) (over bool, er
 		return false, &programError{"it ended by itself with " + how}
 	case t.learned == nil && !t.cluster.traffic.connected(p.number):
 		return false, &programError{"it ended without connecting to a broker"}
-	case t.beside && !t.failed && t.restarts == crowdedRestarts && (failed || t.learned.Stays && !done): // it did not do so alone
+	// it did not do so in the baseline run
+	case t.concurrent && !t.failed && t.restarts == crowdedRestarts && (failed || t.learned.Stays && !done):
 		return false, &programError{"it ended by itself with " + how}
 	case producer && failed && !t.canRestart():
 		t.phase = gaveUp
@@ -137,7 +143,7 @@ func (t *trial) ended(ctx context.Context, p *program, done bool) (over bool, er
 	return false, err
 }
 
-// A programError says that a run came to nothing for a reason of the program's own.
+// A programError reports that a run failed because of the program itself.
 type programError struct{ why string }
 
 func (e *programError) Error() string { return e.why }

@@ -7,24 +7,24 @@ import (
 )
 
 const (
-	// minRepeats is how often a program must repeat something before it can be said to go in circles.
+	// minRepeats is the number of repetitions from which a program may count as looping.
 	minRepeats = 3
-	// maxFruitless is how often a program may exit without progress before its run looks at the results.
+	// maxFruitless is the number of exits without progress after which the run checks the results.
 	maxFruitless = 2
 )
 
 // errStalled ends a wait for a program that makes no progress after a failure.
 var errStalled = errors.New("the program makes no progress")
 
-// progress tells work that is new in a run from work that is repeated. The mutex of traffic guards it.
+// progress distinguishes new work in a run from repeated work. The mutex of traffic guards it.
 type progress struct {
 	seen    map[string]bool
-	steps   int       // things that were new
+	steps   int       // number of new work items
 	repeats int       // since the last of them
 	since   time.Time // of the last of them, or of the program's start
 }
 
-// note looks at a line that has its response.
+// note counts the work of the completed request l as progress if it is new in this run, and otherwise as a repetition.
 func (p *progress) note(l *Line) {
 	var things []string
 	switch {
@@ -59,7 +59,8 @@ func (p *progress) restart() {
 	p.since = time.Now()
 }
 
-// progressed returns how many new things the programs have done, and for how long they have only repeated themselves.
+// progressed returns the number of new work items so far, and for how long the program has only repeated earlier work
+// (0 if it has not).
 func (t *traffic) progressed() (steps int, circling time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -69,7 +70,7 @@ func (t *traffic) progressed() (steps int, circling time.Duration) {
 	return t.progress.steps, circling
 }
 
-// watchProgress makes wait return errStalled if the program makes no progress from now on.
+// watchProgress resets the progress counters, and makes wait return errStalled if the program makes no progress from now on.
 func (t *trial) watchProgress() {
 	t.recovering = true
 	t.fruitless = 0
@@ -80,8 +81,8 @@ func (t *trial) watchProgress() {
 	t.stepsAtExit = traffic.progress.steps
 }
 
-// goesInCircles reports whether the program has only repeated itself for longer than a whole run takes. After a restart it
-// gets more time, so that retries with a backoff can come to their end.
+// goesInCircles reports whether the program has only repeated earlier work for longer than a whole run takes. After a
+// restart it gets more time, so that retries with a backoff can finish.
 func (t *trial) goesInCircles() bool {
 	limit := 5*time.Second + 3*t.settings.Quiet + time.Duration(t.learned.Seconds*float64(time.Second))
 	if t.phase == rechecking {
@@ -91,7 +92,8 @@ func (t *trial) goesInCircles() bool {
 	return circling > limit
 }
 
-// restartAfterExit restarts a program that has exited after the failure, unless it keeps doing so without progress.
+// restartAfterExit restarts a program that has exited after the failure. It returns errStalled instead if the program
+// keeps exiting without progress.
 func (t *trial) restartAfterExit() error {
 	steps, _ := t.cluster.traffic.progressed()
 	if t.fruitless++; steps != t.stepsAtExit {

@@ -12,16 +12,18 @@ import (
 const (
 	// arrivalInterval is the time between two writes of input during a rebalance.
 	arrivalInterval = 40 * time.Millisecond
-	// arrivals is into how many writes the withheld input is divided. The last ones come after the partitions have moved.
+	// arrivals is the number of writes into which the withheld input is divided. The last lateArrivals of them come after
+	// the partitions have moved.
 	arrivals, lateArrivals = 16, 3
-	// maxHeldArrivals is how many writes a heartbeat is held at most, if the program shows no work on them.
+	// maxHeldArrivals limits the number of writes for which a heartbeat is held, if the program shows no work on them.
 	maxHeldArrivals = 6
 )
 
 // errSingle ends a run whose failure needs a second instance.
 var errSingle = errors.New("a second instance cannot run beside the first")
 
-// joinSecond starts a second instance, and waits until it joins the group.
+// joinSecond starts a second instance, and waits up to half the run's timeout until it joins the group. It returns
+// errSingle if the instance exits without joining.
 func (t *trial) joinSecond(ctx context.Context, first *program) error {
 	joins := t.cluster.traffic.watch(func(l *Line) bool { return l.Program != first.number && l.joins })
 	second, err := t.start()
@@ -43,7 +45,8 @@ func (t *trial) joinSecond(ctx context.Context, first *program) error {
 	return nil
 }
 
-// rebalance has a second instance join the group while the first is at work.
+// rebalance starts a second instance while a request of p is held, waits until p learns of the rebalance, and then
+// releases the request.
 func (t *trial) rebalance(ctx context.Context, p *program, in *injection) error {
 	if err := t.joinSecond(ctx, p); err != nil {
 		return err
@@ -103,8 +106,8 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-// replace stops the program for longer than its session, and lets it go on when a second
-// instance has done its work.
+// replace makes p a zombie: it suspends p, removes it from its group, lets a second instance do the work, and then
+// resumes p and releases its held request.
 func (t *trial) replace(ctx context.Context, p *program, in *injection) error {
 	pauseGroup(p.process.cmd.Process)
 	p.paused = true
@@ -120,7 +123,7 @@ func (t *trial) replace(ctx context.Context, p *program, in *injection) error {
 	if _, err := t.start(); err != nil {
 		return err
 	}
-	// The second instance may wait for a lock of the first. That is no stop, because the failure has not ended.
+	// The second instance may wait for a lock of the first. That does not count as a stop, because the failure has not ended.
 	t.watchProgress()
 	_, err := t.wait(ctx, nil)
 	if err != nil && !errors.Is(err, errStalled) {

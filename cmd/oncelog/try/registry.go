@@ -11,17 +11,17 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
 )
 
-// registryVariables are those by which programs and frameworks learn of their schema registry.
+// registryVariables are the environment variables from which programs and frameworks read the URL of their schema registry.
 var registryVariables = []string{
 	"SCHEMA_REGISTRY_URL", "SPRING_KAFKA_PROPERTIES_SCHEMA_REGISTRY_URL", "MP_MESSAGING_CONNECTOR_SMALLRYE_KAFKA_SCHEMA_REGISTRY_URL",
 }
 
-// An openBroker lets every program use the schemas: the logins of a try are for its brokers.
+// An openBroker admits every request to the schema registry. The logins of a try apply only to its brokers.
 type openBroker struct{ registry.Broker }
 
 func (openBroker) AdmitToSchemas(*http.Request, bool) error { return nil }
 
-// openRegistry gives the programs of a run a schema registry, which is as empty as the brokers.
+// openRegistry starts an empty schema registry for the run on a loopback port.
 func (c *cluster) openRegistry() error {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

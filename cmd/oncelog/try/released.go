@@ -11,8 +11,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// sentences are how the stories of earlier releases say what happened to a program: the detail
-// stands between two texts.
+// sentences lists the texts with which the stories of earlier releases describe process events. The detail stands
+// between before and after.
 var sentences = []struct {
 	before, after string
 	change        Change
@@ -26,8 +26,8 @@ var sentences = []struct {
 	{"the program has ended: ", "", Exited},
 }
 
-// fromSentences sets the fields that a line of an earlier release does not have. Only this file
-// knows its sentences.
+// fromSentences upgrades a line that an earlier release stored: it parses Fault and Text to set the structured fields
+// that the line lacks. Only this file knows those sentences.
 func (l *Line) fromSentences() error {
 	if l.Fault != "" && l.Act == "" {
 		rule, err := fault.Parse(l.Fault)
@@ -50,8 +50,9 @@ func (l *Line) fromSentences() error {
 	return fmt.Errorf("%q is not known to this oncelog", l.Text)
 }
 
-// startsByTime is startsOf for the story of an earlier release, which has only the times of requests: a connection
-// belongs to the start that most often had a request under way when the broker carried out one like it.
+// startsByTime maps client ports to instance numbers, like startsOf, for the story of an earlier release, which has no
+// ports. A connection is assigned to the instance that most often had a matching request in flight when the broker
+// handled one on that connection.
 func startsByTime(story []Line, events []event.Event, began time.Time) map[int32]int {
 	most, starts := map[int32]int{}, map[int32]int{}
 	votes := map[int32]map[int]int{}
@@ -75,9 +76,10 @@ func startsByTime(story []Line, events []event.Event, began time.Time) map[int32
 	return starts
 }
 
-// startWith finds the start whose newest request like this one was under way at a time; 0 for none.
+// startWith returns the number of the instance that sent the newest request with the API of e that was in flight at the
+// time ms, or 0 if there is none.
 func startWith(story []Line, e *event.Event, ms float64) (start int) {
-	const late = 1 // ms from an answer to its line
+	const late = 1 // ms between a response and its line
 	for i := range story {
 		l := &story[i]
 		if l.API == kmsg.NameForKey(e.API) && l.Ms <= ms+late && (l.AnsweredMs == 0 || ms <= l.AnsweredMs+late) {

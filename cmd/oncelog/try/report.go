@@ -15,7 +15,7 @@ import (
 //go:embed report.css
 var style string
 
-// A report writes a result as a page. The story tells what happened in a run.
+// A report writes a Result as an HTML page. story loads the lines of a run.
 type report struct {
 	*page.Writer
 	result *Result
@@ -23,8 +23,8 @@ type report struct {
 	shown  map[int]bool // runs that prove a guarantee
 }
 
-// HTML writes the result as one page that needs nothing else: the guarantees with the
-// simplest runs that prove them, then all runs.
+// HTML writes the result as a self-contained page: the guarantees with the simplest runs that prove them, then all
+// runs. story loads the lines of a run.
 func (r *Result) HTML(w io.Writer, story func(run int) ([]Line, error)) error {
 	name := protocol.Shorten(strings.Join(r.Settings.Program, " "), 80)
 	p := &report{page.New(w, "Delivery guarantee of "+name, style), r, story, map[int]bool{}}
@@ -49,7 +49,7 @@ func (r *Result) HTML(w io.Writer, story func(run int) ([]Line, error)) error {
 	return p.Close()
 }
 
-// effect writes the guarantee of one output in large words, and what proves it.
+// effect writes the HTML section of one output: its guarantee as a headline, and the runs that prove it.
 func (p *report) effect(e *Effect) error {
 	class := e.Guarantee
 	if class == "" || e.Stops > 0 {
@@ -78,7 +78,7 @@ func (p *report) effect(e *Effect) error {
 	return nil
 }
 
-// badRecords writes what the program does with records that it cannot read.
+// badRecords writes the HTML section on how the program handles unreadable records. It does nothing if r is nil.
 func (p *report) badRecords(r *BadRecords) {
 	if r == nil {
 		return
@@ -88,11 +88,11 @@ func (p *report) badRecords(r *BadRecords) {
 	if r.Advice != "" {
 		p.Put("<dt>What to do</dt><dd><b>%s</b></dd>\n", r.Advice)
 	}
-	p.Put("<dt>Repeat it</dt><dd><code>%s</code></dd>\n", p.result.Settings.again(r.Run))
+	p.Put("<dt>Repeat it</dt><dd><code>%s</code></dd>\n", p.result.Settings.againCommand(r.Run))
 	p.Put("<dt>See each request</dt><dd><code>oncelog try show %s</code></dd>\n</dl></section>\n", fmt.Sprint(r.Run))
 }
 
-// strip draws a box for each run that was judged.
+// strip writes a row of boxes, one for each judged run, colored by the harm that the run did to the output e.
 func (p *report) strip(e *Effect) {
 	p.Put(`<p class="strip" aria-hidden="true">`)
 	for i := range p.result.Tried {
@@ -117,8 +117,8 @@ func (p *report) strip(e *Effect) {
 	}
 }
 
-// proof writes a run that went wrong: what happened, why, what to change, and how to
-// repeat it.
+// proof writes an HTML article with the given id about a run that harmed the output e: what happened, why, what to
+// change, and how to repeat it.
 func (p *report) proof(e *Effect, run *Run, id string) error {
 	p.Put(`<article id="%s">`+"\n", id)
 	if err := p.timelines(run, run.wrong(e.Name)); err != nil {
@@ -128,15 +128,15 @@ func (p *report) proof(e *Effect, run *Run, id string) error {
 	for _, detail := range run.details(run.wrong(e.Name)) {
 		p.Put("<dt>%s</dt><dd><code>%s</code></dd>\n", detail[0], detail[1])
 	}
-	for _, c := range slices.Concat(e.why(run.N), run.whyStops()) {
+	for _, c := range slices.Concat(e.causesIn(run.N), run.whyStops()) {
 		p.Put("<dt>Why</dt><dd>%s</dd>\n<dt>What to change</dt><dd><b>%s</b></dd>\n", c.What, c.Advice)
 	}
-	p.Put("<dt>Repeat it</dt><dd><code>%s</code></dd>\n", p.result.Settings.again(run.N))
+	p.Put("<dt>Repeat it</dt><dd><code>%s</code></dd>\n", p.result.Settings.againCommand(run.N))
 	p.Put("<dt>See each request</dt><dd><code>oncelog try show %s</code></dd>\n</dl></article>\n", fmt.Sprint(run.N))
 	return nil
 }
 
-// timelines follow the records that a run has lost or duplicated.
+// timelines writes, as HTML, the timeline of the first affected record for each harm in wrong.
 func (p *report) timelines(run *Run, wrong ...Wrong) error {
 	story, err := p.story(run.N)
 	if err != nil {
@@ -160,8 +160,7 @@ func (p *report) timelines(run *Run, wrong ...Wrong) error {
 	return nil
 }
 
-// all writes the table of all runs. Those that failed have their timelines, unless they
-// are shown above.
+// all writes the HTML table of all runs. Runs that broke a guarantee include their timelines, unless they are shown above.
 func (p *report) all() error {
 	p.Put("<h2>All runs</h2>\n<table><thead><tr><th>run</th><th>what failed</th><th>what came of it</th></tr></thead><tbody>\n")
 	for i := range p.result.Tried {

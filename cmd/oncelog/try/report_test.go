@@ -65,7 +65,7 @@ func TestATimelineFollowsOneRecord(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var got []string
-			for _, s := range follow(c.story, []fate{{effect: "receipts", keys: []string{"order-12"}, lost: c.lost}})[0].Steps {
+			for _, s := range follow(c.story, []incident{{effect: "receipts", keys: []string{"order-12"}, lost: c.lost}})[0].Steps {
 				got = append(got, s.Text)
 			}
 			if !slices.Equal(got, c.want) {

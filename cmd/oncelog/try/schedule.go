@@ -13,20 +13,21 @@ import (
 )
 
 var (
-	// errCrowded ends runs that go on at once, as the program fails beside itself: it may open a port.
+	// errCrowded ends concurrent runs when the program fails beside another copy of itself, for example because it opens a port.
 	errCrowded = errors.New("the program fails beside another run")
-	// errUnlike ends a try whose program fails without a failure.
+	// errUnlike ends a try whose control run differs from its baseline run.
 	errUnlike = errors.New("the program does not do the same twice")
 )
 
-// tryAll runs the failures until the budget is used up: several at once, if the program can be.
+// tryAll runs the program once for each failure until the budget is used up, and stores the verdict in s.result. The
+// runs are concurrent if the program allows that, and otherwise sequential.
 func (s *session) tryAll(ctx context.Context, failures []Failure) error {
-	s.tell(Progress{Total: len(failures) - 1}) // the first run has none
+	s.reportProgress(Progress{Total: len(failures) - 1}) // the first run has no failure
 	runs := make([]*Run, len(failures))
-	s.calmEnded = make(chan struct{})
+	s.controlDone = make(chan struct{})
 	until := time.Now().Add(s.Settings.Budget)
-	err := s.runMissing(ctx, failures, runs, until, s.atOnce())
-	if errors.Is(err, errCrowded) { // the time until now has shown nothing
+	err := s.runMissing(ctx, failures, runs, until, s.concurrency())
+	if errors.Is(err, errCrowded) { // start over with a full budget
 		for i, r := range runs {
 			if r != nil && (r.Stops != nil || r.Unfinished || runs[0] == nil) { // another run may have caused that
 				runs[i] = nil
@@ -47,29 +48,30 @@ func (s *session) tryAll(ctx context.Context, failures []Failure) error {
 	return errors.Join(s.conclude(), context.Cause(ctx))
 }
 
-// runMissing runs the failures that have no run yet.
-func (s *session) runMissing(ctx context.Context, failures []Failure, runs []*Run, until time.Time, atOnce int) error {
-	s.beside = atOnce > 1
+// runMissing runs each failure whose entry in runs is nil, at most concurrency at a time, and stores the results in
+// runs. After the time until, it starts only the control run.
+func (s *session) runMissing(ctx context.Context, failures []Failure, runs []*Run, until time.Time, concurrency int) error {
+	s.concurrent = concurrency > 1
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	room := make(chan struct{}, atOnce)
+	semaphore := make(chan struct{}, concurrency)
 	var all sync.WaitGroup
-	var mu sync.Mutex // guards what is done with the end of a run
+	var mu sync.Mutex // guards the handling of a finished run
 	for i, f := range failures {
 		if runs[i] != nil {
 			continue
 		}
-		room <- struct{}{}
+		semaphore <- struct{}{}
 		if i > 0 && time.Now().After(until) || ctx.Err() != nil {
 			break
 		}
 		all.Go(func() {
-			defer func() { <-room }()
-			r := s.oneIfPossible(ctx, i+1, f)
+			defer func() { <-semaphore }()
+			r := s.runIfPossible(ctx, i+1, f)
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
-			case ctx.Err() != nil: // it was ended with the others
+			case ctx.Err() != nil: // it was canceled with the others
 				return
 			case r.crowded:
 				s.result.Apart = cmp.Or(r.Problem, r.Result())
@@ -79,23 +81,23 @@ func (s *session) runMissing(ctx context.Context, failures []Failure, runs []*Ru
 				stop(errUnlike)
 			case f.Act == Nothing:
 				s.result.Learned.Unstable, s.result.Learned.Unordered = r.unstable, r.unordered
-				close(s.calmEnded)
+				close(s.controlDone)
 			}
 			runs[i] = &r
-			s.tell(Progress{Total: len(failures) - 1, Done: countEnded(runs), Run: &r})
+			s.reportProgress(Progress{Total: len(failures) - 1, Done: countEnded(runs), Run: &r})
 		})
 	}
 	all.Wait()
 	return context.Cause(ctx)
 }
 
-// oneIfPossible leaves out failures that need two instances if there can be only one. The first
-// of these failures shows that.
-func (s *session) oneIfPossible(ctx context.Context, n int, f Failure) Run {
+// runIfPossible performs run n with the failure f. If f needs a second instance and an earlier run has shown that there
+// can be only one, it returns an Untried run instead.
+func (s *session) runIfPossible(ctx context.Context, n int, f Failure) Run {
 	if k, err := kindOf(f.Act); err == nil && k.second && s.single.Load() {
 		return Run{N: n, Failure: f, What: f.String(), Outcome: Untried, Problem: errSingle.Error()}
 	}
-	r := s.one(ctx, s.Store.RunFolder(s.result.Try, n), n, f)
+	r := s.runOne(ctx, s.Store.RunFolder(s.result.Try, n), n, f)
 	if r.single {
 		s.single.Store(true)
 	}
@@ -112,8 +114,8 @@ func countEnded(runs []*Run) (n int) {
 	return n
 }
 
-// listed are the runs up to the last one that has ended. Where others were ended before, there
-// may have been no time left for one between.
+// listed returns the runs up to the last non-nil one. A nil entry before it, for which there was no time left, becomes
+// an Untried run.
 func listed(failures []Failure, runs []*Run) (all []Run) {
 	for len(runs) > 0 && runs[len(runs)-1] == nil {
 		runs = runs[:len(runs)-1]
@@ -127,8 +129,9 @@ func listed(failures []Failure, runs []*Run) (all []Run) {
 	return all
 }
 
-// atOnce is how many runs fit beside each other.
-func (s *session) atOnce() int {
+// concurrency returns the number of runs that may execute concurrently, given the resources that they share, the
+// processors, and the size of the input.
+func (s *session) concurrency() int {
 	outside := slices.ContainsFunc(s.Settings.Effects, func(e string) bool { return e != "stdout" })
 	port := s.Settings.Post != "" && !strings.Contains(s.Settings.Post, portPlaceholder)
 	if (s.Settings.Before != "" || outside) && !s.Settings.OwnFolder || len(s.Settings.Uses) > 0 || port {
@@ -138,21 +141,22 @@ func (s *session) atOnce() int {
 	for _, r := range s.Input {
 		size += (len(r.Key) + len(r.Value)) * max(len(s.Settings.Inputs), 1)
 	}
-	return min(s.result.Learned.fit(runtime.GOMAXPROCS(0), s.Settings.limit(&s.result.Learned)), max(maxInputAtOnce/size, 1))
+	return min(s.result.Learned.fit(runtime.GOMAXPROCS(0), s.Settings.limit(&s.result.Learned)), max(maxConcurrentInput/size, 1))
 }
 
-// maxInputAtOnce bounds the bytes of input of the runs that go on at once. Their brokers keep it in memory, and the output too.
-const maxInputAtOnce = 32 << 20
+// maxConcurrentInput limits the total input bytes of concurrent runs. Their brokers keep the input in memory, and the output too.
+const maxConcurrentInput = 32 << 20
 
-// fairShare is how much of a processor a program gets at least, however busy the machine is.
+// fairShare is the minimum fraction of a processor that a program gets, however busy the machine is.
 const fairShare = 0.1
 
-// maxWaiting is how many runs there are at most for each processor, if the program only waits: they need memory, too.
+// maxWaiting limits the concurrent runs per processor for a program that mostly waits, because runs need memory, too.
 const maxWaiting = 6
 
-// fit is how many runs the processors can serve at once. They should take about what there is: one program waits for its
-// session to time out while another one starts. On a busy machine, where a run gets less than it could use, they must all
-// get what they need in half of their time.
+// fit returns the number of concurrent runs that the processors can serve, at least 1, based on the program's CPU use
+// in the baseline run. The runs should use about all processors: one program waits for its session to time out while
+// another starts. On a busy machine, each must still get the CPU time that it needs within half of limit, the timeout
+// of a run.
 func (l *Learned) fit(processors int, limit time.Duration) int {
 	share := max(l.CPUShare, 0.01)
 	needs := share * max(l.Seconds, 0.01)
@@ -161,7 +165,8 @@ func (l *Learned) fit(processors int, limit time.Duration) int {
 	return min(max(int(most), 1), maxWaiting*processors)
 }
 
-// limit is how long a run may take. If the first one was slow, so are the others.
+// limit returns the timeout of a run: s.Timeout or, if TimeoutIsLeast is set, five times the duration of the baseline
+// run if that is longer.
 func (s *Settings) limit(l *Learned) time.Duration {
 	if !s.TimeoutIsLeast {
 		return s.Timeout
@@ -169,11 +174,12 @@ func (s *Settings) limit(l *Learned) time.Duration {
 	return max(s.Timeout, time.Duration(5*l.Seconds*float64(time.Second)))
 }
 
-// bound ends a run when its time is over.
+// bound returns a context that is canceled with errLate when a run's timeout expires. If TimeoutIsLeast is set, the
+// timeout doubles on a busy machine.
 func (s *Settings) bound(ctx context.Context, l *Learned) (context.Context, context.CancelFunc) {
 	if !s.TimeoutIsLeast {
 		return context.WithTimeoutCause(ctx, s.Timeout, errLate)
 	}
 	began := readLoad()
-	return patiently(ctx, s.limit(l), func() bool { return readLoad().busySince(began) })
+	return withLoadTimeout(ctx, s.limit(l), func() bool { return readLoad().busySince(began) })
 }

@@ -19,15 +19,16 @@ const (
 // A secret is one spelling of the password in a variable of --uses.
 type secret struct {
 	text        string
-	placeholder string         // stands for it in stored commands
+	placeholder string         // replaces it in stored commands
 	pattern     *regexp.Regexp // its first group is what comes before the password, its second what follows
 }
 
-// secrets are masked in all that a try stores or prints.
+// secrets are masked in everything that a try stores or prints.
 type secrets []secret
 
-// newSecrets returns the secrets of a variable. A password that is short, or that public contains, is masked only where a
-// password stands: otherwise postgres:postgres would also hide the user's name, and so give the password away.
+// newSecrets returns the secrets for the passwords in the variable name, in their plain, URL-escaped and JSON forms. A
+// password that is short, or for which public returns true, is masked only where a password is expected: otherwise
+// postgres:postgres would also hide the user's name, and so reveal the password.
 func newSecrets(name string, passwords []string, public func(string) bool) (all secrets) {
 	var forms []string
 	for _, password := range passwords {
@@ -64,7 +65,7 @@ func (all secrets) hide(text string) string {
 	return text
 }
 
-// hideBytes is hide for data that may be large. Without secrets it makes no copy.
+// hideBytes returns data with the passwords masked. Without secrets it makes no copy.
 func (all secrets) hideBytes(data []byte) []byte {
 	if len(all) == 0 {
 		return data
@@ -80,7 +81,7 @@ func (all secrets) fold(command string) string {
 	return command
 }
 
-// unfold reverses fold.
+// unfold replaces the placeholders in a stored command with their passwords. It reverses fold.
 func (all secrets) unfold(command string) string {
 	for _, s := range all {
 		command = strings.ReplaceAll(command, s.placeholder, s.text)

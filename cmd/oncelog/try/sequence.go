@@ -13,18 +13,19 @@ import (
 // A numberedBatch is a batch of an idempotent producer.
 type numberedBatch struct {
 	id      batchID
-	content uint64 // a hash of the keys and values, which a retry has again
-	refused bool   // the broker answered with an error that it gives before it appends
+	content uint64 // a hash of the keys and values, which is the same in a retry
+	refused bool   // the broker rejected it before appending it
 }
 
-// A batchID has what a broker compares to find the duplicates in a partition.
+// A batchID holds the fields that a broker compares to detect duplicates in a partition.
 type batchID struct {
 	producer    int64
 	epoch       int16
 	first, last int32 // sequences
 }
 
-// numberedLocked describes a batch of a Produce request; nil if its producer is not idempotent.
+// numberedLocked returns the producer ID, epoch, sequences and content hash of a produced batch, or nil if its producer
+// is not idempotent or it cannot be decoded.
 func (t *traffic) numberedLocked(b record.Batch) *numberedBatch {
 	if b.ProducerID() < 0 {
 		return nil
@@ -32,15 +33,15 @@ func (t *traffic) numberedLocked(b record.Batch) *numberedBatch {
 	content := fnv.New64a()
 	for r, err := range b.Records(&t.decoding) {
 		if err != nil {
-			return nil // the broker refuses it
+			return nil // the broker rejects it
 		}
 		fmt.Fprintf(content, "%d %s%d %s", len(r.Key), r.Key, len(r.Value), r.Value)
 	}
 	return &numberedBatch{id: batchID{b.ProducerID(), b.ProducerEpoch(), b.BaseSequence(), b.LastSequence()}, content: content.Sum64()}
 }
 
-// producedLocked notes where the batches of a request end, and which ones the broker has refused.
-// Each partition has its own error code.
+// producedLocked processes the response r to the Produce request l: for each partition, it records the new end offset,
+// or whether the broker rejected the batch.
 func (t *traffic) producedLocked(l *Line, r *kmsg.ProduceResponse) {
 	codes, bases := map[topicPartition]int16{}, map[topicPartition]int64{}
 	for _, topic := range r.Topics {
@@ -61,8 +62,9 @@ func (t *traffic) producedLocked(l *Line, r *kmsg.ProduceResponse) {
 	}
 }
 
-// findReusedSequence names two batches for a partition of the topic, with the same id and different records; "" if
-// there are none. The broker has answered the second one and refused neither, so it has stored only one of them.
+// findReusedSequence looks for two batches for one partition of topic that have the same producer and sequences but
+// different records. It returns a sentence that describes them, or "". The broker responded to the second and rejected
+// neither, so it stored only one of them.
 func findReusedSequence(story []Line, topic string) string {
 	type place struct {
 		partition int32

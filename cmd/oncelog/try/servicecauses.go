@@ -70,7 +70,8 @@ var serviceMistakes = map[string]mistake{
 	},
 }
 
-// lostOutside returns the mistake that lost a record if it has to do with a service, --post or an outbox; otherwise "".
+// lostOutside returns the name of the mistake that lost the record key in the output effect, if it involves a service,
+// --post or an outbox. Otherwise it returns "".
 func (e *evidence) lostOutside(key, effect string) string {
 	calls := e.calls(effect, key)
 	switch {
@@ -90,7 +91,8 @@ func (e *evidence) lostOutside(key, effect string) string {
 	return ""
 }
 
-// skippedAgain reports whether a later start of the program committed a record, and wrote nothing for it.
+// skippedAgain reports whether the record key was committed by a later instance than the one that first received it,
+// and that instance wrote no result for it.
 func (e *evidence) skippedAgain(key string) bool {
 	commit := e.committed(key)
 	first := slices.IndexFunc(e.story, func(l Line) bool { return l.delivers(key) })
@@ -100,7 +102,8 @@ func (e *evidence) skippedAgain(key string) bool {
 	return !slices.ContainsFunc(e.writes(key), func(l *Line) bool { return l.Program == commit.Program })
 }
 
-// doubledOutside is lostOutside for a duplicate.
+// doubledOutside returns the name of the mistake that duplicated the record key in the output effect, if it involves a
+// service, --post or an outbox. Otherwise it returns "".
 func (e *evidence) doubledOutside(key, effect string) string {
 	if name := keyMistake(e.calls(effect, key)); name != "" {
 		return name
@@ -125,7 +128,8 @@ func (e *evidence) checkedBeforePause() bool {
 	return held >= 0 && slices.ContainsFunc(e.story[:held], func(l Line) bool { return l.Record != "" && l.serviceStep().onlyReads() })
 }
 
-// keyMistake returns what was wrong with the Idempotency-Key of the calls for one record; "" if there were none.
+// keyMistake returns the name of the Idempotency-Key mistake that explains repeated calls for one record, or "" if
+// there are no calls.
 func keyMistake(calls []*Line) string {
 	if len(calls) == 0 {
 		return ""
@@ -139,7 +143,7 @@ func keyMistake(calls []*Line) string {
 	return "key-changed-on-retry"
 }
 
-// calls returns the calls for a record that reached a service.
+// calls returns the successful HTTP calls to service for the record key.
 func (e *evidence) calls(service, key string) (all []*Line) {
 	for i := range e.story {
 		if l := &e.story[i]; l.API == apiCall && l.Service == service && l.Record == key && l.OK() {
@@ -159,7 +163,7 @@ func (e *evidence) wasInterrupted() bool {
 	return slices.ContainsFunc(e.story, func(l Line) bool { return l.Change == Killed || l.Change == Interrupted || l.Change == Paused })
 }
 
-// delivers reports whether the program got a record with the key.
+// delivers reports whether the line is a fetch or a POST that gave the program a record with this key.
 func (l *Line) delivers(key string) bool {
 	return l.API == apiPost && l.Record == key ||
 		l.hasRecords() && slices.ContainsFunc(l.Parts, func(p Part) bool { return slices.Contains(p.Keys, key) })
@@ -181,7 +185,8 @@ func (e *evidence) deliveries(key string) (n int) {
 	return n
 }
 
-// usualDeliveries counts the input records with a key.
+// usualDeliveries returns how often the program gets a record with this key without a failure: the number of such
+// records in all input topics, at least 1.
 func (e *evidence) usualDeliveries(key string) (n int) {
 	for _, r := range e.input {
 		if identity(r.Key, r.Value) == key {
@@ -191,7 +196,7 @@ func (e *evidence) usualDeliveries(key string) (n int) {
 	return max(n, 1)
 }
 
-// causeOfStop names the mistake of a program that stops.
+// causeOfStop returns the Cause for a program that stopped making progress in the given run.
 func (e *evidence) causeOfStop(run int, s *Stop) Cause {
 	if s.Duplicate {
 		return e.explain("stops-at-duplicate", run)

@@ -15,7 +15,7 @@ import (
 // downtime is how long a service is down or unavailable. It outlasts a few quick retries.
 const downtime = 5 * time.Second
 
-// A service is what one start of the program reaches through a variable of --uses or --calls.
+// A service is the relay or mock HTTP server that one instance reaches through a variable of --uses or --calls.
 type service struct {
 	name, value string // of the variable
 	listener    *relay.Listener
@@ -23,7 +23,7 @@ type service struct {
 	unavailable atomic.Bool // calls get the status 503
 }
 
-// openServices opens the relays and the HTTP services of one start of the program.
+// openServices starts the relays of --uses and the mock HTTP services of --calls for the instance p.
 func (t *trial) openServices(p *program) error {
 	if len(t.settings.uses)+len(t.settings.Calls) == 0 {
 		return nil
@@ -102,7 +102,7 @@ func (s *Settings) checkServices(ctx context.Context) error {
 	return nil
 }
 
-// close closes the proxy and the services of a program. What they hold of its requests is lost.
+// close closes the proxy and the services of the instance. Requests that they still hold are lost.
 func (p *program) close() error {
 	errs := []error{p.proxy.Close()}
 	for _, s := range p.services {
@@ -115,7 +115,7 @@ func (p *program) service(name string) *service {
 	return p.services[slices.IndexFunc(p.services, func(s *service) bool { return s.name == name })]
 }
 
-// takeDown resets all connections to the service, and new ones for a while.
+// takeDown simulates an outage of the step's service: it resets all its connections, and new ones for the duration downtime.
 func (t *trial) takeDown(ctx context.Context, p *program, in *injection) error {
 	s := p.service(in.Step.Service)
 	s.listener.SetDown(true)
@@ -123,7 +123,7 @@ func (t *trial) takeDown(ctx context.Context, p *program, in *injection) error {
 	return t.outlast(ctx, p, in)
 }
 
-// makeUnavailable has the service respond with 503 for a while, beginning with the call that is held.
+// makeUnavailable makes the step's service respond with 503 for the duration downtime, starting with the held call.
 func (t *trial) makeUnavailable(ctx context.Context, p *program, in *injection) error {
 	s := p.service(in.Step.Service)
 	s.unavailable.Store(true)
@@ -134,7 +134,8 @@ func (t *trial) makeUnavailable(ctx context.Context, p *program, in *injection) 
 	return t.outlast(ctx, p, in)
 }
 
-// outlast waits for the end of a service's downtime. A program that exits is restarted only afterwards, so it need not wait.
+// outlast waits until a service's downtime is over or the instance p exits, and then tells the run to expect a retry. A
+// program that exits is restarted only afterwards, so it need not wait.
 func (t *trial) outlast(ctx context.Context, p *program, in *injection) error {
 	_, err := waitFor(ctx, downtime, p.process.done)
 	t.cluster.traffic.expectRetry(p.number, in.Step)

@@ -20,7 +20,8 @@ type ServiceStep struct {
 	Round int `json:"round"` // 0 for the work on the first record, 1 for the second
 }
 
-// serviceSteps returns the steps of the work on the first two records, and the first step of each name.
+// serviceSteps selects from the story the steps at the given services at which failures are tried: those of the work on
+// the first two records, and the first step of each name. encrypted lists the services that use TLS.
 func serviceSteps(story []Line, services, encrypted []string) (all []ServiceStep) {
 	for _, service := range services {
 		keyed := slices.ContainsFunc(story, func(l Line) bool { return l.Service == service && l.Record != "" })
@@ -50,16 +51,16 @@ func serviceSteps(story []Line, services, encrypted []string) (all []ServiceStep
 	return all
 }
 
-// atServices returns the failures of one kind at the steps of --uses. Earlier steps come first, and later those that
-// only read, or have no name and may be logins or pings.
+// atServices returns ranked candidate failures of kind k at the steps of --uses. Earlier steps rank first. Steps that
+// only read, or that have no name and may be logins or pings, rank later.
 func (k *kind) atServices(l *Learned, s *Settings, random *rand.Rand) (all []candidate) {
 	position := map[string]float64{}
 	for _, step := range l.ServiceSteps {
 		if k.slow && step.Step != l.mainStep(step.Service) || k.applies != nil && !k.applies(&step.Step, l, s) {
 			continue
 		}
-		rank := float64(k.turns[apiRequest]) + 7*float64(step.Round) + random.Float64()
-		if step.Round == 0 && step.Word != "COMMIT" && !step.onlyReads() { // a commit tells most, wherever it stands
+		rank := float64(k.priorities[apiRequest]) + 7*float64(step.Round) + random.Float64()
+		if step.Round == 0 && step.Word != "COMMIT" && !step.onlyReads() { // a commit is the most informative step, wherever it stands
 			rank += position[step.Service]
 			position[step.Service] += 0.3
 		}
@@ -74,12 +75,12 @@ func (k *kind) atServices(l *Learned, s *Settings, random *rand.Rand) (all []can
 	return all
 }
 
-// onlyReads reports whether a step is unlikely to change a result.
+// onlyReads reports whether the step's command, such as SELECT or BEGIN, is unlikely to change a result.
 func (s Step) onlyReads() bool {
 	return slices.Contains([]string{"BEGIN", "START", "SELECT", "GET", "EXISTS", "SHOW", "PING", "CREATE", "ROLLBACK"}, s.Word)
 }
 
-// mainStep returns the step at which the failures are tried that take long: the first one that may write, or else the first one.
+// mainStep returns the step of service at which slow failures are tried: the first one that may write, or else the first one.
 func (l *Learned) mainStep(service string) (main Step) {
 	for _, step := range l.ServiceSteps {
 		if step.Service != service {

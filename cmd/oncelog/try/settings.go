@@ -19,38 +19,39 @@ import (
 	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
-// Settings say what to run and what to look at. They are all that repeats a run.
+// Settings specify the program to run and the outputs to check. They are sufficient to repeat a run.
 type Settings struct {
-	Program     []string `json:"program"`           // with its arguments; {brokers} stands for the brokers' addresses
-	Inputs      []string `json:"inputs,omitempty"`  // topics that get the input; none, and no Post: the program is a producer
-	Outputs     []string `json:"outputs,omitempty"` // topics that the program writes to
-	Effects     []string `json:"effects,omitempty"` // outside the brokers: "stdout", "file:NAME", or a command that prints lines
-	Match       string   `json:"match,omitempty"`   // how an effect names its input record: a JSON field, or a regular expression with a group
-	Records     int      `json:"records,omitempty"` // how many to generate, where there is no Data
-	Data        string   `json:"data,omitempty"`    // the file with the input
-	Partitions  int32    `json:"partitions"`        // of each topic
-	Brokers     int      `json:"brokers"`
-	Before      string   `json:"before,omitempty"` // a command that runs before each run
-	OwnFolder   bool     `json:"own_folder,omitempty"`
-	login.Setup          // how the program connects; the zero value is without TLS and without a login
+	Program []string `json:"program"`           // with its arguments; {brokers} stands for the brokers' addresses
+	Inputs  []string `json:"inputs,omitempty"`  // topics that get the input; with none, and no Post, the program is a producer
+	Outputs []string `json:"outputs,omitempty"` // topics that the program writes to
+	Effects []string `json:"effects,omitempty"` // outside the brokers: "stdout", "file:NAME", or a command that prints lines
+	// how a result names its input record: a JSON field, or a regular expression with a group
+	Match       string `json:"match,omitempty"`
+	Records     int    `json:"records,omitempty"` // how many to generate, where there is no Data
+	Data        string `json:"data,omitempty"`    // the file with the input
+	Partitions  int32  `json:"partitions"`        // of each topic
+	Brokers     int    `json:"brokers"`
+	Before      string `json:"before,omitempty"` // a command that runs before each run
+	OwnFolder   bool   `json:"own_folder,omitempty"`
+	login.Setup        // how the program connects; the zero value is without TLS and without a login
 
 	EffectsNames  []string         `json:"effects_names,omitempty"`  // of the first Effects
 	Ignore        []string         `json:"ignore,omitempty"`         // patterns for the parts of a result that are not compared
 	KeyField      string           `json:"key_field,omitempty"`      // Data has plain JSON, and this field is the key
 	Schema        string           `json:"schema,omitempty"`         // of the input's values, as for produce --schema
-	SchemaMessage string           `json:"schema_message,omitempty"` // of a Protobuf Schema; "": the first one
-	Topics        map[string]int32 `json:"topics,omitempty"`         // more topics to create, with their partitions; 0: Partitions
+	SchemaMessage string           `json:"schema_message,omitempty"` // of a Protobuf Schema; "" for the first one
+	Topics        map[string]int32 `json:"topics,omitempty"`         // more topics to create, with their partition counts; 0 for Partitions
 
 	// DeadLetterTopic gets copies of the records that the share groups of the program give up.
 	DeadLetterTopic string `json:"dead_letter_topic,omitempty"`
 
 	Uses          []string `json:"uses,omitempty"`           // variables with the address of a service; the program gets a relay's
 	Calls         []string `json:"calls,omitempty"`          // variables that get the URL of an HTTP service of oncelog
-	CallsStatus   int      `json:"calls_status,omitempty"`   // of its responses; 0: 200
-	CallsResponse string   `json:"calls_response,omitempty"` // their body; "": {}
+	CallsStatus   int      `json:"calls_status,omitempty"`   // of its responses; 0 for 200
+	CallsResponse string   `json:"calls_response,omitempty"` // their body; "" for {}
 	Post          string   `json:"post,omitempty"`           // the URL that gets the input; {port} stands for a free port
 
-	// OwnPartitions are the partitions of the outputs that the program has created with another number of them.
+	// OwnPartitions holds the partition count of each output that the program has created with a count other than Partitions.
 	OwnPartitions map[string]int32 `json:"own_partitions,omitempty"`
 
 	Quiet   time.Duration `json:"quiet_ns"`   // a run is over when the program only polls for this long
@@ -60,9 +61,9 @@ type Settings struct {
 	// TimeoutIsLeast lets runs take longer than Timeout if the first one was slow, or the machine is busy.
 	TimeoutIsLeast bool   `json:"timeout_is_least,omitempty"`
 	Seed           uint64 `json:"seed"`
-	BadRecords     bool   `json:"bad_records,omitempty"` // one more run has records that cannot be read
+	BadRecords     bool   `json:"bad_records,omitempty"` // adds a run with unreadable records
 
-	inOrder bool // the records of the input say in which partition they are
+	inOrder bool // the input records specify their partitions
 
 	// Set by resolve.
 	uses    []use
@@ -76,7 +77,7 @@ type use struct {
 	address     *address.Value
 }
 
-// placeholder stands for the variable's value in stored commands.
+// placeholder returns the text that replaces the variable's value in stored commands, such as "{uses:DATABASE_URL}".
 func (u *use) placeholder() string { return "{uses:" + u.name + "}" }
 
 var variableName = lazy.Regexp(`^[A-Za-z_][\w.]*$`)
@@ -102,7 +103,7 @@ func (s *Settings) checkNames() error {
 		if !variableName().MatchString(name) { // it may be a value with a password, so the error does not quote it
 			return errors.New("--uses and --calls take the name of an environment variable, without $, such as DATABASE_URL")
 		}
-		if slices.Contains(slices.Concat(addressed, registryVariables), name) {
+		if slices.Contains(slices.Concat(brokerVariables, registryVariables), name) {
 			return fmt.Errorf("%s cannot be given to --uses or --calls, because oncelog sets it for the run's brokers", name)
 		}
 		if slices.Contains(variables[:i], name) {
@@ -136,8 +137,9 @@ func (s *Settings) checkPost() error {
 	return nil
 }
 
-// resolve reads the variables of Uses, and compiles Ignore. A shell may have put a variable's value or its password into the
-// commands. resolve replaces both with placeholders, because the settings are stored.
+// resolve reads and parses the environment variables of Uses, and compiles Ignore. A shell may have expanded a
+// variable's value or its password into the commands; resolve replaces both with placeholders, because the settings are
+// stored. input is searched for passwords that also occur as ordinary data.
 func (s *Settings) resolve(input []*kgo.Record) error {
 	s.ignore = nil
 	for _, pattern := range s.Ignore {
@@ -171,7 +173,8 @@ func (s *Settings) resolve(input []*kgo.Record) error {
 	return nil
 }
 
-// isPublic reports whether a text is part of a name or a record that the try has to show.
+// isPublic reports whether text occurs in the name of a topic, variable or output, or in an input record, all of which
+// the try has to show.
 func (s *Settings) isPublic(text string, input []*kgo.Record) bool {
 	return strings.Contains(strings.Join(slices.Concat(s.Inputs, s.Outputs, s.Uses, s.EffectsNames), " "), text) ||
 		slices.ContainsFunc(input, func(r *kgo.Record) bool {
@@ -188,7 +191,7 @@ func (s *Settings) fold(command string) string {
 	return s.secrets.fold(command)
 }
 
-// unfold returns a stored command as the user gave it.
+// unfold returns a stored command with its placeholders replaced by the original variable values and passwords.
 func (s *Settings) unfold(command string) string {
 	for _, u := range s.uses {
 		command = strings.ReplaceAll(command, u.placeholder(), u.value)
@@ -199,7 +202,7 @@ func (s *Settings) unfold(command string) string {
 // isProducer reports whether the program gets no input from oncelog.
 func (s *Settings) isProducer() bool { return len(s.Inputs) == 0 && s.Post == "" }
 
-// effectName returns the name of Effects[i].
+// effectName returns the display name of Effects[i]: its --effects-name, or else the element itself.
 func (s *Settings) effectName(i int) string {
 	if i < len(s.EffectsNames) {
 		return s.EffectsNames[i]
@@ -207,7 +210,7 @@ func (s *Settings) effectName(i int) string {
 	return s.Effects[i]
 }
 
-// effectSource returns the element of Effects that has a name; "" for the name of a topic or of calls.
+// effectSource returns the element of Effects that has the given display name, or "" if name is that of a topic or of --calls.
 func (s *Settings) effectSource(name string) string {
 	for i, source := range s.Effects {
 		if s.effectName(i) == name {

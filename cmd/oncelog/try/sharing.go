@@ -13,32 +13,32 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// This file is about programs that read with a share group (KIP-932). They have no offsets: they acknowledge records, in a
-// ShareAcknowledge or with their next ShareFetch.
+// This file handles programs that read with a share group (KIP-932). They commit no offsets: they acknowledge records,
+// in a ShareAcknowledge or with their next ShareFetch.
 
-// An Ack is what a program says of records.
+// An Ack is the type of a share group acknowledgement.
 type Ack string
 
-// What a program can say of records.
+// The acknowledgement types.
 const (
 	Accept  Ack = "accept"
 	Reject  Ack = "reject"
 	Release Ack = "release"
 	Renew   Ack = "renew"
-	Gap     Ack = "gap" // there is none at this offset
+	Gap     Ack = "gap" // there is no record at this offset
 )
 
 var acks = map[int8]Ack{
 	delivery.Gap: Gap, delivery.Accept: Accept, delivery.Release: Release, delivery.Reject: Reject, delivery.Renew: Renew,
 }
 
-// finishes says that the group does not deliver such records again.
+// finishes reports whether the acknowledgement is final, so that the group does not deliver the record again.
 func (a Ack) finishes() bool { return a == Accept || a == Reject || a == Gap }
 
-// acknowledges says that the request acknowledges records.
+// acknowledges reports whether the request acknowledges records of a share group.
 func (l *Line) acknowledges() bool { return len(l.Parts) > 0 && l.Parts[0].Ack != "" }
 
-// acknowledgedLocked adds what a request says of records, a part for each range with the same.
+// acknowledgedLocked appends the acknowledgement batch of to l.Parts, one part for each range of offsets with the same type.
 func (t *traffic) acknowledgedLocked(l *Line, topic [16]byte, partition int32, of delivery.Ack) {
 	of.Each(func(first, last int64, typ int8) {
 		l.Parts = append(l.Parts, Part{Topic: t.nameLocked("", topic), Partition: partition, Offset: first, Last: last, Ack: acks[typ]})
@@ -46,25 +46,27 @@ func (t *traffic) acknowledgedLocked(l *Line, topic [16]byte, partition int32, o
 	})
 }
 
-// A shareSession is what a start of the program reads from one broker with a share group.
+// A shareSession tracks the share fetches of one instance from one broker.
 type shareSession struct {
-	partitions map[topicPartition]bool
-	asked      time.Time // when it asked for records; zero: it has the answer
-	got        bool      // the last answer had some
+	partitions   map[topicPartition]bool
+	pendingSince time.Time // when the pending fetch was sent; zero if there is none
+	got          bool      // the last response had records
 }
 
-// atOnce is how long a broker takes at most to answer a ShareFetch for which it has records.
-const atOnce = 200 * time.Millisecond
+// shareFetchLatency is the longest time that a broker takes to respond to a ShareFetch for which it has records.
+const shareFetchLatency = 200 * time.Millisecond
 
-// isDrained says that there was no record for the program when it asked last.
+// isDrained reports whether the session's last fetch found no records: its response was empty, or it has been pending
+// for longer than shareFetchLatency.
 func (s *shareSession) isDrained() bool {
-	if s.asked.IsZero() {
+	if s.pendingSince.IsZero() {
 		return !s.got
 	}
-	return time.Since(s.asked) > atOnce
+	return time.Since(s.pendingSince) > shareFetchLatency
 }
 
-// readsShared says that the program reads a partition with a share group, and has all records of it that there are for it.
+// readsShared reports whether the instance reads the partition with a share group and has received all records that are
+// available to it.
 func (i *instance) readsShared(at topicPartition) (drained bool) {
 	for _, s := range i.shared {
 		if s.partitions[at] && s.isDrained() {
@@ -74,7 +76,8 @@ func (i *instance) readsShared(at topicPartition) (drained bool) {
 	return false
 }
 
-// shareFetchLocked notes what a program reads with a share group. node is the broker that it asks.
+// shareFetchLocked records the ShareFetch request r to the broker node: it updates the instance's share session, and
+// adds the acknowledgements to l.
 func (t *traffic) shareFetchLocked(l *Line, node int32, r *kmsg.ShareFetchRequest) {
 	of := t.instances[l.Program]
 	s := of.shared[node]
@@ -100,12 +103,12 @@ func (t *traffic) shareFetchLocked(l *Line, node int32, r *kmsg.ShareFetchReques
 		}
 	}
 	if r.MaxRecords > 0 {
-		s.asked = time.Now()
+		s.pendingSince = time.Now()
 	}
 }
 
-// shareFetchedLocked adds the records that a program gets from a share group. If the request has acknowledged others, they are a
-// line of their own.
+// shareFetchedLocked adds the records acquired in the ShareFetch response r to the request's line l. If the request
+// also acknowledged records, the new ones get a separate line.
 func (t *traffic) shareFetchedLocked(l *Line, node int32, r *kmsg.ShareFetchResponse) {
 	t.lock = max(t.lock, time.Duration(r.AcquisitionLockTimeoutMillis)*time.Millisecond)
 	got := l
@@ -122,7 +125,7 @@ func (t *traffic) shareFetchedLocked(l *Line, node int32, r *kmsg.ShareFetchResp
 		}
 	}
 	if s := t.instances[l.Program].shared[node]; s != nil {
-		s.asked, s.got = time.Time{}, len(got.Parts) > 0
+		s.pendingSince, s.got = time.Time{}, len(got.Parts) > 0
 	}
 	if len(got.Parts) == 0 {
 		return
@@ -131,13 +134,14 @@ func (t *traffic) shareFetchedLocked(l *Line, node int32, r *kmsg.ShareFetchResp
 	got.emptyPoll = false
 	t.countLocked(got)
 	if got != l {
-		l.steps = append(l.steps, got.steps...) // for those who watch it
+		l.steps = append(l.steps, got.steps...) // for the watches, which see only l
 		got.steps = nil
 		t.addLocked(got)
 	}
 }
 
-// acquiredLocked adds the records of a range that a share group gives the program. Their batches may have others, too.
+// acquiredLocked adds to part the count and the keys of the records in batches with offsets from part.Offset to last,
+// the range that a share group delivered. The batches may contain other records, too.
 func (t *traffic) acquiredLocked(part *Part, last int64, batches []byte) {
 	for len(batches) > 0 {
 		b, err := record.Peek(batches)
@@ -162,15 +166,16 @@ func (t *traffic) acquiredLocked(part *Part, last int64, batches []byte) {
 	}
 }
 
-// lockTime is how long a share group locks records for the program; 0: it is in none.
+// lockTime returns the duration of the record locks of the program's share group, or 0 if it is in none.
 func (t *traffic) lockTime() time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.lock
 }
 
-// startShareGroup has a share group that a program joins begin with the first record, since the input is written before. It would
-// begin at the end.
+// startShareGroup applies c.shareSettings to a share group if m is the first heartbeat for it. They make the group
+// start at the first record instead of the end, because the input is written earlier. An error is stored for
+// shareGroupError.
 func (c *cluster) startShareGroup(m proxy.Message) {
 	if m.Answer || m.Event.Key != kmsg.ShareGroupHeartbeat.Int16() || len(m.Event.Groups) == 0 {
 		return
@@ -187,19 +192,20 @@ func (c *cluster) startShareGroup(m proxy.Message) {
 	c.failed = sharegroup.Configure(ctx, c.plain, group, c.shareSettings)
 }
 
-// shareGroupError says why a share group could not be configured.
+// shareGroupError returns the error from configuring the most recent share group, or nil.
 func (c *cluster) shareGroupError() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.failed
 }
 
-// inShareGroup says that the program reads with a share group.
+// inShareGroup reports whether the program reads with a share group.
 func (e *evidence) inShareGroup() bool {
 	return slices.ContainsFunc(e.story, func(l Line) bool { return l.API == "ShareFetch" || l.acknowledges() })
 }
 
-// ofShareGroup says what a mistake is called if the program reads with a share group.
+// ofShareGroup translates the name of a consumer group mistake into its equivalent for a program that reads with a
+// share group. Other names are returned unchanged.
 func (e *evidence) ofShareGroup(name string) string {
 	said := func(is func(*Line) bool) bool {
 		return slices.ContainsFunc(e.story, func(l Line) bool { return l.acknowledges() && is(&l) })
@@ -227,7 +233,8 @@ func (e *evidence) ofShareGroup(name string) string {
 	return name
 }
 
-// expireLocks lets the locks of the records end that the program acknowledges, as if the work on them had taken longer.
+// expireLocks advances the brokers' clock until the record locks expire, as if the work had taken too long, and then
+// releases the held acknowledgement.
 func (t *trial) expireLocks(ctx context.Context, _ *program, in *injection) error {
 	if err := t.cluster.expire(ctx, t.cluster.traffic.lockTime()); err != nil {
 		return err

@@ -15,15 +15,15 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// PageFile is a run on the console's page, in one file that needs no server.
+// PageFile is the name of a run's console page, a single file that needs no server.
 const PageFile = "run.html"
 
-// A NoPageError says why a run cannot be shown on the page.
+// A NoPageError explains why a run cannot be shown as a page.
 type NoPageError struct{ Why string }
 
 func (e *NoPageError) Error() string { return "this run has no page: " + e.Why }
 
-// A shown run is what saved/feed.js of the page reads.
+// shown is the data of a run's page, which saved/feed.js reads.
 type shown struct {
 	Saved   string                    `json:"saved"`
 	Finding finding                   `json:"finding"`
@@ -32,8 +32,9 @@ type shown struct {
 	Why     map[string]explain.Answer `json:"why"` // by question
 }
 
-// WritePage writes the page of a run of r into the run's folder, and gives its name. again is
-// the run as it was repeated last; nil: as it was tried first.
+// WritePage writes the HTML page of run n of r into the run's directory, and returns the file's path. If again is not
+// nil, it writes the page of that latest repetition instead. The error is a *NoPageError if the run has no page, for
+// example because nothing went wrong.
 func (s Store) WritePage(r *Result, n int, again *Run) (file string, err error) {
 	dir, run := s.RunFolder(r.Try, n), again
 	if again != nil {
@@ -46,7 +47,7 @@ func (s Store) WritePage(r *Result, n int, again *Run) (file string, err error) 
 	}
 	snap, err := readSnapshot(filepath.Join(dir, SnapshotFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		return "", &NoPageError{"an older oncelog made it. Repeat it: " + r.Settings.again(n) + " --try " + r.Try}
+		return "", &NoPageError{"an older oncelog made it. Repeat it: " + r.Settings.againCommand(n) + " --try " + r.Try}
 	}
 	if err != nil {
 		return "", err
@@ -75,8 +76,8 @@ func (s Store) WritePage(r *Result, n int, again *Run) (file string, err error) 
 	return file, errors.Join(page.Save(f, show(r, run, snap, story, events)), f.Close())
 }
 
-// show puts together what the page needs. The brokers' events are told by themselves; what
-// batches hold, the brokers have explained. There is at least one event.
+// show assembles the data for a run's page: the brokers' state, the events, their explanations, and the finding. Events
+// are explained here; the explanations of batches come from the snapshot. events must not be empty.
 func show(r *Result, run *Run, snap *snapshot, story []Line, events []event.Event) *shown {
 	starts := startsOf(story)
 	if len(starts) == 0 {
@@ -113,8 +114,8 @@ func show(r *Result, run *Run, snap *snapshot, story []Line, events []event.Even
 	return s
 }
 
-// explain answers what the page asks when an event or a request is clicked. A request has the number
-// of its first event.
+// explain stores in s.Why the explanations that the page shows when an event or a request is clicked. A request is
+// identified by the number of its first event.
 func (s *shown) explain(events []event.Event) {
 	requests := map[event.RequestID][]int{}
 	for i := range events {
@@ -128,7 +129,7 @@ func (s *shown) explain(events []event.Event) {
 	}
 }
 
-// startsOf says which start of the program opened each connection, by the port.
+// startsOf maps the client port of each connection in the story to the number of the instance that opened it.
 func startsOf(story []Line) map[int32]int {
 	starts := map[int32]int{}
 	for i := range story {
@@ -139,8 +140,8 @@ func startsOf(story []Line) map[int32]int {
 	return starts
 }
 
-// nameStarts tells the starts of a program apart, which all have the same client id: the
-// second one becomes "billing #2".
+// nameStarts appends the instance number to the client ID of each event, as in "billing #2", because all instances have
+// the same ID. starts maps client ports to instance numbers.
 func nameStarts(events []event.Event, starts map[int32]int) {
 	for i := range events {
 		e := &events[i]
@@ -150,7 +151,8 @@ func nameStarts(events []event.Event, starts map[int32]int) {
 	}
 }
 
-// ofProgram leaves out what oncelog itself has asked for, but not what came of it.
+// ofProgram reports whether the event belongs on a run's page. It excludes the console's events, internal topics and
+// oncelog's own requests, but not the effects of those requests.
 func ofProgram(e *event.Event) bool {
 	return e.Client != console.ClientID && (e.Client != ownClient || e.Kind != event.Request) && !strings.HasPrefix(e.Topic, "__")
 }

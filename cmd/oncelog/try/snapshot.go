@@ -19,48 +19,47 @@ import (
 )
 
 const (
-	// SnapshotFile is there for runs that lost or doubled something.
+	// SnapshotFile is the name of the snapshot, which exists for runs that broke a guarantee.
 	SnapshotFile = "snapshot.json.gz"
-	// snapshotTime bounds how long the brokers may take to tell what they hold.
+	// snapshotTime limits the time for querying the brokers' state.
 	snapshotTime = 5 * time.Second
 	// maxSnapshot bounds a snapshot that is read.
 	maxSnapshot = 64 << 20
-	// maxExplained is how many batches are explained, the newest ones.
+	// maxExplained limits the number of explained batches; the newest are kept.
 	maxExplained = 200
 )
 
-// A snapshot is what the brokers of a run held in its end: all that the console's page shows
-// and that is not in the run's other files.
+// A snapshot is the state of the brokers at the end of a run: everything that the console's page shows and that is not
+// in the run's other files.
 type snapshot struct {
 	Began   time.Time                        `json:"began"` // Line.Ms counts from here
 	State   *console.State                   `json:"state,omitempty"`
 	Why     []explain.Answer                 `json:"why,omitempty"`     // about batches
 	Doubled map[string]map[string][]location `json:"doubled,omitempty"` // by output topic and key: where the results of a record are
-	Problem string                           `json:"problem,omitempty"` // why there is no more than this
+	Problem string                           `json:"problem,omitempty"` // why the snapshot is incomplete
 }
 
-// A location is where a record is.
+// A location is the position of a record in a topic.
 type location struct {
 	Partition int32 `json:"partition"`
 	Offset    int64 `json:"offset"`
 }
 
-// A batch is one that a partition held in the end.
+// A batch identifies a record batch in a snapshot.
 type batch struct {
 	topic string
 	at    location // of its first record
 }
 
-// String is what the page calls it.
+// String returns the batch's name on the page, such as "receipts-0/9".
 func (b batch) String() string { return fmt.Sprintf("%s-%d/%d", b.topic, b.at.Partition, b.at.Offset) }
 
-// question is what the page asks when it is clicked.
+// question returns the query, such as "receipts:0@9", with which the page looks up the batch's explanation.
 func (b batch) question() string {
 	return fmt.Sprintf("%s:%d@%d", b.topic, b.at.Partition, b.at.Offset)
 }
 
-// batches are the newest ones of each partition, without those of internal topics. Each is given
-// with the offset of its last record.
+// batches iterates over the snapshot's batches, each with the offset of its last record. It skips internal topics.
 func (s *snapshot) batches(yield func(batch, int64) bool) {
 	for _, t := range s.State.Topics {
 		for _, p := range t.Partitions {
@@ -73,15 +72,15 @@ func (s *snapshot) batches(yield func(batch, int64) bool) {
 	}
 }
 
-// saveSnapshot asks the brokers what they hold, if the run has lost or doubled something. Whether the
-// run can be judged does not depend on it, so a snapshot that fails only tells why.
+// saveSnapshot writes the brokers' state to the run's directory if the run broke a guarantee. The verdict does not
+// depend on it, so a failure to query the brokers is only recorded in the snapshot.
 func (t *trial) saveSnapshot(ctx context.Context, r *Run, yields []Yield) error {
 	s := snapshot{Began: t.cluster.traffic.began, Doubled: map[string]map[string][]location{}}
 	for _, wrong := range r.Effects {
 		y := yields[slices.IndexFunc(yields, func(y Yield) bool { return y.Effect == wrong.Effect })]
 		s.Doubled[y.Effect] = map[string][]location{}
 		for _, key := range wrong.Doubled {
-			if at := y.stored[key]; at != nil { // else the effect is in no topic
+			if at := y.stored[key]; at != nil { // otherwise the output is not a topic
 				s.Doubled[y.Effect][key] = at
 			}
 		}
@@ -91,15 +90,15 @@ func (t *trial) saveSnapshot(ctx context.Context, r *Run, yields []Yield) error 
 	}
 	ctx, cancel := context.WithTimeout(ctx, snapshotTime)
 	defer cancel()
-	if err := s.ask(ctx, t.cluster); err != nil {
+	if err := s.collect(ctx, t.cluster); err != nil {
 		s.Problem = err.Error()
 	}
 	s.hide(t.settings.secrets)
 	return s.write(filepath.Join(t.dir, SnapshotFile))
 }
 
-// ask asks what the page asks when it is opened, and when one of the newest batches is clicked.
-func (s *snapshot) ask(ctx context.Context, c *cluster) (err error) {
+// collect fills the snapshot with the cluster's console state, and with the explanations of its newest batches.
+func (s *snapshot) collect(ctx context.Context, c *cluster) (err error) {
 	client := append(asBroker(c.login), kgo.SeedBrokers(c.seeds...))
 	server := console.New(console.Config{Client: client, Software: "oncelog", Events: c.events})
 	defer server.Close()

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// String names the request: "the 2nd Produce to receipts".
+// String describes the request, as in "the 2nd Produce to receipts".
 func (s Step) String() string {
 	switch {
 	case s.API == apiPost:
@@ -51,7 +51,7 @@ func ordinal(n int) string {
 	return fmt.Sprint(n, suffix)
 }
 
-// match is the part of a rule that finds the request.
+// match returns the conditions of a fault rule that select this step's request, such as ` api=Produce nth=2`.
 func (s *Step) match() string {
 	if s.Service != "" { // exchange.count describes such requests to the rules
 		return fmt.Sprintf(" client=%q topic=%q nth=%d", s.Service, s.label(), s.Nth)
@@ -73,7 +73,7 @@ func (s *Step) match() string {
 	return found
 }
 
-// is says whether a request is of the same kind as a step.
+// is reports whether the request l is of the step's kind: it has the same API, topic and so on, regardless of Nth.
 func (s *Step) is(l *Line) bool {
 	if s.Service != "" || l.Service != "" {
 		return s.kind() == l.serviceStep()
@@ -82,7 +82,7 @@ func (s *Step) is(l *Line) bool {
 		(s.partition == 0 || slices.ContainsFunc(l.Parts, func(p Part) bool { return p.Topic == s.Topic && p.Partition+1 == s.partition }))
 }
 
-// count is how many of the requests are of the step's kind.
+// count returns the number of lines that are requests of the step's kind.
 func (s *Step) count(lines []Line) (n int) {
 	for i := range lines {
 		if s.is(&lines[i]) {
@@ -92,18 +92,18 @@ func (s *Step) count(lines []Line) (n int) {
 	return n
 }
 
-// kind returns what the step has in common with the other steps that are counted with it.
+// kind returns the step without Nth, transactional ID and partition, as a key for the steps that are counted together.
 func (s Step) kind() Step {
 	return Step{API: s.API, Topic: s.Topic, Service: s.Service, Word: s.Word, Keyed: s.Keyed}
 }
 
-// serviceStep returns the kind of step that a request outside Kafka is.
+// serviceStep returns the Step, without Nth, that corresponds to the non-Kafka request l.
 func (l *Line) serviceStep() Step {
 	return Step{API: l.API, Service: l.Service, Word: l.Word, Keyed: l.Word == "" && l.Record != ""}
 }
 
-// isNamed reports whether a step outside Kafka can be told from a login or a ping.
+// isNamed reports whether a step outside Kafka has a command word or names a record, which distinguishes it from a login or a ping.
 func (s Step) isNamed() bool { return s.Word != "" || s.Keyed }
 
-// label distinguishes the kinds of steps at one service.
+// label returns a string that distinguishes the kinds of steps at one service. Fault rules match it as a topic name.
 func (s Step) label() string { return fmt.Sprint(s.Word, "-", s.Keyed) }

@@ -14,10 +14,10 @@ import (
 
 // A Stop describes a program that makes no progress after a failure has ended, also after a restart.
 type Stop struct {
-	Record    string `json:"record"`          // the key of the input record at which it stands
+	Record    string `json:"record"`          // the key of the input record at which it is stuck
 	Duplicate bool   `json:"duplicate"`       // it had processed that record before
 	Exits     int    `json:"exits"`           // how often it exited by itself
-	Error     string `json:"error,omitempty"` // the last one that it printed
+	Error     string `json:"error,omitempty"` // the last error that it printed
 }
 
 // String describes the stop without its error.
@@ -71,7 +71,7 @@ func (t *trial) uncommitted(ctx context.Context) (keys []string, known bool, err
 	return keys, true, nil
 }
 
-// among returns the keys of results that come from one of the input records.
+// among returns those of the result keys that derive from an input record whose key is in records.
 func (t *trial) among(keys, records []string) []string {
 	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
 		return !slices.ContainsFunc(t.inputsOf(key), func(i int) bool {
@@ -80,14 +80,16 @@ func (t *trial) among(keys, records []string) []string {
 	})
 }
 
-// noteStop sets t.stopped if input is still unprocessed. The program has stalled twice, and has been stopped.
+// noteStop sets t.stopped, with the record at which the program is stuck and its last error, if input is still
+// unprocessed. It is called after the program has stalled twice and has been stopped. missing lists the keys with
+// incomplete results.
 func (t *trial) noteStop(ctx context.Context, missing []string, yields []Yield) error {
 	open, known, err := t.uncommitted(ctx)
 	if err != nil {
 		return err
 	}
 	story := t.cluster.traffic.story()
-	stop := &Stop{Exits: len(restarts(story))}
+	stop := &Stop{Exits: len(offsetsAtCrashes(story))}
 	switch {
 	case !t.posted():
 		accepted, refusal, _ := t.poster.state()
@@ -105,23 +107,23 @@ func (t *trial) noteStop(ctx context.Context, missing []string, yields []Yield) 
 	if last != "" {
 		stop.Error = last
 	}
-	stop.Record = standsAt(story, open, missing, about)
+	stop.Record = stuckAt(story, open, missing, about)
 	stop.Duplicate = !slices.Contains(missing, stop.Record) &&
 		slices.ContainsFunc(yields, func(y Yield) bool { return y.Counts[stop.Record] > 0 })
 	t.stopped = stop
 	return err
 }
 
-// standsAt picks the open record at which the program stands: the one that it worked on last, or that its error names, or
-// one that already has its results, or the first.
-func standsAt(story []Line, open, missing []string, said string) string {
+// stuckAt returns the key in open at which the program is most likely stuck: the one that it worked on last, or that
+// its error text names, or one that is not in missing, or else the first.
+func stuckAt(story []Line, open, missing []string, errorText string) string {
 	for _, l := range slices.Backward(story) {
 		if l.Record != "" && slices.Contains(open, l.Record) {
 			return l.Record
 		}
 	}
 	m := matcher{keys: longestFirst(open)}
-	if key, found := m.find(said); found {
+	if key, found := m.find(errorText); found {
 		return key
 	}
 	if at := slices.IndexFunc(open, func(key string) bool { return !slices.Contains(missing, key) }); at >= 0 {

@@ -14,13 +14,13 @@ import (
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
-// Folder is where tries are kept, below the folder in which oncelog runs.
+// Folder is the directory in which tries are stored, relative to oncelog's working directory.
 const Folder = ".oncelog/try"
 
-// maxStore is how many bytes the store keeps. The oldest tries go first.
+// maxStore limits the size of the store in bytes. The oldest tries are removed first.
 const maxStore = 200 << 20
 
-// A Store is a folder with a folder for each try, named by when it began:
+// A Store is a directory with a subdirectory for each try, named by its start time:
 //
 //	20260102-150405/
 //	    result.json     the Result
@@ -33,7 +33,7 @@ const maxStore = 200 << 20
 //	        snapshot.json.gz what the brokers held in the end, if something was lost or doubled
 //	        run.html     the run on the console's page, once it was shown
 //
-// The folder of a run has its files even when the run could not be judged.
+// The directory of a run has its files even if the run could not be judged.
 type Store struct{ Dir string }
 
 // Files of a run.
@@ -44,18 +44,18 @@ const (
 	StoryFile  = "story.jsonl"
 	EventsFile = "events.jsonl"
 
-	AgainFolder = "again" // has the files of the run that was repeated last
+	AgainFolder = "again" // contains the files of the run that was repeated last
 )
 
-// ErrNoTry says that the store has no such try, or none at all.
+// ErrNoTry is returned if the store does not have the requested try, or has none at all.
 var ErrNoTry = errors.New("no such try")
 
-// create makes the folder of a new try and gives its name.
+// create creates the directory of a new try and returns its name, which is derived from now.
 func (s Store) create(now time.Time) (name string, err error) {
 	if err := os.MkdirAll(s.Dir, 0o755); err != nil {
 		return "", fmt.Errorf("keep the runs: %w", err)
 	}
-	// What is tried is no part of the user's project.
+	// The store is not part of the user's project.
 	if err := os.WriteFile(filepath.Join(s.Dir, ".gitignore"), []byte("*\n"), 0o644); err != nil {
 		return "", err
 	}
@@ -71,12 +71,12 @@ func (s Store) create(now time.Time) (name string, err error) {
 	}
 }
 
-// RunFolder is where the files of a run are.
+// RunFolder returns the path of the directory that contains the files of a run.
 func (s Store) RunFolder(try string, run int) string {
 	return filepath.Join(s.Dir, try, strconv.Itoa(run))
 }
 
-// save writes the result, whole or not at all.
+// save atomically writes r to the result file of its try.
 func (s Store) save(r *Result) error {
 	text, err := json.MarshalIndent(r, "", " ")
 	if err != nil {
@@ -89,7 +89,7 @@ func (s Store) save(r *Result) error {
 	return os.Rename(file+".new", file)
 }
 
-// Load reads the result of a try; "" is the newest.
+// Load reads the result of the named try, or of the newest if try is "". The error wraps ErrNoTry if there is none.
 func (s Store) Load(try string) (*Result, error) {
 	if try == "" {
 		names, err := s.names()
@@ -120,7 +120,7 @@ func (s Store) Load(try string) (*Result, error) {
 	return r, nil
 }
 
-// NewestWithRun reads the newest try that has a run of this number; nil: none has.
+// NewestWithRun returns the newest try that has a run with this number, or nil if none has.
 func (s Store) NewestWithRun(run int) (*Result, error) {
 	names, err := s.names()
 	if err != nil {
@@ -138,7 +138,7 @@ func (s Store) NewestWithRun(run int) (*Result, error) {
 	return nil, nil
 }
 
-// LastRun is the number of the last run; 0: there is only the one that learns.
+// LastRun returns the number of the last run, or 0 if there is only the baseline run.
 func (r *Result) LastRun() int {
 	if r.BadRecords != nil {
 		return r.BadRecords.Run
@@ -146,25 +146,25 @@ func (r *Result) LastRun() int {
 	return len(r.Tried)
 }
 
-// Story reads what happened in a run.
+// Story reads the stored log of a run's requests and process events.
 func (s Store) Story(try string, run int) (story []Line, err error) {
 	return readStory(s.RunFolder(try, run))
 }
 
-func readStory(folder string) (story []Line, err error) {
-	story, err = readLines[Line](filepath.Join(folder, StoryFile))
+func readStory(dir string) (story []Line, err error) {
+	story, err = readLines[Line](filepath.Join(dir, StoryFile))
 	if err != nil {
 		return nil, err
 	}
 	for i := range story {
 		if err := story[i].fromSentences(); err != nil {
-			return nil, fmt.Errorf("%s, line %d: %w", filepath.Join(folder, StoryFile), i+1, err)
+			return nil, fmt.Errorf("%s, line %d: %w", filepath.Join(dir, StoryFile), i+1, err)
 		}
 	}
 	return story, nil
 }
 
-// writeLines writes a JSON value a line.
+// writeLines creates the file name and writes each element of all as one line of JSON.
 func writeLines[T any](name string, all []T) error {
 	f, err := os.Create(name)
 	if err != nil {
@@ -180,7 +180,7 @@ func writeLines[T any](name string, all []T) error {
 	return f.Close()
 }
 
-// readLines reads what writeLines has written.
+// readLines decodes the file name, which has one JSON value per line.
 func readLines[T any](name string) (all []T, err error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -212,7 +212,7 @@ func (s Store) List() (all []*Result, err error) {
 	return all, err
 }
 
-// names lists the tries that have a result, the oldest first.
+// names returns the names of the tries that have a result, the oldest first.
 func (s Store) names() (names []string, err error) {
 	entries, err := os.ReadDir(s.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -226,13 +226,13 @@ func (s Store) names() (names []string, err error) {
 	return names, err
 }
 
-// trim removes the oldest tries until the others fit. The newest stays.
-func (s Store) trim(most int64) error {
+// trim removes the oldest tries until the store takes at most limit bytes. The newest is always kept.
+func (s Store) trim(limit int64) error {
 	entries, err := os.ReadDir(s.Dir)
 	if err != nil {
 		return err
 	}
-	left := most
+	left := limit
 	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return !e.IsDir() })
 	for i, e := range slices.Backward(entries) {
 		dir := filepath.Join(s.Dir, e.Name())

@@ -11,15 +11,16 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// title is a guarantee as people say it.
+// title holds the headline for each guarantee.
 var title = map[Guarantee]string{
 	None: "NO GUARANTEE", AtMostOnce: "AT MOST ONCE", AtLeastOnce: "AT LEAST ONCE", EffectivelyOnce: "EFFECTIVELY ONCE",
 }
 
-// maxName is how much of a command is shown as the name of its effect.
+// maxName limits the displayed length of a name, such as a command that names its output.
 const maxName = 40
 
-// Write tells what the try came to.
+// Write prints the verdict of the try to w as text: each output's guarantee with the runs that prove it, what was not
+// checked, and the notes.
 func (r *Result) Write(w io.Writer) {
 	wide := 0
 	for _, e := range r.Effects {
@@ -36,7 +37,7 @@ func (r *Result) Write(w io.Writer) {
 	if bad := r.BadRecords; bad != nil {
 		fmt.Fprintln(w)
 		bad.Write(w)
-		fmt.Fprintf(w, "  Repeat it:  %s          See it:  oncelog try show %d\n", r.Settings.again(bad.Run), bad.Run)
+		fmt.Fprintf(w, "  Repeat it:  %s          See it:  oncelog try show %d\n", r.Settings.againCommand(bad.Run), bad.Run)
 	}
 	if len(r.Unchecked) > 0 {
 		fmt.Fprintln(w)
@@ -49,20 +50,20 @@ func (r *Result) Write(w io.Writer) {
 	}
 }
 
-// writeProofs writes the runs that show the verdict on an effect.
+// writeProofs prints the runs that prove the verdict on the output e, with their causes and the command to repeat them.
 func (r *Result) writeProofs(w io.Writer, e *Effect) {
 	proofs := e.proofs()
 	for _, n := range proofs {
 		run := &r.Tried[n-1]
 		fmt.Fprintf(w, "  run %-3d %s: %s\n", n, run.harm(e.Name), run.What)
 		run.writeDetails(w, run.wrong(e.Name))
-		writeCauses(w, slices.Concat(e.why(n), run.whyStops()))
+		writeCauses(w, slices.Concat(e.causesIn(n), run.whyStops()))
 	}
 	for _, text := range r.remarks(e) {
 		fmt.Fprintf(w, "  %s\n", text)
 	}
 	if len(proofs) > 0 {
-		fmt.Fprintf(w, "  Repeat it:  %s          See it:  oncelog try show %d\n", r.Settings.again(proofs[0]), proofs[0])
+		fmt.Fprintf(w, "  Repeat it:  %s          See it:  oncelog try show %d\n", r.Settings.againCommand(proofs[0]), proofs[0])
 	}
 }
 
@@ -88,7 +89,8 @@ func (r *Result) remarks(e *Effect) (all []string) {
 	return all
 }
 
-// title is the guarantee in large letters. Other failures may show a worse one.
+// title returns the verdict as an uppercase headline, such as "AT LEAST ONCE". It adds "SO FAR" if untried failures may
+// show a worse one.
 func (e *Effect) title() string {
 	text := title[e.Guarantee]
 	if text != "" && len(e.Open) > 0 {
@@ -105,7 +107,7 @@ func (e *Effect) title() string {
 	return cmp.Or(text, "NOT KNOWN")
 }
 
-// Verdict is the guarantee in a few words, or why there is none.
+// Verdict returns the verdict as a short lowercase phrase, such as "at-least-once so far" or "stops".
 func (e *Effect) Verdict() string {
 	verdict := strings.ToLower(e.title())
 	if e.Guarantee == "" {
@@ -114,12 +116,12 @@ func (e *Effect) Verdict() string {
 	return strings.Replace(verdict, strings.ToLower(title[e.Guarantee]), string(e.Guarantee), 1)
 }
 
-// shortfall says how many failures were tried.
+// shortfall returns a sentence that states how many of the planned failures were tried.
 func (r *Result) shortfall() string {
 	return fmt.Sprintf("Only %d of %s were tried.", r.Planned-r.Untried, protocol.Count(r.Planned, "failure"))
 }
 
-// open says, as one more sentence, what was not tried.
+// open returns a sentence, with a leading space, on the harm that untried failures might still do, or "" if there is none.
 func (e *Effect) open() string {
 	switch {
 	case len(e.Open) == 2:
@@ -132,7 +134,8 @@ func (e *Effect) open() string {
 	return ""
 }
 
-// proofs are the simplest runs that lost a record, duplicated one, stopped the program and changed a value, if there are any.
+// proofs returns the distinct numbers of the simplest runs that lost a record, duplicated one, stopped the program and
+// changed a value, if there are any.
 func (e *Effect) proofs() (runs []int) {
 	for _, n := range []int{e.LostRun, e.DoubledRun, e.StopsRun, e.DiffersRun} {
 		if n > 0 && !slices.Contains(runs, n) {
@@ -142,7 +145,7 @@ func (e *Effect) proofs() (runs []int) {
 	return runs
 }
 
-// summary counts the runs in which the effect went wrong.
+// summary returns a phrase that states in how many runs, out of the total of, the output had each kind of harm.
 func (e *Effect) summary(of int) string {
 	runs := protocol.Count(of, "run")
 	var parts []string
@@ -166,7 +169,7 @@ func (e *Effect) summary(of int) string {
 	return strings.Join(parts, "; ")
 }
 
-// unless gives a text if nothing is left to try that could prove it wrong.
+// unless returns text, or "" if the claim could be wrong: the harm open is still possible, or a run stopped or changed a value.
 func (e *Effect) unless(open Harm, text string) string {
 	if slices.Contains(e.Open, open) || e.Stops+e.Differs > 0 {
 		return ""
@@ -174,7 +177,7 @@ func (e *Effect) unless(open Harm, text string) string {
 	return text
 }
 
-// Write tells what came of one run.
+// Write prints the run's failure, its outcome and its causes to w as text.
 func (r *Run) Write(w io.Writer) {
 	result := r.Result()
 	if r.Outcome == Kept && r.Attempts > 1 {
@@ -215,7 +218,7 @@ func (r *Run) writeDetails(w io.Writer, wrong ...Wrong) {
 	}
 }
 
-// whyStops returns the cause of a stop, which belongs to no effect.
+// whyStops returns the cause of the run's stop, which belongs to no output, or nil if the program did not stop.
 func (r *Run) whyStops() []Cause {
 	if r.Stops == nil {
 		return nil
@@ -223,7 +226,7 @@ func (r *Run) whyStops() []Cause {
 	return r.Causes[max(len(r.Causes)-1, 0):]
 }
 
-// harm says what a run did to one effect, and whether the program stops.
+// harm returns a description of what the run did to the output effect and of the program's stop, or "" if there was neither.
 func (r *Run) harm(effect string) string {
 	all := []string{r.wrong(effect).String()}
 	if r.Stops != nil {
@@ -242,7 +245,7 @@ func writeCauses(w io.Writer, causes []Cause) {
 	}
 }
 
-// Result is the outcome of a run in a few words.
+// Result returns a short description of the run's outcome.
 func (r *Run) Result() string {
 	var all []string
 	switch r.Outcome {
@@ -252,7 +255,7 @@ func (r *Run) Result() string {
 	default:
 		return "not judged: " + r.Problem
 	}
-	for _, w := range r.Effects { // of a kept guarantee, such as in an aborted transaction
+	for _, w := range r.Effects { // also if the guarantee was kept, such as copies in an aborted transaction
 		all = append(all, w.String())
 	}
 	if r.Stops != nil {
@@ -264,10 +267,10 @@ func (r *Run) Result() string {
 	return strings.Join(all, "; ")
 }
 
-// String says what went wrong, such as "order-1 is missing from receipts"; "" if nothing did.
+// String describes what went wrong, such as "order-1 is missing from receipts". It returns "" if nothing did.
 func (w Wrong) String() string {
 	var all []string
-	for _, f := range fates(w) {
+	for _, f := range incidents(w) {
 		all = append(all, f.String())
 	}
 	effect := protocol.Shorten(w.Effect, maxName)
@@ -288,7 +291,7 @@ func (w Wrong) String() string {
 	return strings.Join(all, "; ")
 }
 
-func (f fate) String() string {
+func (f incident) String() string {
 	if f.other != "" {
 		return f.other
 	}
@@ -311,7 +314,7 @@ func (f fate) String() string {
 	return fmt.Sprintf("%s in %s twice", subject(f.keys), effect)
 }
 
-// subject begins a sentence about some records.
+// subject returns the beginning of a sentence about the keys, such as "order-1 is" or "order-1, order-2 are".
 func subject(keys []string) string {
 	if len(keys) == 1 {
 		return inLine(keys[0]) + " is"
@@ -322,7 +325,7 @@ func subject(keys []string) string {
 // inLine escapes the line breaks and control characters of a key or a value.
 func inLine(text string) string { return explain.Printable(text) }
 
-// listOf names a few of n things.
+// listOf joins up to three names with commas, and appends "and N more" if the total n is larger.
 func listOf(names []string, n int) string {
 	const most = 3
 	shown := names[:min(len(names), most)]
@@ -333,7 +336,7 @@ func listOf(names []string, n int) string {
 	return text
 }
 
-// WriteStory tells what happened in a run, a line each.
+// WriteStory prints each line of a run's story to w, with its time and its instance.
 func WriteStory(w io.Writer, story []Line) {
 	for i := range story {
 		l := &story[i]

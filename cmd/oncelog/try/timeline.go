@@ -9,7 +9,7 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 )
 
-// A followed record was lost or duplicated. Its steps tell how it came to that.
+// A followed is the timeline of a record that was lost or duplicated.
 type followed struct {
 	Came  string   `json:"came"`
 	Steps []moment `json:"steps"`
@@ -22,23 +22,22 @@ type moment struct {
 	Time  string `json:"time"`
 	Text  string `json:"text"`            // what the program did, or what happened to it
 	Wrong bool   `json:"wrong"`           // it shows what failed, or what came of it
-	Event uint64 `json:"event,omitempty"` // on the page: the last event that came of it
+	Event uint64 `json:"event,omitempty"` // on the page: the last broker event that it caused
 
 	ms    float64
-	until float64 // when the program had the answer
+	until float64 // when the program got the response
 }
 
-// A timeline follows one input record through a run. All else is left out, except what
-// failed.
+// A timeline follows one input record through a run. It omits everything else, except the failure.
 type timeline struct {
-	fate
+	incident
 	key string
 
-	ends      map[int]float64 // when each start of the program was last heard of
+	ends      map[int]float64 // the time of each instance's last line
 	at        map[topicPartition]int64
 	committed map[string]bool // topics whose record was committed
 	writes    int             // to the effect
-	open      []openTxn       // that have a result of the record
+	open      []openTxn       // open transactions with a result of the record
 }
 
 type openTxn struct {
@@ -46,30 +45,31 @@ type openTxn struct {
 	id      string
 }
 
-// followed returns the fates that a run's timelines show: also that of a value that differs, and of the record at which it stops.
-func (r *Run) followed(wrong ...Wrong) []fate {
-	all := fates(wrong...)
+// followed returns the incidents for which a run shows timelines: the losses, duplicates and changed values in wrong,
+// and the record at which the program stops.
+func (r *Run) followed(wrong ...Wrong) []incident {
+	all := incidents(wrong...)
 	for _, w := range wrong {
 		if len(w.Differs) > 0 {
-			all = append(all, fate{effect: w.Effect, keys: w.Differs, other: Wrong{Effect: w.Effect, Differs: w.Differs[:1]}.String()})
+			all = append(all, incident{effect: w.Effect, keys: w.Differs, other: Wrong{Effect: w.Effect, Differs: w.Differs[:1]}.String()})
 		}
 	}
 	if r.Stops != nil {
-		all = append(all, fate{keys: []string{r.Stops.Record}, other: r.Stops.String()})
+		all = append(all, incident{keys: []string{r.Stops.Record}, other: r.Stops.String()})
 	}
 	return all
 }
 
-// follow tells what happened to the first record of each fate.
-func follow(story []Line, fates []fate) (all []followed) {
+// follow returns, for each incident, the timeline of its first record through the story.
+func follow(story []Line, incidents []incident) (all []followed) {
 	story = slices.Clone(story)
 	slices.SortStableFunc(story, func(a, b Line) int { return cmp.Compare(when(&a), when(&b)) })
 	ends := map[int]float64{}
 	for i := range story {
 		ends[story[i].Program] = when(&story[i])
 	}
-	for _, f := range fates {
-		t := &timeline{fate: f, key: f.keys[0], ends: ends, at: map[topicPartition]int64{}, committed: map[string]bool{}}
+	for _, f := range incidents {
+		t := &timeline{incident: f, key: f.keys[0], ends: ends, at: map[topicPartition]int64{}, committed: map[string]bool{}}
 		first := f
 		first.keys = f.keys[:1]
 		all = append(all, followed{Came: first.String(), Steps: t.moments(story), more: f.keys[1:]})
@@ -79,10 +79,10 @@ func follow(story []Line, fates []fate) (all []followed) {
 
 func (t *timeline) moments(story []Line) (all []moment) {
 	together := slices.ContainsFunc(story, func(l Line) bool { return l.Change == Started && t.others(&l) > 0 })
-	about := 0 // how many moments there are up to the last that is about the record
+	about := 0 // the number of moments up to the last one that is about the record
 	for i := range story {
 		l := &story[i]
-		text, wrong := t.tell(l)
+		text, wrong := t.describe(l)
 		if text == "" && l.Act != "" {
 			text = "sends " + l.name()
 		}
@@ -107,7 +107,7 @@ func (t *timeline) moments(story []Line) (all []moment) {
 	return all[:about]
 }
 
-// seconds has as many digits as fit.
+// seconds formats a time in milliseconds as seconds, with two decimals below 10 s and one above.
 func seconds(ms float64) string {
 	if ms < 10_000 {
 		return fmt.Sprintf("%.2f s", ms/1000)
@@ -115,8 +115,8 @@ func seconds(ms float64) string {
 	return fmt.Sprintf("%.1f s", ms/1000)
 }
 
-// when is the time at which a line says something. What a request reads comes with its
-// answer.
+// when returns the time of the line in a timeline, in milliseconds: that of the response for a fetch with records, and
+// otherwise that of the request.
 func when(l *Line) float64 {
 	if l.hasRecords() {
 		return max(l.Ms, l.AnsweredMs)
@@ -126,11 +126,12 @@ func when(l *Line) float64 {
 
 func capital(s string) string { return strings.ToUpper(s[:1]) + s[1:] }
 
-// tell says what a line means for the record; "" if nothing.
-func (t *timeline) tell(l *Line) (text string, wrong bool) {
+// describe returns a phrase on what the line l means for the followed record, or "" if it is irrelevant. wrong reports
+// whether the line shows the failure or its harm.
+func (t *timeline) describe(l *Line) (text string, wrong bool) {
 	switch l.API {
 	case "":
-		return t.life(l)
+		return t.lifecycle(l)
 	case "Fetch", "ShareFetch", "ShareAcknowledge":
 		if l.acknowledges() {
 			return t.acknowledge(l)
@@ -159,7 +160,8 @@ func (t *timeline) tell(l *Line) (text string, wrong bool) {
 	return "", false
 }
 
-// exchange tells of a request outside Kafka that names the record, and of the end of the transaction that has it.
+// exchange describes a non-Kafka request that names the followed record, or ends a database transaction with it. It
+// returns "" for other requests. wrong reports a duplicate call.
 func (t *timeline) exchange(l *Line) (text string, wrong bool) {
 	at := openTxn{l.Program, l.Service}
 	open := slices.Index(t.open, at)
@@ -189,7 +191,7 @@ func (t *timeline) exchange(l *Line) (text string, wrong bool) {
 	return text, t.writes > 1
 }
 
-// others counts the starts of the program that are still at work.
+// others counts the earlier instances that are still active at the time of the line l.
 func (t *timeline) others(l *Line) (n int) {
 	for program, end := range t.ends {
 		if program > 0 && program < l.Program && end > l.Ms {
@@ -199,8 +201,8 @@ func (t *timeline) others(l *Line) (n int) {
 	return n
 }
 
-// life tells of the starts and ends of the program.
-func (t *timeline) life(l *Line) (text string, wrong bool) {
+// lifecycle describes the process event l, such as a start or a kill. wrong is true for every event but a start.
+func (t *timeline) lifecycle(l *Line) (text string, wrong bool) {
 	switch {
 	case l.Change != Started:
 		return l.changed(), true
@@ -253,7 +255,8 @@ func (t *timeline) produce(l *Line) (text string, wrong bool) {
 	return "", false
 }
 
-// commit tells of the first commit that covers the record.
+// commit describes the commit l if it covers the followed record and none has succeeded before, and otherwise returns
+// "". wrong reports that a lost record is committed before its work is done.
 func (t *timeline) commit(l *Line) (text string, wrong bool) {
 	for _, p := range l.Parts {
 		offset, read := t.at[topicPartition{p.Topic, p.Partition}]
@@ -272,7 +275,8 @@ func (t *timeline) commit(l *Line) (text string, wrong bool) {
 	return "", false
 }
 
-// acknowledge tells what the program says of the record to its share group.
+// acknowledge describes the share group acknowledgement l if it covers the followed record, and otherwise returns "".
+// wrong reports that a lost record is acknowledged before its work is done.
 func (t *timeline) acknowledge(l *Line) (text string, wrong bool) {
 	for _, p := range l.Parts {
 		offset, read := t.at[topicPartition{p.Topic, p.Partition}]
@@ -304,7 +308,7 @@ func (t *timeline) end(l *Line) string {
 
 func (t *timeline) is(written string) bool { return mentions(written, t.key) }
 
-// outcome says what became of a request, unless it went well.
+// outcome returns a clause such as "; the request is lost" for a request that did not go well, and otherwise "".
 func (l *Line) outcome() string {
 	switch {
 	case l.Service != "" && len(l.Codes) > 0:
@@ -321,7 +325,7 @@ func (l *Line) outcome() string {
 		return ""
 	case len(l.Codes) > 0:
 		return "; the broker answers " + strings.Join(l.Codes, ", ") // after some errors, it has applied the request
-	case l.AnsweredMs == 0 && l.wantsAnswer() && l.API != "ShareFetch": // which waits for more records
+	case l.AnsweredMs == 0 && l.expectsResponse() && l.API != "ShareFetch": // which waits for more records
 		return "; no answer comes"
 	}
 	return ""

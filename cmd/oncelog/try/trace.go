@@ -7,11 +7,11 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 )
 
-// changing are the requests after which a kill comes to something else. What belongs to a
-// transaction counts from its end on.
-var changing = []string{"Produce", "OffsetCommit", "ShareAcknowledge", "EndTxn"}
+// changingAPIs are the requests after which a kill has a different result. Requests within a transaction count only from its end.
+var changingAPIs = []string{"Produce", "OffsetCommit", "ShareAcknowledge", "EndTxn"}
 
-// knownTxid gives a transactional.id that the run without failures has, too; "" is any.
+// knownTxid returns txid if it also occurs in usual, the story of the baseline run. Otherwise it returns "", which
+// matches any transactional ID.
 func knownTxid(txid string, usual []Line) string {
 	if slices.ContainsFunc(usual, func(l Line) bool { return l.Txid == txid }) {
 		return txid
@@ -19,16 +19,16 @@ func knownTxid(txid string, usual []Line) string {
 	return ""
 }
 
-// A trace is what a program had sent of each kind of request until the failure, and until it
-// ended or went on. Kinds that it had not come to count 0.
+// A trace counts the requests of each kind that an instance had sent up to its failure, and up to its end or
+// resumption. Kinds that it had not reached count 0.
 type trace struct {
 	untilFailure []tally
 	inAll        []tally
-	strict       bool // a run that does not come to the same point is not worth going on
+	strict       bool // abandon a run that does not reach the same point
 }
 
-// A tally is how many requests of a kind a program has sent, and the records in them: a client
-// may pack as many records into fewer requests, or into more.
+// A tally counts the requests of one kind that an instance has sent, and the records in them. A client may batch the
+// same records into fewer or more requests.
 type tally struct {
 	Step
 	records int
@@ -43,9 +43,9 @@ func (s *tally) add(l *Line) {
 	}
 }
 
-// retarget chooses another request if a failure had no effect: clients pack records differently in each
-// run. By then, this run had sent as many records as the first run at its failure, or a few less.
-// For requests without records, it chooses the last one of a run that had too few of them.
+// retarget adjusts step.Nth after the attempt run, in which the failure had no effect, because clients batch records
+// differently in each run. It chooses the request by which run had sent as many records as the original run at its
+// failure, or slightly fewer. For requests without records, it chooses the last one if the step was missed.
 func (t *trace) retarget(step *Step, run []Line, missed bool) {
 	then := slices.IndexFunc(t.untilFailure, func(s tally) bool {
 		return s.records > 0 && s.API == step.API && s.Topic == step.Topic && s.Txid == step.Txid
@@ -77,7 +77,8 @@ func (t *trace) retarget(step *Step, run []Line, missed bool) {
 	}
 }
 
-// traceOf is the trace of a run. It is empty where the program went on.
+// traceOf returns the request counts of the instance that was killed, interrupted or paused in the story run. The trace
+// is empty if none was. usual is the story of the baseline run.
 func traceOf(run, usual []Line) (t trace) {
 	at := slices.IndexFunc(run, func(l Line) bool { return slices.Contains([]Change{Killed, Interrupted, Paused}, l.Change) })
 	if at < 0 {
@@ -90,7 +91,7 @@ func traceOf(run, usual []Line) (t trace) {
 	for _, l := range slices.Concat(usual, run) {
 		for _, topic := range l.topics() {
 			kind := Step{API: l.stepAPI(), Topic: topic, Txid: knownTxid(l.Txid, usual)}
-			if slices.Contains(changing, kind.API) && !slices.Contains(kinds, kind) {
+			if slices.Contains(changingAPIs, kind.API) && !slices.Contains(kinds, kind) {
 				kinds = append(kinds, kind)
 			}
 		}
@@ -110,14 +111,14 @@ func traceOf(run, usual []Line) (t trace) {
 	return trace{untilFailure: own(run[:at]), inAll: own(run)}
 }
 
-// heldRequests are the rules that hold back what the program had not sent in the run that is repeated.
+// heldRequests are the rules that hold the requests that the program had not sent in the original run.
 type heldRequests struct {
 	faults *fault.Set
 	rules  []string
 }
 
-// holdBack has a program come as far as in the run that is repeated, and no further. caughtUp
-// is closed when it is there.
+// holdBack adds fault rules that keep a repeated run from sending more requests than the original run did. caughtUp is
+// closed when the program has sent all that it had sent at the original failure.
 func (t *trial) holdBack() (caughtUp <-chan struct{}, err error) {
 	t.held.faults = t.cluster.faults
 	for _, kind := range t.earlier.inAll {
@@ -135,17 +136,17 @@ func (t *trial) holdBack() (caughtUp <-chan struct{}, err error) {
 		}
 		t.held.rules = append(t.held.rules, id)
 	}
-	return t.cluster.traffic.answered(t.earlier.untilFailure), nil
+	return t.cluster.traffic.watchCaughtUp(t.earlier.untilFailure), nil
 }
 
-// waiting says that a request waits that was not sent in the first run.
+// waiting reports whether one of the rules is currently holding a request.
 func (h *heldRequests) waiting() bool {
 	return len(h.rules) > 0 && slices.ContainsFunc(h.faults.List(), func(r fault.Standing) bool {
 		return r.Lasting > 0 && slices.Contains(h.rules, r.ID)
 	})
 }
 
-// release ends the rules, and what they hold back goes on.
+// release removes the rules, which lets the held requests continue.
 func (h *heldRequests) release() (err error) {
 	for _, id := range h.rules {
 		err = errors.Join(err, h.faults.Remove(id))

@@ -12,14 +12,13 @@ import (
 )
 
 const (
-	maxLines = 50_000 // of a run; what comes later is not kept
-	// retryTime is how long clients take at most to send a request again that has failed.
-	// Some ask for new metadata first, every 5 s.
+	maxLines = 50_000 // per run; later lines are dropped
+	// retryTime is the longest time that clients take to resend a failed request. Some first refresh their metadata, every 5 s.
 	retryTime = 6 * time.Second
 )
 
-// traffic is all that the programs of a run and the brokers say to each other. It is told
-// by the proxies before a message is passed on, so it is never behind.
+// traffic records all requests and responses between a run's instances and the brokers. The proxies report each message
+// before they forward it, so it is never behind.
 type traffic struct {
 	began   time.Time
 	secrets secrets
@@ -27,41 +26,41 @@ type traffic struct {
 	mu          sync.Mutex // guards the fields below
 	lines       []*Line
 	instances   map[int]*instance
-	topics      map[[16]byte]string // names by id, as Metadata told them
+	topics      map[[16]byte]string // names by ID, from Metadata responses
 	counts      map[Step]int        // by API and topic, with Nth 0
-	written     int                 // records, over all starts of the program
+	written     int                 // records produced by all instances
 	session     int                 // the timeout of its group, in milliseconds
-	lock        time.Duration       // of the records of its share group; 0: it is in none
-	busy        time.Time           // when something last happened that was no poll
+	lock        time.Duration       // the lock duration of its share group; 0 if it is in none
+	busy        time.Time           // the time of the last activity other than a poll
 	offsets     offsets             // that groups have committed
-	awaitsRetry *Line               // a request that failed, and that the program has not sent again
-	missing     []string            // topics that a program asked for in vain
+	awaitsRetry *Line               // a failed request that the program has not resent yet
+	missing     []string            // nonexistent topics that the program requested
 	signs       []string            // of the programs' clients, for recognise
 	decoding    record.Buffers
 	watching    []*watch
 	progress    progress
-	produced    map[topicPartition]int64 // where the records of the programs end
+	produced    map[topicPartition]int64 // end offsets of the records that the program produced
 
-	// Of requests outside Kafka.
-	working      bool           // the programs have got input, or need none
+	// State of requests outside Kafka.
+	working      bool           // the program has received input, or needs none
 	exchanges    map[*Line]bool // work that has no response yet
-	accepting    int            // the newest program that has accepted a POST
+	accepting    int            // the newest instance that has accepted a POST
 	lastExchange time.Time
 	contacted    map[string]bool // services
 	encrypted    []string        // services
 }
 
-// An instance is a start of the program that has not ended.
+// An instance holds the traffic state of one running start of the program.
 type instance struct {
-	unanswered map[*fault.Event]*Line
-	positions  map[topicPartition]int64 // from where it read last
-	shared     map[int32]*shareSession  // by broker
-	members    []member
-	unaware    []member // it is these, and does not know it, as the answer to its JoinGroup was lost
+	pending   map[*fault.Event]*Line
+	positions map[topicPartition]int64 // its last fetch offsets
+	shared    map[int32]*shareSession  // by broker
+	members   []member
+	unaware   []member // members whose ID it never learned, because the JoinGroup response was lost
 }
 
 func newInstance() *instance {
-	return &instance{unanswered: map[*fault.Event]*Line{}, positions: map[topicPartition]int64{}, shared: map[int32]*shareSession{}}
+	return &instance{pending: map[*fault.Event]*Line{}, positions: map[topicPartition]int64{}, shared: map[int32]*shareSession{}}
 }
 
 type topicPartition struct {
@@ -69,14 +68,14 @@ type topicPartition struct {
 	partition int32
 }
 
-// A member of a group, as the program that it is knows itself.
+// A member identifies an instance within a group.
 type member struct {
 	group, id string
 	static    *string // group.instance.id
 	shares    bool    // of a share group
 }
 
-// A watch waits for a line: each is shown to it as a request, and again when it is answered.
+// A watch waits for a matching line. It sees each line twice: at the request and at the response.
 type watch struct {
 	wanted func(*Line) bool
 	seen   chan struct{}
@@ -95,7 +94,7 @@ func (t *traffic) sinceLocked() float64 {
 	return max(float64(time.Since(t.began).Microseconds())/1000, 0.001)
 }
 
-// note adds what happened to a program.
+// note adds a process event of the instance program to the story, and counts it as activity.
 func (t *traffic) note(program int, change Change, detail string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -112,8 +111,8 @@ func (t *traffic) addLocked(l *Line) {
 	}
 }
 
-// story lists the lines that say something. Commits that change nothing are among them, as the
-// rules of faults count them.
+// story returns a copy of the run's lines, without lookups and empty polls. Commits that change nothing are included,
+// because fault rules count them.
 func (t *traffic) story() (all []Line) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -125,31 +124,31 @@ func (t *traffic) story() (all []Line) {
 	return all
 }
 
-// observe is told of one message of a program.
+// observe records a request or response that the proxy of the instance program is about to forward, and notifies the watches.
 func (t *traffic) observe(program int, m proxy.Message) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	from := t.instances[program]
-	if from == nil { // it has needed its time to start
+	if from == nil { // its startup time must not count as idle
 		from = newInstance()
 		t.instances[program] = from
 		t.busy = time.Now()
 	}
-	l := from.unanswered[m.Event]
+	l := from.pending[m.Event]
 	switch {
 	case !m.Answer:
 		l = t.requestLocked(program, m)
 		if m.Hit == nil || m.Hit.Act != fault.Drop {
-			from.unanswered[m.Event] = l
+			from.pending[m.Event] = l
 		}
 		t.noteRetryLocked(l, m.Hit)
 		t.addLocked(l)
-	case l == nil: // of a program that has ended
+	case l == nil: // of an instance that has ended
 		return
 	default:
-		delete(from.unanswered, m.Event)
+		delete(from.pending, m.Event)
 		l.AnsweredMs = t.sinceLocked()
-		t.answerLocked(l, m)
+		t.responseLocked(l, m)
 		if !l.emptyPoll && l.API != "ShareFetch" { // which waits for records after it has acknowledged others
 			t.busy = time.Now()
 		}
@@ -159,7 +158,7 @@ func (t *traffic) observe(program int, m proxy.Message) {
 	t.showLocked(l)
 }
 
-// showLocked shows a line to the watches.
+// showLocked passes l to all watches, and closes and removes those that match.
 func (t *traffic) showLocked(l *Line) {
 	t.watching = slices.DeleteFunc(t.watching, func(w *watch) bool {
 		found := w.wanted(l)
@@ -170,7 +169,7 @@ func (t *traffic) showLocked(l *Line) {
 	})
 }
 
-// noteRetryLocked notes a request that a fault spoils, until the program sends it again.
+// noteRetryLocked sets t.awaitsRetry to l if the fault hit makes it fail, and clears t.awaitsRetry if l is the awaited retry.
 func (t *traffic) noteRetryLocked(l *Line, hit *fault.Hit) {
 	switch {
 	case hit != nil && (hit.Act == fault.Drop || hit.Act == fault.LoseAnswer || hit.Act == fault.Error):
@@ -180,8 +179,8 @@ func (t *traffic) noteRetryLocked(l *Line, hit *fault.Hit) {
 	}
 }
 
-// retries says that a program sends again what had failed. Other records may have been on
-// their way already, or belong to another partition.
+// retries reports whether l is the same instance's retry of the request failed. A Produce must repeat one of its
+// records, because others may have been in flight already, or belong to another partition.
 func (l *Line) retries(failed *Line) bool {
 	if failed.acknowledges() { // or it gets the records again
 		return l.Program == failed.Program && (l.API == "ShareFetch" || l.acknowledges())
@@ -196,7 +195,7 @@ func (l *Line) retries(failed *Line) bool {
 	})
 }
 
-// countLocked counts the request for each topic that it names, as rules do.
+// countLocked numbers the request as a step for each topic that it names, as fault rules do, and appends those steps to l.
 func (t *traffic) countLocked(l *Line) {
 	api := l.stepAPI()
 	if api == "" {
@@ -210,7 +209,8 @@ func (t *traffic) countLocked(l *Line) {
 	}
 }
 
-// watch gives a channel that is closed once there is a line as wanted.
+// watch returns a channel that is closed when wanted returns true for a future request or response. wanted is called
+// with t.mu held.
 func (t *traffic) watch(wanted func(*Line) bool) <-chan struct{} {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -219,15 +219,15 @@ func (t *traffic) watch(wanted func(*Line) bool) <-chan struct{} {
 	return w.seen
 }
 
-// answered gives a channel that is closed once the programs have sent as much of each kind,
-// and have the answers.
-func (t *traffic) answered(earlier []tally) <-chan struct{} {
+// watchCaughtUp returns a channel that is closed once, for each tally in earlier, the program has completed as many
+// requests or records.
+func (t *traffic) watchCaughtUp(earlier []tally) <-chan struct{} {
 	return t.watch(func(*Line) bool {
 		return !slices.ContainsFunc(earlier, func(then tally) bool {
 			now := tally{Step: then.Step}
 			now.Nth = 0
 			for _, l := range t.lines {
-				if then.is(l) && (l.AnsweredMs > 0 || l.Act != "" || !l.wantsAnswer()) {
+				if then.is(l) && (l.AnsweredMs > 0 || l.Act != "" || !l.expectsResponse()) {
 					now.add(l)
 				}
 			}
@@ -236,7 +236,7 @@ func (t *traffic) answered(earlier []tally) <-chan struct{} {
 	})
 }
 
-// forget forgets a program that has ended, and gives the members of groups that it was.
+// forget resets the state of an instance that has ended or is paused, and returns its group members.
 func (t *traffic) forget(program int) []member {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -252,8 +252,8 @@ func (t *traffic) forget(program int) []member {
 	return ended.members
 }
 
-// takeUnaware lists the members that no program knows to be, since the last call. Each holds up its group until its
-// session times out.
+// takeUnaware returns and clears the members whose JoinGroup response was lost, so that no instance knows their ID.
+// Each blocks its group until its session times out.
 func (t *traffic) takeUnaware() (all []member) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -264,7 +264,7 @@ func (t *traffic) takeUnaware() (all []member) {
 	return all
 }
 
-// staleMembers lists the members that programs were before they joined again as others.
+// staleMembers returns the group members that an instance has abandoned by rejoining the same group with a new member ID.
 func (t *traffic) staleMembers() (all []member) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -278,15 +278,15 @@ func (t *traffic) staleMembers() (all []member) {
 	return all
 }
 
-// connected says that a program has said anything to the brokers, or has accepted a POST.
+// connected reports whether the instance program has sent a request to the brokers, or has accepted a POST.
 func (t *traffic) connected(program int) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.instances[program] != nil || t.accepting == program
 }
 
-// quiet is for how long the programs have only polled. It is 0 while one waits for the
-// answer to something else.
+// quiet returns for how long the program has only polled. It returns 0 while another request, or the retry of a failed
+// one, is pending, for up to retryTime.
 func (t *traffic) quiet() time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -301,9 +301,9 @@ func (t *traffic) quiet() time.Duration {
 		}
 	}
 	for _, one := range t.instances {
-		for _, l := range one.unanswered {
-			waits := l.API == "ShareFetch" && now-l.Ms > float64(atOnce.Milliseconds()) // for records, after it has acknowledged others
-			if !l.emptyPoll && !late(l) && l.wantsAnswer() && !waits {
+		for _, l := range one.pending {
+			waits := l.API == "ShareFetch" && now-l.Ms > float64(shareFetchLatency.Milliseconds()) // for records, after it has acknowledged others
+			if !l.emptyPoll && !late(l) && l.expectsResponse() && !waits {
 				return 0
 			}
 		}
@@ -311,22 +311,21 @@ func (t *traffic) quiet() time.Duration {
 	return time.Since(t.busy)
 }
 
-// idle is for how long the programs have sent nothing but polls, and got no answer to
-// anything else.
+// idle returns the time since the program's last activity other than a poll. Unlike quiet, it ignores pending requests.
 func (t *traffic) idle() time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return time.Since(t.busy)
 }
 
-// any says whether there is such a line.
+// any reports whether is returns true for some recorded line.
 func (t *traffic) any(is func(*Line) bool) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return slices.ContainsFunc(t.lines, is)
 }
 
-// takeMissing lists the topics that programs asked for in vain since the last call.
+// takeMissing returns the nonexistent topics that the program has requested since the last call.
 func (t *traffic) takeMissing() []string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -335,14 +334,14 @@ func (t *traffic) takeMissing() []string {
 	return missing
 }
 
-// noteActivity notes that a program does something that is no request.
+// noteActivity resets the idle time, for activity of the program that is not a request.
 func (t *traffic) noteActivity() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.busy = time.Now()
 }
 
-// wrote is how many records the programs have written, over all their starts.
+// wrote returns the number of records that all instances have produced.
 func (t *traffic) wrote() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()

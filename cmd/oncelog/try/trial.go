@@ -14,54 +14,54 @@ import (
 )
 
 const (
-	// stallTimeout is how long programs may only poll before their input is consumed. Clients ask
-	// again within some seconds, whatever has failed.
+	// stallTimeout is how long a program may only poll while its input is unconsumed. Clients retry within seconds,
+	// whatever has failed.
 	stallTimeout = 20 * time.Second
-	// checkInterval is how often a run looks whether it is over.
+	// checkInterval is how often a run checks whether it is over.
 	checkInterval = 20 * time.Millisecond
 )
 
-// A trial is one run while it goes on: its brokers, and the programs that use them.
+// A trial is a run in progress: its brokers, and the instances that use them.
 type trial struct {
-	settings  *Settings
-	learned   *Learned      // nil: this is the run that learns
-	plain     []*kgo.Record // the input as the user gave it
-	input     []*kgo.Record // the same with the values that the program gets
-	encoder   Encoder
-	sent      map[string]int  // Learned.Sent
-	startup   time.Duration   // how long a program without --input may need for its first request; 0: it must send one
-	calmEnded <-chan struct{} // closed when Learned.Unstable is set; nil: it is
-	guard     *guard
-	dir       string           // of the run's files
-	earlier   trace            // of the run that this one repeats
-	beside    bool             // other runs go on at the same time
-	failed    bool             // its failure has happened
-	noCommit  bool             // its failure has waited for a commit in vain
-	calm      bool             // it has no failure
-	withheld  int              // how many records at the end of the input are not written yet
-	byKey     map[string][]int // the cache of inputsOf
+	settings    *Settings
+	learned     *Learned      // nil in the baseline run
+	plain       []*kgo.Record // the input as the user gave it
+	input       []*kgo.Record // the same with the values that the program gets
+	encoder     Encoder
+	sent        map[string]int  // Learned.Sent
+	startup     time.Duration   // how long a program without --input may need for its first request; 0 if it must send one
+	controlDone <-chan struct{} // closed when Learned.Unstable is set; nil if it already is
+	guard       *guard
+	dir         string           // of the run's files
+	earlier     trace            // of the run that this one repeats
+	concurrent  bool             // other runs execute concurrently
+	failed      bool             // its failure has happened
+	noCommit    bool             // its failure waited for a commit that never came
+	control     bool             // it is the control run, without a failure
+	withheld    int              // how many records at the end of the input are not written yet
+	byKey       map[string][]int // the cache of inputsOf
 
 	began      time.Time
 	phase      phase
 	pollsSince time.Time // in the phase unwritten
 	cluster    *cluster
 	printed    printed
-	programs   []*program // those that run, or have ended by themselves
+	programs   []*program // instances that run, or have exited and are not cleaned up yet
 	starts     int
-	restarts   int           // of programs that ended by themselves
-	used       time.Duration // of processors
+	restarts   int           // of instances that exited by themselves
+	used       time.Duration // CPU time
 	held       heldRequests
 	calls      callLog
 	poster     *poster // nil without --post
 	port       int     // that stands for {port}
 
 	recovering  bool // the failure has ended, and the program must make progress
-	fruitless   int  // exits in a row without progress
+	fruitless   int  // consecutive exits without progress
 	stepsAtExit int  // the progress at the last exit
 	stopped     *Stop
 }
 
-// A phase is how far a run is. It begins with one of the first two, and goes on like this:
+// A phase is the stage of a run. A run starts in one of the first two, and continues as follows:
 //
 //	unwritten  → working
 //	working    → exited, gaveUp, rechecking or probing
@@ -71,14 +71,15 @@ type phase int
 
 const (
 	unwritten  phase = iota // the input is written as soon as a program polls
-	working                 // the programs have their input
-	exited                  // the program has ended by itself, as one does that has an end
-	gaveUp                  // so has a producer, with an error: it has reported what it did not write
-	rechecking              // records are missing: the program has started once more, and may process them now
-	probing                 // run 0 of a producer is over: it has started once more, to show whether it writes its records again
+	working                 // the program has its input
+	exited                  // the program has finished and exited by itself
+	gaveUp                  // a producer has exited with an error, and so has reported what it did not write
+	rechecking              // records are missing, so the program was restarted and may process them now
+	probing                 // a producer was restarted after run 0, to show whether it writes its records again
 )
 
-// open starts the brokers and provides the input.
+// open starts the brokers, runs --before, and writes or starts posting the input, unless the input must wait until the
+// program polls.
 func (t *trial) open(ctx context.Context) error {
 	if err := t.prepare(ctx); err != nil {
 		return err
@@ -92,14 +93,14 @@ func (t *trial) open(ctx context.Context) error {
 	return nil
 }
 
-// prepare starts the brokers, and runs --before.
+// prepare creates the run's directory, starts the brokers, runs --before, and encodes the input.
 func (t *trial) prepare(ctx context.Context) (err error) {
 	t.began = time.Now()
 	if err := os.MkdirAll(t.dir, 0o755); err != nil {
 		return err
 	}
-	if folder := t.folder(); folder != "" {
-		if err := errors.Join(os.RemoveAll(folder), os.Mkdir(folder, 0o755)); err != nil {
+	if dir := t.workDir(); dir != "" {
+		if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o755)); err != nil {
 			return err
 		}
 	}
@@ -122,7 +123,7 @@ func (t *trial) prepare(ctx context.Context) (err error) {
 	return err
 }
 
-// before runs the command that makes the program's own state empty.
+// before runs the --before command, which resets the program's own state. It does nothing if there is none.
 func (t *trial) before(ctx context.Context) error {
 	if t.settings.Before == "" {
 		return nil
@@ -137,8 +138,8 @@ func (t *trial) before(ctx context.Context) error {
 	return nil
 }
 
-// wait goes on until a channel is closed, the programs have done all that they will do, or
-// they do not go on. reached says that it was the channel.
+// wait supervises the running program until the channel until is closed or the run is over. reached reports whether the
+// channel was closed; until may be nil. If the program makes no progress, wait returns errStalled or errLate.
 func (t *trial) wait(ctx context.Context, until <-chan struct{}) (reached bool, err error) {
 	ticker := time.NewTicker(checkInterval)
 	defer ticker.Stop()
@@ -151,7 +152,7 @@ func (t *trial) wait(ctx context.Context, until <-chan struct{}) (reached bool, 
 			return false, context.Cause(ctx)
 		case <-ticker.C:
 		}
-		if over, err := t.look(ctx, until != nil); over || err != nil {
+		if over, err := t.supervise(ctx, until != nil); over || err != nil {
 			return false, err
 		}
 		if until != nil && t.held.waiting() && t.cluster.traffic.idle() > t.settings.Quiet {
@@ -162,7 +163,7 @@ func (t *trial) wait(ctx context.Context, until <-chan struct{}) (reached bool, 
 				return false, err
 			}
 		}
-		// What is left of a dead program may hold the others up until its timeout.
+		// The transactions and members of a dead instance may block the others until their timeout.
 		quiet := t.cluster.traffic.quiet()
 		if !cleaned && t.learned != nil && quiet > 2*t.settings.Quiet {
 			cleaned = true
@@ -180,8 +181,9 @@ func (t *trial) wait(ctx context.Context, until <-chan struct{}) (reached bool, 
 	}
 }
 
-// look says whether the run is over. toCome says that the program has not come to its step.
-func (t *trial) look(ctx context.Context, toCome bool) (over bool, err error) {
+// supervise performs one round of periodic checks, and reports whether the run is over. It writes late input, creates
+// missing topics, and handles instances that have exited. toCome reports that the failure's step is still to come.
+func (t *trial) supervise(ctx context.Context, toCome bool) (over bool, err error) {
 	traffic := t.cluster.traffic
 	if t.phase == unwritten && traffic.polls(t.settings.Inputs, t.settings.Partitions) {
 		t.pollsSince = cmp.Or(t.pollsSince, time.Now())
@@ -217,13 +219,13 @@ func (t *trial) look(ctx context.Context, toCome bool) (over bool, err error) {
 			}
 		}
 	}
-	return done && t.connected() && traffic.quiet() >= t.patience(toCome), nil
+	return done && t.connected() && traffic.quiet() >= t.quietPeriod(toCome), nil
 }
 
-// patience is for how long the programs must only poll before the run is over. It is longer
-// while they have done less than they will, or not come to their step: a busy machine may hold
-// them up.
-func (t *trial) patience(toCome bool) time.Duration {
+// quietPeriod returns for how long the program must only poll before the run counts as over. The period is longer while
+// the program has done less than expected, or toCome reports that it has not reached the failure's step: a busy machine
+// may delay it.
+func (t *trial) quietPeriod(toCome bool) time.Duration {
 	quiet := t.settings.Quiet
 	long := max(stallTimeout, quiet)
 	wrote := t.cluster.traffic.wrote()
@@ -253,7 +255,7 @@ func (t *trial) patience(toCome bool) time.Duration {
 	return quiet
 }
 
-// close leaves nothing behind but the files of the run.
+// close kills all instances, stops the brokers, and writes the run's story and events to its directory.
 func (t *trial) close() error {
 	var errs []error
 	for _, p := range t.programs {

@@ -15,24 +15,24 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// Options of a try.
+// Options configures a try.
 type Options struct {
 	Settings Settings
-	Input    []*kgo.Record // for each topic of Settings.Inputs; nil: some are generated
+	Input    []*kgo.Record // for each topic of Settings.Inputs; if nil, records are generated
 	Encoder  Encoder       // for Settings.Schema
 	Store    Store
-	Progress func(Progress) // is told how the try goes on, one call at a time; may be nil
+	Progress func(Progress) // receives progress updates, one call at a time; may be nil
 }
 
 // An Encoder registers a schema for the values of a topic, and returns a function that converts JSON to such a value.
 type Encoder func(ctx context.Context, registry *serde.Client, topic string) (func(json []byte) ([]byte, error), error)
 
-// Progress is how far a try is.
+// Progress describes how far a try has advanced.
 type Progress struct {
 	Learned *Learned
 	Total   int  // runs with a failure, if the budget lasts
 	Done    int  // of those
-	Run     *Run // that has just ended; nil: they begin
+	Run     *Run // the run that has just ended; nil at the start
 
 	BadRecords bool // the run with bad records begins, after the others
 }
@@ -40,21 +40,21 @@ type Progress struct {
 // errLate ends a run that takes too long.
 var errLate = errors.New("the run took too long")
 
-// isLate says that a run took too long, whatever it was doing then.
+// isLate reports whether err is errLate or a context deadline, which both mean that the run timed out.
 func isLate(err error) bool {
 	return errors.Is(err, errLate) || errors.Is(err, context.DeadlineExceeded)
 }
 
-// A session is one try while it goes on.
+// A session is a try in progress.
 type session struct {
 	Options
-	result  *Result
-	guard   *guard
-	earlier trace // of the run that is repeated
-	beside  bool  // several runs go on at once
+	result     *Result
+	guard      *guard
+	earlier    trace // of the run that is repeated
+	concurrent bool  // several runs execute concurrently
 
-	calmEnded chan struct{} // closed when run 1 has ended; nil if it is no part of the session
-	single    atomic.Bool   // a second instance cannot run
+	controlDone chan struct{} // closed when run 1 has ended; nil if it is not part of the session
+	single      atomic.Bool   // a second instance cannot run
 }
 
 func open(o Options, name string) *session {
@@ -77,8 +77,8 @@ func (o *Options) resolve(ctx context.Context) error {
 	return o.Settings.checkServices(ctx)
 }
 
-// Do tries a program. An error says that the try came to nothing; the result then has what
-// is known until there, and is nil if nothing was started.
+// Do performs a try: it runs the program without a failure and then once for each chosen failure, and saves and returns
+// the verdict. After an error, the result holds what is known so far, and is nil if nothing was started.
 func Do(ctx context.Context, o Options) (*Result, error) {
 	if err := o.resolve(ctx); err != nil {
 		return nil, err
@@ -100,18 +100,19 @@ func Do(ctx context.Context, o Options) (*Result, error) {
 		n := len(s.result.Tried) + 1
 		s.result.BadRecords, err = s.tryBadRecords(ctx, s.Store.RunFolder(name, n), n)
 	}
-	if err != nil && (ctx.Err() == nil || len(s.result.Effects) == 0) { // what was found out before an interruption counts
+	if err != nil && (ctx.Err() == nil || len(s.result.Effects) == 0) { // findings from before an interruption count
 		s.result.Problem = err.Error()
 	}
 	s.result.Seconds = time.Since(s.result.Began).Seconds()
 	return s.result, errors.Join(err, removeLogin(), o.Store.save(s.result), o.Store.trim(maxStore))
 }
 
-// conclude judges all runs.
+// conclude derives the verdict and the notes from all runs, and stores them in s.result. It returns an error if the
+// control run differs from the baseline, or too few runs were judged.
 func (s *session) conclude() error {
 	r := s.result
 	if second := &r.Tried[0]; second.Outcome != Kept { // it had no failure, like run 0
-		return second.unlike(&r.Settings, s.Store.RunFolder(r.Try, second.N))
+		return second.mismatchError(&r.Settings, s.Store.RunFolder(r.Try, second.N))
 	}
 	r.Learned.NeverCommits = r.Tried[0].neverCommits
 	r.explainRestarts()
@@ -141,29 +142,29 @@ func (s *session) conclude() error {
 	return nil
 }
 
-func (s *session) tell(p Progress) {
+func (s *session) reportProgress(p Progress) {
 	if s.Progress != nil {
 		p.Learned = &s.result.Learned
 		s.Progress(p)
 	}
 }
 
-// trial is a run that has not begun. Run 0 is the one that learns.
+// trial returns a new, unstarted trial for run n, in the phase begins. Run 0 is the baseline run.
 func (s *session) trial(n int, begins phase) *trial {
 	return &trial{
-		settings: &s.result.Settings, plain: s.Input, input: s.Input, encoder: s.Encoder, guard: s.guard, beside: s.beside,
+		settings: &s.result.Settings, plain: s.Input, input: s.Input, encoder: s.Encoder, guard: s.guard, concurrent: s.concurrent,
 		dir: s.Store.RunFolder(s.result.Try, n), phase: begins,
 	}
 }
 
-// laterTrial is a run after run 0, with its files in dir.
+// laterTrial returns a new, unstarted trial that uses the findings of the baseline run and has its files in dir.
 func (s *session) laterTrial(dir string) *trial {
 	t := s.trial(0, working)
 	t.learned = &s.result.Learned
 	t.sent = t.learned.Sent
 	t.dir = dir
 	t.earlier = s.earlier
-	t.calmEnded = s.calmEnded
+	t.controlDone = s.controlDone
 	if t.learned.StartsAtEnd {
 		t.phase = unwritten
 	}
@@ -173,8 +174,8 @@ func (s *session) laterTrial(dir string) *trial {
 	return t
 }
 
-// one runs the program with one failure, and judges what it did. Its files are in dir.
-func (s *session) one(ctx context.Context, dir string, n int, f Failure) (r Run) {
+// runOne runs the program with the failure f, as run n with its files in dir, and returns the judged run.
+func (s *session) runOne(ctx context.Context, dir string, n int, f Failure) (r Run) {
 	t := s.laterTrial(dir)
 	r = Run{N: n, Failure: f, What: f.String()}
 	began := time.Now()
@@ -211,11 +212,12 @@ func (s *session) one(ctx context.Context, dir string, n int, f Failure) (r Run)
 	if t.noCommit {
 		r.What = fmt.Sprintf("killed while %s was under way, after %.0f s without a commit", f.Step, autoCommit.Seconds())
 	}
-	r.crowded = t.beside && !t.failed && (r.Outcome == Crashed || r.Outcome == Late || r.Outcome == Broken)
+	r.crowded = t.concurrent && !t.failed && (r.Outcome == Crashed || r.Outcome == Late || r.Outcome == Broken)
 	return r
 }
 
-// judgeRun compares the results of a run that has ended with those without a failure.
+// judgeRun compares the yields of a finished run with the baseline run, sets the outcome and the causes in r, and saves
+// a snapshot if the run broke a guarantee.
 func (t *trial) judgeRun(ctx context.Context, r *Run, yields []Yield) error {
 	wrong, err := t.assess(ctx, yields)
 	if err != nil {
@@ -225,8 +227,8 @@ func (t *trial) judgeRun(ctx context.Context, r *Run, yields []Yield) error {
 	case t.stopped != nil:
 		wrong = onlyDoubled(wrong)
 	case t.phase == gaveUp:
-		wrong = t.evidence().promised(wrong)
-	case t.calm:
+		wrong = t.evidence().withoutReportedLosses(wrong)
+	case t.control:
 		r.neverCommits = t.evidence().neverCommits(t.learned)
 		r.unstable, r.unordered = t.findUnstable(yields)
 	}
@@ -239,7 +241,8 @@ func (t *trial) judgeRun(ctx context.Context, r *Run, yields []Yield) error {
 	return t.saveSnapshot(ctx, r, yields)
 }
 
-// setWrong records what went wrong in a run, and why.
+// setWrong stores the deviations wrong in r. If they include a loss, a duplicate or a changed value, it marks r as
+// Broken and sets its causes.
 func (t *trial) setWrong(r *Run, wrong []Wrong) {
 	r.Effects = wrong
 	if slices.ContainsFunc(wrong, func(w Wrong) bool { return w.broken() || len(w.Differs) > 0 }) {

@@ -8,7 +8,7 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// Keeps says whether a guarantee is as good as the one that is expected.
+// Keeps reports whether g is at least as strong as the expected guarantee.
 func (g Guarantee) Keeps(expected Guarantee) bool {
 	return g == EffectivelyOnce || g == expected || expected == None
 }
@@ -35,7 +35,8 @@ func (r *Result) Fails(expected Guarantee) string {
 	return ""
 }
 
-// Unproven says what was not tried of that which a guarantee excludes; "" if all was.
+// Unproven returns a sentence on why the expected guarantee is not proven, because untried failures could still break
+// it or a value differs. It returns "" otherwise.
 func (r *Result) Unproven(expected Guarantee) string {
 	for i := range r.Effects {
 		e := &r.Effects[i]
@@ -89,7 +90,7 @@ func unchecked(r *Result) (all []string) {
 	return all
 }
 
-// uncompared says which values of an output were not compared; "" if all were.
+// uncompared returns a sentence that explains which values of the output y were not compared, or "" if all were.
 func (s *Settings) uncompared(y *Yield, l *Learned) string {
 	name := protocol.Shorten(y.Effect, maxName)
 	unstable := slices.DeleteFunc(slices.Clone(l.Unstable[y.Effect]), func(label string) bool { return strings.HasPrefix(label, "the name ") })

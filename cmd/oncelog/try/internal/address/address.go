@@ -23,7 +23,7 @@ type Value struct {
 	rewrite    func(host, port string) string
 }
 
-// No error quotes the value, which may contain a password.
+// These errors never quote the value, which may contain a password.
 var (
 	errFormat = errors.New("its value must be a URL, a JDBC URL, host:port, a port, " +
 		"or a connection string such as \"host=localhost port=5432\" or user:password@tcp(localhost:3306)/shop")
@@ -95,7 +95,8 @@ func (v *Value) parse(text string) error {
 	return v.parseKeywords(text)
 }
 
-// setServer records that the value is before+server+after.
+// setServer sets the host and port from server, using defaultPort if it has none, and records that the connection
+// string is before+server+after.
 func (v *Value) setServer(before, server, after, defaultPort string) {
 	var err error
 	if v.host, v.port, err = net.SplitHostPort(server); err != nil {
@@ -104,7 +105,8 @@ func (v *Value) setServer(before, server, after, defaultPort string) {
 	v.rewrite = func(host, port string) string { return before + net.JoinHostPort(host, port) + after }
 }
 
-// parseURL does not use net/url, which rejects JDBC URLs and the unescaped passwords that many clients accept.
+// parseURL parses the URL scheme://rest into v's host, port and passwords. It does not use net/url, which rejects JDBC
+// URLs and the unescaped passwords that many clients accept.
 func (v *Value) parseURL(scheme, rest string) error {
 	if strings.HasSuffix(scheme, "+srv") {
 		return errSeveral
@@ -132,7 +134,7 @@ func (v *Value) parseURL(scheme, rest string) error {
 	return nil
 }
 
-// serverIn returns where host and port are in the part of a URL that follows the scheme.
+// serverIn returns the byte range of host:port in rest, the part of a URL after "://".
 func serverIn(rest string) (start, end int) {
 	endFrom := func(start int) int { return start + strings.IndexAny(rest[start:]+"/", "/?;#") }
 	end = endFrom(0)

@@ -65,7 +65,9 @@ func (v *Value) addPasswords(options []option) {
 	}
 }
 
-// setOptions records that the value is before+text, and that options of text name the server.
+// setOptions sets the host and port from the options that were found in text, and records how to rewrite them in the
+// connection string before+text. A missing port option is appended after separator. It returns errNoHost if no option
+// names a host.
 func (v *Value) setOptions(before, text string, options []option, separator, defaultPort string) error {
 	hasPort := false
 	v.port = defaultPort

@@ -57,7 +57,8 @@ func (l *Listener) accept() (*conn, error) {
 	}
 }
 
-// SetDown(true) resets all connections, and each new one until SetDown(false). The port stays open, so no other process can take it.
+// SetDown starts or ends a simulated outage. While down is true, all existing and new connections are reset.
+// The port stays open, so no other process can take it.
 func (l *Listener) SetDown(down bool) {
 	l.mu.Lock()
 	l.down = down

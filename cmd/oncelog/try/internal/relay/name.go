@@ -19,7 +19,7 @@ var commands = strings.Fields(`
 	SET SETNX SETEX GET EXISTS DEL EXPIRE INCR INCRBY INCRBYFLOAT DECR DECRBY HSET HSETNX HGET HINCRBY SADD SISMEMBER ZADD
 	LPUSH RPUSH XADD WATCH MULTI EXEC EVAL EVALSHA PUBLISH PING POST PUT PATCH FIND FINDANDMODIFY COMMITTRANSACTION`)
 
-// logins are the words that begin a login. Its other words are not looked at.
+// logins are the words that begin a login. The rest of a login is not inspected.
 var logins = []string{"AUTH", "HELLO", "LOGIN", "SASLSTART", "SASLCONTINUE", "USER"}
 
 var (
@@ -64,8 +64,8 @@ func (n *namer) name(data []byte) Step {
 	return step
 }
 
-// commandIn returns the first word of commands or logins that stands alone in data, or "", and where it ends. The last
-// byte of a length may come directly before it.
+// commandIn returns, in upper case, the first word of commands or logins that stands alone in data, and the index of
+// its end. It returns "" if there is none. The last byte of a length prefix may directly precede the word.
 func commandIn(data []byte) (word string, end int) {
 	separates := func(at int) bool { return at < 0 || at >= len(data) || data[at] <= ' ' }
 	for _, at := range letters().FindAllIndex(data, -1) {

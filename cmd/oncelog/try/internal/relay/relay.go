@@ -1,4 +1,4 @@
-// Package relay passes TCP connections to a server, and lets its caller hold or cut them at each step.
+// Package relay forwards TCP connections to a server, and lets its caller hold or cut them at each step.
 //
 // It decodes no protocol. A step is what a client sends before its next response.
 package relay
@@ -49,7 +49,7 @@ type Config struct {
 	Begin   func(Step) Exchange      // is called when a step begins
 }
 
-// A Relay passes the connections of its Listener to a server.
+// A Relay forwards the connections of its Listener to a server.
 type Relay struct {
 	*Listener
 	config Config
@@ -60,7 +60,7 @@ type Relay struct {
 	seen map[uint64]int // steps, by their hash
 }
 
-// Open starts a relay.
+// Open starts a relay that listens on a free loopback port and forwards connections to config.Server.
 func Open(config Config) (*Relay, error) {
 	l, err := Listen()
 	if err != nil {
@@ -106,7 +106,7 @@ type link struct {
 	namer  namer
 
 	mu      sync.Mutex // guards the fields below
-	current Exchange   // nil: the last step has its response
+	current Exchange   // nil if the last step has its response
 	named   bool       // the current step has a word or a record
 }
 
@@ -129,7 +129,8 @@ func (r *Relay) serve(client *conn) {
 	both.Wait()
 }
 
-// copy passes data on until from ends, or pass returns false.
+// copy forwards data from one connection to the other until EOF. After an error, or if pass returns false for a chunk,
+// it resets the client's connection.
 func (l *link) copy(to, from *net.TCPConn, pass func([]byte) bool) {
 	buffer := make([]byte, bufferSize)
 	for {
@@ -147,8 +148,9 @@ func (l *link) copy(to, from *net.TCPConn, pass func([]byte) bool) {
 	}
 }
 
-// sent handles data from the client. Some messages get no response, such as MySQL's COM_STMT_CLOSE. So data with a name
-// begins a new step if the current one has none.
+// sent handles data from the client, and reports whether it may be forwarded. The data either continues the current
+// step or begins a new one. Some messages get no response, such as MySQL's COM_STMT_CLOSE, so data with a name begins a
+// new step if the current one has none.
 func (l *link) sent(data []byte) bool {
 	step := l.namer.name(data)
 	named := step.Word != "" || step.Record != ""
@@ -173,7 +175,7 @@ func (l *link) sent(data []byte) bool {
 	return true
 }
 
-// received handles data from the server.
+// received handles data from the server: it ends the current step, and reports whether the data may be forwarded to the client.
 func (l *link) received([]byte) bool {
 	l.mu.Lock()
 	current := l.current

@@ -27,8 +27,9 @@ var (
 // recent is how far a time may be from now, in any time zone, and still come from the clock.
 const recent = 48 * time.Hour
 
-// Mask replaces the times and UUIDs in a text. Of a time that is not recent, the date stays: it may be a result, such as
-// the end of a subscription. A number counts as a time if it is recent, in seconds or a smaller unit since 1970.
+// Mask replaces the times and UUIDs in text with placeholders. A time more than 48 hours from now keeps its date, which
+// may be a result, such as the end of a subscription. A number counts as a time if it is a recent Unix time, in seconds
+// or a smaller unit.
 func Mask(text string, now time.Time) string {
 	text = uuids().ReplaceAllString(text, "<uuid>")
 	text = times().ReplaceAllStringFunc(text, func(found string) string {
@@ -47,7 +48,7 @@ func Mask(text string, now time.Time) string {
 	})
 }
 
-// Without removes what a pattern matches; of a pattern with groups, only its first group.
+// Without returns text with each match of pattern replaced by a space. If the pattern has groups, only its first group is replaced.
 func Without(text string, pattern *regexp.Regexp) string {
 	group := min(pattern.NumSubexp(), 1)
 	var kept strings.Builder
@@ -68,7 +69,7 @@ type field struct {
 	before string // the previous token and the separators up to the value
 }
 
-// A row has the fields of a text by their labels, such as "balance", "column 2 of 3" or "word 3".
+// A row holds the fields of a text by their labels, such as "balance", "column 2 of 3" or "word 3".
 type row struct {
 	text   string
 	width  int // its number of columns, which tells the rows of different tables apart; 0 if it has none
@@ -141,7 +142,8 @@ func equal(a, b string) bool {
 	return isX && isY && near(x, y)
 }
 
-// hint returns a pattern that hides the field with a label in both rows, or "".
+// hint returns a regular expression for --ignore that hides the difference between got and want in the field label, or
+// "" if it finds none. The labels in skip are not compared.
 func hint(got, want row, label string, skip map[string]bool) string {
 	const value = `[^\s,;|"'}\]]*`
 	f, found := want.fields[label]

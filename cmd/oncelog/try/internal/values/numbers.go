@@ -30,7 +30,7 @@ type sum struct {
 	factor float64
 }
 
-// total adds up a field of the rows. ok is false if one of them has something else than a number there.
+// total returns the sum of the field label over rows. ok is false if no row has the field, or if it is not a number in one of them.
 func total(rows []row, label string) (n float64, ok bool) {
 	for _, r := range rows {
 		if f, found := r.fields[label]; found {
@@ -45,7 +45,7 @@ func total(rows []row, label string) (n float64, ok bool) {
 	return n, ok
 }
 
-// moves returns by how much the input changes a field of each key.
+// moves returns, for each key, the final value of the numeric field label in the baseline minus its initial value.
 func (b *Baseline) moves(label string) map[string]float64 {
 	moves := map[string]float64{}
 	for key, texts := range b.Texts {
@@ -57,7 +57,7 @@ func (b *Baseline) moves(label string) map[string]float64 {
 	return moves
 }
 
-// amounts returns a field of each input record of a key.
+// amounts returns the numeric field label of each input record of key. For perRecord, each amount is 1.
 func (b *Baseline) amounts(key, label string) (all []float64) {
 	for _, text := range b.Inputs(key) {
 		n := 1.0
@@ -69,7 +69,8 @@ func (b *Baseline) amounts(key, label string) (all []float64) {
 	return all
 }
 
-// sums returns the ways in which a field follows from the input, with the same factor for all keys.
+// sums returns each input field whose per-key sum, times a factor common to all keys, equals moves, the per-key changes
+// of the result field label.
 func (b *Baseline) sums(label string, moves map[string]float64) (all []sum) {
 	if len(moves) == 0 || attempts().MatchString(label) || !anyValue(moves, func(move float64) bool { return move != 1 }) {
 		return nil // a 1 for each key may count attempts
@@ -90,7 +91,8 @@ func (b *Baseline) sums(label string, moves map[string]float64) (all []sum) {
 	return all
 }
 
-// factor returns the ratio of each key's move to the sum of a field of its input; 0 if the keys have different ones.
+// factor returns the ratio of each key's change in moves to the sum of the field input over its input records, or 0 if
+// the ratio is not the same for all keys.
 func (b *Baseline) factor(input string, moves map[string]float64) (factor float64) {
 	for key, move := range moves {
 		added := 0.0
@@ -136,7 +138,7 @@ func (b *Baseline) Totals() map[string]bool {
 	return nil
 }
 
-// accountsFor reports whether consecutive input records of a key add up to an amount.
+// accountsFor reports whether some consecutive input records of key add up to amount, according to one of sums.
 func (b *Baseline) accountsFor(key string, sums []sum, amount float64) bool {
 	for _, s := range sums {
 		amounts := b.amounts(key, s.input)
@@ -153,7 +155,8 @@ func (b *Baseline) accountsFor(key string, sums []sum, amount float64) bool {
 	return false
 }
 
-// explain classifies the changes of one field in some keys. serial reports that the field is a serial id, which may change.
+// explain classifies the changes of the numeric field label in got, for the given keys, as losses or duplicates. It
+// omits keys that it cannot classify. serial reports that the field is a serial ID, which may change.
 func (b *Baseline) explain(label string, keys []string, got Texts, redelivered func(string) bool) (found []Difference, serial bool) {
 	moves := b.moves(label)
 	sums := b.sums(label, moves)
@@ -183,7 +186,9 @@ func (b *Baseline) explain(label string, keys []string, got Texts, redelivered f
 	return exact, false
 }
 
-// byAmount classifies a change that is as large as some input records.
+// byAmount classifies the deviation change of a key's value: as Lost if it equals minus the sum of some consecutive
+// input records, and as Doubled if it equals such a sum and the key was redelivered. If both or neither apply, it
+// returns Other.
 func (b *Baseline) byAmount(key string, sums []sum, change float64, redelivered bool) Kind {
 	doubled := redelivered && b.accountsFor(key, sums, change)
 	lost := b.accountsFor(key, sums, -change)
@@ -196,7 +201,8 @@ func (b *Baseline) byAmount(key string, sums []sum, change float64, redelivered 
 	return Doubled
 }
 
-// byDirection classifies a change by whether it goes beyond the usual move, or falls short of it.
+// byDirection classifies the deviation change from a value's usual change move: as Doubled if the value overshoots and
+// the key was redelivered, as Lost if it falls short and the key was not, and otherwise as Other.
 func byDirection(move, change float64, redelivered bool) Kind {
 	switch {
 	case redelivered && move*change > 0:
@@ -207,7 +213,7 @@ func byDirection(move, change float64, redelivered bool) Kind {
 	return Other
 }
 
-// varies reports whether a field depends on the key's input.
+// varies reports whether the values of moves are not all equal, which shows that the field depends on each key's input.
 func varies(moves map[string]float64) bool {
 	all := slices.Collect(maps.Values(moves))
 	return len(all) > 1 && slices.Min(all) != slices.Max(all)
@@ -217,7 +223,7 @@ func format(n float64) string {
 	return strconv.FormatFloat(math.Round(n*1e6)/1e6, 'f', -1, 64)
 }
 
-// integers returns a field of all results, sorted; nil unless it is an integer wherever it occurs.
+// integers returns the sorted values of the field label in all results of texts, or nil if one of them is not an integer.
 func (b *Baseline) integers(texts Texts, label string) (all []int64) {
 	for key := range texts {
 		for _, r := range b.rows(texts[key]) {
@@ -234,15 +240,15 @@ func (b *Baseline) integers(texts Texts, label string) (all []int64) {
 	return all
 }
 
-// isUnique reports whether each result has another integer in a field.
+// isUnique reports whether the field label holds a distinct integer in each result of texts that has it.
 func (b *Baseline) isUnique(texts Texts, label string) bool {
 	all := b.integers(texts, label)
 	n := len(all)
 	return n > 0 && len(slices.Compact(all)) == n
 }
 
-// isSerial reports whether a field numbers the results of the baseline. An upsert uses up a number even if it only updates,
-// so there may be gaps, but only as many as input records.
+// isSerial reports whether the field label looks like an auto-incremented ID in the baseline. An upsert uses up a
+// number even if it only updates, so there may be gaps, but only as many as there are input records.
 func (b *Baseline) isSerial(label string) bool {
 	if !b.isUnique(b.Texts, label) {
 		return false

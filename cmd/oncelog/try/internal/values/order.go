@@ -37,7 +37,7 @@ func (b *Baseline) unordered() map[string]bool {
 	return skip
 }
 
-// isCopied reports whether a field of each result has a value that an input record of its key has.
+// isCopied reports whether, in every result, the field label has a value that also occurs in an input record of the same key.
 func (b *Baseline) isCopied(label string) bool {
 	for key, texts := range b.Texts {
 		given := map[string]bool{}
@@ -53,7 +53,8 @@ func (b *Baseline) isCopied(label string) bool {
 	return true
 }
 
-// inOrder looks only at rows that occur once in want: equal ones cannot be told apart.
+// inOrder reports whether the rows of got first appear in the same order as in want, ignoring the fields in skip. It
+// considers only rows that occur once in want, because equal ones cannot be told apart.
 func inOrder(got, want []row, skip map[string]bool) bool {
 	const ambiguous = -1
 	position := map[string]int{}

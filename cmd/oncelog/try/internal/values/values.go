@@ -1,4 +1,4 @@
-// Package values compares the results of a run with those of the runs without a failure, by what they contain.
+// Package values compares the contents of a run's results with those of the runs without a failure.
 //
 // fields.go splits a text into fields, values.go finds those that differ, numbers.go decides whether a changed number is
 // a duplicate or a loss, and order.go compares the order of a key's results. docs/decisions/0605-try.md explains the rules.
@@ -10,14 +10,14 @@ import (
 	"slices"
 )
 
-// Texts has the masked results of each key, in the order in which they were written or listed. The key "" has those that
-// belong to no input record.
+// Texts holds the masked results of each key, in the order in which they were written or listed. The key "" holds the
+// results that belong to no input record.
 type Texts map[string][]string
 
-// A Baseline is what a program does without a failure.
+// A Baseline holds the results of a program without a failure, with which other runs are compared.
 type Baseline struct {
 	Texts    Texts
-	Initial  Texts    // what was there before the program started
+	Initial  Texts    // the contents before the program started
 	Unstable []string // the labels of fields that differ between runs without a failure
 	Ignore   []*regexp.Regexp
 	// Inputs returns the values of the input records that a key's results come from.
@@ -34,7 +34,7 @@ const (
 	Lost                // a number lacks an input record
 )
 
-// A Difference is a result that is not what it is without a failure.
+// A Difference is a result that differs from the baseline.
 type Difference struct {
 	Key       string
 	Kind      Kind
@@ -42,7 +42,7 @@ type Difference struct {
 	Ignore    []string // for Other: patterns that would hide it
 }
 
-// maxPaired is how many changed rows of a key are paired by similarity, which takes quadratic time.
+// maxPaired limits the changed rows of a key that are paired by similarity, which takes quadratic time.
 const maxPaired = 200
 
 // A pair is a row of a run and the row of the baseline that is most like it.
@@ -61,8 +61,8 @@ func (b *Baseline) rows(texts []string) (all []row) {
 	return all
 }
 
-// final returns the rows of a key that are final. If the baseline has a row for each of several input records, that is
-// only the last of them.
+// final parses the texts of key and returns the rows that hold final values. If the baseline has a row for each of the
+// key's several input records, only the last of those rows is final.
 func (b *Baseline) final(key string, texts []string) (final []row) {
 	rows, inputs := b.rows(texts), len(b.Inputs(key))
 	if key == "" || inputs < 2 {
@@ -81,7 +81,8 @@ func (b *Baseline) final(key string, texts []string) (final []row) {
 	return final
 }
 
-// changes returns the rows of a key that differ. Intermediate totals may differ while the final value does not.
+// changes returns the rows of key in got that differ from the baseline, each paired with its baseline row, ignoring the
+// fields in skip. Intermediate totals may differ as long as the final value does not.
 func (b *Baseline) changes(key string, got []string, skip map[string]bool) []pair {
 	rows, usual := b.rows(got), b.rows(b.Texts[key])
 	all := changed(rows, usual, skip)
@@ -103,7 +104,7 @@ func (b *Baseline) changes(key string, got []string, skip map[string]bool) []pai
 	return changed(rows, usual, skip)
 }
 
-// differing returns the sorted labels of the fields that differ.
+// differing returns the sorted labels of the fields that differ between a and b, except those in skip.
 func differing(a, b row, skip map[string]bool) (labels []string) {
 	for label, f := range a.fields {
 		if other, found := b.fields[label]; !skip[label] && (!found || !equal(f.value, other.value)) {
@@ -119,7 +120,7 @@ func differing(a, b row, skip map[string]bool) (labels []string) {
 	return labels
 }
 
-// signature is the same for rows with the same fields.
+// signature returns a string that is equal for rows with equal fields, ignoring the labels in skip.
 func (r row) signature(skip map[string]bool) (s string) {
 	for _, label := range slices.Sorted(maps.Keys(r.fields)) {
 		if !skip[label] {
@@ -129,7 +130,7 @@ func (r row) signature(skip map[string]bool) (s string) {
 	return s
 }
 
-// unmatched returns the rows of a that have no equal in b.
+// unmatched returns the rows of a that have no equal in b, ignoring the fields in skip. Each row of b matches only once.
 func unmatched(a, b []row, skip map[string]bool) (left []row) {
 	count := map[string]int{}
 	for _, r := range b {
@@ -144,7 +145,8 @@ func unmatched(a, b []row, skip map[string]bool) (left []row) {
 	return left
 }
 
-// changed pairs the rows that differ, whatever their order. A row without a partner is paired with an empty one.
+// changed pairs each row of got that has no equal in want with the most similar remaining row of want, regardless of
+// order. A row without a partner is paired with an empty row.
 func changed(got, want []row, skip map[string]bool) (all []pair) {
 	got, want = unmatched(got, want, skip), unmatched(want, got, skip)
 	for len(got) < len(want) {
@@ -176,7 +178,8 @@ func setOf(labels ...string) map[string]bool {
 	return set
 }
 
-// FindUnstable returns the labels of the fields that differ in another run without a failure.
+// FindUnstable returns the sorted labels of the fields that differ between the baseline and again, the results of
+// another run without a failure.
 func (b *Baseline) FindUnstable(again Texts) []string {
 	unstable := map[string]bool{}
 	for known := -1; known < len(unstable); { // a difference in the last row hides those in earlier ones
@@ -201,8 +204,9 @@ func (b *Baseline) IsLog() bool {
 	return len(b.Texts) > 0
 }
 
-// Compare returns one difference for each key whose final value has changed, sorted by key. It leaves out keys that have
-// another number of results. redelivered reports whether the run had a reason to process a key's record twice.
+// Compare returns one difference for each key whose final value in got differs from the baseline, sorted by key. It
+// skips keys that have a different number of results. redelivered reports whether the run had a reason to process a
+// key's record twice.
 func (b *Baseline) Compare(got Texts, redelivered func(key string) bool) (all []Difference) {
 	skip := setOf(b.Unstable...)
 	pairs := b.changedKeys(got, skip)
@@ -217,7 +221,7 @@ func (b *Baseline) Compare(got Texts, redelivered func(key string) bool) (all []
 			found, serial := b.explain(label, keys[label], got, redelivered)
 			skip[label], more = serial, more || serial
 			for _, d := range found {
-				if len(d.Want) >= len(explained[d.Key].Want) { // a balance says more than a version
+				if len(d.Want) >= len(explained[d.Key].Want) { // a balance is more informative than a version
 					explained[d.Key] = d
 				}
 			}

@@ -18,10 +18,10 @@ import (
 // A Client is the library or framework through which a program reads and writes records.
 type Client struct {
 	Name    string `json:"name"`
-	Version string `json:"version,omitempty"` // "": it does not say
+	Version string `json:"version,omitempty"` // "" if unknown
 }
 
-// A remedy is what a program must do otherwise. Each client has its own words for it.
+// A remedy is a change that fixes a mistake. Each client has its own wording for it.
 type remedy int
 
 const (
@@ -49,21 +49,22 @@ type words map[remedy]string
 // alternatives are the parts of a remedy that differ for programs that write to topics, and for others.
 var alternatives = lazy.Regexp(`<([^|>]*)\|([^|>]*)>`)
 
-// say gives the words for a remedy; "" if the client has none of its own.
-func (w words) say(r remedy, writes bool) string {
+// advice returns the client's wording of the remedy r, or "" if it has none. writes selects the variant for programs
+// that write to topics.
+func (w words) advice(r remedy, writes bool) string {
 	if writes {
 		return alternatives().ReplaceAllString(w[r], "$1")
 	}
 	return alternatives().ReplaceAllString(w[r], "$2")
 }
 
-// A knownClient is recognised by its signs.
+// A knownClient is a library or framework that is recognized by the regular expression signs.
 type knownClient struct {
 	name, signs string
 	words       words
 }
 
-// clientWords finds the words of a client. One that is not known has none.
+// clientWords returns the remedy texts of the named client, or nil if it is unknown.
 func clientWords(client string) words {
 	for _, c := range knownClients {
 		if c.name == client {
@@ -73,9 +74,9 @@ func clientWords(client string) words {
 	return nil
 }
 
-// recognise finds the client by the lines that a program shows, or else by its libraries: it may not use them all. It
-// gives the zero value for none.
-func recognise(shown, libraries string) Client {
+// recognize identifies the program's Kafka client from the text shown (its requests, arguments and output), or else
+// from its linked libraries, which it may not all use. It returns the zero Client if nothing matches.
+func recognize(shown, libraries string) Client {
 	for _, text := range []string{shown, libraries} {
 		for _, c := range knownClients {
 			signs := regexp.MustCompile("(?m)" + c.signs)
@@ -90,7 +91,8 @@ func recognise(shown, libraries string) Client {
 	return Client{}
 }
 
-// versionIn finds the first sign that has a version.
+// versionIn returns the first non-empty capture group of the regular expression matches in signs, which is the client's
+// version, or "".
 func versionIn(signs [][]string) string {
 	for _, groups := range signs {
 		if version := cmp.Or(groups[1:]...); version != "" {
@@ -101,13 +103,14 @@ func versionIn(signs [][]string) string {
 }
 
 const (
-	// maxSigns is how many signs of clients are kept. A program may have a new client.id for each connection.
+	// maxSigns limits the number of client signs that are kept. A program may have a new client.id for each connection.
 	maxSigns = 100
-	// maxShown is how much of each output is searched. Frameworks name themselves when they start.
+	// maxShown limits the bytes of stdout and of stderr that are searched. Frameworks print their name when they start.
 	maxShown = 256 << 10
 )
 
-// signLocked notes what a request says about the client that sent it, as a line for recognise.
+// signLocked records the line "what value", such as "client.id billing", from which recognize identifies the client
+// library. It ignores duplicates, and lines beyond maxSigns.
 func (t *traffic) signLocked(what, value string) {
 	sign := what + " " + value
 	if len(t.signs) < maxSigns && !slices.Contains(t.signs, sign) {
@@ -115,8 +118,9 @@ func (t *traffic) signLocked(what, value string) {
 	}
 }
 
-// shows has what may name the program's client: what it sent, its arguments, and what it printed first.
-func (t *trial) shows() (string, error) {
+// clientHints returns the text from which the program's client library is recognized: the identifiers in its requests,
+// its arguments, and the beginning of its output.
+func (t *trial) clientHints() (string, error) {
 	t.cluster.traffic.mu.Lock()
 	lines := slices.Clone(t.cluster.traffic.signs)
 	t.cluster.traffic.mu.Unlock()
@@ -130,12 +134,13 @@ func (t *trial) shows() (string, error) {
 	return strings.Join(lines, "\n"), errors.Join(errs...)
 }
 
-// goProgram finds the first Go program in a command, which may be a line for the shell; nil: there is none.
+// goProgram returns the build information of the first Go executable in command, which may be a shell line, or nil if
+// there is none.
 func goProgram(command []string) *buildinfo.BuildInfo {
 	for _, word := range strings.Fields(strings.Join(command, " ")) {
 		file, err := exec.LookPath(word)
 		if err != nil {
-			continue // it is no program, or is in the folder of each run
+			continue // it is not a program, or is in the directory of each run
 		}
 		if info, err := buildinfo.ReadFile(file); err == nil { // else it is in another language
 			return info
@@ -144,7 +149,8 @@ func goProgram(command []string) *buildinfo.BuildInfo {
 	return nil
 }
 
-// libraries lists the modules of a Go program. Some clients send no name: kafka-go's Writer has an empty client.id.
+// libraries returns a line "library PATH VERSION" for each module of a Go program, or "" if info is nil. It is needed
+// because some clients send no name: kafka-go's Writer has an empty client.id.
 func libraries(info *buildinfo.BuildInfo) string {
 	if info == nil {
 		return ""

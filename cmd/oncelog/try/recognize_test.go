@@ -35,7 +35,7 @@ func TestRecognise(t *testing.T) {
 		{"software platformatic-kafka 1.22.0", "platformatic-kafka", "1.22.0", "Commit after the work"},
 		{"client.id payments", "", "", "Commit after the work"},
 	} {
-		got := recognise(c.shown, "")
+		got := recognize(c.shown, "")
 		if want := (Client{c.name, c.version}); got != want {
 			t.Errorf("%q: %v, want %v", c.shown, got, want)
 		}
@@ -92,7 +92,7 @@ func TestAProgramHasLibraries(t *testing.T) {
 		"client.id kgo\nsoftware kgo v1": {"franz-go", "1"},
 		"client.id app@vm (github.com/segmentio/kafka-go)": {"kafka-go", "0.4.51"},
 	} {
-		if got := recognise(shown, linksBoth); got != want {
+		if got := recognize(shown, linksBoth); got != want {
 			t.Errorf("%q: %v, want %v", shown, got, want)
 		}
 	}
