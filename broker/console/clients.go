@@ -15,8 +15,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
-// What the brokers call the clients by which the page sends and reads, and the
-// transactional id of the former.
+// The client IDs with which the page produces and consumes, and the producer's transactional ID.
 const (
 	producerID    = "page producer"
 	consumerID    = "page reader"
@@ -24,47 +23,46 @@ const (
 )
 
 const (
-	// producerRest is how long a producer outlives its last request. It is more than a
-	// request or a transaction may take.
-	producerRest = 10 * time.Minute
-	// transactionTime is for people, who read while a transaction is open.
+	// producerIdleTime is how long a producer is kept after its last request. It is longer than a request or a transaction may take.
+	producerIdleTime = 10 * time.Minute
+	// transactionTime is the transaction timeout. It is long because users read the page while a transaction is open.
 	transactionTime = 5 * time.Minute
 )
 
-// The clients serve /api/records: they send and read as programs do, by the same way to
-// the brokers. A producer is kept between requests, so that it keeps its producer id.
+// clients serves /api/records. It produces and consumes as applications do, over the same path to the brokers. A
+// producer is kept between requests, so that it keeps its producer ID.
 type clients struct {
 	options []kgo.Opt
 	text    Text
 	ctx     context.Context
 	cancel  context.CancelFunc
 	sent    atomic.Uint64 // records
-	sending chan struct{} // one element for each request
+	sending chan struct{} // a semaphore for concurrent requests
 	reading chan struct{}
 	running sync.WaitGroup // requests, and producers that are being closed
 
 	sendingBytes *semaphore.Weighted // of the records of these requests
 
-	mu        sync.Mutex // guards the fields below, and the end of ctx
-	producers map[producerKind]*producer
-	workers   map[string]*worker // by their numbers
-	hired     int                // how many workers there were
+	mu          sync.Mutex // guards the fields below, and the cancellation of ctx
+	producers   map[producerKind]*producer
+	workers     map[string]*worker // by their numbers
+	workerCount int                // number of workers created so far
 }
 
-// A producerKind is what tells producers apart.
+// A producerKind holds the settings that distinguish the cached producers.
 type producerKind struct {
 	acks                      string
 	idempotent, transactional bool
 }
 
-// A producer is one client that sends.
+// A producer is a cached Kafka client that produces records.
 type producer struct {
 	of     *clients
 	kind   producerKind
 	client *kgo.Client
-	rest   *time.Timer   // until it is dropped
+	idle   *time.Timer   // drops the producer when it fires
 	txnMu  iomutex.Mutex // held while a request uses the transaction
-	open   bool          // a transaction is; it belongs to who has the turn
+	open   bool          // a transaction is open; guarded by txnMu
 }
 
 func newClients(options []kgo.Opt, text Text) *clients {
@@ -86,7 +84,7 @@ func (c *clients) handler() http.Handler {
 	return mux
 }
 
-// close ends all requests and closes all clients.
+// close cancels all requests, closes all clients, and waits for them.
 func (c *clients) close() {
 	c.mu.Lock()
 	c.cancel()
@@ -94,7 +92,7 @@ func (c *clients) close() {
 	c.producers = nil
 	c.mu.Unlock()
 	for _, p := range producers {
-		p.rest.Stop()
+		p.idle.Stop()
 		p.client.Close()
 	}
 	c.running.Wait()
@@ -102,18 +100,18 @@ func (c *clients) close() {
 
 var errClosing = errors.New("the server is closing")
 
-// begin has a request wait for brokers for no longer than limit, and than the clients live. It fails
-// if too many wait already.
-func (c *clients) begin(r *http.Request, room chan struct{}, limit time.Duration) (ctx context.Context, done func(), err error) {
+// begin acquires a slot of the semaphore slots for the request r, and returns a context that ends after limit, with the
+// request, or when c is closed. The caller must call done. begin fails immediately if no slot is free or c is closed.
+func (c *clients) begin(r *http.Request, slots chan struct{}, limit time.Duration) (ctx context.Context, done func(), err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.ctx.Err() != nil {
 		return nil, nil, errClosing
 	}
 	select {
-	case room <- struct{}{}:
+	case slots <- struct{}{}:
 	default:
-		return nil, nil, fmt.Errorf("%d such requests wait already: wait for their end, or close other pages", cap(room))
+		return nil, nil, fmt.Errorf("%d such requests wait already: wait for their end, or close other pages", cap(slots))
 	}
 	c.running.Add(1)
 	ctx, cancel := context.WithTimeout(r.Context(), limit)
@@ -121,15 +119,15 @@ func (c *clients) begin(r *http.Request, room chan struct{}, limit time.Duration
 	return ctx, func() {
 		stop()
 		cancel()
-		<-room
+		<-slots
 		c.running.Done()
 	}, nil
 }
 
-// acks are the values of Kafka's setting.
+// acks maps the values of Kafka's acks setting to client options.
 var acks = map[string]kgo.Acks{"all": kgo.AllISRAcks(), "1": kgo.LeaderAck(), "0": kgo.NoAck()}
 
-// producer is the one of its kind.
+// producer returns the cached producer of the given kind and resets its idle timer, or creates one.
 func (c *clients) producer(kind producerKind) (*producer, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -137,7 +135,7 @@ func (c *clients) producer(kind producerKind) (*producer, error) {
 		return nil, errClosing
 	}
 	if p := c.producers[kind]; p != nil {
-		p.rest.Reset(producerRest)
+		p.idle.Reset(producerIdleTime)
 		return p, nil
 	}
 	options := []kgo.Opt{kgo.ClientID(producerID), kgo.RequiredAcks(acks[kind.acks]), kgo.RecordPartitioner(anyOrChosen{kgo.StickyKeyPartitioner(nil)}), kgo.AllowAutoTopicCreation()}
@@ -152,12 +150,12 @@ func (c *clients) producer(kind producerKind) (*producer, error) {
 		return nil, err
 	}
 	p := &producer{of: c, kind: kind, client: client, txnMu: iomutex.New()}
-	p.rest = time.AfterFunc(producerRest, p.drop)
+	p.idle = time.AfterFunc(producerIdleTime, p.drop)
 	c.producers[kind] = p
 	return p, nil
 }
 
-// newClient makes a client that finds new leaders and topics at once: somebody looks on.
+// newClient creates a Kafka client with short backoffs, so that it finds new leaders and topics quickly while a user is watching.
 func (c *clients) newClient(options ...kgo.Opt) (*kgo.Client, error) {
 	const soon = 100 * time.Millisecond
 	return kgo.NewClient(append(append([]kgo.Opt{
@@ -165,7 +163,7 @@ func (c *clients) newClient(options ...kgo.Opt) (*kgo.Client, error) {
 	}, options...), c.options...)...)
 }
 
-// drop closes the producer. The next request gets another.
+// drop closes the producer and removes it from the cache. The next request creates a new one.
 func (p *producer) drop() {
 	p.of.mu.Lock()
 	known := p.of.producers[p.kind] == p
@@ -174,15 +172,14 @@ func (p *producer) drop() {
 		p.of.running.Add(1)
 	}
 	p.of.mu.Unlock()
-	if known { // else somebody closes it already
+	if known { // otherwise another goroutine is already closing it
 		defer p.of.running.Done()
-		p.rest.Stop()
+		p.idle.Stop()
 		p.client.Close()
 	}
 }
 
-// anyOrChosen sends a record to the partition that it names, and leaves the others to the
-// client's usual choice.
+// anyOrChosen is a partitioner that honors a record's partition if it is set, and otherwise delegates to the embedded partitioner.
 type anyOrChosen struct{ kgo.Partitioner }
 
 func (p anyOrChosen) ForTopic(topic string) kgo.TopicPartitioner {

@@ -15,17 +15,15 @@ import (
 )
 
 const (
-	// maxReaders bounds how many may follow the events at a time.
+	// maxReaders limits the number of concurrent event streams.
 	maxReaders = 64
-	// burst is how many events are taken from the ring at a time.
+	// burst is the number of events that are read from the ring at a time.
 	burst = 128
-	// between is the time from one wake-up of a reader to the next: what happens
-	// meanwhile is sent together.
-	between = 100 * time.Millisecond
-	// silence is after what time a comment shows whether the reader is still there.
-	silence = 15 * time.Second
-	// writeTime bounds how long a reader may take to accept what it is sent. The next
-	// connection goes on where it was.
+	// flushInterval is the minimum time between two writes to an event stream. Events in between are sent together.
+	flushInterval = 100 * time.Millisecond
+	// keepAliveInterval is the idle time after which a comment is sent, to detect a client that has disconnected.
+	keepAliveInterval = 15 * time.Second
+	// writeTime is the write timeout of a stream. A client that reconnects continues where it was.
 	writeTime = 10 * time.Second
 )
 
@@ -50,7 +48,7 @@ func (s *Server) serveEvents(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()
-	t := &teller{ring: s.cfg.Events, filter: f, to: w, control: http.NewResponseController(w), events: make([]event.Event, burst)}
+	t := &eventStream{ring: s.cfg.Events, filter: f, to: w, control: http.NewResponseController(w), events: make([]event.Event, burst)}
 	if r.FormValue("follow") == "false" {
 		t.list()
 		return
@@ -58,8 +56,7 @@ func (s *Server) serveEvents(w http.ResponseWriter, r *http.Request) {
 	t.follow(ctx)
 }
 
-// A filter says which events a reader wants, and from where. Empty fields let
-// everything pass.
+// A filter selects the events for a client, and the position after which they start. Empty fields match everything.
 type filter struct {
 	after                      uint64
 	kinds                      []event.Kind
@@ -68,8 +65,8 @@ type filter struct {
 	node                       int64
 }
 
-// filterOf reads the query. The browser's own memory of where it was counts more
-// than the address it began with.
+// filterOf parses the event filter from the request's query. The Last-Event-ID header, which a browser sends when it
+// reconnects, takes precedence over ?after=.
 func filterOf(r *http.Request) (f filter, err error) {
 	number := func(name, text string, none int64) int64 {
 		if text == "" {
@@ -102,27 +99,27 @@ func (f *filter) wants(e *event.Event) bool {
 		(f.pid < 0 || f.pid == e.ProducerID) && (f.node < 0 || f.node == int64(e.Node))
 }
 
-// A teller sends events to one reader. What it holds does not grow: a reader that is
-// slow finds a gap where the ring has gone on.
-type teller struct {
+// An eventStream sends events to one HTTP client. Its memory is bounded: a slow client sees a gap where the ring has
+// overwritten events.
+type eventStream struct {
 	ring    *event.Ring
 	filter  filter
 	to      http.ResponseWriter
 	control *http.ResponseController
 	events  []event.Event
 	text    []byte
-	gap     uint64 // the newest event of which the reader knows that it has missed some
+	gap     uint64 // the end of the last gap that was reported to the client
 }
 
-// follow sends events until the reader has gone.
-func (t *teller) follow(ctx context.Context) {
+// follow streams the matching events as server-sent events until the client disconnects or ctx ends.
+func (t *eventStream) follow(ctx context.Context) {
 	t.to.Header().Set("Content-Type", "text/event-stream")
 	t.text = append(t.text, "retry: 1000\n\n"...)
-	if t.filter.after > t.ring.Last() { // it was another broker's, before this one started
+	if t.filter.after > t.ring.Last() { // the position is from an earlier broker process
 		t.filter.after = 0
 		t.text = append(t.text, "event: restart\ndata: {}\n\n"...)
 	}
-	rest := time.NewTicker(between)
+	rest := time.NewTicker(flushInterval)
 	defer rest.Stop()
 	for t.send() == nil && t.control.Flush() == nil {
 		select {
@@ -130,7 +127,7 @@ func (t *teller) follow(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		quiet, cancel := context.WithTimeout(ctx, silence)
+		quiet, cancel := context.WithTimeout(ctx, keepAliveInterval)
 		err := t.ring.Wait(quiet, t.filter.after)
 		cancel()
 		if ctx.Err() != nil {
@@ -142,8 +139,8 @@ func (t *teller) follow(ctx context.Context) {
 	}
 }
 
-// send writes all that there is behind the last event that was sent.
-func (t *teller) send() error {
+// send writes the matching events that follow the last one sent, and a gap notice if the ring has dropped some.
+func (t *eventStream) send() error {
 	for upTo := t.ring.Last(); ; {
 		n, dropped := t.ring.Read(t.filter.after, t.events)
 		if dropped > t.gap {
@@ -167,8 +164,8 @@ func (t *teller) send() error {
 	}
 }
 
-// write sends what is in text.
-func (t *teller) write() error {
+// write writes the buffered t.text to the client with a deadline, and empties the buffer.
+func (t *eventStream) write() error {
 	if len(t.text) == 0 {
 		return nil
 	}
@@ -180,9 +177,9 @@ func (t *teller) write() error {
 	return err
 }
 
-// list answers the events that are kept as a JSON array. A header tells that some
-// behind the number asked for are kept no more.
-func (t *teller) list() {
+// list responds with the matching events in the ring as a JSON array. The Oncelog-Gap header reports that some events
+// after the requested number were dropped.
+func (t *eventStream) list() {
 	t.to.Header().Set("Content-Type", "application/json")
 	t.text = append(t.text, '[')
 	first, begin := true, t.filter.after
@@ -211,5 +208,5 @@ func (t *teller) list() {
 		}
 	}
 	t.text = append(t.text, "]\n"...)
-	_ = t.write() // the reader has gone if this fails
+	_ = t.write() // the client has gone if this fails
 }

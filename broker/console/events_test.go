@@ -18,14 +18,14 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-func tell(to event.Sink, kind event.Kind, topic string) {
+func emit(to event.Sink, kind event.Kind, topic string) {
 	e := event.Of(kind)
 	e.Topic = topic
 	to.Add(&e)
 }
 
 // A reader takes what it is sent at a certain speed.
-type reader struct {
+type formatter struct {
 	header    http.Header
 	perSecond int
 
@@ -37,13 +37,13 @@ type reader struct {
 	text    bytes.Buffer // of a fast reader
 }
 
-func (r *reader) Header() http.Header { return r.header }
-func (r *reader) WriteHeader(int)     {}
-func (r *reader) Flush()              {}
+func (r *formatter) Header() http.Header { return r.header }
+func (r *formatter) WriteHeader(int)     {}
+func (r *formatter) Flush()              {}
 
 var id = regexp.MustCompile(`(?m)^id: (\d+)$`)
 
-func (r *reader) Write(b []byte) (int, error) {
+func (r *formatter) Write(b []byte) (int, error) {
 	if r.perSecond > 0 {
 		time.Sleep(time.Duration(len(b)) * time.Second / time.Duration(r.perSecond))
 	}
@@ -62,8 +62,8 @@ func (r *reader) Write(b []byte) (int, error) {
 }
 
 // follow has a reader read until the end of the test, or until stop is called.
-func follow(t *testing.T, page http.Handler, path string, perSecond int) (r *reader, stop func()) {
-	r = &reader{header: http.Header{}, perSecond: perSecond}
+func follow(t *testing.T, page http.Handler, path string, perSecond int) (r *formatter, stop func()) {
+	r = &formatter{header: http.Header{}, perSecond: perSecond}
 	ctx, cancel := context.WithCancel(t.Context())
 	request := httptest.NewRequestWithContext(ctx, http.MethodGet, path, nil)
 	request.Host = "localhost"
@@ -93,14 +93,14 @@ func TestSlowReadersFindAGapAndTakeNoMemory(t *testing.T) {
 		flood := func(seconds int) {
 			for range seconds * 100 {
 				for range 100 {
-					tell(sink, event.Append, "orders")
+					emit(sink, event.Append, "orders")
 				}
 				time.Sleep(10 * time.Millisecond)
 			}
 		}
 		flood(1) // the ring is full
 		before := heap()
-		var readers []*reader
+		var readers []*formatter
 		for range 3 {
 			r, stop := follow(t, page, "/api/events?after=9999", 100_000)
 			defer stop()
@@ -128,7 +128,7 @@ func TestEventsWakeAReaderTenTimesASecond(t *testing.T) {
 		defer page.Close()
 		r, stop := follow(t, page, "/api/events", 0)
 		for range 1000 {
-			tell(ring.Sink(1), event.Append, "orders")
+			emit(ring.Sink(1), event.Append, "orders")
 			time.Sleep(time.Millisecond)
 		}
 		time.Sleep(time.Second)
@@ -145,8 +145,8 @@ func TestEventsAreFilteredAndResumed(t *testing.T) {
 		page := console.New(console.Config{Events: ring})
 		defer page.Close()
 		for _, topic := range []string{"a", "b", "a"} {
-			tell(ring.Sink(1), event.Append, topic)
-			tell(ring.Sink(2), event.Marker, topic)
+			emit(ring.Sink(1), event.Append, topic)
+			emit(ring.Sink(2), event.Marker, topic)
 		}
 		for path, want := range map[string]string{
 			"":                           "1 2 3 4 5 6",

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// maxFinds is how many requests to /api/find and /api/record may be open, and findSlots how many of them read batches at a time.
+	// maxFinds limits the open requests to /api/find and /api/record, and findSlots how many of them read batches concurrently.
 	maxFinds, findSlots = 64, 3
 	// The default and the highest number of records on a page of /api/find.
 	defaultFindLimit, maxFindLimit = 100, 10000
@@ -42,8 +42,9 @@ func (s *Server) handleFind() {
 	s.mux.HandleFunc("GET /api/record", s.serveRecord)
 }
 
-// withSearcher calls serve with a searcher, and a context that ends with the request or the server. Each request has its own
-// connections, because a broker handles the requests of one connection in order.
+// withSearcher calls serve with a searcher, and a context that ends with the request or the server. It responds with
+// 429 instead if maxFinds requests are open. Each request has its own connections, because a broker handles the
+// requests of one connection in order.
 func (s *Server) withSearcher(w http.ResponseWriter, r *http.Request, serve func(context.Context, search.Searcher)) {
 	select {
 	case s.finder.requests <- struct{}{}:
@@ -53,7 +54,7 @@ func (s *Server) withSearcher(w http.ResponseWriter, r *http.Request, serve func
 		return
 	}
 	client, err := kgo.NewClient(slices.Concat(logread.ClientOptions(), []kgo.Opt{
-		kgo.ClientID(ClientID), kgo.DialTimeout(time.Second), kgo.RequestTimeoutOverhead(2 * patience), kgo.RetryTimeout(patience),
+		kgo.ClientID(ClientID), kgo.DialTimeout(time.Second), kgo.RequestTimeoutOverhead(2 * queryTimeout), kgo.RetryTimeout(queryTimeout),
 	}, s.cfg.Client)...)
 	if err != nil {
 		fail(w, http.StatusInternalServerError, err.Error())
@@ -77,7 +78,8 @@ func failSearch(w http.ResponseWriter, err error) {
 	}
 }
 
-// serveFind streams one page of the table or of a search, and then new records if the client asks for them.
+// serveFind handles GET /api/find. It streams one page of a topic's matching records as server-sent events, and then
+// new records if follow is true.
 func (s *Server) serveFind(w http.ResponseWriter, r *http.Request) {
 	query, follow, err := parseFind(r.URL.RawQuery)
 	if err != nil {
@@ -90,8 +92,8 @@ func (s *Server) serveFind(w http.ResponseWriter, r *http.Request) {
 			failSearch(w, err)
 			return
 		}
-		tell := beginStream(w)
-		report := func(e search.Event) error { return tell(e) }
+		emit := beginStream(w)
+		report := func(e search.Event) error { return emit(e) }
 		// From here on, an error means that the client has gone or the server is closing.
 		if end, err := run.Page(ctx, report); err == nil && report(search.Event{End: &end}) == nil && follow {
 			_ = run.Follow(ctx, report)
@@ -99,7 +101,7 @@ func (s *Server) serveFind(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// serveRecord responds with one whole record.
+// serveRecord handles GET /api/record. It responds with the complete record at a topic, partition and offset, as JSON.
 func (s *Server) serveRecord(w http.ResponseWriter, r *http.Request) {
 	p := parseParameters(r.URL.RawQuery, "topic", "partition", "offset")
 	partition, offset := p.number("partition", 0, math.MaxInt32), p.number("offset", 0, math.MaxInt64)
@@ -152,13 +154,14 @@ func parseFind(raw string) (q search.Query, follow bool, err error) {
 	return q, p.Get("follow") == "true", p.err
 }
 
-// parameters are those of a request, and the first error in them.
+// parameters holds the query parameters of a request, and the first error found in them.
 type parameters struct {
 	url.Values
 	err error
 }
 
-// parseParameters rejects unknown names, because a search that ignores a misspelled filter returns wrong results.
+// parseParameters parses the query string raw, and stores an error in the result if it has a name that is not in known.
+// A search that ignored a misspelled filter would return wrong results.
 func parseParameters(raw string, known ...string) *parameters {
 	p := new(parameters)
 	p.Values, p.err = url.ParseQuery(raw)
@@ -170,14 +173,15 @@ func parseParameters(raw string, known ...string) *parameters {
 	return p
 }
 
-// number returns nil if the parameter is missing or invalid.
-func (p *parameters) number(name string, least, most int64) *int64 {
+// number returns the named parameter as an integer, or nil if it is missing or invalid. A value that is not a number
+// from lowest to highest sets p.err.
+func (p *parameters) number(name string, lowest, highest int64) *int64 {
 	if p.Get(name) == "" || p.err != nil {
 		return nil
 	}
 	n, err := strconv.ParseInt(p.Get(name), 10, 64)
-	if err != nil || n < least || n > most {
-		p.err = fmt.Errorf("%s must be a number from %d to %d, not %q", name, least, most, p.Get(name))
+	if err != nil || n < lowest || n > highest {
+		p.err = fmt.Errorf("%s must be a number from %d to %d, not %q", name, lowest, highest, p.Get(name))
 		return nil
 	}
 	return &n

@@ -12,8 +12,9 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// askGroups asks for the groups that the node coordinates.
-func (n *node) askGroups(ctx context.Context) error {
+// queryGroups lists the groups that the node coordinates, up to its limit, and stores them with their members and
+// offsets in n.groups.
+func (n *node) queryGroups(ctx context.Context) error {
 	listed, err := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, n)
 	if err != nil {
 		return err
@@ -30,7 +31,7 @@ func (n *node) askGroups(ctx context.Context) error {
 	if len(listed.Groups) == 0 {
 		return nil
 	}
-	var classic, consumer, share []string // the protocols by which members agree (KIP-848, KIP-932)
+	var classic, consumer, share []string // group IDs by protocol (KIP-848, KIP-932)
 	for _, g := range listed.Groups {
 		n.groups = append(n.groups, Group{ID: g.Group, Type: cmp.Or(g.GroupType, "classic"), State: g.GroupState, Generation: -1, Members: []Member{}, Offsets: []Offset{}})
 		switch g.GroupType {
@@ -42,37 +43,37 @@ func (n *node) askGroups(ctx context.Context) error {
 			classic = append(classic, g.Group)
 		}
 	}
-	if err := n.askClassic(ctx, classic); err != nil {
+	if err := n.queryClassic(ctx, classic); err != nil {
 		return err
 	}
-	if err := n.askConsumer(ctx, consumer); err != nil {
+	if err := n.queryConsumer(ctx, consumer); err != nil {
 		return err
 	}
-	if err := n.askShare(ctx, share); err != nil {
+	if err := n.queryShare(ctx, share); err != nil {
 		return err
 	}
-	return n.askCommitted(ctx, slices.Concat(classic, consumer))
+	return n.queryCommitted(ctx, slices.Concat(classic, consumer))
 }
 
-// group is one of those that were listed.
+// group returns the entry of n.groups with this ID, or a new, detached Group if there is none.
 func (n *node) group(id string) *Group {
 	if i, found := slices.BinarySearchFunc(n.groups, id, func(g Group, id string) int { return cmp.Compare(g.ID, id) }); found {
 		return &n.groups[i]
 	}
-	return new(Group) // nobody asked for it
+	return new(Group) // it was not requested
 }
 
-func (n *node) askClassic(ctx context.Context, ids []string) error {
+func (n *node) queryClassic(ctx context.Context, ids []string) error {
 	if len(ids) == 0 {
 		return nil
 	}
 	request := kmsg.NewPtrDescribeGroupsRequest()
 	request.Groups = ids
-	answer, err := request.RequestWith(ctx, n)
+	response, err := request.RequestWith(ctx, n)
 	if err != nil {
 		return err
 	}
-	for _, described := range answer.Groups {
+	for _, described := range response.Groups {
 		g := n.group(described.Group)
 		if described.ErrorCode != 0 {
 			continue // of another protocol, or gone since it was listed
@@ -83,17 +84,17 @@ func (n *node) askClassic(ctx context.Context, ids []string) error {
 	return nil
 }
 
-func (n *node) askConsumer(ctx context.Context, ids []string) error {
+func (n *node) queryConsumer(ctx context.Context, ids []string) error {
 	if len(ids) == 0 {
 		return nil
 	}
 	request := kmsg.NewPtrConsumerGroupDescribeRequest()
 	request.Groups = ids
-	answer, err := request.RequestWith(ctx, n)
+	response, err := request.RequestWith(ctx, n)
 	if err != nil {
 		return err
 	}
-	for _, described := range answer.Groups {
+	for _, described := range response.Groups {
 		g := n.group(described.Group)
 		if described.ErrorCode != 0 {
 			continue
@@ -104,8 +105,8 @@ func (n *node) askConsumer(ctx context.Context, ids []string) error {
 	return nil
 }
 
-// askCommitted asks how far groups have come that commit offsets.
-func (n *node) askCommitted(ctx context.Context, ids []string) error {
+// queryCommitted sends OffsetFetch for the groups ids, and stores their committed offsets in n.groups.
+func (n *node) queryCommitted(ctx context.Context, ids []string) error {
 	if len(ids) == 0 {
 		return nil
 	}
@@ -114,14 +115,14 @@ func (n *node) askCommitted(ctx context.Context, ids []string) error {
 		one := protocol.Append(&request.Groups)
 		one.Group = id
 	}
-	answer, err := request.RequestWith(ctx, n)
+	response, err := request.RequestWith(ctx, n)
 	if err != nil {
 		return err
 	}
-	if answer.Version < 8 {
-		return fmt.Errorf("the offsets of groups cannot be shown: this broker supports OffsetFetch only up to version %d, and version 8 is needed", answer.Version)
+	if response.Version < 8 {
+		return fmt.Errorf("the offsets of groups cannot be shown: this broker supports OffsetFetch only up to version %d, and version 8 is needed", response.Version)
 	}
-	for _, of := range answer.Groups {
+	for _, of := range response.Groups {
 		g := n.group(of.Group)
 		g.fetched, g.code = true, of.ErrorCode
 		for _, t := range of.Topics {

@@ -8,18 +8,19 @@ import (
 	"github.com/oncelog/oncelog/protocol/httpaccess"
 )
 
-// protect keeps browsers from taking an answer for anything but what it is. The page
-// has a policy of its own.
+// protect sets the security headers that keep browsers from running, framing or sniffing a response. The page overrides
+// the content security policy with its own.
 func protect(h http.Header) {
 	h.Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")
 	h.Set("Cross-Origin-Opener-Policy", "same-origin")
-	h.Set("Cache-Control", "no-cache") // asked again each time; an ETag makes that cheap
+	h.Set("Cache-Control", "no-cache") // revalidated each time; an ETag makes that cheap
 }
 
-// guard reports whether a request may be served, and responds to it if not.
+// guard checks a request's host, origin and token, and reports whether it may be served. If not, it has written an
+// error or a redirect.
 func (s *Server) guard(w http.ResponseWriter, r *http.Request) bool {
 	err := httpaccess.Check(r, s.cfg.Token)
 	switch {
@@ -38,7 +39,7 @@ func (s *Server) guard(w http.ResponseWriter, r *http.Request) bool {
 	return false
 }
 
-// hasTokenInAddress reports whether a browser opens the address that the server has printed.
+// hasTokenInAddress reports whether r is GET / with the correct ?token=, as in the address that the server prints.
 func (s *Server) hasTokenInAddress(r *http.Request) bool {
 	return s.cfg.Token != "" && r.Method == http.MethodGet && r.URL.Path == "/" && httpaccess.Equal(r.URL.Query().Get("token"), s.cfg.Token)
 }

@@ -5,14 +5,13 @@ import (
 	"time"
 )
 
-// Inside is what the process that runs the brokers knows beyond what they tell
-// clients.
+// Inside provides internal state of the brokers in this process, which Kafka's protocol does not expose.
 type Inside interface {
-	// State is how a node is: "up", "down", "paused", "isolated". "": it is not known.
+	// State returns the state of a node: "up", "down", "paused" or "isolated", or "" if it is unknown.
 	State(node int32) string
-	// Address is where clients reach a node, such as at a proxy. "": where the cluster says.
+	// Address returns the address at which clients reach a node, such as a proxy's, or "" to use the one in the metadata.
 	Address(node int32) string
-	// Replica is a node's copy of a partition. nil: it has none, or nobody can look.
+	// Replica returns a node's replica of a partition, or nil if it has none or is not accessible.
 	Replica(node int32, topic string, partition int32) Copy
 }
 
@@ -25,11 +24,12 @@ type Copy interface {
 	Shared(group string, each eachDelivered) (start int64, known bool)
 }
 
-// eachDelivered is told of a range of records that a share group has delivered.
+// eachDelivered is a callback that receives a range of records that a share group has delivered.
 type eachDelivered = func(first, last int64, state string, deliveries int16, member string, until time.Time)
 
-// lookInside adds to a State what only the process of the brokers knows.
-func (v *view) lookInside(s *State) {
+// addInternals adds to s the details from Config.Inside: node states and addresses, Raft replicas, uncommitted batches
+// and share group deliveries.
+func (v *view) addInternals(s *State) {
 	states := map[int32]string{}
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
@@ -49,14 +49,15 @@ func (v *view) lookInside(s *State) {
 					p.Raft = append(p.Raft, one)
 				}
 			}
-			v.askLeader(&t, p)
+			v.addLeaderState(&t, p)
 		}
 	}
-	v.lookAtShares(s)
+	v.addShareDeliveries(s)
 }
 
-// member tells of one replica. Of a node that serves elsewhere nothing is known. A node that
-// is cut off takes itself for the leader for a while, so the newest term is right.
+// member returns the Raft role, term and log end of the replica of p on node, whose state is given. known is false for
+// a running node whose replica is not accessible, as in another process. An isolated node considers itself the leader
+// for a while, so the newest term wins: member updates p's leader if this replica leads in a newer term.
 func (v *view) member(t *Topic, p *Partition, node int32, state string) (one Replica, known bool) {
 	one = Replica{Node: node, Role: "silent", Term: -1, LogEndOffset: -1}
 	held := v.cfg.Inside.Replica(node, t.Name, p.Partition)
@@ -70,7 +71,7 @@ func (v *view) member(t *Topic, p *Partition, node int32, state string) (one Rep
 	case state != "up":
 	case leader == node:
 		one.Role = "leader"
-		if term > p.LeaderEpoch { // the metadata does not know yet
+		if term > p.LeaderEpoch { // the metadata is stale
 			p.Leader, p.LeaderEpoch = node, term
 		}
 	default:
@@ -79,8 +80,9 @@ func (v *view) member(t *Topic, p *Partition, node int32, state string) (one Rep
 	return one, true
 }
 
-// askLeader adds all that the leader of a partition knows.
-func (v *view) askLeader(t *Topic, p *Partition) {
+// addLeaderState updates p from the leader's replica in this process: its offsets, the batches after those already
+// read, including uncommitted ones, and the producers' duplicate detection windows.
+func (v *view) addLeaderState(t *Topic, p *Partition) {
 	held := v.cfg.Inside.Replica(p.Leader, t.Name, p.Partition)
 	if held == nil {
 		return
@@ -90,13 +92,13 @@ func (v *view) askLeader(t *Topic, p *Partition) {
 	if leader != p.Leader || highWatermark < p.HighWatermark {
 		return
 	}
-	next := p.HighWatermark // what the tail lacks came since it was read, or is not committed yet
+	next := p.HighWatermark // later batches arrived since the tail was read, or are not committed yet
 	if last := len(p.Batches) - 1; last >= 0 {
 		next = p.Batches[last].Last + 1
 	}
 	if next < end {
 		if raw, err := held.Read(next, fetchBytes); err == nil { // otherwise it was closed just now
-			p.Batches = append(p.Batches, batchesFrom(next, raw, v.cfg.Text.reader(t.Name, t.id, t.Internal))...)
+			p.Batches = append(p.Batches, batchesFrom(next, raw, v.cfg.Text.formatter(t.Name, t.id, t.Internal))...)
 			p.Batches = slices.Delete(p.Batches, 0, max(len(p.Batches)-maxBatches, 0))
 			settle(p.Batches)
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// A GroupOverview describes a group. /api/overview leaves out Clients and Offsets. In /api/topic, the numbers are for that topic.
+// A GroupOverview describes a group. /api/overview omits Clients and Offsets. In /api/topic, the numbers are for that topic.
 type GroupOverview struct {
 	Name    string `json:"name"`
 	Type    string `json:"type"` // "classic", "consumer" (KIP-848) or "share" (KIP-932)
@@ -40,7 +40,8 @@ type groupPartition struct {
 	Clients []string `json:"clients,omitempty"` // the client ids of the members that have the partition
 }
 
-// shortLags returns the longest lag of each partition that is short enough to consist of markers and aborted records.
+// shortLags returns, for each partition, the longest lag of any group that is at most firstStretch offsets. Such a lag
+// may consist only of markers and aborted records.
 func shortLags(groups []Group, logs map[TopicAndPart]*led) map[*led]int64 {
 	wanted := map[*led]int64{}
 	for _, g := range groups {
@@ -57,8 +58,9 @@ func shortLags(groups []Group, logs map[TopicAndPart]*led) map[*led]int64 {
 	return wanted
 }
 
-// askEnds reads the last offsets of the wanted partitions into their tails. A log that has not grown is not read again.
-func (n *node) askEnds(ctx context.Context, wanted map[*led]int64) error {
+// queryEnds fetches the batches of the last wanted[l] offsets of each partition l that the node leads, and stores them
+// in its tail and Batches. A log that has not grown is not read again.
+func (n *node) queryEnds(ctx context.Context, wanted map[*led]int64) error {
 	for round := range fetchRounds {
 		var behind []*led
 		for _, l := range n.led {
@@ -150,7 +152,8 @@ func (v *survey) partitionsOf(g *Group, logs map[TopicAndPart]*led) []groupParti
 	return all
 }
 
-// measure sets the ends of the log and the lag. Before the call, Lag is what the broker reports for a share group, or -1.
+// measure sets Start, End, Lag, Skipped and Blocked from the partition's log l. On entry, Lag is the broker's figure
+// for a share group, or -1.
 func (p *groupPartition) measure(l *led) {
 	reported := p.Lag
 	p.Lag = -1

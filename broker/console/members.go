@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A Member of a group, and its partitions.
+// A Member is a member of a group, with its partitions.
 type Member struct {
 	ID         string         `json:"id"`
 	ClientID   string         `json:"client"`
@@ -15,10 +15,10 @@ type Member struct {
 	Epoch      int32          `json:"epoch"`    // -1 in classic groups
 	Assignment []TopicAndPart `json:"assignment"`
 
-	// The rest is known of groups of the new protocol (KIP-848).
-	Target   []TopicAndPart `json:"target,omitempty"`    // what it will have when the group is stable
-	GivesUp  []TopicAndPart `json:"gives_up,omitempty"`  // what it still has to give up
-	WaitsFor []Wait         `json:"waits_for,omitempty"` // what it will get once others have given it up
+	// The remaining fields are set only for groups of the new protocol (KIP-848).
+	Target   []TopicAndPart `json:"target,omitempty"`    // its assignment once the group is stable
+	GivesUp  []TopicAndPart `json:"gives_up,omitempty"`  // partitions that it still has to revoke
+	WaitsFor []Wait         `json:"waits_for,omitempty"` // partitions that it gets once others have revoked them
 }
 
 // A Wait names a partition that another member still has.
@@ -27,13 +27,14 @@ type Wait struct {
 	Member string `json:"member"` // its id
 }
 
-// ClassicMembers reads the members of a classic group.
+// ClassicMembers returns the members of a classic group, with their assignments, from a DescribeGroups response.
 func ClassicMembers(described *kmsg.DescribeGroupsResponseGroup) []Member {
 	members := []Member{}
 	for _, m := range described.Members {
 		one := Member{ID: m.MemberID, ClientID: m.ClientID, Protocol: "classic", Epoch: -1, Assignment: []TopicAndPart{}}
 		var assigned kmsg.ConsumerMemberAssignment
-		if described.ProtocolType == "consumer" && assigned.ReadFrom(m.MemberAssignment) == nil { // anything else is the members' own business
+		// other protocol types have opaque assignments
+		if described.ProtocolType == "consumer" && assigned.ReadFrom(m.MemberAssignment) == nil {
 			for _, t := range assigned.Topics {
 				one.Assignment = append(one.Assignment, places(t.Topic, t.Partitions)...)
 			}
@@ -43,7 +44,8 @@ func ClassicMembers(described *kmsg.DescribeGroupsResponseGroup) []Member {
 	return members
 }
 
-// ConsumerMembers reads the members of a group of the new protocol, and who waits for whom.
+// ConsumerMembers returns the sorted members of a KIP-848 group from a ConsumerGroupDescribe response, with the
+// partitions that each must still revoke or is waiting for.
 func ConsumerMembers(described *kmsg.ConsumerGroupDescribeResponseGroup) []Member {
 	members := []Member{}
 	owners := map[TopicAndPart]string{}
@@ -74,7 +76,7 @@ func ConsumerMembers(described *kmsg.ConsumerGroupDescribeResponseGroup) []Membe
 	return members
 }
 
-// ShareMembers reads the members of a share group, which may have the same partitions.
+// ShareMembers returns the sorted members of a share group from a ShareGroupDescribe response. Their assignments may overlap.
 func ShareMembers(described *kmsg.ShareGroupDescribeResponseGroup) []Member {
 	members := []Member{}
 	for _, m := range described.Members {
@@ -90,7 +92,7 @@ func ShareMembers(described *kmsg.ShareGroupDescribeResponseGroup) []Member {
 	return members
 }
 
-// assigned lists partitions in order.
+// assigned returns the partitions of an assignment, sorted by topic and partition.
 func assigned(to kmsg.Assignment) []TopicAndPart {
 	all := []TopicAndPart{}
 	for _, t := range to.TopicPartitions {

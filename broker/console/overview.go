@@ -24,7 +24,7 @@ type Overview struct {
 	AllGroups bool              `json:"all_groups"` // false: some groups may be missing, because of a broker or a permission
 	Registry  string            `json:"registry"`   // "ok", "none" if no schema registry is configured, or "failed"
 	Changes   bool              `json:"changes"`    // the page may change topics, records and offsets
-	Warnings  []string          `json:"warnings"`   // what could not be asked, and why
+	Warnings  []string          `json:"warnings"`   // failed queries, with their errors
 }
 
 // A TopicOverview describes a topic. Only /api/topic returns the fields from Logs on.
@@ -75,7 +75,8 @@ func (s *Server) handleOverview() {
 	s.mux.HandleFunc("GET /api/history", serveJSON(s.history))
 }
 
-// serveJSON returns a handler that responds with the result of get.
+// serveJSON returns a handler that responds with the result of get as JSON. An error becomes 404 for notFound, 400 for
+// badRequest, and otherwise 502.
 func serveJSON(get func(*http.Request) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		result, err := get(r)
@@ -180,7 +181,7 @@ func (s *Server) settings(ctx context.Context, topic string) (all []setting, err
 	request := kmsg.NewPtrDescribeConfigsRequest()
 	resource := protocol.Append(&request.Resources)
 	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeTopic, topic
-	response, err := request.RequestWith(ctx, s.surveyor.anyone())
+	response, err := request.RequestWith(ctx, s.surveyor.anyNode())
 	if err != nil {
 		return nil, err
 	}

@@ -184,23 +184,23 @@ func TestOverviewOfManyTopicsNeedsFewRequests(t *testing.T) {
 		if orders, last := o.Topics[1], o.Topics[101]; orders.Records != 3 || orders.Bytes <= 0 || last.Records != 0 || o.Groups[119].Lag != 2 {
 			t.Errorf("%+v, %+v, %+v", orders, last, o.Groups[119])
 		}
-		asked := requests.Load()
+		req := requests.Load()
 		get(page, "/api/overview")
 		get(page, "/api/group?name=group-7")
-		if again := requests.Load(); asked > 15 || again != asked {
-			t.Errorf("%d requests for the first tab, %d with the second", asked, again)
+		if again := requests.Load(); req > 15 || again != req {
+			t.Errorf("%d requests for the first tab, %d with the second", req, again)
 		}
 		page.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "http://localhost/api/topics", nil))
-		if get(page, "/api/overview"); requests.Load() == asked {
+		if get(page, "/api/overview"); requests.Load() == req {
 			t.Error("the overview is reused after a request that may change the cluster")
 		}
 		settings := fetchJSON[console.TopicOverview](t, page, "/api/topic?name=orders").Settings
 		if settings[0].Name != "retention.ms" || !settings[0].Changed || settings[1].Changed {
 			t.Errorf("%+v", settings[:2])
 		}
-		asked = requests.Load()
+		req = requests.Load()
 		time.Sleep(time.Hour)
-		if requests.Load() != asked {
+		if requests.Load() != req {
 			t.Error("a closed page sends requests")
 		}
 	})

@@ -13,20 +13,20 @@ import (
 )
 
 const (
-	// maxReads is how many readers there may be at the same time.
+	// maxReads limits the number of concurrent readers.
 	maxReads = 8
-	// maxRead is how many records one gets, and readTime how long it reads at most.
+	// maxRead limits the records that a reader gets, and readTime its duration.
 	maxRead, readTime = 1000, 30 * time.Minute
-	// readFetchBytes is the size of a reader's fetches. A larger first batch still comes whole. The client decompresses a whole
-	// response at once, and a kilobyte can hold many megabytes.
+	// readFetchBytes is the size of a reader's fetches. A larger first batch still comes whole. The client decompresses a
+	// whole response in one step, and a kilobyte can hold many megabytes.
 	readFetchBytes = 1 << 10
 	// maxReadBatch is the size of the largest batch that a reader decompresses.
 	maxReadBatch = 16 << 20
-	// memberTime is how often a member of a group tells the broker that it is there, and what it has read.
+	// memberTime is the heartbeat and auto-commit interval of a reader in a group.
 	memberTime = 300 * time.Millisecond
 )
 
-// A ReadRecord is one that a reader got.
+// A ReadRecord is a record that GET /api/records has consumed.
 type ReadRecord struct {
 	Partition int32 `json:"partition"`
 	Record
@@ -36,7 +36,8 @@ var isolations = map[string]kgo.IsolationLevel{"": kgo.ReadUncommitted(), "read_
 
 var starts = map[string]kgo.Offset{"": kgo.NewOffset().AtStart(), "beginning": kgo.NewOffset().AtStart(), "end": kgo.NewOffset().AtEnd()}
 
-// serveRead reads a topic until the page leaves, and tells each record as it comes.
+// serveRead handles GET /api/records. It consumes a topic and streams each record as a server-sent event, until the
+// client disconnects or a limit is reached.
 func (c *clients) serveRead(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
 	isolation, known := isolations[query.Get("isolation")]
@@ -63,10 +64,11 @@ func (c *clients) serveRead(w http.ResponseWriter, r *http.Request) {
 	defer done()
 	options := []kgo.Opt{
 		kgo.ClientID(cmp.Or(query.Get("client"), consumerID)), kgo.ConsumeTopics(query.Get("topic")), kgo.ConsumeResetOffset(from),
-		kgo.FetchIsolationLevel(isolation), kgo.FetchMaxWait(time.Second), kgo.MetadataMaxAge(time.Second), // it finds a topic that comes later
+		// to find a topic that is created later
+		kgo.FetchIsolationLevel(isolation), kgo.FetchMaxWait(time.Second), kgo.MetadataMaxAge(time.Second),
 		kgo.FetchMaxBytes(readFetchBytes), kgo.MaxDecompressBatchBytes(maxReadBatch),
 	}
-	if group := query.Get("group"); group != "" { // somebody looks on, so it commits and learns of new members at once
+	if group := query.Get("group"); group != "" { // a user is watching, so it commits and notices new members quickly
 		options = append(options, kgo.ConsumerGroup(group), kgo.HeartbeatInterval(memberTime), kgo.AutoCommitInterval(memberTime))
 	}
 	client, err := c.newClient(options...)
@@ -75,23 +77,23 @@ func (c *clients) serveRead(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer client.Close()
-	tell := beginStream(w)
-	if why := read(ctx, client, c.text.forClient(query.Get("topic")), tell); why != nil {
-		_ = tell(map[string]string{"ended": why.Error()}) // the reader has gone if this fails
+	emit := beginStream(w)
+	if why := read(ctx, client, c.text.forClient(query.Get("topic")), emit); why != nil {
+		_ = emit(map[string]string{"ended": why.Error()}) // the client has gone if this fails
 	}
 }
 
-// beginStream begins server-sent events, and returns what sends one.
-func beginStream(w http.ResponseWriter) (tell func(any) error) {
+// beginStream starts a response of server-sent events, and returns a function that sends a value as one JSON event.
+func beginStream(w http.ResponseWriter) (emit func(any) error) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	control := http.NewResponseController(w)
-	_ = control.Flush() // the page learns that it reads
+	_ = control.Flush() // signals to the page that the stream is open
 	return func(what any) error {
 		line, err := json.Marshal(what)
 		if err != nil {
 			return err
 		}
-		_ = control.SetWriteDeadline(time.Now().Add(writeTime)) // where there is none, the reader's end ends it
+		_ = control.SetWriteDeadline(time.Now().Add(writeTime)) // if unsupported, a disconnect ends the write
 		if _, err := fmt.Fprintf(w, "data: %s\n\n", line); err != nil {
 			return err
 		}
@@ -101,7 +103,8 @@ func beginStream(w http.ResponseWriter) (tell func(any) error) {
 
 var errReadingEnded = errors.New("this reader has ended: start another")
 
-// readError adds the limit to the error for a batch that is too large.
+// readError replaces the error for a batch that is too large to decompress with one that names the limit. It returns
+// other errors unchanged.
 func readError(err error) error {
 	if errors.As(err, new(*kgo.ErrDecompressTooLarge)) {
 		return fmt.Errorf("a batch is larger than the page's limit of %d MiB after decompression; use oncelog consume", maxReadBatch>>20)
@@ -109,25 +112,26 @@ func readError(err error) error {
 	return err
 }
 
-func readRecordOf(r *kgo.Record, show reader) ReadRecord {
+func readRecordOf(r *kgo.Record, show formatter) ReadRecord {
 	return ReadRecord{r.Partition, Record{r.Offset, show(true, r.Key), show(false, r.Value)}}
 }
 
-// read tells records until there is a reason to end.
-func read(ctx context.Context, client *kgo.Client, show reader, tell func(any) error) error {
+// read polls client and passes each record, formatted by show, to emit. It always returns an error with the reason for
+// its end: ctx ended, a fetch or emit failed, or maxRead records were read.
+func read(ctx context.Context, client *kgo.Client, show formatter, emit func(any) error) error {
 	for got := 0; got < maxRead; {
 		fetches := client.PollRecords(ctx, maxRead-got)
 		if ctx.Err() != nil {
 			return errReadingEnded
 		}
 		for _, r := range fetches.Records() {
-			if err := tell(readRecordOf(r, show)); err != nil {
+			if err := emit(readRecordOf(r, show)); err != nil {
 				return err
 			}
 			got++
 		}
 		for _, failed := range fetches.Errors() {
-			return readError(failed.Err) // what may pass is not among them: the client tries again
+			return readError(failed.Err) // never a transient error, which the client retries
 		}
 	}
 	return fmt.Errorf("this reader ends after %d records: read from the end to see new ones", maxRead)

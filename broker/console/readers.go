@@ -8,7 +8,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// A Reader is a consumer's connection that reads a partition from one broker. Readers are known only in clusters with racks.
+// A Reader is a consumer's connection that reads a partition from one broker. Readers are tracked only in clusters with racks.
 type Reader struct {
 	Client     string `json:"client"`
 	Rack       string `json:"rack"` // the consumer's; empty if it has none
@@ -16,7 +16,7 @@ type Reader struct {
 	Connection int64  `json:"connection"`
 }
 
-// maxPartitionReaders is how many readers of a partition a State lists.
+// maxPartitionReaders limits the readers of a partition that a State lists.
 const maxPartitionReaders = 20
 
 type readerKey struct {
@@ -25,14 +25,14 @@ type readerKey struct {
 	connection int64
 }
 
-// readers finds out from the events which consumers read from which broker. The zero value is ready.
+// readers derives from the events which consumers read from which broker. The zero value is ready to use.
 type readers struct {
 	after   uint64 // the newest event that it has seen
 	reading map[readerKey]Reader
 }
 
-// update applies the events since the last call. If the ring has dropped some of them, it begins again with those that are kept:
-// a reader that is missing is better than one that has left.
+// update applies the ring's events since the last call to the set of readers. If the ring has dropped some, it rebuilds
+// the set from the remaining ones: a missing reader is better than a stale one.
 func (r *readers) update(ring *event.Ring) {
 	buffer, last := make([]event.Event, burst), ring.Last()
 	if _, dropped := ring.Read(r.after, nil); dropped > 0 || r.reading == nil {
@@ -60,7 +60,7 @@ func (r *readers) apply(e *event.Event) {
 	}
 }
 
-// addTo lists the readers of each partition of a State.
+// addTo sets the sorted Readers of each partition in s, up to maxPartitionReaders.
 func (r *readers) addTo(s *State) {
 	byPartition := map[TopicAndPart][]Reader{}
 	for key, reader := range r.reading {

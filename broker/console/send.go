@@ -16,22 +16,22 @@ import (
 )
 
 const (
-	// maxSend bounds a POST of records, and maxCount how many records it asks for.
+	// maxSend limits the body of a POST of records, and maxCount the number of records that it requests.
 	maxSend, maxCount = 64 << 10, 100
-	// maxSends is how many POSTs may wait for brokers at the same time.
+	// maxSends limits the number of concurrent POSTs.
 	maxSends = 16
-	// maxSendingBytes is the size of their records together. Further requests wait.
+	// maxSendingBytes limits the total size of their records. Further requests wait.
 	maxSendingBytes = 16 << 20
-	// deliveryTime is how long a record may take, as in Kafka's producer (delivery.timeout.ms).
+	// deliveryTime is the delivery timeout of a record, as in Kafka's producer (delivery.timeout.ms).
 	deliveryTime = 2 * time.Minute
 )
 
-// A Send asks for records to be sent. Its zero values are not its defaults: see newSend.
+// A Send is a request to produce records. Its defaults are not its zero values: see newSend.
 type Send struct {
 	Topic      string  `json:"topic"`
-	Partition  int32   `json:"partition"` // -1: the client chooses, by the key if there is one
+	Partition  int32   `json:"partition"` // -1 lets the client choose, by the key if there is one
 	Key        *string `json:"key"`
-	Value      string  `json:"value"` // in both, {n} is the number of the record, which counts up
+	Value      string  `json:"value"` // in key and value, {n} is replaced by a running record number
 	Count      int     `json:"count"`
 	Idempotent bool    `json:"idempotent"`
 	Acks       string  `json:"acks"` // "all", "1" or "0"
@@ -41,25 +41,25 @@ type Send struct {
 
 func newSend() Send { return Send{Partition: -1, Count: 1, Idempotent: true, Acks: "all"} }
 
-// A Sent says what the client was told.
+// A Sent is the response to a Send: the results that the producer received.
 type Sent struct {
 	Records []SentRecord `json:"records"`
 	// Transaction is "open", "committed" or "aborted"; "" without one, or if it could not be ended.
 	Transaction string `json:"transaction,omitempty"`
 	Error       string `json:"error,omitempty"` // why the transaction could not be ended
 
-	outdated bool // the client sent to a topic that was deleted, and nothing else was lost by it
+	outdated bool // the client used stale metadata of a deleted topic, and a retry loses nothing
 }
 
 // A SentRecord has an offset or an error, and with acks=0 neither.
 type SentRecord struct {
 	Value     string `json:"value"`
 	Partition int32  `json:"partition"`
-	Offset    int64  `json:"offset"` // -1: it is not known
+	Offset    int64  `json:"offset"` // -1 if it is unknown
 	Error     string `json:"error,omitempty"`
 }
 
-// check says what is wrong with a request, before anything is sent.
+// check validates the request, and returns an error that describes the first problem.
 func (s *Send) check() error {
 	_, known := acks[s.Acks]
 	switch {
@@ -81,7 +81,7 @@ func (s *Send) check() error {
 	return nil
 }
 
-// records are those to send. number counts them.
+// records builds the s.Count records to produce. For each, it calls number for the value that replaces {n}.
 func (s *Send) records(number func() uint64) []*kgo.Record {
 	records := make([]*kgo.Record, s.Count)
 	for i := range records {
@@ -94,43 +94,43 @@ func (s *Send) records(number func() uint64) []*kgo.Record {
 	return records
 }
 
-// serveSend sends records and answers what the client was told.
+// serveSend handles POST /api/records. It produces the records that the body describes, and responds with their offsets or errors.
 func (c *clients) serveSend(w http.ResponseWriter, r *http.Request) {
-	asked := newSend()
+	req := newSend()
 	decoder := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxSend))
 	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&asked); err != nil {
+	if err := decoder.Decode(&req); err != nil {
 		fail(w, http.StatusBadRequest, fmt.Sprintf("the body must be JSON of at most %d bytes, such as {\"topic\": \"orders\", \"value\": \"order-1\"}: %v", maxSend, err))
 		return
 	}
-	if err := asked.check(); err != nil {
+	if err := req.check(); err != nil {
 		fail(w, http.StatusBadRequest, err.Error())
 		return
 	}
-	c.serveSent(w, r, func(ctx context.Context) (Sent, error) { return c.send(ctx, &asked) })
+	c.serveSent(w, r, func(ctx context.Context) (Sent, error) { return c.send(ctx, &req) })
 }
 
-// send sends the records that are asked for. A producer that remembers a topic that was
-// deleted makes room for another.
-func (c *clients) send(ctx context.Context, asked *Send) (Sent, error) {
-	size := int64(asked.Count * len(asked.Value))
-	if asked.Key != nil {
-		size += int64(asked.Count * len(*asked.Key))
+// send produces the requested records, in a transaction if req specifies one, and returns the results. If the cached
+// producer has stale metadata of a deleted topic, send replaces it and retries once.
+func (c *clients) send(ctx context.Context, req *Send) (Sent, error) {
+	size := int64(req.Count * len(req.Value))
+	if req.Key != nil {
+		size += int64(req.Count * len(*req.Key))
 	}
 	size = min(size, maxSendingBytes)
 	if err := c.sendingBytes.Acquire(ctx, size); err != nil {
 		return Sent{}, fmt.Errorf("wait for other large requests: %w", err)
 	}
 	defer c.sendingBytes.Release(size)
-	records := asked.records(func() uint64 { return c.sent.Add(1) })
+	records := req.records(func() uint64 { return c.sent.Add(1) })
 	for again := false; ; again = true {
-		p, err := c.producer(producerKind{asked.Acks, asked.Idempotent, asked.Transaction != ""})
+		p, err := c.producer(producerKind{req.Acks, req.Idempotent, req.Transaction != ""})
 		if err != nil {
 			return Sent{}, err
 		}
 		var sent Sent
-		if asked.Transaction != "" {
-			sent, err = p.sendInTransaction(ctx, records, asked.Transaction)
+		if req.Transaction != "" {
+			sent, err = p.sendInTransaction(ctx, records, req.Transaction)
 		} else {
 			sent.Records, sent.outdated = p.send(ctx, records)
 		}
@@ -139,7 +139,7 @@ func (c *clients) send(ctx context.Context, asked *Send) (Sent, error) {
 		}
 		p.drop()
 		for _, r := range records {
-			r.Partition = asked.Partition // the client had chosen one
+			r.Partition = req.Partition // the client had chosen one
 		}
 	}
 }
@@ -160,7 +160,8 @@ func (c *clients) serveEnd(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// serveSent answers what send comes to, unless too many wait already.
+// serveSent calls send with a timeout and responds with its result as JSON, or with 409 if it fails. It responds with
+// 429 if too many sends are pending.
 func (c *clients) serveSent(w http.ResponseWriter, r *http.Request, send func(context.Context) (Sent, error)) {
 	ctx, done, err := c.begin(r, c.sending, deliveryTime)
 	if err != nil {
@@ -174,12 +175,12 @@ func (c *clients) serveSent(w http.ResponseWriter, r *http.Request, send func(co
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(sent) // the reader has gone if this fails
+	_ = json.NewEncoder(w).Encode(sent) // the client has gone if this fails
 }
 
-// send waits until the client has been told of each record. When ctx ends first, the
-// client is closed: there is no other way to take back what it has begun to send. outdated
-// says that the brokers do not know the topic that the client remembers.
+// send produces the records and waits for the result of each. If ctx ends first, it closes the client, which is the
+// only way to cancel records in flight. outdated reports that all records failed because the brokers do not know the
+// topic, so the client's metadata may be stale.
 func (p *producer) send(ctx context.Context, records []*kgo.Record) (sent []SentRecord, outdated bool) {
 	done := make(chan kgo.ProduceResults, 1)
 	go func() { done <- p.client.ProduceSync(ctx, records...) }()
@@ -190,7 +191,7 @@ func (p *producer) send(ctx context.Context, records []*kgo.Record) (sent []Sent
 		p.drop()
 		results = <-done
 	}
-	byRecord := map[*kgo.Record]error{} // results come in the order of answers
+	byRecord := map[*kgo.Record]error{} // results come in the order of the responses
 	for _, result := range results {
 		byRecord[result.Record] = result.Err
 	}
@@ -210,8 +211,8 @@ func (p *producer) send(ctx context.Context, records []*kgo.Record) (sent []Sent
 	return sent, unknown > 0 && unknown == len(records)
 }
 
-// sendInTransaction begins a transaction if none is open, sends records, and ends it if
-// it is to end, or if a record failed.
+// sendInTransaction produces records in the open transaction, which it begins if necessary. It then commits, aborts or
+// leaves it open, as end specifies. If a record failed, it always aborts.
 func (p *producer) sendInTransaction(ctx context.Context, records []*kgo.Record, end string) (sent Sent, err error) {
 	if err := p.txnMu.LockContext(ctx); err != nil {
 		return Sent{}, errors.New("the transaction still waits for an answer to an earlier request: try again later")
@@ -230,16 +231,16 @@ func (p *producer) sendInTransaction(ctx context.Context, records []*kgo.Record,
 	}
 	sent.Transaction = "open"
 	sent.Records, sent.outdated = p.send(ctx, records)
-	sent.outdated = sent.outdated && begins // else another one would lose what the transaction holds
+	sent.outdated = sent.outdated && begins // otherwise a new producer would lose the transaction's earlier records
 	if slices.ContainsFunc(sent.Records, func(r SentRecord) bool { return r.Error != "" }) {
-		end = "abort" // else the transaction would be there in part
+		end = "abort" // a partial transaction must not commit
 	}
 	if end == "open" {
 		return sent, nil
 	}
 	p.open = false
 	if err := p.client.EndTransaction(ctx, kgo.TransactionEndTry(end == "commit")); err != nil {
-		p.drop() // the next one begins with a new epoch, which aborts what is left of this one
+		p.drop() // the next producer gets a new epoch, which aborts this transaction
 		sent.Transaction, sent.Error = "", fmt.Sprintf("the broker did not %s the transaction: %s", end, explain(err, nil))
 		return sent, nil
 	}
@@ -247,7 +248,8 @@ func (p *producer) sendInTransaction(ctx context.Context, records []*kgo.Record,
 	return sent, nil
 }
 
-// explain says in words what a client was told, and what to do.
+// explain returns a message for the user about a produce or transaction error, with advice where possible. r is the
+// failed record, or nil.
 func explain(err error, r *kgo.Record) string {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.Is(err, kgo.ErrClientClosed):

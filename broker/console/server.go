@@ -17,69 +17,70 @@ import (
 	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
-// A Config says what a Server shows.
+// A Config configures a Server.
 type Config struct {
-	// Client says how the cluster is reached: at least kgo.SeedBrokers.
+	// Client holds the options for connecting to the cluster: at least kgo.SeedBrokers.
 	Client []kgo.Opt
-	// Software names the broker. Empty: what its ApiVersions look like.
+	// Software is the name of the broker software. If empty, it is guessed from ApiVersions.
 	Software string
-	// Command is what people type to run oncelog, such as bin/oncelog. Empty: oncelog.
+	// Command is the command that users type to run oncelog, such as bin/oncelog. The default is oncelog.
 	Command string
-	// Events holds what happens. nil: it is not known, and pages ask for the State now and then.
+	// Events holds the cluster's events. If it is nil, pages poll the State instead.
 	Events *event.Ring
-	// Begin is called once, before the first question is answered: who must fetch what the
-	// page shows need not do so while nobody looks. nil: there is nothing to begin.
+	// Begin, if not nil, is called once, before the first request is served. It lets the caller postpone collecting data
+	// until the page is used.
 	Begin func()
-	// Notes are told in the State's warnings.
+	// Notes are included in the State's warnings.
 	Notes []string
-	// Consoles are the URLs of the consoles that brokers in other processes have, by node id.
+	// Consoles holds the console URLs of brokers in other processes, by node ID.
 	Consoles map[int32]string
-	// Inside looks into the brokers of this process. nil: only what clients are told is known.
+	// Inside provides the internal state of the brokers in this process. If it is nil, the page shows only what Kafka's
+	// protocol exposes.
 	Inside Inside
-	// Faults serves /api/faults, /api/hits and /api/monitor. nil: there are no faults here.
+	// Faults serves /api/faults, /api/hits and /api/monitor. If it is nil, faults are unavailable.
 	Faults http.Handler
-	// Demos serves /api/demos and what is below. nil: there are none.
+	// Demos serves /api/demos and the paths below it. If it is nil, demos are unavailable.
 	Demos http.Handler
-	// Records says how clients reach the cluster, such as through a proxy: those by which
-	// /api/records sends and reads. nil: there are none.
+	// Records holds the connection options, such as a proxy's address, for the clients with which /api/records produces
+	// and consumes. If it is nil, that route is unavailable.
 	Records []kgo.Opt
-	// Text makes text of keys and values that have a schema. nil: they are shown as they are.
+	// Text decodes keys and values that have a schema. If it is nil, they are shown unchanged.
 	Text Text
-	// Decode decodes keys and values for /api/find and /api/record. nil: there is no schema registry.
+	// Decode decodes keys and values for /api/find and /api/record. It is nil if there is no schema registry.
 	Decode logread.Decoder
-	// Why serves /api/why. nil: the page says what it knows itself.
+	// Why serves /api/why. If it is nil, the page shows only its built-in explanations.
 	Why http.Handler
-	// History returns the response of /api/history for a record of a topic, without looking for its copies unless copies is true.
-	// It returns nil and no error if the record does not exist. nil: the route is not served.
+	// History returns the response of /api/history for a record of a topic, without looking for its copies unless copies
+	// is true. It returns nil and no error if the record does not exist. If History is nil, the route is not served.
 	History func(ctx context.Context, topic *TopicOverview, partition int32, offset int64, copies bool) (any, error)
-	// Registry sends a GET request to the schema registry and decodes its JSON. The path is escaped. nil: there is no registry.
+	// Registry sends a GET request to the schema registry and decodes its JSON. The path is escaped. Registry is nil if
+	// there is no registry.
 	Registry func(ctx context.Context, path string, into any) error
-	// Wait serves what is below /api/wait. nil: nobody can wait here.
+	// Wait serves the paths below /api/wait. If it is nil, they are unavailable.
 	Wait http.Handler
-	// Reset serves /api/reset. nil: the brokers cannot be reset.
+	// Reset serves /api/reset. If it is nil, the brokers cannot be reset.
 	Reset http.Handler
-	// Clock serves /api/clock. nil: the clock of the brokers cannot be moved.
+	// Clock serves /api/clock. If it is nil, the brokers' clock cannot be moved.
 	Clock http.Handler
-	// Commands serves /api/cluster. nil: nobody can kill or pause the brokers there.
+	// Commands serves /api/cluster. If it is nil, the brokers cannot be killed or paused there.
 	Commands http.Handler
-	// Changes serves the routes that empty and delete topics, send one record and move groups. nil: the page only reads.
+	// Changes serves the routes that empty and delete topics, send one record and move groups. If it is nil, they are unavailable.
 	Changes http.Handler
-	// Fixture serves /api/fixture. nil: records cannot be copied as a fixture.
+	// Fixture serves /api/fixture. If it is nil, records cannot be copied as a fixture.
 	Fixture http.Handler
-	// Token is asked for with each request. Empty: none, which is for loopback alone.
+	// Token is required with each request. If it is empty, none is required, which is safe only on loopback.
 	Token string
 }
 
-// A Server serves the page and what is behind it. It asks the cluster only when
-// somebody asks it, and closes its connections soon after.
+// A Server serves the page and its API. It queries the cluster only on demand, and closes its connections when it is idle.
 //
-// Whoever holds turn asks the cluster; view belongs to it.
+// Only the goroutine that holds viewMu queries the cluster.
 type Server struct {
 	cfg     Config
 	mux     *http.ServeMux
 	begin   func()        // Config.Begin, once
-	readers chan struct{} // one element for each reader of events
-	clients *clients      // nil: Config.Records is
+	readers chan struct{} // a semaphore for event streams
+	clients *clients      // nil if Config.Records is nil
 	ctx     context.Context
 	cancel  context.CancelFunc
 	finder  *finder
@@ -87,31 +88,31 @@ type Server struct {
 	viewMu iomutex.Mutex // held while the cluster is queried; guards view
 	view   *view
 	idle   *time.Timer
-	newest atomic.Pointer[answer]
+	newest atomic.Pointer[cachedState]
 
 	surveyor *surveyor     // guarded by viewMu, like view
 	changes  atomic.Uint64 // counts the requests that may have changed the cluster
 }
 
-// An answer is a State as it is sent.
-type answer struct {
+// A cachedState is a State encoded as JSON, with its time.
+type cachedState struct {
 	at   time.Time
 	json []byte
 }
 
-// ClientID is what the page is called by the brokers that it asks.
+// ClientID is the client ID with which the console queries the brokers.
 const ClientID = "oncelog-console"
 
 const (
-	// freshness is how long an answer serves all readers.
+	// freshness is how long a cached State is reused.
 	freshness = 200 * time.Millisecond
-	// patience bounds how long the cluster may take for all questions.
-	patience = 5 * time.Second
-	// idleTime is how long connections and the memory of the logs' ends outlive the last question.
+	// queryTimeout limits the total time of the queries for one State.
+	queryTimeout = 5 * time.Second
+	// idleTime is how long connections and cached log tails are kept after the last query.
 	idleTime = 30 * time.Second
 )
 
-// New makes a Server. It connects to nothing yet.
+// New returns a Server. It opens no connections yet.
 func New(cfg Config) *Server {
 	s := &Server{cfg: cfg, mux: http.NewServeMux(), readers: make(chan struct{}, maxReaders), viewMu: iomutex.New()}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
@@ -162,7 +163,7 @@ const noReset = "a reset is not allowed here, because it deletes all topics: use
 const noClock = "the clock cannot be moved here, because records and offsets expire by it: " +
 	"use a broker of oncelog dev, or start the broker with --set oncelog.reset.enable=true"
 
-// orNone is the handler, or one that says why there is none.
+// orNone returns h or, if h is nil, a handler that responds with 404 and the message why.
 func orNone(h http.Handler, why string) http.Handler {
 	if h != nil {
 		return h
@@ -170,7 +171,7 @@ func orNone(h http.Handler, why string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fail(w, http.StatusNotFound, why) })
 }
 
-// ServeHTTP answers whom guard lets in.
+// ServeHTTP serves the page and the API, after checking the request's host, origin and token.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	protect(w.Header())
 	if s.guard(w, r) {
@@ -182,7 +183,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// Close ends readers of events and closes the connections to the cluster.
+// Close ends all event streams and closes the connections to the cluster.
 func (s *Server) Close() {
 	s.cancel()
 	if s.clients != nil {
@@ -199,10 +200,10 @@ func (s *Server) serveState(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
-	_, _ = w.Write(state) // the reader has gone if this fails
+	_, _ = w.Write(state) // the client has gone if this fails
 }
 
-// State is what GET /api/state answers.
+// State returns the current state of the cluster, as GET /api/state does. It may be up to 200 ms old.
 func (s *Server) State(ctx context.Context) (*State, error) {
 	text, err := s.state(ctx)
 	if err != nil {
@@ -212,7 +213,7 @@ func (s *Server) State(ctx context.Context) (*State, error) {
 	return state, json.Unmarshal(text, state)
 }
 
-// state is a State of the last moment, as JSON. One reader asks for all that wait.
+// state returns a recent State as JSON, from the cache or by querying the cluster. Concurrent callers share one query.
 func (s *Server) state(ctx context.Context) ([]byte, error) {
 	if known := s.fresh(); known != nil {
 		return known, nil
@@ -222,9 +223,9 @@ func (s *Server) state(ctx context.Context) ([]byte, error) {
 	}
 	defer s.viewMu.Unlock()
 	if known := s.fresh(); known != nil {
-		return known, nil // somebody asked while this reader waited
+		return known, nil // another caller refreshed it while this one waited
 	}
-	return s.ask()
+	return s.refresh()
 }
 
 // lockView locks s.viewMu, unless ctx ends or the server is closed first. After success, the caller must unlock it.
@@ -239,7 +240,7 @@ func (s *Server) lockView(ctx context.Context) error {
 	}
 }
 
-// fresh is the newest answer, nil when it is too old.
+// fresh returns the cached State as JSON, or nil if there is none or it is older than freshness.
 func (s *Server) fresh() []byte {
 	if known := s.newest.Load(); known != nil && time.Since(known.at) < freshness {
 		return known.json
@@ -247,10 +248,10 @@ func (s *Server) fresh() []byte {
 	return nil
 }
 
-// ask asks the cluster, for whoever has the turn. It outlives the reader that
-// began it: others may wait for the same.
-func (s *Server) ask() ([]byte, error) {
-	ctx, cancel := context.WithTimeout(s.ctx, patience)
+// refresh queries the cluster, and caches and returns the State as JSON. The caller must hold viewMu. The query uses
+// the server's context, not a request's, because other requests may wait for it.
+func (s *Server) refresh() ([]byte, error) {
+	ctx, cancel := context.WithTimeout(s.ctx, queryTimeout)
 	defer cancel()
 	if err := s.connect(); err != nil {
 		return nil, err
@@ -263,29 +264,29 @@ func (s *Server) ask() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.newest.Store(&answer{time.Now(), text})
+	s.newest.Store(&cachedState{time.Now(), text})
 	return text, nil
 }
 
-// connect creates the view if there is none, and restarts the idle timer. The caller must hold the turn.
+// connect creates the view if there is none, and restarts the idle timer. The caller must hold viewMu.
 func (s *Server) connect() error {
 	if s.view == nil {
 		client, err := kgo.NewClient(append([]kgo.Opt{
-			kgo.ClientID(ClientID), kgo.DialTimeout(time.Second), kgo.RequestTimeoutOverhead(time.Second), kgo.RetryTimeout(patience),
+			kgo.ClientID(ClientID), kgo.DialTimeout(time.Second), kgo.RequestTimeoutOverhead(time.Second), kgo.RetryTimeout(queryTimeout),
 			kgo.DisableClientMetrics(),
 		}, s.cfg.Client...)...)
 		if err != nil {
 			return err
 		}
 		s.view = newView(client, &s.cfg)
-		s.idle = time.AfterFunc(idleTime, s.rest)
+		s.idle = time.AfterFunc(idleTime, s.closeIdle)
 	}
 	s.idle.Reset(idleTime)
 	return nil
 }
 
-// rest forgets the cluster once nobody has asked for a while.
-func (s *Server) rest() {
+// closeIdle closes the connections and drops the cached state when the idle timer fires, unless a query is running.
+func (s *Server) closeIdle() {
 	if !s.viewMu.TryLock() {
 		return // a query is running, and has reset the timer
 	}
@@ -303,9 +304,9 @@ func (s *Server) forget() {
 	s.newest.Store(nil)
 }
 
-// fail answers an error as JSON.
+// fail responds with the status code and the JSON body {"error": why}.
 func fail(w http.ResponseWriter, code int, why string) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
-	_ = json.NewEncoder(w).Encode(map[string]string{"error": why}) // the reader has gone if this fails
+	_ = json.NewEncoder(w).Encode(map[string]string{"error": why}) // the client has gone if this fails
 }

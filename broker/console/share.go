@@ -14,24 +14,24 @@ import (
 // shareType is the type of share groups, as ListGroups names it.
 const shareType = "share"
 
-// What a State tells of the records in share groups, at most.
+// Limits on the share group deliveries in a State.
 const (
 	maxDelivered = 50   // ranges of a partition in a group
-	allDelivered = 1000 // ranges of all
+	allDelivered = 1000 // ranges in total
 )
 
-// askShare asks for the members of share groups, and how far the groups have come.
-func (n *node) askShare(ctx context.Context, ids []string) error {
+// queryShare describes the share groups ids, and stores their members and start offsets in n.groups.
+func (n *node) queryShare(ctx context.Context, ids []string) error {
 	if len(ids) == 0 {
 		return nil
 	}
 	request := kmsg.NewPtrShareGroupDescribeRequest()
 	request.GroupIDs = ids
-	answer, err := request.RequestWith(ctx, n)
+	response, err := request.RequestWith(ctx, n)
 	if err != nil {
 		return err
 	}
-	for _, described := range answer.Groups {
+	for _, described := range response.Groups {
 		g := n.group(described.GroupID)
 		if described.ErrorCode != 0 {
 			continue // gone since it was listed
@@ -40,20 +40,21 @@ func (n *node) askShare(ctx context.Context, ids []string) error {
 		g.Members = ShareMembers(&described)
 		g.described = true
 	}
-	return n.askShareOffsets(ctx, ids)
+	return n.queryShareOffsets(ctx, ids)
 }
 
-// askShareOffsets asks up to where share groups are done with their partitions.
-func (n *node) askShareOffsets(ctx context.Context, ids []string) error {
+// queryShareOffsets sends DescribeShareGroupOffsets for the groups ids, and stores the start offset and lag of each
+// partition in n.groups.
+func (n *node) queryShareOffsets(ctx context.Context, ids []string) error {
 	request := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
 	for _, id := range ids {
 		protocol.Append(&request.Groups).GroupID = id // and no topics, which means all
 	}
-	answer, err := request.RequestWith(ctx, n)
+	response, err := request.RequestWith(ctx, n)
 	if err != nil {
 		return err
 	}
-	for _, of := range answer.Groups {
+	for _, of := range response.Groups {
 		g := n.group(of.GroupID)
 		g.fetched, g.code = true, of.ErrorCode
 		for _, t := range of.Topics {
@@ -70,23 +71,24 @@ func (n *node) askShareOffsets(ctx context.Context, ids []string) error {
 	return nil
 }
 
-// leaveOutUnbegun removes the partitions of which a share group has done nothing yet, as far as is known.
-func (s *State) leaveOutUnbegun() {
+// dropUnstarted removes the group offsets that are negative, which belong to partitions that a share group has not
+// started to consume.
+func (s *State) dropUnstarted() {
 	for i := range s.Groups {
 		g := &s.Groups[i]
 		g.Offsets = slices.DeleteFunc(g.Offsets, func(o Offset) bool { return o.Committed < 0 })
 	}
 }
 
-// lookAtShares adds what the leaders know of the records in share groups.
-func (v *view) lookAtShares(s *State) {
+// addShareDeliveries adds to the offsets of each share group in s the delivery states from the partition leaders in this process.
+func (v *view) addShareDeliveries(s *State) {
 	partitions := map[TopicAndPart]*Partition{}
 	for _, t := range s.Topics {
 		for i := range t.Partitions {
 			partitions[TopicAndPart{t.Name, t.Partitions[i].Partition}] = &t.Partitions[i]
 		}
 	}
-	room := allDelivered
+	remaining := allDelivered
 	for _, g := range s.Groups {
 		for i := range g.Offsets {
 			o := &g.Offsets[i]
@@ -95,15 +97,16 @@ func (v *view) lookAtShares(s *State) {
 				continue
 			}
 			if held := v.cfg.Inside.Replica(p.Leader, o.Topic, o.Partition); held != nil {
-				o.look(held, g.ID, p.HighWatermark, min(room, maxDelivered))
-				room -= len(o.Records)
+				o.setDeliveries(held, g.ID, p.HighWatermark, min(remaining, maxDelivered))
+				remaining -= len(o.Records)
 			}
 		}
 	}
 }
 
-// look fills in what a leader knows, if it delivers to the group.
-func (o *Offset) look(leader Copy, group string, highWatermark int64, most int) {
+// setDeliveries sets the start offset, the lag and up to limit delivered ranges of a share group from the partition's
+// leader. It does nothing if the leader has no state for the group.
+func (o *Offset) setDeliveries(leader Copy, group string, highWatermark int64, limit int) {
 	records := []Delivered{}
 	more := 0
 	done := int64(0)
@@ -111,7 +114,7 @@ func (o *Offset) look(leader Copy, group string, highWatermark int64, most int) 
 		if state == "acknowledged" || state == "archived" {
 			done += last - first + 1
 		}
-		if len(records) == most {
+		if len(records) == limit {
 			more++
 			return
 		}

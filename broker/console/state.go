@@ -1,22 +1,21 @@
 package console
 
-// A State is a cluster at one moment. Lists are sorted by what names their
-// elements. Numbers that are not known are -1.
+// A State is a snapshot of a cluster. Lists are sorted by the names or IDs of their elements. Unknown numbers are -1.
 type State struct {
-	Event        uint64        `json:"event"` // the newest event that it may reflect; events behind it come on top
+	Event        uint64        `json:"event"` // the newest event that it may reflect; later events apply on top of it
 	At           string        `json:"at"`    // RFC 3339
 	ClusterID    string        `json:"cluster_id"`
-	Software     string        `json:"software"`  // what the broker says that it is, or looks like
-	Command      string        `json:"command"`   // what people type to run oncelog
+	Software     string        `json:"software"`  // the broker software, as configured or guessed
+	Command      string        `json:"command"`   // the command that users type to run oncelog
 	ReadOnly     bool          `json:"read_only"` // no faults, no demos
 	Faults       bool          `json:"faults"`    // /api/faults takes rules
 	Records      bool          `json:"records"`   // /api/records sends and reads
-	Live         bool          `json:"live"`      // /api/events tells what happens; otherwise ask for the State again
+	Live         bool          `json:"live"`      // /api/events streams events; otherwise poll the State
 	Nodes        []Node        `json:"nodes"`
 	Topics       []Topic       `json:"topics"`
 	Transactions []Transaction `json:"transactions"`
 	Groups       []Group       `json:"groups"`
-	Warnings     []string      `json:"warnings,omitempty"` // what could not be asked, and why
+	Warnings     []string      `json:"warnings,omitempty"` // failed queries, with their errors
 }
 
 // A Node is one broker.
@@ -30,8 +29,8 @@ type Node struct {
 	Console string `json:"console,omitempty"`
 }
 
-// A Topic has partitions in their order. Of an internal one only those are listed
-// that hold something, and their batches are without records.
+// A Topic lists its partitions in order. For an internal topic, only non-empty partitions are listed, and their batches
+// have no records.
 type Topic struct {
 	Name       string      `json:"name"`
 	Internal   bool        `json:"internal"`
@@ -40,7 +39,7 @@ type Topic struct {
 	id [16]byte
 }
 
-// A Partition is what its leader says, with the newest batches of its log.
+// A Partition is the state of a partition according to its leader, with the newest batches of its log.
 type Partition struct {
 	Partition        int32      `json:"partition"`
 	Leader           int32      `json:"leader"`
@@ -50,14 +49,14 @@ type Partition struct {
 	LogStartOffset   int64      `json:"start"`
 	LastStableOffset int64      `json:"lso"`
 	HighWatermark    int64      `json:"hw"`
-	LogEndOffset     int64      `json:"leo"` // above hw only where it is known from inside
+	LogEndOffset     int64      `json:"leo"` // above hw only for brokers in the console's process
 	Batches          []Batch    `json:"batches"`
 	Producers        []Producer `json:"producers"`
-	Raft             []Replica  `json:"raft,omitempty"`    // known from inside only
-	Readers          []Reader   `json:"readers,omitempty"` // known from events only
+	Raft             []Replica  `json:"raft,omitempty"`    // only for brokers in the console's process
+	Readers          []Reader   `json:"readers,omitempty"` // only if events are available
 }
 
-// A Batch is one record batch as it lies in the log.
+// A Batch is one record batch as it is stored in the log.
 type Batch struct {
 	Base          int64    `json:"base"`
 	Last          int64    `json:"last"`
@@ -69,24 +68,24 @@ type Batch struct {
 	Transactional bool     `json:"txn"`
 	Control       string   `json:"control,omitempty"` // "commit", "abort"
 	Outcome       string   `json:"outcome"`           // "plain", "committed", "aborted", "open"
-	CRC           uint32   `json:"crc"`               // equal: the same batch, stored twice
+	CRC           uint32   `json:"crc"`               // equal for a batch that is stored twice
 	Records       []Record `json:"records,omitempty"` // the first few, shortened
 }
 
-// A Record is shown, never trusted: its bytes come from clients.
+// A Record is a record for display. Its bytes come from clients and must not be trusted.
 type Record struct {
 	Offset int64  `json:"offset"`
 	Key    string `json:"key"`
 	Value  string `json:"value"`
 }
 
-// A Producer is what a partition remembers of one.
+// A Producer is the state that a partition keeps for a producer ID.
 type Producer struct {
 	ProducerID     int64 `json:"pid"`
 	ProducerEpoch  int16 `json:"epoch"`
 	LastSequence   int32 `json:"last_seq"`
-	TxnFirstOffset int64 `json:"txn_start"` // -1: no open transaction
-	// Window is the newest batches by which a resend is recognised, oldest first.
+	TxnFirstOffset int64 `json:"txn_start"` // -1 if there is no open transaction
+	// Window holds the newest batches, by which a duplicate is recognized, oldest first.
 	Window []Remembered `json:"window"`
 }
 
@@ -105,7 +104,7 @@ type Replica struct {
 	LogEndOffset int64  `json:"leo"`
 }
 
-// A Transaction is one transactional id, as its coordinator knows it.
+// A Transaction is the state of one transactional ID at its coordinator.
 type Transaction struct {
 	ID            string         `json:"id"`
 	Coordinator   int32          `json:"coordinator"`
@@ -128,7 +127,7 @@ type Group struct {
 	ID         string   `json:"id"`
 	Type       string   `json:"type"` // "classic", "consumer" for the new protocol (KIP-848), or "share" (KIP-932)
 	State      string   `json:"state"`
-	Generation int32    `json:"generation"` // the group epoch in the new protocol; -1 where the broker does not tell
+	Generation int32    `json:"generation"` // the group epoch in the new protocol; -1 if the broker does not report it
 	Members    []Member `json:"members"`
 	Offsets    []Offset `json:"offsets"`
 
@@ -137,14 +136,14 @@ type Group struct {
 	code      int16 // the first error in that response
 }
 
-// An Offset is what a group has committed, and how far the partition goes on.
+// An Offset is a group's committed offset and lag in a partition.
 type Offset struct {
 	TopicAndPart
 	Committed int64 `json:"committed"` // a share group is done with all records before it
 	Lag       int64 `json:"lag"`
-	// Records are those from Committed on that a share group has delivered, in order. nil: it is not known.
+	// Records lists, in order, the records from Committed on that a share group has delivered. It is nil if they are unknown.
 	Records []Delivered `json:"records,omitzero"`
-	More    int         `json:"more,omitempty"` // how many ranges are left out at the end of Records
+	More    int         `json:"more,omitempty"` // the number of ranges omitted at the end of Records
 }
 
 // Delivered is a range of records that have the same state in a share group.
@@ -153,7 +152,7 @@ type Delivered struct {
 	Last       int64  `json:"last"`
 	State      string `json:"state"` // "available", "acquired", "acknowledged", "archiving" (its dead letter is pending) or "archived"
 	Deliveries int16  `json:"deliveries"`
-	// Member has the records until UntilMs, since 1970, if they are acquired.
+	// Member holds acquired records until UntilMs, a Unix time in milliseconds.
 	Member  string `json:"member,omitempty"`
 	UntilMs int64  `json:"until_ms,omitempty"`
 }

@@ -162,11 +162,11 @@ func TestANegativeOffsetIsNoPosition(t *testing.T) {
 func TestReadersShareAnAnswerAndConnectionsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := brokertest.Start(t, brokertest.Options{})
-		var open, asked atomic.Int32
+		var open, req atomic.Int32
 		dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 			c, err := b.Dial(ctx, network, address)
 			open.Add(1)
-			return counted{c, &open, &asked}, err
+			return counted{c, &open, &req}, err
 		}
 		page := console.New(console.Config{Client: []kgo.Opt{kgo.SeedBrokers(b.Address()), kgo.Dialer(dial)}})
 		defer page.Close()
@@ -176,9 +176,9 @@ func TestReadersShareAnAnswerAndConnectionsEnd(t *testing.T) {
 		}
 		get(page, "/api/state")
 		time.Sleep(time.Second)
-		asked.Store(0)
+		req.Store(0)
 		get(page, "/api/state")
-		one := asked.Swap(0)
+		one := req.Swap(0)
 		time.Sleep(time.Second)
 		var readers sync.WaitGroup
 		for range 10 {
@@ -189,7 +189,7 @@ func TestReadersShareAnAnswerAndConnectionsEnd(t *testing.T) {
 			})
 		}
 		readers.Wait()
-		if ten := asked.Load(); one == 0 || ten > one {
+		if ten := req.Load(); one == 0 || ten > one {
 			t.Errorf("ten readers sent the broker %d requests, one %d", ten, one)
 		}
 		time.Sleep(time.Minute)
@@ -202,11 +202,11 @@ func TestReadersShareAnAnswerAndConnectionsEnd(t *testing.T) {
 // A counted connection counts requests, and itself while it is open.
 type counted struct {
 	net.Conn
-	open, asked *atomic.Int32
+	open, req *atomic.Int32
 }
 
 func (c counted) Write(b []byte) (int, error) {
-	c.asked.Add(1)
+	c.req.Add(1)
 	return c.Conn.Write(b)
 }
 

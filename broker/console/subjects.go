@@ -43,7 +43,7 @@ type registered struct {
 
 func (r *registered) kind() string { return cmp.Or(r.SchemaType, "AVRO") }
 
-// A subjectList is the result of asking the registry for its subjects.
+// A subjectList is the result of listing the registry's subjects.
 type subjectList struct {
 	at     time.Time
 	all    []SubjectOverview
@@ -51,7 +51,8 @@ type subjectList struct {
 	err    error
 }
 
-// listSubjects needs two requests, because registries limit or lack /schemas.
+// listSubjects returns the schema registry's subjects with their latest versions and types; errors are stored in the
+// result. It needs two requests, because some registries limit or lack /schemas.
 func (s *Server) listSubjects(ctx context.Context) subjectList {
 	list := subjectList{at: time.Now(), all: []SubjectOverview{}, status: "none"}
 	if s.cfg.Registry == nil {
@@ -101,7 +102,7 @@ func (s *Server) subjectOverview(r *http.Request) (any, error) {
 	if s.cfg.Registry == nil {
 		return nil, notFound{errors.New("the page has no schema registry: start oncelog with --schema-registry")}
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), patience)
+	ctx, cancel := context.WithTimeout(r.Context(), queryTimeout)
 	defer cancel()
 	path := "/subjects/" + url.PathEscape(name) + "/versions"
 	var one registered

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// surveyAge is how long a survey serves all clients.
+	// surveyAge is how long a survey is reused.
 	surveyAge = time.Second
 	// surveyStepTime bounds each step of a survey: the groups, the logs and their ends.
 	surveyStepTime = 3 * time.Second
@@ -55,7 +55,7 @@ func (v *survey) group(name string) *GroupOverview {
 	return nil
 }
 
-// connectSurveyor creates the surveyor if there is none. The caller must hold the turn.
+// connectSurveyor connects to the cluster and creates the surveyor if necessary. The caller must hold viewMu.
 func (s *Server) connectSurveyor() error {
 	if err := s.connect(); err != nil {
 		return err
@@ -67,8 +67,9 @@ func (s *Server) connectSurveyor() error {
 	return nil
 }
 
-// survey returns a recent survey. If contains is not nil and reports false for it, the survey must have begun after the call:
-// the caller looks for a name that may be new.
+// survey returns a recent survey of the cluster's topics, groups and subjects, from the cache if possible. If contains
+// is not nil and returns false for the cached one, the survey must have begun after the call, because the caller looks
+// for a name that may be new.
 func (s *Server) survey(ctx context.Context, contains func(*survey) bool) (*survey, error) {
 	called := time.Now()
 	if err := s.lockView(ctx); err != nil {
@@ -99,9 +100,10 @@ func (s *Server) survey(ctx context.Context, contains func(*survey) bool) (*surv
 	return next, nil
 }
 
-// fill asks the brokers. It asks for groups before logs, so that an offset beyond the end of its log is not the result of a race.
+// fill queries the brokers, and stores their topics and groups in into. It queries groups before logs, so that an
+// offset beyond the end of its log is never the result of a race.
 func (v *surveyor) fill(ctx context.Context, into *survey) error {
-	first, cancel := context.WithTimeout(ctx, patience)
+	first, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	metadata, err := v.metadata(first)
 	if err != nil {
@@ -115,21 +117,21 @@ func (v *surveyor) fill(ctx context.Context, into *survey) error {
 		logs[TopicAndPart{l.topic, l.partition}] = l
 	}
 	for _, n := range nodes {
-		if n.silent = !v.mayAnswer(n.id); n.silent {
+		if n.silent = !v.mayRespond(n.id); n.silent {
 			n.failed = append(n.failed, fmt.Errorf("it is %s", v.cfg.Inside.State(n.id)))
 		}
 	}
-	askAll(ctx, nodes, func(n *node) []question { return []question{{"groups", n.askGroups}} })
-	askAll(ctx, nodes, func(n *node) []question { return []question{{"offsets", n.askOffsets}, {"sizes", n.askSizes}} })
+	queryAll(ctx, nodes, func(n *node) []queryStep { return []queryStep{{"groups", n.queryGroups}} })
+	queryAll(ctx, nodes, func(n *node) []queryStep { return []queryStep{{"offsets", n.queryOffsets}, {"sizes", n.querySizes}} })
 	for _, n := range nodes {
 		state.Groups = append(state.Groups, n.groups...)
 	}
 	if v.cfg.Inside != nil {
-		v.lookAtShares(state)
+		v.addShareDeliveries(state)
 	}
 	wanted := shortLags(state.Groups, logs)
-	askAll(ctx, nodes, func(n *node) []question {
-		return []question{{"the ends of logs", func(ctx context.Context) error { return n.askEnds(ctx, wanted) }}}
+	queryAll(ctx, nodes, func(n *node) []queryStep {
+		return []queryStep{{"the ends of logs", func(ctx context.Context) error { return n.queryEnds(ctx, wanted) }}}
 	})
 	into.warnings, into.allGroups = state.Warnings, true
 	v.noteNodes(into, nodes)
@@ -138,18 +140,18 @@ func (v *surveyor) fill(ctx context.Context, into *survey) error {
 	return nil
 }
 
-// askAll puts questions to all brokers that still respond, concurrently.
-func askAll(ctx context.Context, nodes []*node, questions func(*node) []question) {
+// queryAll runs the queries for each broker that still responds, concurrently across brokers, and waits for them.
+func queryAll(ctx context.Context, nodes []*node, steps func(*node) []queryStep) {
 	var all sync.WaitGroup
 	for _, n := range nodes {
 		if !n.silent {
-			all.Go(func() { n.askEach(ctx, surveyStepTime, questions(n)) })
+			all.Go(func() { n.queryEach(ctx, surveyStepTime, steps(n)) })
 		}
 	}
 	all.Wait()
 }
 
-// noteNodes records which brokers have responded, and the errors of the others.
+// noteNodes records in v.up the brokers that have responded, and adds all brokers' errors to the warnings of into.
 func (v *surveyor) noteNodes(into *survey, nodes []*node) {
 	v.up = nil
 	for _, n := range nodes {
@@ -163,8 +165,8 @@ func (v *surveyor) noteNodes(into *survey, nodes []*node) {
 	}
 }
 
-// askSizes requests the sizes of the logs that the broker leads.
-func (n *node) askSizes(ctx context.Context) error {
+// querySizes sends DescribeLogDirs, and stores the size of each log that the broker leads.
+func (n *node) querySizes(ctx context.Context) error {
 	response, err := kmsg.NewPtrDescribeLogDirsRequest().RequestWith(ctx, n) // no topics means all
 	if err != nil {
 		return err

@@ -16,7 +16,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// What is read and shown of the end of a log, at most.
+// Limits on reading and showing the end of a log.
 const (
 	maxBatches   = 40       // of a partition
 	fewBatches   = 4        // of a partition, where there are many
@@ -26,36 +26,35 @@ const (
 	maxInflated  = 64 << 10 // of a compressed batch; a larger one shows no records
 	fetchBytes   = 96 << 10 // of a partition at a time
 	fetchAll     = 4 << 20  // of a node at a time
-	fetchRounds  = 4        // of which each begins nearer to the end
+	fetchRounds  = 4        // each starts nearer to the end
 	firstStretch = 512      // offsets before the end, where the first round begins
 )
 
-// A tail is the newest batches of a partition, without a gap up to next. What lies
-// below the high watermark does not change, so only what is new is read, unless the
-// leader changed, and with it perhaps the log (unclean election).
+// A tail caches the newest batches of a partition, without a gap up to next. Data below the high watermark does not
+// change, so only new batches are read, unless the leader has changed, and with it perhaps the log (unclean election).
 type tail struct {
 	epoch   int32
 	next    int64
 	batches []Batch
-	// What the leader said last; known is false before it has said anything.
+	// The offsets that the leader last reported; known is false until it has.
 	known              bool
 	start, stable, end int64
 }
 
-// remember notes what the leader has said, or says again what it said last.
-func (t *tail) remember(p *Partition, most int) {
+// remember caches the offsets of p or, if the leader did not report them this time, restores them from the cache. It
+// also sets p.Batches to the newest limit batches.
+func (t *tail) remember(p *Partition, limit int) {
 	if p.HighWatermark >= 0 {
 		t.known, t.start, t.stable, t.end = true, p.LogStartOffset, p.LastStableOffset, p.HighWatermark
 	} else if t.known {
 		p.LogStartOffset, p.LastStableOffset, p.HighWatermark, p.LogEndOffset = t.start, t.stable, t.end, t.end
 	}
-	p.Batches = t.shown(p.LogStartOffset, most)
+	p.Batches = t.shown(p.LogStartOffset, limit)
 }
 
-// askBatches reads the tails up to the high watermark. A round reads a bounded
-// stretch of each; where that does not reach the end, the next round begins nearer
-// to it and what was read is dropped.
-func (n *node) askBatches(ctx context.Context) error {
+// queryBatches extends the tails of the node's partitions up to the high watermark. Each round fetches a bounded range;
+// if that does not reach the end, the next round starts nearer to it and drops the batches read so far.
+func (n *node) queryBatches(ctx context.Context) error {
 	stretch := int64(firstStretch)
 	for range fetchRounds {
 		var behind []*led
@@ -75,10 +74,11 @@ func (n *node) askBatches(ctx context.Context) error {
 	return nil
 }
 
-// begin prepares a tail for the next round. false: it has all.
+// begin prepares the tail for a fetch of at most the last stretch offsets of p, and reports whether there is anything
+// to fetch. It empties the tail if the leader epoch has changed or the tail ends outside that range.
 func (t *tail) begin(p *Partition, stretch int64) bool {
 	if p.HighWatermark < 0 {
-		return false // the leader did not answer for it
+		return false // the leader did not report its offsets
 	}
 	from := max(p.HighWatermark-stretch, p.LogStartOffset)
 	if t.epoch != p.LeaderEpoch || t.next > p.HighWatermark || t.next < from {
@@ -87,7 +87,7 @@ func (t *tail) begin(p *Partition, stretch int64) bool {
 	return t.next < p.HighWatermark
 }
 
-// fetch reads some of the partitions from where their tails end.
+// fetch sends one Fetch for the partitions of, from the end of their tails, and appends the batches to the tails.
 func (n *node) fetch(ctx context.Context, of []*led) error {
 	request := kmsg.NewPtrFetchRequest()
 	request.MaxWaitMillis, request.MinBytes, request.MaxBytes, request.SessionEpoch, request.IsolationLevel = 0, 0, fetchAll, -1, readUncommitted
@@ -99,17 +99,17 @@ func (n *node) fetch(ctx context.Context, of []*led) error {
 			p.Partition, p.FetchOffset, p.PartitionMaxBytes = l.partition, l.tail.next, fetchBytes
 		}
 	})
-	answer, err := request.RequestWith(ctx, n)
+	response, err := request.RequestWith(ctx, n)
 	if err != nil {
 		return err
 	}
-	if err := kerr.ErrorForCode(answer.ErrorCode); err != nil {
+	if err := kerr.ErrorForCode(response.ErrorCode); err != nil {
 		return err
 	}
-	for _, t := range answer.Topics {
+	for _, t := range response.Topics {
 		for _, p := range t.Partitions {
 			if l := n.find(cmp.Or(t.Topic, n.names[t.TopicID]), p.Partition); l != nil && p.ErrorCode == 0 {
-				l.tail.take(p.RecordBatches, n.cfg.Text.reader(l.topic, l.id, l.internal))
+				l.tail.take(p.RecordBatches, n.cfg.Text.formatter(l.topic, l.id, l.internal))
 				l.HighWatermark, l.LastStableOffset = max(l.HighWatermark, p.HighWatermark), max(l.LastStableOffset, p.LastStableOffset)
 			}
 		}
@@ -117,8 +117,8 @@ func (n *node) fetch(ctx context.Context, of []*led) error {
 	return nil
 }
 
-// take adds the whole batches of an answer.
-func (t *tail) take(raw []byte, show reader) {
+// take appends the complete batches in raw, from a Fetch response, to the tail, and keeps only the newest maxBatches.
+func (t *tail) take(raw []byte, show formatter) {
 	for _, b := range batchesFrom(t.next, raw, show) {
 		t.next = b.Last + 1
 		t.batches = append(t.batches, b)
@@ -128,40 +128,43 @@ func (t *tail) take(raw []byte, show reader) {
 	}
 }
 
-// A reader makes text of a key or value. nil: records are not shown.
-type reader func(key bool, b []byte) string
+// A formatter converts a key or value to display text. If it is nil, records are not shown.
+type formatter func(key bool, b []byte) string
 
-// A Text makes text of a key or value of a topic with its schema. It returns other bytes as they are.
-// It may remember schemas only for the same life: after a reset, a topic of the same name can have others with the same ids.
-type Text func(topic string, life [16]byte, key bool, b []byte) []byte
+// A Text decodes a key or value of a topic to text, using its schema. It returns other bytes unchanged. It may cache
+// schemas only per incarnation, which identifies this creation of the topic: after a reset, a topic of the same name
+// can have other schemas with the same IDs.
+type Text func(topic string, incarnation [16]byte, key bool, b []byte) []byte
 
-// reader is the one for a topic.
-func (text Text) reader(topic string, life [16]byte, internal bool) reader {
+// formatter returns a function that decodes and shortens the keys and values of a topic. It returns nil for an internal
+// topic, whose records are not shown.
+func (text Text) formatter(topic string, incarnation [16]byte, internal bool) formatter {
 	if internal {
 		return nil
 	}
 	return func(key bool, b []byte) string {
 		if text != nil {
-			b = text(topic, life, key, b)
+			b = text(topic, incarnation, key, b)
 		}
 		return shorten(b)
 	}
 }
 
-// forClient is the reader for one client. It has a life of its own: a client stays with the first topic that it finds by a name.
-func (text Text) forClient(topic string) reader {
-	var life [16]byte
-	rand.Read(life[:]) // it never fails
-	return text.reader(topic, life, false)
+// forClient returns a formatter for the records that one Kafka client reads from topic. It has a random incarnation,
+// and so its own schema cache, because a client stays with the first topic that it finds under a name.
+func (text Text) forClient(topic string) formatter {
+	var incarnation [16]byte
+	rand.Read(incarnation[:]) // it never fails
+	return text.formatter(topic, incarnation, false)
 }
 
-// batchesFrom reads whole batches, without those that lie before an offset.
-func batchesFrom(offset int64, raw []byte, show reader) (all []Batch) {
+// batchesFrom decodes the complete batches in raw, and skips those that end before offset.
+func batchesFrom(offset int64, raw []byte, show formatter) (all []Batch) {
 	buffers := &record.Buffers{MaxBytes: maxInflated}
 	for len(raw) > 0 {
 		b, err := record.Peek(raw)
 		if err != nil {
-			break // the last one of an answer may be cut
+			break // the last batch of a response may be truncated
 		}
 		raw = raw[b.Size():]
 		if b.NextOffset() > offset {
@@ -171,8 +174,8 @@ func batchesFrom(offset int64, raw []byte, show reader) (all []Batch) {
 	return all
 }
 
-// batchOf reads the header, and the first few records.
-func batchOf(b record.Batch, show reader, buffers *record.Buffers) Batch {
+// batchOf converts the header of b to a Batch, with its first few records unless show is nil.
+func batchOf(b record.Batch, show formatter, buffers *record.Buffers) Batch {
 	one := Batch{
 		Base: b.BaseOffset(), Last: b.LastOffset(), ProducerID: b.ProducerID(), ProducerEpoch: b.ProducerEpoch(),
 		Sequence: b.BaseSequence(), LastSequence: b.LastSequence(), LeaderEpoch: b.LeaderEpoch(), Transactional: b.IsTransactional(), Outcome: "plain", CRC: b.CRC(),
@@ -191,14 +194,14 @@ func batchOf(b record.Batch, show reader, buffers *record.Buffers) Batch {
 	}
 	for r, err := range b.Records(buffers) {
 		if err != nil || len(one.Records) == maxRecords {
-			break // too large to be looked into, or of a codec that is not known here
+			break // too large to decompress, or an unknown codec
 		}
 		one.Records = append(one.Records, Record{r.Offset, show(true, r.Key), show(false, r.Value)})
 	}
 	return one
 }
 
-// shorten makes text of bytes.
+// shorten returns b as valid UTF-8. If b is longer than maxText, it is truncated and followed by its size.
 func shorten(b []byte) string {
 	if len(b) <= maxText {
 		return strings.ToValidUTF8(string(b), "\uFFFD")
@@ -210,10 +213,10 @@ func shorten(b []byte) string {
 	return fmt.Sprintf("%s… (%d bytes)", strings.ToValidUTF8(string(b[:cut]), "\uFFFD"), len(b))
 }
 
-// shown copies the newest of the batches that are there still, and says what became of each: a
-// transaction's outcome is the next marker of its producer.
-func (t *tail) shown(logStart int64, most int) []Batch {
-	shown := append([]Batch{}, t.batches[max(len(t.batches)-most, 0):]...)
+// shown returns a copy of the newest limit batches, without those that end before logStart, and with the transaction
+// outcome of each set from its producer's next marker.
+func (t *tail) shown(logStart int64, limit int) []Batch {
+	shown := append([]Batch{}, t.batches[max(len(t.batches)-limit, 0):]...)
 	shown = slices.DeleteFunc(shown, func(b Batch) bool { return b.Last < logStart })
 	settle(shown)
 	return shown
@@ -222,7 +225,8 @@ func (t *tail) shown(logStart int64, most int) []Batch {
 // aborted is the Outcome of the batches of an aborted transaction.
 const aborted = "aborted"
 
-// settle fills in Outcome, from the end: batches before a marker are settled by it.
+// settle sets the Outcome of each transactional batch from the next marker of its producer in batches, or to "open" if
+// there is none.
 func settle(batches []Batch) {
 	outcome := map[int64]string{}
 	for i := len(batches) - 1; i >= 0; i-- {

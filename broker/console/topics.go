@@ -14,13 +14,13 @@ import (
 )
 
 const (
-	// maxNewPartitions is how many a topic of the page may have.
+	// maxNewPartitions limits the partitions of a topic that the page creates.
 	maxNewPartitions = 100
-	// creationTime bounds how long the brokers may take to create one.
+	// creationTime is the timeout for creating a topic.
 	creationTime = 10 * time.Second
 )
 
-// A NewTopic asks for a topic.
+// A NewTopic is a request to create a topic.
 type NewTopic struct {
 	Topic      string `json:"topic"`
 	Partitions int32  `json:"partitions"`
@@ -28,16 +28,17 @@ type NewTopic struct {
 	OnlyNew    bool   `json:"only_new,omitempty"`  // it is an error if the topic exists
 }
 
-// serveTopic creates a topic. One that exists stays as it is.
+// serveTopic handles POST /api/topics, which creates a topic. An existing topic is left unchanged, and is an error only
+// with OnlyNew.
 func (c *clients) serveTopic(w http.ResponseWriter, r *http.Request) {
-	var asked NewTopic
+	var req NewTopic
 	decoder := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxSend))
 	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&asked); err != nil {
+	if err := decoder.Decode(&req); err != nil {
 		fail(w, http.StatusBadRequest, fmt.Sprintf("the body must be JSON, such as {\"topic\": \"orders\", \"partitions\": 3}: %v", err))
 		return
 	}
-	if asked.Topic == "" || asked.Partitions < 1 || asked.Partitions > maxNewPartitions {
+	if req.Topic == "" || req.Partitions < 1 || req.Partitions > maxNewPartitions {
 		fail(w, http.StatusBadRequest, fmt.Sprintf("name a topic, and 1 to %d partitions", maxNewPartitions))
 		return
 	}
@@ -47,14 +48,14 @@ func (c *clients) serveTopic(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer done()
-	if err := c.create(ctx, asked); err != nil && (asked.OnlyNew || !errors.Is(err, kerr.TopicAlreadyExists)) {
-		fail(w, http.StatusConflict, fmt.Sprintf("topic %q was not created: %v", asked.Topic, err))
+	if err := c.create(ctx, req); err != nil && (req.OnlyNew || !errors.Is(err, kerr.TopicAlreadyExists)) {
+		fail(w, http.StatusConflict, fmt.Sprintf("topic %q was not created: %v", req.Topic, err))
 		return
 	}
 	w.WriteHeader(http.StatusNoContent)
 }
 
-func (c *clients) create(ctx context.Context, asked NewTopic) error {
+func (c *clients) create(ctx context.Context, req NewTopic) error {
 	client, err := c.newClient(kgo.ClientID(producerID))
 	if err != nil {
 		return err
@@ -63,10 +64,10 @@ func (c *clients) create(ctx context.Context, asked NewTopic) error {
 	admin := kadm.NewClient(client)
 	admin.SetTimeoutMillis(int32(creationTime.Milliseconds()))
 	configs := map[string]*string{}
-	if asked.Compacted {
+	if req.Compacted {
 		configs["cleanup.policy"] = kadm.StringPtr("compact")
 	}
-	created, err := admin.CreateTopic(ctx, asked.Partitions, -1, configs, asked.Topic) // -1: the brokers' default
+	created, err := admin.CreateTopic(ctx, req.Partitions, -1, configs, req.Topic) // -1: the brokers' default
 	if err != nil && created.ErrMessage != "" {
 		return fmt.Errorf("%s: %w", created.ErrMessage, err)
 	}

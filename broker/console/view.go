@@ -19,7 +19,7 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// What a State holds at most. More is left out, and a warning says so.
+// Limits on the contents of a State. Anything beyond them is omitted, with a warning.
 const (
 	maxPartitions   = 300
 	maxTransactions = 100
@@ -27,22 +27,22 @@ const (
 	maxProducers    = 50 // of a partition
 )
 
-// limits are the most partitions that a view lists, and the most groups of each broker.
+// limits holds the maximum number of partitions in a view, and of groups per broker.
 type limits struct{ partitions, groups int }
 
-// A view asks a cluster what it holds. It remembers the ends of the logs, so that
-// only new batches are asked for. One goroutine uses it at a time.
+// A view queries the contents of a cluster. It caches the tails of the logs, so that it fetches only new batches. It is
+// not safe for concurrent use.
 type view struct {
 	client   *kgo.Client
 	cfg      *Config
 	limits   limits
 	software string
 	tails    map[place]*tail
-	up       []int32 // the nodes that answered last time
+	up       []int32 // the nodes that responded last time
 	readers  readers
 }
 
-// A place is one partition of one topic, which may have been made again.
+// A place identifies a partition. The topic ID distinguishes a topic that was recreated.
 type place struct {
 	topic     string
 	id        [16]byte
@@ -53,8 +53,8 @@ func newView(client *kgo.Client, cfg *Config) *view {
 	return &view{client: client, cfg: cfg, limits: limits{maxPartitions, maxGroups}, software: cfg.Software, tails: map[place]*tail{}}
 }
 
-// state asks each broker for what it leads, all at the same time. A broker that
-// does not answer is told of in the warnings.
+// state queries all brokers concurrently and returns the cluster's State. A broker that does not respond is reported in
+// the warnings.
 func (v *view) state(ctx context.Context) (*State, error) {
 	s := &State{
 		At:      time.Now().UTC().Format(time.RFC3339Nano),
@@ -71,35 +71,35 @@ func (v *view) state(ctx context.Context) (*State, error) {
 	if v.cfg.Events != nil {
 		s.Event, s.Live = v.cfg.Events.Last(), true
 	}
-	answer, err := v.metadata(ctx)
+	response, err := v.metadata(ctx)
 	if err != nil {
 		return nil, err
 	}
-	s.Software = v.named(ctx)
-	s.ClusterID = protocol.ValueOr(answer.ClusterID, "")
-	asking := v.nodes(answer)
-	partitions := v.layOut(s, answer, asking)
+	s.Software = v.softwareName(ctx)
+	s.ClusterID = protocol.ValueOr(response.ClusterID, "")
+	nodes := v.nodes(response)
+	partitions := v.layOut(s, response, nodes)
 	var all sync.WaitGroup
-	all.Go(func() { v.askNodes(ctx, s, answer) })
-	for _, n := range asking {
-		if n.silent = !v.mayAnswer(n.id); !n.silent {
-			all.Go(func() { n.ask(ctx) })
+	all.Go(func() { v.queryNodes(ctx, s, response) })
+	for _, n := range nodes {
+		if n.silent = !v.mayRespond(n.id); !n.silent {
+			all.Go(func() { n.query(ctx) })
 		}
 	}
 	all.Wait()
-	most := min(max(allBatches/max(len(partitions), 1), fewBatches), maxBatches)
+	limit := min(max(allBatches/max(len(partitions), 1), fewBatches), maxBatches)
 	for _, l := range partitions {
-		l.tail.remember(l.Partition, most)
+		l.tail.remember(l.Partition, limit)
 	}
-	v.collect(s, asking)
+	v.collect(s, nodes)
 	if v.cfg.Inside != nil {
-		v.lookInside(s)
+		v.addInternals(s)
 	}
 	if v.cfg.Events != nil && slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.Rack != "" }) {
 		v.readers.update(v.cfg.Events)
 		v.readers.addTo(s)
 	}
-	s.leaveOutUnbegun()
+	s.dropUnstarted()
 	return s, nil
 }
 
@@ -115,28 +115,29 @@ func (v *view) nodes(m *kmsg.MetadataResponse) (all []*node) {
 	return all
 }
 
-// metadata asks a node that answered last time, so that one that hangs holds nobody up.
+// metadata requests the metadata of all topics. It first tries a node that responded last time, so that a hanging node
+// causes no delay, and then any node.
 func (v *view) metadata(ctx context.Context) (*kmsg.MetadataResponse, error) {
 	request := kmsg.NewPtrMetadataRequest()
 	request.AllowAutoTopicCreation = false
-	if answer, err := request.RequestWith(ctx, v.anyone()); err == nil {
-		return answer, nil
+	if response, err := request.RequestWith(ctx, v.anyNode()); err == nil {
+		return response, nil
 	}
 	v.up = nil
 	return request.RequestWith(ctx, v.client)
 }
 
-// anyone is whom to ask what each node knows.
-func (v *view) anyone() kmsg.Requestor {
-	if at := slices.IndexFunc(v.up, v.mayAnswer); at >= 0 {
+// anyNode returns the target for a request that every broker can serve: a node that responded last time, or else the client itself.
+func (v *view) anyNode() kmsg.Requestor {
+	if at := slices.IndexFunc(v.up, v.mayRespond); at >= 0 {
 		return v.client.Broker(int(v.up[at]))
 	}
 	return v.client
 }
 
-// mayAnswer says whether it is worth while to ask a node. What one says that is cut off from
-// the others is out of date.
-func (v *view) mayAnswer(node int32) bool {
+// mayRespond reports whether a node is worth querying, that is, not known to be down, paused or isolated. The responses
+// of an isolated node are stale.
+func (v *view) mayRespond(node int32) bool {
 	if v.cfg.Inside == nil {
 		return true
 	}
@@ -144,30 +145,31 @@ func (v *view) mayAnswer(node int32) bool {
 	return state != "down" && state != "paused" && state != "isolated"
 }
 
-// named is what the broker is, as far as its requests tell.
-func (v *view) named(ctx context.Context) string {
+// softwareName returns the configured name of the broker software, or else a cached guess from ApiVersions, such as
+// "like Kafka 3.9". It returns "" if that request fails.
+func (v *view) softwareName(ctx context.Context) string {
 	if v.software == "" {
-		answer, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, v.client)
+		response, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, v.client)
 		if err != nil {
 			return ""
 		}
-		v.software = "like Kafka " + wire.FirstRelease(answer)
+		v.software = "like Kafka " + wire.FirstRelease(response)
 	}
 	return v.software
 }
 
-// askNodes lists the nodes, also those that are gone, which Metadata leaves out.
-// Apache Kafka's Metadata names any node as the controller; its quorum tells the truth.
-func (v *view) askNodes(ctx context.Context, s *State, m *kmsg.MetadataResponse) {
-	ctx, cancel := context.WithTimeout(ctx, nodePatience)
+// queryNodes fills s.Nodes with the brokers of m and with the fenced ones, which Metadata omits. It takes the
+// controller from DescribeQuorum if necessary, because Apache Kafka's Metadata names an arbitrary node.
+func (v *view) queryNodes(ctx context.Context, s *State, m *kmsg.MetadataResponse) {
+	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
 	defer cancel()
 	controller := m.ControllerID
 	if v.cfg.Inside == nil {
 		request := kmsg.NewPtrDescribeQuorumRequest()
 		request.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
-		if q, err := request.RequestWith(ctx, v.anyone()); err == nil && len(q.Topics) == 1 && len(q.Topics[0].Partitions) == 1 && q.Topics[0].Partitions[0].ErrorCode == 0 {
+		if q, err := request.RequestWith(ctx, v.anyNode()); err == nil && len(q.Topics) == 1 && len(q.Topics[0].Partitions) == 1 && q.Topics[0].Partitions[0].ErrorCode == 0 {
 			controller = q.Topics[0].Partitions[0].LeaderID
-		} // otherwise it has none: it is older than its quorum, or lets nobody ask
+		} // otherwise the broker predates KRaft, or denies the request
 	}
 	add := func(id int32, host string, port int32, rack *string, state string) {
 		address := net.JoinHostPort(host, strconv.Itoa(int(port)))
@@ -180,7 +182,7 @@ func (v *view) askNodes(ctx context.Context, s *State, m *kmsg.MetadataResponse)
 	}
 	request := kmsg.NewPtrDescribeClusterRequest()
 	request.IncludeFencedBrokers = true
-	if all, err := request.RequestWith(ctx, v.anyone()); err == nil { // otherwise those that are up are all that is known
+	if all, err := request.RequestWith(ctx, v.anyNode()); err == nil { // otherwise only the running brokers are known
 		for _, b := range all.Brokers {
 			if !slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.ID == b.NodeID }) {
 				add(b.NodeID, b.Host, b.Port, b.Rack, "down")
@@ -190,13 +192,13 @@ func (v *view) askNodes(ctx context.Context, s *State, m *kmsg.MetadataResponse)
 	slices.SortFunc(s.Nodes, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
 }
 
-// layOut makes the topics and partitions of a State, and hands each partition to
-// its leader, if that is there.
-func (v *view) layOut(s *State, m *kmsg.MetadataResponse, asking []*node) (all []*led) {
+// layOut creates the topics and partitions of s from the metadata m, up to the view's limit, and assigns each partition
+// to its leader among nodes. It returns all these partitions.
+func (v *view) layOut(s *State, m *kmsg.MetadataResponse, nodes []*node) (all []*led) {
 	s.Topics = []Topic{}
 	known := map[place]*tail{}
 	total, left := 0, 0
-	slices.SortFunc(m.Topics, func(a, b kmsg.MetadataResponseTopic) int { // users' own come first
+	slices.SortFunc(m.Topics, func(a, b kmsg.MetadataResponseTopic) int { // user topics come first
 		if a.IsInternal == b.IsInternal {
 			return cmp.Compare(nameOf(a), nameOf(b))
 		}
@@ -211,9 +213,9 @@ func (v *view) layOut(s *State, m *kmsg.MetadataResponse, asking []*node) (all [
 			continue
 		}
 		slices.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
-		if room := v.limits.partitions - total; len(t.Partitions) > room {
-			left += len(t.Partitions) - room
-			t.Partitions = t.Partitions[:room]
+		if remaining := v.limits.partitions - total; len(t.Partitions) > remaining {
+			left += len(t.Partitions) - remaining
+			t.Partitions = t.Partitions[:remaining]
 		}
 		total += len(t.Partitions)
 		topic := Topic{Name: nameOf(t), Internal: t.IsInternal, Partitions: make([]Partition, len(t.Partitions)), id: t.TopicID}
@@ -230,8 +232,8 @@ func (v *view) layOut(s *State, m *kmsg.MetadataResponse, asking []*node) (all [
 			}
 			l := &led{place: at, internal: t.IsInternal, Partition: one, tail: known[at], size: -1}
 			all = append(all, l)
-			if n := slices.IndexFunc(asking, func(n *node) bool { return n.id == p.Leader }); n >= 0 {
-				asking[n].led = append(asking[n].led, l)
+			if n := slices.IndexFunc(nodes, func(n *node) bool { return n.id == p.Leader }); n >= 0 {
+				nodes[n].led = append(nodes[n].led, l)
 			}
 		}
 		s.Topics = append(s.Topics, topic)
@@ -246,10 +248,11 @@ func (v *view) layOut(s *State, m *kmsg.MetadataResponse, asking []*node) (all [
 
 func nameOf(t kmsg.MetadataResponseTopic) string { return protocol.ValueOr(t.Topic, "") }
 
-// collect puts together what the brokers have said.
-func (v *view) collect(s *State, asked []*node) {
+// collect merges the transactions, groups and errors of the queried nodes into s, marks unresponsive nodes as down,
+// drops empty internal partitions, and computes the groups' lag.
+func (v *view) collect(s *State, nodes []*node) {
 	v.up = nil
-	for _, n := range asked {
+	for _, n := range nodes {
 		s.Transactions = append(s.Transactions, n.transactions...)
 		s.Groups = append(s.Groups, n.groups...)
 		for _, err := range n.failed {
@@ -276,7 +279,7 @@ func (v *view) collect(s *State, asked []*node) {
 	}
 	for _, g := range s.Groups {
 		if g.Type == shareType {
-			continue // its broker tells the lag: records may be done with that lie between others
+			continue // its broker reports the lag, because finished records may lie between unfinished ones
 		}
 		for i := range g.Offsets {
 			o := &g.Offsets[i]
@@ -287,7 +290,7 @@ func (v *view) collect(s *State, asked []*node) {
 	}
 }
 
-// A node is one broker while it is asked.
+// A node holds one broker's partitions and results during a query.
 type node struct {
 	id     int32
 	broker *kgo.Broker
@@ -304,7 +307,7 @@ type node struct {
 	allGroups    bool // groups contains every group that the broker lists
 }
 
-// A led partition is one of those that the node leads.
+// A led is a partition, as queried from its leader.
 type led struct {
 	place
 	internal bool
@@ -314,32 +317,32 @@ type led struct {
 	size int64 // of the leader's log in bytes, -1 if unknown; only a survey sets it
 }
 
-// nodePatience bounds how long one broker may take: one that hangs must not hide
-// what the others say.
-const nodePatience = time.Second
+// nodeTimeout limits the time for querying one broker, so that a hanging broker does not hide the results of the others.
+const nodeTimeout = time.Second
 
-// ask asks one thing after the other, until the broker is found silent.
-func (n *node) ask(ctx context.Context) {
-	n.askEach(ctx, nodePatience, []question{
-		{"offsets", n.askOffsets}, {"batches", n.askBatches}, {"producers", n.askProducers}, {"transactions", n.askTransactions}, {"groups", n.askGroups},
+// query requests the broker's offsets, batches, producers, transactions and groups in sequence, and stores the results
+// and errors in n. It stops if the broker does not respond.
+func (n *node) query(ctx context.Context) {
+	n.queryEach(ctx, nodeTimeout, []queryStep{
+		{"offsets", n.queryOffsets}, {"batches", n.queryBatches}, {"producers", n.queryProducers}, {"transactions", n.queryTransactions}, {"groups", n.queryGroups},
 	})
 }
 
-// A question is one step of asking a broker. about names it in warnings.
-type question struct {
+// A queryStep is one step of querying a broker. about names it in warnings.
+type queryStep struct {
 	about string
-	put   func(context.Context) error
+	run   func(context.Context) error
 }
 
-func (n *node) askEach(ctx context.Context, timeout time.Duration, questions []question) {
+func (n *node) queryEach(ctx context.Context, timeout time.Duration, steps []queryStep) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	for _, question := range questions {
-		err := question.put(ctx)
+	for _, step := range steps {
+		err := step.run(ctx)
 		if err == nil {
 			continue
 		}
-		n.failed = append(n.failed, fmt.Errorf("%s: %w", question.about, err))
+		n.failed = append(n.failed, fmt.Errorf("%s: %w", step.about, err))
 		var network *net.OpError
 		if n.silent = ctx.Err() != nil || errors.As(err, &network); n.silent {
 			return
@@ -347,12 +350,12 @@ func (n *node) askEach(ctx context.Context, timeout time.Duration, questions []q
 	}
 }
 
-// Request sends a request to the broker, again when the connection had ended since the last
-// one. So a node is a kmsg.Requestor.
+// Request sends a request to the broker, and retries once after an error, because the connection may have been closed
+// since the last request. It implements kmsg.Requestor.
 func (n *node) Request(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
-	answer, err := n.broker.Request(ctx, request)
+	response, err := n.broker.Request(ctx, request)
 	if err != nil && ctx.Err() == nil {
 		return n.broker.Request(ctx, request)
 	}
-	return answer, err
+	return response, err
 }

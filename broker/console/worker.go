@@ -18,35 +18,35 @@ import (
 )
 
 const (
-	// answerTime bounds how long a broker may take to store what a worker says of a record.
-	answerTime = 10 * time.Second
-	// holdTime is how long a worker may have a record at most, whatever the lock of its group.
+	// ackTimeout limits the time that a broker may take to store a worker's acknowledgement.
+	ackTimeout = 10 * time.Second
+	// holdTime is the longest time that a worker may hold a record, whatever the lock duration of its group.
 	holdTime = 15 * time.Minute
 )
 
-// A worker is a member of a share group that somebody drives: it takes a record when it is told to, and then waits for what
-// became of the record.
+// A worker is a share group member that the page controls: it acquires a record on request, and holds it until the page
+// acknowledges it.
 type worker struct {
 	client *kgo.Client
-	takes  chan struct{} // has room for one
+	takes  chan struct{} // has a capacity of one
 
-	mu      sync.Mutex  // guards the fields below
-	waits   bool        // for a record
-	record  *kgo.Record // what it has, until somebody says what became of it; nil: nothing
-	refusal error       // what the broker has answered to the newest acknowledgement
+	mu     sync.Mutex  // guards the fields below
+	waits  bool        // for a record
+	record *kgo.Record // the acquired record until it is acknowledged, or nil
+	ackErr error       // the broker's error for the latest acknowledgement
 }
 
-// A TakenRecord is one that a worker has.
+// A TakenRecord is a record that a worker has acquired.
 type TakenRecord struct {
 	ReadRecord
 	Deliveries int32 `json:"deliveries"`
 }
 
-// answers are what can be said of a record.
-var answers = map[string]kgo.AckStatus{"accept": kgo.AckAccept, "release": kgo.AckRelease, "reject": kgo.AckReject}
+// ackTypes maps the actions in the URL to acknowledgement types.
+var ackTypes = map[string]kgo.AckStatus{"accept": kgo.AckAccept, "release": kgo.AckRelease, "reject": kgo.AckReject}
 
-// serveWorker has a worker join a share group until the page leaves. It tells the number of the worker first, and then each
-// record that the worker takes.
+// serveWorker runs a worker in a share group until the HTTP client disconnects. It streams server-sent events: first
+// the worker's number, and then each record that the worker acquires.
 func (c *clients) serveWorker(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
 	settings, err := shareSettings(query)
@@ -77,16 +77,17 @@ func (c *clients) serveWorker(w http.ResponseWriter, r *http.Request) {
 		fail(w, http.StatusConflict, err.Error())
 		return
 	}
-	number := c.hire(one)
-	defer c.dismiss(number)
-	tell := beginStream(w)
-	if err := tell(map[string]string{"worker": number}); err == nil {
+	number := c.addWorker(one)
+	defer c.removeWorker(number)
+	emit := beginStream(w)
+	if err := emit(map[string]string{"worker": number}); err == nil {
 		show := c.text.forClient(query.Get("topic"))
-		_ = tell(map[string]string{"ended": one.work(ctx, show, tell).Error()}) // the reader has gone if this fails
+		_ = emit(map[string]string{"ended": one.work(ctx, show, emit).Error()}) // the client has gone if this fails
 	}
 }
 
-// shareSettings are those that a query has for the group. A new group begins with the oldest record.
+// shareSettings returns the share group configs for the query parameters lock and deliveries. A new group starts at the
+// oldest record.
 func shareSettings(query url.Values) (map[string]string, error) {
 	settings := map[string]string{sharegroup.OffsetReset: "earliest"}
 	if text := query.Get("lock"); text != "" {
@@ -102,24 +103,25 @@ func shareSettings(query url.Values) (map[string]string, error) {
 	return settings, nil
 }
 
-// hire gives a worker a number, by which it is driven.
-func (c *clients) hire(one *worker) string {
+// addWorker registers a worker, and returns the number by which requests address it.
+func (c *clients) addWorker(one *worker) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.hired++
-	number := strconv.Itoa(c.hired)
+	c.workerCount++
+	number := strconv.Itoa(c.workerCount)
 	c.workers[number] = one
 	return number
 }
 
-func (c *clients) dismiss(number string) {
+func (c *clients) removeWorker(number string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.workers, number)
 }
 
-// work tells each record that the worker takes, until there is a reason to end.
-func (o *worker) work(ctx context.Context, show reader, tell func(any) error) error {
+// work acquires one record after each call of take, and passes it to emit. It always returns an error with the reason
+// for its end: ctx ended, or a fetch or emit failed.
+func (o *worker) work(ctx context.Context, show formatter, emit func(any) error) error {
 	for {
 		select {
 		case <-o.takes:
@@ -132,12 +134,12 @@ func (o *worker) work(ctx context.Context, show reader, tell func(any) error) er
 				return errReadingEnded
 			}
 			if failed := fetches.Errors(); len(failed) > 0 {
-				return readError(failed[0].Err) // what may pass is not among them: the client tries again
+				return readError(failed[0].Err) // never a transient error, which the client retries
 			}
 			for _, r := range fetches.Records() {
 				taken = true
 				o.have(r)
-				if err := tell(TakenRecord{readRecordOf(r, show), r.DeliveryCount()}); err != nil {
+				if err := emit(TakenRecord{readRecordOf(r, show), r.DeliveryCount()}); err != nil {
 					return err
 				}
 			}
@@ -151,20 +153,21 @@ func (o *worker) have(r *kgo.Record) {
 	o.record, o.waits = r, false
 }
 
-// serveWorkerDo has a worker take a record, or say what became of the one that it has.
+// serveWorkerDo handles POST /api/records/workers/{worker}/{do}. It makes the worker take a record, or accept, release
+// or reject the one that it holds.
 func (c *clients) serveWorkerDo(w http.ResponseWriter, r *http.Request) {
 	c.mu.Lock()
 	one := c.workers[r.PathValue("worker")]
 	c.mu.Unlock()
 	what := r.PathValue("do")
-	how, answered := answers[what]
+	how, answered := ackTypes[what]
 	if one == nil || !answered && what != "take" {
 		fail(w, http.StatusNotFound, "no such worker, or nothing that it can do: take, accept, release or reject")
 		return
 	}
 	do := one.take
 	if answered {
-		do = func() error { return one.answer(r.Context(), how) }
+		do = func() error { return one.acknowledge(r.Context(), how) }
 	}
 	if err := do(); err != nil {
 		fail(w, http.StatusConflict, err.Error())
@@ -173,7 +176,8 @@ func (c *clients) serveWorkerDo(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// take has the worker wait for a record. It releases the one that it has.
+// take releases the record that the worker holds, if any, and signals the worker to acquire the next one. It returns an
+// error if the worker is already waiting for a record.
 func (o *worker) take() error {
 	o.mu.Lock()
 	waits, had := o.waits, o.record
@@ -183,22 +187,23 @@ func (o *worker) take() error {
 		return errors.New("the worker waits for a record already")
 	}
 	if had != nil {
-		had.Ack(kgo.AckRelease) // else the client accepts it when it asks for the next one
+		had.Ack(kgo.AckRelease) // otherwise the client accepts it at the next poll
 	}
-	o.takes <- struct{}{} // there is room, as it did not wait before
+	o.takes <- struct{}{} // does not block, because the worker was not waiting
 	return nil
 }
 
-// answer tells the broker what became of the record that the worker has.
-func (o *worker) answer(ctx context.Context, how kgo.AckStatus) error {
+// acknowledge acknowledges the worker's record with the status how, and waits for the broker's response. It returns an
+// error if the worker holds no record or the lock has expired.
+func (o *worker) acknowledge(ctx context.Context, how kgo.AckStatus) error {
 	o.mu.Lock()
 	r := o.record
-	o.record, o.refusal = nil, nil
+	o.record, o.ackErr = nil, nil
 	o.mu.Unlock()
 	if r == nil {
 		return errors.New("the worker has no record: let it take one first")
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	ctx, cancel := context.WithTimeout(ctx, ackTimeout)
 	defer cancel()
 	r.Ack(how)
 	if err := o.client.FlushAcks(ctx); err != nil {
@@ -206,15 +211,15 @@ func (o *worker) answer(ctx context.Context, how kgo.AckStatus) error {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if errors.Is(o.refusal, kerr.InvalidRecordState) {
+	if errors.Is(o.ackErr, kerr.InvalidRecordState) {
 		return errors.New("too late: the lock had expired, so the broker did not take the answer")
 	}
-	return o.refusal
+	return o.ackErr
 }
 
-// note keeps what the broker has answered to an acknowledgement.
+// note is the client's acknowledgement callback. It stores the first error in o.ackErr.
 func (o *worker) note(_ *kgo.Client, results kgo.ShareAckResults) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.refusal = cmp.Or(o.refusal, results.Error())
+	o.ackErr = cmp.Or(o.ackErr, results.Error())
 }

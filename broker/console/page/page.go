@@ -1,8 +1,7 @@
-// Package page is what the console shows in a browser: HTML, CSS and ES modules as
-// they were written, embedded, without a build step and without anybody else's code.
+// Package page contains the browser part of the console: embedded HTML, CSS and ES modules, without a build step or
+// third-party code.
 //
-// main.js is where to begin to read. The page knows the cluster by the console's
-// HTTP API alone, and all that it shows of records and names is text, never markup.
+// Start reading at main.js. The page uses only the console's HTTP API, and renders records and names as text, never as markup.
 package page
 
 import (
@@ -23,22 +22,21 @@ import (
 //go:embed *.html *.css *.js *.svg panels/*.js records/*.js saved/*.js
 var files embed.FS
 
-// Policy has a browser load and run nothing but the page's own files, whatever a
-// record's bytes say.
+// Policy is the content security policy that lets a browser load and run only the page's own files, whatever a record contains.
 const Policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'"
 
-// types are those of the files: what the machine's own table says of them is not asked.
+// types maps file extensions to content types, so that they do not depend on the system's MIME table.
 var types = map[string]string{".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml"}
 
-// A file as it is served.
+// A file is an asset with its content type and ETag.
 type file struct {
 	content     []byte
 	contentType string
 	tag         string
 }
 
-// Handler serves the page at /. A browser asks for each file again and is told
-// that it did not change, so that a new version is seen at once.
+// Handler returns a handler that serves the page at /. Browsers revalidate each file by its ETag, so that they see a
+// new version immediately.
 func Handler() http.Handler {
 	served := map[string]file{}
 	for name, content := range Files() {
@@ -62,7 +60,7 @@ func Handler() http.Handler {
 	})
 }
 
-// Files are the files of the page by their names, with slashes.
+// Files returns the contents of the page's files by slash-separated name, including the generated ones.
 func Files() map[string][]byte {
 	all := map[string][]byte{"names.js": names()}
 	err := fs.WalkDir(files, ".", func(name string, entry fs.DirEntry, err error) error {
@@ -73,7 +71,7 @@ func Files() map[string][]byte {
 		return err
 	})
 	if err != nil {
-		panic(err) // embedded files can be read
+		panic(err) // embedded files are always readable
 	}
 	all["saved.html"] = saved(all)
 	return all
@@ -83,8 +81,7 @@ func newFile(name string, content []byte) file {
 	return file{content, types[path.Ext(name)], fmt.Sprintf(`"%x"`, sha256.Sum256(content))}
 }
 
-// names is a module with Kafka's names of API keys and error codes, and what each
-// code means.
+// names returns the source of a JavaScript module with Kafka's names of API keys and error codes, and the description of each code.
 func names() []byte {
 	apis := map[int16]string{}
 	for key := range int16(kmsg.MaxKey + 1) {
@@ -104,7 +101,7 @@ func names() []byte {
 func object(table any) []byte {
 	b, err := json.Marshal(table)
 	if err != nil {
-		panic(err) // strings by numbers can always be written
+		panic(err) // maps from numbers to strings always encode
 	}
 	return b
 }

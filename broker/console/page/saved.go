@@ -18,14 +18,13 @@ import (
 // imports finds the relative names by which modules import each other.
 var imports = lazy.Regexp(`(?m)^((?:import|export)\b.* from )'(\.[^']*)'`)
 
-// place is where a session stands in saved.html, as JSON in which no < ends the element.
+// place is the placeholder in saved.html for the session's JSON, which must contain no literal <.
 const place = "{session}"
 
-// Save writes the page in one file that shows a session without a server. session becomes the
-// JSON that saved/feed.js reads. The page itself does the same in panels/saving.js, for a
-// session that only the browser knows.
+// Save writes a single HTML file that shows a session without a server. session is encoded as the JSON that
+// saved/feed.js reads. The page does the same in panels/saving.js, for a session that only the browser has.
 func Save(w io.Writer, session any) error {
-	text, err := json.Marshal(session) // escapes < and what else has a meaning in HTML
+	text, err := json.Marshal(session) // escapes < and the other HTML metacharacters
 	if err != nil {
 		return err
 	}
@@ -38,9 +37,10 @@ func Save(w io.Writer, session any) error {
 	return nil
 }
 
-// saved is that file without a session.
+// saved builds saved.html, the page as a single file with all scripts and styles from files inlined, and a placeholder
+// for the session.
 //
-// Modules cannot have relative names there, so an import map gives each a name of its own.
+// Relative module names do not work there, so an import map gives each module its own name.
 func saved(files map[string][]byte) []byte {
 	modules := map[string]string{}
 	for name, content := range files {
@@ -89,7 +89,7 @@ func data(contentType string, content []byte) string {
 	return "data:" + contentType + ";base64," + base64.StdEncoding.EncodeToString(content)
 }
 
-// hash is how a content security policy names what may stand in the page itself.
+// hash returns the 'sha256-...' source expression with which a content security policy allows inline content.
 func hash(content []byte) string {
 	sum := sha256.Sum256(content)
 	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"

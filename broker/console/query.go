@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// What ListOffsets is asked for instead of a time.
+// The special timestamps of ListOffsets.
 const (
 	latest   = -1
 	earliest = -2
@@ -24,7 +24,7 @@ const (
 	readCommitted   = 1
 )
 
-// byTopic calls do for each topic with its partitions, which lie side by side.
+// byTopic calls do once for each topic with its partitions, which must be adjacent in all.
 func byTopic(all []*led, do func(name string, of []*led)) {
 	for begin := 0; begin < len(all); {
 		end := begin + 1
@@ -36,7 +36,7 @@ func byTopic(all []*led, do func(name string, of []*led)) {
 	}
 }
 
-// find is a partition that the node leads; what an answer names beyond is ignored.
+// find returns the given partition if the node leads it, and otherwise nil, so that callers ignore other partitions in a response.
 func (n *node) find(topic string, partition int32) *led {
 	if n.index == nil {
 		n.index = make(map[TopicAndPart]*led, len(n.led))
@@ -47,8 +47,9 @@ func (n *node) find(topic string, partition int32) *led {
 	return n.index[TopicAndPart{topic, partition}]
 }
 
-// askOffsets asks where each log begins, is stable and ends.
-func (n *node) askOffsets(ctx context.Context) error {
+// queryOffsets sends ListOffsets requests, and sets the log start offset, last stable offset and high watermark of each
+// partition that the node leads.
+func (n *node) queryOffsets(ctx context.Context) error {
 	if len(n.led) == 0 {
 		return nil
 	}
@@ -71,11 +72,11 @@ func (n *node) askOffsets(ctx context.Context) error {
 				p.Partition, p.Timestamp = l.partition, want.timestamp
 			}
 		})
-		answer, err := request.RequestWith(ctx, n)
+		response, err := request.RequestWith(ctx, n)
 		if err != nil {
 			return err
 		}
-		for _, t := range answer.Topics {
+		for _, t := range response.Topics {
 			for _, p := range t.Partitions {
 				if l := n.find(t.Topic, p.Partition); l != nil && p.ErrorCode == 0 {
 					*want.into(l.Partition) = p.Offset
@@ -91,8 +92,9 @@ func (n *node) askOffsets(ctx context.Context) error {
 	return nil
 }
 
-// askProducers asks whom the partitions of users' topics remember.
-func (n *node) askProducers(ctx context.Context) error {
+// queryProducers sends DescribeProducers, and stores the active producers of each non-internal partition that the node
+// leads, up to maxProducers.
+func (n *node) queryProducers(ctx context.Context) error {
 	request := kmsg.NewPtrDescribeProducersRequest()
 	byTopic(n.led, func(name string, of []*led) {
 		if of[0].internal {
@@ -107,11 +109,11 @@ func (n *node) askProducers(ctx context.Context) error {
 	if len(request.Topics) == 0 {
 		return nil
 	}
-	answer, err := request.RequestWith(ctx, n)
+	response, err := request.RequestWith(ctx, n)
 	if err != nil {
 		return err
 	}
-	for _, t := range answer.Topics {
+	for _, t := range response.Topics {
 		for _, p := range t.Partitions {
 			l := n.find(t.Topic, p.Partition)
 			if l == nil {
@@ -122,7 +124,8 @@ func (n *node) askProducers(ctx context.Context) error {
 					return cmp.Compare(b.LastTimestamp, a.LastTimestamp)
 				})
 				p.ActiveProducers = p.ActiveProducers[:maxProducers]
-				n.failed = append(n.failed, fmt.Errorf("%s-%d has %d more producers, which are not shown (limit: %d)", t.Topic, p.Partition, left, maxProducers))
+				n.failed = append(n.failed, fmt.Errorf("%s-%d has %d more producers, which are not shown (limit: %d)",
+					t.Topic, p.Partition, left, maxProducers))
 			}
 			for _, active := range p.ActiveProducers {
 				l.Producers = append(l.Producers, Producer{
@@ -136,8 +139,9 @@ func (n *node) askProducers(ctx context.Context) error {
 	return nil
 }
 
-// askTransactions asks for the transactional ids that the node coordinates.
-func (n *node) askTransactions(ctx context.Context) error {
+// queryTransactions lists and describes the transactional IDs that the node coordinates, up to maxTransactions, and
+// stores them in n.transactions.
+func (n *node) queryTransactions(ctx context.Context) error {
 	listed, err := kmsg.NewPtrListTransactionsRequest().RequestWith(ctx, n)
 	if err != nil {
 		return err
@@ -156,11 +160,11 @@ func (n *node) askTransactions(ctx context.Context) error {
 	if len(request.TransactionalIDs) == 0 {
 		return nil
 	}
-	answer, err := request.RequestWith(ctx, n)
+	response, err := request.RequestWith(ctx, n)
 	if err != nil {
 		return err
 	}
-	for _, t := range answer.TransactionStates {
+	for _, t := range response.TransactionStates {
 		if t.ErrorCode != 0 {
 			continue // it expired, or moved to another coordinator, since it was listed
 		}
