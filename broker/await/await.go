@@ -1,12 +1,12 @@
-// Package await waits until something is true of a cluster, and says what is missing if the time is
-// over first. It asks as a client does, so it works with any broker.
+// Package await waits until a condition holds in a cluster, and explains what is missing if the timeout expires first.
+// It uses ordinary client requests, so it works with any broker.
 //
-//	group.go        a group has read topics; unread.go finds out which records count, share.go what a share group has done
-//	members.go      a group has a number of members, which fetch their partitions; describe.go asks for groups of all types
+//	group.go        a group has read topics; unread.go determines which records count, share.go a share group's progress
+//	members.go      a group has a number of members, which fetch their partitions; describe.go describes groups of all types
 //	records.go      a topic has a number of committed records; oldest.go chooses among them
 //	transaction.go  a transaction has ended
 //	failover.go     follows coordinators and leaders that fail
-//	reasons.go      says why a group or a reader does not get on
+//	reasons.go      explains why a group or a reader makes no progress
 //	handler.go      serves all of this by HTTP
 package await
 
@@ -30,36 +30,36 @@ import (
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
-// A Cluster is what is waited for. Its methods return when ctx ends, or after DefaultTimeout where
-// ctx has no deadline.
+// A Cluster waits for conditions in the cluster that Client connects to. Its methods return when ctx ends, or after
+// DefaultTimeout if ctx has no deadline.
 type Cluster struct {
 	Client *kgo.Client
-	// Events are what the brokers have reported, oldest first, to say why something is missing.
-	// nil: they are not known.
+	// Events returns the brokers' events, oldest first, which help to explain a timeout. It may be nil.
 	Events func(context.Context) []event.Event
-	// Note receives what a wait that succeeds could not confirm, such as a member that does not fetch. nil discards it.
+	// Note receives a message for anything that a successful wait could not confirm, such as a member that does not fetch.
+	// It may be nil.
 	Note func(text string)
 
-	// Records calls reserve with the size of its records, and stops at an error. nil: there is no limit.
+	// reserve, if not nil, is called by Records with the total size of its records. An error stops the wait.
 	reserve func(bytes int64) error
 }
 
-// ClientID is the client id that Cluster.Client should have. A wait fetches, too, and with the client id of a member it could be
-// taken for that member.
+// ClientID is the client ID that Cluster.Client should have. A wait fetches, too, and with the client ID of a member it
+// could be mistaken for that member.
 const ClientID = "oncelog-wait"
 
-// DefaultTimeout is how long is waited where nothing else is said.
+// DefaultTimeout is the timeout of a wait whose context has no deadline.
 const DefaultTimeout = 30 * time.Second
 
-// staleTime is the age from which a message says how old its facts are.
+// staleTime is the age of the last response from which a timeout message mentions that age.
 const staleTime = 3 * time.Second
 
-// A MissingError says what was not there when the time was over, and why.
+// A MissingError describes the condition that was still unmet at the timeout, and why.
 type MissingError struct{ text string }
 
 func (e *MissingError) Error() string { return oneLine(e.text) }
 
-// A oneLineError shows an error in one line.
+// A oneLineError wraps an error and escapes the line breaks in its message.
 type oneLineError struct{ error }
 
 func (e oneLineError) Error() string { return oneLine(e.error.Error()) }
@@ -78,9 +78,11 @@ func oneLine(text string) string {
 	return line.String()
 }
 
-// until asks again and again until something is done. Shortly before the time is over, it asks
-// what is missing.
-func (c *Cluster) until(ctx context.Context, ask func(context.Context) (done bool, err error), missing func(context.Context) string) error {
+// until polls check until it reports done, and retries transient errors. If ctx is about to expire first, it returns a
+// *MissingError with the text from missing, or the last error if the cluster did not respond.
+func (c *Cluster) until(
+	ctx context.Context, check func(context.Context) (done bool, err error), missing func(context.Context) string,
+) error {
 	if _, bounded := ctx.Deadline(); !bounded {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, DefaultTimeout)
@@ -88,62 +90,62 @@ func (c *Cluster) until(ctx context.Context, ask func(context.Context) (done boo
 	}
 	began := time.Now()
 	deadline, _ := ctx.Deadline()
-	const longest = 500 * time.Millisecond // for the reasons
-	asking, cancel := context.WithDeadline(ctx, deadline.Add(-min(deadline.Sub(began)/10, longest)))
+	const longest = 500 * time.Millisecond // reserved for finding the reasons
+	pollCtx, cancel := context.WithDeadline(ctx, deadline.Add(-min(deadline.Sub(began)/10, longest)))
 	progress := make(chan struct{}, 1)
 	var follower sync.WaitGroup
-	follower.Go(func() { c.followBrokers(asking, progress) })
+	follower.Go(func() { c.followBrokers(pollCtx, progress) })
 	defer follower.Wait()
 	defer cancel()
-	var unanswered error
-	var answered time.Time
+	var lastErr error
+	var lastSuccess time.Time
 	for {
-		done, err := ask(asking)
+		done, err := check(pollCtx)
 		if done && err == nil {
 			return nil
 		}
-		if asking.Err() != nil {
-			if answered.IsZero() {
-				unanswered = err
+		if pollCtx.Err() != nil {
+			if lastSuccess.IsZero() {
+				lastErr = err
 			}
 			break
 		}
 		if missing := new(MissingError); errors.As(err, &missing) {
 			return missing
 		}
-		if err != nil && !passes(err) {
+		if err != nil && !isTransient(err) {
 			return oneLineError{err}
 		}
-		if unanswered = err; err == nil {
-			answered = time.Now()
+		if lastErr = err; err == nil {
+			lastSuccess = time.Now()
 			select {
 			case progress <- struct{}{}:
 			default:
 			}
 		}
-		if !sleep.For(asking, pause(time.Since(began))) {
+		if !sleep.For(pollCtx, pause(time.Since(began))) {
 			break
 		}
 	}
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return ctx.Err()
 	}
-	if unanswered != nil {
-		return fmt.Errorf("the cluster did not answer in time: %w", oneLineError{unanswered})
+	if lastErr != nil {
+		return fmt.Errorf("the cluster did not answer in time: %w", oneLineError{lastErr})
 	}
-	if silent := time.Since(answered); !answered.IsZero() && silent > staleTime {
+	if silent := time.Since(lastSuccess); !lastSuccess.IsZero() && silent > staleTime {
 		return &MissingError{fmt.Sprintf("%s; that was %s ago, and a request has been waiting since", missing(ctx), spanText(silent))}
 	}
 	return &MissingError{missing(ctx)}
 }
 
-// pause is the time to the next question: half a percent of the time that was waited already.
+// pause returns the delay before the next poll: half a percent of the time waited so far, between 2 and 50 ms.
 func pause(waited time.Duration) time.Duration {
 	return min(max(waited/200, 2*time.Millisecond), 50*time.Millisecond)
 }
 
-// passes says that the same question may be answered later: a broker is down, or is not ready.
-func passes(err error) bool {
+// isTransient reports whether a request that failed with err may succeed later, for example because a broker is down or not ready.
+func isTransient(err error) bool {
 	var refused *kadm.AuthError
 	var code *kerr.Error
 	var network *net.OpError

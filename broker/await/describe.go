@@ -11,11 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// The states of groups that are asked about, by Kafka's names.
+// The relevant group states, by their Kafka names.
 const (
 	stable      = "Stable"
 	reconciling = "Reconciling"
-	dead        = "Dead" // also that of a group that does not exist
+	dead        = "Dead" // also for a group that does not exist
 )
 
 // A groupType is the protocol of a group.
@@ -27,7 +27,7 @@ const (
 	shareGroup
 )
 
-// A groupState is what a group's coordinator reports about it.
+// A groupState describes a group as its coordinator reports it.
 type groupState struct {
 	kind        groupType
 	state       string
@@ -35,7 +35,7 @@ type groupState struct {
 	members     []member // sorted by id
 }
 
-// A member of a group. One that is no consumer, such as a worker of Kafka Connect, has neither topics nor partitions.
+// A member is a member of a group. One that is not a consumer, such as a Kafka Connect worker, has neither topics nor partitions.
 type member struct {
 	id, client string
 	topics     []string
@@ -51,7 +51,8 @@ func (g groupState) clients() (ids []string) {
 	return ids
 }
 
-// describe asks for a group of any type: each type has a request of its own.
+// describe returns the state and members of a group of any type, trying the describe request of each type. A group that
+// does not exist has the state dead.
 func (c *Cluster) describe(ctx context.Context, group string) (groupState, error) {
 	admin := kadm.NewClient(c.Client)
 	for _, ofType := range []func(context.Context, *kadm.Client, string) (groupState, bool, error){
@@ -67,12 +68,12 @@ func (c *Cluster) describe(ctx context.Context, group string) (groupState, error
 
 func describeClassic(ctx context.Context, admin *kadm.Client, group string) (g groupState, exists bool, err error) {
 	all, err := admin.DescribeGroups(ctx, group)
-	one, told := all[group]
+	one, listed := all[group]
 	switch {
 	case err != nil:
 		return g, false, err
-	case !told:
-		return g, false, errNotTold
+	case !listed:
+		return g, false, errGroupOmitted
 	case errors.Is(one.Err, kerr.GroupIDNotFound):
 		return g, false, nil
 	case one.Err != nil || one.State == dead:
@@ -96,8 +97,8 @@ func describeClassic(ctx context.Context, admin *kadm.Client, group string) (g g
 
 func describeConsumers(ctx context.Context, admin *kadm.Client, group string) (g groupState, exists bool, err error) {
 	all, err := admin.DescribeConsumerGroups(ctx, group)
-	one, told := all[group]
-	if exists, err := isThere(ctx, told, err, one.Err); !exists {
+	one, listed := all[group]
+	if exists, err := existsWithType(ctx, listed, err, one.Err); !exists {
 		return g, false, err
 	}
 	g = groupState{kind: consumerGroup, state: one.State, coordinator: one.Coordinator.NodeID}
@@ -111,11 +112,12 @@ func describeConsumers(ctx context.Context, admin *kadm.Client, group string) (g
 	return g, true, nil
 }
 
-// describeShare compares the epochs, because brokers call a share group stable as soon as it has a member.
+// describeShare returns the state and members of a share group, and whether it exists. It reports the state reconciling
+// until all epochs agree, because brokers call a share group stable as soon as it has a member.
 func describeShare(ctx context.Context, admin *kadm.Client, group string) (g groupState, exists bool, err error) {
 	all, err := admin.DescribeShareGroups(ctx, group)
-	one, told := all[group]
-	if exists, err := isThere(ctx, told, err, one.Err); !exists {
+	one, listed := all[group]
+	if exists, err := existsWithType(ctx, listed, err, one.Err); !exists {
 		return g, false, err
 	}
 	g = groupState{kind: shareGroup, state: one.GroupState, coordinator: one.Coordinator.NodeID}
@@ -128,19 +130,21 @@ func describeShare(ctx context.Context, admin *kadm.Client, group string) (g gro
 	return g, true, nil
 }
 
-// errNotTold is that of an answer without the group.
-var errNotTold = fmt.Errorf("the answer lacks the group: %w", kerr.CoordinatorNotAvailable)
+// errGroupOmitted is the retriable error for a response that lacks the requested group.
+var errGroupOmitted = fmt.Errorf("the answer lacks the group: %w", kerr.CoordinatorNotAvailable)
 
-// isThere reports whether a group has the requested type. Brokers refuse the request for groups of other types, and older
-// ones for all. A question without an answer says nothing about the group.
-func isThere(ctx context.Context, told bool, unanswered, refused error) (bool, error) {
-	switch err := errors.Join(unanswered, refused); {
-	case err != nil && (ctx.Err() != nil || passes(err)):
+// existsWithType interprets the result of a describe request for one group type, and reports whether the group exists
+// with that type. listed reports whether the response had the group. A permanent error means false, because brokers
+// reject the request for groups of other types, and older brokers for all. A transient error is returned, because it
+// proves nothing.
+func existsWithType(ctx context.Context, listed bool, requestErr, groupErr error) (bool, error) {
+	switch err := errors.Join(requestErr, groupErr); {
+	case err != nil && (ctx.Err() != nil || isTransient(err)):
 		return false, err
 	case err != nil:
 		return false, nil
-	case !told:
-		return false, errNotTold
+	case !listed:
+		return false, errGroupOmitted
 	}
 	return true, nil
 }

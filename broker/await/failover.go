@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// stallTime is how long a wait may get no response before it looks for brokers that have failed.
+	// stallTime is how long a wait may get no response before it checks for failed brokers.
 	stallTime = 500 * time.Millisecond
 	// maxProbes bounds the Metadata requests that hang at paused brokers.
 	maxProbes = 32
@@ -39,7 +39,8 @@ func (c *Cluster) followBrokers(ctx context.Context, progress <-chan struct{}) {
 	_ = probes.Wait() // the requests of the wait itself report a cluster that does not respond
 }
 
-// isBrokerGone reports whether a request was meant for a broker that has left the client's list. kgo exports none of these errors.
+// isBrokerGone reports whether err means that a request's broker has left the client's list, or that its connection has
+// died. It matches the text, because kgo exports none of these errors.
 func isBrokerGone(err error) bool {
 	var shards *kadm.ShardErrors
 	if errors.As(err, &shards) && len(shards.Errs) > 0 {

@@ -30,7 +30,7 @@ func (p place) compare(o place) int {
 	return cmp.Or(cmp.Compare(p.topic, o.topic), cmp.Compare(p.partition, o.partition))
 }
 
-// A reading is how far a group has read some topics.
+// A reading is a wait for a group to consume some topics.
 type reading struct {
 	*Cluster
 	admin  *kadm.Client
@@ -39,22 +39,22 @@ type reading struct {
 	began  time.Time
 
 	ids      map[string]kadm.TopicID    // of the topics that are waited for
-	gone     string                     // a topic that was deleted meanwhile; "": none
-	ends     map[place]int64            // of the logs, at the first question
-	needs    map[place]int64            // where the group has read all that counts; found out once it has not reached the end
-	at       map[place]int64            // what the group has committed
+	gone     string                     // a topic that was deleted during the wait, or ""
+	ends     map[place]int64            // the log end offsets at the first poll
+	needs    map[place]int64            // the offsets after the last committed records; computed only if the group is not at the end
+	at       map[place]int64            // the group's committed offsets
 	stale    map[place]int64            // committed offsets that were beyond the end of the log, and so do not count
-	finished map[place][]fetching.Range // what a share group has acknowledged behind its stored start
-	lags     map[place]int64            // of a share group, where the broker does not report what it has acknowledged
-	moved    time.Time                  // when that changed last
+	finished map[place][]fetching.Range // ranges that a share group has acknowledged after its stored start offset
+	lags     map[place]int64            // of a share group, if the broker does not report the acknowledged ranges
+	moved    time.Time                  // when the group's offsets last changed
 }
 
-// Group waits until a group has read topics: no committed record that was there at the call lies
-// behind the offset that the group has committed. Markers, aborted records and the gaps that
-// compaction leaves do not count, and neither do records of open transactions. An offset beyond the end of the log is ignored.
+// Group waits until a group has consumed the topics: its committed offsets are past every committed record that existed
+// at the call. Markers, aborted records, the gaps that compaction leaves and records of open transactions do not count.
+// An offset beyond the end of the log is ignored.
 //
-// Consumer groups of both protocols and share groups are alike here. A share group has read a record
-// once it is acknowledged or given up.
+// It works for consumer groups of both protocols and for share groups. A share group has consumed a record once it is
+// acknowledged or given up.
 func (c *Cluster) Group(ctx context.Context, group string, topics ...string) error {
 	now := time.Now()
 	r := &reading{
@@ -108,7 +108,8 @@ func (r *reading) done(ctx context.Context) (bool, error) {
 	return r.restIsDeleted(ctx)
 }
 
-// followTopics begins anew if a topic was deleted and created again, as by a reset.
+// followTopics checks the IDs of the awaited topics. It sets r.gone if one was deleted, and resets the wait's targets
+// if one was recreated, as by a reset.
 func (r *reading) followTopics(ctx context.Context) error {
 	topics, err := r.admin.ListTopics(ctx, r.topics...)
 	if err != nil {
@@ -130,7 +131,7 @@ func (r *reading) followTopics(ctx context.Context) error {
 	return nil
 }
 
-// restIsDeleted says whether all that the group has not read was deleted meanwhile, such as by the retention.
+// restIsDeleted reports whether all records that the group has not consumed have been deleted meanwhile, for example by retention.
 func (r *reading) restIsDeleted(ctx context.Context) (bool, error) {
 	starts, err := r.admin.ListStartOffsets(ctx, r.topics...)
 	if err != nil {
@@ -148,7 +149,8 @@ func (r *reading) restIsDeleted(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-// findEnds asks where the logs end now.
+// findEnds stores the current end offsets of the topics in r.ends. It returns a *MissingError if a topic is still
+// unknown after newTopicTime.
 func (r *reading) findEnds(ctx context.Context) error {
 	listed, err := r.admin.ListEndOffsets(ctx, r.topics...)
 	if err != nil {
@@ -173,7 +175,7 @@ func (r *reading) findEnds(ctx context.Context) error {
 	return failed
 }
 
-// committed asks how far the group has come. Share groups are asked in another way.
+// committed returns the group's committed offsets without stale ones or, if it has none, its positions as a share group.
 func (r *reading) committed(ctx context.Context) (map[place]int64, error) {
 	at := map[place]int64{}
 	r.finished, r.lags = map[place][]fetching.Range{}, map[place]int64{}
@@ -192,8 +194,9 @@ func (r *reading) committed(ctx context.Context) (map[place]int64, error) {
 	return r.acknowledged(ctx)
 }
 
-// dropStale removes committed offsets beyond the present end of the log. They cannot come from reading it: a consumer that
-// outlives a reset commits its position in the deleted topic. Such an offset does not count later either, when the log has grown.
+// dropStale removes from at the committed offsets that are beyond the current end of the log. They cannot come from
+// reading it: a consumer that outlives a reset commits its position in the deleted topic. Such an offset does not count
+// later either, when the log has grown.
 func (r *reading) dropStale(ctx context.Context, at map[place]int64) (err error) {
 	var now kadm.ListedOffsets
 	for p, end := range r.ends {
@@ -223,7 +226,7 @@ func (r *reading) dropStale(ctx context.Context, at map[place]int64) (err error)
 	return nil
 }
 
-// missing says how many records the group has not read, and why.
+// missing returns the timeout message: how many records the group has consumed, out of how many, and the likely reason.
 func (r *reading) missing(ctx context.Context) string {
 	if r.ends == nil {
 		return r.noSuchTopic(ctx, r.topics[0])

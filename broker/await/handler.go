@@ -23,44 +23,44 @@ import (
 )
 
 const (
-	// maxWaits is how many requests may wait at the same time, and longestWait how long each.
+	// maxWaits limits the number of concurrent waits, and longestWait the timeout of each.
 	maxWaits, longestWait = 64, 10 * time.Minute
-	// maxCount is how many records one request may ask for.
+	// maxCount limits the records that one request may wait for.
 	maxCount = 1_000_000
 	// maxMembers is more than any group has.
 	maxMembers = 100_000
 	// maxResponseBytes bounds the records that one request holds, as sizeOf counts them, and maxHeldBytes those of all requests.
 	maxResponseBytes, maxHeldBytes = 32 << 20, 64 << 20
-	// noteHeader has what a wait that succeeded could not confirm. The status stays 204, which has no body.
+	// noteHeader carries the notes of a successful wait. The status stays 204, which has no body.
 	noteHeader = "Oncelog-Note"
 )
 
-// An Ended transaction is what /api/wait/transaction answers.
+// Ended is the response of /api/wait/transaction.
 type Ended struct {
-	Committed bool `json:"committed"` // or it was aborted
+	Committed bool `json:"committed"` // false if it was aborted
 }
 
-// A handler serves what is below /api/wait.
+// A handler serves the paths below /api/wait.
 type handler struct {
 	reach  []kgo.Opt
 	events *event.Ring
-	room   chan struct{} // one element for each request that waits
+	slots  chan struct{} // a semaphore for concurrent waits
 	held   atomic.Int64  // bytes of records
 }
 
-// Handler serves these requests. Each takes ?timeout=30s, which is also the default. reach says how
-// the cluster is reached; events may be nil.
+// Handler returns an HTTP handler for the following requests. Each takes ?timeout=30s, which is also the default. reach
+// holds the options for connecting to the cluster; events may be nil.
 //
-//	GET /api/wait/group?group=billing&topic=orders    answers 204 once the group has read the topic; repeat topic= for several
-//	GET /api/wait/group?group=billing&members=2       answers 204 once the group has so many members, and they fetch
-//	GET /api/wait/records?topic=receipts&count=3      answers the oldest committed records: a JSON array of a fixture.Record each;
-//	                                                  without a count, all that are there now
-//	GET /api/wait/transaction?id=pay-1                answers an Ended
+//	GET /api/wait/group?group=billing&topic=orders    returns 204 once the group has read the topic; repeat topic= for several
+//	GET /api/wait/group?group=billing&members=2       returns 204 once the group has that many members, and they fetch
+//	GET /api/wait/records?topic=receipts&count=3      returns the oldest committed records: a JSON array of a fixture.Record each;
+//	                                                  without a count, all current records
+//	GET /api/wait/transaction?id=pay-1                returns an Ended
 //
-// At the timeout, the status is 504, and the error names the unmet condition. The header Oncelog-Note
-// has the texts of Cluster.Note.
+// At the timeout, the status is 504, and the error names the unmet condition. The header Oncelog-Note carries the texts
+// of Cluster.Note.
 func Handler(reach []kgo.Opt, events *event.Ring) http.Handler {
-	h := &handler{reach: reach, events: events, room: make(chan struct{}, maxWaits)}
+	h := &handler{reach: reach, events: events, slots: make(chan struct{}, maxWaits)}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /api/wait/group", h.serve(waitForGroup))
 	mux.HandleFunc("GET /api/wait/records", h.serve(waitForRecords))
@@ -68,12 +68,12 @@ func Handler(reach []kgo.Opt, events *event.Ring) http.Handler {
 	return mux
 }
 
-// A wrongRequest says what to change in a request.
-type wrongRequest struct{ error }
+// A badRequest is an error in the request's parameters.
+type badRequest struct{ error }
 
-func wrong(format string, args ...any) error { return wrongRequest{fmt.Errorf(format, args...)} }
+func badRequestf(format string, args ...any) error { return badRequest{fmt.Errorf(format, args...)} }
 
-// serve answers what wait returns as JSON; nothing for nil.
+// serve returns a handler that runs wait and responds with its result as JSON, with 204 if the result is nil, or with a JSON error.
 func (h *handler) serve(wait func(context.Context, *Cluster, *http.Request) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		held := int64(0)
@@ -87,43 +87,45 @@ func (h *handler) serve(wait func(context.Context, *Cluster, *http.Request) (any
 				return checkHeld(bytes, h.held.Add(more), more > 0)
 			},
 		}
-		answer, err := h.wait(r, c, wait)
+		response, err := h.wait(r, c, wait)
 		w.Header().Set("Content-Type", "application/json")
-		records, isRecords := answer.([]*kgo.Record)
+		records, isRecords := response.([]*kgo.Record)
 		switch {
 		case err != nil:
 			w.WriteHeader(codeOf(err))
-			answer = map[string]string{"error": err.Error()}
-		case answer == nil:
+			response = map[string]string{"error": err.Error()}
+		case response == nil:
 			w.WriteHeader(http.StatusNoContent)
 			return
 		case isRecords:
-			_ = writeRecords(w, records) // the caller has gone if this fails
+			_ = writeRecords(w, records) // the client has gone if this fails
 			return
 		}
-		_ = json.NewEncoder(w).Encode(answer) // the caller has gone if this fails
+		_ = json.NewEncoder(w).Encode(response) // the client has gone if this fails
 	}
 }
 
-// checkHeld checks the bytes of records that one request holds, and that all hold.
+// checkHeld returns an error if own, the record bytes that one request holds, exceeds its limit, or if the request
+// grows while all, the total of all requests, exceeds its limit.
 func checkHeld(own, all int64, grows bool) error {
 	switch {
 	case own > maxResponseBytes:
-		return wrong("the records take more than %d MiB: ask for a lower count, or read them with a consumer", maxResponseBytes>>20)
+		return badRequestf("the records take more than %d MiB: ask for a lower count, or read them with a consumer", maxResponseBytes>>20)
 	case all > maxHeldBytes && grows:
 		return errNoMemory
 	}
 	return nil
 }
 
-// headerText shortens a text, and escapes what is not ASCII.
+// headerText shortens text and escapes its non-ASCII and control characters, for use as an HTTP header value.
 func headerText(text string) string {
 	const longest = 1000
 	quoted := strconv.QuoteToASCII(protocol.Shorten(text, longest))
 	return strings.NewReplacer(`\\`, `\`, `\"`, `"`).Replace(quoted[1 : len(quoted)-1])
 }
 
-// writeRecords writes a JSON array one record at a time, because the text can be several times larger than the records.
+// writeRecords writes the records to w as a JSON array. It encodes one at a time, because the text can be several times
+// larger than the records.
 func writeRecords(w io.Writer, records []*kgo.Record) error {
 	out := bufio.NewWriter(w)
 	out.WriteByte('[') // a bufio.Writer keeps its first error
@@ -146,21 +148,21 @@ func writeRecords(w io.Writer, records []*kgo.Record) error {
 
 func codeOf(err error) int {
 	var missing *MissingError
-	var asked wrongRequest
+	var invalid badRequest
 	switch {
 	case errors.As(err, &missing):
 		return http.StatusGatewayTimeout
-	case errors.As(err, &asked):
+	case errors.As(err, &invalid):
 		return http.StatusBadRequest
-	case errors.Is(err, errNoRoom), errors.Is(err, errNoMemory):
+	case errors.Is(err, errTooManyWaits), errors.Is(err, errNoMemory):
 		return http.StatusTooManyRequests
 	}
 	return http.StatusBadGateway
 }
 
 var (
-	errNoRoom   = fmt.Errorf("%d requests wait already: wait for their end", maxWaits)
-	errNoMemory = fmt.Errorf("the requests that wait hold %d MiB of records: wait for their end", maxHeldBytes>>20)
+	errTooManyWaits = fmt.Errorf("%d requests wait already: wait for their end", maxWaits)
+	errNoMemory     = fmt.Errorf("the requests that wait hold %d MiB of records: wait for their end", maxHeldBytes>>20)
 )
 
 func (h *handler) wait(r *http.Request, c *Cluster, wait func(context.Context, *Cluster, *http.Request) (any, error)) (any, error) {
@@ -168,14 +170,14 @@ func (h *handler) wait(r *http.Request, c *Cluster, wait func(context.Context, *
 	if text := r.FormValue("timeout"); text != "" {
 		var err error
 		if timeout, err = time.ParseDuration(text); err != nil || timeout <= 0 || timeout > longestWait {
-			return nil, wrong("timeout must be a time such as 30s, and at most %v, not %q", longestWait, text)
+			return nil, badRequestf("timeout must be a time such as 30s, and at most %v, not %q", longestWait, text)
 		}
 	}
 	select {
-	case h.room <- struct{}{}:
-		defer func() { <-h.room }()
+	case h.slots <- struct{}{}:
+		defer func() { <-h.slots }()
 	default:
-		return nil, errNoRoom
+		return nil, errTooManyWaits
 	}
 	client, err := kgo.NewClient(slices.Concat(logread.ClientOptions(), h.reach, []kgo.Opt{kgo.ClientID(ClientID)})...)
 	if err != nil {
@@ -193,9 +195,9 @@ func waitForGroup(ctx context.Context, c *Cluster, r *http.Request) (any, error)
 	topics := r.Form["topic"]
 	switch {
 	case group == "":
-		return nil, wrong("group is missing: add ?group=billing")
+		return nil, badRequestf("group is missing: add ?group=billing")
 	case len(topics) == 0 && members == "":
-		return nil, wrong("say what to wait for: add &topic=orders, or &members=2")
+		return nil, badRequestf("say what to wait for: add &topic=orders, or &members=2")
 	}
 	if members != "" {
 		n, err := numberIn("members", members, 0, maxMembers)
@@ -212,7 +214,7 @@ func waitForGroup(ctx context.Context, c *Cluster, r *http.Request) (any, error)
 func waitForRecords(ctx context.Context, c *Cluster, r *http.Request) (any, error) {
 	topic, count := r.FormValue("topic"), 0
 	if topic == "" {
-		return nil, wrong("topic is missing: add ?topic=receipts")
+		return nil, badRequestf("topic is missing: add ?topic=receipts")
 	}
 	if text := r.FormValue("count"); text != "" {
 		var err error
@@ -226,16 +228,16 @@ func waitForRecords(ctx context.Context, c *Cluster, r *http.Request) (any, erro
 func waitForTransaction(ctx context.Context, c *Cluster, r *http.Request) (any, error) {
 	id := r.FormValue("id")
 	if id == "" {
-		return nil, wrong("id is missing: add ?id=pay-1, a transactional id")
+		return nil, badRequestf("id is missing: add ?id=pay-1, a transactional id")
 	}
 	committed, err := c.Transaction(ctx, id)
 	return Ended{committed}, err
 }
 
-func numberIn(name, text string, least, most int) (int, error) {
+func numberIn(name, text string, lowest, highest int) (int, error) {
 	n, err := strconv.Atoi(text)
-	if err != nil || n < least || n > most {
-		return 0, wrong("%s must be a number from %d to %d, not %q", name, least, most, text)
+	if err != nil || n < lowest || n > highest {
+		return 0, badRequestf("%s must be a number from %d to %d, not %q", name, lowest, highest, text)
 	}
 	return n, nil
 }

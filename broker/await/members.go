@@ -17,18 +17,19 @@ import (
 )
 
 const (
-	// fetchPatience is how long the members of a stable group may take to fetch. A paused consumer never does.
-	fetchPatience = 5 * time.Second
-	// pollPatience replaces it while a member may be in a long poll, or waits for its next heartbeat.
-	pollPatience = 12 * time.Second
+	// fetchTimeout is how long the members of a stable group may take to fetch. A paused consumer never does.
+	fetchTimeout = 5 * time.Second
+	// pollTimeout replaces fetchTimeout while a member may be in a long poll, or waits for its next heartbeat.
+	pollTimeout = 12 * time.Second
 	// pollPause is longer than a consumer needs from the end of a long poll to its next fetch.
 	pollPause = time.Second
-	// maxNamed is how many members or partitions a message names.
+	// maxNamed limits the members or partitions that a message names.
 	maxNamed = 5
 )
 
-// Members waits until a group has so many members, all partitions are assigned, and each member fetches its partitions. A record
-// that is written next then reaches the group, even with auto.offset.reset=latest. 0 waits until all members have left.
+// Members waits until a group has exactly the given number of members, all partitions are assigned, and each member
+// fetches its partitions. A record that is written next then reaches the group, even with auto.offset.reset=latest.
+// With 0, it waits until all members have left.
 //
 // If a member has not fetched 5 s after the assignment, Members succeeds and passes the member's name to Note. Only oncelog
 // reports fetches: with another broker, Members succeeds once the partitions are assigned, and calls Note as well.
@@ -52,15 +53,15 @@ type joining struct {
 	want  int
 
 	now    groupState
-	since  time.Time // when the group became as it is now
+	since  time.Time // when the group last changed
 	polled time.Time // when a verdict last depended on a long poll
 	doubts []doubt
 }
 
 // A doubt is a reason why the next record may not reach the group.
 type doubt struct {
-	text     string
-	patience time.Duration // after this time, the wait succeeds with text as a note; negative: never
+	text    string
+	timeout time.Duration // after this time, the wait succeeds with text as a note; never if negative
 }
 
 func (j *joining) done(ctx context.Context) (bool, error) {
@@ -79,14 +80,14 @@ func (j *joining) done(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	j.doubts = append(unassigned, lagging...)
-	if slices.ContainsFunc(j.doubts, func(d doubt) bool { return d.patience < 0 || time.Since(j.since) < d.patience }) {
+	if slices.ContainsFunc(j.doubts, func(d doubt) bool { return d.timeout < 0 || time.Since(j.since) < d.timeout }) {
 		return false, nil
 	}
 	changed, err := j.refresh(ctx) // the broker's report must be about this assignment
 	return !changed, err
 }
 
-// refresh describes the group, and reports whether it has changed.
+// refresh describes the group again, stores the result in j.now, and reports whether it has changed.
 func (j *joining) refresh(ctx context.Context) (changed bool, err error) {
 	now, err := j.describe(ctx, j.group)
 	if err != nil || reflect.DeepEqual(now, j.now) {
@@ -97,13 +98,14 @@ func (j *joining) refresh(ctx context.Context) (changed bool, err error) {
 	return true, nil
 }
 
-// unassigned finds the subscribed partitions that no member has. A group is stable without them until it learns of a new topic.
+// unassigned returns a doubt for each subscribed topic that does not exist or has partitions without a member. A group
+// is stable without them until it learns of a new topic.
 func (j *joining) unassigned(ctx context.Context) (doubts []doubt, err error) {
 	var names []string
 	var patterns []*regexp.Regexp
 	for _, m := range j.now.members {
 		names = append(names, m.topics...)
-		if pattern, err := regexp.Compile("^(?:" + m.pattern + ")$"); m.pattern != "" && err == nil { // else the broker has refused it
+		if pattern, err := regexp.Compile("^(?:" + m.pattern + ")$"); m.pattern != "" && err == nil { // otherwise the broker has rejected it
 			patterns = append(patterns, pattern)
 		}
 	}
@@ -111,18 +113,18 @@ func (j *joining) unassigned(ctx context.Context) (doubts []doubt, err error) {
 		return nil, nil
 	}
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	asked := names
+	requested := names
 	if len(patterns) > 0 {
-		asked = nil // all topics
+		requested = nil // all topics
 	}
-	topics, err := kadm.NewClient(j.Client).ListTopicsWithInternal(ctx, asked...)
+	topics, err := kadm.NewClient(j.Client).ListTopicsWithInternal(ctx, requested...)
 	if err != nil {
 		return nil, err
 	}
 	for _, name := range names {
 		if len(topics[name].Partitions) == 0 {
 			text := fmt.Sprintf("%s subscribes to topic %s, which does not exist; with latest, it misses the first records", j.group, name)
-			doubts = append(doubts, doubt{text, fetchPatience})
+			doubts = append(doubts, doubt{text, fetchTimeout})
 		}
 	}
 	for _, t := range topics.Sorted() {
@@ -147,14 +149,15 @@ func (j *joining) unassignedOf(t kadm.TopicDetail, named bool) []doubt {
 	d := doubt{fmt.Sprintf("no member of %s is assigned %s", j.group, partitionsText(free)), -1}
 	switch {
 	case j.now.kind == classicGroup: // the assignor of a client may leave partitions out
-		d.patience = fetchPatience
+		d.timeout = fetchTimeout
 	case !named: // the member may not be allowed to see the topic
-		d.patience = pollPatience
+		d.timeout = pollTimeout
 	}
 	return []doubt{d}
 }
 
-// lagging asks the coordinator which members do not fetch.
+// lagging queries the coordinator, and returns doubts for the members that are not fetching their partitions yet, or
+// one doubt if the broker cannot report that.
 func (j *joining) lagging(ctx context.Context) (doubts []doubt, err error) {
 	if !slices.ContainsFunc(j.now.members, func(m member) bool { return len(m.assigned) > 0 }) {
 		return nil, nil
@@ -168,29 +171,29 @@ func (j *joining) lagging(ctx context.Context) (doubts []doubt, err error) {
 	}
 	const unchecked = "could not check that the members of %s fetch: %v; a consumer that uses latest may miss the next records"
 	if err != nil { // the next description finds another coordinator
-		return []doubt{{fmt.Sprintf(unchecked, j.group, err), pollPatience}}, nil
+		return []doubt{{fmt.Sprintf(unchecked, j.group, err), pollTimeout}}, nil
 	}
 	report, ok := fetching.Response[fetching.Report](&response.UnknownTags)
 	switch {
 	case !ok:
 		return []doubt{{fmt.Sprintf(unchecked, j.group, "this broker does not report fetches"), 0}}, nil
 	case report.Error != "":
-		return []doubt{{fmt.Sprintf(unchecked, j.group, report.Error), fetchPatience}}, nil
+		return []doubt{{fmt.Sprintf(unchecked, j.group, report.Error), fetchTimeout}}, nil
 	}
 	if slices.ContainsFunc(report.Members, func(m fetching.Lagging) bool { return m.Verdict == fetching.Polling }) {
 		j.polled = time.Now()
 	}
 	for i, m := range report.Members {
-		d := doubt{j.laggingText(m), fetchPatience}
+		d := doubt{j.laggingText(m), fetchTimeout}
 		if time.Since(j.polled) < pollPause {
-			d.patience = pollPatience
+			d.timeout = pollTimeout
 		}
 		if i < maxNamed {
 			doubts = append(doubts, d)
 			continue
 		}
 		more := fmt.Sprintf("the same holds for %s of %s", protocol.Count(i+1-maxNamed, "more member"), j.group)
-		doubts = append(doubts[:maxNamed], doubt{more, d.patience})
+		doubts = append(doubts[:maxNamed], doubt{more, d.timeout})
 	}
 	return doubts, nil
 }

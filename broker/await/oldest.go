@@ -9,10 +9,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// recordOverhead and headerOverhead are about the bytes that a record and a header take in memory besides their contents.
+// recordOverhead and headerOverhead approximate the bytes that a record and a header take in memory besides their contents.
 const recordOverhead, headerOverhead = 200, 48
 
-// An aged record has the latest timestamp up to it in its partition. So a record is never older than its predecessor.
+// An aged is a record with the highest timestamp up to its offset in its partition, so that a record is never older
+// than its predecessor.
 type aged struct {
 	*kgo.Record
 	time int64
@@ -28,7 +29,7 @@ func byPosition(a, b *kgo.Record) int {
 
 // oldest keeps the oldest records that it is offered. It is a heap with the newest on top.
 type oldest struct {
-	count   int // how many it keeps; 0: all
+	count   int // the number to keep; 0 for all
 	records []aged
 	bytes   int64
 }
@@ -45,7 +46,8 @@ func (o *oldest) Pop() any {
 	return r
 }
 
-// offer keeps a copy of a record, and returns false if it has enough older ones.
+// offer adds a copy of r, evicting the newest record if the heap is full. It returns false, and adds nothing, if the
+// heap is full of older records.
 func (o *oldest) offer(r aged) bool {
 	if o.count > 0 && o.Len() == o.count {
 		if r.compare(o.records[0]) > 0 {
@@ -53,7 +55,7 @@ func (o *oldest) offer(r aged) bool {
 		}
 		o.bytes -= sizeOf(heap.Pop(o).(aged).Record)
 	}
-	r.Key, r.Value = bytes.Clone(r.Key), bytes.Clone(r.Value) // else it would hold a whole response
+	r.Key, r.Value = bytes.Clone(r.Key), bytes.Clone(r.Value) // otherwise it would retain a whole response
 	for i := range r.Headers {
 		r.Headers[i].Value = bytes.Clone(r.Headers[i].Value)
 	}

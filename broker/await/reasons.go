@@ -15,7 +15,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/spelling"
 )
 
-// reason says why a group does not get on, as far as anybody can tell.
+// reason returns the most likely explanation of why the group has not consumed its topics, or "" if the group cannot be described.
 func (r *reading) reason(ctx context.Context) string {
 	if len(r.stale) > 0 {
 		p := slices.MinFunc(slices.Collect(maps.Keys(r.stale)), place.compare)
@@ -25,7 +25,7 @@ func (r *reading) reason(ctx context.Context) string {
 	clients := group.clients()
 	switch {
 	case err != nil:
-		return "" // what is missing is known all the same
+		return "" // the message is useful without a reason
 	case group.state == dead:
 		return r.noSuchGroup(ctx, r.group)
 	case len(clients) == 0 && group.kind == shareGroup:
@@ -64,7 +64,8 @@ func (r *reading) reason(ctx context.Context) string {
 	return fmt.Sprintf("%s has committed nothing new for %s", r.group, spanText(time.Since(r.moved)))
 }
 
-// skipped explains a partition with records in which the group has no offset, if the group may have begun at its end.
+// skipped returns an explanation if the group has no offset in a partition with records and may have started at its
+// end. Otherwise it returns "".
 func (r *reading) skipped(ctx context.Context, kind groupType) string {
 	for _, p := range slices.SortedFunc(maps.Keys(r.needs), place.compare) {
 		switch _, started := r.at[p]; {
@@ -78,7 +79,7 @@ func (r *reading) skipped(ctx context.Context, kind groupType) string {
 	return ""
 }
 
-// spanText is a time as people say it.
+// spanText formats a duration in seconds, such as "2.5 s" or "30 s".
 func spanText(d time.Duration) string {
 	if d < 10*time.Second {
 		return fmt.Sprintf("%.1f s", d.Seconds())
@@ -86,7 +87,8 @@ func spanText(d time.Duration) string {
 	return fmt.Sprintf("%.0f s", d.Seconds())
 }
 
-// lastSeen is when the members got records last, and when the group committed; zero if no event tells.
+// lastSeen returns, from the brokers' events, when one of the clients last fetched records and when the group last
+// committed. A time is zero if no event shows it.
 func (r *reading) lastSeen(ctx context.Context, clients []string) (fetched, committed time.Time) {
 	if r.Events == nil {
 		return fetched, committed
@@ -103,12 +105,13 @@ func (r *reading) lastSeen(ctx context.Context, clients []string) (fetched, comm
 	return fetched, committed
 }
 
-// openTransactions are those that stop read_committed consumers of a topic.
+// openTransactions returns the IDs of the ongoing transactions that write to topic and so block its read_committed
+// consumers. It returns nil on an error.
 func (c *Cluster) openTransactions(ctx context.Context, topic string) (ids []string) {
 	admin := kadm.NewClient(c.Client)
 	listed, err := admin.ListTransactions(ctx, nil, []string{"Ongoing"})
 	if err != nil || len(listed) == 0 {
-		return nil // kadm describes all there are for none
+		return nil // given no IDs, kadm would describe all transactions
 	}
 	described, err := admin.DescribeTransactions(ctx, listed.TransactionalIDs()...)
 	if err != nil {
@@ -122,11 +125,11 @@ func (c *Cluster) openTransactions(ctx context.Context, topic string) (ids []str
 	return ids
 }
 
-// noSuchTopic says that a topic does not exist, and which one was probably meant.
+// noSuchTopic returns a message that the topic does not exist, which suggests a similar name if the cluster has one.
 func (c *Cluster) noSuchTopic(ctx context.Context, name string) string {
 	topics, err := kadm.NewClient(c.Client).ListTopics(ctx)
 	if err != nil {
-		topics = nil // the name alone says enough
+		topics = nil // the message works without a suggestion
 	}
 	return noSuch("topic", name, topics.Names())
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// Records waits until a topic has so many committed records, and returns the oldest ones in the order
-// of their partitions and offsets. Timestamps decide between partitions, and offsets within one. If the time is over first,
-// it returns those that are there. A count of 0 returns all that are there now.
+// Records waits until a topic has count committed records, and returns the oldest count of them, sorted by partition
+// and offset. Age is decided by timestamps between partitions, and by offsets within one. At the timeout, it returns
+// the records found so far with the error. A count of 0 returns all current records.
 func (c *Cluster) Records(ctx context.Context, topic string, count int) ([]*kgo.Record, error) {
 	r := &records{Cluster: c, admin: kadm.NewClient(c.Client), topic: topic, at: map[int32]cursor{}, found: oldest{count: max(count, 0)}}
 	err := c.until(ctx, func(ctx context.Context) (bool, error) {
@@ -26,13 +26,13 @@ func (c *Cluster) Records(ctx context.Context, topic string, count int) ([]*kgo.
 	return r.found.sorted(), err
 }
 
-// A cursor is how far a partition is read.
+// A cursor is the read position in a partition.
 type cursor struct {
 	next int64 // the records before it were offered
 	time int64 // their latest timestamp
 }
 
-// The records of a topic, as far as they are read.
+// records is a wait for the records of a topic.
 type records struct {
 	*Cluster
 	admin *kadm.Client
@@ -43,7 +43,8 @@ type records struct {
 	found oldest
 }
 
-// read reads what has come since the last time. A topic that was created again begins anew.
+// read fetches the committed records that have arrived since the last call, and offers them to r.found. It starts over
+// if the topic was recreated.
 func (r *records) read(ctx context.Context) error {
 	topics, err := r.admin.ListTopicsWithInternal(ctx, r.topic)
 	if err != nil {
@@ -51,7 +52,7 @@ func (r *records) read(ctx context.Context) error {
 	}
 	detail := topics[r.topic]
 	if errors.Is(detail.Err, kerr.UnknownTopicOrPartition) {
-		return nil // it may come
+		return nil // it may be created later
 	} else if detail.Err != nil {
 		return detail.Err
 	}
@@ -81,7 +82,8 @@ func (r *records) read(ctx context.Context) error {
 	return nil
 }
 
-// readPartition reads up to the end, or up to the first record that is not among the oldest.
+// readPartition offers the committed records of a partition to r.found, from its cursor or start up to end. It stops
+// early at the first record that is not among the oldest.
 func (r *records) readPartition(ctx context.Context, topic kadm.TopicDetail, partition int32, start, end int64) error {
 	at := r.at[partition]
 	defer func() { r.at[partition] = at }()
@@ -117,7 +119,7 @@ func (r *records) missing(ctx context.Context, count int) string {
 	return text
 }
 
-// openText says which transactions hold readers up.
+// openText returns a message that the given open transactions block read_committed consumers.
 func openText(open []string) string {
 	if len(open) == 1 {
 		return fmt.Sprintf("transaction %s is open, and read_committed consumers stop at its first record", open[0])

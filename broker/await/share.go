@@ -12,8 +12,9 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// acknowledged returns how far a share group has come. The start offset that its coordinator has stored is the one from before
-// the last acknowledgement, as in Kafka. A lag of 0 corrects that on any broker; oncelog also lists what is done behind the start.
+// acknowledged returns, for each partition, the first offset that the share group has not finished. The start offset
+// that its coordinator has stored is the one from before the last acknowledgement, as in Kafka. A lag of 0 corrects
+// that on any broker; oncelog also lists the finished ranges after the start.
 func (r *reading) acknowledged(ctx context.Context) (map[place]int64, error) {
 	at := map[place]int64{}
 	ends, err := r.admin.ListEndOffsets(ctx, r.topics...) // first, so that later records count as unacknowledged
@@ -27,7 +28,7 @@ func (r *reading) acknowledged(ctx context.Context) (map[place]int64, error) {
 	request.Groups = append(request.Groups, group)
 	response, err := request.RequestWith(ctx, r.Client)
 	if err != nil || len(response.Groups) == 0 {
-		return at, ctx.Err() // the broker has no share groups, and answers about others all the same
+		return at, ctx.Err() // a broker without share groups must still work for other groups
 	}
 	for _, t := range response.Groups[0].Topics {
 		for _, o := range t.Partitions {
@@ -53,7 +54,8 @@ func (r *reading) acknowledged(ctx context.Context) (map[place]int64, error) {
 	return at, nil
 }
 
-// uncheckedText states what a broker does not report about a share group in a topic; "" if that does not matter.
+// uncheckedText returns a caveat for the timeout message if the share group seems unfinished in topic and the broker
+// does not report which records it has acknowledged. Otherwise it returns "".
 func (r *reading) uncheckedText(topic string) string {
 	for _, p := range slices.SortedFunc(maps.Keys(r.lags), place.compare) {
 		if p.topic != topic || r.at[p] >= r.needs[p] {
@@ -68,8 +70,9 @@ func (r *reading) uncheckedText(topic string) string {
 	return ""
 }
 
-// firstUnread moves a start offset past the ranges that are done. A gap between them is unread, unless it has no record that
-// counts: brokers do not store that they have skipped aborted or compacted batches.
+// firstUnread returns the first offset from start on that the share group has not finished, given its finished ranges
+// done. A gap between the ranges is unread, unless it has no committed record: brokers do not store that they have
+// skipped aborted or compacted batches.
 func (r *reading) firstUnread(ctx context.Context, p place, start int64, done []fetching.Range) (int64, error) {
 	start = skipDone(start, done)
 	need, known := r.needs[p]
@@ -94,7 +97,7 @@ func (r *reading) firstUnread(ctx context.Context, p place, start int64, done []
 	return first, nil
 }
 
-// skipDone returns the first offset from one on that is in none of the ranges.
+// skipDone returns the first offset at or after offset that is in none of the sorted ranges done.
 func skipDone(offset int64, done []fetching.Range) int64 {
 	for _, d := range done {
 		if d.First <= offset && offset <= d.Last {
@@ -104,7 +107,8 @@ func skipDone(offset int64, done []fetching.Range) int64 {
 	return offset
 }
 
-// beginsAtTheEnd explains why a share group has acknowledged nothing of a partition; "" if its start is not the cause.
+// beginsAtTheEnd returns an explanation of why a share group has acknowledged nothing in p if its
+// share.auto.offset.reset is latest, and otherwise "".
 func (r *reading) beginsAtTheEnd(ctx context.Context, p place) string {
 	const setting = "share.auto.offset.reset"
 	if r.groupSetting(ctx, setting) != "latest" {
@@ -114,7 +118,8 @@ func (r *reading) beginsAtTheEnd(ctx context.Context, p place) string {
 		"set it to earliest before the group starts, or wait for its members before you write", p, setting)
 }
 
-// awaitsLetters returns a reason that can apply to a share group with a dead-letter topic, and "" for any other group.
+// awaitsLetters returns, for a share group with a dead-letter topic, a hint that a record counts only once its dead
+// letter is written. It returns "" for any other group.
 func (r *reading) awaitsLetters(ctx context.Context) string {
 	if topic := r.groupSetting(ctx, "errors.deadletterqueue.topic.name"); topic != "" {
 		return "a record that it has given up counts only when its dead letter is in " + topic
@@ -122,7 +127,8 @@ func (r *reading) awaitsLetters(ctx context.Context) string {
 	return ""
 }
 
-// groupSetting returns a setting of the group. It is "" if the broker does not return it, because it only adds to a reason.
+// groupSetting returns the value of the group's config name. It returns "" after any error, because the value only
+// refines a message.
 func (r *reading) groupSetting(ctx context.Context, name string) string {
 	request := kmsg.NewPtrDescribeConfigsRequest()
 	resource := protocol.Append(&request.Resources)

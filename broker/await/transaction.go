@@ -14,7 +14,7 @@ import (
 	"github.com/oncelog/oncelog/txn"
 )
 
-// stateTopic has the history of transactions; DescribeTransactions shows only the present.
+// stateTopic holds the history of transactions; DescribeTransactions shows only the current state.
 const stateTopic = "__transaction_state"
 
 // Transaction waits until the newest transaction of a transactional id has ended, with a marker in
@@ -38,8 +38,8 @@ type ending struct {
 	outcome    txn.State // CompleteCommit or CompleteAbort once it is known
 
 	topic      kadm.TopicID // of stateTopic
-	called     int64        // the end of the id's partition in it at the call; -1 before that is known
-	next       int64        // the history before it is read
+	called     int64        // the end offset of the ID's partition in it at the call; -1 until that is known
+	next       int64        // the next offset of the history to read
 	unreadable error        // why the history cannot be read
 }
 
@@ -88,7 +88,9 @@ func isInProgress(s txn.State) bool {
 	return s == txn.Ongoing || s == txn.PrepareCommit || s == txn.PrepareAbort
 }
 
-// doneWithoutHistory decides from the first and the present state alone.
+// doneWithoutHistory reports whether the awaited transaction has ended, and sets e.outcome, from only the state at the
+// call and the current state. It is used if stateTopic is unreadable, and returns an error if the outcome cannot be
+// determined.
 func (e *ending) doneWithoutHistory(state txn.State) (bool, error) {
 	switch first, _ := txn.ParseState(e.first.State); {
 	case !isInProgress(first): // it waits for any transaction
@@ -106,16 +108,18 @@ func (e *ending) doneWithoutHistory(state txn.State) (bool, error) {
 	return true, nil
 }
 
-// noteUnreadable returns a MissingError or an error that passes, and remembers another one: not every user may read the history.
+// noteUnreadable filters an error from reading the transaction history. It returns transient errors, context errors and
+// a MissingError. It stores any other in e.unreadable and returns nil, because not every user may read the history.
 func (e *ending) noteUnreadable(ctx context.Context, err error) error {
-	if missing := new(MissingError); err != nil && (ctx.Err() != nil || passes(err) || errors.As(err, &missing)) {
+	if missing := new(MissingError); err != nil && (ctx.Err() != nil || isTransient(err) || errors.As(err, &missing)) {
 		return err
 	}
 	e.unreadable = err
 	return nil
 }
 
-// historyPartition finds the id's partition of stateTopic. The topic has no partitions before the first transaction.
+// historyPartition returns the metadata of stateTopic, and the partition that holds the transactional ID. The topic has
+// no partitions before the first transaction.
 func (e *ending) historyPartition(ctx context.Context) (topic kadm.TopicDetail, partition int32, err error) {
 	topics, err := e.admin.ListTopicsWithInternal(ctx, stateTopic)
 	topic = topics[stateTopic]
@@ -141,8 +145,8 @@ func (e *ending) findHistoryEnd(ctx context.Context) error {
 	return end.Err
 }
 
-// readHistory sets the outcome: that of the last transaction before the call, or of the first one that ends after it, if
-// that one was open or there was none.
+// readHistory reads new records of stateTopic and updates e.outcome. The outcome is that of the last transaction before
+// the call or, if that one was open or there was none, of the first one that ends after the call.
 func (e *ending) readHistory(ctx context.Context) error {
 	topic, partition, err := e.historyPartition(ctx)
 	if err == nil && e.isDeleted(topic) {
@@ -177,15 +181,16 @@ func (e *ending) readHistory(ctx context.Context) error {
 	return err
 }
 
-// isDeleted reports whether the transaction was in progress at the call, and its history is gone: stateTopic is missing, or is
-// another topic now. A later transaction with the same id must not be taken for it.
+// isDeleted reports whether the transaction was in progress at the call and its history is gone: stateTopic is missing
+// or was recreated. A later transaction with the same ID must not be mistaken for it.
 func (e *ending) isDeleted(history kadm.TopicDetail) bool {
 	first, _ := txn.ParseState(e.first.State)
 	replaced := errors.Is(history.Err, kerr.UnknownTopicOrPartition) || len(history.Partitions) > 0 && history.ID != e.topic
 	return isInProgress(first) && e.topic != kadm.TopicID{} && replaced
 }
 
-// follow applies one record of the history. The start of a new producer and the expiry of the id keep the outcome.
+// follow decodes a record of stateTopic and, if it belongs to the awaited ID, stores its state in e.outcome. The start
+// of a new producer and the expiry of the ID leave the outcome unchanged.
 func (e *ending) follow(r record.Record) error {
 	id, t, err := txn.Decode(r)
 	if err != nil {

@@ -14,16 +14,16 @@ import (
 )
 
 const (
-	// stretch is how many offsets before the end are looked at first for a committed record.
+	// stretch is the number of offsets before the end that are searched first for a committed record.
 	stretch = 16
-	// countedAtMost bounds the offsets of a partition whose records are counted one by one.
-	countedAtMost = 10_000
-	// maxUnpacked bounds what is unpacked of a batch that compaction has changed.
+	// maxCounted limits the offsets of a partition whose records are counted one by one.
+	maxCounted = 10_000
+	// maxUnpacked limits the decompressed size of a batch that compaction has changed.
 	maxUnpacked = 4 << 20
 )
 
-// needOf finds the offset behind the last committed record before end. known is false while a
-// transaction is being committed or aborted there: its records may count soon.
+// needOf returns the offset that a group must reach in p: the one after the last committed record before end. known is
+// false while a transaction is being committed or aborted there, because its records may count soon.
 func (r *reading) needOf(ctx context.Context, p place, end int64) (need int64, known bool, err error) {
 	ending, err := r.endingTransactions(ctx) // first: a marker that is missing afterwards was not written before
 	if err != nil {
@@ -50,7 +50,7 @@ func (r *reading) needOf(ctx context.Context, p place, end int64) (need int64, k
 	}
 }
 
-// log is the topic of a partition, and where its log starts.
+// log returns the metadata of p's topic, and p's log start offset.
 func (r *reading) log(ctx context.Context, p place) (topic kadm.TopicDetail, start int64, err error) {
 	topics, err := r.admin.ListTopics(ctx, p.topic)
 	if err != nil {
@@ -64,11 +64,11 @@ func (r *reading) log(ctx context.Context, p place) (topic kadm.TopicDetail, sta
 	return topics[p.topic], first.Offset, first.Err
 }
 
-// endingTransactions are the producers whose transactions are decided, but lack markers. Some brokers
-// do not tell, or not to everybody.
+// endingTransactions returns the set of producer IDs whose transactions are in PrepareCommit or PrepareAbort, and so
+// lack markers. It ignores permanent errors, because some brokers do not support or allow the request.
 func (r *reading) endingTransactions(ctx context.Context) (map[int64]bool, error) {
 	listed, err := r.admin.ListTransactions(ctx, nil, []string{"PrepareCommit", "PrepareAbort"})
-	if err != nil && passes(err) {
+	if err != nil && isTransient(err) {
 		return nil, err
 	}
 	ending := map[int64]bool{}
@@ -78,21 +78,21 @@ func (r *reading) endingTransactions(ctx context.Context) (map[int64]bool, error
 	return ending, nil
 }
 
-// A span is a part of a batch: so many records from first to last.
+// A span is count records of a batch, between the offsets first and last.
 type span struct{ first, last, count int64 }
 
-// A tally finds the committed records before an end.
+// A tally collects the committed records of a partition before the offset end.
 type tally struct {
 	end       int64
 	onlyLast  bool // it keeps only the last span of each list, so that a long log takes no memory
 	committed []span
-	open      map[int64][]span // by the producer of a transaction without a marker
+	open      map[int64][]span // by producer ID, for transactions without a marker
 }
 
 var errEnough = errors.New("all that counts was read")
 
-// read reads a partition from an offset on, and beyond the end until all transactions that began
-// before it have a marker, or the log ends.
+// read adds the batches of p, from the offset from on, to the tally. It reads beyond t.end until all transactions that
+// began before it have a marker, or the log ends.
 func (t *tally) read(ctx context.Context, c *Cluster, topic kadm.TopicDetail, p place, from int64) error {
 	t.open = map[int64][]span{}
 	_, err := logread.Batches(ctx, c.Client, topic, p.partition, from, func(b record.Batch) error {
@@ -134,8 +134,8 @@ func (t *tally) extend(spans []span, more ...span) []span {
 	return spans
 }
 
-// spansOf returns the runs of offsets at which a batch has records. Compaction leaves the first and the last offset of a batch as
-// they were.
+// spansOf returns the runs of consecutive offsets at which b has records. Compaction can leave gaps, but does not
+// change the first and the last offset of a batch.
 func spansOf(b record.Batch) (spans []span) {
 	whole := span{b.BaseOffset(), b.LastOffset(), int64(b.Count())}
 	if whole.count > whole.last-whole.first {
@@ -155,7 +155,7 @@ func spansOf(b record.Batch) (spans []span) {
 	return spans
 }
 
-// last is the newest committed record, -1 if there is none.
+// last returns the offset of the newest committed record, or -1 if there is none.
 func (t *tally) last() int64 {
 	last := int64(-1)
 	for _, s := range t.committed {
@@ -164,7 +164,7 @@ func (t *tally) last() int64 {
 	return last
 }
 
-// before counts the records before an offset.
+// before returns the number of committed records below offset.
 func (t *tally) before(offset int64) (count int64) {
 	for _, s := range t.committed {
 		if offset > s.last {
@@ -176,8 +176,8 @@ func (t *tally) before(offset int64) (count int64) {
 	return count
 }
 
-// count counts the committed records of a topic, and those that the group has read. Long logs are
-// not read for it: there it is the offsets that are counted.
+// count returns how many committed records of topic the group has consumed, and how many there are. For a long or
+// unreadable log it counts offsets instead, and exact is false.
 func (r *reading) count(ctx context.Context, topic string) (read, all int64, exact bool) {
 	exact = true
 	for p, end := range r.ends {
@@ -186,7 +186,7 @@ func (r *reading) count(ctx context.Context, topic string) (read, all int64, exa
 		}
 		t := tally{end: end}
 		detail, start, err := r.log(ctx, p)
-		if err == nil && end-start <= countedAtMost {
+		if err == nil && end-start <= maxCounted {
 			err = t.read(ctx, r.Cluster, detail, p, start)
 		} else if err == nil {
 			err = fmt.Errorf("%d offsets are too many", end-start)

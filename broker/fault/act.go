@@ -9,62 +9,61 @@ import (
 	"github.com/oncelog/oncelog/protocol/spelling"
 )
 
-// An Act is what a rule does, by its name in a rule.
+// An Act is the action of a rule, named by the rule's first word.
 type Act string
 
-// What can be done to a request where it passes by.
+// Faults that affect a request in transit.
 const (
 	// Drop loses the request before it reaches the broker.
 	Drop Act = "drop"
-	// LoseAnswer lets the broker carry the request out and loses what it says.
+	// LoseAnswer lets the broker handle the request, and discards its response.
 	LoseAnswer Act = "lose-answer"
 	// Duplicate sends the same bytes once more, later and on a new connection.
 	Duplicate Act = "duplicate"
-	// Delay holds the request, or its answer, for a while.
+	// Delay holds the request, or its response, for a while.
 	Delay Act = "delay"
 	// Reorder holds the request until others have overtaken it.
 	Reorder Act = "reorder"
-	// Close ends the connection when the request has been passed on, so that nobody
-	// knows what became of it, or in the middle of its answer.
+	// Close closes the connection after the request has been forwarded, so that the client does not know its outcome, or
+	// in the middle of its response.
 	Close Act = "close"
-	// Hold holds the request until it is let go (Set.Next).
+	// Hold holds the request until it is released (Set.Next).
 	Hold Act = "hold"
-	// Error answers with an error code in the broker's stead, or over its answer.
+	// Error responds with an error code instead of the broker, or overwrites the codes of the broker's response.
 	Error Act = "error"
 )
 
-// What is done to brokers and transactions, not to a request. A rule without api=
-// does it at once; one with api= when it hits a request, before that is passed on, or
-// with at=answer when it was answered.
+// Faults that affect brokers and transactions rather than a request. A rule without api= acts immediately. A rule with
+// api= acts when it hits a request: before the request is forwarded or, with at=answer, after the broker has responded.
 const (
-	// HoldCoordinator keeps transactions whose end is decided from being complete.
+	// HoldCoordinator keeps transactions whose outcome is decided from completing.
 	HoldCoordinator Act = "hold-coordinator"
 	// HoldMarkers keeps the markers of such transactions from being written.
 	HoldMarkers Act = "hold-markers"
-	// SlowDisk has each write and sync of a broker take longer.
+	// SlowDisk delays each write and sync of a broker.
 	SlowDisk Act = "slow-disk"
-	// FailDisk has them fail.
+	// FailDisk makes the writes and syncs of a broker fail.
 	FailDisk Act = "fail-disk"
-	// Pause lets nothing into a broker, and nothing out.
+	// Pause blocks all network traffic to and from a broker.
 	Pause Act = "pause"
-	// Isolate parts a broker from the other ones; clients reach it.
+	// Isolate cuts a broker off from the other brokers. Clients still reach it.
 	Isolate Act = "isolate"
-	// Kill ends a broker where it is.
+	// Kill stops a broker abruptly.
 	Kill Act = "kill"
-	// Clock has time go by for transactions, transactional ids and groups.
+	// Clock advances the time for transactions, transactional IDs and groups.
 	Clock Act = "clock"
-	// BumpEpoch fences the producer of a transactional id, as a newer one does that starts.
+	// BumpEpoch fences the producer of a transactional ID, as the start of a newer producer does.
 	BumpEpoch Act = "bump-epoch"
 	// Expire aborts a transaction as its timeout does.
 	Expire Act = "expire"
 )
 
-// An actKind says which keys an act has beyond those that match and count.
+// An actKind describes an act, including the keys that it accepts besides those that match and count.
 type actKind struct {
 	keys   []string
-	does   string // what becomes of a request
+	does   string // its effect on a request, in words
 	apart  bool   // done to brokers or transactions, not to a request
-	inside bool   // by the inside of a broker only
+	inside bool   // requires access to a broker's internals
 }
 
 var kinds = map[Act]actKind{
@@ -89,10 +88,10 @@ var kinds = map[Act]actKind{
 	Expire:          {apart: true, inside: true, keys: []string{"at"}},
 }
 
-// Apart says that the act is done to brokers or transactions, not to a request.
+// Apart reports whether the act affects brokers or transactions rather than a request.
 func (a Act) Apart() bool { return kinds[a].apart }
 
-// Inside says that the act needs the inside of an oncelog broker.
+// Inside reports whether the act requires access to the internals of an oncelog broker.
 func (a Act) Inside() bool { return kinds[a].inside }
 
 func actOf(name string) (Act, error) {
@@ -109,8 +108,8 @@ func actOf(name string) (Act, error) {
 	return "", fmt.Errorf("unknown fault %q; the faults are %s", shorten(name), strings.Join(all, ", "))
 }
 
-// Sentence says what the rule does: "the next Produce request loses its answer". Where that takes
-// more than a few words, it is the rule itself.
+// Sentence describes the rule in words, such as "the next Produce request loses its answer". For a rule that is too
+// complex for that, it returns the rule's text.
 func (r *Rule) Sentence() string {
 	does := kinds[r.Act].does
 	if does == "" || r.Nth > 1 || r.Times > 1 || r.Chance > 0 || r.Per != "all" {
@@ -132,11 +131,11 @@ func (r *Rule) Sentence() string {
 	return strings.Join(append(words, does), " ")
 }
 
-// shorten keeps what a message quotes readable.
+// shorten truncates s to 60 bytes and an ellipsis, for quoting in a message.
 func shorten(s string) string {
-	const most = 60
-	if len(s) <= most {
+	const limit = 60
+	if len(s) <= limit {
 		return s
 	}
-	return strings.ToValidUTF8(s[:most], "") + "..."
+	return strings.ToValidUTF8(s[:limit], "") + "..."
 }

@@ -9,36 +9,36 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// An Event is one request, as far as rules look at it.
+// An Event holds the fields of a request that rules can match.
 type Event struct {
 	Key             int16    `json:"key"`
 	Version         int16    `json:"version"`
-	Conn            int64    `json:"connection"`  // the client's, counted by whoever serves it
-	Port            int32    `json:"client_port"` // from which the broker gets it; 0 is unknown
-	Correlation     int32    `json:"correlation"` // by which the client knows its request; -1 for none
-	Node            int32    `json:"node"`        // the broker that it goes to; -1 is not known yet
+	Conn            int64    `json:"connection"`  // the client's connection, numbered by the proxy
+	Port            int32    `json:"client_port"` // the source port that the broker sees; 0 if unknown
+	Correlation     int32    `json:"correlation"` // the request's correlation ID; -1 for none
+	Node            int32    `json:"node"`        // the target broker; -1 if not known yet
 	ClientID        string   `json:"client"`      // "" for none
 	Groups          []string `json:"groups,omitempty"`
 	TransactionalID string   `json:"txid,omitempty"`
 	ProducerID      int64    `json:"pid"` // -1 for none
 	ProducerEpoch   int16    `json:"epoch"`
 	Parts           []Part   `json:"parts,omitempty"`
-	Acknowledges    bool     `json:"acknowledges,omitempty"` // records of a share group: ShareFetch can do it, too
+	Acknowledges    bool     `json:"acknowledges,omitempty"` // it acknowledges records of a share group, which ShareFetch can do, too
 
-	byID bool // it asks a schema registry for a schema by its id
+	byID bool // it requests a schema by its ID from a schema registry
 }
 
 // A Part is one topic, or partition of it, that a request names.
 type Part struct {
 	Topic     string `json:"topic"`
-	Partition int32  `json:"partition"` // -1: the topic as a whole
-	// Of the record batch that a Produce has for it; -1 for none.
+	Partition int32  `json:"partition"` // -1 for the whole topic
+	// From the header of the record batch in a Produce request; -1 otherwise.
 	ProducerID    int64 `json:"pid"`
 	ProducerEpoch int16 `json:"epoch"`
 	Sequence      int32 `json:"seq"`
 }
 
-// API is the name of what is asked, "" for no request.
+// API returns the name of the request's API, or "" if the event is not a request.
 func (e *Event) API() string {
 	if e.Key < 0 {
 		return ""
@@ -46,7 +46,8 @@ func (e *Event) API() string {
 	return nameOf(e.Key)
 }
 
-// event is what a rule names that waits for no request.
+// event returns a synthetic Event with the node, topic, partition and transactional ID of m, for a rule that acts
+// without a request.
 func (m *Match) event() Event {
 	e := Event{Key: -1, Version: -1, Conn: -1, Correlation: -1, TransactionalID: m.Transactional, ProducerID: -1, ProducerEpoch: -1}
 	e.Node = protocol.ValueOr(m.Node, -1)
@@ -56,11 +57,10 @@ func (m *Match) event() Event {
 	return e
 }
 
-// Describe adds to e what the body of its request names. topic gives the name of
-// a topic id, "" where it is not known.
+// Describe sets e's topics, partitions, groups, transactional ID and producer from the request r. topic returns the
+// name for a topic ID, or "" if it is unknown.
 //
-// kmsg names the same thing alike in nearly all requests, so that one walk by the
-// names of fields serves them all.
+// kmsg uses the same field names in nearly all requests, so one walk by reflection handles them all.
 func (e *Event) Describe(r kmsg.Request, topic func(id [16]byte) string) {
 	e.ProducerID, e.ProducerEpoch = -1, -1
 	d := description{event: e, topic: topic}
@@ -83,9 +83,10 @@ type description struct {
 	topic func(id [16]byte) string
 }
 
-// walk takes one structure, and those within it; at is where it stands.
+// walk adds the topics, partitions and other identifiers in the request struct v and its nested structs to the event.
+// at holds the enclosing topic and partition.
 func (d *description) walk(v reflect.Value, at Part) {
-	named, told := d.readFields(v, &at), false
+	named, added := d.readFields(v, &at), false
 	for i := range v.NumField() {
 		f := v.Field(i)
 		if f.Kind() != reflect.Slice {
@@ -110,15 +111,15 @@ func (d *description) walk(v reflect.Value, at Part) {
 		default:
 			continue
 		}
-		told = told || partitions && f.Len() > 0
+		added = added || partitions && f.Len() > 0
 	}
-	if named && !told {
+	if named && !added {
 		d.event.Parts = append(d.event.Parts, at)
 	}
 }
 
-// readFields takes the fields of one structure. named says that it is a topic, or a
-// partition of one.
+// readFields copies the known identifier fields of the struct v into the event and into at. It reports whether v names
+// a topic or a partition.
 func (d *description) readFields(v reflect.Value, at *Part) (named bool) {
 	e := d.event
 	for i := range v.NumField() {
@@ -164,7 +165,7 @@ func (d *description) readFields(v reflect.Value, at *Part) (named bool) {
 	return named
 }
 
-// text is a string that may be null.
+// text returns the value of a string or *string, or "" for nil and for other types.
 func text(v reflect.Value) string {
 	if v.Kind() == reflect.Pointer {
 		if v.IsNil() {
@@ -178,7 +179,8 @@ func text(v reflect.Value) string {
 	return v.String()
 }
 
-// batch takes who wrote a record batch from its header (KIP-98).
+// batch sets p's producer ID, epoch and base sequence from the header of the record batch b (KIP-98). It does nothing
+// if b is not a v2 batch.
 func (p *Part) batch(b []byte) {
 	const header, magic = 61, 16
 	if len(b) < header || b[magic] != 2 {
@@ -189,8 +191,8 @@ func (p *Part) batch(b []byte) {
 	p.Sequence = int32(binary.BigEndian.Uint32(b[53:]))
 }
 
-// coordinator takes what a client wants the coordinator of: 0 is a group, 1 a
-// transactional id.
+// coordinator adds the keys of a FindCoordinator request to the event: as groups for type 0, and as the transactional
+// ID for type 1.
 func (d *description) coordinator(r *kmsg.FindCoordinatorRequest) {
 	keys := r.CoordinatorKeys
 	if r.Version < 4 {

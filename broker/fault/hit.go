@@ -9,24 +9,24 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// Done says that a hit was carried out, and what came of it.
+// Done records that the hit's fault was carried out, with a description of its outcome.
 func (h *Hit) Done(outcome string) { h.finish(outcome) }
 
-// Fail says that nothing was done, and why.
+// Fail records that the hit's fault could not be carried out because of err.
 func (h *Hit) Fail(err error) {
 	h.Failed = true
 	h.finish(fmt.Sprint("nothing was done: ", err))
 }
 
-// Begin says that what a hit does has begun, and lasts. Who carries it out calls Last
-// and, when it has ended it, Over.
+// Begin records that the hit has started a lasting fault, described by outcome. The caller then calls Last and, after
+// it has ended the fault, Over.
 func (h *Hit) Begin(outcome string) {
 	h.next = make(chan struct{})
 	h.finish(outcome)
 }
 
-// Last waits until what the hit does is to end: the rule's time is over, the rule is out
-// of force, or Set.Next says so.
+// Last blocks until the hit's lasting fault is due to end: the rule's for= time has passed, the rule is removed, or
+// Set.Next releases it. It returns an error only if ctx ends first.
 func (h *Hit) Last(ctx context.Context) error {
 	var over <-chan time.Time
 	if h.Rule.For > 0 {
@@ -46,7 +46,7 @@ func (h *Hit) Last(ctx context.Context) error {
 	}
 }
 
-// Over says that what had begun has ended, and how.
+// Over records that the lasting fault started with Begin has ended. how describes the end.
 func (h *Hit) Over(how string) {
 	h.emitEvent(how, false)
 	s := h.set
@@ -78,8 +78,8 @@ func (h *Hit) finish(outcome string) {
 	s.signalChangeLocked()
 }
 
-// emitEvent reports what became of the hit. It must run before the hit is counted, because
-// callers that wait for the count look for the event next.
+// emitEvent emits a Fault event with the hit's outcome. It must run before the hit is counted, because callers that
+// wait for the count look for the event next.
 func (h *Hit) emitEvent(outcome string, lasting bool) {
 	h.set.mu.Lock()
 	sink := h.set.events.Sink(h.Event.Node)
@@ -93,7 +93,7 @@ func (h *Hit) emitEvent(outcome string, lasting bool) {
 	e.Port = h.Event.Port
 	e.Correlation = h.Event.Correlation
 	if e.API = h.Event.Key; e.API == SchemaRegistry {
-		e.API = -1 // it is no request of Kafka's protocol
+		e.API = -1 // not a Kafka API
 	}
 	e.TransactionalID = h.Event.TransactionalID
 	e.ProducerID = h.Event.ProducerID

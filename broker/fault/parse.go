@@ -13,15 +13,14 @@ import (
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
-// Bounds of what is read.
+// Limits on rules.
 const (
 	MaxRule  = 4 << 10 // bytes of one line
 	MaxFile  = 1 << 20 // bytes of a file of rules
 	MaxRules = 256     // in a Set, and in a file
 )
 
-// Parse reads a rule from one line: an act, then key=value in any order. A value
-// with spaces stands in double quotes.
+// Parse parses a rule from one line: an act, then key=value pairs in any order. A value with spaces must be in double quotes.
 func Parse(line string) (Rule, error) {
 	if err := checkLine(line); err != nil {
 		return Rule{}, err
@@ -34,7 +33,7 @@ func Parse(line string) (Rule, error) {
 	return build(act, pairs)
 }
 
-// ParseMatch reads only what events must be like, such as "api=Produce topic=orders".
+// ParseMatch parses only the conditions of a rule, such as "api=Produce topic=orders".
 func ParseMatch(line string) (Match, error) {
 	if err := checkLine(line); err != nil {
 		return Match{}, err
@@ -62,7 +61,7 @@ func checkLine(line string) error {
 	return nil
 }
 
-// pairsOf cuts a line into its keys and values.
+// pairsOf splits a line into its key=value pairs, and unquotes the values.
 func pairsOf(rest string) (pairs [][2]string, err error) {
 	for rest = strings.TrimSpace(rest); rest != ""; rest = strings.TrimSpace(rest) {
 		name, value, found := strings.Cut(rest, "=")
@@ -77,7 +76,7 @@ func pairsOf(rest string) (pairs [][2]string, err error) {
 	return pairs, nil
 }
 
-// cutWord cuts a word off the white space that follows it.
+// cutWord splits s before its first space or tab.
 func cutWord(s string) (word, rest string) {
 	if end := strings.IndexAny(s, " \t"); end >= 0 {
 		return s[:end], s[end:]
@@ -85,7 +84,7 @@ func cutWord(s string) (word, rest string) {
 	return s, ""
 }
 
-// valueOf cuts a value, which may be quoted, off what follows it.
+// valueOf returns the value at the start of s, unquoted if it is in quotes, and the rest of s.
 func valueOf(s string) (value, rest string, err error) {
 	if !strings.HasPrefix(s, `"`) {
 		value, rest = cutWord(s)
@@ -103,15 +102,14 @@ func valueOf(s string) (value, rest string, err error) {
 	return value, rest, err
 }
 
-// ParseFile reads rules: one a line, with empty lines and those that begin with #
-// passed over, or one JSON array of objects such as
-// {"act": "drop", "api": "Produce", "nth": 2}.
+// ParseFile parses a file of rules. It has either one rule per line, where empty lines and lines that begin with # are
+// skipped, or one JSON array of objects such as {"act": "drop", "api": "Produce", "nth": 2}.
 func ParseFile(content []byte) ([]Rule, error) {
 	if len(content) > MaxFile {
 		return nil, fmt.Errorf("the file has %d bytes; at most %d are allowed", len(content), MaxFile)
 	}
 	lines := textfile.NewScanner(bytes.NewReader(content), MaxFile)
-	lines.TakeBytes() // for comments; Parse wants UTF-8
+	lines.TakeBytes() // comments may have any encoding; Parse checks the rules
 	var rules []Rule
 	for lines.Scan() {
 		line := strings.TrimSpace(lines.Text())
@@ -173,12 +171,12 @@ func parseObject(o map[string]any) (Rule, error) {
 			return Rule{}, fmt.Errorf("%q must be a string or a number, not %v", shorten(name), value)
 		}
 	}
-	// In one order, so that of several mistakes the same one is told.
+	// Sort, so that the same one of several errors is reported each time.
 	slices.SortFunc(pairs, func(a, b [2]string) int { return strings.Compare(a[0], b[0]) })
 	return build(act, pairs)
 }
 
-// build makes a rule of its parts, with defaults for what is not said.
+// build returns the validated rule for the act name and the key-value pairs, with defaults for the missing keys.
 func build(name string, pairs [][2]string) (Rule, error) {
 	act, err := actOf(name)
 	if err != nil {
@@ -216,7 +214,7 @@ func (r *Rule) set(name, value string) error {
 	return nil
 }
 
-// allowedKeys lists the keys that the rule's act has.
+// allowedKeys returns the names of the keys that the rule's act accepts.
 func (r *Rule) allowedKeys() (names []string) {
 	for _, k := range keys {
 		if k.anywhere || slices.Contains(kinds[r.Act].keys, k.name) {
@@ -226,18 +224,18 @@ func (r *Rule) allowedKeys() (names []string) {
 	return names
 }
 
-// atOnce are the keys that match and count and say something to a rule that waits
-// for no request.
-var atOnce = []string{"topic", "partition", "txid", "node"}
+// immediateKeys are the matching keys that are meaningful in a rule that acts without a request.
+var immediateKeys = []string{"topic", "partition", "txid", "node"}
 
-// checkRequired reports a missing key that has no default.
+// checkRequired returns an error if the rule lacks a key that its act requires, or has keys that do not fit together.
+// given is the set of keys in the rule's text. It also sets the default timeout of Reorder.
 func (r *Rule) checkRequired(given map[string]bool) error {
 	if err := r.checkRegistry(); err != nil {
 		return err
 	}
 	if r.AtOnce() {
 		for _, k := range keys {
-			if given[k.name] && (k.anywhere && !slices.Contains(atOnce, k.name) || k.name == "at") {
+			if given[k.name] && (k.anywhere && !slices.Contains(immediateKeys, k.name) || k.name == "at") {
 				return fmt.Errorf("%s needs api=: without it %s happens at once, and not when a request comes", k.name, r.Act)
 			}
 		}

@@ -7,19 +7,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// SchemaRegistry stands for an API key in rules about the requests of HTTP that a schema registry gets. Rules without api=
-// are not for them.
+// SchemaRegistry is a pseudo API key for rules about the HTTP requests to a schema registry. Rules without api= do not
+// match those requests.
 const SchemaRegistry int16 = 10_000
 
 const registryName = "SchemaRegistry"
 
-// UnknownID answers that no schema has the id that the client asks for.
+// UnknownID responds that no schema has the requested ID.
 const UnknownID Act = "unknown-id"
 
-// ofRegistry are the faults of requests to a schema registry.
+// ofRegistry lists the acts that apply to schema registry requests.
 var ofRegistry = []Act{Drop, LoseAnswer, Delay, Hold, UnknownID}
 
-// nameOf is the name of an API as rules have it.
+// nameOf returns the name of an API key as it is written in rules.
 func nameOf(key int16) string {
 	if key == SchemaRegistry {
 		return registryName
@@ -27,10 +27,11 @@ func nameOf(key int16) string {
 	return kmsg.NameForKey(key)
 }
 
-// OfRegistry says whether a rule is for requests to a schema registry.
+// OfRegistry reports whether the rule applies to schema registry requests.
 func (r *Rule) OfRegistry() bool { return slices.Contains(r.Match.APIs, SchemaRegistry) }
 
-// checkRegistry refuses what cannot be done to requests of a schema registry. UnknownID is for no others.
+// checkRegistry returns an error if the rule combines api=SchemaRegistry with other APIs or an unsupported act, or uses
+// UnknownID with another API. It sets that API for an UnknownID rule that has none.
 func (r *Rule) checkRegistry() error {
 	if r.Act == UnknownID && len(r.Match.APIs) == 0 {
 		r.Match.APIs = []int16{SchemaRegistry}
@@ -44,7 +45,7 @@ func (r *Rule) checkRegistry() error {
 	return nil
 }
 
-// RegistryRequest describes a request to a schema registry. byID says that it asks for a schema by its id.
+// RegistryRequest returns the Event for a schema registry request from client. byID reports whether it looks up a schema by its ID.
 func RegistryRequest(client string, byID bool) Event {
 	e := new(Match).event()
 	e.Key = SchemaRegistry

@@ -11,33 +11,33 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A Rule says which events something is done to, and what. Parse makes one.
+// A Rule specifies a fault and the events that it applies to. Parse creates one.
 type Rule struct {
 	Act   Act
 	Match Match
 
-	// Of the events that match, counted apart for each value of Per, the rule
-	// acts on Times ones from the Nth on; 0 Times: on all. Chance, when above 0,
-	// has it act on that share of them, chosen by Seed and by which event it is.
+	// The matching events are counted separately for each value of Per. The rule acts on Times of them, starting at the
+	// Nth, or on all from there if Times is 0. If Chance is above 0, it acts on only that fraction of them, chosen
+	// deterministically from Seed and the event.
 	Nth, Times int64
 	Per        string
 	Chance     float64
 	Seed       uint64
 
-	For    time.Duration // Delay, Reorder at most; what lasts, 0: until the rule is taken out of force
-	After  time.Duration // Duplicate: how long after the answer
+	For    time.Duration // Delay: the delay; Reorder: the limit; lasting faults: the duration, or 0 until the rule is removed
+	After  time.Duration // Duplicate: the delay after the response
 	By     time.Duration // Clock, SlowDisk
-	At     string        // Delay, Close, Error and what is done apart: "request" or "answer"
+	At     string        // Delay, Close, Error and faults of brokers: "request" or "answer"
 	As     string        // FailDisk: "broken" or "full"
 	Then   string        // Drop, LoseAnswer: "close" the connection, or let it "hang"
-	Behind int64         // Reorder: how many have to overtake
+	Behind int64         // Reorder: how many requests must overtake it
 	Code   int16         // Error
 }
 
-// AtOnce says that the rule waits for no request: it acts when it is put in force.
+// AtOnce reports whether the rule acts immediately when it is added, instead of waiting for a request.
 func (r *Rule) AtOnce() bool { return r.Act.Apart() && len(r.Match.APIs) == 0 }
 
-// A Match is what an event must be like. What is empty matches all.
+// A Match holds the conditions that an event must meet. An empty field matches everything.
 type Match struct {
 	APIs          []int16
 	Client        string // may end in *, as may Topic, Group and TransactionalID
@@ -46,13 +46,13 @@ type Match struct {
 	Group         string
 	Transactional string
 	ProducerID    *int64
-	Sequence      *int32 // the first of a batch that a Produce has
+	Sequence      *int32 // the base sequence of a produced batch
 	Node          *int32
 	Acknowledges  string // "yes": only requests that acknowledge records of a share group
 }
 
-// Matches says whether the event is like that. One part of it must have all that
-// is asked of topic, partition, producer id and sequence.
+// Matches reports whether e meets all conditions of m. A single part of e must meet those on topic, partition, producer
+// ID and sequence.
 func (m *Match) Matches(e *Event) bool {
 	if (len(m.APIs) > 0 || e.Key == SchemaRegistry) && !slices.Contains(m.APIs, e.Key) || m.Node != nil && *m.Node != e.Node {
 		return false
@@ -69,7 +69,7 @@ func (m *Match) Matches(e *Event) bool {
 	return m.part(e) != nil
 }
 
-// part is the first part that matches.
+// part returns the first part of e that meets m's conditions on topic, partition, producer ID and sequence, or nil.
 func (m *Match) part(e *Event) *Part {
 	for i := range e.Parts {
 		p := &e.Parts[i]
@@ -85,7 +85,8 @@ func (m *Match) part(e *Event) *Part {
 	return nil
 }
 
-// like says whether a name is the wanted one, or begins like one that ends in *.
+// like reports whether name matches the pattern want. An empty pattern matches everything, and one that ends in *
+// matches by prefix.
 func like(want, name string) bool {
 	if prefix, ok := strings.CutSuffix(want, "*"); ok {
 		return strings.HasPrefix(name, prefix)
@@ -93,7 +94,7 @@ func like(want, name string) bool {
 	return want == "" || want == name
 }
 
-// String is the rule as one line that Parse reads again.
+// String formats the rule as one line that Parse accepts.
 func (r Rule) String() string {
 	var b strings.Builder
 	b.WriteString(string(r.Act))
@@ -111,17 +112,17 @@ func (r Rule) String() string {
 	return b.String()
 }
 
-// A key is one key=value of a rule. set wants a value that was checked for its
-// length only, and says whether it is one; get is "" for what a rule has by default.
+// A key defines one key=value option of a rule. set parses a value, of which only the length was checked, and reports
+// whether it is valid. get formats the value, or returns "" for the default.
 type key struct {
 	name     string
-	anywhere bool // not of some acts only
+	anywhere bool // valid for all acts
 	want     string
 	set      func(r *Rule, text string) bool
 	get      func(r *Rule) string
 }
 
-// matching are the keys that say which events.
+// matching lists the keys that select events.
 var matching = []string{"api", "client", "topic", "partition", "group", "txid", "pid", "seq", "node", "acknowledges"}
 
 var keys = [...]key{
@@ -150,7 +151,9 @@ var keys = [...]key{
 	{"code", false, "an error code such as NOT_LEADER_OR_FOLLOWER, or its number", (*Rule).setCode, (*Rule).code},
 }
 
-// valueKey is a key with a value of any type, which parse reads.
+// valueKey returns a rule key whose value is parsed by parse and stored in the field that at returns. anywhere makes it
+// valid for all acts, want describes valid values for errors, and the value byDefault is omitted when the rule is
+// formatted.
 func valueKey[T comparable](name string, anywhere bool, want string, at func(*Rule) *T, byDefault T, parse func(string) (T, bool)) key {
 	return key{name, anywhere, want, func(r *Rule, text string) (ok bool) {
 		*at(r), ok = parse(text)
@@ -167,7 +170,7 @@ func textKey(name string, at func(*Rule) *string) key {
 	return valueKey(name, true, "a name, or the beginning of one and *", at, "", func(text string) (string, bool) { return text, text != "" })
 }
 
-// numberKey is one whose number may be absent.
+// numberKey returns a rule key for an optional non-negative integer, stored in the pointer field that at returns.
 func numberKey[N int32 | int64](name string, at func(*Rule) **N) key {
 	return key{name, true, "a number from 0 on", func(r *Rule, text string) bool {
 		n, err := strconv.ParseInt(text, 10, 64)
@@ -190,14 +193,14 @@ func parseCount(text string) (int64, bool) {
 	return n, err == nil && n >= 1
 }
 
-// choiceKey is one of some words, the first by default.
+// choiceKey returns a rule key whose value is one of words, by default the first, stored in the field that at returns.
 func choiceKey(name string, anywhere bool, at func(*Rule) *string, words ...string) key {
 	return valueKey(name, anywhere, strings.Join(words, " or "), at, words[0], func(text string) (string, bool) {
 		return text, slices.Contains(words, text)
 	})
 }
 
-// maxDuration bounds what a rule may hold.
+// maxDuration limits the durations in a rule.
 const maxDuration = 24 * time.Hour
 
 func durationKey(name string, at func(*Rule) *time.Duration) key {
@@ -230,7 +233,7 @@ func (r *Rule) setAPIs(text string) bool {
 	return true
 }
 
-// keyOf finds an API by its name in any case; -1 for none.
+// keyOf returns the API key with the given name, ignoring case, or -1 if there is none.
 func keyOf(name string) int16 {
 	if strings.EqualFold(name, registryName) {
 		return SchemaRegistry
@@ -279,7 +282,7 @@ func (r *Rule) setCode(text string) bool {
 	return kerr.TypedErrorForCode(r.Code) != nil
 }
 
-// codeOf finds an error by its name; 0, which is none, if there is none.
+// codeOf returns the Kafka error code with the given name, ignoring case, or 0 if there is none.
 func codeOf(name string) int64 {
 	if strings.EqualFold(name, "NOT_LEADER_OR_FOLLOWER") { // Kafka's name since 2.6, which kerr does not know
 		return int64(kerr.NotLeaderForPartition.Code)

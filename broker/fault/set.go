@@ -21,85 +21,84 @@ const (
 	defaultReorder = 10 * time.Second
 	// maxHits is how many hits a Set remembers.
 	maxHits = 1024
-	// maxParts is how many parts and groups of its event a hit remembers.
+	// maxParts limits the parts and the groups of its event that a hit keeps.
 	maxParts = 16
-	// maxCounted is how many values a rule counts apart; all others share one count.
+	// maxCounted limits the per= values that a rule counts separately; all others share one count.
 	maxCounted = 4096
 )
 
-// A Set is the rules that are in force. Any goroutine may use it; the zero value
-// is empty.
+// A Set holds the active rules. It is safe for concurrent use, and the zero value is empty.
 type Set struct {
-	mu     sync.Mutex // guards the fields below
-	rules  []*activeRule
-	nextID int
-	serial int64
-	hits   []Hit         // the newest maxHits that are done
-	atOnce []*Hit        // of rules that wait for no request, until AtOnce gives them out
-	lasts  int           // hits that have begun and are not over, of rules that are gone too
-	moved  chan struct{} // closed and replaced whenever a hit is there or done, or a rule goes
-	events *event.Ring
+	mu        sync.Mutex // guards the fields below
+	rules     []*activeRule
+	nextID    int
+	serial    int64
+	hits      []Hit         // the newest maxHits that are done
+	immediate []*Hit        // hits of immediate rules, until AtOnce returns them
+	lasts     int           // lasting hits that are not over, including those of removed rules
+	moved     chan struct{} // closed and replaced whenever a hit is queued or done, or a rule is removed
+	events    *event.Ring
 }
 
-// An activeRule is a rule of a Set, and what it has counted. Set.mu guards it.
+// An activeRule is a rule of a Set with its counters. Set.mu guards it.
 type activeRule struct {
 	Standing
 	counts map[string]int64
 	undone int64           // hits that are not done yet
-	gone   chan struct{}   // closed when it is out of force
-	last   []chan struct{} // of each hit that lasts, the oldest first: closed when it is to end
+	gone   chan struct{}   // closed when the rule is removed
+	last   []chan struct{} // one for each lasting hit, the oldest first; closed to end it
 }
 
-// isFinished says that the rule will not act again, and nothing of it lasts.
+// isFinished reports whether the rule will not act again and has no pending or lasting hits.
 func (r *activeRule) isFinished() bool {
 	return r.undone == 0 && r.Lasting == 0 && (r.Rule.AtOnce() || r.isSpent())
 }
 
-// isSpent says that the rule acts on no later request. One that counts apart, by client for
-// example, may always meet a new one.
+// isSpent reports whether the rule has used up its times= and acts on no later request. A rule with per= is never
+// spent, because a new client or partition may always appear.
 func (r *activeRule) isSpent() bool {
 	together := r.Rule.Per == "" || r.Rule.Per == "all"
 	return together && r.Rule.Times > 0 && r.isExhausted(r.counts[""]+1)
 }
 
-// A Standing is a rule in force.
+// A Standing is the status of an active rule.
 type Standing struct {
 	ID      string `json:"id"`
 	Rule    Rule   `json:"-"`
 	Line    string `json:"rule"`
 	Does    string `json:"does"`    // the same in words, see Rule.Sentence
-	Matched int64  `json:"matched"` // events that were like it
-	Hits    int64  `json:"hits"`    // of those, that it acted on, and that are done
-	Lasting int64  `json:"lasting"` // of those, what goes on still: it ends when the rule goes
+	Matched int64  `json:"matched"` // events that matched
+	Hits    int64  `json:"hits"`    // of those, the ones that it acted on and that are done
+	Lasting int64  `json:"lasting"` // of those, the faults that still last; they end when the rule is removed
 }
 
 // A Hit is one event that a rule acted on.
 type Hit struct {
-	N       int64     `json:"n"` // counts all hits of the set
+	N       int64     `json:"n"` // the sequence number among all hits of the set
 	At      time.Time `json:"at"`
 	RuleID  string    `json:"rule"`
 	Rule    Rule      `json:"-"`
 	Act     Act       `json:"act"`
 	API     string    `json:"api"`
-	Matched int64     `json:"matched"` // which of the events that the rule matched, from 1
+	Matched int64     `json:"matched"` // the event's number among those that the rule matched, from 1
 	Event   Event     `json:"event"`
-	Outcome string    `json:"outcome"`          // what came of it, once it is done
-	Failed  bool      `json:"failed,omitempty"` // nothing was done, for the reason that Outcome tells
+	Outcome string    `json:"outcome"`          // the result, once it is done
+	Failed  bool      `json:"failed,omitempty"` // the fault was not carried out; Outcome has the reason
 
 	set  *Set
 	rule *activeRule
 	next chan struct{} // closed by Set.Next; nil until it lasts
 }
 
-// Tell has each hit told as an event, from now on.
+// Tell makes the set emit an event to r for each future hit.
 func (s *Set) Tell(r *event.Ring) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.events = r
 }
 
-// Add puts a rule in force and gives it an id. One that is finished stays, so that its hits
-// can be asked for, until there is no room for others.
+// Add activates a rule and returns its ID. A finished rule stays in the set, so that its hits can be queried, until its
+// place is needed. Add returns an error if the set has MaxRules unfinished rules.
 func (s *Set) Add(r Rule) (string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -118,27 +117,27 @@ func (s *Set) Add(r Rule) (string, error) {
 	s.rules = append(s.rules, one)
 	if r.AtOnce() {
 		one.Matched = 1
-		s.atOnce = append(s.atOnce, s.hitLocked(one, r.Match.event()))
+		s.immediate = append(s.immediate, s.hitLocked(one, r.Match.event()))
 		s.signalChangeLocked()
 	}
 	return id, nil
 }
 
-// hitLocked makes the hit of a rule on an event.
+// hitLocked returns a new, pending hit of the rule r on the event e.
 func (s *Set) hitLocked(r *activeRule, e Event) *Hit {
 	s.serial++
 	r.undone++
 	return &Hit{N: s.serial, At: time.Now(), RuleID: r.ID, Rule: r.Rule, Act: r.Rule.Act, API: e.API(), Matched: r.Matched, Event: e, set: s, rule: r}
 }
 
-// AtOnce waits for the hit of a rule that waits for no request. Who stands before brokers
-// asks for them and carries them out.
+// AtOnce blocks until an immediate rule, which needs no request, has a hit, and returns it. The caller, usually a
+// proxy, must carry it out. It returns an error if ctx ends first.
 func (s *Set) AtOnce(ctx context.Context) (*Hit, error) {
 	for {
 		s.mu.Lock()
-		if len(s.atOnce) > 0 {
-			hit := s.atOnce[0]
-			s.atOnce = slices.Delete(s.atOnce, 0, 1)
+		if len(s.immediate) > 0 {
+			hit := s.immediate[0]
+			s.immediate = slices.Delete(s.immediate, 0, 1)
 			s.mu.Unlock()
 			return hit, nil
 		}
@@ -160,7 +159,7 @@ func (s *Set) changedLocked() <-chan struct{} {
 	return s.moved
 }
 
-// Remove takes a rule out of force.
+// Remove removes the rule with this ID, which also ends its lasting faults. The error wraps ErrNoRule if there is none.
 func (s *Set) Remove(id string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -174,11 +173,11 @@ func (s *Set) Remove(id string) error {
 	return nil
 }
 
-// ErrNoRule says that no rule of that id is in force.
+// ErrNoRule is returned if no active rule has the given ID.
 var ErrNoRule = errors.New("no such rule")
 
-// Next ends the oldest of what a rule has begun and what lasts: of a Hold, the request
-// that waits longest goes on. The rule stays in force.
+// Next ends the oldest lasting fault of the rule id; for Hold, it releases the request that has waited longest. The
+// rule stays active. The error wraps ErrNoRule or ErrNothingLasts.
 func (s *Set) Next(id string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -195,10 +194,10 @@ func (s *Set) Next(id string) error {
 	return nil
 }
 
-// ErrNothingLasts says that a rule holds nothing that could be let go.
+// ErrNothingLasts is returned by Next if the rule has no lasting fault or held request.
 var ErrNothingLasts = errors.New("it has no lasting fault to end, and no request to release")
 
-// Clear takes all rules out of force. What they hit stays known.
+// Clear removes all rules. Their hits remain available.
 func (s *Set) Clear() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -209,8 +208,7 @@ func (s *Set) Clear() {
 	s.signalChangeLocked()
 }
 
-// End takes all rules out of force and waits until what they have begun is over: a broker
-// that was killed runs again.
+// End removes all rules and waits until their lasting faults are over, so that, for example, a killed broker runs again.
 func (s *Set) End(ctx context.Context) error {
 	s.Clear()
 	for {
@@ -228,7 +226,7 @@ func (s *Set) End(ctx context.Context) error {
 	}
 }
 
-// List is the rules in force, in the order in which they are asked.
+// List returns the status of the active rules, in the order in which they are evaluated.
 func (s *Set) List() []Standing {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -239,7 +237,7 @@ func (s *Set) List() []Standing {
 	return list
 }
 
-// Hits are the newest hits of a rule, of all rules for "".
+// Hits returns the most recent completed hits of the rule id, or of all rules if id is "".
 func (s *Set) Hits(id string) []Hit {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -252,7 +250,7 @@ func (s *Set) Hits(id string) []Hit {
 	return hits
 }
 
-// Wait waits until a rule has acted n times, and each of them is done.
+// Wait blocks until the rule id has n completed hits. It returns an error if the rule does not exist or ctx ends first.
 func (s *Set) Wait(ctx context.Context, id string, n int64) error {
 	for {
 		s.mu.Lock()
@@ -274,8 +272,7 @@ func (s *Set) Wait(ctx context.Context, id string, n int64) error {
 	}
 }
 
-// Wants says whether a rule may match requests of this API, so that an Event
-// need be made of one.
+// Wants reports whether some rule may match requests with this API key. If not, the caller need not build an Event for them.
 func (s *Set) Wants(key int16) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -284,14 +281,13 @@ func (s *Set) Wants(key int16) bool {
 	})
 }
 
-// Decide has all rules count an event. The first that is to act on it is told by
-// the hit; those behind it lose their turn. nil: nothing is to be done. Who carries
-// a hit out calls its Done.
+// Decide counts e in all rules that match it, and returns the hit of the first rule that acts on it, or nil. Later
+// rules count the event but do not act on it. The caller carries out the hit and then calls its Done.
 func (s *Set) Decide(e Event) *Hit {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	told := e
-	told.Parts, told.Groups = slices.Clone(e.Parts[:min(len(e.Parts), maxParts)]), slices.Clone(e.Groups[:min(len(e.Groups), maxParts)])
+	kept := e
+	kept.Parts, kept.Groups = slices.Clone(e.Parts[:min(len(e.Parts), maxParts)]), slices.Clone(e.Groups[:min(len(e.Groups), maxParts)])
 	var hit *Hit
 	for _, r := range s.rules {
 		if r.Rule.AtOnce() || !r.Rule.Match.Matches(&e) || r.Rule.Act == UnknownID && !e.byID {
@@ -299,7 +295,7 @@ func (s *Set) Decide(e Event) *Hit {
 		}
 		r.Matched++
 		if r.countMatch(&e) && hit == nil {
-			hit = s.hitLocked(r, told)
+			hit = s.hitLocked(r, kept)
 		}
 	}
 	return hit
@@ -316,7 +312,7 @@ func (s *Set) signalChangeLocked() {
 	}
 }
 
-// countMatch counts an event that matches, and says whether the rule acts on it.
+// countMatch counts an event that matches the rule, and reports whether the rule acts on it, according to nth=, times= and chance=.
 func (r *activeRule) countMatch(e *Event) bool {
 	n := r.count(r.countingKey(e, r.Rule.Per))
 	if n < r.Rule.Nth || r.Rule.Times > 0 && r.isExhausted(n) {
@@ -325,23 +321,24 @@ func (r *activeRule) countMatch(e *Event) bool {
 	if r.Rule.Chance == 0 {
 		return true
 	}
-	// By which event it is to its own client, not by how clients take turns.
-	who := r.countingKey(e, "each")
-	return randomShare(r.Rule.Seed, who, r.count("each "+who)) < r.Rule.Chance
+	// Use the event's number within its own client, so that the interleaving of clients does not matter.
+	key := r.countingKey(e, "each")
+	return randomShare(r.Rule.Seed, key, r.count("each "+key)) < r.Rule.Chance
 }
 
-// isExhausted says that the rule has acted as often as it may.
+// isExhausted reports whether the nth matching event comes after the last one that the rule's nth= and times= cover.
 func (r *activeRule) isExhausted(n int64) bool { return n-r.Rule.Nth >= r.Rule.Times }
 
-func (r *activeRule) count(who string) int64 {
-	if _, known := r.counts[who]; !known && len(r.counts) >= maxCounted {
-		who = "all others"
+func (r *activeRule) count(key string) int64 {
+	if _, known := r.counts[key]; !known && len(r.counts) >= maxCounted {
+		key = "all others"
 	}
-	r.counts[who]++
-	return r.counts[who]
+	r.counts[key]++
+	return r.counts[key]
 }
 
-// countingKey says which events are counted together.
+// countingKey returns the key under which e is counted for the per= value per, such as its client ID. Events with the
+// same key share a counter.
 func (r *activeRule) countingKey(e *Event, per string) string {
 	switch per {
 	case "client":
@@ -364,14 +361,14 @@ func (r *activeRule) countingKey(e *Event, per string) string {
 	return ""
 }
 
-// randomShare is a number from 0 to 1 that depends only on its arguments.
-func randomShare(seed uint64, who string, n int64) float64 {
+// randomShare returns a pseudo-random number in [0, 1) that depends only on its arguments.
+func randomShare(seed uint64, key string, n int64) float64 {
 	h := fnv.New64a()
 	var numbers [16]byte
 	binary.BigEndian.PutUint64(numbers[:], seed)
 	binary.BigEndian.PutUint64(numbers[8:], uint64(n))
-	_, _ = h.Write(numbers[:]) // a hash takes all
-	_, _ = h.Write([]byte(who))
+	_, _ = h.Write(numbers[:]) // a hash never fails
+	_, _ = h.Write([]byte(key))
 	x := h.Sum64() // FNV's high bits are poor: SplitMix64's finisher
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
 	x = (x ^ x>>27) * 0x94d049bb133111eb

@@ -14,7 +14,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
-// applyFault does to a request what its hit asks for.
+// applyFault carries out the fault of e.hit on a request, given decoded and as its frame, or arranges for it to be
+// applied to the response. answered reports whether the request expects a response.
 func (s *session) applyFault(ctx context.Context, e *exchange, request kmsg.Request, frame []byte, answered bool) error {
 	rule := e.hit.Rule
 	if rule.Act.Apart() {
@@ -61,12 +62,13 @@ func (s *session) applyFault(ctx context.Context, e *exchange, request kmsg.Requ
 	case fault.Duplicate:
 		return s.duplicate(ctx, e, frame, answered)
 	case fault.Error:
-		return s.refuse(ctx, e, request, frame, answered)
+		return s.injectError(ctx, e, request, frame, answered)
 	}
 	panic("an act that nobody does: " + rule.Act)
 }
 
-// delayRequest delays a request for as long as a Delay or a Reorder says.
+// delayRequest blocks for the duration of a Delay rule or, for a Reorder rule, until enough other requests have
+// overtaken this one or the rule's time is over. It returns a description of the outcome.
 func (s *session) delayRequest(ctx context.Context, rule fault.Rule) (outcome string, err error) {
 	if rule.Act == fault.Delay {
 		if !sleep.For(ctx, rule.For) {
@@ -88,7 +90,7 @@ func (s *session) delayRequest(ctx context.Context, rule fault.Rule) (outcome st
 	}
 }
 
-// A reorderWait is a request that waits until others have been answered.
+// A reorderWait is a request that is held until other requests have got their responses.
 type reorderWait struct {
 	conn int64
 	rule fault.Rule
@@ -110,8 +112,9 @@ func (p *Proxy) endReorder(o *reorderWait) {
 	delete(p.slow, o)
 }
 
-// countAnswered counts an answered request for those that wait for it in a reorderWait.
-func (p *Proxy) countAnswered(event *fault.Event) {
+// countResponse counts the completed request event as overtaking each matching request that a Reorder rule holds on
+// another connection, and releases those that have been overtaken often enough.
+func (p *Proxy) countResponse(event *fault.Event) {
 	if event == nil {
 		return
 	}
@@ -127,7 +130,8 @@ func (p *Proxy) countAnswered(event *fault.Event) {
 	}
 }
 
-// duplicate passes a request on and keeps it, to be sent once more.
+// duplicate forwards a request and keeps its frame, so that it is sent again after the response, or right away if
+// answered is false because none is expected.
 func (s *session) duplicate(ctx context.Context, e *exchange, frame []byte, answered bool) error {
 	if !s.p.held.TryAcquire(int64(len(frame))) {
 		e.takeHit().Fail(fmt.Errorf("the proxy holds too much data to keep %d more bytes", len(frame)))
@@ -145,23 +149,25 @@ func (s *session) duplicate(ctx context.Context, e *exchange, frame []byte, answ
 	return nil
 }
 
-// sendDuplicate sends a request again on a connection of its own, after the rule's delay.
+// sendDuplicate starts a goroutine that resends the request of e on a new connection after the rule's delay, and then
+// completes the hit.
 func (s *session) sendDuplicate(e *exchange, answered bool) {
 	p, hit, frame, node := s.p, e.takeHit(), e.frame, s.node
 	e.frame = nil
 	p.wg.Go(func() {
 		defer p.held.Release(int64(len(frame)))
 		sleep.For(p.ctx, hit.Rule.After)
-		said, err := p.resend(e.request, frame, node, answered)
+		outcome, err := p.resend(e.request, frame, node, answered)
 		if err != nil {
-			said = fmt.Sprint("not sent again: ", err)
+			outcome = fmt.Sprint("not sent again: ", err)
 		}
-		hit.Done(said)
+		hit.Done(outcome)
 	})
 }
 
-// resend sends a request again and returns what the broker answers.
-func (p *Proxy) resend(r protocol.Request, frame []byte, node int32, answered bool) (said string, err error) {
+// resend sends a request's frame to node on a new connection, and returns a description of the outcome. It waits for
+// the response only if answered is true.
+func (p *Proxy) resend(r protocol.Request, frame []byte, node int32, answered bool) (outcome string, err error) {
 	c, _, err := p.dialBroker(p.ctx, node)
 	if err != nil {
 		return "", err
@@ -185,18 +191,19 @@ func (p *Proxy) resend(r protocol.Request, frame []byte, node int32, answered bo
 	return "sent again; the broker answered " + outcomeOf(response), nil
 }
 
-// refuse answers a request with an error instead of the broker, or lets the broker's
-// answer be turned into an error.
-func (s *session) refuse(ctx context.Context, e *exchange, request kmsg.Request, frame []byte, answered bool) error {
+// injectError carries out an Error rule: it queues an error response instead of forwarding the request or, with
+// at=answer, forwards it so that the broker's response gets the error. If no response is expected, it closes the
+// connection.
+func (s *session) injectError(ctx context.Context, e *exchange, request kmsg.Request, frame []byte, answered bool) error {
 	rule := e.hit.Rule
 	switch {
-	case !answered: // a broker that refuses a Produce with acks=0 has no other way to say so
+	case !answered: // a broker can reject a Produce with acks=0 only by disconnecting
 		e.ends, e.silent = true, true
 		return s.enqueue(ctx, e)
 	case rule.At == "answer":
 		return s.forward(ctx, e, frame, true)
 	}
-	response, err := refusal(request, rule.Code)
+	response, err := errorResponse(request, rule.Code)
 	if err == nil {
 		e.local, err = protocol.AppendResponse(nil, e.request.CorrelationID, response)
 	}
@@ -207,8 +214,9 @@ func (s *session) refuse(ctx context.Context, e *exchange, request kmsg.Request,
 	return s.enqueue(ctx, e)
 }
 
-// finishWithoutAnswer ends an exchange to which the broker gives no answer.
-func (s *session) finishWithoutAnswer(ctx context.Context, e *exchange) error {
+// finishLocally completes an exchange that does not wait for the broker: it writes the proxy's own response, or else
+// closes the client's connection as the fault requires.
+func (s *session) finishLocally(ctx context.Context, e *exchange) error {
 	if e.local != nil {
 		if _, err := s.client.Write(e.local); err != nil {
 			return err
@@ -217,7 +225,7 @@ func (s *session) finishWithoutAnswer(ctx context.Context, e *exchange) error {
 		if e.hit != nil {
 			e.hit.Done("answered " + wire.CodeName(e.hit.Rule.Code))
 		}
-		s.p.countAnswered(e.event)
+		s.p.countResponse(e.event)
 		return nil
 	}
 	outcome := "dropped before it reached the broker"
@@ -227,8 +235,8 @@ func (s *session) finishWithoutAnswer(ctx context.Context, e *exchange) error {
 	return s.closeClient(ctx, e, outcome)
 }
 
-// closeClient ends the client's connection, or leaves it without an answer if the rule
-// says so.
+// closeClient completes the hit with outcome, and returns an error that ends the session. With then=hang, it first
+// blocks until ctx ends, so that the client waits without a response.
 func (s *session) closeClient(ctx context.Context, e *exchange, outcome string) error {
 	hit := e.takeHit()
 	hit.Done(outcome)
@@ -239,9 +247,10 @@ func (s *session) closeClient(ctx context.Context, e *exchange, outcome string) 
 	return errFault
 }
 
-// forwardAnswer passes on one answer, which has begun to arrive.
-func (s *session) forwardAnswer(ctx context.Context, e *exchange) error {
-	size, head, err := s.upstream.beginFrame(leastAnswer, s.p.config.MaxFrame)
+// forwardResponse reads the broker's response to e, which has begun to arrive, and forwards it to the client, after
+// rewriting broker addresses and applying any fault.
+func (s *session) forwardResponse(ctx context.Context, e *exchange) error {
+	size, head, err := s.upstream.beginFrame(minResponse, s.p.config.MaxFrame)
 	if err != nil {
 		return err
 	}
@@ -266,39 +275,40 @@ func (s *session) forwardAnswer(ctx context.Context, e *exchange) error {
 		}
 	}
 	s.notifyWatchers(e, frame)
-	s.p.countAnswered(e.event)
+	s.p.countResponse(e.event)
 	if e.hit != nil {
-		return s.applyAnswerFault(ctx, e, frame)
+		return s.applyResponseFault(ctx, e, frame)
 	}
 	_, err = s.client.Write(frame)
 	return err
 }
 
-// applyAnswerFault does to an answer what its hit asks for.
-func (s *session) applyAnswerFault(ctx context.Context, e *exchange, frame []byte) error {
+// applyResponseFault carries out the fault of e.hit on the broker's response frame, and sends the client whatever the
+// fault lets through.
+func (s *session) applyResponseFault(ctx context.Context, e *exchange, frame []byte) error {
 	if e.hit.Rule.Act.Apart() {
 		s.p.applyBrokerFault(ctx, e.takeHit())
 		_, err := s.client.Write(frame)
 		return err
 	}
-	response, err := decodeAnswer(e.request, frame)
+	response, err := decodeResponse(e.request, frame)
 	if err != nil {
 		return err
 	}
-	said := "the broker answered " + outcomeOf(response)
+	outcome := "the broker answered " + outcomeOf(response)
 	switch rule := e.hit.Rule; rule.Act {
 	case fault.LoseAnswer:
-		return s.closeClient(ctx, e, said+", but the answer was lost")
+		return s.closeClient(ctx, e, outcome+", but the answer was lost")
 	case fault.Close:
 		_, err := s.client.Write(frame[:len(frame)/2])
-		return errors.Join(s.closeClient(ctx, e, said+", but only half of the answer was sent"), err)
+		return errors.Join(s.closeClient(ctx, e, outcome+", but only half of the answer was sent"), err)
 	case fault.Delay:
 		if !sleep.For(ctx, rule.For) {
 			return context.Cause(ctx)
 		}
-		said += fmt.Sprintf(", which was delayed by %v", rule.For)
+		outcome += fmt.Sprintf(", which was delayed by %v", rule.For)
 	case fault.Error:
-		said += ", which was made " + wire.CodeName(rule.Code)
+		outcome += ", which was made " + wire.CodeName(rule.Code)
 		if !setErrorCodes(response, rule.Code) {
 			e.takeHit().Fail(fmt.Errorf("an answer to %s v%d cannot contain an error", e.event.API(), e.request.Version))
 			_, err := s.client.Write(frame)
@@ -315,6 +325,6 @@ func (s *session) applyAnswerFault(ctx context.Context, e *exchange, frame []byt
 		s.sendDuplicate(e, true)
 		return nil
 	}
-	e.takeHit().Done(said)
+	e.takeHit().Done(outcome)
 	return nil
 }

@@ -150,7 +150,7 @@ func TestAnErrorIsAnswered(t *testing.T) {
 		if name == "partitions by number" {
 			c.request.SetVersion(3)
 		}
-		response, err := refusal(c.request, kerr.NotCoordinator.Code)
+		response, err := errorResponse(c.request, kerr.NotCoordinator.Code)
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
@@ -167,7 +167,7 @@ func TestAnErrorIsAnswered(t *testing.T) {
 			}
 		}
 	}
-	if _, err := refusal(kmsg.NewPtrMetadataRequest(), kerr.NotCoordinator.Code); err == nil {
+	if _, err := errorResponse(kmsg.NewPtrMetadataRequest(), kerr.NotCoordinator.Code); err == nil {
 		t.Error("a Metadata without topics has no place for an error, and got one")
 	}
 }

@@ -16,20 +16,20 @@ import (
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
-// An Inside does what needs the inside of the brokers that a proxy stands before.
+// An Inside injects the faults that need access to the internals of the brokers behind a proxy.
 type Inside interface {
-	// Check says whether it can do what a rule asks for.
+	// Check returns an error if the rule cannot be carried out.
 	Check(rule fault.Rule) error
-	// Do does it and tells what was done. The event is the request that the rule has hit,
-	// or what the rule itself names if it waits for none. end ends what lasts, and tells
-	// how it is then; nil: nothing lasts. It is not called when the proxy closes.
+	// Do carries out the rule and returns a description of the outcome. event is the request that the rule has hit or, for
+	// an immediate rule, the target that the rule names. end ends a lasting fault and describes the result; it is nil if
+	// the fault does not last. It is not called when the proxy closes.
 	Do(ctx context.Context, rule fault.Rule, event fault.Event) (outcome string, end End, err error)
 }
 
-// An End ends what an Inside has begun.
+// An End ends a lasting fault that an Inside has started.
 type End func(ctx context.Context) (outcome string, err error)
 
-// Check says whether a proxy can do what a rule asks for.
+// Check returns an error if a proxy with this configuration cannot carry out the rule r.
 func (c *Config) Check(r fault.Rule) error {
 	switch {
 	case r.OfRegistry() && !c.Registry:
@@ -42,7 +42,7 @@ func (c *Config) Check(r fault.Rule) error {
 	return c.Inside.Check(r)
 }
 
-// runImmediateRules carries out rules that wait for no request. Each runs on its own,
+// runImmediateRules carries out the rules that need no request, until the proxy closes. Each runs in its own goroutine,
 // since some take a while.
 func (p *Proxy) runImmediateRules() {
 	for {
@@ -54,7 +54,8 @@ func (p *Proxy) runImmediateRules() {
 	}
 }
 
-// applyBrokerFault injects a fault into brokers or transactions.
+// applyBrokerFault injects the hit's fault into brokers or transactions, and records the outcome. For a lasting fault,
+// it starts a goroutine that ends it.
 func (p *Proxy) applyBrokerFault(ctx context.Context, hit *fault.Hit) {
 	outcome, end, err := "", End(nil), p.config.Check(hit.Rule)
 	switch {
@@ -76,8 +77,8 @@ func (p *Proxy) applyBrokerFault(ctx context.Context, hit *fault.Hit) {
 	}
 }
 
-// endBrokerFault ends a lasting fault when its time is over. That may take long: a broker
-// that was killed waits for a majority of the others.
+// endBrokerFault waits until the lasting fault of hit is due to end, calls end, and records the result. That may take
+// long: a broker that was killed waits for a majority of the others.
 func (p *Proxy) endBrokerFault(hit *fault.Hit, end End) {
 	if hit.Last(p.ctx) != nil {
 		return
@@ -93,8 +94,8 @@ func (p *Proxy) endBrokerFault(hit *fault.Hit, end End) {
 	hit.Over(how)
 }
 
-// bumpEpoch does what a newer producer of a transactional id does first. Any broker
-// lets it.
+// bumpEpoch fences the producer of txid by sending InitProducerID to its coordinator, as a new producer would, and
+// returns a description of the outcome. It works with any broker.
 func (p *Proxy) bumpEpoch(ctx context.Context, txid string) (string, error) {
 	if txid == "" {
 		return "", errors.New("the request names no transactional id")
@@ -127,13 +128,14 @@ func (p *Proxy) bumpEpoch(ctx context.Context, txid string) (string, error) {
 }
 
 const (
-	// bumpTime bounds how long a newer producer asks: an open transaction is aborted first.
+	// bumpTime limits the retries of bumpEpoch, during which an open transaction is aborted.
 	bumpTime  = 30 * time.Second
 	bumpPause = 20 * time.Millisecond
 )
 
-// send asks the broker at an address, "" for any, one thing of the proxy's own.
-func send[R kmsg.Response](ctx context.Context, p *Proxy, address string, message kmsg.Request) (answer R, err error) {
+// send sends the proxy's own request on a new connection to the broker at address, or to any broker if address is "",
+// and returns the response.
+func send[R kmsg.Response](ctx context.Context, p *Proxy, address string, message kmsg.Request) (response R, err error) {
 	var c net.Conn
 	if address == "" {
 		c, _, err = p.dialBroker(ctx, -1)
@@ -141,30 +143,30 @@ func send[R kmsg.Response](ctx context.Context, p *Proxy, address string, messag
 		c, err = p.config.Dial(ctx, "tcp", address)
 	}
 	if err != nil {
-		return answer, err
+		return response, err
 	}
 	defer p.untrackConn(c)
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })() // which ends the wait
 	if err := p.trackConn(c); err != nil {
-		return answer, err
+		return response, err
 	}
 	up := newSide(c)
 	if err = p.logIn(ctx, up); err == nil {
-		answer, err = request[R](p, up, message)
+		response, err = request[R](p, up, message)
 	}
 	if err != nil {
-		return answer, fmt.Errorf("%s at %s: %w", kmsg.NameForKey(message.Key()), c.RemoteAddr(), err)
+		return response, fmt.Errorf("%s at %s: %w", kmsg.NameForKey(message.Key()), c.RemoteAddr(), err)
 	}
-	return answer, nil
+	return response, nil
 }
 
-// roundTrip sends a request, given with its length, and waits for the answer.
+// roundTrip writes the request frame, which includes its length prefix, to up, and reads and decodes the response.
 func (p *Proxy) roundTrip(up *side, r protocol.Request, frame []byte) (kmsg.Response, error) {
 	if _, err := up.Write(frame); err != nil {
 		return nil, err
 	}
-	up.within = true // so that a broker that says nothing is not waited for without end
-	size, _, err := up.beginFrame(leastAnswer, p.config.MaxFrame)
+	up.within = true // applies the read timeout, in case the broker never responds
+	size, _, err := up.beginFrame(minResponse, p.config.MaxFrame)
 	if err != nil {
 		return nil, fmt.Errorf("no answer: %w", noEOF(err))
 	}
@@ -173,9 +175,9 @@ func (p *Proxy) roundTrip(up *side, r protocol.Request, frame []byte) (kmsg.Resp
 		return nil, err
 	}
 	defer release()
-	answer, err := up.readFrame(size)
+	response, err := up.readFrame(size)
 	if err != nil {
 		return nil, err
 	}
-	return decodeAnswer(r, answer)
+	return decodeResponse(r, response)
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/pages"
 )
 
-// A Control serves a proxy's Handler at an address of its own. Without a token it
-// listens on loopback only, and answers no page of a browser.
+// A Control serves a proxy's Handler at its own address. Without a token it listens only on loopback, and rejects
+// requests from web pages.
 type Control struct {
 	listener net.Listener
 	server   *http.Server
@@ -22,7 +22,8 @@ type Control struct {
 	requests sync.WaitGroup
 }
 
-// Serve begins to listen.
+// Serve starts an HTTP server for p's control API at address, protected by Guard with token. Without a token, address
+// must be a loopback address.
 func Serve(p *Proxy, address, token string) (*Control, error) {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
@@ -34,7 +35,8 @@ func Serve(p *Proxy, address, token string) (*Control, error) {
 	return ServeBehind(p, address, func(next http.Handler) http.Handler { return Guard(token, next) })
 }
 
-// ServeBehind is Serve for a caller that decides about each request itself, with the handler that guard returns.
+// ServeBehind starts an HTTP server for p's control API at address, like Serve, but wraps the handler with the caller's
+// guard for access control.
 func ServeBehind(p *Proxy, address string, guard func(next http.Handler) http.Handler) (*Control, error) {
 	l, err := protocol.Listen(net.Listen, address)
 	if err != nil {
@@ -58,12 +60,12 @@ func ServeBehind(p *Proxy, address string, guard func(next http.Handler) http.Ha
 	return c, nil
 }
 
-// Address is where it listens.
+// Address returns the host and port on which the control API listens.
 func (c *Control) Address() string { return c.listener.Addr().String() }
 
-// Close ends all requests and waits for them.
+// Close stops the server, cancels all requests and waits for them.
 func (c *Control) Close() error {
-	err := c.server.Close() // which ends their contexts
+	err := c.server.Close() // which cancels their contexts
 	<-c.served
 	c.requests.Wait()
 	return err
@@ -74,8 +76,9 @@ func loopback(host string) bool {
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// Guard asks for the token, or that it is a program of this machine: a page in a
-// browser says its origin, and one that was led here by its name server says another host.
+// Guard returns a handler that passes to next only requests that have the token or, if token is empty, come from a
+// program on this machine. It rejects web pages: a browser sends an Origin header and, after DNS rebinding, a foreign
+// Host.
 func Guard(token string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch err := httpaccess.Check(r, token); {

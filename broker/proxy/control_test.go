@@ -191,7 +191,7 @@ func ask(t *testing.T, p *Proxy, version int16, client string) *kmsg.ApiVersions
 	if err != nil {
 		t.Fatal(err)
 	}
-	response, err := decodeAnswer(protocol.Request{Key: 18, Version: min(version, request.MaxVersion())}, append(make([]byte, 4), answer...))
+	response, err := decodeResponse(protocol.Request{Key: 18, Version: min(version, request.MaxVersion())}, append(make([]byte, 4), answer...))
 	if err != nil {
 		t.Fatal(err)
 	}

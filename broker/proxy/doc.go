@@ -1,11 +1,10 @@
-// Package proxy stands between Kafka clients and any Kafka-compatible brokers, does
-// to requests what rules of package fault say, and shows what passes.
+// Package proxy is a proxy between Kafka clients and any Kafka-compatible brokers. It applies the rules of package
+// fault to requests, and lets callers watch the traffic.
 //
-// Clients find only the proxy: it listens once for each broker, and rewrites the
-// addresses in what brokers say of themselves. All other bytes pass as they are.
-// ApiVersions tells of no version that the proxy could not parse. Authentication is
+// Clients discover only the proxy: it has one listener for each broker, and rewrites the broker addresses in responses.
+// All other bytes pass unchanged. ApiVersions lists no version that the proxy cannot parse. Authentication takes place
 // between the client and the broker.
 //
-// The package promises bounded memory: of a frame that it need not look inside it
-// holds a few KiB, and all that it holds of others is budgeted.
+// Memory is bounded: the proxy buffers only a few KiB of a frame that it need not inspect, and all other frames count
+// against a budget.
 package proxy

@@ -13,21 +13,21 @@ import (
 )
 
 const (
-	// headSize holds any header but one of great tags: a client id takes 32 KiB at most.
+	// headSize is large enough for any header without large tagged fields: a client ID takes at most 32 KiB.
 	headSize = 34 << 10
-	// uncounted is a frame that is not worth asking the budget for.
+	// uncounted is the size up to which a frame does not count against the memory budget.
 	uncounted = 64 << 10
-	// patience is how long a peer may take for the next bytes within a frame.
-	patience = time.Minute
-	// writeSize is how much is written under one patience.
+	// ioTimeout is how long a peer may take for the next bytes within a frame.
+	ioTimeout = time.Minute
+	// writeSize is the number of bytes that are written under one ioTimeout.
 	writeSize = 256 << 10
 )
 
-// A side is one end of a session: its reader belongs to one goroutine at a time.
+// A side is one connection of a session. Only one goroutine at a time may read it.
 type side struct {
 	net.Conn
 	in     *bufio.Reader
-	within bool // a frame: the rest of it is waited for with patience only
+	within bool // within a frame, where reads have the ioTimeout
 }
 
 func newSide(c net.Conn) *side {
@@ -36,28 +36,28 @@ func newSide(c net.Conn) *side {
 	return s
 }
 
-// timed reads with the deadline of what is being read.
+// timed is a reader that applies ioTimeout while its side is within a frame.
 type timed struct{ *side }
 
 func (t timed) Read(b []byte) (int, error) {
 	if t.within {
-		if err := t.SetReadDeadline(time.Now().Add(patience)); err != nil {
+		if err := t.SetReadDeadline(time.Now().Add(ioTimeout)); err != nil {
 			return 0, err
 		}
 	}
 	return t.Conn.Read(b)
 }
 
-// beginFrame waits for a frame and returns its size and its first bytes, which stay in the
-// reader.
-func (s *side) beginFrame(least, most int32) (size int, head []byte, err error) {
+// beginFrame waits for the next frame, and returns its size and its first bytes after the length prefix, without
+// consuming them. A size outside minSize to maxSize is an error.
+func (s *side) beginFrame(minSize, maxSize int32) (size int, head []byte, err error) {
 	prefix, err := s.in.Peek(4)
 	if err != nil {
 		return 0, nil, err
 	}
 	n := int32(binary.BigEndian.Uint32(prefix))
-	if n < least || n > most {
-		return 0, nil, fmt.Errorf("a frame has %d bytes, but must have %d to %d: %w", n, least, most, protocol.ErrClose)
+	if n < minSize || n > maxSize {
+		return 0, nil, fmt.Errorf("a frame has %d bytes, but must have %d to %d: %w", n, minSize, maxSize, protocol.ErrClose)
 	}
 	s.within = true
 	all, err := s.in.Peek(min(4+int(n), headSize))
@@ -67,13 +67,13 @@ func (s *side) beginFrame(least, most int32) (size int, head []byte, err error) 
 	return int(n), all[4:], nil
 }
 
-// endFrame must be called when a frame was read to its end.
+// endFrame clears the read timeout. It must be called after a frame has been read completely.
 func (s *side) endFrame() error {
 	s.within = false
 	return s.SetReadDeadline(time.Time{})
 }
 
-// noEOF is for a stream that ends within a frame.
+// noEOF converts io.EOF to io.ErrUnexpectedEOF, for a stream that ends within a frame.
 func noEOF(err error) error {
 	if err == io.EOF {
 		return io.ErrUnexpectedEOF
@@ -81,7 +81,7 @@ func noEOF(err error) error {
 	return err
 }
 
-// copyFrame copies a frame that has begun to another side.
+// copyFrame streams the frame that beginFrame has found, with its length prefix, to the other side.
 func (s *side) copyFrame(to *side, size int) error {
 	if _, err := io.CopyN(to, s.in, int64(4+size)); err != nil {
 		return noEOF(err)
@@ -89,7 +89,7 @@ func (s *side) copyFrame(to *side, size int) error {
 	return s.endFrame()
 }
 
-// readFrame reads a frame that has begun, with its length.
+// readFrame reads and returns the whole frame that beginFrame has found, with its length prefix.
 func (s *side) readFrame(size int) ([]byte, error) {
 	frame, err := protocol.ReadBody(s.in, 4+size, nil, nil)
 	if err != nil {
@@ -98,10 +98,10 @@ func (s *side) readFrame(size int) ([]byte, error) {
 	return frame, s.endFrame()
 }
 
-// Write writes with patience for each piece.
+// Write writes b in pieces of writeSize, each with its own write timeout.
 func (s *side) Write(b []byte) (written int, err error) {
 	for len(b) > 0 && err == nil {
-		if err = s.SetWriteDeadline(time.Now().Add(patience)); err != nil {
+		if err = s.SetWriteDeadline(time.Now().Add(ioTimeout)); err != nil {
 			return written, err
 		}
 		var n int
@@ -111,7 +111,8 @@ func (s *side) Write(b []byte) (written int, err error) {
 	return written, err
 }
 
-// reserveMemory waits until there is room for a frame in memory; release gives it back.
+// reserveMemory blocks until size bytes of the proxy's memory budget are free, and returns a function that releases
+// them. Small frames are not counted.
 func (p *Proxy) reserveMemory(ctx context.Context, size int) (release func(), err error) {
 	if size <= uncounted {
 		return func() {}, nil

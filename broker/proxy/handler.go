@@ -12,18 +12,18 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 )
 
-// Handler lets programs add rules, wait for their hits and watch what passes:
+// Handler returns the control API, with which programs add rules, wait for their hits and watch the traffic:
 //
-//	GET    /api/faults            the rules in force
-//	POST   /api/faults            {"rule": "drop api=Produce"} puts one in force
-//	DELETE /api/faults            takes all out of force
-//	DELETE /api/faults/ID         takes one out of force
-//	POST   /api/faults/ID/next    ends the oldest of what it does and what lasts: the request goes on that waits longest
+//	GET    /api/faults            the active rules
+//	POST   /api/faults            {"rule": "drop api=Produce"} adds one
+//	DELETE /api/faults            removes all
+//	DELETE /api/faults/ID         removes one
+//	POST   /api/faults/ID/next    ends its oldest lasting fault, or releases its oldest held request
 //	GET    /api/faults/ID/hits    its hits; ?wait=N&timeout=10s waits until there are N
 //	GET    /api/hits              the hits of all rules
 //	GET    /api/monitor           messages that match ?match=, one JSON object a line
 //
-// It answers whoever asks: who serves it looks at where requests come from (Guard).
+// It does no access control: the caller must wrap it, for example with Guard.
 func (p *Proxy) Handler() http.Handler {
 	h, mux := handler{p}, http.NewServeMux()
 	mux.HandleFunc("GET /api/faults", h.list)
@@ -39,7 +39,7 @@ func (p *Proxy) Handler() http.Handler {
 
 type handler struct{ *Proxy }
 
-func (h handler) answer(w http.ResponseWriter, status int, value any) {
+func (h handler) writeJSON(w http.ResponseWriter, status int, value any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	if err := json.NewEncoder(w).Encode(value); err != nil {
@@ -47,20 +47,20 @@ func (h handler) answer(w http.ResponseWriter, status int, value any) {
 	}
 }
 
-// Rules is what GET /api/faults answers.
+// Rules is the response of GET /api/faults.
 type Rules struct {
 	Rules []fault.Standing `json:"rules"`
 }
 
 func (h handler) list(w http.ResponseWriter, _ *http.Request) {
-	h.answer(w, http.StatusOK, Rules{h.faults.List()})
+	h.writeJSON(w, http.StatusOK, Rules{h.faults.List()})
 }
 
-// A NewRule is what POST /api/faults takes, and answers with the id.
+// A NewRule is the request of POST /api/faults and, with the ID, its response.
 type NewRule struct {
 	ID      string `json:"id,omitempty"`
 	Rule    string `json:"rule"`
-	Outcome string `json:"outcome,omitempty"` // what came of a rule that acts at once
+	Outcome string `json:"outcome,omitempty"` // the result of an immediate rule
 }
 
 func (h handler) add(w http.ResponseWriter, r *http.Request) {
@@ -87,18 +87,18 @@ func (h handler) add(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusConflict)
 		return
 	}
-	h.answer(w, http.StatusCreated, NewRule{id, rule.String(), one.Outcome})
+	h.writeJSON(w, http.StatusCreated, NewRule{id, rule.String(), one.Outcome})
 }
 
-// outcome waits for what comes of a rule that acts at once. One that can do nothing
-// does not stay in force.
+// outcome waits for the hit of the immediate rule id, and returns its outcome. If the fault failed, it removes the rule
+// and returns an error.
 func (h handler) outcome(ctx context.Context, id string) (string, error) {
 	if err := h.faults.Wait(ctx, id, 1); err != nil {
 		return "", err
 	}
 	hits := h.faults.Hits(id)
 	switch {
-	case len(hits) == 0: // more than a set remembers have come since
+	case len(hits) == 0: // newer hits have displaced it
 		return "", nil
 	case hits[0].Failed:
 		return "", errors.Join(errors.New(hits[0].Outcome), h.faults.Remove(id))
@@ -130,7 +130,7 @@ func (h handler) next(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// Hits is what GET /api/hits answers.
+// Hits is the response of GET /api/hits.
 type Hits struct {
 	Hits []fault.Hit `json:"hits"`
 }
@@ -165,11 +165,10 @@ func (h handler) hits(w http.ResponseWriter, r *http.Request) {
 	if hits == nil {
 		hits = []fault.Hit{}
 	}
-	h.answer(w, http.StatusOK, Hits{hits})
+	h.writeJSON(w, http.StatusOK, Hits{hits})
 }
 
-// monitorWrite bounds how long a monitor may take to accept a line, so that one that
-// stands still gives up its place.
+// monitorWrite is the write timeout for a monitor's line, so that a stalled monitor frees its slot.
 const monitorWrite = 10 * time.Second
 
 func (h handler) monitor(w http.ResponseWriter, r *http.Request) {
@@ -186,11 +185,11 @@ func (h handler) monitor(w http.ResponseWriter, r *http.Request) {
 	defer h.Unwatch(watcher)
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	out, lines := http.NewResponseController(w), json.NewEncoder(w)
-	err = out.Flush() // the caller knows that it watches
+	err = out.Flush() // signals to the client that it is watching
 	for err == nil {
 		var told Told
 		if told, err = watcher.Next(r.Context()); err != nil {
-			return // the caller has gone
+			return // the client has gone
 		}
 		told.Text = told.Line()
 		if err = out.SetWriteDeadline(time.Now().Add(monitorWrite)); err != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// logIn logs in on a connection of the proxy's own, as Config.Login says. Those of clients
-// carry the clients' logins.
+// logIn performs the SASL login of Config.Login, if set, on a connection that the proxy has opened for itself. Clients
+// log in on their own connections.
 func (p *Proxy) logIn(ctx context.Context, up *side) error {
 	if p.config.Login == nil {
 		return nil
@@ -29,12 +29,12 @@ func (p *Proxy) logIn(ctx context.Context, up *side) error {
 	for done := false; !done && err == nil; {
 		step := kmsg.NewPtrSASLAuthenticateRequest()
 		step.Version, step.SASLAuthBytes = 1, token
-		var answer *kmsg.SASLAuthenticateResponse
-		if answer, err = request[*kmsg.SASLAuthenticateResponse](p, up, step); err == nil {
-			err = kerr.ErrorForCode(answer.ErrorCode)
+		var response *kmsg.SASLAuthenticateResponse
+		if response, err = request[*kmsg.SASLAuthenticateResponse](p, up, step); err == nil {
+			err = kerr.ErrorForCode(response.ErrorCode)
 		}
 		if err == nil {
-			done, token, err = session.Challenge(answer.SASLAuthBytes)
+			done, token, err = session.Challenge(response.SASLAuthBytes)
 		}
 	}
 	if err != nil {
@@ -43,15 +43,15 @@ func (p *Proxy) logIn(ctx context.Context, up *side) error {
 	return nil
 }
 
-// request sends a request of the proxy's own, and waits for the answer.
-func request[R kmsg.Response](p *Proxy, up *side, message kmsg.Request) (answer R, err error) {
+// request sends the proxy's own request message on the connection up, and returns the response.
+func request[R kmsg.Response](p *Proxy, up *side, message kmsg.Request) (result R, err error) {
 	frame := kmsg.NewRequestFormatter(kmsg.FormatterClientID("oncelog-proxy")).AppendRequest(nil, message, 1)
 	if frame == nil {
-		return answer, fmt.Errorf("%T: %w", message, protocol.ErrTooLong)
+		return result, fmt.Errorf("%T: %w", message, protocol.ErrTooLong)
 	}
 	response, err := p.roundTrip(up, protocol.Request{Key: message.Key(), Version: message.GetVersion(), CorrelationID: 1}, frame)
 	if err != nil {
-		return answer, err
+		return result, err
 	}
 	return response.(R), nil
 }

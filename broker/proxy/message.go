@@ -11,7 +11,7 @@ import (
 	"github.com/oncelog/oncelog/conformance/wire"
 )
 
-// Told is a message as people and programs read it, decoded and without secrets.
+// A Told is a decoded request or response, without secrets, as monitors receive it.
 type Told struct {
 	Time time.Time `json:"time"`
 	wire.Entry
@@ -23,7 +23,7 @@ type Told struct {
 	event *fault.Event
 }
 
-// Next waits for a message. One goroutine calls it.
+// Next blocks until a matching message arrives or ctx ends, and returns it decoded. It must not be called concurrently.
 func (w *Watcher) Next(ctx context.Context) (Told, error) {
 	var m Message
 	select {
@@ -36,14 +36,14 @@ func (w *Watcher) Next(ctx context.Context) (Told, error) {
 	t.Entry = w.decoder.Decode(wire.Frame{Conn: int(m.Conn), Address: m.Peer, Answer: m.Answer, Size: m.Size, Raw: m.Raw})
 	t.N, t.Millis, t.ClientID = w.n, float64(m.At.Sub(w.began).Microseconds())/1000, m.Event.ClientID
 	t.API, t.Key, t.Version = m.Event.API(), m.Event.Key, m.Event.Version
-	t.Raw = "" // of what could not be decoded nobody knows whether it is a secret
+	t.Raw = "" // bytes that could not be decoded may contain secrets
 	if m.Hit != nil {
 		t.Fault = fmt.Sprintf("rule %s: %s", m.Hit.RuleID, m.Hit.Rule)
 	}
 	return t, nil
 }
 
-// Line is the message in one line.
+// Line returns a one-line summary of the message.
 func (t *Told) Line() string {
 	var b strings.Builder
 	arrow := "->"
@@ -69,7 +69,7 @@ func (t *Told) Line() string {
 	return b.String()
 }
 
-// describeRequest says what a request is about.
+// describeRequest formats a request's transactional ID, groups, producer and first few partitions for a monitor's line.
 func describeRequest(e *fault.Event) string {
 	var b strings.Builder
 	if e.TransactionalID != "" {
@@ -81,10 +81,10 @@ func describeRequest(e *fault.Event) string {
 	if e.ProducerID >= 0 {
 		fmt.Fprintf(&b, "  pid %d/%d", e.ProducerID, e.ProducerEpoch)
 	}
-	const most = 4
+	const limit = 4
 	for i, p := range e.Parts {
-		if i == most {
-			fmt.Fprintf(&b, "  and %d more", len(e.Parts)-most)
+		if i == limit {
+			fmt.Fprintf(&b, "  and %d more", len(e.Parts)-limit)
 			break
 		}
 		b.WriteString("  " + p.Topic)

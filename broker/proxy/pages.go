@@ -9,14 +9,14 @@ import (
 	"github.com/oncelog/oncelog/protocol/pages"
 )
 
-// findsPage reports whether a request comes from a command that looks for the page. Rules must not hit it, because the
-// command may be the one that removes them.
+// findsPage reports whether r is the ApiVersions request with which an oncelog command looks up the address of the
+// broker's web page. Rules must not hit it, because the command may be the one that removes them.
 func findsPage(r protocol.Request) bool {
 	return r.Key == keyApiVersions && r.ClientName() == pages.ClientID
 }
 
-// rewritePages adds the broker's host to the pages in a response, because the client has only the proxy's. For a command
-// that looks for the page, it also adds the proxy's control port.
+// rewritePages adds the broker's host to the web page addresses in an ApiVersions response, because the client knows
+// only the proxy's host. For a command that looks up the page, it also adds the proxy's control port.
 func (s *session) rewritePages(r protocol.Request, response *kmsg.ApiVersionsResponse) error {
 	listed, found, err := pages.OfBroker.Read(response)
 	if err != nil {

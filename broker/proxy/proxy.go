@@ -22,35 +22,35 @@ import (
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
-// Config of a Proxy.
+// Config configures a Proxy.
 type Config struct {
-	Upstream []string // brokers to begin with, host:port
-	Listen   string   // where clients begin, host:port; brokers are on the ports that follow. Port 0: free ones
-	// Nodes, where not empty, are brokers that are known, in the stead of Upstream and Listen.
-	// What they say of where they are is of no account then.
+	Upstream []string // bootstrap brokers, host:port
+	Listen   string   // the clients' bootstrap address, host:port; brokers get the following ports, or free ones if the port is 0
+	// Nodes, if not empty, lists known brokers, and replaces Upstream and Listen. The addresses that these brokers
+	// advertise are ignored.
 	Nodes []Node
-	// Advertise is the host that clients are told; "": where they reached the proxy.
+	// Advertise is the host that is advertised to clients. If empty, it is the address at which they reached the proxy.
 	Advertise string
-	Faults    *fault.Set // nil: none
-	Inside    Inside     // nil: rules that need the inside of a broker are refused
+	Faults    *fault.Set // nil for none
+	Inside    Inside     // if nil, rules that need a broker's internals are rejected
 	Registry  bool       // a BeforeRegistry applies the rules that are for a schema registry
-	MaxFrame  int32      // bytes of one request or answer; 0: 128 MiB
-	MaxHeld   int64      // bytes of all frames that are held at once; 0: 512 MiB
+	MaxFrame  int32      // bytes of one request or response; 0 for 128 MiB
+	MaxHeld   int64      // bytes of all frames in memory; 0 for 512 MiB
 	Logger    *slog.Logger
-	// Observe is told of each message before it is passed on, and misses none; the message
-	// waits for it. m.Raw is whole, and is valid during the call. nil: nobody is told.
+	// Observe, if not nil, is called synchronously with every message before it is forwarded. m.Raw is complete, and is
+	// valid only during the call.
 	Observe func(m Message)
 
-	// Login is how the proxy logs in to brokers on connections of its own, which it needs for
-	// some faults. nil: it does not. Clients log in themselves: their tokens pass.
+	// Login, if not nil, is the mechanism with which the proxy logs in on its own connections to brokers, which it needs
+	// for some faults. Clients log in themselves, and their tokens pass through.
 	Login sasl.Mechanism
 
-	// The doors to the network; nil: TCP. With TLS, either ends it.
+	// Listener and Dial open network connections; nil means plain TCP. If they use TLS, the proxy terminates it on that side.
 	Listener func(network, address string) (net.Listener, error)
 	Dial     func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
-// A Node is one broker, and where the proxy stands for it.
+// A Node is a broker and the address at which the proxy listens for it.
 type Node struct {
 	ID               int32
 	Upstream, Listen string // host:port
@@ -60,14 +60,14 @@ const (
 	maxConns  = 4096
 	maxNodes  = 1000
 	maxTopics = 200_000
-	// dialTime bounds how long a client waits for a broker to be reached.
+	// dialTime is the timeout for connecting to a broker.
 	dialTime = 10 * time.Second
 	// acceptPause is how long to wait after a failed accept, such as too many
 	// open files, before the next.
 	acceptPause = 50 * time.Millisecond
 )
 
-// A Proxy serves until it is closed. Any goroutine may use it.
+// A Proxy serves until it is closed. It is safe for concurrent use.
 type Proxy struct {
 	config Config
 	logger *slog.Logger
@@ -85,21 +85,20 @@ type Proxy struct {
 	closed bool
 	conns  map[net.Conn]struct{}
 	nodes  map[int32]*node
-	// listeners are where clients begin and where the proxy stands for brokers: the first
-	// stays the first.
+	// listeners holds the bootstrap listener, which is always first, and those for the brokers.
 	listeners []net.Listener
-	topics    map[[16]byte]string // names of topic ids, as Metadata told them
+	topics    map[[16]byte]string // names by topic ID, from Metadata responses
 	slow      map[*reorderWait]struct{}
 }
 
-// A node is one broker, and where the proxy stands for it.
+// A node is a broker's address and the proxy's listener for it.
 type node struct {
 	known    bool // by Config.Nodes
 	upstream string
 	listener net.Listener
 }
 
-// Open begins to listen.
+// Open starts a proxy that listens for clients and forwards their requests to the configured brokers.
 func Open(config Config) (*Proxy, error) {
 	if len(config.Upstream) == 0 && len(config.Nodes) == 0 {
 		return nil, errors.New("no upstream broker is set")
@@ -129,7 +128,7 @@ func Open(config Config) (*Proxy, error) {
 	return p, nil
 }
 
-// listen opens the listeners that are known from the beginning, and then serves them.
+// listen opens the listeners for Config.Nodes, or else the bootstrap listener, and starts accepting connections on them.
 func (p *Proxy) listen() error {
 	first := p.config.Nodes
 	if len(first) == 0 {
@@ -155,14 +154,14 @@ func (p *Proxy) listen() error {
 	return nil
 }
 
-// Address is where clients begin.
+// Address returns the bootstrap address for clients.
 func (p *Proxy) Address() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.listeners[0].Addr().String()
 }
 
-// AddressOf is where the proxy stands for a broker; "" while it does not know that one.
+// AddressOf returns the address at which the proxy listens for the broker node, or "" if it does not know that broker yet.
 func (p *Proxy) AddressOf(node int32) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -172,7 +171,7 @@ func (p *Proxy) AddressOf(node int32) string {
 	return ""
 }
 
-// Close ends all connections and waits for whoever serves them.
+// Close closes all listeners and connections, and waits for their goroutines.
 func (p *Proxy) Close() error {
 	p.mu.Lock()
 	p.closed = true
@@ -182,14 +181,14 @@ func (p *Proxy) Close() error {
 		errs = append(errs, l.Close())
 	}
 	for c := range p.conns {
-		_ = c.Close() // its session tells
+		_ = c.Close() // its session reports errors
 	}
 	p.mu.Unlock()
 	p.wg.Wait()
 	return errors.Join(errs...)
 }
 
-// accept serves the connections of one listener; id is -1 for the first one.
+// accept serves the connections of l, the listener for the broker id, until it is closed. id is -1 for the bootstrap listener.
 func (p *Proxy) accept(l net.Listener, id int32) {
 	for {
 		c, err := l.Accept()
@@ -207,7 +206,7 @@ func (p *Proxy) accept(l net.Listener, id int32) {
 	}
 }
 
-// serve carries one client's connection.
+// serve connects to the broker id, or to any if id is -1, and proxies the client connection c until either side closes.
 func (p *Proxy) serve(c net.Conn, id int32) {
 	defer p.untrackConn(c)
 	if err := p.trackConn(c); err != nil {
@@ -217,12 +216,12 @@ func (p *Proxy) serve(c net.Conn, id int32) {
 	up, id, err := p.dialBroker(p.ctx, id)
 	if err != nil {
 		level := slog.LevelWarn
-		if len(p.config.Nodes) > 0 { // one that was killed by a rule, as likely as not
+		if len(p.config.Nodes) > 0 { // probably a rule has killed the broker
 			level = slog.LevelInfo
 		}
 		p.logger.Log(p.ctx, level, "cannot reach a broker", "peer", c.RemoteAddr().String(), "error", err)
 		if socket, ok := c.(*net.TCPConn); ok {
-			_ = socket.SetLinger(0) // a reset: one without a word reads as a broker that wants TLS
+			_ = socket.SetLinger(0) // send a reset: clients take a silent close for a broker that requires TLS
 		}
 		return
 	}
@@ -237,7 +236,7 @@ func (p *Proxy) serve(c net.Conn, id int32) {
 	}
 }
 
-// trackConn has Close end a connection.
+// trackConn registers c, so that Close closes it. It returns an error if the proxy is closed or has too many connections.
 func (p *Proxy) trackConn(c net.Conn) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -252,14 +251,14 @@ func (p *Proxy) trackConn(c net.Conn) error {
 }
 
 func (p *Proxy) untrackConn(c net.Conn) {
-	_ = c.Close() // its session has told
+	_ = c.Close() // its session has reported any error
 	p.mu.Lock()
 	delete(p.conns, c)
 	p.mu.Unlock()
 }
 
-// dialBroker dials a broker. For -1 it dials the first upstream address that answers, and
-// returns that broker's id if it is known.
+// dialBroker connects to the broker id, and returns the connection and the broker's ID. For -1 it uses the first
+// upstream address that accepts, and returns -1 if it does not know that broker's ID.
 func (p *Proxy) dialBroker(ctx context.Context, id int32) (net.Conn, int32, error) {
 	addresses := p.config.Upstream
 	if id >= 0 {
@@ -280,7 +279,8 @@ func (p *Proxy) dialBroker(ctx context.Context, id int32) (net.Conn, int32, erro
 	return nil, id, errors.Join(errs...)
 }
 
-// nodeAt finds the broker that is told to be at an address.
+// nodeAt returns id if it is not negative. Otherwise it returns the ID of the known broker with this upstream address,
+// or id if there is none.
 func (p *Proxy) nodeAt(id int32, address string) int32 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -292,7 +292,8 @@ func (p *Proxy) nodeAt(id int32, address string) int32 {
 	return id
 }
 
-// listenForBroker opens a listener that stands for a broker, and returns its port.
+// listenForBroker records that the broker id is at host and port, and returns the port of the proxy's listener for it,
+// which it opens if necessary.
 func (p *Proxy) listenForBroker(id int32, host string, port int32) (int32, error) {
 	upstream := net.JoinHostPort(host, strconv.Itoa(int(port)))
 	p.mu.Lock()
@@ -320,8 +321,8 @@ func (p *Proxy) listenForBroker(id int32, host string, port int32) (int32, error
 	return protocol.PortOf(n.listener.Addr()), nil
 }
 
-// listenLocked takes the next port after those that are taken, or a free one where
-// clients begin at a free one or somebody else has it.
+// listenLocked opens a listener for one more broker, on the port after those already in use. It takes a free port
+// instead if the configured port is 0, or if the next port is taken.
 func (p *Proxy) listenLocked() (net.Listener, error) {
 	listen := p.config.Listen
 	if len(p.config.Nodes) > 0 {
@@ -347,12 +348,12 @@ func (p *Proxy) rememberTopic(id [16]byte, name string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.topics) >= maxTopics {
-		clear(p.topics) // each client asks for Metadata again and again
+		clear(p.topics) // clients refresh their metadata, which refills it
 	}
 	p.topics[id] = name
 }
 
-// topicName is the name of a topic id, "" if it is not known.
+// topicName returns the name for a topic ID, or "" if it is unknown.
 func (p *Proxy) topicName(id [16]byte) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -13,11 +13,11 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// refusal makes an answer that holds an error code for all that a request asks.
+// errorResponse builds a response to request that has the error code for every topic, partition or group in it. It
+// returns an error if the response has no field for a code.
 //
-// kmsg names the same thing alike in a request and its answer: topics, partitions
-// and groups that the request has are given to the answer by the names of fields.
-func refusal(request kmsg.Request, code int16) (kmsg.Response, error) {
+// kmsg uses the same field names in a request and its response, so those elements are copied by name.
+func errorResponse(request kmsg.Request, code int16) (kmsg.Response, error) {
 	response := request.ResponseKind()
 	response.SetVersion(request.GetVersion())
 	v := reflect.ValueOf(response).Elem()
@@ -40,27 +40,28 @@ func setDefault(v reflect.Value) {
 	}
 }
 
-// copyElements gives an answer the topics, partitions and groups that its request has.
+// copyElements copies the topics, partitions and groups of the request struct from into the response struct to,
+// recursively and by field name.
 func copyElements(from, to reflect.Value) {
 	for i := range to.NumField() {
 		name, f := to.Type().Field(i).Name, to.Field(i)
-		asked := from.FieldByName(name)
-		if !asked.IsValid() || name == "Version" {
+		source := from.FieldByName(name)
+		if !source.IsValid() || name == "Version" {
 			continue
 		}
 		if f.Kind() != reflect.Slice || f.Type().Elem().Kind() != reflect.Struct {
 			if name == "Topic" || name == "TopicID" || name == "Partition" || name == "Group" {
-				setField(f, asked)
+				setField(f, source)
 			}
 			continue
 		}
-		if asked.Kind() != reflect.Slice {
+		if source.Kind() != reflect.Slice {
 			continue
 		}
-		f.Set(reflect.MakeSlice(f.Type(), asked.Len(), asked.Len()))
-		for j := range asked.Len() {
+		f.Set(reflect.MakeSlice(f.Type(), source.Len(), source.Len()))
+		for j := range source.Len() {
 			setDefault(f.Index(j))
-			if one := asked.Index(j); one.Kind() == reflect.Struct {
+			if one := source.Index(j); one.Kind() == reflect.Struct {
 				copyElements(one, f.Index(j))
 			} else {
 				setField(f.Index(j).FieldByName(strings.TrimSuffix(name, "s")), one) // Partitions []int32
@@ -69,7 +70,8 @@ func copyElements(from, to reflect.Value) {
 	}
 }
 
-// setField sets a field from another one; either may be a pointer.
+// setField assigns from to the field to, converting between a value and a pointer if necessary. It does nothing if to
+// is invalid or the types do not fit.
 func setField(to, from reflect.Value) {
 	switch {
 	case !to.IsValid():
@@ -83,8 +85,8 @@ func setField(to, from reflect.Value) {
 	}
 }
 
-// setErrorCodes puts an error code into the elements of an answer, or into the answer
-// itself if no element has a place for it.
+// setErrorCodes sets code on the innermost elements of a response, such as its partitions, or on the response itself if
+// no element has an error code. It reports whether it set any.
 func setErrorCodes(response kmsg.Response, code int16) bool {
 	v := reflect.ValueOf(response).Elem()
 	within := false
@@ -98,11 +100,11 @@ func setErrorCodes(response kmsg.Response, code int16) bool {
 	return within
 }
 
-// errorFields are where elements have error codes. The second is for what a ShareFetch acknowledges.
+// errorFields are the names of the error code fields of elements. The second is for the acknowledgements in a ShareFetch.
 var errorFields = []string{"ErrorCode", "AcknowledgeErrorCode"}
 
-// eachErrorCode calls do with the error codes of a list's elements, and says whether there
-// are any.
+// eachErrorCode calls do with each error code field of the innermost elements of the slice list, and reports whether
+// there were any.
 func eachErrorCode(list reflect.Value, do func(reflect.Value)) (found bool) {
 	if list.Kind() != reflect.Slice || list.Type().Elem().Kind() != reflect.Struct {
 		return false
@@ -126,7 +128,8 @@ func eachErrorCode(list reflect.Value, do func(reflect.Value)) (found bool) {
 	return found
 }
 
-// ErrorCodes names the error codes of an answer, each once, NONE where there are none.
+// ErrorCodes returns the distinct names of the error codes in a response. Success appears as NONE, which is also the
+// result for a response without codes.
 func ErrorCodes(response kmsg.Response) []string {
 	var names []string
 	add := func(f reflect.Value) {
@@ -147,7 +150,7 @@ func ErrorCodes(response kmsg.Response) []string {
 	return names
 }
 
-// outcomeOf says what a broker answered.
+// outcomeOf returns "ok" for a successful response, and otherwise the names of its error codes.
 func outcomeOf(response kmsg.Response) string {
 	codes := ErrorCodes(response)
 	if len(codes) == 1 && codes[0] == wire.CodeName(0) {

@@ -10,7 +10,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
-// BeforeRegistry stands before a schema registry and applies the rules that are for it.
+// BeforeRegistry wraps the handler of a schema registry, and applies the rules in faults that match its requests.
 func BeforeRegistry(faults *fault.Set, registry http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !faults.Wants(fault.SchemaRegistry) {
@@ -25,7 +25,8 @@ func BeforeRegistry(faults *fault.Set, registry http.Handler) http.Handler {
 	})
 }
 
-// applyToRegistry injects a fault into a request. It returns whether the registry gets the request now.
+// applyToRegistry carries out the fault of hit on a schema registry request, and reports whether the caller should now
+// pass the request to the registry. For a lost request or response, it aborts the handler.
 func applyToRegistry(w http.ResponseWriter, r *http.Request, hit *fault.Hit, registry http.Handler) bool {
 	const givenUp = "the client gave up first"
 	switch hit.Act {
@@ -51,7 +52,7 @@ func applyToRegistry(w http.ResponseWriter, r *http.Request, hit *fault.Hit, reg
 		_, _ = io.WriteString(w, `{"error_code":40403,"message":"Schema not found"}`) // the client has gone if this fails
 		return false
 	case fault.LoseAnswer:
-		registry.ServeHTTP(nowhere{http.Header{}}, r)
+		registry.ServeHTTP(discardWriter{http.Header{}}, r)
 		hit.Done("the answer is lost")
 	default:
 		hit.Done("the request is lost")
@@ -59,12 +60,12 @@ func applyToRegistry(w http.ResponseWriter, r *http.Request, hit *fault.Hit, reg
 	if hit.Rule.Then == "hang" {
 		<-r.Context().Done() // the client gives up, or the registry closes
 	}
-	panic(http.ErrAbortHandler) // closes the connection without an answer
+	panic(http.ErrAbortHandler) // closes the connection without a response
 }
 
-// nowhere loses an answer.
-type nowhere struct{ header http.Header }
+// discardWriter is an http.ResponseWriter that discards the response.
+type discardWriter struct{ header http.Header }
 
-func (n nowhere) Header() http.Header       { return n.header }
-func (nowhere) Write(b []byte) (int, error) { return len(b), nil }
-func (nowhere) WriteHeader(int)             {}
+func (n discardWriter) Header() http.Header       { return n.header }
+func (discardWriter) Write(b []byte) (int, error) { return len(b), nil }
+func (discardWriter) WriteHeader(int)             {}

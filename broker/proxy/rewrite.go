@@ -12,8 +12,8 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// rewritten are the first versions of the answers in which brokers tell where
-// brokers are, and of the one that tells which versions there are.
+// rewritten maps the API keys whose responses the proxy rewrites to the first such version. These responses contain
+// broker addresses or, for ApiVersions, the supported versions.
 var rewritten = map[int16]int16{
 	0:  10, // Produce: NodeEndpoints (KIP-951)
 	1:  16, // Fetch: NodeEndpoints (KIP-951)
@@ -30,11 +30,11 @@ func rewrites(r protocol.Request) bool {
 	return ok && r.Version >= first
 }
 
-// correlation is what an answer begins with.
+// correlation returns the correlation ID at the start of a response.
 func correlation(head []byte) int32 { return int32(binary.BigEndian.Uint32(head)) }
 
-// decodeAnswer decodes an answer to a request, given with its length.
-func decodeAnswer(r protocol.Request, frame []byte) (kmsg.Response, error) {
+// decodeResponse decodes the response to r from frame, which includes its length prefix.
+func decodeResponse(r protocol.Request, frame []byte) (kmsg.Response, error) {
 	response := kmsg.ResponseForKey(r.Key)
 	response.SetVersion(r.Version)
 	_, body, err := protocol.ParseResponse(r.Key, r.Version, frame[4:])
@@ -42,15 +42,15 @@ func decodeAnswer(r protocol.Request, frame []byte) (kmsg.Response, error) {
 		return nil, err
 	}
 	if r.Key == keyApiVersions && len(body) >= 2 && int16(binary.BigEndian.Uint16(body)) == kerr.UnsupportedVersion.Code {
-		response.SetVersion(0) // whatever was asked for (KIP-511)
+		response.SetVersion(0) // regardless of the request's version (KIP-511)
 	}
 	return response, protocol.Decode(response, body)
 }
 
-// rewrite makes an answer name the proxy where it names brokers. What names none
-// stays as it is, byte for byte.
+// rewrite returns the response frame with broker addresses replaced by the proxy's; in ApiVersions, it limits the
+// versions instead. A response that needs no change is returned byte for byte.
 func (s *session) rewrite(r protocol.Request, frame []byte) ([]byte, error) {
-	response, err := decodeAnswer(r, frame)
+	response, err := decodeResponse(r, frame)
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +66,7 @@ func (s *session) rewrite(r protocol.Request, frame []byte) ([]byte, error) {
 	return protocol.AppendResponse(nil, r.CorrelationID, response)
 }
 
-// brokerLists are the fields of answers that list brokers, each with its id, host and port.
+// brokerLists are the response fields that list brokers, each with its ID, host and port.
 var brokerLists = []string{"Brokers", "Coordinators", "NodeEndpoints"}
 
 func (s *session) rewriteAddresses(response kmsg.Response) (changed bool, err error) {
@@ -104,8 +104,8 @@ func (s *session) rewriteAddresses(response kmsg.Response) (changed bool, err er
 	return changed, nil
 }
 
-// rewriteAddress replaces a broker's address by the one at which the proxy stands for it.
-// An empty address, as in the answer that no coordinator is known, stays empty.
+// rewriteAddress replaces the host and port of the broker id with those of the proxy's listener for it. An empty
+// address, as in a response that no coordinator is known, stays empty.
 func (s *session) rewriteAddress(id int32, host *string, port *int32) error {
 	if id < 0 || *host == "" || *port <= 0 {
 		return nil
@@ -114,18 +114,18 @@ func (s *session) rewriteAddress(id int32, host *string, port *int32) error {
 	if err != nil {
 		return err
 	}
-	told := s.p.config.Advertise
-	if told == "" {
-		if told, _, err = net.SplitHostPort(s.client.LocalAddr().String()); err != nil {
+	advertised := s.p.config.Advertise
+	if advertised == "" {
+		if advertised, _, err = net.SplitHostPort(s.client.LocalAddr().String()); err != nil {
 			return fmt.Errorf("where the client reached the proxy: %w", err)
 		}
 	}
-	*host, *port = told, at
+	*host, *port = advertised, at
 	return nil
 }
 
-// capVersions leaves of what a broker serves what the proxy can parse. SaslHandshake
-// v0 is followed by bytes that are no requests.
+// capVersions limits an ApiVersions response to the APIs and versions that the proxy can parse. It excludes
+// SaslHandshake v0, which is followed by bytes that are not requests.
 func capVersions(r *kmsg.ApiVersionsResponse) {
 	kept := r.ApiKeys[:0]
 	for _, k := range r.ApiKeys {

@@ -20,39 +20,39 @@ const (
 	keyProduce       = 0
 	keySASLHandshake = 17
 	keyApiVersions   = 18
-	// maxInFlight bounds the requests of a connection that wait for their answer.
+	// maxInFlight limits the requests of a connection that await their response.
 	maxInFlight = 1024
-	leastFrame  = 8 // a request's key, version and correlation id
-	leastAnswer = 4 // a correlation id
+	minRequest  = 8 // a request's key, version and correlation id
+	minResponse = 4 // a correlation id
 )
 
-// A session is a client's connection and the one to a broker that belongs to it.
+// A session is a client's connection and the corresponding connection to a broker.
 //
-// requests runs in the session's own goroutine, answers in a second; a third waits
-// for bytes of the broker, so that the end of its connection is heard while nothing
-// is due. The queue goes from requests to answers, in the order of requests.
+// forwardRequests runs in the session's own goroutine, and forwardResponses in a second. A third waits for bytes from
+// the broker, so that the end of its connection is noticed while no response is due. The queue passes exchanges from
+// the first to the second, in request order.
 type session struct {
 	p                *Proxy
 	id               int64
 	node             int32
 	client, upstream *side
 	queue            chan *exchange
-	arrived          chan error    // bytes of the broker are there, or never will be
+	arrived          chan error    // bytes from the broker are available, or its connection has failed
 	next             chan struct{} // they were read
 }
 
-// An exchange is a request and what is to become of its answer.
+// An exchange is a request and the plan for its response.
 type exchange struct {
 	request protocol.Request
-	local   []byte // the answer, where the proxy gives it
+	local   []byte // the response, if the proxy generates it
 	hit     *fault.Hit
-	event   *fault.Event // nil if nobody asked for it
+	event   *fault.Event // nil if the request was not inspected
 	frame   []byte       // of a request that is sent again
-	silent  bool         // no answer of the broker is waited for
-	ends    bool         // nothing on this connection is passed on after it
+	silent  bool         // no response of the broker is awaited
+	ends    bool         // nothing on this connection is forwarded after it
 }
 
-// takeHit returns the hit and forgets it, so that only one caller ends it.
+// takeHit returns e's hit and clears it, so that only one caller completes it.
 func (e *exchange) takeHit() *fault.Hit {
 	hit := e.hit
 	e.hit = nil
@@ -66,7 +66,7 @@ func newSession(p *Proxy, client, upstream net.Conn, node int32) *session {
 	}
 }
 
-// run carries frames until one side ends, and tells why.
+// run forwards frames in both directions until one side ends, and returns the cause, or nil if a fault ended the session.
 func (s *session) run() error {
 	ctx, cancel := context.WithCancelCause(s.p.ctx)
 	var tasks sync.WaitGroup
@@ -76,8 +76,8 @@ func (s *session) run() error {
 		_ = s.upstream.Close()
 	}
 	tasks.Go(func() { s.listen(ctx) })
-	tasks.Go(func() { end(s.answers(ctx)) })
-	end(s.requests(ctx))
+	tasks.Go(func() { end(s.forwardResponses(ctx)) })
+	end(s.forwardRequests(ctx))
 	tasks.Wait()
 	close(s.queue)
 	for e := range s.queue {
@@ -89,20 +89,21 @@ func (s *session) run() error {
 	return nil // the hit was logged
 }
 
-// errFault ends a session because a rule says so.
+// errFault ends a session because of a fault rule.
 var errFault = errors.New("a fault ends the connection")
 
-// requests passes on what the client asks.
-func (s *session) requests(ctx context.Context) error {
+// forwardRequests reads the client's requests and forwards them to the broker, subject to the rules, until an error or
+// the end of the connection.
+func (s *session) forwardRequests(ctx context.Context) error {
 	for {
-		size, head, err := s.client.beginFrame(leastFrame, s.p.config.MaxFrame)
+		size, head, err := s.client.beginFrame(minRequest, s.p.config.MaxFrame)
 		if err != nil {
 			return err
 		}
 		request, body, err := protocol.ParseRequest(head)
 		switch {
 		case err != nil && request.Key == keyApiVersions && request.Version > 0:
-			if err := s.refuseVersion(ctx, request, size); err != nil {
+			if err := s.rejectVersion(ctx, request, size); err != nil {
 				return err
 			}
 			continue
@@ -113,7 +114,7 @@ func (s *session) requests(ctx context.Context) error {
 		}
 		e := &exchange{request: request}
 		look := (s.p.faults.Wants(request.Key) || s.p.watched()) && !findsPage(request)
-		answered, known := expectsAnswer(request, body)
+		answered, known := expectsResponse(request, body)
 		if look || !known {
 			err = s.inspect(ctx, e, size)
 		} else {
@@ -128,16 +129,16 @@ func (s *session) requests(ctx context.Context) error {
 			return err
 		}
 		if e.ends {
-			// What the client sends from now on goes nowhere.
+			// Discard everything that the client sends from now on.
 			_, err := io.Copy(io.Discard, s.client.in)
 			return err
 		}
 	}
 }
 
-// expectsAnswer says whether a request gets an answer: only a Produce with acks=0 gets
-// none. known is false if the beginning of the body does not show it.
-func expectsAnswer(r protocol.Request, body []byte) (answered, known bool) {
+// expectsResponse reports whether a request gets a response: only a Produce with acks=0 gets none. body may be a prefix
+// of the request's body; known is false if that does not show it.
+func expectsResponse(r protocol.Request, body []byte) (answered, known bool) {
 	if r.Key != keyProduce {
 		return true, true
 	}
@@ -166,9 +167,9 @@ func expectsAnswer(r protocol.Request, body []byte) (answered, known bool) {
 	return b[0] != 0 || b[1] != 0, true
 }
 
-// refuseVersion answers an ApiVersions of a version that cannot be parsed as a
-// broker does to whom it is new (KIP-511); the client asks again.
-func (s *session) refuseVersion(ctx context.Context, r protocol.Request, size int) error {
+// rejectVersion discards an ApiVersions request whose version the proxy cannot parse, and responds with
+// UNSUPPORTED_VERSION as a broker would (KIP-511). The client then retries with an older version.
+func (s *session) rejectVersion(ctx context.Context, r protocol.Request, size int) error {
 	if _, err := io.CopyN(io.Discard, s.client.in, int64(4+size)); err != nil {
 		return noEOF(err)
 	}
@@ -197,8 +198,8 @@ func (s *session) enqueue(ctx context.Context, e *exchange) error {
 	}
 }
 
-// inspect reads a whole request, shows it to rules and watchers, and does to it
-// what they say.
+// inspect reads and decodes a whole request, passes it to the rules and the watchers, and then forwards it or applies
+// the fault that hit it.
 func (s *session) inspect(ctx context.Context, e *exchange, size int) error {
 	release, err := s.p.reserveMemory(ctx, size)
 	if err != nil {
@@ -234,8 +235,8 @@ func (s *session) inspect(ctx context.Context, e *exchange, size int) error {
 	return s.applyFault(ctx, e, message, frame, answered)
 }
 
-// forward queues an exchange, then sends its request: whoever reads an answer
-// finds the exchange there.
+// forward sends a request's frame to the broker. If answered reports that a response is expected, it first queues e, so
+// that the reader of the response finds it.
 func (s *session) forward(ctx context.Context, e *exchange, frame []byte, answered bool) error {
 	if answered {
 		if err := s.enqueue(ctx, e); err != nil {
@@ -246,7 +247,8 @@ func (s *session) forward(ctx context.Context, e *exchange, frame []byte, answer
 	return err
 }
 
-// listen tells answers of each frame that begins, and of the end.
+// listen signals on s.arrived each time that a frame from the broker begins, or its connection ends. It waits for
+// s.next before it checks again.
 func (s *session) listen(ctx context.Context) {
 	for {
 		_, err := s.upstream.in.Peek(4)
@@ -266,27 +268,28 @@ func (s *session) listen(ctx context.Context) {
 	}
 }
 
-// answers passes on what the broker says, in the order of requests.
-func (s *session) answers(ctx context.Context) error {
-	there := false // bytes of the broker
+// forwardResponses sends the client the responses, in the order of the requests, until an error ends the session.
+func (s *session) forwardResponses(ctx context.Context) error {
+	arrived := false // bytes from the broker have arrived
 	for {
-		e, err := s.nextExchange(ctx, &there)
+		e, err := s.nextExchange(ctx, &arrived)
 		if err != nil {
 			return err
 		}
-		if err := s.answerExchange(ctx, e, &there); err != nil {
+		if err := s.respond(ctx, e, &arrived); err != nil {
 			s.abandon(e)
 			return err
 		}
 	}
 }
 
-// answerExchange gives the client the answer of one exchange.
-func (s *session) answerExchange(ctx context.Context, e *exchange, there *bool) error {
+// respond completes one exchange: it waits for the broker's response and forwards it, unless the proxy handles the
+// exchange itself. *arrived tracks whether unread bytes from the broker have been signaled.
+func (s *session) respond(ctx context.Context, e *exchange, arrived *bool) error {
 	if e.local != nil || e.silent {
-		return s.finishWithoutAnswer(ctx, e)
+		return s.finishLocally(ctx, e)
 	}
-	if !*there {
+	if !*arrived {
 		select {
 		case err := <-s.arrived:
 			if err != nil {
@@ -296,10 +299,10 @@ func (s *session) answerExchange(ctx context.Context, e *exchange, there *bool) 
 			return context.Cause(ctx)
 		}
 	}
-	if err := s.forwardAnswer(ctx, e); err != nil {
+	if err := s.forwardResponse(ctx, e); err != nil {
 		return err
 	}
-	*there = false
+	*arrived = false
 	select {
 	case s.next <- struct{}{}:
 		return nil
@@ -308,7 +311,7 @@ func (s *session) answerExchange(ctx context.Context, e *exchange, there *bool) 
 	}
 }
 
-// abandon ends an exchange that can no longer be answered.
+// abandon cleans up an exchange whose connection has ended: it completes its hit and releases its memory.
 func (s *session) abandon(e *exchange) {
 	if e.hit != nil {
 		e.hit.Done("the connection ended first")
@@ -319,11 +322,10 @@ func (s *session) abandon(e *exchange) {
 	e.hit, e.frame = nil, nil
 }
 
-// nextExchange waits for the next exchange, or for the end of the session. An exchange is
-// queued before its request is sent, so the broker's bytes always belong to one in the
-// queue.
-func (s *session) nextExchange(ctx context.Context, there *bool) (*exchange, error) {
-	if !*there {
+// nextExchange waits for the next queued exchange, or for the end of the session. It sets *arrived if bytes from the
+// broker come first. An exchange is queued before its request is sent, so bytes with an empty queue are an error.
+func (s *session) nextExchange(ctx context.Context, arrived *bool) (*exchange, error) {
+	if !*arrived {
 		select {
 		case e := <-s.queue:
 			return e, nil
@@ -331,7 +333,7 @@ func (s *session) nextExchange(ctx context.Context, there *bool) (*exchange, err
 			if err != nil {
 				return nil, err
 			}
-			*there = true
+			*arrived = true
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		}

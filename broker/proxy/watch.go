@@ -11,38 +11,39 @@ import (
 )
 
 const (
-	// maxWatch is how many messages wait for a watcher that is slow.
+	// maxWatch is the number of messages that are buffered for a slow watcher.
 	maxWatch = 256
-	// maxShown is how many bytes of a message watchers are given.
+	// maxShown limits the bytes of a message that watchers get.
 	maxShown = 64 << 10
 )
 
-// A Message is one request or answer that has passed.
+// A Message is a request or a response that passes through the proxy.
 type Message struct {
 	At     time.Time
 	Conn   int64
 	Peer   string // the client's address
 	Answer bool
-	Size   int          // bytes that it had
-	Raw    []byte       // without its length; watchers get the first 64 KiB
-	Event  *fault.Event // of the request; its answer has the same one
-	Hit    *fault.Hit   // what was done to it; of a request only
+	Size   int          // its full size in bytes
+	Raw    []byte       // without the length prefix; watchers get the first 64 KiB
+	Event  *fault.Event // of the request; its response has the same one
+	Hit    *fault.Hit   // the fault that hit it; only for a request
 }
 
-// A Watcher is told of messages that match. One that is slow misses some.
+// A Watcher receives the messages that match its filter. A slow one misses some.
 type Watcher struct {
 	c       chan Message
 	match   fault.Match
 	missed  atomic.Int64
 	began   time.Time
-	n       int // told so far
+	n       int // messages returned so far
 	decoder wire.Decoder
 }
 
-// maxWatchers bounds how many watch.
+// maxWatchers limits the number of watchers.
 const maxWatchers = 16
 
-// Watch tells of messages from now on, until Unwatch.
+// Watch returns a Watcher that receives matching messages from now on, until Unwatch. It returns an error if there are
+// too many watchers.
 func (p *Proxy) Watch(match fault.Match) (*Watcher, error) {
 	w := &Watcher{c: make(chan Message, maxWatch), match: match, began: time.Now()}
 	p.mu.Lock()
@@ -55,7 +56,7 @@ func (p *Proxy) Watch(match fault.Match) (*Watcher, error) {
 	return w, nil
 }
 
-// Unwatch ends what Watch began.
+// Unwatch stops sending messages to w.
 func (p *Proxy) Unwatch(w *Watcher) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -72,7 +73,8 @@ func (p *Proxy) watching() []*Watcher {
 
 func (p *Proxy) watched() bool { return p.config.Observe != nil || len(p.watching()) > 0 }
 
-// notifyWatchers shows a message to the observer and the watchers. For these, m.Raw is copied.
+// notifyWatchers passes m to Config.Observe and, without blocking, to each matching watcher. Watchers get a truncated
+// copy of m.Raw.
 func (p *Proxy) notifyWatchers(m Message) {
 	if p.config.Observe != nil {
 		p.config.Observe(m)
@@ -93,7 +95,8 @@ func (p *Proxy) notifyWatchers(m Message) {
 	}
 }
 
-// notifyWatchers shows an answer, given with its length, to the watchers.
+// notifyWatchers passes the response frame of e, which includes its length prefix, to the observer and the watchers, if
+// the request was inspected.
 func (s *session) notifyWatchers(e *exchange, frame []byte) {
 	if e.event != nil {
 		s.p.notifyWatchers(Message{At: time.Now(), Conn: s.id, Peer: s.client.RemoteAddr().String(), Answer: true, Size: len(frame) - 4, Raw: frame[4:], Event: e.event})

@@ -17,10 +17,11 @@ import (
 
 var _ proxy.Inside = (*Rig)(nil)
 
-// Check says whether the rig can do what a rule asks for.
+// Check returns an error if the rule has no valid target among the rig's brokers.
 func (r *Rig) Check(rule fault.Rule) error { return CheckTarget(rule, r.Nodes()) }
 
-// CheckTarget says whether a rule finds its target among these brokers.
+// CheckTarget returns an error if the rule names a broker that is not in nodes, isolates the only broker, or needs a
+// target broker and names none.
 func CheckTarget(rule fault.Rule, nodes []int32) error {
 	node := rule.Match.Node
 	switch {
@@ -28,7 +29,7 @@ func CheckTarget(rule fault.Rule, nodes []int32) error {
 		return NoBroker(*node, nodes)
 	case rule.Act == fault.Isolate && len(nodes) == 1:
 		return errAlone
-	case rule.AtOnce() && slices.Contains(aimed, rule.Act) && node == nil && rule.Match.Topic == "" && len(nodes) > 1:
+	case rule.AtOnce() && slices.Contains(targetedActs, rule.Act) && node == nil && rule.Match.Topic == "" && len(nodes) > 1:
 		return fmt.Errorf("%s needs node= (one of %s), or topic= and partition= for the leader of that partition", rule.Act, names(nodes))
 	}
 	return nil
@@ -36,7 +37,7 @@ func CheckTarget(rule fault.Rule, nodes []int32) error {
 
 var errAlone = errors.New("there is no other broker to isolate this one from: start more, with oncelog dev --brokers 3")
 
-// NoBroker says that none of these brokers has the node id.
+// NoBroker returns the error that node is not among the broker IDs nodes.
 func NoBroker(node int32, nodes []int32) error {
 	return fmt.Errorf("broker %d does not exist; the brokers are %s", node, names(nodes))
 }
@@ -49,10 +50,11 @@ func names(nodes []int32) string {
 	return strings.Join(all, ", ")
 }
 
-// aimed are the acts that are done to one broker.
-var aimed = []fault.Act{fault.Kill, fault.Pause, fault.Isolate, fault.SlowDisk, fault.FailDisk}
+// targetedActs are the acts that apply to a single broker.
+var targetedActs = []fault.Act{fault.Kill, fault.Pause, fault.Isolate, fault.SlowDisk, fault.FailDisk}
 
-// Do does what a rule asks for.
+// Do injects the fault of rule, triggered by the event e, into the rig's brokers. It returns a description of the
+// outcome and, for a lasting fault, a function that ends it.
 func (r *Rig) Do(ctx context.Context, rule fault.Rule, e fault.Event) (string, proxy.End, error) {
 	switch rule.Act {
 	case fault.HoldCoordinator, fault.HoldMarkers:
@@ -84,8 +86,8 @@ func (r *Rig) Do(ctx context.Context, rule fault.Rule, e fault.Event) (string, p
 	return r.outages.Begin(r, rule.Act, node)
 }
 
-// targetOf finds the broker for a fault: the one to which a request went, or one that the
-// rule names by its id or as the leader of a partition.
+// targetOf returns the ID of the broker that a fault applies to: the node of e, or the only broker, or the leader of
+// e's first partition.
 func (r *Rig) targetOf(ctx context.Context, e fault.Event) (int32, error) {
 	nodes := r.Nodes()
 	switch {
@@ -103,8 +105,8 @@ func (r *Rig) targetOf(ctx context.Context, e fault.Event) (int32, error) {
 	return -1, errors.New("no such broker")
 }
 
-// addDiskFault adds a fault to the broker's disk. If there are several, the first one
-// decides.
+// addDiskFault adds the rules to the broker's disk, and returns an outcome text that includes what, and a function that
+// removes them. If there are several faults, the first one takes precedence.
 func (m *member) addDiskFault(what string, rules ...vfs.Rule) (string, proxy.End, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -128,14 +130,15 @@ func (m *member) applyDiskFaultsLocked() {
 	m.disk.SetRules(all...)
 }
 
-// hasDiskFault says that a fault of the disk lasts.
+// hasDiskFault reports whether a disk fault is active.
 func (m *member) hasDiskFault() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return len(m.faults) > 0
 }
 
-// expire asks each broker: the coordinator does it.
+// expire aborts the transaction of txid as a timeout would, by trying each running broker until it finds the
+// coordinator. It returns a description of the outcome.
 func (r *Rig) expire(ctx context.Context, txid string) (string, error) {
 	if txid == "" {
 		return "", errNoID
@@ -154,7 +157,7 @@ func (r *Rig) expire(ctx context.Context, txid string) (string, error) {
 
 var errNoID = errors.New("the request names no transactional id")
 
-// passTime moves the clock of the cluster.
+// passTime advances the cluster's clock by the given duration, and returns a description of the outcome.
 func (r *Rig) passTime(ctx context.Context, by time.Duration) (string, error) {
 	b := r.Healthy()
 	if b == nil {

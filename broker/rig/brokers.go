@@ -5,41 +5,39 @@ import (
 	"time"
 )
 
-// Brokers are those of one cluster, by their node ids, and what can be done to them. A Rig has
-// them in this process; others may have a process for each. To pause, isolate or cut twice is
-// as once.
+// Brokers controls the brokers of one cluster by their node IDs. A Rig runs them in this process; other implementations
+// may have a process for each. Pause, Isolate and Cut are idempotent.
 type Brokers interface {
-	// Nodes lists the brokers, whether they run or not.
+	// Nodes returns the IDs of all brokers, whether they run or not.
 	Nodes() []int32
-	// Bootstrap is where clients begin.
+	// Bootstrap returns the bootstrap addresses for clients.
 	Bootstrap() []string
 
-	// Kill ends a broker as SIGKILL does, Terminate as SIGTERM.
+	// Kill stops a broker as SIGKILL does, and Terminate as SIGTERM does.
 	Kill(node int32) error
 	Terminate(node int32) error
-	// Ended says that a broker does not run.
+	// Ended reports whether a broker is not running.
 	Ended(node int32) bool
-	// Start starts a broker that has ended, with the data that it has. It returns before the
-	// broker serves, for which AwaitServing waits.
+	// Start restarts a stopped broker with its existing data. It returns before the broker serves; AwaitServing waits for that.
 	Start(node int32) error
 	AwaitServing(ctx context.Context, node int32) error
 
-	// Pause lets nothing into a broker, and nothing out, until Resume.
+	// Pause blocks all network traffic to and from a broker, until Resume.
 	Pause(node int32) error
 	Resume(node int32) error
-	// Isolate parts a broker from all others, until Rejoin. Clients still reach it.
+	// Isolate cuts a broker off from all others, until Rejoin. Clients still reach it.
 	Isolate(node int32) error
 	Rejoin(node int32) error
 
-	// Cut holds the bytes from one broker to another. Slow delays each 32 KiB of them. Heal
-	// ends both, and Isolate, for all.
+	// Cut blocks the traffic from one broker to another. Slow delays each 32 KiB of it. Heal undoes both, and Isolate, for
+	// all brokers.
 	Cut(from, to int32) error
 	Slow(from, to int32, delay time.Duration) error
 	Heal() error
-	// Links lists what is not as it should be between brokers: "1->2 cut".
+	// Links describes the impaired links between brokers, such as "1->2 cut".
 	Links() []string
 
-	// State is "down", "paused" or "isolated"; "" for a broker that nothing ails.
+	// State returns "down", "paused" or "isolated", or "" for a healthy broker.
 	State(node int32) string
 }
 

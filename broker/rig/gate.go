@@ -7,18 +7,17 @@ import (
 	"time"
 )
 
-// A gate is what bytes pass on their way into a broker and out of it. The zero value is
-// open.
+// A gate can block or delay the bytes that go into and out of a broker. The zero value is open.
 type gate struct {
 	mu    sync.Mutex    // guards the fields below
 	moved chan struct{} // closed when the gate opens; nil while it is open
 	delay time.Duration // of each piece of at most pieceSize bytes
 }
 
-// pieceSize bounds what a slow gate lets through in its delay.
+// pieceSize is the number of bytes that a slow gate lets through per delay.
 const pieceSize = 32 << 10
 
-// shut is false if the gate was shut already.
+// shut closes the gate, and reports whether it was open.
 func (g *gate) shut() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -29,7 +28,7 @@ func (g *gate) shut() bool {
 	return true
 }
 
-// open is false if the gate was open already.
+// open opens the gate, and reports whether it was shut.
 func (g *gate) open() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -47,14 +46,14 @@ func (g *gate) slow(delay time.Duration) {
 	g.delay = delay
 }
 
-// delayOf is how long n bytes take.
+// delayOf returns the gate's delay for n bytes.
 func (g *gate) delayOf(n int) time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.delay * time.Duration((n+pieceSize-1)/pieceSize)
 }
 
-// whenOpen returns a channel that is closed when the gate opens; nil: it is open.
+// whenOpen returns a channel that is closed when the gate opens, or nil if it is open.
 func (g *gate) whenOpen() <-chan struct{} {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -63,7 +62,7 @@ func (g *gate) whenOpen() <-chan struct{} {
 
 func (g *gate) isShut() bool { return g.whenOpen() != nil }
 
-// pass waits until all gates are open.
+// pass blocks until all gates are open. It calls wait with the channel of each shut gate, and returns wait's first error.
 func pass(gates []*gate, wait func(opens <-chan struct{}) error) error {
 	for i := 0; i < len(gates); i++ {
 		opens := gates[i].whenOpen()
@@ -92,18 +91,17 @@ func (l gatedListener) Accept() (net.Conn, error) {
 	return behind(c, l.gates, l.gates), nil
 }
 
-// behind puts a connection behind the gates for what the broker reads, and for what it writes.
+// behind wraps c so that its reads pass through the gates in, and its writes through the gates out.
 func behind(c net.Conn, in, out []*gate) net.Conn {
 	return &conn{Conn: c, in: in, out: out, closed: make(chan struct{})}
 }
 
-// A conn is a connection behind gates: while one is shut, what arrives is not read, and
-// what is written waits. One goroutine reads it at a time.
+// A conn is a connection behind gates: while one is shut, reads and writes block. Only one goroutine at a time may read it.
 type conn struct {
 	net.Conn
 	in, out       []*gate
 	reads, writes deadline
-	arrived       []byte // before a gate was shut, or while it is
+	arrived       []byte // bytes that were received but held back by a gate
 	once          sync.Once
 	closed        chan struct{}
 }
@@ -132,7 +130,8 @@ func (c *conn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// pass waits as long as n bytes take, and until the gates are open.
+// pass blocks for the gates' delay for n bytes, and then until all are open. It returns an error if the deadline d
+// expires or the connection is closed first.
 func (c *conn) pass(gates []*gate, d *deadline, n int) error {
 	wait := func(opens <-chan struct{}) error { return d.wait(opens, c.closed) }
 	for _, g := range gates {
@@ -171,11 +170,11 @@ func (c *conn) SetWriteDeadline(t time.Time) error {
 	return c.Conn.SetWriteDeadline(t)
 }
 
-// A deadline ends the wait at a gate. The zero value is none.
+// A deadline limits the wait at a gate. The zero value is no deadline.
 type deadline struct {
 	mu    sync.Mutex // guards the fields below
 	at    time.Time
-	moved chan struct{} // closed and replaced by set; nil: nobody waits
+	moved chan struct{} // closed and replaced by set; nil if no goroutine waits
 }
 
 func (d *deadline) set(at time.Time) {
@@ -197,8 +196,8 @@ func (d *deadline) get() (at time.Time, moved <-chan struct{}) {
 	return d.at, d.moved
 }
 
-// wait returns when the gate opens, or with the error that a connection has for the end
-// of its time or its own.
+// wait blocks until opens is closed. It returns os.ErrDeadlineExceeded if the deadline expires first, or net.ErrClosed
+// if closed is closed first.
 func (d *deadline) wait(opens, closed <-chan struct{}) error {
 	for {
 		at, moved := d.get()

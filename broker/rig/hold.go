@@ -9,15 +9,15 @@ import (
 	"github.com/oncelog/oncelog/broker/proxy"
 )
 
-// A hold keeps transactions whose end is decided where they are.
+// A hold blocks the completion of matching transactions whose outcome is decided.
 type hold struct {
 	act   fault.Act
 	match fault.Match
 	over  chan struct{}
 }
 
-// holdTransaction holds the transaction that the rule names, or that of the request that
-// it has hit.
+// holdTransaction blocks the markers or the completion of the transactions that the rule matches, or of the one in the
+// request e that it has hit. It returns an outcome text, and a function that ends the hold.
 func (r *Rig) holdTransaction(rule fault.Rule, e fault.Event) (string, proxy.End, error) {
 	h := &hold{act: rule.Act, match: rule.Match, over: make(chan struct{})}
 	if !rule.AtOnce() {
@@ -50,7 +50,8 @@ func (r *Rig) holdTransaction(rule fault.Rule, e fault.Event) (string, proxy.End
 	}, nil
 }
 
-// awaitHolds is the broker's Config.HoldTransaction: it waits until no hold applies.
+// awaitHolds implements broker.Config.HoldTransaction. It blocks until no hold applies to the transaction's marker for
+// the partition or, if topic is "", to its completion, or until ctx ends.
 func (m *member) awaitHolds(ctx context.Context, txid, topic string, partition int32) {
 	act := fault.HoldCoordinator
 	e := fault.Event{Key: -1, Correlation: -1, Node: m.id.Load(), TransactionalID: txid, ProducerID: -1}
@@ -71,7 +72,7 @@ func (m *member) awaitHolds(ctx context.Context, txid, topic string, partition i
 	}
 }
 
-// findHold finds the hold that applies to a transaction.
+// findHold returns the first hold with this act that matches the transaction in e, or nil.
 func (r *Rig) findHold(act fault.Act, e *fault.Event) *hold {
 	r.mu.Lock()
 	defer r.mu.Unlock()

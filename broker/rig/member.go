@@ -11,7 +11,7 @@ import (
 type start struct {
 	cancel context.CancelFunc
 	done   chan struct{}
-	err    error // when done is closed
+	err    error // valid once done is closed
 }
 
 func (s *start) over() bool {
@@ -23,7 +23,8 @@ func (s *start) over() bool {
 	}
 }
 
-// whileRunning does something to a broker that runs, and that nobody starts or ends meanwhile.
+// whileRunning calls do with the running broker, while it holds the lifecycle mutex. It returns an error instead if the
+// broker is not running, or is being started or stopped.
 func (m *member) whileRunning(do func(*broker.Broker)) error {
 	if !m.lifecycle.TryLock() {
 		return fmt.Errorf("broker %d is being started or stopped", m.id.Load())
@@ -37,18 +38,16 @@ func (m *member) whileRunning(do func(*broker.Broker)) error {
 	return nil
 }
 
-// kill ends the broker as SIGKILL would: it does not wait for requests under way, and does
-// not say goodbye to clients or other brokers.
+// kill stops the broker as SIGKILL would: it does not wait for requests in flight, and does not notify clients or other brokers.
 func (m *member) kill() error {
 	return m.whileRunning(func(b *broker.Broker) {
 		m.set(nil)
 		m.disk.SetRules() // a dying broker does not wait for a slow disk
 		at, cancel := context.WithCancel(context.Background())
 		cancel()
-		// What a dying broker complains of is of no account: its folder is read as a killed
-		// process leaves it.
+		// The error is ignored: the next start recovers the directory as a killed process leaves it.
 		_ = b.Close(at)
-		m.paused.open() // as a process that was killed: the next one is not paused
+		m.paused.open() // as after a real kill, the next process is not paused
 		m.mu.Lock()
 		m.applyDiskFaultsLocked()
 		m.mu.Unlock()
@@ -56,7 +55,8 @@ func (m *member) kill() error {
 	})
 }
 
-// pause shuts the doors of a broker that runs. One that starts would never come up.
+// pause blocks all network traffic of the broker. It fails unless the broker is running, because one that is starting
+// would never come up.
 func (m *member) pause() error {
 	return m.whileRunning(func(*broker.Broker) {
 		if m.paused.shut() {
@@ -65,7 +65,7 @@ func (m *member) pause() error {
 	})
 }
 
-// terminate ends the broker as SIGTERM would.
+// terminate shuts the broker down gracefully, as SIGTERM would, and waits for it. It does nothing if the broker is not running.
 func (m *member) terminate(ctx context.Context) error {
 	if err := m.lifecycle.LockContext(ctx); err != nil {
 		return fmt.Errorf("broker %d is being started: %w", m.id.Load(), err)
@@ -79,7 +79,7 @@ func (m *member) terminate(ctx context.Context) error {
 	return b.Close(ctx)
 }
 
-// begin starts the broker, and returns before it serves. A start under way goes on.
+// begin starts the broker in a new goroutine, and returns before it serves. It does nothing if a start is already in progress.
 func (m *member) begin() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -95,8 +95,8 @@ func (m *member) begin() {
 	}()
 }
 
-// open opens the broker again in its folder, once faults of its disk let it. One that runs
-// is left alone.
+// open reopens the broker with its existing data. While a disk fault makes that fail, it retries whenever the disk's
+// rules change. It does nothing if the broker is running.
 func (m *member) open(ctx context.Context) error {
 	if err := m.lifecycle.LockContext(ctx); err != nil {
 		return err
@@ -129,7 +129,7 @@ func (m *member) open(ctx context.Context) error {
 	}
 }
 
-// close opens the doors, so that nothing holds the broker up, and closes it.
+// close ends the broker's disk faults, pause and isolation, cancels a pending start, and shuts the broker down.
 func (m *member) close(ctx context.Context) error {
 	m.disk.SetRules()
 	m.paused.open()

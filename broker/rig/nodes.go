@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Nodes lists the brokers by their node ids, dead or alive.
+// Nodes returns the sorted node IDs of all brokers, whether they run or not.
 func (r *Rig) Nodes() (all []int32) {
 	for _, m := range r.all() {
 		all = append(all, m.id.Load())
@@ -18,7 +18,7 @@ func (r *Rig) Nodes() (all []int32) {
 	return all
 }
 
-// Bootstrap is where clients begin.
+// Bootstrap returns the client addresses of the running brokers.
 func (r *Rig) Bootstrap() (all []string) {
 	for _, b := range r.Brokers() {
 		all = append(all, b.Addr().String())
@@ -36,7 +36,7 @@ func (r *Rig) find(node int32) (*member, error) {
 	return m, nil
 }
 
-// on does something to one broker.
+// on calls do with the member for node, or returns an error if there is none.
 func (r *Rig) on(node int32, do func(*member)) error {
 	m, err := r.find(node)
 	if err == nil {
@@ -45,7 +45,7 @@ func (r *Rig) on(node int32, do func(*member)) error {
 	return err
 }
 
-// Kill ends a broker as SIGKILL would.
+// Kill stops a broker abruptly, as SIGKILL would.
 func (r *Rig) Kill(node int32) error {
 	m, err := r.find(node)
 	if err != nil {
@@ -54,11 +54,10 @@ func (r *Rig) Kill(node int32) error {
 	return m.kill()
 }
 
-// terminateTime bounds how long a broker takes to end that is asked to. After it, the
-// broker ends as if killed.
+// terminateTime limits a graceful shutdown. After it, the broker stops as if killed.
 const terminateTime = 20 * time.Second
 
-// Terminate asks a broker to end that is not paused, and returns when it has.
+// Terminate shuts a broker down gracefully, and returns when it has stopped. The broker must not be paused.
 func (r *Rig) Terminate(node int32) error {
 	m, err := r.find(node)
 	if err != nil {
@@ -69,10 +68,10 @@ func (r *Rig) Terminate(node int32) error {
 	return m.terminate(ctx)
 }
 
-// Ended says that a broker does not run.
+// Ended reports whether the broker is not running.
 func (r *Rig) Ended(node int32) bool { return r.Broker(node) == nil }
 
-// Starting says that a broker was started, and does not serve yet.
+// Starting reports whether the broker is being started and does not serve yet.
 func (r *Rig) Starting(node int32) bool {
 	m, err := r.find(node)
 	if err != nil {
@@ -83,7 +82,7 @@ func (r *Rig) Starting(node int32) bool {
 	return m.broker == nil && m.start != nil && !m.start.over()
 }
 
-// Start starts a broker that has ended, with the data that it has.
+// Start restarts a stopped broker with its existing data. It returns before the broker serves; see AwaitServing.
 func (r *Rig) Start(node int32) error { return r.on(node, (*member).begin) }
 
 // AwaitServing waits until a broker that was started serves clients.
@@ -106,7 +105,7 @@ func (r *Rig) AwaitServing(ctx context.Context, node int32) error {
 	}
 }
 
-// Pause lets nothing into a broker, and nothing out. Its clock continues.
+// Pause blocks all network traffic to and from a broker, until Resume. Its clock continues.
 func (r *Rig) Pause(node int32) error {
 	m, err := r.find(node)
 	if err != nil {
@@ -115,7 +114,7 @@ func (r *Rig) Pause(node int32) error {
 	return m.pause()
 }
 
-// Resume ends what Pause has begun.
+// Resume unblocks the traffic of a paused broker.
 func (r *Rig) Resume(node int32) error { return r.on(node, (*member).resume) }
 
 func (m *member) resume() {
@@ -124,7 +123,7 @@ func (m *member) resume() {
 	}
 }
 
-// Isolate parts a broker from all others. Clients still reach it.
+// Isolate cuts a broker off from all other brokers, until Rejoin. Clients still reach it.
 func (r *Rig) Isolate(node int32) error {
 	if len(r.Nodes()) == 1 {
 		return errAlone
@@ -136,7 +135,7 @@ func (r *Rig) Isolate(node int32) error {
 	})
 }
 
-// Rejoin ends what Isolate has begun.
+// Rejoin reconnects an isolated broker to the others.
 func (r *Rig) Rejoin(node int32) error { return r.on(node, (*member).rejoin) }
 
 func (m *member) rejoin() {
@@ -145,10 +144,10 @@ func (m *member) rejoin() {
 	}
 }
 
-// A link is the way from one broker to another.
+// A link is the one-way connection from one broker to another.
 type link struct{ from, to int32 }
 
-// gateOf is what bytes pass on a link.
+// gateOf returns the gate of the link l, and creates it if necessary.
 func (r *Rig) gateOf(l link) *gate {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -161,12 +160,13 @@ func (r *Rig) gateOf(l link) *gate {
 	return r.links[l]
 }
 
-// gatesTo are the gates between a broker and the one at an address.
+// gatesTo returns the gates that inbound and outbound bytes pass between this broker and the broker at address: its
+// pause and isolation gates, and those of the two links.
 func (m *member) gatesTo(address string) (in, out []*gate) {
 	in, out = []*gate{&m.paused, &m.isolated}, []*gate{&m.paused, &m.isolated}
 	var self, other int32
 	if _, err := fmt.Sscan(m.config.Properties["node.id"], &self); err != nil {
-		return in, out // it has no others
+		return in, out // a single broker has no links
 	}
 	for voter := range strings.SplitSeq(m.config.Properties["controller.quorum.voters"], ",") {
 		id, at, _ := strings.Cut(strings.TrimSpace(voter), "@")
@@ -177,7 +177,7 @@ func (m *member) gatesTo(address string) (in, out []*gate) {
 	return in, out
 }
 
-// linked finds the gate between two brokers.
+// linked returns the gate of the link from one broker to another, or an error unless they are two different brokers of the rig.
 func (r *Rig) linked(from, to int32) (*gate, error) {
 	nodes := r.Nodes()
 	if from == to || !slices.Contains(nodes, from) || !slices.Contains(nodes, to) {
@@ -186,7 +186,7 @@ func (r *Rig) linked(from, to int32) (*gate, error) {
 	return r.gateOf(link{from, to}), nil
 }
 
-// Cut holds the bytes from one broker to another.
+// Cut blocks the traffic from one broker to another, in that direction only, until Heal.
 func (r *Rig) Cut(from, to int32) error {
 	g, err := r.linked(from, to)
 	if err == nil {
@@ -195,7 +195,7 @@ func (r *Rig) Cut(from, to int32) error {
 	return err
 }
 
-// Slow delays them: each 32 KiB by so much.
+// Slow delays each 32 KiB of the traffic from one broker to another by delay, until Heal.
 func (r *Rig) Slow(from, to int32, delay time.Duration) error {
 	g, err := r.linked(from, to)
 	if err == nil {
@@ -204,7 +204,7 @@ func (r *Rig) Slow(from, to int32, delay time.Duration) error {
 	return err
 }
 
-// Heal ends what Cut, Slow and Isolate have begun, for all.
+// Heal undoes Cut, Slow and Isolate for all brokers.
 func (r *Rig) Heal() error {
 	for _, m := range r.all() {
 		m.rejoin()
@@ -222,7 +222,7 @@ func (r *Rig) allLinks() map[link]*gate {
 	return maps.Clone(r.links)
 }
 
-// Links lists what Isolate, Cut and Slow have done: "1->2 cut".
+// Links describes each link that Isolate, Cut or Slow has impaired, such as "1->2 cut".
 func (r *Rig) Links() []string {
 	links, members := r.allLinks(), r.all()
 	all := []string{}

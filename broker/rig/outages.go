@@ -10,12 +10,12 @@ import (
 	"github.com/oncelog/oncelog/broker/proxy"
 )
 
-// Outages are the brokers that fault rules and commands have killed, paused or isolated. Where
-// several have done the same to a broker, it lasts until all end. The zero value is ready for use.
+// Outages tracks the brokers that fault rules and commands have killed, paused or isolated. If several have caused the
+// same outage, it lasts until all have ended. The zero value is ready for use.
 type Outages struct {
 	mu     sync.Mutex       // guards the fields below
-	begun  int              // how often any outage has begun, which numbers its causes
-	causes map[outage][]int // those that have not ended
+	begun  int              // the number of causes so far, which numbers them
+	causes map[outage][]int // the causes that have not ended
 }
 
 type outage struct {
@@ -23,7 +23,7 @@ type outage struct {
 	node int32
 }
 
-// A kind of outage: how it begins and ends, and what a rule tells of that.
+// A kind holds the functions that begin and end one kind of outage, and their outcome texts.
 type kind struct {
 	begin, end   func(Brokers, int32) error
 	began, ended string
@@ -44,11 +44,11 @@ var outages = map[fault.Act]kind{
 	},
 }
 
-// IsOutage says whether Outages can carry out an act.
+// IsOutage reports whether act is Kill, Pause or Isolate, which Outages carries out.
 func IsOutage(act fault.Act) bool { return outages[act].begin != nil }
 
-// Begin kills, pauses or isolates a broker, as a rule or a command asks for. A rule calls end. A
-// command does not: the opposite command calls Forget.
+// Begin kills, pauses or isolates the broker node, according to act. It returns an outcome text, and a function that
+// ends the outage unless it has other causes. A rule calls end. A command does not: the opposite command calls Forget.
 func (o *Outages) Begin(brokers Brokers, act fault.Act, node int32) (outcome string, end proxy.End, err error) {
 	how, this := outages[act], outage{act, node}
 	if err := how.begin(brokers, node); err != nil {
@@ -67,15 +67,15 @@ func (o *Outages) Begin(brokers Brokers, act fault.Act, node int32) (outcome str
 	}, nil
 }
 
-// Forget is for a command that ends an outage itself. The rules that have begun it change nothing
-// when they end: what is done to the broker later is not theirs.
+// Forget drops all causes of an outage, for a command that ends the outage itself. The rules that began it then change
+// nothing when they end, so they cannot undo a later outage.
 func (o *Outages) Forget(act fault.Act, node int32) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	delete(o.causes, outage{act, node})
 }
 
-// add returns the number of a new cause.
+// add registers a new cause of the outage, and returns its number.
 func (o *Outages) add(this outage) int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -90,7 +90,7 @@ func (o *Outages) add(this outage) int {
 	return o.begun
 }
 
-// removeLast removes a cause, and says whether the outage ends with it.
+// removeLast removes a cause of the outage, and reports whether it was the last one, so that the outage should end.
 func (o *Outages) removeLast(this outage, cause int) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()

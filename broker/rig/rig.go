@@ -20,23 +20,22 @@ import (
 	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
-// A Rig holds the brokers that Open has opened. Any goroutine may use it; the zero value
-// is empty.
+// A Rig holds the brokers that Open has opened. It is safe for concurrent use, and the zero value is empty.
 type Rig struct {
-	// Plain leaves the doors of the brokers as they are: no fault can be done to them, and
-	// they are as fast as without a rig.
+	// Plain leaves the brokers' file system and network unwrapped: no fault can be injected there, and they are as fast as
+	// without a rig.
 	Plain bool
 
 	outages Outages
 
 	mu      sync.Mutex        // guards the fields below
 	members map[int32]*member // by node id
-	links   map[link]*gate    // those that were cut or slow once
+	links   map[link]*gate    // links that have been cut or slowed
 	holds   []*hold
 	closed  bool
 }
 
-// A member is one broker, dead or alive, and its doors.
+// A member is one broker, running or not, with its faulty disk and its gates.
 type member struct {
 	rig       *Rig
 	id        atomic.Int32
@@ -47,21 +46,22 @@ type member struct {
 	lifecycle iomutex.Mutex // held while the broker is started or stopped
 
 	mu     sync.Mutex     // guards the fields below
-	broker *broker.Broker // nil while it is dead
+	broker *broker.Broker // nil while it is not running
 	faults []*[]vfs.Rule  // of the disk
-	start  *start         // the newest; nil: there was none
+	start  *start         // the newest; nil if there was none
 }
 
-// Open opens a broker as broker.Open does, with the rig in its doors.
+// Open opens a broker as broker.Open does and adds it to the rig. Unless r.Plain is set, it wraps the broker's disk and
+// network for fault injection.
 func (r *Rig) Open(ctx context.Context, config broker.Config) (*broker.Broker, error) {
 	m := &member{rig: r, lifecycle: iomutex.New()}
 	config = config.WithDefaults()
 	m.disk = vfs.NewErr(config.FS)
 	if !r.Plain {
-		m.enter(&config)
+		m.installHooks(&config)
 	}
 	m.config = config
-	m.config.ClientsWait = false // when it starts again, nobody goes first
+	m.config.ClientsWait = false // after a restart, it serves clients immediately
 	b, err := broker.Open(ctx, config)
 	if err != nil {
 		return nil, err
@@ -77,8 +77,7 @@ func (r *Rig) Open(ctx context.Context, config broker.Config) (*broker.Broker, e
 	return b, nil
 }
 
-// OpenAll opens brokers together, because none is ready before a majority runs. If it fails,
-// Close ends those that did start.
+// OpenAll opens brokers concurrently, because none is ready before a majority runs. If it fails, Close stops those that did start.
 func (r *Rig) OpenAll(ctx context.Context, configs ...broker.Config) error {
 	starting, ctx := errgroup.WithContext(ctx)
 	for _, config := range configs {
@@ -90,8 +89,8 @@ func (r *Rig) OpenAll(ctx context.Context, configs ...broker.Config) error {
 	return starting.Wait()
 }
 
-// enter puts the member into the doors of its broker.
-func (m *member) enter(config *broker.Config) {
+// installHooks replaces FS, Listen, Dial and HoldTransaction in config with versions through which the member injects faults.
+func (m *member) installHooks(config *broker.Config) {
 	listen, dial := config.Listen, config.Dial
 	config.FS = m.disk
 	config.Listen = func(network, address string) (net.Listener, error) {
@@ -127,7 +126,7 @@ func (m *member) enter(config *broker.Config) {
 	config.HoldTransaction = m.awaitHolds
 }
 
-// forNodes says that nodes reach each other by a listener, not clients.
+// forNodes reports whether the listener at address is a controller listener, which other brokers use instead of clients.
 func forNodes(properties map[string]string, address string) bool {
 	for l := range strings.SplitSeq(properties["listeners"], ",") {
 		name, at, _ := strings.Cut(strings.TrimSpace(l), "://")
@@ -138,7 +137,7 @@ func forNodes(properties map[string]string, address string) bool {
 	return false
 }
 
-// Brokers are those that run, by their node ids.
+// Brokers returns the running brokers, sorted by node ID.
 func (r *Rig) Brokers() (all []*broker.Broker) {
 	for _, m := range r.all() {
 		if b := m.alive(); b != nil {
@@ -148,7 +147,7 @@ func (r *Rig) Brokers() (all []*broker.Broker) {
 	return all
 }
 
-// Healthy is a broker that runs, if possible one that can reach the others; nil if none runs.
+// Healthy returns a running broker, if possible one that is neither paused nor isolated, or nil if none runs.
 func (r *Rig) Healthy() *broker.Broker {
 	var any *broker.Broker
 	for _, b := range r.Brokers() {
@@ -163,7 +162,7 @@ func (r *Rig) Healthy() *broker.Broker {
 // WaitReady waits until each broker that runs knows all topics, and where all others are.
 func (r *Rig) WaitReady(ctx context.Context) error { return broker.WaitAllReady(ctx, r.Brokers()...) }
 
-// Broker is the one of a node id; nil while it is dead.
+// Broker returns the broker with this node ID, or nil if it is not running or does not exist.
 func (r *Rig) Broker(id int32) *broker.Broker {
 	m, err := r.find(id)
 	if err != nil {
@@ -172,8 +171,7 @@ func (r *Rig) Broker(id int32) *broker.Broker {
 	return m.alive()
 }
 
-// State is "down", "paused" or "isolated" after such a fault; "" for a broker that nothing
-// ails, and for one that is none.
+// State returns "down", "paused" or "isolated" after such a fault, or "" if the broker is healthy or does not exist.
 func (r *Rig) State(id int32) string {
 	m, err := r.find(id)
 	switch {
@@ -189,10 +187,11 @@ func (r *Rig) State(id int32) string {
 	return ""
 }
 
-// Outages are those of these brokers.
+// Outages returns the tracker of the outages of the rig's brokers.
 func (r *Rig) Outages() *Outages { return &r.outages }
 
-// Handler is the broker.Handler of a node, through all its lives.
+// Handler returns an HTTP handler that delegates to the current broker.Handler of the node id, across restarts. It
+// responds with 503 while the broker is down.
 func (r *Rig) Handler(id int32) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		b := r.Broker(id)
@@ -204,7 +203,7 @@ func (r *Rig) Handler(id int32) http.Handler {
 	})
 }
 
-// Close ends all faults and closes the brokers that live, together.
+// Close ends all faults and closes the running brokers concurrently.
 func (r *Rig) Close(ctx context.Context) error {
 	r.mu.Lock()
 	r.closed = true
@@ -227,7 +226,7 @@ func (r *Rig) Close(ctx context.Context) error {
 
 var errClosed = errors.New("the brokers are being closed")
 
-// all lists the members by their ids.
+// all returns the members, sorted by node ID.
 func (r *Rig) all() []*member {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -246,7 +245,7 @@ func (m *member) set(b *broker.Broker) {
 	m.broker = b
 }
 
-// emitState reports what a fault has done to the broker, which cannot report it itself.
+// emitState emits a Broker event with the state that a fault has caused, because the broker cannot report that itself.
 func (m *member) emitState(state string) {
 	e := event.Of(event.Broker)
 	e.State = state
