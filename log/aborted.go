@@ -7,12 +7,12 @@ import (
 	"io/fs"
 )
 
-// abortedSize is the bytes of an entry of the transaction index (.txnindex):
-// version 0 and four numbers. Source: org.apache.kafka.storage.internals.log.AbortedTxn.
+// abortedSize is the size in bytes of an entry of the transaction index (.txnindex): the version, 0, and four int64
+// values. Source: org.apache.kafka.storage.internals.log.AbortedTxn.
 const abortedSize = 34
 
-// maxKept bounds the entries that a sealed segment keeps in memory once read.
-const maxKept = 4096
+// maxCachedAborted is the maximum number of transaction index entries that a sealed segment caches in memory.
+const maxCachedAborted = 4096
 
 func encodeAborted(list []AbortedTxn) []byte {
 	be := binary.BigEndian
@@ -26,7 +26,7 @@ func encodeAborted(list []AbortedTxn) []byte {
 	return b
 }
 
-// decodeAborted reads a whole transaction index.
+// decodeAborted parses the contents of a transaction index file.
 //
 // Errors: ErrNewerFormat, ErrCorrupt.
 func decodeAborted(b []byte) ([]AbortedTxn, error) {
@@ -47,13 +47,12 @@ func decodeAborted(b []byte) ([]AbortedTxn, error) {
 	return list, nil
 }
 
-// Aborted appends to dst the aborted transactions that overlap [from, upTo),
-// by the offset of their marker.
+// Aborted appends to dst the aborted transactions that overlap the offsets [from, upTo), ordered by the offset of their marker.
 //
-// The list is that of the present log. Compaction keeps an entry for one more pass after it has
-// removed the records. To read records together with their list, use View.ReadCommitted.
+// The list reflects the current state of the log. Compaction keeps an entry for one more pass after it has removed the
+// records. To read records together with a list that matches them, use View.ReadCommitted.
 //
-// Errors: ErrOutOfRange if the segment of from was deleted, ErrCorrupt, those of the file system.
+// Errors: ErrOutOfRange if the segment that contained from was deleted, ErrCorrupt, file system errors.
 func (l *Log) Aborted(from, upTo int64, dst []AbortedTxn) (list []AbortedTxn, err error) {
 	err = l.retryRead(func() error {
 		list, err = l.aborted(l.view.Load(), from, upTo, dst)
@@ -62,7 +61,7 @@ func (l *Log) Aborted(from, upTo int64, dst []AbortedTxn) (list []AbortedTxn, er
 	return list, err
 }
 
-// aborted is Aborted in one view.
+// aborted appends to dst the aborted transactions of the view v that overlap the offsets [from, upTo).
 func (l *Log) aborted(v *view, from, upTo int64, dst []AbortedTxn) ([]AbortedTxn, error) {
 	switch {
 	case from < min(v.start, v.at(0).base):
@@ -87,8 +86,7 @@ func (l *Log) aborted(v *view, from, upTo int64, dst []AbortedTxn) ([]AbortedTxn
 	return dst, nil
 }
 
-// abortedOf lists the transactions whose abort marker is in the segment. If the segment has
-// no transaction index, there are none.
+// abortedOf returns the transactions whose abort marker is in the segment. A sealed segment without a transaction index has none.
 func (l *Log) abortedOf(s *segment) ([]AbortedTxn, error) {
 	if s.active {
 		return s.aborted, nil
@@ -111,13 +109,13 @@ func (l *Log) abortedOf(s *segment) ([]AbortedTxn, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", s.files.txn, err)
 	}
-	if len(list) <= maxKept {
+	if len(list) <= maxCachedAborted {
 		s.abortedTxns.Store(&list)
 	}
 	return list, nil
 }
 
-// readShared reads a whole file that may be removed meanwhile.
+// readShared reads a whole file through a shared handle, so the file may be removed concurrently.
 func (l *Log) readShared(name string) ([]byte, error) {
 	file, err := l.handles.acquire(name)
 	if err != nil {

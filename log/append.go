@@ -11,32 +11,32 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// writing is what the writer keeps about the active segment besides the view.
-type writing struct {
+// writerState holds the writer's state for the active segment that is not part of the view.
+type writerState struct {
 	log, rows        *handle
 	payloadSize      int64
-	reserved         int64     // space of .log is allocated up to here
-	began            time.Time // when the segment was made
-	jitter           float64   // of segment.jitter.ms, the part that is taken from this segment's age
-	firstTimestamp   int64     // when its first batch was written, ms; -1: none yet
+	reserved         int64     // .log is preallocated up to this position
+	created          time.Time // when the segment was created
+	jitter           float64   // the fraction of segment.jitter.ms subtracted from this segment's maximum age
+	firstTimestamp   int64     // when its first batch was written, in ms; -1 if there is none yet
 	rowBuf, batchBuf []byte    // scratch
 	prepared         []Row     // scratch
 }
 
 const (
-	minReserve  = 64 << 10 // .log space allocated ahead, at least
-	maxReserve  = 16 << 20 // and at most
-	maxGathered = 1 << 20  // batches of one call below this are written by one pwrite
+	minReserve   = 64 << 10 // minimum number of bytes of .log to preallocate
+	maxReserve   = 16 << 20 // maximum number of bytes of .log to preallocate
+	maxCoalesced = 1 << 20  // the batches of a run are written with one pwrite up to this total size
 )
 
-// Append stores entries at the end, all or none. It checks no sequence numbers: what
-// consensus has ordered is stored (TentativeProducers checks before). Void,
-// configuration and log-start rows are synced when it returns, because recovery could not
-// rebuild them. Batches are not, nor is a no-op that begins a term, nor the very first
-// row: for those there is Sync. An entry that changes the members or the log start is written
-// only after all entries before it are synced, so it survives a power failure.
+// Append stores entries at the end of the log, either all of them or none. It does not check sequence numbers: entries
+// that Raft has ordered are always stored, and TentativeProducers checks batches beforehand.
 //
-// Errors: ErrMismatch, ErrCorrupt, ErrFailed, ErrClosed, those of the file system.
+// Void, configuration and log-start rows are synced before Append returns, because recovery could not rebuild them.
+// Batches, a no-op that begins a term and the very first row are not; call Sync for those. An entry that changes the
+// members or the log start is written only after all earlier entries are synced, so it survives a power failure.
+//
+// Errors: ErrMismatch, ErrCorrupt, ErrFailed, ErrClosed, file system errors.
 func (l *Log) Append(entries []Entry) error {
 	l.writer.Lock()
 	defer l.writer.Unlock()
@@ -51,17 +51,17 @@ func (l *Log) Append(entries []Entry) error {
 	for done := 0; done < len(rows); {
 		n, err := l.appendRun(entries[done:], rows[done:])
 		if err != nil {
-			return l.takeBack(first, fmt.Errorf("append index %d: %w", rows[done].Index, err))
+			return l.rollBackAppend(first, fmt.Errorf("append index %d: %w", rows[done].Index, err))
 		}
 		done += n
 	}
 	return nil
 }
 
-// takeBack removes what an append stored from an index on before it failed, and returns
-// the error.
-func (l *Log) takeBack(from uint64, failed error) error {
-	undo := l.whileSyncer(func() error {
+// rollBackAppend removes the entries that a failed append stored, starting at index from, and returns failed. If the
+// removal fails too, it stops the log and returns both errors.
+func (l *Log) rollBackAppend(from uint64, failed error) error {
+	undo := l.withSyncLock(func() error {
 		if err := l.truncate(from); err != nil {
 			return fmt.Errorf("%w, and taking it back failed: %w", failed, err)
 		}
@@ -70,8 +70,8 @@ func (l *Log) takeBack(from uint64, failed error) error {
 	return cmp.Or(undo, failed)
 }
 
-// prepareRows checks that the entries continue the log, patches what a leader appends, and
-// makes their rows, without positions.
+// prepareRows checks that the entries continue the log, sets their base offsets (and, for a leader's append, patches
+// the batch headers), and returns their rows. The rows have no file positions yet.
 func (l *Log) prepareRows(entries []Entry) ([]Row, error) {
 	v := l.view.Load()
 	index := v.lastIndex() + 1
@@ -138,18 +138,19 @@ func prepareRow(e *Entry, next int64) (Row, error) {
 	return row, err
 }
 
-// An appendRun is what one write of each file stores: leading entries of an Append.
+// An appendRun is a prefix of the entries of an Append that is stored with one write to each file.
 type appendRun struct {
 	entries              []Entry
 	rows                 []Row
-	active               segment // as it will be
-	from, end            int64   // of the batches in .log
-	payloadFrom, payload int64   // of the payloads
-	others               bool    // holds rows that are no batches
-	synced               bool    // its rows must be on the disk before a later batch is written
+	active               segment // the active segment after the run is stored
+	from, end            int64   // range of the batches in .log
+	payloadFrom, payload int64   // range of the payloads in .raftdata
+	hasNonBatch          bool    // the run contains rows that are not batches
+	synced               bool    // the rows must be on disk before a later batch is written
 }
 
-// appendRun stores as many leading entries as one write of each file can take.
+// appendRun stores as many leading entries as fit in one write to each file, and returns their number. It first rolls
+// the segment or syncs earlier entries if the first row requires it.
 func (l *Log) appendRun(entries []Entry, rows []Row) (n int, err error) {
 	cfg := l.Config()
 	active := &l.view.Load().active
@@ -171,10 +172,13 @@ func (l *Log) appendRun(entries []Entry, rows []Row) (n int, err error) {
 	return len(r.rows), nil
 }
 
-// nextRun takes entries up to a roll, up to a row that needs a synced prefix, or up to a batch
-// behind a row that must be synced before it. A row must be synced if recovery could not know its
-// place were it lost. That is any kind but a batch, with two exceptions: a no-op that begins a term,
-// which the term of the following batches shows (see recovery.reindex), and the very first row.
+// nextRun returns the leading entries that can be written together, and assigns file positions to their rows. The run
+// ends before a roll, before a row that needs a synced prefix, or before a batch that follows a row that must be synced
+// first.
+//
+// A row must be synced if recovery could not infer its place after losing it. That applies to every kind except
+// batches, with two exceptions: a no-op that begins a term, which the term of the following batches reveals (see
+// recovery.reindex), and the very first row.
 func (l *Log) nextRun(entries []Entry, rows []Row, cfg Config) appendRun {
 	v := l.view.Load()
 	r := appendRun{active: v.active, from: v.active.size, end: v.active.size, payloadFrom: l.w.payloadSize, payload: l.w.payloadSize}
@@ -192,7 +196,7 @@ func (l *Log) nextRun(entries []Entry, rows []Row, cfg Config) appendRun {
 			if n > 0 && row.needsSyncedPrefix() {
 				break
 			}
-			r.others = true
+			r.hasNonBatch = true
 			r.synced = r.synced || row.Index > 1 && (row.Kind != KindNoop || row.Term == term)
 			r.payload += row.payloadBytes()
 		}
@@ -202,7 +206,7 @@ func (l *Log) nextRun(entries []Entry, rows []Row, cfg Config) appendRun {
 	return r
 }
 
-// writeAppended writes a run to the files: batches, payloads, then rows.
+// writeAppended writes a run to the files: batches, payloads, then rows. It syncs the rows if the run requires it.
 func (l *Log) writeAppended(r *appendRun) error {
 	if err := l.writeBatches(r); err != nil {
 		return err
@@ -231,8 +235,7 @@ func (l *Log) writeAppended(r *appendRun) error {
 	return nil
 }
 
-// syncRows syncs the rows of the active segment, the payloads that they point to, and the
-// names of the files.
+// syncRows syncs the rows of the active segment, the payloads that they point to, and the directory if it has new files.
 func (l *Log) syncRows(r *appendRun) error {
 	if r.payload > 0 {
 		if err := l.syncFile(r.active.files.payload); err != nil {
@@ -245,7 +248,7 @@ func (l *Log) syncRows(r *appendRun) error {
 	l.mu.Lock()
 	directory := l.unsynced.directory
 	l.mu.Unlock()
-	isNewFile := r.payloadFrom == 0 && r.payload > 0 // a flush in the background may have taken the mark, and not be done yet
+	isNewFile := r.payloadFrom == 0 && r.payload > 0 // a background flush may have cleared the flag and still be running
 	if !directory && !isNewFile {
 		return nil
 	}
@@ -253,7 +256,7 @@ func (l *Log) syncRows(r *appendRun) error {
 		return err
 	}
 	l.mu.Lock()
-	l.unsynced.directory = false // only the writer makes files, and it is here
+	l.unsynced.directory = false // safe: only the writer creates files, and this is the writer
 	l.mu.Unlock()
 	return nil
 }
@@ -266,7 +269,7 @@ func (l *Log) writeBatches(r *appendRun) error {
 	if err := l.reserve(r.end); err != nil {
 		return err
 	}
-	if len(r.entries) > 1 && r.end-r.from <= maxGathered {
+	if len(r.entries) > 1 && r.end-r.from <= maxCoalesced {
 		buf := l.w.batchBuf[:0]
 		for i, e := range r.entries {
 			if r.rows[i].Kind == KindBatch {
@@ -288,8 +291,8 @@ func (l *Log) writeBatches(r *appendRun) error {
 	return nil
 }
 
-// reserve allocates space ahead of a write that ends at a position: as much again
-// as is there, so that a small partition holds little that it may never use.
+// reserve preallocates .log for a write that ends at position end. Unless Config.Preallocate is set, the allocation
+// roughly doubles each time, so that a small partition holds little space that it may never use.
 func (l *Log) reserve(end int64) error {
 	if end <= l.w.reserved {
 		return nil
@@ -307,7 +310,7 @@ func (l *Log) reserve(end int64) error {
 	return nil
 }
 
-// writePayloads writes what entries that are no batches carry and rows do not hold.
+// writePayloads writes the payloads of a run's non-batch entries to the payload file, except those stored inline in their rows.
 func (l *Log) writePayloads(r *appendRun) error {
 	file, err := l.handles.acquire(r.active.files.payload)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -332,7 +335,7 @@ func (l *Log) writePayloads(r *appendRun) error {
 	return nil
 }
 
-// installAppended publishes the stored rows. It cannot fail.
+// installAppended applies the rows of a written run to the in-memory state and publishes a new view to readers. It cannot fail.
 func (l *Log) installAppended(r *appendRun, cfg Config) {
 	now := time.Now()
 	active := &r.active
@@ -345,24 +348,25 @@ func (l *Log) installAppended(r *appendRun, cfg Config) {
 		if row.Kind == KindBatch {
 			active.add(active.base, row, cfg.IndexIntervalBytes)
 			active.next = row.NextOffset()
-			l.noteFirst(row, &cfg.Clock)
+			l.setFirstTimestamp(row, &cfg.Clock)
 		}
 		next.lastTerm = row.Term
 	}
 	next.active, next.epochs = *active, l.state.epochs
-	l.unsynced.rows = l.unsynced.rows || r.others && !r.synced
+	l.unsynced.rows = l.unsynced.rows || r.hasNonBatch && !r.synced
 	l.view.Store(&next)
 	l.mu.Unlock()
 }
 
-// noteFirst notes when the first batch of the active segment was written.
-func (l *Log) noteFirst(row Row, c *Clock) {
+// setFirstTimestamp records when the first batch of the active segment was written, unless that time is already set.
+func (l *Log) setFirstTimestamp(row Row, c *Clock) {
 	if l.w.firstTimestamp < 0 && row.MaxTimestamp >= 0 {
 		l.w.firstTimestamp = row.written(c)
 	}
 }
 
-// add installs one row.
+// add applies one row to the leader epochs, the recent rows and the producer state. If the row is a marker that aborts
+// a transaction, add returns that transaction and true.
 func (s *state) add(row Row, now time.Time) (AbortedTxn, bool) {
 	s.epochs = s.epochs.assign(int32(row.Term), row.BaseOffset)
 	s.recent = s.recent.add(row)
@@ -372,13 +376,13 @@ func (s *state) add(row Row, now time.Time) (AbortedTxn, bool) {
 	return s.producers.apply(row, now)
 }
 
-// mustRoll says whether a batch begins a new segment. Source:
+// mustRoll reports whether the batch of row must start a new segment. Source:
 // org.apache.kafka.storage.internals.log.LogSegment.shouldRoll.
 func (l *Log) mustRoll(active *segment, row Row, cfg Config) bool {
 	if active.size == 0 {
 		return false
 	}
-	age := time.Since(l.w.began)
+	age := time.Since(l.w.created)
 	if l.w.firstTimestamp >= 0 && row.MaxTimestamp >= 0 {
 		age = time.Duration(row.written(&cfg.Clock)-l.w.firstTimestamp) * time.Millisecond
 	}

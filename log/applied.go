@@ -7,15 +7,14 @@ import (
 	"path/filepath"
 )
 
-// The applied file notes how far the log was committed and applied, so that the next
-// start need not go through the entries before that once more. It has the form of a
-// boundary, and is written without a sync: an older one, or none, only makes the start
-// read more. docs/format/log.md has the byte boxes.
+// The applied file records up to which entry the log was committed and applied, so that the next start need not replay
+// the earlier entries. It holds a Boundary and is written without a sync: a stale or missing file only makes the start
+// read more. docs/format/log.md describes the layout.
 
 const (
 	appliedFile  = "applied"
 	appliedMagic = "olap"
-	appliedSize  = 44 // bytes without the configuration
+	appliedSize  = 44 // size in bytes without the configuration
 )
 
 func encodeApplied(a Boundary) []byte {
@@ -29,7 +28,8 @@ func encodeApplied(a Boundary) []byte {
 	return be.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
-// decodeApplied reads the file, behind whose content a longer one may have left bytes.
+// decodeApplied parses the applied file; ok is false if it is invalid. Trailing bytes, which an earlier and longer
+// version may have left, are ignored.
 func decodeApplied(b []byte) (a Boundary, ok bool) {
 	if len(b) < appliedSize || string(b[:4]) != appliedMagic {
 		return a, false
@@ -44,8 +44,8 @@ func decodeApplied(b []byte) (a Boundary, ok bool) {
 	return a, len(a.Configuration) > 0
 }
 
-// Applied is the newest entry that is noted as applied, or the boundary: all up to it is
-// committed. Configuration is the newest one up to there.
+// Applied returns the newest entry that NoteApplied has recorded, or the boundary if that is newer. All entries up to
+// it are committed. The Configuration of the result is the newest one up to that entry.
 func (l *Log) Applied() Boundary {
 	b := l.Boundary()
 	if a := l.applied.Load(); a != nil && a.Index > b.Index {
@@ -54,10 +54,10 @@ func (l *Log) Applied() Boundary {
 	return b
 }
 
-// NoteApplied notes that all entries up to an index are committed and applied, also those that
-// raise the log start. An index that is noted already, or not in the log, changes nothing.
+// NoteApplied records in the applied file that all entries up to index are committed and applied, including those that
+// raise the log start. It does nothing if index is already covered or is not in the log.
 //
-// Errors: ErrFailed, ErrClosed, ErrCorrupt, those of the file system. They do not stop the log.
+// Errors: ErrFailed, ErrClosed, ErrCorrupt, file system errors. They do not stop the log.
 func (l *Log) NoteApplied(index uint64) error {
 	l.writer.Lock()
 	defer l.writer.Unlock()
@@ -83,15 +83,14 @@ func (l *Log) NoteApplied(index uint64) error {
 	next.Index = row.Index
 	next.Term = row.Term
 	next.NextOffset = row.NextOffset()
-	if err := l.writeNote(filepath.Join(l.dir, appliedFile), encodeApplied(next)); err != nil {
+	if err := l.writeAdvisoryFile(filepath.Join(l.dir, appliedFile), encodeApplied(next)); err != nil {
 		return fmt.Errorf("note what is applied: %w", err)
 	}
 	l.applied.Store(&next)
 	return nil
 }
 
-// newestConfiguration brings the configuration of b, which is that of its index, up to
-// another index.
+// newestConfiguration updates the configuration in b, which is current as of b.Index, to the newest one at or below the index upTo.
 func (l *Log) newestConfiguration(b *Boundary, upTo uint64) error {
 	v := l.view.Load()
 	var newest Row
@@ -120,8 +119,8 @@ func (l *Log) newestConfiguration(b *Boundary, upTo uint64) error {
 	return err
 }
 
-// ForgetApplied takes the note back: the next start goes through all entries behind the
-// boundary. It is for a log that must be cut below what was applied.
+// ForgetApplied removes the record that NoteApplied wrote, so the next start replays all entries after the boundary.
+// Call it before truncating a log below the applied index.
 func (l *Log) ForgetApplied() error {
 	l.writer.Lock()
 	defer l.writer.Unlock()
@@ -133,12 +132,12 @@ func (l *Log) forgetApplied() error {
 	return l.handles.discard(filepath.Join(l.dir, appliedFile))
 }
 
-// readApplied uses the note if it belongs to this log: an index and a term name one entry for
-// ever. A power cut may have removed that entry, and an older program may have stored others
-// in its place. A row that cannot be read is reported when it is asked for.
+// readApplied loads the applied file if it matches this log, that is, if the log has an entry with the same index and
+// term, which identify an entry permanently. A power failure may have removed that entry, and an older release may have
+// stored others in its place. An unreadable row is not reported here, but when it is next read.
 //
-// A note beyond the log end is removed. An only voter that lost entries may use their term again,
-// and the note would then pass for that of another entry, with other members before it.
+// A file that points beyond the log end is removed. A sole voter that lost entries may reuse their term, and the file
+// would then match a different entry, preceded by a different configuration.
 func (l *Log) readApplied() error {
 	b, _, err := readFile(l.fs, filepath.Join(l.dir, appliedFile))
 	if err != nil {

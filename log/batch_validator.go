@@ -12,20 +12,20 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A batchValidator checks, batch by batch, what a batch's own checksum does not cover: its
-// base offset and its leader epoch. In the Raft part each batch begins where the one
-// before ends, and the epochs are known. In the clean prefix, which has holes, the .heads
-// file has both.
+// A batchValidator checks, batch by batch, the fields that a batch's checksum does not cover: the base offset and the
+// leader epoch. In the Raft part, each batch begins where the previous one ends, and the epochs are known. In the clean
+// prefix, which has gaps, the .heads file stores both fields.
 type batchValidator struct {
 	s      *segment
 	epochs epochs
-	base   int64 // of the next batch; -1: not known
-	last   int64 // last offset of the next batch; -1: not known
+	base   int64 // base offset of the next batch; -1 if unknown
+	last   int64 // last offset of the next batch; -1 if unknown
 	heads  *headFile
-	number int64 // of the next batch in heads
+	number int64 // index of the next batch in heads
 }
 
-// check checks the next batch. It needs only the header.
+// check verifies the offsets and the leader epoch of the next batch, which is at position in the segment, and advances
+// past it. It reads only the header of b.
 //
 // Errors: ErrCorrupt.
 func (c *batchValidator) check(position int64, b record.Batch) error {
@@ -51,7 +51,7 @@ func (c *batchValidator) check(position int64, b record.Batch) error {
 	return nil
 }
 
-// checkAll checks whole batches that follow each other.
+// checkAll calls check for each of the consecutive complete batches in b, the first of which is at position.
 func (c *batchValidator) checkAll(position int64, b []byte) error {
 	for len(b) > 0 {
 		batch := record.Batch(b)[:record.Batch(b).Size()]
@@ -63,12 +63,11 @@ func (c *batchValidator) checkAll(position int64, b []byte) error {
 	return nil
 }
 
-// A head is what the clean prefix knows of a batch besides the batch. Offsets
-// are relative to the segment's base; what was written fits 32 bits, what is read
-// from a damaged batch need not.
+// A head is the entry of the .heads file for one batch of the clean prefix. Offsets are relative to the segment's base.
+// Stored values fit in 32 bits; values read from a damaged batch may not.
 type head struct{ base, last, position, size, epoch int64 }
 
-const headSize = 24 // bytes of a head and its checksum
+const headSize = 24 // size in bytes of a head and its checksum
 
 func headOf(base, position int64, b record.Batch) head {
 	return head{b.BaseOffset() - base, b.LastOffset() - base, position, int64(b.Size()), int64(b.LeaderEpoch())}
@@ -88,13 +87,13 @@ type headFile struct {
 	name  string
 	count int64
 	buf   [headSize * 16]byte
-	first int64 // number of the first head in buf
+	first int64 // index of the first head in buf
 	held  int64
 }
 
 var headFiles = sync.Pool{New: func() any { return new(headFile) }}
 
-// at returns a head by its number.
+// at returns the nth head of the file, counting from 0.
 //
 // Errors: ErrCorrupt.
 func (f *headFile) at(n int64) (head, error) {
@@ -117,7 +116,8 @@ func (f *headFile) at(n int64) (head, error) {
 	return head{int64(d.Int32()), int64(d.Int32()), int64(d.Int32()), int64(d.Int32()), int64(d.Int32())}, nil
 }
 
-// find is the number of the first batch whose last offset is at least relative.
+// find returns the index of the first batch whose last offset, relative to the segment's base, is at least relative. It
+// returns f.count if there is none.
 func (f *headFile) find(relative int64) (int64, error) {
 	var err error
 	first := sort.Search(int(f.count), func(n int) bool {
@@ -128,10 +128,10 @@ func (f *headFile) find(relative int64) (int64, error) {
 	return int64(first), err
 }
 
-// validateFrom finds the first batch of a segment whose last offset is at least offset,
-// s.size if there is none, and starts a batchValidator there. Call releaseValidator later.
+// validateFrom returns the position of the first batch of s whose last offset is at least offset, or s.size if there is
+// none, and a batchValidator that starts there. The caller must call releaseValidator afterwards.
 //
-// Errors: ErrCorrupt, those of the file system.
+// Errors: ErrCorrupt, file system errors.
 func (l *Log) validateFrom(v *view, s *segment, file vfs.File, offset int64) (c batchValidator, position int64, err error) {
 	c = batchValidator{s: s, epochs: v.epochs, base: s.base, last: -1}
 	if s.clean {
@@ -172,7 +172,8 @@ func (l *Log) validateFrom(v *view, s *segment, file vfs.File, offset int64) (c 
 	return c, position, nil
 }
 
-// findInHeads looks an offset up in the .heads file.
+// findInHeads opens the segment's .heads file for c and positions c at the first batch whose last offset is at least
+// offset. It returns the position of that batch, or the segment's size if there is none.
 func (l *Log) findInHeads(c *batchValidator, offset int64) (position int64, err error) {
 	file, err := l.handles.acquire(c.s.files.heads)
 	if err != nil {
@@ -191,7 +192,7 @@ func (l *Log) findInHeads(c *batchValidator, offset int64) (position int64, err 
 	return h.position, err
 }
 
-// releaseValidator gives back the file that a validator holds.
+// releaseValidator releases the .heads file that c holds, if any.
 func (l *Log) releaseValidator(c *batchValidator) {
 	if c.heads == nil {
 		return
@@ -202,7 +203,7 @@ func (l *Log) releaseValidator(c *batchValidator) {
 	c.heads = nil
 }
 
-// eofIsCorrupt turns the early end of a file into ErrCorrupt.
+// eofIsCorrupt converts an end-of-file error into ErrCorrupt and returns any other error unchanged.
 func eofIsCorrupt(err error) error {
 	if ignoreEOF(err) == nil && err != nil {
 		return fmt.Errorf("the file ends too early (%w): %w", io.ErrUnexpectedEOF, ErrCorrupt)

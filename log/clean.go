@@ -10,8 +10,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// writeCleaned reads the input of a plan and writes what is to be kept. It may shorten
-// the plan's dirty part when there are too many keys.
+// writeCleaned compacts the input segments of p into new, synced segments in the plan's directory, and returns them. It
+// may shorten p.dirty if there are too many keys.
 func (l *Log) writeCleaned(ctx context.Context, p *plan) ([]*segment, error) {
 	stale, err := l.findStale(ctx, p)
 	if err != nil {
@@ -40,8 +40,8 @@ func (l *Log) writeCleaned(ctx context.Context, p *plan) ([]*segment, error) {
 	return c.output, l.fs.SyncDir(l.dir)
 }
 
-// scanSegment hands every whole batch of a segment to fn, until ctx ends or the log stops. The batch is
-// valid only during the call.
+// scanSegment calls fn for every complete batch of a segment, until ctx is done or the log stops. The batch is valid
+// only during the call.
 func (l *Log) scanSegment(ctx context.Context, s *segment, fn func(record.Batch) error) error {
 	return l.eachBatch(l.view.Load(), s, s.base, func(b record.Batch) (more bool, err error) {
 		if err := errors.Join(ctx.Err(), l.checkUsable()); err != nil {
@@ -54,10 +54,10 @@ func (l *Log) scanSegment(ctx context.Context, s *segment, fn func(record.Batch)
 	})
 }
 
-// lastRecord is the record of a live producer that compaction must keep: the last one of its
-// newest batch or, if it has no batch, the marker of its epoch.
+// lastRecord identifies the record of a live producer that compaction must keep: the last record of its newest batch
+// or, if it has no batch, the marker of its epoch.
 type lastRecord struct {
-	offset int64 // of its last record, noOffset: none
+	offset int64 // of the producer's last record; noOffset if there is none
 	epoch  int16
 }
 
@@ -75,31 +75,30 @@ func (l *Log) lastRecords() map[int64]lastRecord {
 	return list
 }
 
-// A txnTrace follows transactions through batches in offset order. Source:
+// A txnTrace tracks transactions while batches are scanned in offset order. Source:
 // org.apache.kafka.storage.internals.log.CleanedTransactionMetadata.
 type txnTrace struct {
-	waiting   []AbortedTxn // by first offset; not reached yet
+	pending   []AbortedTxn // not reached yet, sorted by first offset
 	aborted   map[int64]*tracedTxn
 	committed map[int64]bool // producers with data since their last marker
 }
 
 type tracedTxn struct {
 	txn  AbortedTxn
-	data bool // a batch of it is still there
+	data bool // at least one batch of the transaction remains
 }
 
 func newTxnTrace(aborted []AbortedTxn) *txnTrace {
-	waiting := slices.Clone(aborted)
-	slices.SortFunc(waiting, func(a, b AbortedTxn) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
-	return &txnTrace{waiting: waiting, aborted: map[int64]*tracedTxn{}, committed: map[int64]bool{}}
+	pending := slices.Clone(aborted)
+	slices.SortFunc(pending, func(a, b AbortedTxn) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
+	return &txnTrace{pending: pending, aborted: map[int64]*tracedTxn{}, committed: map[int64]bool{}}
 }
 
-// addBatch takes the next batch. It says whether the batch's records are useless: they
-// were aborted, or the batch is a marker whose transaction has no data left.
-func (x *txnTrace) addBatch(b record.Batch) (useless bool) {
-	for len(x.waiting) > 0 && x.waiting[0].FirstOffset <= b.LastOffset() {
-		x.aborted[x.waiting[0].ProducerID] = &tracedTxn{txn: x.waiting[0]}
-		x.waiting = x.waiting[1:]
+// addBatch updates the trace with the next batch, and reports whether it is a data batch of an aborted transaction.
+func (x *txnTrace) addBatch(b record.Batch) (discardable bool) {
+	for len(x.pending) > 0 && x.pending[0].FirstOffset <= b.LastOffset() {
+		x.aborted[x.pending[0].ProducerID] = &tracedTxn{txn: x.pending[0]}
+		x.pending = x.pending[1:]
 	}
 	pid := b.ProducerID()
 	switch txn := x.aborted[pid]; {
@@ -113,9 +112,10 @@ func (x *txnTrace) addBatch(b record.Batch) (useless bool) {
 	return false
 }
 
-// addMarker takes a marker, after addBatch. It returns the aborted transaction that the
-// marker must go on ending.
-func (x *txnTrace) addMarker(b record.Batch) (useless bool, ended *AbortedTxn, err error) {
+// addMarker updates the trace with a control batch, after addBatch has seen it. The marker is discardable if its
+// transaction has no data left. If it aborts a transaction that still has data, ended is that transaction, which must
+// stay in the transaction index.
+func (x *txnTrace) addMarker(b record.Batch) (discardable bool, ended *AbortedTxn, err error) {
 	control, isMarker, err := b.Control()
 	if err != nil || !isMarker {
 		return err == nil && b.Count() == 0, nil, err
@@ -134,26 +134,26 @@ func (x *txnTrace) addMarker(b record.Batch) (useless bool, ended *AbortedTxn, e
 	return false, &txn.txn, nil
 }
 
-// addBatchOrMarker calls addBatch, and addMarker if the batch is a marker. It says whether
-// the batch holds no records with keys, or only aborted ones.
-func (x *txnTrace) addBatchOrMarker(b record.Batch) (useless bool, err error) {
-	if useless = x.addBatch(b); b.IsControl() {
+// addBatchOrMarker calls addBatch and, for a control batch, addMarker. It reports whether compaction can ignore the
+// keys of the batch, because it is a control batch or was aborted.
+func (x *txnTrace) addBatchOrMarker(b record.Batch) (discardable bool, err error) {
+	if discardable = x.addBatch(b); b.IsControl() {
 		_, _, err = x.addMarker(b)
 		return true, err
 	}
-	return useless, nil
+	return discardable, nil
 }
 
-// A compaction is one that is under way: its rules and its output.
+// A compaction holds the state and the output of a compaction in progress.
 type compaction struct {
 	log    *Log
 	plan   plan
 	stale  stale
-	seen   int64 // records of the input before this batch
+	seen   int64 // number of input records before this batch
 	txns   *txnTrace
 	lastOf map[int64]lastRecord
 	buf    record.Buffers
-	begin  int64 // base of the next output segment
+	begin  int64 // base offset of the next output segment
 	out    *cleanOutput
 	output []*segment
 }
@@ -162,24 +162,24 @@ type compaction struct {
 type cleanOutput struct {
 	segment
 	file      *handle
-	pend      []byte // bytes not written yet, from position size-len(pend)
+	pend      []byte // buffered bytes, starting at position size-len(pend)
 	headFile  *handle
-	headsPend []byte // likewise, of the heads
+	headsPend []byte // buffered bytes of the .heads file
 }
 
-// addBatch keeps, rewrites or drops one batch.
+// addBatch compacts one input batch: it copies the batch to the output, rewrites it with only the retained records, or drops it.
 func (c *compaction) addBatch(b record.Batch) error {
-	useless := c.txns.addBatch(b)
+	discardable := c.txns.addBatch(b)
 	var ended *AbortedTxn
 	if b.IsControl() {
 		var err error
-		if useless, ended, err = c.txns.addMarker(b); err != nil {
+		if discardable, ended, err = c.txns.addMarker(b); err != nil {
 			return err
 		}
 	}
 	now := c.plan.now.UnixMilli()
-	// A marker without data still waits for its horizon, so that slow readers see it.
-	drop := useless && (!b.IsControl() || b.HasDeleteHorizon() && b.DeleteHorizon() <= now)
+	// A marker without data is kept until its delete horizon, so that slow readers see it.
+	drop := discardable && (!b.IsControl() || b.HasDeleteHorizon() && b.DeleteHorizon() <= now)
 	at := c.seen
 	c.seen += int64(b.Count())
 	next := at
@@ -201,7 +201,7 @@ func (c *compaction) addBatch(b record.Batch) error {
 		return nil
 	}
 	horizon := int64(0)
-	if kept > 0 && !b.HasDeleteHorizon() && (tombstones && !b.IsControl() || useless && b.IsControl()) {
+	if kept > 0 && !b.HasDeleteHorizon() && (tombstones && !b.IsControl() || discardable && b.IsControl()) {
 		horizon = now + c.plan.cfg.DeleteRetention.Milliseconds()
 	}
 	if kept != b.Count() || horizon > 0 {
@@ -214,8 +214,8 @@ func (c *compaction) addBatch(b record.Batch) error {
 	return c.writeBatch(b, ended)
 }
 
-// keepsRecord says whether a record stays: it is the newest of its key, and not a
-// tombstone that every consumer had time to see. at is its place in the input. Source:
+// keepsRecord reports whether compaction retains r: it is a control record, or it is the newest record of its key and
+// not a tombstone past its delete horizon. at is the index of r among all input records. Source:
 // Cleaner.shouldRetainRecord.
 func (c *compaction) keepsRecord(b record.Batch, r record.Record, at, now int64) bool {
 	if b.IsControl() {
@@ -227,9 +227,8 @@ func (c *compaction) keepsRecord(b record.Batch, r record.Record, at, now int64)
 	return !c.stale.has(r, at)
 }
 
-// keepsHeader says whether a batch without records keeps its header. It does if it is the
-// last batch of a live producer, whose next sequence follows from it, or the last one of
-// this compaction.
+// keepsHeader reports whether a batch with no remaining records is kept as an empty batch. That applies to the last
+// batch of a live producer, which determines its next sequence number, and to the last batch of this compaction.
 func (c *compaction) keepsHeader(b record.Batch) bool {
 	if b.NextOffset() == c.plan.upTo() {
 		return true
@@ -244,10 +243,11 @@ func (c *compaction) keepsHeader(b record.Batch) bool {
 	return b.IsControl() && b.ProducerEpoch() == last.epoch
 }
 
-// outputChunk is what is written at once.
+// outputChunk is the number of bytes that compaction buffers before it writes them.
 const outputChunk = 1 << 20
 
-// writeBatch adds a batch to the output.
+// writeBatch appends a batch to the output, starting a new segment if necessary. If ended is not nil, it is added to
+// the segment's transaction index.
 func (c *compaction) writeBatch(b record.Batch, ended *AbortedTxn) error {
 	if c.out != nil && (c.out.size+int64(len(b)) > int64(c.plan.cfg.SegmentBytes) || b.LastOffset()-c.out.base > math.MaxInt32) {
 		if err := c.closeOutput(b.BaseOffset()); err != nil {
@@ -307,7 +307,8 @@ func (c *compaction) openOutput() error {
 	return nil
 }
 
-// closeOutput syncs the segment being written; the next one begins at an offset.
+// closeOutput writes the indexes of the current output segment, syncs its files and adds it to c.output. next is the
+// base offset of the following segment.
 func (c *compaction) closeOutput(next int64) error {
 	s := c.out.segment
 	s.next = next
@@ -347,7 +348,7 @@ func (c *compaction) finish() error {
 	return c.closeOutput(c.plan.upTo())
 }
 
-// abort forgets the files written so far; the caller removes their directory.
+// abort releases and removes the output files written so far. The caller removes their directory.
 func (c *compaction) abort() error {
 	if c.out != nil {
 		c.log.handles.release(c.out.file)

@@ -7,24 +7,24 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A Clock says how far the clock of the cluster is ahead of this machine's, because a test has moved it, and how far
-// it was when the records of this partition were written. The zero value is a clock that nobody has moved.
+// A Clock describes how far a test has moved the cluster's clock ahead of this machine's, both now and when the records
+// of this partition were written. The zero value is a clock that has never been moved.
 //
-// Clients stamp records with clocks of their own, which nobody moves. So what a timestamp means depends on when its record was
-// written.
+// Clients timestamp records with their own clocks, which are not moved. The meaning of a timestamp therefore depends on
+// when its record was written.
 type Clock struct {
 	Ahead time.Duration
 	Moves []ClockMove // oldest first
 }
 
-// A ClockMove is one time at which the clock was moved.
+// A ClockMove records one move of the clock.
 type ClockMove struct {
-	Ahead time.Duration // since then
-	From  int64         // the first offset that was written since; -1: it is not known, and the timestamp decides
-	At    int64         // when it was, by a clock that nobody moves; ms of the Unix epoch
+	Ahead time.Duration // how far the clock was ahead after the move
+	From  int64         // the first offset written after the move; -1 if unknown, and then timestamps decide
+	At    int64         // the real time of the move, in ms since the Unix epoch
 }
 
-// aheadOf is how far the clock was ahead when a record was written.
+// aheadOf returns how far the clock was ahead when the record with the given offset and timestamp was written.
 func (c *Clock) aheadOf(offset, timestamp int64) time.Duration {
 	for _, m := range slices.Backward(c.Moves) {
 		if offset >= m.From && (m.From >= 0 || timestamp > m.At) {
@@ -34,7 +34,8 @@ func (c *Clock) aheadOf(offset, timestamp int64) time.Duration {
 	return 0
 }
 
-// written turns the timestamp of a record into the time of the moved clock. A record that the broker has stamped has that already.
+// written converts the timestamp of a record to the time of the moved clock, in ms. If byBroker is true, the broker set
+// the timestamp with that clock, and it is returned unchanged.
 func (c *Clock) written(offset, timestamp int64, byBroker bool) int64 {
 	if byBroker {
 		return timestamp
@@ -42,8 +43,8 @@ func (c *Clock) written(offset, timestamp int64, byBroker bool) int64 {
 	return timestamp + c.aheadOf(offset, timestamp).Milliseconds()
 }
 
-// newestWritten is when the newest record of a segment was written, by the moved clock, or a little later: the records behind the one
-// with the largest timestamp count as no older than that.
+// newestWritten returns when the newest record of a segment was written, in ms by the moved clock. The result may be
+// slightly late: records after the one with the largest timestamp are treated as having that timestamp.
 func (l *Log) newestWritten(s *segment, c *Clock) int64 {
 	if len(c.Moves) == 0 {
 		return s.maxTimestamp
@@ -51,17 +52,18 @@ func (l *Log) newestWritten(s *segment, c *Clock) int64 {
 	return c.written(s.next-1, s.maxTimestamp, l.isStampedByBroker(s))
 }
 
-// isStampedByBroker says whether the largest timestamp of a segment is the broker's (LogAppendTime).
+// isStampedByBroker reports whether the broker set the largest timestamp of a segment (LogAppendTime).
 func (l *Log) isStampedByBroker(s *segment) (stamped bool) {
 	err := l.eachBatch(l.view.Load(), s, s.maxOffset, func(b record.Batch) (more bool, err error) {
 		stamped = b.LogAppendTime()
 		return false, nil
 	})
-	return err == nil && stamped // who reads the segment hears of the error
+	return err == nil && stamped // a read of the segment will report the error
 }
 
-// expiredWithin finds the records at the start of a segment that had all expired by the end of a move of the clock. Kafka would have
-// deleted their segment before the next record came. It returns the offset behind them, 0 if there are none.
+// expiredWithin returns the offset after the records at the start of s that had all expired by the end of a clock move,
+// or 0 if there are none. Had that time really passed, Kafka would have deleted their segment before the next record
+// arrived.
 func (l *Log) expiredWithin(s *segment, cfg *Config, now time.Time) int64 {
 	for _, m := range slices.Backward(cfg.Clock.Moves) {
 		if m.From <= s.base || m.From >= s.next || cfg.Retention == Unlimited || s.maxTimestamp < 0 {
@@ -80,12 +82,13 @@ func (l *Log) expiredWithin(s *segment, cfg *Config, now time.Time) int64 {
 	return 0
 }
 
-// skippedBackoff is the time between two compactions during a move of the clock: Kafka's default of log.cleaner.backoff.ms. So segments
-// that become due at about the same time are compacted together.
+// skippedBackoff is the simulated time between two compactions during a clock move. It is Kafka's default for
+// log.cleaner.backoff.ms, so segments that become due at about the same time are compacted together.
 const skippedBackoff = 15 * time.Second
 
-// takeSkippedRounds lists, oldest first, when a compaction may have become due while the clock was moved. The retention of a
-// tombstone begins with its first compaction, so that must have its own time.
+// takeSkippedRounds returns, oldest first, the limits for each compaction that may have become due in the time that
+// clock moves skipped, and resets that time to zero. The retention of a tombstone starts at its first compaction, so
+// each round needs its own value of Now.
 func (l *Log) takeSkippedRounds(limits CompactLimits) (rounds []CompactLimits) {
 	l.mu.Lock()
 	cfg, skipped := l.cfg, l.skipped

@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// Close flushes what was appended, waits for background work and closes the
-// files. Reads under way end well. A second Close does nothing.
+// Close flushes appended entries, waits for background work and closes the files. Reads in progress complete normally.
+// A second Close does nothing.
 //
-// Errors: those of the file system; the log is closed all the same.
+// Errors: file system errors. The log is closed even then.
 func (l *Log) Close() error {
 	l.closing.Store(true)
 	l.cleaner.Lock()
@@ -23,16 +23,17 @@ func (l *Log) Close() error {
 	if err == nil {
 		err = l.flushAtClose()
 	} else {
-		err = nil // it was reported when it happened
+		err = nil // already reported when it occurred
 	}
 	closed := error(ErrClosed)
 	l.failed.Store(&closed)
 	l.tasks.Wait()
-	l.releaseWriting(&l.w)
+	l.releaseWriterState(&l.w)
 	return errors.Join(err, l.handles.close())
 }
 
-// flushAtClose leaves a directory that needs no recovery, and that Kafka's tools can read.
+// flushAtClose syncs the log and writes the indexes of the active segment, so that the directory needs no recovery and
+// Kafka's tools can read it. An active segment with many rows is sealed first.
 func (l *Log) flushAtClose() error {
 	if active := &l.view.Load().active; active.size > 0 && active.rows > l.Config().maxReplayed {
 		if err := l.roll(); err != nil {
@@ -58,25 +59,25 @@ func (l *Log) flushAtClose() error {
 	}
 	l.syncer.Lock()
 	defer l.syncer.Unlock()
-	if err := l.syncOthers(l.view.Load()); err != nil {
+	if err := l.syncRowsAndPayloads(l.view.Load()); err != nil {
 		return l.stopWrites(err)
 	}
 	l.f = all
 	return l.writeFlushed()
 }
 
-// removedSuffix is behind the name of a directory that is being deleted. Source:
-// Kafka's LogManager.asyncDelete, which renames to -delete.
+// removedSuffix is appended to the name of a directory that is being deleted. Source: Kafka's LogManager.asyncDelete,
+// which renames to -delete.
 const removedSuffix = ".removed"
 
-// RemovedFolder says whether a directory of this name is left over from a removal that did not
-// finish. of is the name that the log's directory had before.
+// RemovedFolder reports whether a directory with this name is left over from an unfinished Remove. If so, of is the
+// original name of the log's directory.
 func RemovedFolder(name string) (of string, removed bool) {
 	return strings.CutSuffix(name, removedSuffix)
 }
 
-// Remove closes the log and deletes its directory. It renames the directory first, so that
-// nobody takes the rest for a log after a crash.
+// Remove closes the log and deletes its directory. It renames the directory first, so that the remains are not mistaken
+// for a log after a crash.
 func (l *Log) Remove() error {
 	l.closing.Store(true)
 	l.cleaner.Lock()
@@ -87,7 +88,7 @@ func (l *Log) Remove() error {
 		l.failed.Store(&closed)
 	}
 	l.tasks.Wait()
-	l.releaseWriting(&l.w)
+	l.releaseWriterState(&l.w)
 	l.writer.Unlock()
 	err := l.handles.close()
 	gone, parent := l.dir+removedSuffix, filepath.Dir(l.dir)

@@ -9,27 +9,26 @@ import (
 	"time"
 )
 
-// CompactLimits bound a compaction from above.
+// CompactLimits holds the upper bounds of a compaction.
 type CompactLimits struct {
 	HighWatermark    int64
 	LastStableOffset int64
-	Applied          uint64    // no row above this index leaves the raft part
-	MinMatch         int64     // the lowest log end of the voters seen lately; 0: no voter to wait for
-	Now              time.Time // of this node: lags and delete horizons count from it
+	Applied          uint64    // no row above this index leaves the Raft part
+	MinMatch         int64     // the lowest log end of the recently seen voters; 0 if there is no voter to wait for
+	Now              time.Time // this node's time, from which lags and delete horizons are computed
 }
 
-// CompactResult says what a compaction did.
+// CompactResult describes the outcome of a compaction.
 type CompactResult struct {
 	Ran                     bool
 	UpTo                    int64 // the new end of the clean prefix
 	BytesBefore, BytesAfter int64
 }
 
-// errOvertaken ends a compaction whose input was deleted meanwhile.
+// errOvertaken aborts a compaction whose input was deleted while it ran.
 var errOvertaken = errors.New("log: compaction overtaken")
 
-// A plan is what one compaction reads: the clean prefix and the sealed segments
-// behind it that may join it.
+// A plan describes the input of one compaction: the clean prefix and the following sealed segments that may join it.
 type plan struct {
 	clean, dirty []*segment
 	cfg          Config
@@ -41,14 +40,12 @@ func (p plan) input() []*segment { return slices.Concat(p.clean, p.dirty) }
 func (p plan) upTo() int64       { return p.dirty[len(p.dirty)-1].next }
 func (p plan) dir(l *Log) string { return filepath.Join(l.dir, cleanName(p.generation)) }
 
-// Compact rewrites the clean prefix and the sealed segments below the limits into a new
-// clean prefix, if enough of them is dirty. It keeps the newest record of each key, and
-// the boundary moves to the end of the new prefix. Each replica compacts on its own.
-// Appends and reads go on meanwhile; one compaction runs at a time. After a move of the
-// clock, it first runs the compactions that became due during the move, and returns the last result.
+// Compact rewrites the clean prefix and the sealed segments below the limits into a new clean prefix, if the dirty
+// share is large enough. It keeps the newest record of each key, and moves the boundary to the end of the new prefix.
+// Each replica compacts independently. Appends and reads continue concurrently; only one compaction runs at a time.
+// After a clock move, Compact first runs the compactions that became due during the move, and returns the last result.
 //
-// Errors: the context's, ErrFailed, ErrClosed, those of the file system. Only an error
-// while the result is committed stops the log.
+// Errors: the context's error, ErrFailed, ErrClosed, file system errors. Only an error while committing the result stops the log.
 func (l *Log) Compact(ctx context.Context, limits CompactLimits) (CompactResult, error) {
 	l.cleaner.Lock()
 	defer l.cleaner.Unlock()
@@ -68,7 +65,7 @@ func (l *Log) Compact(ctx context.Context, limits CompactLimits) (CompactResult,
 	return last, nil
 }
 
-// compactOnce is one round of Compact. Its caller has the turn of the cleaner.
+// compactOnce plans, writes and commits a single compaction, if one is due. The caller must hold l.cleaner.
 func (l *Log) compactOnce(ctx context.Context, limits CompactLimits) (CompactResult, error) {
 	p, ok := l.planCompaction(limits)
 	if !ok {
@@ -84,7 +81,7 @@ func (l *Log) compactOnce(ctx context.Context, limits CompactLimits) (CompactRes
 		l.reportError(l.fs.RemoveAll(p.dir(l)))
 		missing := vanished(err) || errors.Is(err, ErrOutOfRange)
 		if errors.Is(err, errOvertaken) || missing && !samePrefix(l.view.Load(), p) {
-			return CompactResult{}, nil // retention or a reset was faster; the next round sees what is left
+			return CompactResult{}, nil // retention or a reset removed the input; the next round handles the rest
 		}
 		return CompactResult{}, fmt.Errorf("compact up to offset %d: %w", p.upTo(), err)
 	}
@@ -98,7 +95,7 @@ func bytesOf(list []*segment) (n int64) {
 	return n
 }
 
-// planCompaction chooses the input; ok is false if a compaction is not worth it. Source:
+// planCompaction selects the segments to compact; ok is false if no compaction is due. Source:
 // org.apache.kafka.storage.internals.log.LogCleanerManager.
 func (l *Log) planCompaction(limits CompactLimits) (p plan, ok bool) {
 	v := l.view.Load()
@@ -128,12 +125,12 @@ func (l *Log) planCompaction(limits CompactLimits) (p plan, ok bool) {
 	return p, overdue || ratio > p.cfg.MinCleanableRatio
 }
 
-// firstBatchAge is how long the first batch of a segment has been in it. Source:
-// LogCleanerManager.maxCompactionDelay.
+// firstBatchAge returns the age of the first batch of a segment, or the age of the segment if that batch cannot be read
+// or has no timestamp. Source: LogCleanerManager.maxCompactionDelay.
 func (l *Log) firstBatchAge(s *segment, c *Clock, now time.Time) time.Duration {
 	file, err := l.handles.acquire(s.files.log)
 	if err != nil {
-		return l.age(s, c, now) // retention was faster, or the scan to come will tell
+		return l.age(s, c, now) // retention removed the file, or the later scan will report the error
 	}
 	defer l.handles.release(file)
 	scan := newScanner(file, s.size)
@@ -151,12 +148,13 @@ func (l *Log) generation() uint32 {
 	return l.meta.generation
 }
 
-// samePrefix says whether the input of a plan is still what the log begins with.
+// samePrefix reports whether the view still begins with the input segments of the plan.
 func samePrefix(v *view, p plan) bool {
 	return slices.Equal(v.clean, p.clean) && len(v.sealed) >= len(p.dirty) && slices.Equal(v.sealed[:len(p.dirty)], p.dirty)
 }
 
-// commitCompaction makes the output the clean prefix, by one rename of the meta file.
+// commitCompaction atomically replaces the input of p with output as the new clean prefix, by one rename of the meta
+// file, and then deletes the input. It returns errOvertaken if the log no longer begins with that input.
 func (l *Log) commitCompaction(p plan, output []*segment) error {
 	l.writer.Lock()
 	defer l.writer.Unlock()
@@ -167,7 +165,7 @@ func (l *Log) commitCompaction(p plan, output []*segment) error {
 	if !samePrefix(v, p) {
 		return errOvertaken
 	}
-	boundary, err := l.boundaryBehind(*v.boundary, p.dirty)
+	boundary, err := l.boundaryAfter(*v.boundary, p.dirty)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,6 @@
 package log
 
-// This file has names that only programs written for earlier releases use.
+// This file contains names that only programs written for earlier releases use.
 
 import "github.com/oncelog/oncelog/protocol/record"
 
@@ -22,7 +22,7 @@ func (l *Log) CheckMarker(m Marker) (needAppend bool, err error) {
 type SegmentInfo struct {
 	BaseOffset, NextOffset int64
 	Size                   int64
-	MaxTimestamp           int64  // ms, -1 for none
+	MaxTimestamp           int64  // in ms; -1 if there is none
 	FirstIndex, LastIndex  uint64 // 0 in the clean prefix
 	Clean, Active          bool
 }

@@ -6,45 +6,45 @@ import (
 	"time"
 )
 
-// A Config holds a topic's settings as this partition needs them. The zero
-// value of each field means Kafka's default; Unlimited switches a limit off.
+// A Config holds the topic settings that apply to a partition's log. The zero value of each field selects Kafka's
+// default; Unlimited disables a limit.
 type Config struct {
-	SegmentBytes       int32         // 0: 1 GiB (segment.bytes)
-	SegmentAge         time.Duration // 0: 7 days (segment.ms)
-	SegmentJitter      time.Duration // 0: none; the most that is taken at random from SegmentAge (segment.jitter.ms)
-	IndexIntervalBytes int32         // 0: 4096 (index.interval.bytes)
-	IndexMaxBytes      int32         // 0: 10 MiB (segment.index.bytes)
-	Preallocate        bool          // false: reserve a part ahead; true: the whole segment (preallocate)
+	SegmentBytes       int32         // default 1 GiB (segment.bytes)
+	SegmentAge         time.Duration // default 7 days (segment.ms)
+	SegmentJitter      time.Duration // the maximum random reduction of SegmentAge; default none (segment.jitter.ms)
+	IndexIntervalBytes int32         // default 4096 (index.interval.bytes)
+	IndexMaxBytes      int32         // default 10 MiB (segment.index.bytes)
+	Preallocate        bool          // allocate the whole segment in advance, instead of in steps (preallocate)
 
-	CleanupCompact bool          // cleanup.policy holds compact
-	CleanupDelete  bool          // cleanup.policy holds delete; both false means delete
-	Retention      time.Duration // 0: 7 days, Unlimited: never (retention.ms)
-	RetentionBytes int64         // 0 or Unlimited: no limit, Nothing: a size of 0 (retention.bytes)
+	CleanupCompact bool          // cleanup.policy contains compact
+	CleanupDelete  bool          // cleanup.policy contains delete; the default if both are false
+	Retention      time.Duration // default 7 days; Unlimited keeps records forever (retention.ms)
+	RetentionBytes int64         // 0 or Unlimited for no limit, Nothing for a size of 0 (retention.bytes)
 
-	MinCompactionLag  time.Duration // 0: none (min.compaction.lag.ms)
-	MaxCompactionLag  time.Duration // 0 or Unlimited: none (max.compaction.lag.ms)
-	DeleteRetention   time.Duration // 0: 24 h (delete.retention.ms)
-	MinCleanableRatio float64       // 0: 0.5; negative: 0, compact whatever is dirty (min.cleanable.dirty.ratio)
-	CompactionKeys    int           // 0: 2 Mi; the most keys that a compaction holds at a time (log.cleaner.dedupe.buffer.size)
+	MinCompactionLag  time.Duration // default none (min.compaction.lag.ms)
+	MaxCompactionLag  time.Duration // 0 or Unlimited for none (max.compaction.lag.ms)
+	DeleteRetention   time.Duration // default 24 h (delete.retention.ms)
+	MinCleanableRatio float64       // default 0.5; if negative, any dirty data is compacted (min.cleanable.dirty.ratio)
+	CompactionKeys    int           // maximum keys in memory per compaction; default 2 Mi (log.cleaner.dedupe.buffer.size)
 
-	ProducerExpiration time.Duration // 0: 24 h (producer.id.expiration.ms)
-	MaxMessageBytes    int32         // 0: 1 MiB + 12 (max.message.bytes)
-	FlushMessages      int64         // 0 or Unlimited: left to the system (flush.messages)
-	FlushInterval      time.Duration // 0 or Unlimited: left to the system (flush.ms)
+	ProducerExpiration time.Duration // default 24 h (producer.id.expiration.ms)
+	MaxMessageBytes    int32         // default 1 MiB + 12 (max.message.bytes)
+	FlushMessages      int64         // 0 or Unlimited leaves flushing to the OS (flush.messages)
+	FlushInterval      time.Duration // 0 or Unlimited leaves flushing to the OS (flush.ms)
 
-	Clock Clock // by which records get old
+	Clock Clock // determines the age of records
 
-	maxReplayed int // 0: 16,384; an active segment with more rows is sealed by Close, as the next Open reads them all
+	maxReplayed int // default 16,384; Close seals an active segment with more rows, because the next Open reads them all
 }
 
 const (
-	// Unlimited switches a limit off, as -1 does in Kafka's settings.
+	// Unlimited disables a limit, as -1 does in Kafka's settings.
 	Unlimited = -1
-	// Nothing is a size of 0 where 0 would be the default.
+	// Nothing stands for a size of 0 in a field where 0 selects the default.
 	Nothing = -2
 )
 
-// withDefaults fills every zero field with Kafka's default.
+// withDefaults returns a copy of c with every zero field set to Kafka's default.
 func (c Config) withDefaults() Config {
 	setDefault(&c.SegmentBytes, 1<<30)
 	setDefault(&c.SegmentAge, 7*24*time.Hour)

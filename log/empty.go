@@ -6,9 +6,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
-// Empty is the log of a partition that was never written: it has no directory. It can be
-// read like any other, and refuses every change with ErrClosed. Its
-// newest leader epoch is that of its leader.
+// Empty returns a log without a directory, for a partition that was never written. It can be read like any other log,
+// and rejects every change with ErrClosed. Its newest leader epoch is leaderEpoch.
 func Empty(cfg Config, leaderEpoch int32) *Log {
 	known := epochs(nil).assign(leaderEpoch, 0)
 	l := &Log{

@@ -2,10 +2,10 @@ package log
 
 import "github.com/oncelog/oncelog/protocol/record"
 
-// A Kind says what an entry is to Kafka. Its numbers are on disk.
+// A Kind is the type of a log entry. The numeric values are stored on disk.
 type Kind uint8
 
-// The kinds of entries. Only a batch takes offsets and bytes of a segment.
+// The kinds of entries. Only a batch occupies offsets and bytes in a segment's .log file.
 const (
 	KindBatch Kind = 1
 	// KindVoid is a batch that was no longer valid when it was stored, such as one that was
@@ -13,14 +13,14 @@ const (
 	KindVoid          Kind = 2
 	KindNoop          Kind = 3 // the first entry of a leader's term
 	KindBarrier       Kind = 4
-	KindConfiguration Kind = 5 // the group's voters
+	KindConfiguration Kind = 5 // the members of the Raft group
 	KindLogStart      Kind = 6 // a log start offset that the replicas agreed on, 8 bytes big endian
 )
 
-// valid says whether this program knows the kind.
+// valid reports whether k is a kind that this release supports.
 func (k Kind) valid() bool { return k >= KindBatch && k <= KindLogStart }
 
-// String is the kind's name, for messages and dumps.
+// String returns the name of the kind, for messages and dumps.
 func (k Kind) String() string {
 	names := [...]string{"invalid", "batch", "void", "noop", "barrier", "configuration", "log-start"}
 	if int(k) < len(names) {
@@ -29,35 +29,34 @@ func (k Kind) String() string {
 	return "unknown"
 }
 
-// An Entry is what consensus asks to be stored at an index.
+// An Entry is a Raft log entry to be stored at an index.
 type Entry struct {
 	Index, Term uint64
 	Kind        Kind
-	// Data is one record batch for KindBatch, else a payload that only its
-	// writer understands (for KindLogStart: LogStartPayload). Append keeps none of it.
+	// Data is one record batch for KindBatch. For other kinds it is a payload that is opaque to the log (for KindLogStart,
+	// see LogStartPayload). Append does not retain it.
 	Data []byte
-	// LeaderAppend patches base offset and leader epoch (= Term) into Data;
-	// without it they must be right already, as they are on a follower.
+	// LeaderAppend makes Append write the base offset and the leader epoch (which equals Term) into Data. If it is false,
+	// both must already be correct, as they are on a follower.
 	LeaderAppend bool
 	// BaseOffset is set by Append: the batch's first offset, or for other kinds
 	// the log end offset at which they were stored.
 	BaseOffset int64
 }
 
-// A Row is what the log knows of one raft index without reading its bytes.
+// A Row holds the metadata of the entry at one Raft index. It is available without reading the entry's data.
 type Row struct {
 	Index, Term uint64
 	Kind        Kind
-	// Position is where the entry stands in its segment: the batch, or for other
-	// kinds the place where the next batch will be.
+	// Position is the position of the batch in the segment's .log file or, for other kinds, the position of the next batch.
 	Position int64
-	// Size is the bytes of the batch or of the payload. PayloadPosition is the
-	// same as Position in the payload file, also of a payload that the row holds.
+	// Size is the length in bytes of the batch or the payload. PayloadPosition corresponds to Position in the payload
+	// file; it is also set for a payload that is stored inline.
 	Size            int32
 	PayloadPosition int32
 	// BaseOffset is the first offset, or for other kinds the log end offset at that moment.
 	BaseOffset int64
-	Count      int32  // number of offsets taken: 0 unless KindBatch
+	Count      int32  // number of offsets occupied; 0 unless KindBatch
 	CRC        uint32 // the batch's own CRC-32C, or that of the payload
 
 	MaxTimestamp  int64
@@ -69,14 +68,13 @@ type Row struct {
 	CoordinatorEpoch int32
 	Commit           bool
 
-	inline string // the payload, if the row holds it; "": it is in the payload file
+	inline string // the payload if it is stored in the row; "" if it is in the payload file
 }
 
-// Inline says that the row holds the payload, of an entry that is no batch.
+// Inline reports whether the entry's payload is stored in the row itself. It is false for batches.
 func (r Row) Inline() bool { return r.inline != "" }
 
-// WithoutPosition is the row without the position of its bytes, which may differ between
-// replicas.
+// WithoutPosition returns a copy of r without the file positions and the inline payload, which may differ between replicas.
 func (r Row) WithoutPosition() Row {
 	r.Position = 0
 	r.PayloadPosition = 0
@@ -84,14 +82,14 @@ func (r Row) WithoutPosition() Row {
 	return r
 }
 
-// needsSyncedPrefix reports whether all earlier entries must be synced before the row is written.
-// Recovery ends the log at the first missing batch, so syncing the row alone would not keep it.
-// The first configuration is exempt: it changes nothing, and all voters write the same one.
+// needsSyncedPrefix reports whether all earlier entries must be synced before the row is written. Recovery ends the log
+// at the first missing batch, so syncing the row alone would not preserve it. The first configuration is exempt: it
+// changes nothing, and all voters write the same one.
 func (r Row) needsSyncedPrefix() bool {
 	return r.Index > 1 && (r.Kind == KindConfiguration || r.Kind == KindLogStart)
 }
 
-// payloadBytes is what the entry takes of the payload file.
+// payloadBytes returns the number of bytes that the entry occupies in the payload file.
 func (r Row) payloadBytes() int64 {
 	if r.Kind == KindBatch || r.Inline() {
 		return 0
@@ -99,28 +97,28 @@ func (r Row) payloadBytes() int64 {
 	return int64(r.Size)
 }
 
-// attribute bits of a batch that rows repeat.
+// Attribute bits of a batch, which its row repeats.
 const (
 	logAppendTimeBit = 0x08
 	transactionalBit = 0x10
 	controlBit       = 0x20
 )
 
-// NextOffset is the log end offset after this entry.
+// NextOffset returns the log end offset after this entry.
 func (r Row) NextOffset() int64 { return r.BaseOffset + int64(r.Count) }
 
-// written is when the newest record of the batch was written, by the moved clock.
+// written returns when the newest record of the batch was written, in ms by the moved clock.
 func (r Row) written(c *Clock) int64 {
 	return c.written(r.BaseOffset, r.MaxTimestamp, r.Attributes&logAppendTimeBit != 0)
 }
 
-// IsTransactional says that the batch belongs to a transaction.
+// IsTransactional reports whether the batch belongs to a transaction.
 func (r Row) IsTransactional() bool { return r.Attributes&transactionalBit != 0 }
 
-// IsControl says that the batch holds a marker.
+// IsControl reports whether the batch is a control batch, which holds a marker.
 func (r Row) IsControl() bool { return r.Attributes&controlBit != 0 }
 
-// LastSequence is the sequence number of the last record, -1 for none.
+// LastSequence returns the sequence number of the last record, or -1 if the batch has no sequence numbers.
 func (r Row) LastSequence() int32 {
 	if r.BaseSequence < 0 {
 		return -1
@@ -133,7 +131,7 @@ func (r Row) LastSequence() int32 {
 // rewrote them.
 type Boundary struct {
 	Index, Term uint64
-	// NextOffset is the first offset of the raft part.
+	// NextOffset is the first offset of the Raft part.
 	NextOffset int64
 	// Configuration is the newest configuration payload at or below Index, and
 	// ConfigurationIndex the index it was stored at.
@@ -141,11 +139,11 @@ type Boundary struct {
 	ConfigurationIndex uint64
 }
 
-// An AbortedTxn is one aborted transaction, as Fetch answers it and as the
-// transaction index stores it. Source: org.apache.kafka.storage.internals.log.AbortedTxn.
+// An AbortedTxn describes one aborted transaction, as Fetch returns it and the transaction index stores it. Source:
+// org.apache.kafka.storage.internals.log.AbortedTxn.
 type AbortedTxn struct {
 	ProducerID       int64
 	FirstOffset      int64 // of its first batch
 	LastOffset       int64 // of its marker
-	LastStableOffset int64 // once it was closed
+	LastStableOffset int64 // after the transaction was aborted
 }

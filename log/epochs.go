@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// An EpochStart says at which offset a leader epoch begins.
+// An EpochStart records the offset at which a leader epoch begins.
 type EpochStart struct {
 	Epoch       int32
 	StartOffset int64
@@ -15,7 +15,7 @@ type EpochStart struct {
 // an epoch. So an epoch without records has an entry too.
 type epochs []EpochStart
 
-// assign notes that an entry of epoch was stored when the log end was offset.
+// assign returns e extended by epoch, starting at offset, if epoch is newer than all epochs in e. Otherwise it returns e unchanged.
 func (e epochs) assign(epoch int32, offset int64) epochs {
 	if epoch <= e.latest() {
 		return e
@@ -23,7 +23,7 @@ func (e epochs) assign(epoch int32, offset int64) epochs {
 	return append(e, EpochStart{epoch, offset})
 }
 
-// latest is the newest epoch, -1 for none.
+// latest returns the newest epoch, or -1 if there is none.
 func (e epochs) latest() int32 {
 	if len(e) == 0 {
 		return -1
@@ -31,9 +31,9 @@ func (e epochs) latest() int32 {
 	return e[len(e)-1].Epoch
 }
 
-// end answers OffsetForLeaderEpoch: the largest known epoch up to the asked one
-// and the offset after its last record; -1, -1 for an epoch of the future.
-// Source: org.apache.kafka.storage.internals.epoch.LeaderEpochFileCache.endOffsetFor.
+// end computes the result of OffsetForLeaderEpoch: the largest known epoch that is at most epoch, and the offset after
+// its last record. It returns -1, -1 for a negative or future epoch. Source:
+// org.apache.kafka.storage.internals.epoch.LeaderEpochFileCache.endOffsetFor.
 func (e epochs) end(epoch int32, logEnd int64) (int32, int64) {
 	switch {
 	case epoch < 0 || epoch > e.latest():
@@ -48,7 +48,7 @@ func (e epochs) end(epoch int32, logEnd int64) (int32, int64) {
 	return e[next-1].Epoch, e[next].StartOffset
 }
 
-// at is the epoch of the record at offset, -1 if it is older than all.
+// at returns the leader epoch of the record at offset, or -1 if offset precedes all epochs.
 func (e epochs) at(offset int64) int32 {
 	for _, s := range slices.Backward(e) {
 		if s.StartOffset <= offset {
@@ -58,13 +58,13 @@ func (e epochs) at(offset int64) int32 {
 	return -1
 }
 
-// truncate forgets epochs newer than the last remaining entry's.
+// truncate returns a copy of e without the epochs newer than lastEpoch.
 func (e epochs) truncate(lastEpoch int32) epochs {
 	return slices.DeleteFunc(slices.Clone(e), func(s EpochStart) bool { return s.Epoch > lastEpoch })
 }
 
-// trim forgets epochs that end at or below the log start; the one that holds
-// the start begins there.
+// trim returns a copy of e without the epochs that end at or below the log start offset start. The epoch that contains
+// start then begins there.
 func (e epochs) trim(start int64) epochs {
 	kept := slices.Clone(e)
 	for len(kept) > 1 && kept[1].StartOffset <= start {
@@ -76,8 +76,8 @@ func (e epochs) trim(start int64) epochs {
 	return kept
 }
 
-// encode writes the checkpoint as Kafka does: version 0, count, then a line of
-// epoch and start offset each. Source: LeaderEpochCheckpointFile.
+// encode returns the checkpoint in Kafka's text format: version 0, the count, then one line for each epoch with its
+// start offset. Source: LeaderEpochCheckpointFile.
 func (e epochs) encode() []byte {
 	b := fmt.Appendf(nil, "0\n%d\n", len(e))
 	for _, s := range e {

@@ -2,21 +2,21 @@ package log
 
 import "errors"
 
-// The package's own errors. What a client may see is a *kerr.Error instead.
+// Errors of this package. Errors that are meant for a client are of type *kerr.Error instead.
 var (
-	// ErrNotFound says that no row has this index: it is compacted away or not yet written.
+	// ErrNotFound is returned when no row has the index, because it was compacted away or is not yet written.
 	ErrNotFound = errors.New("log: no such index")
-	// ErrOutOfRange says that an offset is below the log start or above the log end.
+	// ErrOutOfRange is returned when an offset is below the log start or above the log end.
 	ErrOutOfRange = errors.New("log: offset out of range")
-	// ErrClosed says that the log was closed.
+	// ErrClosed is returned after the log was closed.
 	ErrClosed = errors.New("log: closed")
-	// ErrMismatch says that entries do not continue the log: an index, a base
-	// offset, a leader epoch or a term is not the next one.
+	// ErrMismatch is returned when entries do not continue the log: an index, a base offset, a leader epoch or a term is
+	// not the expected one.
 	ErrMismatch = errors.New("log: entry does not continue the log")
-	// ErrCorrupt says that bytes which were synced are not what was written.
+	// ErrCorrupt is returned when synced data differs from the data that was written.
 	ErrCorrupt = errors.New("log: corrupt")
-	// ErrNewerFormat says that the directory was written by a newer program.
+	// ErrNewerFormat is returned when the directory was written by a newer release.
 	ErrNewerFormat = errors.New("log: written by a newer version of oncelog")
-	// ErrFailed says that an earlier disk error stopped all writes until reopened.
+	// ErrFailed is returned when an earlier disk error has stopped all writes until the log is reopened.
 	ErrFailed = errors.New("log: stopped by an earlier disk error")
 )

@@ -14,16 +14,16 @@ import (
 	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
-// Names within a partition's directory. Those of segments are Kafka's, with
-// the segment's base offset in 20 digits before them.
+// File names in a partition's directory. Segment files are named as in Kafka: the segment's base offset in 20 digits,
+// then a suffix.
 const (
 	formatFile = "format"
 	metaFile   = "meta"
 	epochFile  = "leader-epoch-checkpoint"
 	flushFile  = "flushed"
 	tempSuffix = ".tmp"
-	cleanDir   = "clean-"  // and the generation in 8 digits: the clean prefix
-	installDir = "install" // another replica's clean prefix on its way here
+	cleanDir   = "clean-"  // holds the clean prefix; followed by the generation in 8 digits
+	installDir = "install" // holds a clean prefix that is being received from another replica
 
 	logSuffix      = ".log"
 	indexSuffix    = ".index"
@@ -33,7 +33,7 @@ const (
 	rowSuffix      = ".raft"
 	payloadSuffix  = ".raftdata"
 	sealSuffix     = ".seal"
-	headSuffix     = ".heads" // of the clean prefix
+	headSuffix     = ".heads" // only in the clean prefix
 )
 
 const (
@@ -41,7 +41,7 @@ const (
 	dirPerm  fs.FileMode = 0o700
 )
 
-// segmentFiles are the paths of one segment, made once so that reads build no strings.
+// segmentFiles holds the paths of one segment. They are computed once, so that reads build no strings.
 type segmentFiles struct {
 	log, index, time, txn, rows, payload, seal, heads string
 }
@@ -54,7 +54,7 @@ func filesOf(dir string, base int64) *segmentFiles {
 	}
 }
 
-// all lists the paths, the batches last: a segment without them is no segment.
+// all returns the paths of the segment's files. The .log file comes last, because a segment exists only as long as that file does.
 func (f *segmentFiles) all() []string {
 	return []string{f.seal, f.index, f.time, f.txn, f.rows, f.payload, f.heads, f.log}
 }
@@ -63,7 +63,7 @@ func snapshotPath(dir string, offset int64) string {
 	return filepath.Join(dir, fmt.Sprintf("%020d", offset)+snapshotSuffix)
 }
 
-// baseOf reads the base offset from a file name with the given suffix.
+// baseOf parses the base offset from a file name with the given suffix, and reports whether the name has that form.
 func baseOf(name, suffix string) (int64, bool) {
 	digits, ok := strings.CutSuffix(name, suffix)
 	if !ok || len(digits) != 20 {
@@ -73,24 +73,23 @@ func baseOf(name, suffix string) (int64, bool) {
 	return base, err == nil && base >= 0
 }
 
-// maxOpenSealed bounds the files a log keeps open besides those in use.
+// maxOpenSealed is the maximum number of idle files that a log keeps open.
 const maxOpenSealed = 8
 
-// handles shares open files between the writer and readers. A file in use is
-// never closed; one that was discarded goes when its last user is done, so
-// readers of old segments are safe.
+// handles shares open files between the writer and readers. A file in use is never closed. A discarded file is closed
+// when its last user releases it, so readers of old segments are safe.
 //
-// The mutex is never held over a disk operation.
+// The mutex is never held during a disk operation.
 type handles struct {
 	fs              vfs.FS
-	report          func(error) // takes errors of closing what is no longer used
-	onSyncFailed    func()      // is called when a sync fails
+	report          func(error) // receives errors from closing or removing unused files
+	onSyncFailed    func()      // called when a sync fails
 	mu              sync.Mutex  // guards the fields below
 	files           map[string]*handle
-	removeOnRelease map[string]*handle // still in use and to be removed afterwards (Windows)
+	removeOnRelease map[string]*handle // still in use, and to be removed afterwards (Windows)
 	tick            uint64
-	discarding      int    // calls of discard under way
-	discards        uint64 // and those that have ended
+	discarding      int    // number of discard calls in progress
+	discards        uint64 // number of completed discard calls
 	closed          bool
 }
 
@@ -100,19 +99,22 @@ type handle struct {
 	name         string
 	users        int
 	used         uint64
-	discarded    bool // not in files: the last user closes it
+	discarded    bool // no longer in files; the last user closes it
 
-	syncing   iomutex.Mutex // to sync the file, and to see syncError
-	syncError error         // of the first sync that failed
+	syncing   iomutex.Mutex // serializes syncs and guards syncError
+	syncError error         // the error of the first failed sync
 }
 
-func newHandles(fs vfs.FS, report func(error), doubt func()) *handles {
-	return &handles{fs: fs, report: report, onSyncFailed: doubt, files: make(map[string]*handle), removeOnRelease: make(map[string]*handle)}
+func newHandles(fs vfs.FS, report func(error), onSyncFailed func()) *handles {
+	return &handles{
+		fs: fs, report: report, onSyncFailed: onSyncFailed,
+		files: make(map[string]*handle), removeOnRelease: make(map[string]*handle),
+	}
 }
 
-// Sync syncs what was written to the file. After an error, the written bytes may never reach the
-// disk, even if another sync succeeds, so the log is marked. Linux reports the error only once;
-// every later Sync of the file returns it again.
+// Sync syncs the file to disk. After an error, the written bytes may never reach the disk, even if a later sync
+// succeeds, so Sync calls onSyncFailed to mark the log. Linux reports the error only once, but every later Sync of this
+// handle returns it again.
 func (f *handle) Sync() error {
 	f.syncing.Lock()
 	defer f.syncing.Unlock()
@@ -125,7 +127,8 @@ func (f *handle) Sync() error {
 	return f.syncError
 }
 
-// acquire opens a file for reading and writing, or shares it. release must follow.
+// acquire returns a shared handle for an existing file, opening it for reading and writing if necessary. The caller
+// must call release.
 func (h *handles) acquire(name string) (*handle, error) {
 	shared, discards, err := h.share(name)
 	if shared != nil || err != nil {
@@ -138,8 +141,8 @@ func (h *handles) acquire(name string) (*handle, error) {
 	return h.add(name, file, false, discards), nil
 }
 
-// create makes an empty file, replacing what a crash may have left. A reader
-// may still hold an older file of this name.
+// create creates an empty file, replacing any that a crash may have left, and returns an acquired handle. A reader may
+// still hold an older file of this name.
 func (h *handles) create(name string) (*handle, error) {
 	file, err := h.fs.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, filePerm)
 	if err != nil {
@@ -148,7 +151,8 @@ func (h *handles) create(name string) (*handle, error) {
 	return h.add(name, file, true, 0), nil
 }
 
-// share returns the file if it is open, and otherwise the number of discards so far.
+// share acquires and returns the handle of a file that is already open. If the file is not open, it returns nil and the
+// number of completed discards, which the caller passes to add.
 func (h *handles) share(name string) (shared *handle, discards uint64, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -164,9 +168,10 @@ func (h *handles) share(name string) (shared *handle, discards uint64, err error
 	return shared, 0, nil
 }
 
-// add publishes an opened file. If another goroutine has opened the same file meanwhile, and
-// replace is false, that goroutine's file is shared. A file that may have been removed while it
-// was opened is not published: it would keep its space, and hide a new file of the same name.
+// add registers a newly opened file and returns an acquired handle. If another goroutine has opened the same file in
+// the meantime and replace is false, add closes file and shares the existing handle. A file that may have been removed
+// while it was being opened (the count of discards has changed) is not registered: it would keep its disk space, and
+// hide a new file of the same name.
 func (h *handles) add(name string, file vfs.File, replace bool, discards uint64) *handle {
 	h.mu.Lock()
 	var surplus []vfs.File
@@ -197,7 +202,8 @@ func (h *handles) add(name string, file vfs.File, replace bool, discards uint64)
 	return shared
 }
 
-// evictLocked takes the files out that are longest unused, down to the bound.
+// evictLocked unregisters the least recently used idle files until at most maxOpenSealed remain, and returns them for
+// the caller to close.
 func (h *handles) evictLocked() (out []vfs.File) {
 	for {
 		var oldest *handle
@@ -219,7 +225,7 @@ func (h *handles) evictLocked() (out []vfs.File) {
 	}
 }
 
-// release ends a use.
+// release drops one reference to f. Releasing the last reference to a discarded file closes it and completes a deferred removal.
 func (h *handles) release(f *handle) {
 	h.mu.Lock()
 	f.users--
@@ -237,8 +243,8 @@ func (h *handles) release(f *handle) {
 	}
 }
 
-// discard removes a file now, or where an open file cannot be removed, when
-// its last user is done. A missing file is no error.
+// discard deletes a file immediately or, on systems that cannot delete an open file, when its last user releases it. A
+// missing file is not an error.
 func (h *handles) discard(name string) error {
 	defer h.endDiscard()
 	h.mu.Lock()

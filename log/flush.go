@@ -11,22 +11,21 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// flushed is how far the log is known to be on the disk. Recovery need not
-// check what lies below, and a start after a failed sync need not write it again.
-// A file with the same content is written after each flush, without a sync: an older one only
-// makes recovery do more.
+// flushed records how much of the log is known to be on disk. Recovery need not check data below that point, and a
+// start after a failed sync need not rewrite it. It is written to a file after each flush, without a sync: a stale file
+// only makes recovery do more work.
 type flushed struct {
-	base     int64 // of a segment: all before it is on the disk
-	position int64 // and so are its batches up to here
-	rows     int64 // and so many of its rows, with their payloads
-	rowsAt   int64 // what position was when rows were last synced; it is not in the file
+	base     int64 // base offset of a segment; all earlier segments are on disk
+	position int64 // that segment's batches are on disk up to this position
+	rows     int64 // this many of its rows are on disk, with their payloads
+	rowsAt   int64 // position at the last sync of the rows; not stored in the file
 }
 
 const (
 	flushMagic = "olf2"
 	flushSize  = 32
-	// syncRowsEvery is after how many bytes of batches their rows are synced, too. A
-	// start after a kill makes the rows behind that again.
+	// syncRowsEvery is the number of bytes of batches after which their rows are synced too. A start after a kill rebuilds
+	// the later rows.
 	syncRowsEvery = 1 << 20
 )
 
@@ -42,7 +41,8 @@ func (f flushed) encode() []byte {
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
-// decodeFlushed reads the file; one that is missing or torn says nothing is flushed.
+// decodeFlushed parses the flushed file. If it is missing or torn, the result is the zero value, which means that
+// nothing is flushed.
 func decodeFlushed(b []byte) flushed {
 	if len(b) != flushSize || string(b[:4]) != flushMagic || checksum(b[:flushSize-4]) != binary.BigEndian.Uint32(b[flushSize-4:]) {
 		return flushed{}
@@ -53,12 +53,12 @@ func decodeFlushed(b []byte) flushed {
 	return f
 }
 
-// Sync puts everything that was appended on the disk. That takes one fdatasync of the active
-// segment, unless segments were sealed or a term began meanwhile. Rows of batches are not
-// synced, since recovery makes them from the batches.
+// Sync makes all appended entries durable. That takes one fdatasync of the active segment, unless segments were sealed
+// or a term began since the last sync. Rows of batches need not be synced, because recovery rebuilds them from the
+// batches.
 //
-// Errors: those of the file system; after one the log takes no more writes,
-// as a second sync could answer for bytes that are gone.
+// Errors: file system errors. After an error the log accepts no more writes, because a second sync could report success
+// for bytes that are lost.
 func (l *Log) Sync() error {
 	if err := l.checkUsable(); err != nil {
 		return err
@@ -66,9 +66,9 @@ func (l *Log) Sync() error {
 	return l.flush(true)
 }
 
-// flush syncs sealed segments and, if wanted, the active one.
+// flush syncs the sealed segments and, if active is true, the active segment. An error stops the log.
 func (l *Log) flush(active bool) error {
-	return l.whileSyncer(func() error {
+	return l.withSyncLock(func() error {
 		if err := l.checkUsable(); err != nil {
 			return err
 		}
@@ -76,16 +76,16 @@ func (l *Log) flush(active bool) error {
 	})
 }
 
-// whileSyncer runs change while no flush does. An error stops the log before the next
-// flush gets its turn: that one must not record as flushed what change failed to sync, or
-// has removed.
-func (l *Log) whileSyncer(change func() error) error {
+// withSyncLock runs change while holding l.syncer, which excludes flushes. An error stops the log before the lock is
+// released: the next flush must not record as flushed any data that change failed to sync or has removed.
+func (l *Log) withSyncLock(change func() error) error {
 	l.syncer.Lock()
 	defer l.syncer.Unlock()
 	return l.stopWrites(change())
 }
 
-// flushUnsynced syncs what waits for a flush. The caller holds syncer.
+// flushUnsynced syncs the unsynced sealed segments, the directory if necessary and, if active is true, the active
+// segment. It then updates the flushed file. The caller must hold l.syncer.
 func (l *Log) flushUnsynced(active bool) error {
 	l.mu.Lock()
 	work := l.unsynced
@@ -111,7 +111,7 @@ func (l *Log) flushUnsynced(active bool) error {
 		next = flushed{base: v.active.base}
 	}
 	if active && (work.rows || v.active.size-next.rowsAt >= syncRowsEvery) {
-		syncs = append(syncs, func() error { return l.syncOthers(v) })
+		syncs = append(syncs, func() error { return l.syncRowsAndPayloads(v) })
 		next.rows, next.rowsAt = int64(v.active.rows), v.active.size
 	}
 	if active && next.position != v.active.size {
@@ -125,12 +125,12 @@ func (l *Log) flushUnsynced(active bool) error {
 	return l.writeFlushed()
 }
 
-// syncOthers syncs the active segment's rows and payloads.
-func (l *Log) syncOthers(v *view) error {
+// syncRowsAndPayloads syncs the rows and payloads of the active segment.
+func (l *Log) syncRowsAndPayloads(v *view) error {
 	return l.syncExisting([]string{v.active.files.payload, v.active.files.rows})
 }
 
-// syncExisting syncs those of the files that there are.
+// syncExisting syncs the named files, skipping any that do not exist.
 func (l *Log) syncExisting(names []string) error {
 	for _, name := range names {
 		if err := l.syncFile(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -149,21 +149,21 @@ func (l *Log) syncFile(name string) error {
 	return file.Sync()
 }
 
-// writeFlushed writes down how far the disk is.
+// writeFlushed writes l.f to the flushed file, followed by a mark if a sync has failed. It does not sync the file.
 func (l *Log) writeFlushed() error {
 	b := l.f.encode()
 	if l.syncFailed.Load() {
 		b = append(b, 1)
 	}
-	if err := l.writeNote(l.flushName(), b); err != nil {
+	if err := l.writeAdvisoryFile(l.flushName(), b); err != nil {
 		return fmt.Errorf("note what is flushed: %w", err)
 	}
 	return nil
 }
 
-// writeNote writes the beginning of a file that only saves work at the next start. It makes the
-// file if there is none, and syncs nothing.
-func (l *Log) writeNote(name string, b []byte) error {
+// writeAdvisoryFile writes b at the start of a file that only saves work at the next start. It creates the file if
+// necessary, and does not sync it.
+func (l *Log) writeAdvisoryFile(name string, b []byte) error {
 	file, err := l.handles.acquire(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		file, err = l.handles.create(name)
@@ -176,8 +176,8 @@ func (l *Log) writeNote(name string, b []byte) error {
 	return err
 }
 
-// lowerFlushed records durably that nothing from (base, position) and from a row on is
-// flushed, before it is truncated and written again. The caller holds syncer.
+// lowerFlushed durably lowers the flushed point to at most the given position and row count in the segment at base.
+// Call it before the later data is truncated and rewritten. The caller must hold l.syncer.
 func (l *Log) lowerFlushed(base, position, rows int64) error {
 	if l.f.base < base || l.f.base == base && l.f.position <= position && l.f.rows <= rows {
 		return nil
@@ -194,7 +194,7 @@ func (l *Log) lowerFlushed(base, position, rows int64) error {
 	return l.syncFile(l.flushName())
 }
 
-// writeEpochs replaces the leader-epoch checkpoint, in Kafka's own text form.
+// writeEpochs replaces the leader epoch checkpoint file, in Kafka's text format.
 func (l *Log) writeEpochs() error {
 	l.mu.Lock()
 	list := l.state.epochs
@@ -202,10 +202,9 @@ func (l *Log) writeEpochs() error {
 	return replaceFile(l.fs, filepath.Join(l.dir, epochFile), list.encode())
 }
 
-// flushSealedSegments is the background task that follows a roll; a failure
-// stops the log.
+// flushSealedSegments syncs the sealed segments. It runs in the background after a roll; a failure stops the log.
 func (l *Log) flushSealedSegments() {
 	if err := l.flush(false); err != nil {
-		_ = l.stopWrites(err) // logged there; the next append reports it
+		_ = l.stopWrites(err) // stopWrites logs the error; the next append returns it
 	}
 }

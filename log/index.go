@@ -16,10 +16,10 @@ const (
 	timeEntrySize  = 12
 )
 
-// indexEntry says that the batch whose last offset is base + offset lies at position.
+// An indexEntry maps an offset to a file position: the batch whose last offset is the segment's base + offset starts at position.
 type indexEntry struct{ offset, position int32 }
 
-// timeEntry says that no batch up to base + offset has a larger timestamp.
+// A timeEntry records the largest timestamp of the batches up to the segment's base + offset.
 type timeEntry struct {
 	timestamp int64 // ms
 	offset    int32
@@ -55,19 +55,20 @@ func decodeTimeEntry(b []byte) timeEntry {
 	return timeEntry{int64(binary.BigEndian.Uint64(b)), int32(binary.BigEndian.Uint32(b[8:]))}
 }
 
-// sparseIndex builds the two indexes of a segment batch by batch, as Kafka does:
-// an entry for the first batch after each interval of bytes.
+// sparseIndex builds the offset index and the time index of a segment batch by batch, as Kafka does: it adds an entry
+// for the first batch after each interval of bytes.
 type sparseIndex struct {
 	index        []indexEntry
 	times        []timeEntry
 	sinceEntry   int64
-	maxTimestamp int64 // -1: none
-	maxOffset    int64 // last offset of the batch that has it
+	maxTimestamp int64 // -1 if there is none
+	maxOffset    int64 // last offset of the batch with maxTimestamp
 }
 
 func newSparse() sparseIndex { return sparseIndex{maxTimestamp: -1, maxOffset: -1} }
 
-// add notes a batch of the segment that begins at base.
+// add updates the indexes with the next batch of the segment that begins at base. It adds entries if more than interval
+// bytes were written since the last ones.
 func (x *sparseIndex) add(base int64, r Row, interval int32) {
 	last := r.NextOffset() - 1
 	if r.MaxTimestamp > x.maxTimestamp {
@@ -75,26 +76,26 @@ func (x *sparseIndex) add(base int64, r Row, interval int32) {
 	}
 	if x.sinceEntry > int64(interval) {
 		x.index = append(x.index, indexEntry{int32(last - base), int32(r.Position)})
-		x.noteTime(base)
+		x.addTimeEntry(base)
 		x.sinceEntry = 0
 	}
 	x.sinceEntry += int64(r.Size)
 }
 
-// noteTime adds an entry for the largest timestamp so far, if it has risen.
-func (x *sparseIndex) noteTime(base int64) {
+// addTimeEntry adds a time index entry for the largest timestamp so far, if it has increased since the last entry.
+func (x *sparseIndex) addTimeEntry(base int64) {
 	if x.maxTimestamp >= 0 && (len(x.times) == 0 || x.times[len(x.times)-1].timestamp < x.maxTimestamp) {
 		x.times = append(x.times, timeEntry{x.maxTimestamp, int32(x.maxOffset - base)})
 	}
 }
 
-// full says whether an index file has reached its largest size.
+// full reports whether either index file has reached the maximum size maxBytes.
 func (x *sparseIndex) full(maxBytes int32) bool {
 	return (len(x.index)+1)*indexEntrySize > int(maxBytes) || (len(x.times)+2)*timeEntrySize > int(maxBytes)
 }
 
-// floorEntry is the entry of the newest indexed batch whose last offset is at
-// most relative; its offset is -1 if there is none.
+// floorEntry returns the last index entry whose offset is at most relative, an offset relative to the segment's base.
+// If there is none, the result has offset -1.
 func floorEntry(entries []indexEntry, relative int32) indexEntry {
 	n, _ := slices.BinarySearchFunc(entries, relative, func(e indexEntry, want int32) int {
 		if e.offset <= want {
@@ -108,7 +109,8 @@ func floorEntry(entries []indexEntry, relative int32) indexEntry {
 	return entries[n-1]
 }
 
-// floorEntryFile is floorEntry over an index file.
+// floorEntryFile searches an offset index file for the last entry whose offset is at most relative. If there is none,
+// the result has offset -1. scratch is a read buffer.
 func floorEntryFile(file vfs.File, scratch []byte, relative int32) (indexEntry, error) {
 	found := indexEntry{offset: -1}
 	err := searchFile(file, scratch, indexEntrySize, func(b []byte) bool {
@@ -122,8 +124,9 @@ func floorEntryFile(file vfs.File, scratch []byte, relative int32) (indexEntry, 
 	return found, err
 }
 
-// searchFile looks for the last entry of a file that is below a limit, as the leading ones are. The last
-// call of below that returns true is for that entry.
+// searchFile does a binary search over a file of fixed-size entries for the last entry for which below returns true.
+// below must be true for a prefix of the entries. The caller captures the result in below: the last call that returns
+// true is for that entry.
 func searchFile(file vfs.File, scratch []byte, entrySize int64, below func([]byte) bool) error {
 	size, err := file.Size()
 	sort.Search(int(size/entrySize), func(n int) bool {

@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// removeLeftovers removes files that the meta file does not count as part of the log, and
-// lists the base offsets of the Raft part's segments. If the last process was killed, the
-// present meta file may not be synced yet. It is synced first: a power failure would bring
-// back the older one, which counts the removed files.
+// removeLeftovers removes the files that, according to the meta file m, are not part of the log, and returns the sorted
+// base offsets of the Raft part's segments. If the previous process was killed, the current meta file may not be synced
+// yet. It is synced first, because a power failure would otherwise restore the older one, which still refers to the
+// removed files.
 func (l *Log) removeLeftovers(m meta) (bases []int64, err error) {
 	entries, err := l.fs.ReadDir(l.dir)
 	if err != nil {
@@ -40,10 +40,11 @@ func (l *Log) removeLeftovers(m meta) (bases []int64, err error) {
 	if !removed {
 		return bases, nil
 	}
-	return bases, l.fs.SyncDir(l.dir) // or a later crash brings them back
+	return bases, l.fs.SyncDir(l.dir) // otherwise a later crash could restore them
 }
 
-// isLeftover says whether a file is left over from something unfinished or removed.
+// isLeftover reports whether the named file is left over from an unfinished operation or a removed segment. bases are
+// the base offsets of the live segments.
 func (l *Log) isLeftover(m meta, bases []int64, name string) bool {
 	if strings.HasSuffix(name, tempSuffix) || name == installDir {
 		return true

@@ -15,17 +15,16 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// meta is the content of the meta file. Only this file says where the Raft part begins and
-// which files belong to the clean prefix. It is replaced by one rename, so a change of it
-// happens as a whole or not at all.
+// meta is the content of the meta file, which alone determines where the Raft part begins and which files belong to the
+// clean prefix. The file is replaced by one rename, so changes are atomic.
 type meta struct {
 	boundary   Boundary
 	start      int64
-	generation uint32 // of the clean prefix's directory, 0: no clean prefix
+	generation uint32 // of the clean prefix's directory; 0 if there is no clean prefix
 	clean      []cleanFile
-	epochs     epochs // up to the boundary; those behind it follow from rows
-	// install, if present, is a snapshot that is not taken over yet. All segments that are
-	// found then belong to the log that it replaces.
+	epochs     epochs // up to the boundary; later ones are derived from the rows
+	// install, if not nil, is a snapshot whose installation is unfinished. Any segments on disk then belong to the log
+	// that it replaces.
 	install *pendingInstall
 }
 
@@ -34,7 +33,7 @@ type pendingInstall struct {
 	epochs    epochs
 }
 
-// cleanFile is a segment of the clean prefix.
+// cleanFile describes a segment of the clean prefix.
 type cleanFile struct{ base, next, size, maxTimestamp, maxOffset int64 }
 
 const (
@@ -71,7 +70,7 @@ func (m meta) encode() []byte {
 	return be.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
-// decodeMeta reads a meta file.
+// decodeMeta parses the contents of a meta file.
 //
 // Errors: ErrNewerFormat, ErrCorrupt.
 func decodeMeta(b []byte) (m meta, err error) {
@@ -107,18 +106,19 @@ func decodeMeta(b []byte) (m meta, err error) {
 	return m, nil
 }
 
-// A decoder reads big-endian values. Once something was missing, everything that it returns is zero.
+// A decoder reads big-endian values. After a read beyond the end of the input, all reads return zero.
 type decoder struct{ kbin.Reader }
 
 func newDecoder(b []byte) decoder { return decoder{kbin.Reader{Src: b}} }
 
-// fail refuses what was read.
+// fail marks the input as invalid, so that Ok returns false.
 func (d *decoder) fail() { d.Span(-1) }
 
 func (d *decoder) byte() byte     { return byte(d.Int8()) }
 func (d *decoder) uint64() uint64 { return uint64(d.Int64()) }
 
-// count reads a number of elements, each of at least size bytes.
+// count reads the length of a list whose elements take at least size bytes each. If the remaining input cannot hold
+// that many, it fails the decoder and returns 0.
 func (d *decoder) count(size int) int {
 	n := int(d.Int32())
 	if n < 0 || n > len(d.Src)/size {
@@ -128,11 +128,11 @@ func (d *decoder) count(size int) int {
 	return n
 }
 
-// bytes reads a length and so many bytes, copied; nil for none.
+// bytes reads a length-prefixed byte string and returns a copy, or nil if it is empty.
 func (d *decoder) bytes() []byte { return append([]byte(nil), d.Span(d.count(1))...) }
 
-// replaceFile writes and syncs a file with the content b. After a crash, the file has either the
-// older content or b.
+// replaceFile atomically replaces the named file with the content b and syncs it. After a crash, the file has either
+// the old content or b.
 func replaceFile(fsys vfs.FS, name string, b []byte) error {
 	if err := writeFile(fsys, name+tempSuffix, b, true); err != nil {
 		return err
@@ -143,8 +143,8 @@ func replaceFile(fsys vfs.FS, name string, b []byte) error {
 	return fsys.SyncDir(filepath.Dir(name))
 }
 
-// writeFile creates a file with the content b. With sync it syncs the bytes, but not the name of
-// the file. After an error it removes the file, which would take room on a full disk.
+// writeFile creates a file with the content b. If sync is true, it syncs the content, but not the directory. After an
+// error it removes the file, which would waste space on a full disk.
 func writeFile(fsys vfs.FS, name string, b []byte, sync bool) error {
 	f, err := fsys.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, filePerm)
 	if err != nil {
@@ -159,7 +159,7 @@ func writeFile(fsys vfs.FS, name string, b []byte, sync bool) error {
 	return nil
 }
 
-// removeFile removes a file, if it is there.
+// removeFile removes a file. A missing file is not an error.
 func removeFile(fsys vfs.FS, name string) error {
 	if err := fsys.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -167,13 +167,13 @@ func removeFile(fsys vfs.FS, name string) error {
 	return nil
 }
 
-// readFile reads a whole file; a missing one is empty, with found false.
+// readFile reads a whole file. For a missing file, found is false and there is no error.
 func readFile(fsys vfs.FS, name string) (b []byte, found bool, err error) {
 	return readHead(fsys, name, math.MaxInt64)
 }
 
-// readHead reads the first most bytes of a file, or all of a shorter one.
-func readHead(fsys vfs.FS, name string, most int64) (b []byte, found bool, err error) {
+// readHead reads up to limit bytes from the start of a file. For a missing file, found is false and there is no error.
+func readHead(fsys vfs.FS, name string, limit int64) (b []byte, found bool, err error) {
 	f, err := fsys.OpenFile(name, os.O_RDONLY, 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, false, nil
@@ -186,7 +186,7 @@ func readHead(fsys vfs.FS, name string, most int64) (b []byte, found bool, err e
 	if err != nil {
 		return nil, false, err
 	}
-	b = make([]byte, min(size, most))
+	b = make([]byte, min(size, limit))
 	if n, err := f.ReadAt(b, 0); n < len(b) {
 		return nil, false, fmt.Errorf("read %s: %w", name, err)
 	}

@@ -13,42 +13,41 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// windowSize is how many batches of a producer are remembered to recognise a
-// resend: a client keeps at most five in flight. Source: KIP-98.
+// windowSize is the number of batches per producer that are remembered to detect duplicates. A client has at most five
+// in flight. Source: KIP-98.
 const windowSize = 5
 
-// noEpoch and noOffset mark what a producer does not have yet.
+// noEpoch and noOffset are sentinels for an epoch or an offset that a producer does not have yet.
 const (
 	noEpoch  int16 = -1
 	noOffset int64 = -1
 )
 
-// ProduceInfo is what a request says about a batch and the batch does not.
+// ProduceInfo holds the properties of a produce request that are needed to check a batch and are not in the batch itself.
 type ProduceInfo struct {
 	// Coordinator marks a batch that a coordinator wrote for a client: it has a
 	// producer epoch but no sequence.
 	Coordinator bool
 	// TV2 marks a transactional batch of Produce 12 or newer (KIP-890).
 	TV2 bool
-	// LowestSequence is the lowest first sequence of the requests that started a
-	// pending verification, -1 when none is pending (KAFKA-14884).
-	// The zero value with Verifying unset is ignored.
+	// Verifying is set while a transaction verification is pending. LowestSequence is then the lowest first sequence of
+	// the requests that started it (KAFKA-14884); otherwise it is ignored.
 	Verifying      bool
 	LowestSequence int32
 }
 
-// A CheckResult says what to do with a batch that was not refused.
+// A CheckResult describes how to handle a batch that passed the check.
 type CheckResult struct {
-	// Duplicate: store nothing. Answer with the original's offsets, once the original
-	// satisfies this request's acks.
+	// Duplicate means that the batch must not be stored. The response carries the offsets of the original, once the
+	// original satisfies this request's acks.
 	Duplicate  bool
 	Pending    bool // the original is in this round and not stored yet
 	BaseOffset int64
 	LastOffset int64
-	AppendTime int64 // milliseconds; the original's maximum timestamp
+	AppendTime int64 // the original's maximum timestamp, in ms
 }
 
-// A Marker is what a transaction coordinator asks a partition to write.
+// A Marker is a transaction coordinator's request to end a producer's transaction in a partition.
 type Marker struct {
 	ProducerID       int64
 	Epoch            int16
@@ -57,32 +56,31 @@ type Marker struct {
 	TV2              bool // the transaction runs under transaction.version 2
 }
 
-// A ProducerState describes a producer to people: DescribeProducers and pages.
+// A ProducerState describes a producer for DescribeProducers and the console.
 type ProducerState struct {
 	ProducerID       int64
 	Epoch            int16
-	LastSequence     int32 // -1: none
-	LastTimestamp    int64 // milliseconds, -1: none
-	CoordinatorEpoch int32 // -1: no marker yet
-	TxnFirstOffset   int64 // -1: no open transaction
+	LastSequence     int32 // -1 if there is none
+	LastTimestamp    int64 // in ms; -1 if there is none
+	CoordinatorEpoch int32 // -1 before the first marker
+	TxnFirstOffset   int64 // -1 if no transaction is open
 }
 
-// batchRange is what is remembered of an accepted batch.
+// batchRange holds the sequence numbers and offsets of an accepted batch.
 type batchRange struct {
 	firstSequence, lastSequence int32
 	firstOffset, lastOffset     int64
 	timestamp                   int64 // the batch's maximum timestamp, ms
 }
 
-// A producer is the state of one producer id on one partition. It is a value:
-// a copy may be tried out and thrown away.
+// A producer is the state of one producer id on one partition. It is a value, so a copy can be changed tentatively and discarded.
 type producer struct {
 	id               int64
-	epoch            int16 // noEpoch: nothing known
-	coordinatorEpoch int32 // of the last marker, -1: none
-	txnFirstOffset   int64 // noOffset: no open transaction
+	epoch            int16 // noEpoch if the producer is unknown
+	coordinatorEpoch int32 // of the last marker; -1 if there is none
+	txnFirstOffset   int64 // noOffset if no transaction is open
 	lastTimestamp    int64 // ms, of the last batch or marker
-	count            int   // batches in window, oldest first
+	count            int   // number of batches in window, which is ordered oldest first
 	window           [windowSize]batchRange
 	lastAppend       time.Time // when it last appended here, by this replica's clock; never compared between replicas
 }
@@ -91,7 +89,7 @@ func newProducer(id int64) producer {
 	return producer{id: id, epoch: noEpoch, coordinatorEpoch: -1, txnFirstOffset: noOffset, lastTimestamp: -1}
 }
 
-// lastSequence is the newest sequence number, -1 when no batch is known.
+// lastSequence returns the sequence number of the producer's last record, or -1 if no batch is known.
 func (p *producer) lastSequence() int32 {
 	if p.count == 0 {
 		return -1
@@ -99,8 +97,7 @@ func (p *producer) lastSequence() int32 {
 	return p.window[p.count-1].lastSequence
 }
 
-// A BatchMetadata describes one of a producer's last batches, by which a duplicate is
-// recognised (BatchMetadata in Kafka).
+// A BatchMetadata describes one of a producer's most recent batches, which are used to detect duplicates (BatchMetadata in Kafka).
 type BatchMetadata struct {
 	Sequence, LastSequence int32
 	BaseOffset             int64
@@ -114,7 +111,8 @@ func (p *producer) batchMetadata() []BatchMetadata {
 	return list
 }
 
-// check decides what a client's batch means for this producer. It changes nothing.
+// check validates the epoch, the sequence number and the transactional flag of a client's batch against the producer's
+// state, and detects duplicates. It does not modify p.
 //
 // Errors: InvalidProducerEpoch, OutOfOrderSequenceNumber, InvalidTxnState. Source: KIP-98,
 // KIP-890, org.apache.kafka.storage.internals.log.ProducerAppendInfo.
@@ -141,16 +139,17 @@ func (p *producer) check(b record.Batch, info ProduceInfo) (CheckResult, error) 
 	return CheckResult{}, nil
 }
 
-// OutOfOrder refuses a batch whose first sequence does not follow the producer's last one. It wraps
+// OutOfOrder is the error for a batch whose first sequence number does not follow the producer's last one. It wraps
 // OUT_OF_ORDER_SEQUENCE_NUMBER.
 type OutOfOrder struct {
 	error
-	Want int32 // the sequence that should have come
+	Want int32 // the expected sequence number
 }
 
 func (e *OutOfOrder) Unwrap() error { return e.error }
 
-// checkSequence refuses a first sequence that does not follow.
+// checkSequence returns an *OutOfOrder error if the producer's next batch in the given epoch may not start at the
+// sequence number first.
 func (p *producer) checkSequence(epoch int16, first int32, info ProduceInfo) error {
 	refuse := func(next int32, why string) error {
 		return &OutOfOrder{
@@ -165,7 +164,7 @@ func (p *producer) checkSequence(epoch int16, first int32, info ProduceInfo) err
 	case info.Verifying && first > info.LowestSequence:
 		return refuse(info.LowestSequence, "; that batch is still being verified")
 	case p.epoch == noEpoch:
-		return nil // unknown here, perhaps deleted by retention: any sequence begins (KIP-360)
+		return nil // unknown producer, perhaps deleted by retention; any sequence is accepted (KIP-360)
 	case epoch != p.epoch && first != 0:
 		return refuse(0, "; a new epoch starts at 0")
 	case epoch != p.epoch:
@@ -181,7 +180,8 @@ func (p *producer) checkSequence(epoch int16, first int32, info ProduceInfo) err
 	return nil
 }
 
-// describeGap describes what lies between a first sequence and the one that should follow.
+// describeGap returns text for an error message that explains how a batch's first sequence number differs from the
+// expected one, next: records are missing, overlap stored ones, or are too old.
 func (p *producer) describeGap(first, next int32) string {
 	if p.count == 0 {
 		return fmt.Sprintf("missing: %s; the partition has no batch of this epoch", span(next, sequenceDistance(1, first)))
@@ -200,7 +200,7 @@ func (p *producer) describeGap(first, next int32) string {
 	}
 }
 
-// span is "7" or "7 to 9".
+// span formats a range of sequence numbers as "7 to 9", or as "7" if first equals last.
 func span(first, last int32) string {
 	if first == last {
 		return strconv.Itoa(int(first))
@@ -208,10 +208,10 @@ func span(first, last int32) string {
 	return fmt.Sprintf("%d to %d", first, last)
 }
 
-// sequenceDistance is how far a sequence number is behind another one, modulo 2^31.
+// sequenceDistance returns to - from, modulo 2^31, where sequence numbers wrap around.
 func sequenceDistance(from, to int32) int32 { return (to - from) & math.MaxInt32 }
 
-// find looks for a remembered batch of the same sequences.
+// find returns the batch in the producer's window with exactly these first and last sequence numbers, and whether there is one.
 func (p *producer) find(first, last int32) (batchRange, bool) {
 	for _, seen := range p.window[:p.count] {
 		if first >= 0 && seen.firstSequence == first && seen.lastSequence == last {
@@ -221,8 +221,8 @@ func (p *producer) find(first, last int32) (batchRange, bool) {
 	return batchRange{}, false
 }
 
-// apply records a stored batch or marker, keeping the newest five batches. It
-// says which transaction the row ended, if any.
+// apply updates the producer with a stored batch or marker, keeping the newest five batches. It returns the transaction
+// that the row ended, or nil.
 func (p *producer) apply(r Row) (ended *completedTxn) {
 	if r.ProducerEpoch > p.epoch {
 		p.epoch, p.count = r.ProducerEpoch, 0
@@ -249,11 +249,11 @@ func (p *producer) apply(r Row) (ended *completedTxn) {
 	return nil
 }
 
-// checkMarker checks a marker against the partition's state. needAppend false means that
-// it was written before.
+// checkMarker validates the epochs of a transaction marker against the producer's state. needAppend is false if the
+// marker was already written.
 //
-// With TV1 all transactions of a producer have the same epoch, so a marker is a repeat
-// only if no transaction is open. With TV2 each transaction has its own epoch.
+// With TV1 all transactions of a producer have the same epoch, so a marker is a duplicate only if no transaction is
+// open. With TV2 each transaction has its own epoch.
 //
 // Errors: TransactionCoordinatorFenced, InvalidProducerEpoch. Source: KIP-890.
 func (p *producer) checkMarker(m Marker) (needAppend bool, err error) {
@@ -284,13 +284,12 @@ type completedTxn struct {
 	commit                    bool
 }
 
-// openTxn names an open transaction by where it began.
+// openTxn identifies an open transaction by its first offset and its producer.
 type openTxn struct{ firstOffset, producerID int64 }
 
-// producers is the producer state of one partition: a function of the rows
-// stored so far, but for touched.
+// producers is the producer state of one partition. Except for producer.lastAppend, it is a function of the rows stored so far.
 //
-// It holds no lock; the log guards it.
+// It has no lock of its own; Log.mu guards it.
 type producers struct {
 	byID map[int64]producer
 	// open is sorted by first offset.
@@ -302,7 +301,7 @@ type producers struct {
 
 func newProducers() *producers { return &producers{byID: make(map[int64]producer)} }
 
-// get returns a copy of the state of a producer, empty if unknown.
+// get returns a copy of a producer's state, or the initial state if the producer is unknown.
 func (s *producers) get(id int64) producer {
 	if p, ok := s.byID[id]; ok {
 		return p
@@ -310,8 +309,8 @@ func (s *producers) get(id int64) producer {
 	return newProducer(id)
 }
 
-// apply installs one stored row, in log order. It returns the aborted
-// transaction that the row closed, if any.
+// apply updates the producer state with one stored row; rows must be applied in log order. If the row aborts a
+// transaction, apply returns that transaction and true.
 func (s *producers) apply(r Row, now time.Time) (AbortedTxn, bool) {
 	if r.Kind != KindBatch || r.ProducerID < 0 {
 		return AbortedTxn{}, false
@@ -339,13 +338,12 @@ func (s *producers) apply(r Row, now time.Time) (AbortedTxn, bool) {
 	return AbortedTxn{ended.producerID, ended.firstOffset, ended.markerOffset, stable}, true
 }
 
-// keepCompleted is how many transactions below the high watermark are kept
-// before they are dropped together.
+// keepCompleted is the number of completed transactions below the high watermark that accumulate before they are dropped together.
 const keepCompleted = 1024
 
-// lastStableOffset is the first offset of the oldest transaction that is open, or that
-// ended with a marker at or above hw; at most hw. Now and then it forgets transactions
-// whose marker is below hw: what is committed is never truncated.
+// lastStableOffset returns the first offset of the oldest transaction that is open, or whose marker is at or above the
+// high watermark hw. The result is at most hw. It periodically drops transactions whose marker is below hw, which is
+// safe because committed entries are never truncated.
 func (s *producers) lastStableOffset(hw int64) int64 {
 	done, _ := slices.BinarySearchFunc(s.completed, hw, func(c completedTxn, hw int64) int { return cmp.Compare(c.markerOffset, hw) })
 	if done >= keepCompleted {
@@ -362,8 +360,8 @@ func (s *producers) lastStableOffset(hw int64) int64 {
 	return stable
 }
 
-// expire drops producers that were not seen since the given time. Open transactions never
-// expire.
+// expire removes the producers whose last append was before the given time, and returns their number. Producers with an
+// open transaction never expire.
 func (s *producers) expire(before time.Time) (dropped int) {
 	for id, p := range s.byID {
 		if p.txnFirstOffset == noOffset && p.lastAppend.Before(before) {
@@ -374,7 +372,7 @@ func (s *producers) expire(before time.Time) (dropped int) {
 	return dropped
 }
 
-// passTime has the last append of every producer be so much longer ago.
+// passTime moves every producer's time of last append back by d, as if that much time had passed.
 func (s *producers) passTime(d time.Duration) {
 	if d == 0 {
 		return
@@ -385,7 +383,7 @@ func (s *producers) passTime(d time.Duration) {
 	}
 }
 
-// describe lists the producers by id.
+// describe returns the state of all producers, sorted by id.
 func (s *producers) describe() []ProducerState {
 	list := make([]ProducerState, 0, len(s.byID))
 	for _, p := range s.byID {

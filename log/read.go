@@ -12,16 +12,15 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// readTries is how often a read starts over when files vanish under it.
+// readTries is the maximum number of attempts of a read whose files are removed concurrently.
 const readTries = 4
 
-// Read appends whole stored batches to dst: the one that holds offset from and
-// those after it, all below upTo, at most maxBytes of them. With minOne the
-// first comes whole even if it is larger. dst grows if its free room is less.
-// It decodes nothing, and waits for a writer only if that has removed its files.
+// Read appends complete stored batches to dst and returns the extended slice. It starts with the batch that contains
+// offset from, and returns only batches below upTo, at most maxBytes in total. If minOne is true, the first batch is
+// returned even if it is larger. dst grows if its capacity is too small. Read does not decode records, and waits for a
+// writer only if that writer has removed its files.
 //
-// Errors: ErrOutOfRange below the log start or above the log end, ErrCorrupt,
-// those of the file system.
+// Errors: ErrOutOfRange if from is below the log start or above the log end, ErrCorrupt, file system errors.
 func (l *Log) Read(dst []byte, from, upTo int64, maxBytes int, minOne bool) (read []byte, err error) {
 	err = l.retryRead(func() error {
 		read, err = l.read(l.view.Load(), dst, from, upTo, maxBytes, minOne)
@@ -30,8 +29,8 @@ func (l *Log) Read(dst []byte, from, upTo int64, maxBytes int, minOne bool) (rea
 	return read, err
 }
 
-// vanished says whether an error may come from reading a picture of the log
-// that a deletion, compaction or truncation has made old.
+// vanished reports whether err indicates missing, closed, short or corrupt files, as a read gets from a view that a
+// deletion, compaction or truncation has made stale.
 func vanished(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrClosed) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, ErrCorrupt)
 }
@@ -67,8 +66,8 @@ func (l *Log) read(v *view, dst []byte, from, upTo int64, maxBytes int, minOne b
 	return dst, nil
 }
 
-// readSegment appends the batches of one segment. It returns the offset to go
-// on with, and whether to go on in the next segment.
+// readSegment appends complete batches of s in the offsets [from, upTo) to *dst, at most maxBytes unless minOne
+// requires a larger first batch. It returns the next offset to read, and whether it reached the end of the segment.
 func (l *Log) readSegment(
 	v *view, s *segment, dst *[]byte, from, upTo int64, maxBytes int, minOne bool,
 ) (next int64, more bool, err error) {
@@ -77,8 +76,8 @@ func (l *Log) readSegment(
 		return 0, false, err
 	}
 	defer l.handles.release(file)
-	chain, position, err := l.validateFrom(v, s, file, from)
-	defer l.releaseValidator(&chain)
+	validator, position, err := l.validateFrom(v, s, file, from)
+	defer l.releaseValidator(&validator)
 	if err != nil {
 		return 0, false, err
 	}
@@ -104,7 +103,7 @@ func (l *Log) readSegment(
 		return 0, false, fmt.Errorf("%s at %d: %w", s.files.log, position, err)
 	}
 	*dst = (*dst)[:begin+got]
-	if err := chain.checkAll(position, (*dst)[begin:]); err != nil {
+	if err := validator.checkAll(position, (*dst)[begin:]); err != nil {
 		return 0, false, err
 	}
 	if got > 0 && position+int64(got) < s.size {
@@ -113,15 +112,15 @@ func (l *Log) readSegment(
 	return next, position+int64(got) >= s.size, nil
 }
 
-// batchSize returns the size of the first batch of a segment that reaches an offset, or 0 if there is none.
+// batchSize returns the size in bytes of the first batch of s whose last offset is at least from, or 0 if there is none.
 func (l *Log) batchSize(v *view, s *segment, from int64) (int, error) {
 	file, err := l.handles.acquire(s.files.log)
 	if err != nil {
 		return 0, err
 	}
 	defer l.handles.release(file)
-	chain, position, err := l.validateFrom(v, s, file, from)
-	defer l.releaseValidator(&chain)
+	validator, position, err := l.validateFrom(v, s, file, from)
+	defer l.releaseValidator(&validator)
 	if err != nil || position >= s.size {
 		return 0, err
 	}
@@ -132,7 +131,8 @@ func (l *Log) batchSize(v *view, s *segment, from int64) (int, error) {
 	return record.Batch(header).Size(), nil
 }
 
-// readFirst fetches the rest of a first batch that is larger than was asked for.
+// readFirst reads the rest of an oversized first batch, whose start is at (*dst)[begin:] and at position in the file.
+// It returns the batch's size and the offset after it, or 0 and from if the batch extends beyond upTo.
 func (l *Log) readFirst(s *segment, dst *[]byte, file io.ReaderAt, begin int, position, from, upTo int64) (got int, next int64, err error) {
 	header := record.Batch((*dst)[begin:])
 	size := int64(header.Size())
@@ -149,7 +149,7 @@ func (l *Log) readFirst(s *segment, dst *[]byte, file io.ReaderAt, begin int, po
 	return wholeBatches((*dst)[begin:], from, upTo, s.next)
 }
 
-// readMore reads n bytes behind dst.
+// readMore appends n bytes of file, starting at position, to *dst. A short read is an error.
 func readMore(dst *[]byte, file io.ReaderAt, position int64, n int) error {
 	begin := len(*dst)
 	*dst = slices.Grow(*dst, n)[:begin+n]
@@ -160,10 +160,9 @@ func readMore(dst *[]byte, file io.ReaderAt, position int64, n int) error {
 	return nil
 }
 
-// wholeBatches measures how many bytes of b are whole batches below upTo, of which the
-// first must reach from, and the offset after them; their segment ends at end. Every
-// checksum is compared, so damaged bytes are an error and never served. That costs about
-// 60 us a MiB.
+// wholeBatches returns the length of the prefix of b that consists of complete batches below the offset upTo, and the
+// offset after them. The first batch must end at or after from, and end is the end offset of their segment. It verifies
+// every checksum, so damaged bytes cause an error and are never served. That costs about 60 µs per MiB.
 func wholeBatches(b []byte, from, upTo, end int64) (got int, next int64, err error) {
 	next = from
 	for len(b)-got >= record.HeaderSize {
@@ -187,9 +186,9 @@ func wholeBatches(b []byte, from, upTo, end int64) (got int, next int64, err err
 
 var rowBuffers = sync.Pool{New: func() any { return new([rowSize]byte) }}
 
-// Row returns the row of an index.
+// Row returns the row (the metadata) of the entry at a Raft index.
 //
-// Errors: ErrNotFound at or below the boundary and above the end, ErrCorrupt.
+// Errors: ErrNotFound if index is at or below the boundary or above the last index, ErrCorrupt.
 func (l *Log) Row(index uint64) (Row, error) {
 	for try := 1; ; try++ {
 		s := l.view.Load().holder(index)
@@ -209,7 +208,8 @@ func (l *Log) Row(index uint64) (Row, error) {
 	}
 }
 
-// BytesFrom is how many bytes of batches lie from an index on, 0 when it has no row.
+// BytesFrom returns the size in bytes of the batches from a Raft index to the end of the log, or 0 if the log has no
+// row at that index.
 func (l *Log) BytesFrom(index uint64) int64 {
 	v := l.view.Load()
 	s := v.holder(index)
@@ -250,11 +250,10 @@ func (l *Log) readRow(s *segment, index uint64) (Row, error) {
 	return row, err
 }
 
-// Payload appends the bytes of a row to buf: the batch, or what another kind
-// carried. The row is looked up again after the bytes are read and their
-// checksum is compared, so bytes of a truncated entry are never returned.
+// Payload appends the data of an entry to buf: the batch or, for other kinds, the payload. It verifies the checksum and
+// looks the row up again after reading, so it never returns bytes of a truncated entry.
 //
-// Errors: ErrNotFound when the entry is gone, ErrCorrupt.
+// Errors: ErrNotFound if the entry was removed or replaced, ErrCorrupt.
 func (l *Log) Payload(row Row, buf []byte) ([]byte, error) {
 	s := l.view.Load().holder(row.Index)
 	if s == nil {
@@ -266,7 +265,7 @@ func (l *Log) Payload(row Row, buf []byte) ([]byte, error) {
 	begin := len(buf)
 	err := l.readPayload(s, row, &buf)
 	now, rowErr := l.Row(row.Index)
-	if rowErr != nil { // ErrNotFound, or an error of the disk
+	if rowErr != nil { // ErrNotFound or a disk error
 		return buf[:begin], rowErr
 	}
 	if now != row {
@@ -302,7 +301,8 @@ func (l *Log) readPayload(s *segment, row Row, buf *[]byte) error {
 	return nil
 }
 
-// checkBytes checks that bytes are those for which the row was written.
+// checkBytes verifies that b is the batch or payload that the row describes, by its checksum and, for a batch, its base
+// offset and leader epoch.
 //
 // Errors: ErrCorrupt.
 func (r Row) checkBytes(b []byte) error {

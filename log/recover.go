@@ -13,16 +13,15 @@ import (
 	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
-// formatText is the content of the format file, as older programs wrote it. A
-// program that finds another text refuses the directory. A missing file means this format.
+// formatText is the content of the format file, as older releases wrote it. A directory with any other text is
+// rejected. A missing file means this format.
 const formatText = "oncelog partition log 1\n"
 
-// Open opens or creates the log in dir. It reads the rows of the segments that
-// were not flushed for certain, as a rule only the active one, and ends the log
-// at the first row or batch that is not what was written; see docs/format/log.md.
+// Open opens or creates the log in dir. It checks the rows of the segments that are not known to be flushed, usually
+// only the active one, and truncates the log at the first row or batch that is missing or damaged; see
+// docs/format/log.md.
 //
-// Errors: ErrNewerFormat, ErrCorrupt when bytes are wrong that had been synced,
-// those of the file system.
+// Errors: ErrNewerFormat, ErrCorrupt if synced data is damaged, file system errors.
 func Open(dir string, cfg Config, opts Options) (*Log, error) {
 	opts.FS = cmp.Or(opts.FS, vfs.OS)
 	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
@@ -44,14 +43,14 @@ func Open(dir string, cfg Config, opts Options) (*Log, error) {
 	}
 	if err != nil {
 		l.tasks.Wait()
-		l.releaseWriting(&l.w)
+		l.releaseWriterState(&l.w)
 		return nil, errors.Join(fmt.Errorf("open log %s: %w", dir, err), l.handles.close())
 	}
 	return l, nil
 }
 
-// recover finds out what is there and publishes it. rewrite has it written again
-// first, as far as it is not known to be on the disk.
+// recover loads the log from its directory, creating that if necessary, repairs it after a crash, and publishes the
+// first view. If rewrite is true, it first rewrites all data that is not known to be on disk.
 func (l *Log) recover(rewrite bool) error {
 	l.fs = vfs.LastWithParent(l.fs, l.dir)
 	fresh, err := l.makeDirectory()
@@ -82,7 +81,8 @@ func (l *Log) recover(rewrite bool) error {
 	return l.readApplied()
 }
 
-// recoverFrom recovers what the meta file counts, and the segments behind it that begin at these offsets.
+// recoverFrom rebuilds the log's state from the meta file m and the segments of the Raft part, whose base offsets are
+// bases, and publishes the view.
 func (l *Log) recoverFrom(m meta, bases []int64) (err error) {
 	l.meta = m
 	boundary := m.boundary
@@ -96,8 +96,8 @@ func (l *Log) recoverFrom(m meta, bases []int64) (err error) {
 	return r.run(bases)
 }
 
-// makeDirectory makes the directory, if it is not there. It lasts once the first
-// of its files does: until then nothing in it was promised.
+// makeDirectory creates the log's directory if it does not exist, and reports whether it did so. The directory becomes
+// durable with the first sync of one of its files; nothing in it is acknowledged as durable before that.
 func (l *Log) makeDirectory() (fresh bool, err error) {
 	err = l.fs.Mkdir(l.dir, dirPerm)
 	switch {
@@ -109,8 +109,8 @@ func (l *Log) makeDirectory() (fresh bool, err error) {
 	return err == nil, err
 }
 
-// checkFormat refuses a directory of another format. A mark that is cut short is
-// an older program's, which did not sync it.
+// checkFormat returns ErrNewerFormat if the format file names another format. A missing or truncated file is accepted,
+// because older releases did not sync it.
 func (l *Log) checkFormat() error {
 	name := filepath.Join(l.dir, formatFile)
 	b, _, err := readFile(l.fs, name)
@@ -128,7 +128,8 @@ func firstLine(b []byte) string {
 	return line
 }
 
-// readMeta reads the meta file, and completes an installation that a crash interrupted.
+// readMeta reads the meta file, and completes a snapshot installation that a crash interrupted. It returns the zero
+// value if the file does not exist.
 func (l *Log) readMeta() (meta, error) {
 	b, found, err := readFile(l.fs, filepath.Join(l.dir, metaFile))
 	if err != nil || !found {
@@ -138,7 +139,7 @@ func (l *Log) readMeta() (meta, error) {
 	if err != nil || m.install == nil {
 		return m, err
 	}
-	if err := l.fs.SyncDir(l.dir); err != nil { // as in sweep
+	if err := l.fs.SyncDir(l.dir); err != nil { // for the same reason as in removeLeftovers
 		return m, err
 	}
 	return l.finishInstall(m)
@@ -146,9 +147,9 @@ func (l *Log) readMeta() (meta, error) {
 
 func cleanName(generation uint32) string { return fmt.Sprintf("%s%08d", cleanDir, generation) }
 
-// cleanSegments are the segments of the clean prefix, as the meta file lists them.
+// cleanSegments loads the segments of the clean prefix that m lists from their seal files.
 //
-// Errors: of a seal.
+// Errors: those of readSeal, ErrCorrupt if a seal does not match m.
 func (l *Log) cleanSegments(m meta) (list []*segment, err error) {
 	dir := filepath.Join(l.dir, cleanName(m.generation))
 	for _, c := range m.clean {
@@ -167,8 +168,7 @@ func (l *Log) cleanSegments(m meta) (list []*segment, err error) {
 	return list, nil
 }
 
-// A recovery walks the segments of the raft part in order; index, term and next
-// are those of the log up to where it is.
+// A recovery walks the segments of the Raft part in order. index, term and next describe the end of the log recovered so far.
 type recovery struct {
 	log         *Log
 	view        view
@@ -176,10 +176,10 @@ type recovery struct {
 	term        uint64
 	next        int64
 	state       state
-	fresh       bool // the directory was made just now
-	stateLoaded bool // state is in use: the current segment is not trusted
-	cut         bool // the log ended here: what follows is removed
-	mustSync    bool // a change of the members or the log start may not be synced: the process was killed
+	fresh       bool // the directory was just created
+	stateLoaded bool // state is loaded, because the current segment is not trusted
+	cut         bool // the log ends here; later segments are removed
+	mustSync    bool // the process was killed, and a change of the members or the log start may not be synced
 }
 
 func (r *recovery) run(bases []int64) error {
@@ -207,7 +207,7 @@ func (r *recovery) run(bases []int64) error {
 			}
 			break
 		}
-		end := int64(-1) // known where the segment was synced whole
+		end := int64(-1) // known only if the whole segment was synced
 		if base < l.f.base && !last {
 			end = bases[i+1]
 		}
@@ -218,7 +218,8 @@ func (r *recovery) run(bases []int64) error {
 	return r.finish()
 }
 
-// loadStateAt loads the state at the base of the first segment whose seal is not trusted.
+// loadStateAt loads the producer state and the leader epochs as of offset base, where the first segment without a
+// trusted seal begins. Later calls do nothing.
 func (r *recovery) loadStateAt(base int64) error {
 	if r.stateLoaded {
 		return nil
@@ -238,10 +239,10 @@ func (r *recovery) loadStateAt(base int64) error {
 	return nil
 }
 
-// trustSeal takes a flushed segment as its seal says. It returns false if the seal or a
-// file is damaged; the segment is then recovered from its rows.
+// trustSeal adds the flushed segment at base to the recovered log from its seal file, without scanning its rows. It
+// returns false if the seal or a file is damaged; the segment must then be recovered from its rows.
 //
-// Errors: ErrCorrupt, ErrNewerFormat, those of the file system.
+// Errors: ErrCorrupt, ErrNewerFormat, file system errors.
 func (r *recovery) trustSeal(base int64) (bool, error) {
 	l := r.log
 	if base != r.next {
@@ -269,10 +270,10 @@ func (r *recovery) trustSeal(base int64) (bool, error) {
 	return true, nil
 }
 
-// checkAgainstSeal compares the files of a sealed segment with its seal, as far as that is
-// cheap, and returns its last row.
+// checkAgainstSeal runs the cheap checks of a sealed segment against its seal (file sizes, transaction index, first and
+// last row), and returns its last row.
 //
-// Errors: ErrCorrupt, those of the file system.
+// Errors: ErrCorrupt, file system errors.
 func (l *Log) checkAgainstSeal(s *segment) (last Row, err error) {
 	sizes := map[string]int64{
 		s.files.log:   s.size,
@@ -304,7 +305,8 @@ func (l *Log) checkAgainstSeal(s *segment) (last Row, err error) {
 	return last, err
 }
 
-// finish makes sure that there is an active segment and publishes the log.
+// finish completes the recovery: it creates an active segment if there is none, publishes the view, and syncs or starts
+// to sync the data that requires it.
 func (r *recovery) finish() error {
 	l, v := r.log, &r.view
 	if !r.stateLoaded {
@@ -313,7 +315,7 @@ func (r *recovery) finish() error {
 		}
 	}
 	if v.active.files == nil || len(v.sealed) > 0 && v.sealed[len(v.sealed)-1].base == v.active.base {
-		l.releaseWriting(&l.w)
+		l.releaseWriterState(&l.w)
 		if !r.fresh {
 			if err := l.handles.discard(filesOf(l.dir, r.next).payload); err != nil {
 				return err
@@ -329,12 +331,12 @@ func (r *recovery) finish() error {
 		return fmt.Errorf("the log ends in segment %d, but %d was synced: %w", v.active.base, l.f.base, ErrCorrupt)
 	}
 	v.lastTerm = r.term
-	if v.start > 0 { // a crash may have come between the meta file and the next checkpoint
+	if v.start > 0 { // a crash may have occurred between writing the meta file and the next checkpoint
 		r.state.epochs = r.state.epochs.trim(v.start)
 	}
 	l.mu.Lock() // after ResetTo, readers are running
 	l.state, v.epochs = r.state, r.state.epochs
-	l.unsynced.directory, l.unsynced.rows = true, v.active.rows > 0 // by whom and whether synced is not known
+	l.unsynced.directory, l.unsynced.rows = true, v.active.rows > 0 // the previous process may not have synced them
 	l.view.Store(v)
 	l.mu.Unlock()
 	if r.mustSync {

@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// recoverSegment recovers one segment: its rows as far as they are valid, then batches
-// whose rows were lost, then nothing. end, if not negative, is the offset up to which it
-// was synced.
+// recoverSegment recovers the segment at base: it keeps the valid rows, rebuilds the lost rows of the batches that
+// follow, and truncates the rest. Unless last is true, it then seals the segment. end, if not negative, is the offset
+// up to which the segment was synced.
 func (r *recovery) recoverSegment(base int64, last bool, end int64) error {
 	l := r.log
 	s := emptySegment(l.dir, base)
@@ -22,13 +22,13 @@ func (r *recovery) recoverSegment(base int64, last bool, end int64) error {
 	if err != nil {
 		return err
 	}
-	l.releaseWriting(&l.w)
+	l.releaseWriterState(&l.w)
 	l.w = w
 	logSize, err := w.log.Size()
 	if err != nil {
 		return err
 	}
-	checked := int64(0) // batches below were synced
+	checked := int64(0) // batches below this position were synced
 	if base == l.f.base {
 		checked = l.f.position
 	}
@@ -63,9 +63,9 @@ func (r *recovery) recoverSegment(base int64, last bool, end int64) error {
 	return r.sealRecovered()
 }
 
-// openSegment opens the files of a segment for writing, making missing ones.
-func (l *Log) openSegment(files *segmentFiles) (w writing, err error) {
-	w = writing{began: time.Now(), jitter: rand.Float64(), firstTimestamp: -1}
+// openSegment opens the .log and .raft files of a segment for writing. It creates the .raft file if it is missing.
+func (l *Log) openSegment(files *segmentFiles) (w writerState, err error) {
+	w = writerState{created: time.Now(), jitter: rand.Float64(), firstTimestamp: -1}
 	if w.log, err = l.handles.acquire(files.log); err != nil {
 		return w, err
 	}
@@ -73,16 +73,16 @@ func (l *Log) openSegment(files *segmentFiles) (w writing, err error) {
 		w.rows, err = l.handles.create(files.rows)
 	}
 	if err != nil {
-		l.releaseWriting(&w)
+		l.releaseWriterState(&w)
 	}
 	return w, err
 }
 
-// recoverRows takes the rows of a segment in order, and stops at the first one that does
-// not continue the log or whose bytes are missing. Rows behind an unreadable one are
-// returned by index: what is rebuilt must agree with them.
+// recoverRows adds the rows of a segment to the recovered log in order, and stops at the first row that does not
+// continue the log or whose data is missing. Batches below the position checked were synced and are not verified. The
+// valid rows after an unreadable one are returned by index, because rebuilt rows must agree with them.
 //
-// Errors: ErrCorrupt when a row is unreadable that had been synced.
+// Errors: ErrCorrupt if a row that had been synced is unreadable.
 func (r *recovery) recoverRows(s *segment, scan *scanner, checked int64) (survivors map[uint64]Row, err error) {
 	size, err := r.log.w.rows.Size()
 	if err != nil {
@@ -108,17 +108,16 @@ func (r *recovery) recoverRows(s *segment, scan *scanner, checked int64) (surviv
 	return nil, nil
 }
 
-// survivors reads the rows behind an unreadable one, from a position of their file on.
+// survivors returns, by index, the valid rows that follow an unreadable row, starting at position at in the row file.
 //
-// Rows of some kinds are synced at once, with all rows before them, and no batch is written
-// before that. So if a batch's row follows such a row, the unreadable one was synced, too.
-// Without a later batch, the power may have failed during that sync: the disk may then hold
-// a newer row and lack an older one.
+// Rows of some kinds are synced immediately, together with all earlier rows, before any later batch is written. So if a
+// batch's row follows such a row, the unreadable row was synced too. Without a later batch, the power may have failed
+// during that sync, and the disk may then hold a newer row but lack an older one.
 //
-// Errors: ErrCorrupt when the unreadable row had been synced.
+// Errors: ErrCorrupt if the unreadable row had been synced.
 func (r *recovery) survivors(s *segment, file *scanner, at int64) (map[uint64]Row, error) {
 	rows := make(map[uint64]Row)
-	synced := uint64(0) // index of a row that is synced at once
+	synced := uint64(0) // index of a row of a kind that is synced immediately
 	for index := r.index + 2; at+rowSize <= file.end; at, index = at+rowSize, index+1 {
 		b, err := file.bytes(at, rowSize)
 		if err != nil {
@@ -139,14 +138,14 @@ func (r *recovery) survivors(s *segment, file *scanner, at int64) (map[uint64]Ro
 	return rows, nil
 }
 
-// isNext says whether a row is the next one.
+// isNext reports whether row continues the log recovered so far, by its index, term, offset and file positions.
 func (r *recovery) isNext(s *segment, row Row) bool {
 	return row.Index == r.index+1 && row.Term >= r.term && row.BaseOffset == r.next &&
 		row.Position == s.size && int64(row.PayloadPosition) == r.log.w.payloadSize
 }
 
-// hasBytes says whether the bytes of a row are there and right. Those known to be synced
-// are not read again.
+// hasBytes reports whether the batch or payload of a row is present and intact. Batches that end at or below the
+// position checked are known to be synced and are not read again. A damaged payload that had been synced is an error.
 func (r *recovery) hasBytes(s *segment, scan *scanner, row Row, checked int64) (bool, error) {
 	if row.Size == 0 || row.Inline() {
 		return true, nil
@@ -176,8 +175,8 @@ func (r *recovery) hasBytes(s *segment, scan *scanner, row Row, checked int64) (
 	return row.checkBytes(b) == nil, nil
 }
 
-// wasSynced says whether a row with a payload was certainly on the disk: it is recorded as
-// flushed, or a batch was written behind it. The very first row is not synced on its own.
+// wasSynced reports whether a row with a payload had certainly reached the disk: the flushed file covers it, or a batch
+// was written after it. The latter proves nothing for the very first row, which is not synced by itself.
 func (r *recovery) wasSynced(s *segment, scan *scanner, row Row) bool {
 	if r.log.f.coversRow(s.base, s.rows) {
 		return true
@@ -193,7 +192,7 @@ func ignoreEOF(err error) error {
 	return err
 }
 
-// addRow makes a row part of the log.
+// addRow appends a row to the recovered segment s and applies it to the recovered state.
 func (r *recovery) addRow(s *segment, row Row) {
 	r.log.replayRow(s, &r.state, row, &r.log.cfg, time.Now())
 	if row.needsSyncedPrefix() && !r.log.f.coversRow(s.base, s.rows) {
@@ -210,14 +209,14 @@ func (r *recovery) addRow(s *segment, row Row) {
 	r.next = s.next
 }
 
-// reindex makes the rows of whole batches behind the last row, which a power loss took while
-// the batches stayed. Rows of other kinds that are left go in between. It ends where a row
-// is neither left nor can be made.
+// reindex rebuilds the rows that a power failure lost from the intact batches after the last valid row, adds them to s,
+// and returns them encoded. Surviving rows of other kinds are inserted between them. It stops at the first row that
+// neither survived nor can be rebuilt.
 //
-// Errors: ErrCorrupt when a row that was left says otherwise.
+// Errors: ErrCorrupt if a surviving row contradicts the batches.
 func (r *recovery) reindex(s *segment, scan *scanner, survivors map[uint64]Row) (rebuilt []byte, err error) {
 	for {
-		row, found, err := r.nextLeft(s, scan, survivors)
+		row, found, err := r.nextSurvivor(s, scan, survivors)
 		if err == nil && !found {
 			row, found, err = r.rowOfNextBatch(s, scan)
 		}
@@ -227,28 +226,28 @@ func (r *recovery) reindex(s *segment, scan *scanner, survivors map[uint64]Row) 
 		if !found {
 			break
 		}
-		if left, ok := survivors[row.Index]; ok && left != row {
-			return nil, disagrees(s, left)
+		if survivor, ok := survivors[row.Index]; ok && survivor != row {
+			return nil, survivorMismatch(s, survivor)
 		}
 		delete(survivors, row.Index)
 		rebuilt = appendRow(rebuilt, row)
 		r.addRow(s, row)
 	}
-	for _, left := range survivors {
-		if left.BaseOffset < r.next {
-			return nil, disagrees(s, left)
+	for _, survivor := range survivors {
+		if survivor.BaseOffset < r.next {
+			return nil, survivorMismatch(s, survivor)
 		}
 	}
 	return rebuilt, nil
 }
 
-func disagrees(s *segment, left Row) error {
+func survivorMismatch(s *segment, survivor Row) error {
 	return fmt.Errorf("%s: row %d says offset %d at %d, the batches say otherwise: %w",
-		s.files.rows, left.Index, left.BaseOffset, left.Position, ErrCorrupt)
+		s.files.rows, survivor.Index, survivor.BaseOffset, survivor.Position, ErrCorrupt)
 }
 
-// nextLeft is the row that continues the log, if it is no batch's and was left.
-func (r *recovery) nextLeft(s *segment, scan *scanner, survivors map[uint64]Row) (row Row, found bool, err error) {
+// nextSurvivor returns the surviving row at the next index, if it is not a batch, continues the log and has an intact payload.
+func (r *recovery) nextSurvivor(s *segment, scan *scanner, survivors map[uint64]Row) (row Row, found bool, err error) {
 	row, found = survivors[r.index+1]
 	if !found || row.Kind == KindBatch || !r.isNext(s, row) {
 		return Row{}, false, nil
@@ -257,10 +256,9 @@ func (r *recovery) nextLeft(s *segment, scan *scanner, survivors map[uint64]Row)
 	return row, found, err
 }
 
-// rowOfNextBatch makes the row of the batch that continues the log, if there is one. Its
-// index is proven only within one term: rows of other kinds are synced before a later batch
-// is written, so no index lies between; and a term begins with a no-op, whose loss the
-// leader epoch of the batches behind it shows.
+// rowOfNextBatch rebuilds the row of the next batch in the .log file, if that batch is intact and continues the log.
+// Its index can be inferred only within one term: rows of other kinds are synced before a later batch is written, so no
+// index lies in between; and a term begins with a no-op, whose loss the leader epoch of the following batches reveals.
 func (r *recovery) rowOfNextBatch(s *segment, scan *scanner) (row Row, found bool, err error) {
 	if s.size >= scan.end {
 		return row, false, nil
@@ -285,7 +283,8 @@ func (r *recovery) rowOfNextBatch(s *segment, scan *scanner) (row Row, found boo
 	return row, true, nil
 }
 
-// truncateToRecovered cuts the files behind what was recovered.
+// truncateToRecovered truncates the files of s to the recovered data, and writes the rebuilt rows to the end of the row
+// file. logSize is the current size of the .log file.
 func (l *Log) truncateToRecovered(s *segment, rebuilt []byte, logSize int64) error {
 	rowsSize, err := l.w.rows.Size()
 	if err != nil {
@@ -314,10 +313,11 @@ func (l *Log) truncateToRecovered(s *segment, rebuilt []byte, logSize int64) err
 	return l.truncatePayloads(s.files.payload, l.w.payloadSize)
 }
 
-// sealRecovered seals the recovered segment, because more segments follow.
+// sealRecovered seals the segment that was just recovered, because more segments follow. If the segment was truncated
+// or has no batch, it stays active and the log ends there.
 func (r *recovery) sealRecovered() error {
 	l, s := r.log, r.view.active
-	r.cut = r.cut || s.size == 0 // a segment is sealed only behind a batch
+	r.cut = r.cut || s.size == 0 // a segment is sealed only after a batch
 	if r.cut {
 		return nil
 	}
@@ -336,7 +336,8 @@ func (r *recovery) sealRecovered() error {
 	return nil
 }
 
-// dropFrom removes segments that do not continue the log.
+// dropFrom deletes the segments with the given base offsets, newest first, and syncs the directory. Recovery calls it
+// for segments that do not continue the log.
 func (l *Log) dropFrom(bases []int64) error {
 	for _, base := range slices.Backward(bases) {
 		if err := l.removeSegment(&segment{files: filesOf(l.dir, base), base: base}); err != nil {

@@ -8,21 +8,21 @@ import (
 	"time"
 )
 
-// A Snapshot is what a replica needs to begin at a boundary. It holds exactly the state at
-// the boundary's offset, never a later one: the replica applies what follows. The files of
-// a clean prefix are sent separately.
+// A Snapshot holds the state that a replica needs to start its log at a boundary. It is exactly the state at the
+// boundary's offset, never a later one, because the replica applies the entries that follow. The files of a clean
+// prefix are sent separately.
 type Snapshot struct {
 	Boundary  Boundary
-	LogStart  int64  // at most Boundary.NextOffset: later starts follow from rows
+	LogStart  int64  // at most Boundary.NextOffset; later log starts are derived from rows
 	Producers []byte // the producer state at Boundary.NextOffset, as in a .snapshot file
 	Epochs    []EpochStart
 
 	clean []cleanFile // the segments of the clean prefix
 }
 
-// Snapshot is the snapshot at the present boundary.
+// Snapshot returns the state of the log at its current boundary, from which another replica can start with ResetTo.
 //
-// Errors: ErrCorrupt, those of the file system.
+// Errors: ErrCorrupt, file system errors.
 func (l *Log) Snapshot() (Snapshot, error) {
 	for try := 1; ; try++ {
 		v := l.view.Load()
@@ -44,20 +44,20 @@ func (l *Log) snapshotOf(v *view) (Snapshot, error) {
 	l.mu.Lock()
 	s.Epochs = l.state.epochs.truncate(int32(b.Term))
 	l.mu.Unlock()
-	for i := range s.Epochs { // a log start behind the boundary moved them
+	for i := range s.Epochs { // a log start beyond the boundary may have raised them
 		s.Epochs[i].StartOffset = min(s.Epochs[i].StartOffset, b.NextOffset)
 	}
 	return s, nil
 }
 
-// Encode writes the snapshot as the meta file of the log that it makes.
+// Encode serializes the snapshot, in the format of the meta file of the log that it creates.
 func (s Snapshot) Encode() []byte { return s.meta().encode() }
 
 func (s Snapshot) meta() meta {
 	return meta{boundary: s.Boundary, start: s.LogStart, clean: s.clean, install: &pendingInstall{producers: s.Producers, epochs: s.Epochs}}
 }
 
-// DecodeSnapshot reads what Encode wrote. Nothing of b is kept.
+// DecodeSnapshot parses and validates the output of Snapshot.Encode. It does not retain b.
 //
 // Errors: ErrNewerFormat, ErrCorrupt.
 func DecodeSnapshot(b []byte) (Snapshot, error) {
@@ -75,7 +75,7 @@ func DecodeSnapshot(b []byte) (Snapshot, error) {
 	return Snapshot{Boundary: m.boundary, LogStart: m.start, Producers: m.install.producers, Epochs: m.install.epochs, clean: m.clean}, nil
 }
 
-// inOrder says whether clean segments stand one behind the other, below an end.
+// inOrder reports whether the clean segments in list are in ascending order, do not overlap, and end at or below the offset end.
 func inOrder(list []cleanFile, end int64) bool {
 	at := int64(0)
 	for _, c := range list {
@@ -87,11 +87,11 @@ func inOrder(list []cleanFile, end int64) bool {
 	return true
 }
 
-// ResetTo throws the whole log away and begins at a snapshot's boundary. One
-// rename of the meta file decides: a crash leaves the older log or the new one.
+// ResetTo discards the whole log and restarts it at the boundary of a snapshot. One rename of the meta file commits the
+// change, so a crash leaves either the old log or the new one.
 //
-// Errors: ErrCorrupt for a snapshot that cannot be read, ErrFailed, ErrClosed,
-// those of the file system (then the log takes no more changes).
+// Errors: ErrCorrupt for an invalid snapshot, ErrFailed, ErrClosed, file system errors (after which the log accepts no
+// more changes).
 func (l *Log) ResetTo(s Snapshot) error {
 	p, err := decodeProducers(s.Producers, time.Now())
 	if err != nil {
@@ -108,13 +108,14 @@ func (l *Log) ResetTo(s Snapshot) error {
 			return fmt.Errorf("install a compacted log up to index %d, but the files up to %d are staged: %w",
 				s.Boundary.Index, l.staged.Index, ErrMismatch)
 		}
-		m.generation = l.meta.generation + 2 // a compaction under way writes the next one
+		m.generation = l.meta.generation + 2 // a compaction in progress uses the next generation
 	}
 	l.tasks.Wait()
-	return l.whileSyncer(func() error { return l.resetTo(m, p) })
+	return l.withSyncLock(func() error { return l.resetTo(m, p) })
 }
 
-// resetTo does the work of ResetTo. The caller holds writer and syncer.
+// resetTo commits the meta file m, deletes the old log's files, and reopens the log at m's boundary with the producer
+// state p. The caller must hold l.writer and l.syncer.
 func (l *Log) resetTo(m meta, p *producers) error {
 	if err := l.forgetApplied(); err != nil {
 		return err
@@ -124,7 +125,7 @@ func (l *Log) resetTo(m meta, p *producers) error {
 	}
 	old := l.view.Load()
 	l.publishEmpty(m, p)
-	l.releaseWriting(&l.w)
+	l.releaseWriterState(&l.w)
 	for _, s := range old.all() {
 		l.discardSegment(s)
 	}
@@ -147,8 +148,8 @@ func (l *Log) resetTo(m meta, p *producers) error {
 	return l.recoverFrom(m, nil)
 }
 
-// publishEmpty shows readers the log that begins at a boundary before the files of the
-// older log are removed, so that they do not look for them.
+// publishEmpty publishes a view of an empty log that begins at m's boundary, with the producer state p. It is called
+// before the old log's files are removed, so that readers do not look for them.
 func (l *Log) publishEmpty(m meta, p *producers) {
 	next := &view{boundary: &m.boundary, start: m.start, lastTerm: m.boundary.Term, epochs: m.install.epochs}
 	next.installing = len(m.clean) > 0
@@ -162,8 +163,8 @@ func (l *Log) publishEmpty(m meta, p *producers) {
 	l.mu.Unlock()
 }
 
-// finishInstall completes an installation that the meta file has decided: the
-// older log's files go, the snapshot's take their place.
+// finishInstall completes a snapshot installation that the meta file m has committed: it deletes the old log's files
+// and puts the snapshot's in their place. It writes and returns the meta without the pending installation.
 func (l *Log) finishInstall(m meta) (meta, error) {
 	entries, err := l.fs.ReadDir(l.dir)
 	if err != nil {
@@ -192,8 +193,8 @@ func (l *Log) finishInstall(m meta) (meta, error) {
 	return m, replaceFile(l.fs, filepath.Join(l.dir, metaFile), m.encode())
 }
 
-// adoptStaged makes the staged files the clean prefix, unless that was done
-// before a crash.
+// adoptStaged renames the install directory to the directory of m's clean prefix. It does nothing if m has no clean
+// prefix or the rename happened before a crash.
 func (l *Log) adoptStaged(m meta) error {
 	if len(m.clean) == 0 {
 		return nil

@@ -13,27 +13,24 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// A sync that fails is the last word on its bytes. Linux reports the error once and
-// takes the pages for clean: they can still be read, later syncs succeed, and nothing
-// ever writes them. So the next Open writes everything that is not known to be on the
-// disk again, to new blocks:
+// A failed sync cannot be retried. Linux reports the error once and marks the pages clean: they can still be read,
+// later syncs succeed, and they are never written. So the next Open rewrites all data that is not known to be on disk
+// to new blocks:
 //
-//  1. when a sync fails, the flushed file gets a mark;
-//  2. Open replaces that file by one that also holds a copy of the segments' ends
-//     behind the flushed point;
-//  3. it cuts these ends off, appends them again from the copy, and syncs them;
-//  4. it cuts mark and copy off the flushed file.
+//  1. When a sync fails, a mark is added to the flushed file.
+//  2. Open replaces that file with one that also holds a copy of the tails, the data after the flushed point.
+//  3. It truncates the tails, appends them again from the copy, and syncs them.
+//  4. It truncates the flushed file, which removes the mark and the copy.
 //
-// Rows of batches are cut off without a copy: recovery makes them again. So as a rule
-// there is nothing to copy, and a start needs no room on the disk.
+// Rows of batches are truncated without a copy, because recovery rebuilds them. So there is usually nothing to copy,
+// and a start needs no free disk space.
 //
-// A crash in between leaves the mark or the copy, and Open goes on from there. See
-// docs/format/log.md.
+// A crash between these steps leaves the mark or the copy, and Open resumes from there. See docs/format/log.md.
 
-// What may follow the flushed point in its file.
+// Layout of the optional data after the flushed point in the flushed file.
 const (
-	syncFailedAt = flushSize     // a byte that is not 0: a sync failed
-	tailsAt      = flushSize + 1 // a byte that is not 0: a copy of the segments' ends follows
+	syncFailedAt = flushSize     // position of a byte that is nonzero if a sync failed
+	tailsAt      = flushSize + 1 // position of a byte that is nonzero if a copy of the tails follows
 	tailCount    = flushSize + 2
 	firstTail    = tailCount + 4
 	tailSize     = 8 + 1 + 8 + 8
@@ -45,13 +42,13 @@ type unsyncedTail struct {
 	base int64
 	part tailPart
 	from int64
-	size int64 // of what must be copied; the file may go on
+	size int64 // number of bytes to copy; the file may be longer
 }
 
 type tailPart byte
 
-// The files that are written piece by piece. A segment's other files are made again
-// by the recovery of a segment that is not known to be on the disk.
+// The files that are written incrementally. A segment's other files are rebuilt when a segment that is not known to be
+// on disk is recovered.
 const (
 	tailBatches tailPart = iota
 	tailRows
@@ -63,7 +60,8 @@ func (t unsyncedTail) name(dir string) string {
 	return [...]string{files.log, files.rows, files.payload}[t.part]
 }
 
-// markSyncFailed marks the log on disk after a failed sync. Any goroutine may call it.
+// markSyncFailed records a failed sync in the flushed file, so that the next Open rewrites the unsynced data. It is
+// safe for concurrent use.
 func (l *Log) markSyncFailed() {
 	l.syncFailed.Store(true)
 	file, err := l.fs.OpenFile(l.flushName(), os.O_RDWR|os.O_CREATE, filePerm)
@@ -81,17 +79,17 @@ func (l *Log) SyncFailed() bool { return l.syncFailed.Load() }
 
 func (l *Log) flushName() string { return filepath.Join(l.dir, flushFile) }
 
-// rewriteUnsynced reads how far the log is known to be on the disk. If a sync failed, or
-// the caller asks for it, the rest is written again to new blocks: after a failed sync the
-// page cache may hold what never reaches the disk.
-func (l *Log) rewriteUnsynced(bases []int64, wanted bool) error {
+// rewriteUnsynced loads the flushed point into l.f. If a sync failed or force is true, it rewrites the later data of
+// the segments at bases to new disk blocks, because after a failed sync the page cache may hold data that never reaches
+// the disk.
+func (l *Log) rewriteUnsynced(bases []int64, force bool) error {
 	head, found, err := readHead(l.fs, l.flushName(), firstTail)
 	if err != nil {
 		return err
 	}
 	l.f = decodeFlushed(head[:min(len(head), flushSize)])
 	copied := len(head) == firstTail && head[tailsAt] != 0
-	if !copied && !wanted && (!found || len(head) <= syncFailedAt) {
+	if !copied && !force && (!found || len(head) <= syncFailedAt) {
 		return nil
 	}
 	if !copied {
@@ -112,7 +110,8 @@ func (l *Log) rewriteUnsynced(bases []int64, wanted bool) error {
 	return l.cutFile(l.flushName(), flushSize)
 }
 
-// cutTails cuts off ends of which nothing must be copied, and the mark.
+// cutTails truncates the files at the start of their tails, none of which needs a copy, and syncs them. If marked is
+// true, it then removes the mark from the flushed file.
 func (l *Log) cutTails(tails []unsyncedTail, marked bool) error {
 	var cuts []func() error
 	for _, t := range tails {
@@ -124,7 +123,7 @@ func (l *Log) cutTails(tails []unsyncedTail, marked bool) error {
 	return l.cutFile(l.flushName(), flushSize)
 }
 
-// cutFile ends a file at a size at most, and syncs that.
+// cutFile truncates the named file to at most size bytes and syncs it.
 func (l *Log) cutFile(name string, size int64) error {
 	file, err := l.fs.OpenFile(name, os.O_RDWR, filePerm)
 	if err != nil {
@@ -143,13 +142,13 @@ func (l *Log) cutFile(name string, size int64) error {
 	return errors.Join(err, file.Close())
 }
 
-// tails lists the ends of files that are not known to be on the disk.
+// tails returns the ends of the .log, .raft and .raftdata files that are not known to be on disk, for the segments at bases.
 func (l *Log) tails(bases []int64) (list []unsyncedTail, err error) {
 	for _, base := range bases {
 		if base < l.f.base {
 			continue
 		}
-		from := [...]int64{0, 0, 0} // payloads are few
+		from := [...]int64{0, 0, 0} // payloads are few, so all are copied
 		if base == l.f.base {
 			from[tailBatches], from[tailRows] = l.f.position, l.f.rows*rowSize
 		}
@@ -170,15 +169,14 @@ func (l *Log) tails(bases []int64) (list []unsyncedTail, err error) {
 					return nil, err
 				}
 			}
-			list = append(list, t) // of none at least the size is synced again
+			list = append(list, t) // even for an empty tail, the file size is synced again
 		}
 	}
 	return list, nil
 }
 
-// unbuildableRows is how much of the end of a .raft file recovery could not make again
-// from the batches: all up to the last row that is no batch's. What cannot be read may be
-// such a row.
+// unbuildableRows returns the size in bytes of the part of a .raft file's tail that recovery could not rebuild from the
+// batches: everything up to and including the last non-batch row. An unreadable row counts as a non-batch row.
 func (l *Log) unbuildableRows(t unsyncedTail) (size int64, err error) {
 	file, err := l.fs.OpenFile(t.name(l.dir), os.O_RDONLY, 0)
 	if err != nil {
@@ -199,7 +197,7 @@ func (l *Log) unbuildableRows(t unsyncedTail) (size int64, err error) {
 	return size, nil
 }
 
-// copyTails replaces the flushed file by one that holds the ends of files, too.
+// copyTails atomically replaces the flushed file with one that also holds a copy of the tails.
 func (l *Log) copyTails(tails []unsyncedTail) (err error) {
 	be := binary.BigEndian
 	b := be.AppendUint32(append(l.f.encode(), 1, 1), uint32(len(tails)))
@@ -246,7 +244,7 @@ func (l *Log) copyOut(to vfs.File, at int64, t unsyncedTail) error {
 	return errors.Join(copyBytes(to, at, from, t.from, t.size), from.Close())
 }
 
-// rewriteTails brings the copied ends back to their files, in new blocks.
+// rewriteTails writes the tails from their copy in the flushed file back to the segment files, in new disk blocks, and syncs them.
 func (l *Log) rewriteTails() (err error) {
 	file, err := l.fs.OpenFile(l.flushName(), os.O_RDONLY, 0)
 	if err != nil {
@@ -281,9 +279,9 @@ func (l *Log) rewrite(t unsyncedTail, copied vfs.File, at int64) error {
 	return errors.Join(err, to.Close())
 }
 
-// readTails reads what is copied and where the copies begin.
+// readTails parses the list of copied tails in the flushed file, and returns it with the position at which the copied data begins.
 //
-// Errors: ErrCorrupt, those of the file system.
+// Errors: ErrCorrupt, file system errors.
 func readTails(file vfs.File) (list []unsyncedTail, begin int64, err error) {
 	size, err := file.Size()
 	if err != nil {
@@ -317,8 +315,8 @@ func readTails(file vfs.File) (list []unsyncedTail, begin int64, err error) {
 	return list, begin, nil
 }
 
-// copyBytes copies n bytes from one file into another. The bytes pass through
-// memory: a file system that shares blocks would share the lost ones.
+// copyBytes copies n bytes from position start of from to position at of to. The bytes pass through memory, because a
+// file system that shares blocks between files would share the lost ones.
 func copyBytes(to vfs.File, at int64, from vfs.File, start, n int64) error {
 	buf := make([]byte, min(n, copyChunk))
 	for done := int64(0); done < n; {

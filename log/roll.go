@@ -6,16 +6,15 @@ import (
 	"time"
 )
 
-// unsynced is what a flush must sync besides the active segment.
+// unsynced lists the pending work of the next flush, besides the batches of the active segment.
 type unsynced struct {
 	segments  []*segment // sealed, oldest first
-	directory bool       // files were made
-	rows      bool       // the active segment has rows that are no batches and not synced
+	directory bool       // files were created
+	rows      bool       // the active segment has unsynced non-batch rows
 }
 
-// roll seals the active segment and begins the next at the log end. It writes
-// what a sealed segment has beside its batches, without syncing; a background
-// flush follows. On error nothing has changed.
+// roll seals the active segment and starts a new one at the log end. It writes the sealed segment's indexes, seal and
+// producer snapshot without syncing them, and starts a background flush. On error the log is unchanged.
 func (l *Log) roll() (err error) {
 	v := l.view.Load()
 	old := v.active
@@ -23,7 +22,7 @@ func (l *Log) roll() (err error) {
 		if err == nil {
 			return
 		}
-		f := old.files // what these take, a full disk needs for something else
+		f := old.files // remove these, because the disk may be full
 		for _, name := range []string{f.seal, f.index, f.time, f.txn, snapshotPath(l.dir, old.next)} {
 			l.reportError(l.handles.discard(name))
 		}
@@ -39,7 +38,7 @@ func (l *Log) roll() (err error) {
 	sealed.index = nil
 	sealed.times = nil
 	sealed.aborted = nil
-	if err := l.w.log.Truncate(old.size); err != nil { // gives reserved space back
+	if err := l.w.log.Truncate(old.size); err != nil { // frees the preallocated space
 		return err
 	}
 	l.w.reserved = old.size
@@ -55,7 +54,7 @@ func (l *Log) roll() (err error) {
 	l.w.rowBuf = previous.rowBuf
 	l.w.batchBuf = previous.batchBuf
 	l.w.prepared = previous.prepared
-	l.releaseWriting(&previous)
+	l.releaseWriterState(&previous)
 	next := *v
 	next.sealed = append(v.sealed[:len(v.sealed):len(v.sealed)], &sealed)
 	next.active = fresh
@@ -68,23 +67,24 @@ func (l *Log) roll() (err error) {
 	return nil
 }
 
-// newSegment makes the files of an empty active segment, which has no payloads yet.
-func (l *Log) newSegment(base int64, firstIndex uint64) (s segment, w writing, err error) {
+// newSegment creates the .log and .raft files of an empty active segment, and returns the segment and the writer's
+// state for it. It creates no payload file.
+func (l *Log) newSegment(base int64, firstIndex uint64) (s segment, w writerState, err error) {
 	s = emptySegment(l.dir, base)
 	s.firstIndex = firstIndex
 	s.active = true
-	w = writing{began: time.Now(), jitter: rand.Float64(), firstTimestamp: -1}
+	w = writerState{created: time.Now(), jitter: rand.Float64(), firstTimestamp: -1}
 	if w.rows, err = l.handles.create(s.files.rows); err != nil {
 		return s, w, err
 	}
 	if w.log, err = l.handles.create(s.files.log); err != nil {
-		l.releaseWriting(&w)
+		l.releaseWriterState(&w)
 	}
 	return s, w, err
 }
 
-// releaseWriting lets go of the active segment's files.
-func (l *Log) releaseWriting(w *writing) {
+// releaseWriterState releases the active segment's file handles that w holds.
+func (l *Log) releaseWriterState(w *writerState) {
 	for _, file := range []*handle{w.log, w.rows} {
 		if file != nil {
 			l.handles.release(file)
@@ -93,12 +93,12 @@ func (l *Log) releaseWriting(w *writing) {
 	w.log, w.rows = nil, nil
 }
 
-// writeIndexes writes the index files of a segment, as they are when sealed, and
-// its seal. What it has not in its seal already, such as its heads, is left.
+// writeIndexes writes the index files and the seal of a segment, without syncing them, and stores the seal in s.sums.
+// upTo lists the leader epochs up to the segment's end. It does not write the .heads file.
 func (l *Log) writeIndexes(s *segment, upTo epochs) error {
 	x := s.sparseIndex
 	x.times = x.times[:len(x.times):len(x.times)]
-	x.noteTime(s.base)
+	x.addTimeEntry(s.base)
 	index := encodeIndex(x.index)
 	times := encodeTimes(x.times)
 	txns := encodeAborted(s.aborted)
@@ -115,19 +115,20 @@ func (l *Log) writeIndexes(s *segment, upTo epochs) error {
 	} else if err := writeFile(l.fs, s.files.txn, txns, false); err != nil {
 		return fmt.Errorf("write transaction index: %w", err)
 	}
-	said := seal{size: s.size, rows: int64(s.rows), next: s.next, maxTimestamp: s.maxTimestamp, maxOffset: s.maxOffset,
+	sealed := seal{size: s.size, rows: int64(s.rows), next: s.next, maxTimestamp: s.maxTimestamp, maxOffset: s.maxOffset,
 		index: sumOf(index), times: sumOf(times), txns: sumOf(txns), epochs: upTo}
 	if s.clean {
-		said.heads.size = s.headCount * headSize
+		sealed.heads.size = s.headCount * headSize
 	}
-	s.sums = &sums{seal: said}
-	if err := writeFile(l.fs, s.files.seal, said.encode(), false); err != nil {
+	s.sums = &sums{seal: sealed}
+	if err := writeFile(l.fs, s.files.seal, sealed.encode(), false); err != nil {
 		return fmt.Errorf("write seal: %w", err)
 	}
 	return nil
 }
 
-// writeSnapshot writes the producer state, which must be that of offset.
+// writeSnapshot writes the current producer state to the snapshot file for offset, without syncing it. The state must
+// correspond to that offset.
 func (l *Log) writeSnapshot(offset int64) error {
 	l.mu.Lock()
 	b := l.state.producers.encode()

@@ -7,25 +7,23 @@ import (
 	"sync/atomic"
 )
 
-// A seal says what a finished segment holds and what its index files are, under
-// one checksum: Kafka's index files have none, and a missing transaction index
-// would mean that nothing was aborted. Open takes a flushed segment as its seal
-// says; one without a seal that holds is rebuilt from its rows. See
-// docs/format/seal.md.
+// A seal describes the contents and the index files of a finished segment, under one checksum. Kafka's index files have
+// no checksums, and a missing transaction index would mean that nothing was aborted. Open trusts the seal of a flushed
+// segment; a segment without a valid seal is rebuilt from its rows. See docs/format/seal.md.
 type seal struct {
 	size         int64 // bytes of batches
 	rows         int64 // 0 in the clean prefix
-	next         int64 // offset behind it
+	next         int64 // offset after the segment
 	maxTimestamp int64
-	maxOffset    int64 // last offset of the batch that has it
+	maxOffset    int64 // last offset of the batch with maxTimestamp
 	index        fileSum
 	times        fileSum
-	txns         fileSum // size 0: there is no file
-	heads        fileSum // of the clean prefix; its entries have checksums of their own
+	txns         fileSum // size is 0 if there is no file
+	heads        fileSum // only in the clean prefix; its entries have their own checksums
 	epochs       epochs  // up to the segment's end
 }
 
-// A fileSum tells whether a file is the one that was written.
+// A fileSum holds the size and checksum with which a file is verified.
 type fileSum struct {
 	size int64
 	crc  uint32
@@ -52,7 +50,7 @@ func (s seal) encode() []byte {
 	return be.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
-// decodeSeal reads a seal.
+// decodeSeal parses the contents of a seal file.
 //
 // Errors: ErrNewerFormat, ErrCorrupt.
 func decodeSeal(b []byte) (s seal, err error) {
@@ -96,7 +94,7 @@ func (d *decoder) epochs() (list epochs) {
 
 // readSeal reads the seal of a segment.
 //
-// Errors: as decodeSeal, those of the file system.
+// Errors: those of decodeSeal, ErrCorrupt if the file is missing, file system errors.
 func (l *Log) readSeal(files *segmentFiles) (seal, error) {
 	b, found, err := readFile(l.fs, files.seal)
 	if err != nil {
@@ -121,23 +119,23 @@ func (s *segment) fillFromSeal(x seal) {
 	s.sums = &sums{seal: x}
 }
 
-// sums are what a segment's files are compared with, once.
+// sums holds a segment's seal, against which its files are verified once, and the result.
 type sums struct {
 	seal
-	usable  atomic.Pointer[bool] // what hasValidIndexes has found
-	removed atomic.Bool          // the log deletes the files, so a reader that misses them has found no damage
+	usable  atomic.Pointer[bool] // cached result of hasValidIndexes
+	removed atomic.Bool          // the log is deleting the files, so a missing file is not damage
 }
 
-// markRemoved must be called before the files of a segment are deleted.
+// markRemoved flags the segment as deleted, so that readers do not treat its missing files as damage. It must be called
+// before the files are deleted.
 func (s *segment) markRemoved() {
 	if s.sums != nil {
 		s.sums.removed.Store(true)
 	}
 }
 
-// hasValidIndexes says whether the offset and the time index of a finished segment are
-// as they were written. If not, reads do without them, and the next Open makes
-// them anew.
+// hasValidIndexes reports whether the offset index and the time index of a sealed segment match its seal, and caches
+// the result. If they do not, reads work without them, and the next Open rebuilds them.
 func (l *Log) hasValidIndexes(s *segment) (bool, error) {
 	if known := s.sums.usable.Load(); known != nil {
 		return *known, nil

@@ -13,29 +13,29 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A segment is one file of batches and what stands beside it. Its fields never
-// change; the active segment is copied again with every append.
+// A segment is one file of batches together with its index and sidecar files. A published segment is immutable; every
+// append makes a new copy of the active one.
 type segment struct {
 	files *segmentFiles
 	base  int64 // offset of the first batch ever stored in it
-	next  int64 // base of the segment after it, or the log end
+	next  int64 // base offset of the next segment, or the log end
 	size  int64 // bytes of batches
-	clean bool  // part of the clean prefix: it has no rows
+	clean bool  // part of the clean prefix, and so without rows
 
 	firstIndex uint64
 	rows       int
 
-	sparseIndex              // index and times are those of the active segment; a sealed one has them in its files
-	aborted     []AbortedTxn // as index: what its .txnindex will hold
-	abortedTxns *abortedList // of a sealed segment, once read
-	sums        *sums        // of a sealed segment
+	sparseIndex              // index and times are set only in the active segment; a sealed one has them in its files
+	aborted     []AbortedTxn // likewise, the future contents of .txnindex
+	abortedTxns *abortedList // cached transaction index of a sealed segment
+	sums        *sums        // set in a sealed segment
 	active      bool
 	hints       *hints
 
-	headCount int64 // of a segment of the clean prefix, while it is written
+	headCount int64 // number of heads, while a segment of the clean prefix is written
 }
 
-// emptySegment is a segment without batches, whose files are in dir.
+// emptySegment returns a segment without batches that begins at offset base and has its files in dir. It creates no files.
 func emptySegment(dir string, base int64) segment {
 	return segment{
 		files:       filesOf(dir, base),
@@ -47,14 +47,14 @@ func emptySegment(dir string, base int64) segment {
 	}
 }
 
-// lastIndex is the newest index of the segment, firstIndex-1 if it has none.
+// lastIndex returns the Raft index of the segment's last row, or firstIndex-1 if it has no rows.
 func (s *segment) lastIndex() uint64 { return s.firstIndex + uint64(s.rows) - 1 }
 
-// abortedList keeps the short list of a sealed segment's aborted transactions.
+// abortedList caches the aborted transactions of a sealed segment, if they are few.
 type abortedList struct{ atomic.Pointer[[]AbortedTxn] }
 
-// hints remembers where batches begin that were read up to, so that a reader
-// who goes on needs no index. Both halves fit in 32 bits as segments are < 2 GiB.
+// hints caches the positions at which recent reads ended, so that a sequential reader needs no index lookup. The
+// relative offset and the position each fit in 32 bits, because segments are smaller than 2 GiB.
 type hints [8]atomic.Uint64
 
 func (h *hints) slot(relative uint32) *atomic.Uint64 { return &h[relative*2654435769>>29] }
@@ -68,9 +68,9 @@ func (h *hints) load(relative int64) (position int64, ok bool) {
 	return int64(hint & (1<<32 - 1)), hint != 0 && int64(hint>>32) == relative
 }
 
-// A view is what readers see of the log: one immutable picture, replaced by every change.
+// A view is the immutable state of the log that readers see. Every change replaces it.
 type view struct {
-	clean, sealed []*segment // by offset; all of clean before all of sealed
+	clean, sealed []*segment // sorted by offset; all of clean precede all of sealed
 	active        segment
 	boundary      *Boundary
 	start         int64
@@ -87,12 +87,12 @@ func (v *view) outOfRange(offset int64) error {
 	return fmt.Errorf("offset %d, log is %d to %d: %w", offset, v.start, v.end(), ErrOutOfRange)
 }
 
-// all lists the segments by offset.
+// all returns all segments in offset order.
 func (v *view) all() []*segment {
 	return append(slices.Concat(v.clean, v.sealed), &v.active)
 }
 
-// at returns the nth segment by offset, nil after the last.
+// at returns the nth segment in offset order, counting from 0, or nil if there are fewer.
 func (v *view) at(n int) *segment {
 	switch {
 	case n < len(v.clean):
@@ -105,12 +105,13 @@ func (v *view) at(n int) *segment {
 	return nil
 }
 
-// find is the number of the segment that holds an offset, or where a reader of it begins.
+// find returns the index, for use with at, of the first segment that ends after offset, or that of the active segment
+// if there is none.
 func (v *view) find(offset int64) int {
 	return sort.Search(len(v.clean)+len(v.sealed), func(n int) bool { return v.at(n).next > offset })
 }
 
-// holder is the segment with the row of an index, nil if there is none.
+// holder returns the segment that contains the row at a Raft index, or nil if there is none.
 func (v *view) holder(index uint64) *segment {
 	if index <= v.boundary.Index || index > v.lastIndex() {
 		return nil
@@ -130,16 +131,16 @@ func (v *view) holder(index uint64) *segment {
 	return &v.active
 }
 
-// A scanner reads batch headers, or whole batches, of one file in chunks.
+// A scanner reads batch headers or complete batches from one file through a buffer.
 type scanner struct {
 	file vfs.File
-	end  int64 // nothing at or behind it is read
+	end  int64 // reads stop at this position
 	buf  []byte
 	at   int64 // file position of held[0]
 	held []byte
 }
 
-// scanChunk is what a scanner reads at once.
+// scanChunk is the default size of a scanner's buffer.
 const scanChunk = 16 << 10
 
 var scanners = sync.Pool{New: func() any { return &scanner{buf: make([]byte, scanChunk)} }}
@@ -152,7 +153,7 @@ func newScanner(file vfs.File, end int64) *scanner {
 	return s
 }
 
-// free gives the scanner back; what it returned ends with it.
+// free returns the scanner to the pool. Slices that it returned become invalid.
 func (s *scanner) free() {
 	s.file, s.held = nil, nil
 	if cap(s.buf) <= 1<<20 {
@@ -160,7 +161,7 @@ func (s *scanner) free() {
 	}
 }
 
-// bytes returns n bytes at a position, valid until the next call.
+// bytes returns n bytes of the file, starting at position. They are valid until the next call.
 func (s *scanner) bytes(position int64, n int) ([]byte, error) {
 	if position < s.at || position+int64(n) > s.at+int64(len(s.held)) {
 		if n > len(s.buf) {
@@ -180,7 +181,7 @@ func (s *scanner) bytes(position int64, n int) ([]byte, error) {
 	return s.held[from : from+int64(n)], nil
 }
 
-// header returns the header of the batch at a position; only header methods may be used.
+// header returns the header of the batch at position. Only methods that read header fields may be called on the result.
 //
 // Errors: io.ErrUnexpectedEOF at the end, ErrCorrupt.
 func (s *scanner) header(position int64) (record.Batch, error) {
@@ -195,9 +196,9 @@ func (s *scanner) header(position int64) (record.Batch, error) {
 	return batch, nil
 }
 
-// batch returns the whole batch at a position.
+// batch returns the complete batch at position. It is valid until the next call.
 //
-// Errors: as header.
+// Errors: the same as for header.
 func (s *scanner) batch(position int64) (record.Batch, error) {
 	header, err := s.header(position)
 	if err != nil {
@@ -210,8 +211,9 @@ func (s *scanner) batch(position int64) (record.Batch, error) {
 	return record.Batch(b), err
 }
 
-// floorOffset asks the offset index for a position at or before the batch with offset, and
-// for the last offset of the batch there; -1 if it is the first one.
+// floorOffset looks offset up in the segment's offset index. It returns the position of a batch at or before the one
+// that contains offset, and the last offset of that batch. If no index entry applies, it returns 0, -1: the start of
+// the segment.
 func (l *Log) floorOffset(s *segment, scratch []byte, offset int64) (position, last int64, err error) {
 	relative, e := int32(min(offset-s.base, 1<<31-1)), indexEntry{offset: -1}
 	if s.active {

@@ -6,12 +6,11 @@ import (
 	"hash/crc32"
 )
 
-// The sidecar of a segment (.raft) holds one row of fixed size per raft index,
-// in order; see docs/format/raft-sidecar.md. Rows exist for the raft part only:
-// time lookups, aborted transactions and leader epochs of the clean prefix are
-// answered from its own index files and the epoch checkpoint.
+// The sidecar of a segment (.raft) holds one fixed-size row per Raft index, in order; see docs/format/raft-sidecar.md.
+// Rows exist only for the Raft part. In the clean prefix, time lookups, aborted transactions and leader epochs come
+// from its own index files and the epoch checkpoint.
 
-// rowSize is the bytes of a row.
+// rowSize is the size of an encoded row in bytes.
 const (
 	rowSize  = 84
 	rowCRCAt = rowSize - 4
@@ -22,8 +21,8 @@ const (
 	inlineFlag = 2 // the payload is in the row
 )
 
-// maxInline is the most bytes of a payload that a row has room for, in the fields
-// that only batches use. So what founds a partition needs no file of payloads.
+// maxInline is the size of the largest payload that fits in a row, in the fields that only batches use. The founding
+// entries of a partition therefore need no payload file.
 const (
 	maxInline    = inlineFirst + inlineSecond
 	inlineAt     = 32 // max timestamp, producer id
@@ -34,7 +33,7 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// appendRow encodes a row.
+// appendRow appends the encoding of r to dst and returns the extended slice.
 func appendRow(dst []byte, r Row) []byte {
 	at := len(dst)
 	be := binary.BigEndian
@@ -64,7 +63,7 @@ func appendRow(dst []byte, r Row) []byte {
 	return be.AppendUint32(dst, crc32.Checksum(dst[at:], castagnoli))
 }
 
-// putInline writes a payload over the fields of a row that only batches use.
+// putInline stores payload in an encoded row, in the fields that only batches use.
 func putInline(row []byte, payload string) {
 	clear(row[inlineAt : inlineAt+inlineFirst])
 	clear(row[inlineThenAt : inlineThenAt+inlineSecond])
@@ -72,8 +71,8 @@ func putInline(row []byte, payload string) {
 	copy(row[inlineThenAt:inlineThenAt+inlineSecond], payload[n:])
 }
 
-// decodeInline reads the payload that a row holds; its other fields say what they say
-// of all that is no batch.
+// decodeInline extracts the inline payload of the encoded row b into r and verifies its checksum. It resets the
+// batch-only fields of r to the values that all non-batch rows have.
 //
 // Errors: ErrCorrupt.
 func (r *Row) decodeInline(b []byte) error {
@@ -127,7 +126,7 @@ func decodeRow(b []byte) (Row, error) {
 	return r, nil
 }
 
-// maxRecent bounds the rows kept in memory: raft asks for the newest ones.
+// maxRecent is the maximum number of rows cached in memory. Raft mostly reads the newest ones.
 const maxRecent = 256
 
 // recentRows holds the newest rows, contiguous by index. The log's mu guards it.
@@ -147,12 +146,12 @@ func (r recentRows) get(index uint64) (Row, bool) {
 	return r[index-r[0].Index], true
 }
 
-// rowPosition is where the row of an index lies in its segment's sidecar.
+// rowPosition returns the byte position of the row for a Raft index in the segment's .raft file.
 func (s *segment) rowPosition(index uint64) int64 { return int64(index-s.firstIndex) * rowSize }
 
-// eachRow reads the rows of a segment from index first on, up to its count.
+// eachRow calls fn for each row of s, from the Raft index first to the segment's last index, and stops at the first error.
 //
-// Errors: ErrCorrupt for a row that is not what was written, those of fn.
+// Errors: ErrCorrupt for a damaged row, errors of fn.
 func (l *Log) eachRow(s *segment, first uint64, fn func(Row) error) error {
 	if s.rows == 0 || first > s.lastIndex() {
 		return nil

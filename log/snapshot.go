@@ -10,14 +10,13 @@ import (
 	"time"
 )
 
-// A producer-state snapshot is the producer state at one offset, in the file
-// <offset>.snapshot. It begins exactly as Kafka's version 1, which holds only
-// the newest batch of each producer, so that Kafka's tools read it; what Kafka
-// leaves out follows under the same checksum. See docs/format/snapshot.md.
-// Source: org.apache.kafka.storage.internals.log.ProducerStateManager.
+// A producer snapshot is the producer state at one offset, in the file <offset>.snapshot. It begins exactly like
+// Kafka's version 1, which holds only the newest batch of each producer, so that Kafka's tools can read it. The state
+// that Kafka omits follows in a trailer under the same checksum. See docs/format/snapshot.md. Source:
+// org.apache.kafka.storage.internals.log.ProducerStateManager.
 const (
 	snapshotVersion  = 1
-	snapshotEntry    = 46 // bytes of a producer in Kafka's part
+	snapshotEntry    = 46 // bytes per producer in Kafka's part
 	trailerMagic     = "olps"
 	trailerVersion   = 1
 	windowEntry      = 32
@@ -25,12 +24,12 @@ const (
 	snapshotHeadSize = 6 // version and checksum
 )
 
-// encode writes the state; equal states give equal bytes.
+// encode serializes the producer state as a snapshot file. Equal states produce equal bytes.
 func (s *producers) encode() []byte {
 	be := binary.BigEndian
 	ids := slices.Sorted(maps.Keys(s.byID))
 	b := be.AppendUint16(nil, snapshotVersion)
-	b = be.AppendUint32(b, 0) // checksum, below
+	b = be.AppendUint32(b, 0) // checksum, filled in below
 	b = be.AppendUint32(b, uint32(len(ids)))
 	for _, id := range ids {
 		p := s.byID[id]
@@ -78,8 +77,7 @@ func boolByte(v bool) byte {
 	return 0
 }
 
-// decodeProducers reads a snapshot. Every producer counts as seen now: the time of its
-// last append is not known.
+// decodeProducers parses a producer snapshot. The time of each producer's last append is not stored, and is set to now.
 //
 // Errors: ErrNewerFormat, ErrCorrupt.
 func decodeProducers(b []byte, now time.Time) (*producers, error) {
@@ -95,7 +93,7 @@ func decodeProducers(b []byte, now time.Time) (*producers, error) {
 	for range d.count(snapshotEntry) {
 		p := newProducer(d.Int64())
 		p.epoch = int16(d.Uint16())
-		d.Span(16) // the newest batch: it is in the trailer too
+		d.Span(16) // skip the newest batch, which the trailer repeats
 		p.lastTimestamp = d.Int64()
 		p.coordinatorEpoch = d.Int32()
 		p.txnFirstOffset = d.Int64()
@@ -115,13 +113,13 @@ func decodeProducers(b []byte, now time.Time) (*producers, error) {
 	if !d.Ok() || len(d.Src) > 0 || magic != trailerMagic || len(s.byID) != len(list) {
 		return nil, fmt.Errorf("producer snapshot of %d bytes: %w", len(b), ErrCorrupt)
 	}
-	slices.SortFunc(s.open, func(a, b openTxn) int { // by the id too: the order of the file must not matter
+	slices.SortFunc(s.open, func(a, b openTxn) int { // also by id, so that the order in the file does not matter
 		return cmp.Or(cmp.Compare(a.firstOffset, b.firstOffset), cmp.Compare(a.producerID, b.producerID))
 	})
 	return s, nil
 }
 
-// decodeWindow completes a producer by the trailer's part and installs it.
+// decodeWindow reads the window of recent batches of p from the snapshot's trailer, and adds p to s.
 func (s *producers) decodeWindow(d *decoder, p producer) {
 	p.count = int(d.byte())
 	if p.count > windowSize {

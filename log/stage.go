@@ -12,11 +12,10 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A PrefixFile is one of the files of a clean segment, as replicas name them to
-// each other.
+// A PrefixFile identifies one of the files of a segment of the clean prefix, in requests between replicas.
 type PrefixFile uint8
 
-// The files, in the order in which they travel: the seal tells the size of the rest.
+// The files of a segment. The seal is transferred first, because it contains the sizes of the others.
 const (
 	prefixSeal PrefixFile = iota
 	prefixIndex
@@ -26,10 +25,10 @@ const (
 	prefixLog
 )
 
-// MaxPiece is the most bytes of a file that travel at once.
+// MaxPiece is the maximum number of bytes of a file that one request transfers.
 const MaxPiece = 256 << 10
 
-// maxSeal bounds a seal: some 80 000 leader epochs.
+// maxSeal is the maximum size of a seal file, enough for about 80,000 leader epochs.
 const maxSeal = 1 << 20
 
 func (f *segmentFiles) prefix(which PrefixFile) (name string, ok bool) {
@@ -40,18 +39,18 @@ func (f *segmentFiles) prefix(which PrefixFile) (name string, ok bool) {
 	return names[which], true
 }
 
-// A Piece names bytes of the clean prefix that belongs to a boundary.
+// A Piece identifies a position in a file of the clean prefix at a given boundary.
 type Piece struct {
 	Index, Term uint64 // of the boundary
-	Segment     int64  // its base offset
+	Segment     int64  // base offset of the segment
 	File        PrefixFile
 	Position    int64
 }
 
-// ReadPiece reads at most MaxPiece bytes; none at the end of the file.
+// ReadPiece returns up to MaxPiece bytes of the clean prefix's file that p identifies, starting at p.Position, for a
+// replica that copies it. At the end of the file it returns no bytes.
 //
-// Errors: ErrNotFound when the boundary is another now or has no such file,
-// those of the file system.
+// Errors: ErrNotFound if the boundary has changed or has no such file, file system errors.
 func (l *Log) ReadPiece(p Piece) ([]byte, error) {
 	v := l.view.Load()
 	gone := fmt.Errorf("file %d of segment %d at boundary %d of term %d, the boundary is %d of term %d: %w",
@@ -82,16 +81,14 @@ func (l *Log) ReadPiece(p Piece) ([]byte, error) {
 	return nil, gone
 }
 
-// HasFiles reports whether files belong to the snapshot, which Stage must bring
-// here before ResetTo.
+// HasFiles reports whether the snapshot includes the files of a clean prefix, which Stage must download before ResetTo.
 func (s Snapshot) HasFiles() bool { return len(s.clean) > 0 }
 
-// Stage brings the files of a snapshot's clean prefix here, piece by piece, and
-// checks every batch. ResetTo then takes them over. One Stage or ResetTo at a
-// time; a restart forgets what is staged.
+// Stage downloads the files of a snapshot's clean prefix into the install directory by calling pull for each piece, and
+// verifies every batch. ResetTo then installs them. Calls of Stage and ResetTo must not overlap. A restart discards the
+// staged files.
 //
-// Errors: those of pull, ErrCorrupt, ErrClosed, those of the file system. The log
-// goes on as it was.
+// Errors: those of pull, ErrCorrupt, ErrClosed, file system errors. The log is unchanged after an error.
 func (l *Log) Stage(ctx context.Context, s Snapshot, pull func(context.Context, Piece) ([]byte, error)) (err error) {
 	l.staged = Boundary{}
 	dir := filepath.Join(l.dir, installDir)
@@ -99,7 +96,7 @@ func (l *Log) Stage(ctx context.Context, s Snapshot, pull func(context.Context, 
 		return err
 	}
 	defer func() {
-		if err != nil { // half of it would take room of a full disk
+		if err != nil { // a partial copy would waste space on a full disk
 			err = errors.Join(err, l.fs.RemoveAll(dir))
 		}
 	}()
@@ -152,7 +149,7 @@ func (f *prefixFetch) fetchSegment(ctx context.Context, c cleanFile) error {
 	}
 	for which, size := range sizes {
 		if size == 0 && which == prefixTxns {
-			continue // there is none
+			continue // the file does not exist
 		}
 		if err := f.fetchFile(ctx, which, size); err != nil {
 			return err
@@ -161,7 +158,8 @@ func (f *prefixFetch) fetchSegment(ctx context.Context, c cleanFile) error {
 	return f.verifySegment(ctx, c, x)
 }
 
-// fetchFile reads one file. Its size is known unless it is the seal.
+// fetchFile downloads one file of the segment and syncs it. size is the expected size, or -1 for the seal, whose size
+// is not known in advance.
 func (f *prefixFetch) fetchFile(ctx context.Context, which PrefixFile, size int64) (err error) {
 	name, _ := f.files.prefix(which)
 	file, err := f.log.fs.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, filePerm)
@@ -199,7 +197,7 @@ func (f *prefixFetch) fetchFile(ctx context.Context, which PrefixFile, size int6
 	return file.Sync()
 }
 
-// verifySegment checks that the batches are those that the .heads file lists.
+// verifySegment checks the checksum and the offsets of every downloaded batch, and that the batches match the .heads file.
 func (f *prefixFetch) verifySegment(ctx context.Context, c cleanFile, x seal) (err error) {
 	var open [2]vfs.File
 	for i, name := range []string{f.files.log, f.files.heads} {
@@ -209,7 +207,7 @@ func (f *prefixFetch) verifySegment(ctx context.Context, c cleanFile, x seal) (e
 		defer func() { err = errors.Join(err, open[i].Close()) }()
 	}
 	s := &segment{files: f.files, base: c.base, next: c.next, size: c.size, clean: true}
-	chain := batchValidator{s: s, heads: &headFile{file: open[1], name: f.files.heads, count: x.heads.size / headSize}}
+	validator := batchValidator{s: s, heads: &headFile{file: open[1], name: f.files.heads, count: x.heads.size / headSize}}
 	scan := newScanner(open[0], c.size)
 	defer scan.free()
 	last := int64(math.MinInt64)
@@ -224,7 +222,7 @@ func (f *prefixFetch) verifySegment(ctx context.Context, c cleanFile, x seal) (e
 		if err := checkStaged(b, c, last); err != nil {
 			return fmt.Errorf("%s at %d: %w", f.files.log, position, err)
 		}
-		if err := chain.check(position, b); err != nil {
+		if err := validator.check(position, b); err != nil {
 			return err
 		}
 		position, last = position+int64(b.Size()), b.LastOffset()

@@ -9,7 +9,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// keyHash stands for a key: the front of its SHA-256.
+// A keyHash represents a record key by the first 16 bytes of its SHA-256.
 type keyHash [16]byte
 
 func hashKey(key []byte) keyHash {
@@ -17,20 +17,19 @@ func hashKey(key []byte) keyHash {
 	return keyHash(sum[:16])
 }
 
-// in says whether the key belongs to one share of several.
+// in reports whether the key falls into group number share when all keys are divided by hash into shares groups.
 func (h keyHash) in(share, shares int) bool {
 	return binary.BigEndian.Uint64(h[:])%uint64(shares) == uint64(share)
 }
 
-// stale tells the records of a compaction's input that are not the newest of
-// their key: by the newest offset of each key of the dirty part or, where there
-// are too many keys to be held at a time, by a mark for each such record.
+// stale identifies the records of a compaction's input that are not the newest of their key. It holds the newest offset
+// of each key in the dirty part or, if there are too many keys for memory, one bit per record.
 type stale struct {
 	newest map[keyHash]int64
-	marks  bitmap // by place in the input
+	marks  bitmap // indexed by the record's position among all input records
 }
 
-// has says whether a record is stale; at is its place in the input.
+// has reports whether r is superseded by a newer record with the same key. at is the index of r among all input records.
 func (s *stale) has(r record.Record, at int64) bool {
 	if s.marks != nil {
 		return s.marks.has(at)
@@ -39,7 +38,7 @@ func (s *stale) has(r record.Record, at int64) bool {
 	return dirty && r.Offset < newest
 }
 
-// A bitmap grows as far as a bit is set.
+// A bitmap is a set of bits that grows as needed.
 type bitmap []uint64
 
 func (b bitmap) has(at int64) bool { return at/64 < int64(len(b)) && b[at/64]>>(at%64)&1 == 1 }
@@ -51,13 +50,12 @@ func (b *bitmap) set(at int64) {
 	(*b)[at/64] |= 1 << (at % 64)
 }
 
-// errManyKeys says that a segment has more keys than are held at a time.
+// errManyKeys is returned when a segment has more keys than Config.CompactionKeys allows in memory.
 var errManyKeys = errors.New("log: more keys in a segment than one pass takes")
 
-// findStale finds what the input of a plan holds in vain. With many keys it
-// shortens the plan's dirty part; a segment that has too many of its own is read
-// once for each share of them. So memory is bounded by Config.CompactionKeys, at
-// about 50 bytes for a key, and a bit for each record.
+// findStale identifies the input records of p that a newer record with the same key supersedes. If there are too many
+// keys, it shortens p.dirty; a single segment with too many keys is scanned once for each share of the keys. Memory use
+// is therefore bounded by Config.CompactionKeys, at about 50 bytes per key, plus one bit per record.
 func (l *Log) findStale(ctx context.Context, p *plan) (stale, error) {
 	newest, err := l.newestOffsets(ctx, p, 0, 1)
 	if !errors.Is(err, errManyKeys) {
@@ -65,7 +63,7 @@ func (l *Log) findStale(ctx context.Context, p *plan) (stale, error) {
 	}
 	newest = nil
 	p.dirty = p.dirty[:1]
-	records := p.dirty[0].next - p.dirty[0].base // as many keys at most
+	records := p.dirty[0].next - p.dirty[0].base // an upper bound for the number of keys
 	shares := int(records/int64(p.cfg.CompactionKeys)) + 1
 	s := stale{marks: bitmap{}}
 	for share := range shares {
@@ -79,7 +77,7 @@ func (l *Log) findStale(ctx context.Context, p *plan) (stale, error) {
 	return s, nil
 }
 
-// markStale marks the records of the input that are not the newest of their key.
+// markStale sets the bit in marks of each input record of p whose key has a higher offset in newest.
 func (l *Log) markStale(ctx context.Context, p *plan, newest map[keyHash]int64, marks *bitmap) error {
 	var buf record.Buffers
 	at := int64(0)
@@ -102,11 +100,11 @@ func (l *Log) markStale(ctx context.Context, p *plan, newest map[keyHash]int64, 
 	return nil
 }
 
-// newestOffsets finds the newest offset of each key of the dirty segments that is
-// in one share of the keys, leaving aborted records out. Where all keys are one
-// share, the dirty part ends before the segment with which there are too many.
+// newestOffsets returns the newest offset of each key in the dirty segments of p, ignoring aborted records. It
+// considers only the keys whose hash falls into group share of shares. If shares is 1 and the keys exceed
+// Config.CompactionKeys, it shortens p.dirty to end before the segment that exceeds the limit.
 //
-// Errors: errManyKeys when the first segment alone has too many.
+// Errors: errManyKeys if the first segment alone has too many keys.
 func (l *Log) newestOffsets(ctx context.Context, p *plan, share, shares int) (map[keyHash]int64, error) {
 	newest := make(map[keyHash]int64)
 	aborted, err := l.Aborted(p.input()[0].base, p.upTo(), nil)
@@ -122,7 +120,7 @@ func (l *Log) newestOffsets(ctx context.Context, p *plan, share, shares int) (ma
 	var buf record.Buffers
 	for n, s := range p.dirty {
 		if err := l.scanSegment(ctx, s, func(b record.Batch) error {
-			if useless, err := txns.addBatchOrMarker(b); useless || err != nil {
+			if discardable, err := txns.addBatchOrMarker(b); discardable || err != nil {
 				return err
 			}
 			for r, err := range b.Records(&buf) {
@@ -141,7 +139,7 @@ func (l *Log) newestOffsets(ctx context.Context, p *plan, share, shares int) (ma
 			}
 			return nil
 		}); n > 0 && errors.Is(err, errManyKeys) {
-			// What was seen of this segment counts all the same: it is committed.
+			// The keys already read from this segment still count, because they are committed.
 			p.dirty = p.dirty[:n]
 			break
 		} else if err != nil {

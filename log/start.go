@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// LogStartPayload is the payload of a KindLogStart entry.
+// LogStartPayload encodes a log start offset as the payload of a KindLogStart entry.
 func LogStartPayload(offset int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(offset)) }
 
-// LogStartOffset reads the payload of a KindLogStart entry.
+// LogStartOffset decodes the log start offset from the payload of a KindLogStart entry.
 //
 // Errors: ErrCorrupt.
 func LogStartOffset(payload []byte) (int64, error) {
@@ -21,12 +21,11 @@ func LogStartOffset(payload []byte) (int64, error) {
 	return int64(binary.BigEndian.Uint64(payload)), nil
 }
 
-// ApplyStart applies a committed log-start command: the log start rises to
-// offset, never falls. Segments wholly below it are deleted and the boundary
-// moves behind them, at most to applied, the newest index that is known to be
-// applied (the command's own). When it returns, all of this is on the disk.
+// ApplyStart applies a committed log-start command: it raises the log start to offset, capped at highWatermark, and
+// never lowers it. Segments entirely below the new start are deleted and the boundary moves past them, but not beyond
+// applied, the newest index known to be applied (that of the command). The change is durable when ApplyStart returns.
 //
-// Errors: ErrFailed, ErrClosed, those of the file system.
+// Errors: ErrFailed, ErrClosed, file system errors.
 func (l *Log) ApplyStart(offset, highWatermark int64, applied uint64) error {
 	l.writer.Lock()
 	defer l.writer.Unlock()
@@ -55,7 +54,7 @@ func (l *Log) ApplyStart(offset, highWatermark int64, applied uint64) error {
 	}
 	gone := v.sealed[:len(v.sealed)-len(next.sealed)]
 	if len(gone) > 0 {
-		boundary, err := l.boundaryBehind(*v.boundary, gone)
+		boundary, err := l.boundaryAfter(*v.boundary, gone)
 		if err != nil {
 			return err
 		}
@@ -77,9 +76,9 @@ func (l *Log) ApplyStart(offset, highWatermark int64, applied uint64) error {
 	return nil
 }
 
-// boundaryBehind is the boundary once the given leading segments are gone. The
+// boundaryAfter returns the boundary that results from b when the leading segments in gone leave the Raft part. Its
 // configuration is the newest one in or before them.
-func (l *Log) boundaryBehind(b Boundary, gone []*segment) (Boundary, error) {
+func (l *Log) boundaryAfter(b Boundary, gone []*segment) (Boundary, error) {
 	for _, s := range gone {
 		var newest Row
 		var last Row
@@ -106,8 +105,8 @@ func (l *Log) boundaryBehind(b Boundary, gone []*segment) (Boundary, error) {
 	return b, nil
 }
 
-// commitMeta changes where the log begins. It syncs what the new meta file relies on, replaces
-// the meta file, and then publishes the view.
+// commitMeta durably changes where the log begins. If the boundary moved, it first syncs the files that the new meta
+// file relies on. It then replaces the meta file with m and publishes the view next.
 func (l *Log) commitMeta(m meta, next *view, boundaryMoved bool) error {
 	if boundaryMoved {
 		if err := l.flush(false); err != nil {
@@ -136,8 +135,8 @@ func (l *Log) commitMeta(m meta, next *view, boundaryMoved bool) error {
 	return nil
 }
 
-// discardSegment removes the files of a segment that the meta file does not
-// count any more. A failure leaves a file that Open removes.
+// discardSegment deletes the files of a segment that the meta file no longer refers to. Failures are only logged; the
+// next Open removes the leftover files.
 func (l *Log) discardSegment(s *segment) {
 	if s.clean {
 		s.markRemoved()
@@ -156,9 +155,9 @@ func cleanFiles(list []*segment) (files []cleanFile) {
 	return files
 }
 
-// RetentionStart says where retention by time and size wants the log start: at
-// the end of a segment, or where the clock was moved, at most at the high watermark.
-// ok is false when nothing is to be deleted. The leader proposes it as a KindLogStart entry.
+// RetentionStart returns the log start offset that retention by time and size calls for: the end of a segment or the
+// point of a clock move, and at most the high watermark. ok is false if there is nothing to delete. It changes nothing;
+// the leader proposes the offset as a KindLogStart entry.
 func (l *Log) RetentionStart(now time.Time, highWatermark int64) (offset int64, ok bool) {
 	cfg, v := l.Config(), l.view.Load()
 	if !cfg.CleanupDelete {
@@ -185,8 +184,8 @@ func (l *Log) RetentionStart(now time.Time, highWatermark int64) (offset int64, 
 	return offset, offset > v.start
 }
 
-// age is how old the newest record of a segment is, by the moved clock; a segment without
-// timestamps is as old as its file. Source: LogSegment.largestTimestamp.
+// age returns the age of the newest record of a segment, by the moved clock. For a segment without timestamps, it uses
+// the modification time of the file. Source: LogSegment.largestTimestamp.
 func (l *Log) age(s *segment, c *Clock, now time.Time) time.Duration {
 	if s.maxTimestamp >= 0 {
 		return now.Sub(time.UnixMilli(l.newestWritten(s, c)))

@@ -9,9 +9,10 @@ import (
 // repairStart repairs a log whose start lies above its end. Earlier releases synced the log start without the batches
 // below it, so a power failure could leave this state.
 //
-// The only member of a group begins anew at the log start, as in Kafka (LogLoader.deleteSegmentsIfLogStartGreaterThanLogEnd).
-// Any other replica must keep the offsets of its leader. It lowers the log start to the log end, and raises it again when
-// it has copied the lost entries, among which is the one that raised it.
+// If the newest configuration equals onlyMember, this replica is the only member of its group, and restarts with an
+// empty log at the log start, as in Kafka (LogLoader.deleteSegmentsIfLogStartGreaterThanLogEnd). Any other replica must
+// keep the offsets of its leader. It lowers the log start to the log end, and raises it again when it has copied the
+// lost entries, which include the one that raised it.
 func (l *Log) repairStart(onlyMember string) error {
 	v := l.view.Load()
 	if v.start <= v.end() {
@@ -30,7 +31,7 @@ func (l *Log) repairStart(onlyMember string) error {
 	l.logger.Warn("the log ends below its start; lowering the log start", "dir", l.dir, "log_start", v.start, "log_end", v.end())
 	l.writer.Lock()
 	defer l.writer.Unlock()
-	if err := l.flush(true); err != nil { // or another power failure undoes the repair
+	if err := l.flush(true); err != nil { // otherwise another power failure could undo the repair
 		return err
 	}
 	if err := l.lowerStart(v.end()); err != nil {
@@ -46,8 +47,8 @@ func (l *Log) repairStart(onlyMember string) error {
 	return nil
 }
 
-// lowerStart lowers the log start in the meta file to end, if it is higher. Source: UnifiedLog.truncateTo.
-// The caller holds writer, and publishes the view.
+// lowerStart lowers the log start in the meta file to end, if it is higher. The caller must hold l.writer and publish
+// the view. Source: UnifiedLog.truncateTo.
 func (l *Log) lowerStart(end int64) error {
 	if l.meta.start <= end {
 		return nil
@@ -61,8 +62,8 @@ func (l *Log) lowerStart(end int64) error {
 	return nil
 }
 
-// capped returns a copy in which no epoch begins above end. One may do so if the list was trimmed to a log start that
-// was lowered since.
+// capped returns a copy of e in which start offsets above end are lowered to end. Such offsets occur if the list was
+// trimmed to a log start that has since been lowered.
 func (e epochs) capped(end int64) epochs {
 	list := slices.Clone(e)
 	for i := range list {

@@ -6,26 +6,27 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// TentativeProducers is the log's producer state, plus the batches that one round of the
-// leader has accepted and not stored yet. Kafka's ProducerAppendInfo does the same for one
-// append. It changes nothing in the log; the next round takes a new one.
+// TentativeProducers is the log's producer state, plus the batches that one append round of the leader has accepted but
+// not yet stored. Kafka's ProducerAppendInfo does the same for one append. It does not modify the log; each round
+// creates a new one.
 //
-// It is used by one goroutine, while nobody else appends to the log.
+// It must be used by a single goroutine, and no other goroutine may append to the log in the meantime.
 type TentativeProducers struct {
 	log     *Log
-	next    int64 // base offset of the batch accepted next
+	next    int64 // base offset of the next accepted batch
 	end     int64 // log end when the round began
 	changed map[int64]producer
 }
 
-// TentativeProducers begins a round at the log's present end.
+// TentativeProducers returns a tentative producer state at the current log end, in which an append round can check
+// batches before they are stored.
 func (l *Log) TentativeProducers() *TentativeProducers {
 	end := l.EndOffset()
 	return &TentativeProducers{log: l, next: end, end: end}
 }
 
-// Check checks a client's batch. An accepted batch must be Installed before the next
-// Check.
+// Check validates a client's batch against the producer state, including the batches accepted in this round, and
+// detects duplicates. The caller must pass an accepted batch to Install before the next Check.
 //
 // Errors: InvalidProducerEpoch, OutOfOrderSequenceNumber, InvalidTxnState.
 func (t *TentativeProducers) Check(b record.Batch, info ProduceInfo) (CheckResult, error) {
@@ -38,8 +39,9 @@ func (t *TentativeProducers) Check(b record.Batch, info ProduceInfo) (CheckResul
 	return verdict, err
 }
 
-// CheckMarker checks a transaction marker. If needAppend is false, it was written before, and
-// succeeds once the present log end is committed.
+// CheckMarker validates a transaction marker against the producer state, including the batches accepted in this round.
+// If needAppend is false, the marker was already written, and the request succeeds once the current log end is
+// committed.
 //
 // Errors: TransactionCoordinatorFenced, InvalidProducerEpoch.
 func (t *TentativeProducers) CheckMarker(m Marker) (needAppend bool, err error) {
@@ -47,14 +49,15 @@ func (t *TentativeProducers) CheckMarker(m Marker) (needAppend bool, err error) 
 	return p.checkMarker(m)
 }
 
-// OpenTransaction is Log.OpenTransaction after what this round accepted.
+// OpenTransaction reports whether a producer has an open transaction, counting the batches accepted in this round, and
+// returns the transaction's first offset and the producer's epoch.
 func (t *TentativeProducers) OpenTransaction(producerID int64) (firstOffset int64, epoch int16, ok bool) {
 	p := t.get(producerID)
 	return p.txnFirstOffset, p.epoch, p.txnFirstOffset != noOffset
 }
 
-// Install records an accepted batch or marker and returns the base offset it
-// will get if the whole round is stored.
+// Install adds an accepted batch or marker to the tentative state, and returns the base offset that it will get if the
+// whole round is stored.
 func (t *TentativeProducers) Install(b record.Batch) (baseOffset int64, err error) {
 	row, err := batchRow(b)
 	if err != nil {
@@ -82,10 +85,10 @@ func (t *TentativeProducers) get(id int64) producer {
 	return t.log.state.producers.get(id)
 }
 
-// batchRow reads the row of a batch from its header; index, term and position
-// are the caller's.
+// batchRow builds the row of a batch from its header and, for a marker, its control record. The caller sets the index,
+// the term and the positions.
 //
-// Errors: ErrCorrupt from a control batch that holds no marker.
+// Errors: ErrCorrupt for an invalid offset delta, and the error of a control record that cannot be parsed.
 func batchRow(b record.Batch) (Row, error) {
 	row := Row{
 		Kind: KindBatch, Size: int32(b.Size()), BaseOffset: b.BaseOffset(), Count: b.LastOffsetDelta() + 1, CRC: b.CRC(),

@@ -8,24 +8,24 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// OffsetForTime finds the first record below upTo whose timestamp is at least
-// ts (milliseconds); ok is false if there is none.
+// OffsetForTime finds the first record whose timestamp is at least ts, in milliseconds. ok is false if there is no such
+// record below the offset upTo.
 //
-// Errors: ErrCorrupt, those of the file system. Source: UnifiedLog.fetchOffsetByTimestamp.
+// Errors: ErrCorrupt, file system errors. Source: UnifiedLog.fetchOffsetByTimestamp.
 func (l *Log) OffsetForTime(ts, upTo int64) (offset, timestamp int64, leaderEpoch int32, ok bool, err error) {
 	return l.findTime(upTo, func(*view) (int64, error) { return ts, nil })
 }
 
-// MaxTimestamp finds the first record with the largest timestamp of the log from
-// its start on; ok is false if it is not below upTo.
+// MaxTimestamp finds the first record with the largest timestamp at or after the log start. ok is false if there is
+// none, or if it is not below the offset upTo.
 //
-// Errors: as OffsetForTime.
+// Errors: the same as for OffsetForTime.
 func (l *Log) MaxTimestamp(upTo int64) (offset, timestamp int64, leaderEpoch int32, ok bool, err error) {
 	return l.findTime(upTo, l.largestTimestamp)
 }
 
-// largestTimestamp is the largest timestamp at or after the log start. Without one it is
-// math.MaxInt64, which no record reaches.
+// largestTimestamp returns the largest timestamp at or after the log start. If there is none, it returns math.MaxInt64,
+// which no record reaches.
 func (l *Log) largestTimestamp(v *view) (int64, error) {
 	n := v.find(v.start)
 	first, largest := v.at(n), int64(-1)
@@ -34,7 +34,7 @@ func (l *Log) largestTimestamp(v *view) (int64, error) {
 	}
 	if first != nil && first.maxTimestamp > largest {
 		own := first.maxTimestamp
-		if first.base < v.start { // it may be that of a record below the log start
+		if first.base < v.start { // the maximum may belong to a record below the log start
 			var err error
 			if own, err = l.largestFrom(v, first, v.start); err != nil {
 				return 0, err
@@ -48,8 +48,7 @@ func (l *Log) largestTimestamp(v *view) (int64, error) {
 	return largest, nil
 }
 
-// largestFrom is the largest timestamp of a segment's records from an offset on,
-// -1 for none.
+// largestFrom returns the largest timestamp among the records of s at or after the offset start, or -1 if there is none.
 func (l *Log) largestFrom(v *view, s *segment, start int64) (largest int64, err error) {
 	largest = -1
 	err = l.eachBatch(v, s, start, func(b record.Batch) (bool, error) {
@@ -72,16 +71,16 @@ func (l *Log) largestFrom(v *view, s *segment, start int64) (largest int64, err 
 	return largest, err
 }
 
-// eachBatch calls fn with the batches of a segment, from the one with an offset on, for as
-// long as fn returns true. Each batch is checked before.
+// eachBatch calls fn for the batches of s, starting with the one that contains the offset from, until fn returns false
+// or an error. It verifies each batch first.
 func (l *Log) eachBatch(v *view, s *segment, from int64, fn func(record.Batch) (more bool, err error)) error {
 	file, err := l.handles.acquire(s.files.log)
 	if err != nil {
 		return err
 	}
 	defer l.handles.release(file)
-	chain, position, err := l.validateFrom(v, s, file, from)
-	defer l.releaseValidator(&chain)
+	validator, position, err := l.validateFrom(v, s, file, from)
+	defer l.releaseValidator(&validator)
 	if err != nil {
 		return err
 	}
@@ -95,7 +94,7 @@ func (l *Log) eachBatch(v *view, s *segment, from int64, fn func(record.Batch) (
 		if got, want := b.Checksum(), b.CRC(); got != want {
 			return fmt.Errorf("%s at %d: checksum is %08x, expected %08x: %w", s.files.log, position, got, want, ErrCorrupt)
 		}
-		if err := chain.check(position, b); err != nil {
+		if err := validator.check(position, b); err != nil {
 			return err
 		}
 		more, err := fn(b)
@@ -129,8 +128,8 @@ func (l *Log) findTime(upTo int64, wanted func(*view) (int64, error)) (offset, t
 	return r.Offset, r.Timestamp, leaderEpoch, true, nil
 }
 
-// searchTime finds the first record at or after the log start with a timestamp
-// of at least ts. The epoch is -1 if there is none.
+// searchTime returns the offset and timestamp of the first record at or after the log start whose timestamp is at least
+// ts, and its leader epoch. The epoch is -1 if there is no such record.
 func (l *Log) searchTime(v *view, ts int64) (record.Record, int32, error) {
 	for n := v.find(v.start); v.at(n) != nil; n++ {
 		s := v.at(n)
@@ -169,7 +168,8 @@ func (l *Log) searchSegment(v *view, s *segment, ts int64) (found record.Record,
 	return found, epoch, err
 }
 
-// floorTime is an offset before which no batch of the segment reaches ts.
+// floorTime uses the time index to return the offset at which a search of s for the timestamp ts can start: no earlier
+// batch reaches ts.
 func (l *Log) floorTime(s *segment, ts int64) (int64, error) {
 	if s.active {
 		n, _ := slices.BinarySearchFunc(s.times, ts, func(e timeEntry, want int64) int {

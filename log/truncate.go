@@ -10,12 +10,12 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// TruncateSuffix removes the entries from an index on, and with them what
-// followed from them: producer state, epochs, aborted transactions. A log start above
-// the new log end falls to it. When it returns, the removal is on the disk.
+// TruncateSuffix removes the entries from fromIndex on, and rolls back the state derived from them: producer state,
+// leader epochs and aborted transactions. A log start above the new log end is lowered to it. The removal is durable
+// when TruncateSuffix returns.
 //
-// Errors: ErrNotFound for an index at or below the boundary, ErrFailed,
-// ErrClosed, those of the file system (then the log takes no more changes).
+// Errors: ErrNotFound for an index at or below the boundary, ErrFailed, ErrClosed, file system errors (after which the
+// log accepts no more changes).
 func (l *Log) TruncateSuffix(fromIndex uint64) error {
 	l.writer.Lock()
 	defer l.writer.Unlock()
@@ -29,20 +29,19 @@ func (l *Log) TruncateSuffix(fromIndex uint64) error {
 	case fromIndex > v.lastIndex():
 		return nil
 	}
-	return l.whileSyncer(func() error { return l.truncate(fromIndex) })
+	return l.withSyncLock(func() error { return l.truncate(fromIndex) })
 }
 
-// A truncation is where the log will end.
+// A truncation describes where the log will end after it is truncated.
 type truncation struct {
-	segment  segment // the one that stays as the active one, as it will be
+	segment  segment // the segment that becomes the active one, with its new size
 	payload  int64   // size of its payload file
 	lastTerm uint64
 }
 
-// truncate removes what is stored from an index on, be it in the view or only
-// half written by a failed append. The order makes every crash in between leave
-// a prefix of the older log: later segments, then batches, then rows. The
-// caller holds writer and syncer.
+// truncate removes all entries from the index from on, including any that a failed append wrote only partly. It removes
+// later segments, then batches, then rows, so that a crash at any point leaves a prefix of the old log. The caller must
+// hold l.writer and l.syncer.
 func (l *Log) truncate(from uint64) error {
 	c, err := l.findTruncation(from)
 	if err != nil {
@@ -69,11 +68,12 @@ func (l *Log) truncate(from uint64) error {
 	}
 	previous := l.w
 	l.w = w
-	l.releaseWriting(&previous)
+	l.releaseWriterState(&previous)
 	return l.rebuild(c)
 }
 
-// findTruncation finds the segment that becomes the active one, and where it ends.
+// findTruncation returns the segment that becomes the active one, and where it ends, if the entries from the index from
+// on are removed. It changes nothing.
 func (l *Log) findTruncation(from uint64) (c truncation, err error) {
 	v := l.view.Load()
 	c.lastTerm = v.boundary.Term
@@ -101,7 +101,7 @@ func (l *Log) findTruncation(from uint64) (c truncation, err error) {
 	return c, nil
 }
 
-// dropSegmentsAfter removes the segments behind the one that begins at base.
+// dropSegmentsAfter deletes the files of all segments after the one that begins at base, newest first, and syncs the directory.
 func (l *Log) dropSegmentsAfter(base int64) error {
 	v := l.view.Load()
 	var later []*segment
@@ -121,7 +121,7 @@ func (l *Log) dropSegmentsAfter(base int64) error {
 	return l.fs.SyncDir(l.dir)
 }
 
-// removeSegment removes a segment's files and the snapshot at its base.
+// removeSegment deletes a segment's files and the producer snapshot at its base offset.
 func (l *Log) removeSegment(s *segment) error {
 	s.markRemoved()
 	for _, name := range append(s.files.all(), snapshotPath(l.dir, s.base)) {
@@ -132,9 +132,10 @@ func (l *Log) removeSegment(s *segment) error {
 	return nil
 }
 
-// truncateFiles shortens the files of the segment and opens them for writing.
-func (l *Log) truncateFiles(c truncation) (w writing, err error) {
-	w = writing{payloadSize: c.payload, reserved: c.segment.size, began: time.Now(), jitter: rand.Float64(), firstTimestamp: -1,
+// truncateFiles truncates and syncs the batch, row and payload files of c's segment, and returns a writer state that
+// holds them open for appending.
+func (l *Log) truncateFiles(c truncation) (w writerState, err error) {
+	w = writerState{payloadSize: c.payload, reserved: c.segment.size, created: time.Now(), jitter: rand.Float64(), firstTimestamp: -1,
 		rowBuf: l.w.rowBuf, batchBuf: l.w.batchBuf, prepared: l.w.prepared}
 	files := c.segment.files
 	if w.log, err = l.handles.acquire(files.log); err != nil {
@@ -142,7 +143,7 @@ func (l *Log) truncateFiles(c truncation) (w writing, err error) {
 	}
 	defer func() {
 		if err != nil {
-			l.releaseWriting(&w)
+			l.releaseWriterState(&w)
 		}
 	}()
 	if w.rows, err = l.handles.acquire(files.rows); err != nil {
@@ -158,7 +159,7 @@ func (l *Log) truncateFiles(c truncation) (w writing, err error) {
 	return w, err
 }
 
-// truncatePayloads cuts a payload file, if there is one.
+// truncatePayloads truncates the named payload file to size and syncs it. A missing file is not an error.
 func (l *Log) truncatePayloads(name string, size int64) error {
 	file, err := l.handles.acquire(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -174,7 +175,7 @@ func (l *Log) truncatePayloads(name string, size int64) error {
 	return truncateFile(file, size)
 }
 
-// truncateFile shortens a file and syncs that.
+// truncateFile truncates a file to size and syncs it.
 func truncateFile(file *handle, size int64) error {
 	if err := file.Truncate(size); err != nil {
 		return err
@@ -182,8 +183,8 @@ func truncateFile(file *handle, size int64) error {
 	return file.Sync()
 }
 
-// rebuild makes the state that belongs to what is left of the log, from the newest
-// producer snapshot and the rows behind it, and publishes it.
+// rebuild recomputes the in-memory state after the truncation c, from the newest remaining producer snapshot and the
+// rows after it, and publishes a new view.
 func (l *Log) rebuild(c truncation) error {
 	v := *l.view.Load()
 	s := c.segment
@@ -216,7 +217,7 @@ func (l *Log) rebuild(c truncation) error {
 	return nil
 }
 
-// keepBefore is a new list of the segments that begin before an offset.
+// keepBefore returns a new slice with the segments of list that begin before the offset base.
 func keepBefore(list []*segment, base int64) (kept []*segment) {
 	for _, s := range list {
 		if s.base < base {
@@ -226,7 +227,8 @@ func keepBefore(list []*segment, base int64) (kept []*segment) {
 	return kept
 }
 
-// replayActive brings the state from the base of a segment to its end.
+// replayActive replays all rows of s, which advances built from the segment's base to its end and rebuilds the
+// segment's in-memory indexes.
 func (l *Log) replayActive(s *segment, built *state) error {
 	cfg, now := l.Config(), time.Now()
 	l.w.firstTimestamp = -1
@@ -236,7 +238,7 @@ func (l *Log) replayActive(s *segment, built *state) error {
 	})
 }
 
-// replayRow adds one row of the active segment to what follows from rows.
+// replayRow applies one row of the active segment s to the state built and to the segment's in-memory indexes.
 func (l *Log) replayRow(s *segment, built *state, row Row, cfg *Config, now time.Time) {
 	if txn, ok := built.add(row, now); ok {
 		s.aborted = append(s.aborted, txn)
@@ -245,10 +247,11 @@ func (l *Log) replayRow(s *segment, built *state, row Row, cfg *Config, now time
 		return
 	}
 	s.sparseIndex.add(s.base, row, cfg.IndexIntervalBytes)
-	l.noteFirst(row, &cfg.Clock)
+	l.setFirstTimestamp(row, &cfg.Clock)
 }
 
-// producersAt is the producer state at the base of a segment of the raft part.
+// producersAt returns the producer state at the offset base, where a segment of the Raft part begins. It loads the
+// newest valid snapshot up to that offset and replays the rows after it.
 func (l *Log) producersAt(v *view, base int64) (*producers, error) {
 	now := time.Now()
 	segments := append(v.sealed[:len(v.sealed):len(v.sealed)], &v.active)
@@ -291,8 +294,8 @@ func (l *Log) producersAt(v *view, base int64) (*producers, error) {
 	return p, nil
 }
 
-// producersOfClean replays the batch headers of the clean prefix. What retention
-// deleted before is not known any more.
+// producersOfClean rebuilds the producer state from the batches of the clean prefix, for use when there is no snapshot.
+// State from batches that retention has deleted is lost.
 func (l *Log) producersOfClean(v *view, now time.Time) (*producers, error) {
 	p := newProducers()
 	for _, s := range v.clean {

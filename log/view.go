@@ -7,12 +7,12 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A View is the log at one moment. Its offsets, leader epochs, records and aborted transactions agree with each other,
-// whatever is deleted, compacted or truncated meanwhile.
+// A View is a consistent state of the log at one moment. Its offsets, leader epochs, records and aborted transactions
+// agree with each other, even if the log is concurrently deleted from, compacted or truncated.
 //
-// A View keeps no file open and needs no release. If records were removed since it was taken, a read first moves the
-// whole View to the present, so take the offsets that accompany the records after the read. A View is not safe for
-// concurrent use.
+// A View keeps no file open and need not be released. If records were removed since it was taken, a read first updates
+// the whole View to the current state, so get the offsets that accompany the records after the read. A View is not safe
+// for concurrent use.
 type View struct {
 	log           *Log
 	v             *view
@@ -21,7 +21,7 @@ type View struct {
 	highWatermark int64
 }
 
-// View returns the log as it is now. All records below highWatermark must be committed.
+// View returns a consistent view of the log's current state. All records below highWatermark must be committed.
 func (l *Log) View(highWatermark int64) View {
 	removals := l.removals.Load()
 	l.mu.Lock() // the view and the producer state change together
@@ -43,16 +43,18 @@ func (v *View) HighWatermark() int64 { return v.highWatermark }
 // EndOffset returns the log end offset.
 func (v *View) EndOffset() int64 { return v.v.end() }
 
-// EpochFor is Log.EpochFor in this view.
+// EpochFor returns the leader epoch of the record at offset in this view, or -1 if it is unknown.
 func (v *View) EpochFor(offset int64) int32 { return v.v.epochs.at(offset) }
 
-// EpochEnd is Log.EpochEnd in this view.
+// EpochEnd returns the largest leader epoch of this view that is at most epoch, and the offset at which it ends. It
+// returns -1, -1 if epoch is not known yet.
 func (v *View) EpochEnd(epoch int32) (int32, int64) { return v.v.epochs.end(epoch, v.v.end()) }
 
 // Outdated reports whether records were deleted, compacted, truncated or replaced by a snapshot since the view was taken.
 func (v *View) Outdated() bool { return v.log.removals.Load() != v.removals }
 
-// Read is Log.Read in this view.
+// Read appends to dst the complete batches of this view in the offsets [from, upTo), at most maxBytes of them. If
+// minOne is true, the first batch is returned even if it is larger. See [Log.Read].
 func (v *View) Read(dst []byte, from, upTo int64, maxBytes int, minOne bool) (read []byte, err error) {
 	err = v.log.retryRead(func() error {
 		v.refresh()
@@ -62,7 +64,7 @@ func (v *View) Read(dst []byte, from, upTo int64, maxBytes int, minOne bool) (re
 	return read, err
 }
 
-// BatchSize returns the size in bytes of the batch that a Read from an offset begins with, or 0 if there is none.
+// BatchSize returns the size in bytes of the first batch that a Read at the offset from would return, or 0 if there is none.
 func (v *View) BatchSize(from int64) (size int, err error) {
 	err = v.log.retryRead(func() (err error) {
 		v.refresh()
@@ -74,8 +76,8 @@ func (v *View) BatchSize(from int64) (size int, err error) {
 	return size, err
 }
 
-// ReadCommitted is Read for a read_committed consumer. It stops at the last stable offset, and also appends to aborted
-// the aborted transactions that overlap the batches. After an error it has appended nothing.
+// ReadCommitted reads batches like Read, but for a read_committed consumer. It stops at the last stable offset, and
+// also appends to aborted the aborted transactions that overlap the batches. After an error it has appended nothing.
 func (v *View) ReadCommitted(
 	dst []byte, aborted []AbortedTxn, from, upTo int64, maxBytes int, minOne bool,
 ) (read []byte, list []AbortedTxn, err error) {
@@ -95,14 +97,14 @@ func (v *View) ReadCommitted(
 	return read, list, nil
 }
 
-// refresh moves an outdated view to the present.
+// refresh replaces v with a view of the log's current state if records were removed since v was taken.
 func (v *View) refresh() {
 	if v.Outdated() {
 		*v = v.log.View(v.highWatermark)
 	}
 }
 
-// offsetAfter returns the offset after the last of some whole batches.
+// offsetAfter returns the offset after the last batch in batches, which must consist of complete batches.
 func offsetAfter(batches []byte) (next int64) {
 	for len(batches) > 0 {
 		b := record.Batch(batches)
@@ -112,9 +114,10 @@ func offsetAfter(batches []byte) (next int64) {
 	return next
 }
 
-// retryRead calls read, which must take all that it returns from one view, and calls it again if files of that view
-// were removed meanwhile. A truncation and an installation change files before they publish their view. So a read that
-// fails without a visible reason waits for the writer; no other read does. The caller must not hold writer.
+// retryRead calls read, and calls it again if it fails because files of its view were removed concurrently. read must
+// take all its results from one view. A truncation and a snapshot installation change files before they publish their
+// view, so a read that fails while no new view is visible waits for the writer; no other read does. The caller must not
+// hold l.writer.
 func (l *Log) retryRead(read func() error) error {
 	for failures := 0; ; {
 		before := l.removals.Load()
@@ -135,5 +138,6 @@ func (l *Log) retryRead(read func() error) error {
 	}
 }
 
-// errInstalling fails a read of a view that lacks its clean prefix, where the missing records would pass for compacted ones.
+// errInstalling is returned by reads of a view whose clean prefix is not installed yet. Otherwise the missing records
+// would appear to be compacted away.
 var errInstalling = fmt.Errorf("the files of a snapshot are not in place yet: %w", fs.ErrNotExist)

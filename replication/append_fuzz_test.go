@@ -300,7 +300,7 @@ func (f *fuzz) describe() string {
 		fmt.Fprintf(&s, "node %d %+v raft %v term %d ", id, p.Leadership(), g.raft.State(), g.raft.CurrentTerm())
 		fmt.Fprintf(&s, "last %d hw %d end %d ", g.log.LastIndex(), p.HighWatermark(), g.log.EndOffset())
 		fmt.Fprintf(&s, "failed %v unclean %v ", g.store.failed.Load(), g.transport.forgetful.Load() != nil)
-		fmt.Fprintf(&s, "requests %d turn %v ", len(g.transport.consumer), p.proposer.turn)
+		fmt.Fprintf(&s, "requests %d turn %v ", len(g.transport.consumer), p.proposer.tokenHeld)
 		fmt.Fprintf(&s, "waiting %d commits %d ", len(p.proposer.queue), len(p.proposer.uncommitted))
 		fmt.Fprintf(&s, "round %v; ", p.proposer.round)
 		p.proposer.mu.Unlock()

@@ -6,26 +6,26 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A vote counts only when its voter cannot forget it any more. A voter may lose its disk just
-// after it voted, and learn the term from others before the candidate's request has reached
-// them. It could then follow an older leader while its vote elects a new one (Michael et al.,
-// "Recovering Shared Objects Without Stable Storage").
+// A vote counts only once its voter can no longer forget it. A voter may lose its disk just after voting, and learn the
+// term from replicas that the candidate's request has not reached yet. It could then follow an older leader while its
+// vote elects a new one (Michael et al., "Recovering Shared Objects Without Stable Storage").
 //
-// So once a majority has granted its vote, the candidate asks these voters whether they still
-// remember it, and gives Raft the second responses. By then a majority has stored the term, and a
-// voter that forgets later learns it. The second request claims an empty log, for which Raft only
-// repeats a vote that it has stored. With up to three voters, the first vote completes the majority.
+// So once a majority has granted its vote, the candidate asks these voters whether they still remember it, and passes
+// the second responses to Raft. By then a majority has stored the term, and a voter that forgets it later will learn it
+// again. The second request claims an empty log, for which Raft only repeats a vote that it has stored. With up to
+// three voters, the first vote completes the majority.
 
 // A ballot counts the first responses to the vote requests of one term. campaign.mu guards it.
 type ballot struct {
 	term        uint64
-	needed      int           // votes of others that are missing for a majority
+	needed      int           // votes of other voters still needed for a majority
 	outstanding int           // requests without a response
-	decided     chan struct{} // closed when the majority is there or cannot be reached
+	decided     chan struct{} // closed when a majority is reached or has become impossible
 	closed      bool
 }
 
-// ballotOf returns the ballot of a term, or nil if a later term has begun.
+// ballotOf returns the ballot of a term, or nil if a later term has begun. For a new term, it closes the previous
+// ballot and creates one for the given number of voters.
 func (c *campaign) ballotOf(term uint64, voters int) *ballot {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -46,7 +46,7 @@ func (b *ballot) decideLocked() {
 	}
 }
 
-// count records a first response, and reports whether it is a vote of the first majority.
+// count records a voter's first response in b, and reports whether it is a granted vote that arrived before the ballot was decided.
 func (c *campaign) count(b *ballot, granted bool) (counts bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -68,12 +68,14 @@ func (c *campaign) hasMajority(b *ballot) bool {
 	return b.needed <= 0
 }
 
-// RequestVote asks for a vote.
+// RequestVote implements raft.Transport by sending a vote request to the server id. With more than three voters, it
+// waits until a majority has granted its vote and then repeats the request; only the second response counts, because a
+// voter that lost its disk may have forgotten its vote.
 func (t *groupTransport) RequestVote(
 	id raft.ServerID, _ raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
 ) error {
 	t.campaign.requestSent()
-	defer t.campaign.requestAnswered()
+	defer t.campaign.requestDone()
 	voters := t.countVoters()
 	if voters <= 3 {
 		return t.askForVote(id, args, resp)
@@ -101,8 +103,9 @@ func (t *groupTransport) RequestVote(
 	return t.askForVote(id, &again, resp)
 }
 
-// checkVoteRequest returns an error if this replica must refuse a request. A repeated one has no log to compare. A forgetful
-// replica may grant it only in a term that began after its readmission, so the first request came in this run too.
+// checkVoteRequest returns an error if this replica must reject a vote request. A repeated request (see ballot) has no
+// log position to compare. A forgetful replica may grant it only in a term that began after its readmission, so the
+// first request also arrived during this run.
 func (t *groupTransport) checkVoteRequest(r *raft.RequestVoteRequest) error {
 	candidate := logPosition{r.LastLogTerm, r.LastLogIndex}
 	if r.LastLogIndex == 0 {
@@ -111,14 +114,14 @@ func (t *groupTransport) checkVoteRequest(r *raft.RequestVoteRequest) error {
 	return t.checkVote(r.Term, candidate)
 }
 
-// askForVote sends one vote request. It changes resp only if there is a response.
+// askForVote sends one vote request, unless this replica may not campaign. It changes resp only if there is a response.
 func (t *groupTransport) askForVote(id raft.ServerID, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	if err := t.checkCampaign(args.Term); err != nil {
 		return err
 	}
-	answer, err := request[raft.RequestVoteResponse](t, id, args)
+	response, err := request[raft.RequestVoteResponse](t, id, args)
 	if err == nil {
-		t.observeTerm(answer.Term)
+		t.observeTerm(response.Term)
 	}
-	return copyTo(resp)(answer, err)
+	return copyTo(resp)(response, err)
 }

@@ -6,35 +6,36 @@ import (
 	"slices"
 )
 
-// The first byte of a call between nodes says who answers it.
+// The first byte of a call between nodes selects its handler.
 const (
 	callReplicaStatus byte = iota // the status of replicas
-	callBroker                    // answered by the broker
+	callBroker                    // handled by the broker
 	callLogPiece                  // bytes of a compacted log
 	callReadLease                 // the read leases of followers
 )
 
-// answerCalls answers calls to this package, and passes those to the broker on.
-func (n *Node) answerCalls(
+// callHandler returns the handler for calls from other nodes. It dispatches on the first byte, handles this package's
+// calls itself, and passes calls for the broker to broker.
+func (n *Node) callHandler(
 	broker func(context.Context, int32, []byte) ([]byte, error),
 ) func(context.Context, int32, []byte) ([]byte, error) {
 	return func(ctx context.Context, from int32, body []byte) ([]byte, error) {
 		switch {
 		case len(body) > 0 && body[0] == callReplicaStatus:
-			return n.answerStatusQuery(from, body[1:])
+			return n.handleStatusQuery(from, body[1:])
 		case len(body) > 0 && body[0] == callBroker && broker != nil:
 			return broker(ctx, from, body[1:])
 		case len(body) > 0 && body[0] == callLogPiece:
-			return n.answerLogPiece(body[1:])
+			return n.handleLogPiece(body[1:])
 		case len(body) > 0 && body[0] == callReadLease:
-			return n.answerLeaseCall(from, body[1:])
+			return n.handleLeaseCall(from, body[1:])
 		default:
 			return nil, fmt.Errorf("call of %d bytes is none that this node knows", len(body))
 		}
 	}
 }
 
-// Call sends a request of this node's broker to another broker and returns the answer.
+// Call sends an opaque request to the broker on the node with the id to, and returns its response.
 func (n *Node) Call(ctx context.Context, to int32, request []byte) ([]byte, error) {
 	if n.mesh == nil {
 		return nil, errNoLink
@@ -46,7 +47,7 @@ func (n *Node) Call(ctx context.Context, to int32, request []byte) ([]byte, erro
 	return peer.Call(ctx, slices.Concat([]byte{callBroker}, request))
 }
 
-// CallAddress is Call to whichever node listens at an address.
+// CallAddress sends an opaque request to the broker on whichever node listens at address, and returns its response.
 //
 // Errors: transport.ErrRefused.
 func (n *Node) CallAddress(ctx context.Context, address string, request []byte) ([]byte, error) {

@@ -7,8 +7,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// sendTimeoutNow makes this replica campaign at once, without a pre-vote: Raft gets a
-// TimeoutNow request.
+// sendTimeoutNow hands the local Raft instance a TimeoutNow request, which makes this replica start an election
+// immediately, without a pre-vote. It blocks until the request is queued or the transport stops.
 func (t *groupTransport) sendTimeoutNow() {
 	select {
 	case t.consumer <- raft.RPC{Command: newTimeoutNow(), RespChan: make(chan raft.RPCResponse, 1)}:
@@ -20,7 +20,7 @@ func newTimeoutNow() *raft.TimeoutNowRequest {
 	return &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
 }
 
-// tryEnqueue gives Raft a request of this node's own, if its queue has room.
+// tryEnqueue hands a locally created request to Raft without blocking, and reports whether Raft's queue accepted it.
 func (t *groupTransport) tryEnqueue(command any) bool {
 	select {
 	case t.consumer <- raft.RPC{Command: command, RespChan: make(chan raft.RPCResponse, 1)}:
@@ -30,15 +30,15 @@ func (t *groupTransport) tryEnqueue(command any) bool {
 	}
 }
 
-// A campaign counts the answers to the vote requests of this replica.
+// A campaign tracks the responses to this replica's vote requests.
 type campaign struct {
-	mu         sync.Mutex // guards the fields below
-	unanswered int
-	ended      time.Time // when the last answer came; zero while some are missing
-	ballot     *ballot   // of the newest term; nil if there has been none
+	mu          sync.Mutex // guards the fields below
+	outstanding int
+	ended       time.Time // when the last response arrived; zero while any is outstanding
+	ballot      *ballot   // of the newest term; nil if there has been none
 }
 
-// reset forgets the last campaign.
+// reset clears the end time of the last campaign, so that hasEnded returns false until another one ends.
 func (c *campaign) reset() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -48,23 +48,23 @@ func (c *campaign) reset() {
 func (c *campaign) requestSent() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.unanswered++
+	c.outstanding++
 	c.ended = time.Time{}
 }
 
-func (c *campaign) requestAnswered() {
+func (c *campaign) requestDone() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.unanswered--; c.unanswered == 0 {
+	if c.outstanding--; c.outstanding == 0 {
 		c.ended = time.Now()
 	}
 }
 
-// tallyTime is how long Raft may take to count the votes after the last answer.
+// tallyTime is how long Raft may take to count the votes after the last response.
 const tallyTime = 50 * time.Millisecond
 
-// hasEnded says whether every voter has answered. A candidate that does not lead by then
-// has lost.
+// hasEnded reports whether all vote requests completed at least tallyTime before now. A candidate that is not the
+// leader by then has lost.
 func (c *campaign) hasEnded(now time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -14,29 +14,28 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A Guard says that a producer's transaction is being verified with its coordinator. It is
-// made before the coordinator is asked, and any marker or change of leadership removes it.
-// So a batch whose transaction ended during the verification does not open another one
-// (KAFKA-14884).
+// A Guard records that a producer's transaction is being verified with its coordinator. It is created before the
+// request to the coordinator, and any marker or change of leadership removes it. So a batch whose transaction ended
+// during the verification does not open another one (KAFKA-14884).
 type Guard struct {
 	lead      *leaderTerm
 	verifying []verifyingBatch
-	made      time.Time
+	created   time.Time
 }
 
 // A verifyingBatch is a batch whose transaction is being verified.
 type verifyingBatch struct {
 	epoch    int16
-	sequence int32 // its first
+	sequence int32 // its first sequence number
 }
 
-// Guard returns the producer's guard, or makes one. It is nil while this replica does not
-// lead.
+// Guard returns the producer's transaction verification guard, creating it if necessary. It returns nil if this replica
+// is not the leader.
 func (p *Partition) Guard(producerID int64) *Guard { return p.GuardFrom(producerID, -1, -1) }
 
-// GuardFrom is Guard for a batch with this epoch and first sequence. While the guard
-// stands, no batch of that epoch with a higher sequence may open the transaction: it would
-// skip this one. If the verification fails, Withdraw the batch.
+// GuardFrom returns the producer's verification guard, like Guard, and registers on it a batch with this epoch and
+// first sequence. While the guard exists, no batch of that epoch with a higher sequence may open the transaction,
+// because it would skip this one. If the verification fails, the caller must call Withdraw.
 func (p *Partition) GuardFrom(producerID int64, epoch int16, firstSequence int32) *Guard {
 	if p.found(context.Background()) != nil {
 		return nil
@@ -52,7 +51,7 @@ func (p *Partition) GuardFrom(producerID int64, epoch int16, firstSequence int32
 		if o.guards == nil {
 			o.guards = make(map[int64]*Guard)
 		}
-		g = &Guard{lead: o.lead, made: time.Now()}
+		g = &Guard{lead: o.lead, created: time.Now()}
 		o.guards[producerID] = g
 	}
 	if firstSequence >= 0 {
@@ -61,8 +60,8 @@ func (p *Partition) GuardFrom(producerID int64, epoch int16, firstSequence int32
 	return g
 }
 
-// Withdraw takes back what GuardFrom noted for a batch that will not be appended. The
-// guard is removed if no other batch needs it.
+// Withdraw unregisters from g a batch that GuardFrom registered and that will not be appended. The guard is removed if
+// no other batch needs it.
 func (p *Partition) Withdraw(producerID int64, g *Guard, epoch int16, firstSequence int32) {
 	o := &p.proposer
 	o.mu.Lock()
@@ -78,9 +77,8 @@ func (p *Partition) Withdraw(producerID int64, g *Guard, epoch int16, firstSeque
 	}
 }
 
-// guardOf is the guard of a producer, and the lowest sequence of an epoch that is being
-// verified under it, -1 for none. Batches of a fenced epoch do not count for the next one.
-// Source: VerificationStateEntry.
+// guardOf returns the producer's guard, or nil, and the lowest first sequence of the given epoch that is being verified
+// under it, or -1. Batches of a fenced epoch do not count for the next one. Source: VerificationStateEntry.
 func (o *proposer) guardOf(producerID int64, epoch int16) (g *Guard, lowest int32) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -102,12 +100,12 @@ func (o *proposer) dropGuard(producerID int64) {
 	o.mu.Unlock()
 }
 
-// expireGuards drops guards whose requests never came back.
+// expireGuards removes the guards created before the given time. Their verification requests never completed.
 func (o *proposer) expireGuards(before time.Time) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for id, g := range o.guards {
-		if g.made.Before(before) {
+		if g.created.Before(before) {
 			delete(o.guards, id)
 		}
 	}
@@ -116,15 +114,15 @@ func (o *proposer) expireGuards(before time.Time) {
 // A roundCheck checks the proposals of one round against the log and against what the
 // round has accepted so far.
 type roundCheck struct {
-	order     *proposer
+	proposer  *proposer
 	lead      *leaderTerm
 	tentative *log.TentativeProducers
-	end, next int64 // log end before the round, and including what it accepted
+	end, next int64 // log end before the round, and after the batches accepted so far
 }
 
-// checkOrRefuse runs checkRound. If it panics, which is a bug of ours, the whole round is
-// refused. Otherwise the turn would never be given back and no append would be answered
-// again. Going on is safe because the check changes nothing.
+// checkOrRefuse checks the proposals of a round with checkRound. If that panics, which is a bug, it rejects all of
+// them. Otherwise the append token would never be released, and no append would ever complete again. Continuing
+// is safe because the check changes nothing.
 func (o *proposer) checkOrRefuse(lead *leaderTerm, batch []*proposal) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -137,10 +135,11 @@ func (o *proposer) checkOrRefuse(lead *leaderTerm, batch []*proposal) {
 	o.checkRound(lead, batch)
 }
 
-// checkProposals sets the outcome of each proposal. The caller holds the turn.
+// checkProposals validates each proposal against the leader epoch and the producer state, in order, and sets its
+// outcome: accepted, duplicate or refused. The caller must hold the append token.
 func (o *proposer) checkProposals(lead *leaderTerm, batch []*proposal) {
 	end := lead.group.log.EndOffset()
-	c := &roundCheck{order: o, lead: lead, tentative: lead.group.log.TentativeProducers(), end: end, next: end}
+	c := &roundCheck{proposer: o, lead: lead, tentative: lead.group.log.TentativeProducers(), end: end, next: end}
 	for _, q := range batch {
 		switch {
 		case q.epoch > 0 && q.epoch != int32(lead.term):
@@ -155,14 +154,14 @@ func (o *proposer) checkProposals(lead *leaderTerm, batch []*proposal) {
 	}
 }
 
-// checkBatch checks a producer's batch. A duplicate is answered as such whatever else is
-// wrong. Among the errors an old producer epoch comes first, then an unverified
-// transaction, then the sequence. Source: UnifiedLog.analyzeAndValidateProducerState.
+// checkBatch validates a producer's batch, sets the outcome of q, and adds an accepted batch to the round's tentative
+// state. A duplicate is reported as such even if something else is wrong. Among errors, a stale producer epoch takes
+// precedence, then an unverified transaction, then the sequence. Source: UnifiedLog.analyzeAndValidateProducerState.
 func (c *roundCheck) checkBatch(q *proposal) {
 	b := q.batch()
 	id := b.ProducerID()
 	if b.IsTransactional() && !c.isTransactionOpen(b) {
-		if _, lowest := c.order.guardOf(id, b.ProducerEpoch()); lowest >= 0 {
+		if _, lowest := c.proposer.guardOf(id, b.ProducerEpoch()); lowest >= 0 {
 			q.info.Verifying, q.info.LowestSequence = true, lowest
 		}
 	}
@@ -189,36 +188,36 @@ func (c *roundCheck) checkBatch(q *proposal) {
 		return
 	}
 	if b.IsTransactional() {
-		c.order.dropGuard(id) // the transaction is open in the log from here on
+		c.proposer.dropGuard(id) // the transaction is open in the log from here on
 	}
 	q.outcome = accepted
 }
 
-// checkGuard refuses a batch that would open a transaction without a guard that still
-// stands: the transaction may have ended since the coordinator verified it.
+// checkGuard returns ErrGuardGone if b would open a transaction and guard is not the producer's current guard in this
+// term. The transaction may have ended since the coordinator verified it.
 func (c *roundCheck) checkGuard(b record.Batch, guard *Guard) error {
 	if !b.IsTransactional() || b.ProducerID() < 0 || c.isTransactionOpen(b) {
 		return nil
 	}
-	if standing, _ := c.order.guardOf(b.ProducerID(), b.ProducerEpoch()); guard == nil || standing != guard || guard.lead != c.lead {
+	if standing, _ := c.proposer.guardOf(b.ProducerID(), b.ProducerEpoch()); guard == nil || standing != guard || guard.lead != c.lead {
 		return fmt.Errorf("producer %d epoch %d: %w", b.ProducerID(), b.ProducerEpoch(), ErrGuardGone)
 	}
 	return nil
 }
 
-// isTransactionOpen says whether the log holds an open transaction of the batch's producer
-// and epoch. The transaction was verified then, so a guard that a late copy of an earlier
-// batch left behind does not count.
+// isTransactionOpen reports whether the batch's producer has an open transaction in the batch's epoch. If so, the
+// transaction is already verified, and a guard left behind by a late copy of an earlier batch is ignored.
 func (c *roundCheck) isTransactionOpen(b record.Batch) bool {
 	_, epoch, open := c.tentative.OpenTransaction(b.ProducerID())
 	return open && epoch == b.ProducerEpoch()
 }
 
-// checkMarker checks a transaction marker. If it was written before, nothing is appended,
-// and the caller is answered once everything up to the present log end is committed.
+// checkMarker validates a transaction marker, sets the outcome of q, and removes the producer's guard. A marker that
+// was already written is a duplicate: nothing is appended, and the caller gets its result once everything up to the
+// current log end is committed.
 func (c *roundCheck) checkMarker(q *proposal) {
 	need, err := c.tentative.CheckMarker(*q.marker)
-	c.order.dropGuard(q.marker.ProducerID)
+	c.proposer.dropGuard(q.marker.ProducerID)
 	switch {
 	case err != nil:
 		q.outcome, q.err = refused, err

@@ -238,7 +238,7 @@ func (p memoryPeer) Call(ctx context.Context, request []byte) ([]byte, error) {
 	if n == nil {
 		return nil, errUnreachable
 	}
-	b, err := n.answerCalls(nil)(ctx, p.from, request)
+	b, err := n.callHandler(nil)(ctx, p.from, request)
 	return b, errors.Join(err, p.travel(p.to, p.from))
 }
 
@@ -289,13 +289,13 @@ func (m memoryLinks) send(to int32, id PartitionID, generation uint32, req any, 
 	m.c.tasks.Go(func() {
 		wait := m.deliver(to, id, generation, req, before)
 		close(arrived)
-		answer, err := wait(context.Background())
+		response, err := wait(context.Background())
 		if err != nil {
 			err = fmt.Errorf("node %d: %w", to, err)
 		} else if err = m.travel(to, m.from); err != nil {
-			answer = nil
+			response = nil
 		}
-		done(answer, err)
+		done(response, err)
 	})
 }
 

@@ -9,16 +9,15 @@ import (
 	"github.com/oncelog/oncelog/log"
 )
 
-// The log stores a group's members in few bytes, so that a row of it holds them and
-// founding a partition makes no file for payloads. Raft's own encoding, which older
-// programs stored and which travels between nodes, names every field of every
-// member. docs/format/raft-sidecar.md has the byte boxes.
+// The log stores a group's members in a short form, so that they fit in a row and founding a partition creates no
+// payload file. Raft's own encoding, which older releases stored and which is sent between nodes, names every field of
+// every member. docs/format/raft-sidecar.md describes the layout.
 
 // shortMembers is the first byte of the short form; Raft's begins with 0x81.
 const shortMembers = 1
 
-// encodeMembers encodes a list of members in their order. A list that the short form
-// cannot express is stored as Raft encodes it.
+// encodeMembers encodes the members of c, in order, in the short form. If the short form cannot express them, it uses
+// Raft's encoding.
 func encodeMembers(c raft.Configuration) []byte {
 	b := []byte{shortMembers}
 	for _, s := range c.Servers {
@@ -31,7 +30,7 @@ func encodeMembers(c raft.Configuration) []byte {
 	return b
 }
 
-// decodeMembers reads either form.
+// decodeMembers parses a Raft configuration in either the short form or Raft's own encoding.
 //
 // Errors: log.ErrCorrupt.
 func decodeMembers(b []byte) (c raft.Configuration, err error) {
@@ -39,9 +38,9 @@ func decodeMembers(b []byte) (c raft.Configuration, err error) {
 		return decodeRaftMembers(b)
 	}
 	for rest := b[1:]; len(rest) > 0; {
-		said, n := binary.Uvarint(rest)
-		node, suffrage := int32(said>>2), raft.ServerSuffrage(said&3)
-		if n <= 0 || said>>2 > 1<<31-1 || suffrage > raft.Staging {
+		packed, n := binary.Uvarint(rest)
+		node, suffrage := int32(packed>>2), raft.ServerSuffrage(packed&3)
+		if n <= 0 || packed>>2 > 1<<31-1 || suffrage > raft.Staging {
 			return c, fmt.Errorf("members of a group, % x: %w", b, log.ErrCorrupt)
 		}
 		c.Servers = append(c.Servers, raft.Server{Suffrage: suffrage, ID: serverID(node), Address: serverAddress(node)})
@@ -50,8 +49,7 @@ func decodeMembers(b []byte) (c raft.Configuration, err error) {
 	return c, nil
 }
 
-// decodeRaftMembers reads Raft's own form. Raft panics if it cannot; this function returns
-// an error.
+// decodeRaftMembers parses a configuration in Raft's own encoding. Where Raft would panic on bad input, it returns log.ErrCorrupt.
 func decodeRaftMembers(b []byte) (c raft.Configuration, err error) {
 	defer func() {
 		if wrong := recover(); wrong != nil {
@@ -61,7 +59,7 @@ func decodeRaftMembers(b []byte) (c raft.Configuration, err error) {
 	return raft.DecodeConfiguration(b), nil
 }
 
-// raftMembers converts a stored list to Raft's own form.
+// raftMembers converts a stored configuration from the short form to Raft's own encoding. Any other input is returned unchanged.
 //
 // Errors: log.ErrCorrupt.
 func raftMembers(b []byte) ([]byte, error) {
@@ -75,7 +73,8 @@ func raftMembers(b []byte) ([]byte, error) {
 	return raft.EncodeConfiguration(c), nil
 }
 
-// membersIn reads the newest members from a log, before Raft runs on it.
+// membersIn returns the newest Raft configuration in a log or at its boundary, or an empty one if there is none. It is
+// used before Raft runs on the log.
 func membersIn(l *log.Log) (raft.Configuration, error) {
 	for index := l.LastIndex(); index >= l.FirstIndex() && index > 0; index-- {
 		row, err := l.Row(index)

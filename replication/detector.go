@@ -7,53 +7,53 @@ import (
 	"time"
 )
 
-// The detector notices that a group's leader is gone, and starts an election. Raft's own
-// timers are long (see group.go), so nothing else does. It also tells replicas who leads;
-// from Raft they would learn it within a second or two.
+// The detector notices that a group's leader is gone, and starts an election. Raft's own timers are long (see
+// group.go), so nothing else does. It also informs replicas of the current leader, which they would otherwise learn
+// from Raft within a second or two.
 //
-// It asks the other voters of each group whose leader it suspects (queryVoters), decides
-// what their answers mean (decideElection) and acts.
+// It queries the other voters of each group whose leader it suspects (queryVoters), evaluates their responses
+// (decideElection) and acts on the result.
 type detector struct {
 	node    *Node
-	changed chan struct{} // one message: something changed
+	changed chan struct{} // buffers one wake-up signal
 }
 
-// The detector's times.
+// Intervals and timeouts of the detector.
 const (
 	leaderlessInterval = 50 * time.Millisecond // between two checks while a group has no leader
-	minCheckPause      = 5 * time.Millisecond  // between two checks, at least
-	checkInterval      = time.Second           // otherwise; finds leaders that are silent though their nodes answer
-	startupGrace       = time.Second           // for a node that starts and the others to get in contact
-	// silentLeader is how long a leader may be silent before the other voters are asked about it.
-	// Raft's own heartbeats are 12 to 24 s apart.
+	minCheckPause      = 5 * time.Millisecond  // minimum time between two checks
+	checkInterval      = time.Second           // between checks otherwise; finds silent leaders on responsive nodes
+	startupGrace       = time.Second           // time for a starting node and its peers to connect
+	// silentLeader is how long a leader may be silent before the other voters are queried about it. Raft's own heartbeats
+	// are 12 to 24 s apart.
 	silentLeader      = 3 * time.Second
 	rankDelay         = 300 * time.Millisecond // between the campaigns of a group's voters, by rank
-	newGroupRankDelay = 5 * time.Second        // likewise before the first leader, which should be the preferred one
+	newGroupRankDelay = 5 * time.Second        // the same before the first leader, which should be the preferred one
 	electionTimeout   = 2 * time.Second        // for an election to be decided
-	minElectionPause  = 100 * time.Millisecond // after a lost election, doubling
+	minElectionPause  = 100 * time.Millisecond // after a lost election; doubles each time
 	maxElectionPause  = time.Second
 )
 
-// A leaderlessGroup is a group that has no leader, as one replica sees it, but a majority
+// A leaderlessGroup holds the election timing for a group that, as this replica sees it, has no leader but a majority
 // that can elect one.
 type leaderlessGroup struct {
 	since        time.Time
-	nextCampaign time.Time // no campaign before
+	nextCampaign time.Time // earliest time of the next campaign
 	pause        time.Duration
 }
 
 func newDetector(n *Node) *detector { return &detector{node: n, changed: make(chan struct{}, 1)} }
 
-// wake has the detector check now. It never blocks.
+// wake triggers an immediate check by the detector. It never blocks.
 func (d *detector) wake() {
 	select {
 	case d.changed <- struct{}{}:
-	default: // it will
+	default: // a check is already pending
 	}
 }
 
-// run checks whenever something changed, every second, and more often while a group has no
-// leader. A node that is alone has nothing to detect.
+// run is the detector's loop, which ends when ctx is done. It checks the leaders of all groups after each wake, every
+// second, and more often while a group has no leader. On a node without peers it returns immediately.
 func (d *detector) run(ctx context.Context) {
 	if d.node.cfg.links == nil {
 		return
@@ -74,15 +74,16 @@ func (d *detector) run(ctx context.Context) {
 		}
 		timer.Reset(next)
 		select {
-		case <-time.After(minCheckPause): // nodes that ask each other wake each other
+		case <-time.After(minCheckPause): // rate limit, because nodes that query each other also wake each other
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// checkLeaders asks about the groups whose leaders it suspects or whose replicas are forgetful,
-// and acts on the responses. It reports whether it must check again soon.
+// checkLeaders queries the other voters of each group whose leader is suspected or whose local replica is forgetful,
+// and acts on the responses: it updates the known leader, readmits the replica or starts an election. leaderless
+// carries the election timing between calls. It reports whether another check is needed soon.
 func (d *detector) checkLeaders(ctx context.Context, leaderless map[PartitionID]*leaderlessGroup) bool {
 	elects := !d.node.cfg.manualElections
 	var suspected []*Partition
@@ -102,14 +103,15 @@ func (d *detector) checkLeaders(ctx context.Context, leaderless map[PartitionID]
 		if elects {
 			v := q.decideElection(d.node.cfg.NodeID, d.expected)
 			again = again || v.leader < 0 || q.isOutdated()
-			found[q.partition.id] = q.isOutdated() || d.applyDecision(q, v, leaderless) // an outdated one keeps its delays
+			found[q.partition.id] = q.isOutdated() || d.applyDecision(q, v, leaderless) // an outdated query keeps the group's delays
 		}
 	}
 	maps.DeleteFunc(leaderless, func(id PartitionID, _ *leaderlessGroup) bool { return !found[id] })
 	return again
 }
 
-// applyDecision acts on a decision, and reports whether the group needs an election.
+// applyDecision updates the partition's known leader according to v. If v calls for an election, it records the group
+// in leaderless, campaigns if that is due, and returns true.
 func (d *detector) applyDecision(q *groupStatus, v electionDecision, leaderless map[PartitionID]*leaderlessGroup) bool {
 	p := q.partition
 	switch {
@@ -129,9 +131,8 @@ func (d *detector) applyDecision(q *groupStatus, v electionDecision, leaderless 
 	return true
 }
 
-// suspectsLeader says whether the leader of a group may be gone: none is known, a majority
-// of the voters have lost contact with its node, or the node answers but nothing came from
-// the leader for some time.
+// suspectsLeader reports whether the leader of p may be gone: no leader is known, a majority of the voters has lost
+// contact with its node, or the node responds but the leader has been silent for silentLeader.
 func (d *detector) suspectsLeader(p *Partition) bool {
 	g := p.group.Load()
 	if g.store.isOnlyVoter.Load() || p.isElected() {
@@ -146,14 +147,16 @@ func (d *detector) suspectsLeader(p *Partition) bool {
 	return time.Since(g.raft.LastContact()) > silentLeader && time.Since(time.Unix(0, p.leaderConfirmedAt.Load())) > silentLeader
 }
 
-// campaignWhenDue starts an election if it is this replica's turn.
+// campaignWhenDue starts an election for p once this replica's delay has passed. The delay grows with rank, the number
+// of voters that should campaign first, and backs off after a lost election.
 func (d *detector) campaignWhenDue(p *Partition, rank int, t *leaderlessGroup) {
 	now := time.Now()
 	step, g := rankDelay, p.group.Load()
 	if g.log.LastIndex() <= 1 {
 		step = newGroupRankDelay
 	}
-	if g.transport.campaign.hasEnded(now) && t.nextCampaign.Sub(now) > t.pause { // it stood, and not for long any more
+	// the last campaign was lost; retry sooner than electionTimeout
+	if g.transport.campaign.hasEnded(now) && t.nextCampaign.Sub(now) > t.pause {
 		t.nextCampaign, t.pause = now.Add(t.pause/2+rand.N(t.pause)), min(2*t.pause, maxElectionPause)
 	}
 	if now.Before(t.nextCampaign) || now.Before(t.since.Add(time.Duration(rank)*step)) || p.pausesElections(now) || p.isElected() {
@@ -166,17 +169,16 @@ func (d *detector) campaignWhenDue(p *Partition, rank int, t *leaderlessGroup) {
 	p.logger.Info("standing for election", "leader_before", p.Leadership().Leader, "rank", rank)
 }
 
-// handoverPause is how long a replica that handed over the leadership does not campaign.
-// Nobody leads while the others hold their election, so it would otherwise be the first to
-// campaign.
+// handoverPause is how long a replica does not campaign after it transferred the leadership. There is no leader during
+// the others' election, so it would otherwise be the first to campaign.
 const handoverPause = 2 * time.Second
 
 // diskFailurePause is how long a replica whose disk failed does not campaign. It often has
 // the longest log, and would win each election only to fail again.
 const diskFailurePause = 5 * time.Second
 
-// pausesElections says whether a replica does not campaign for now: it has just handed
-// over, its disk has just failed, or its node is about to stop.
+// pausesElections reports whether this replica must not campaign for now, because it has just transferred the
+// leadership, its disk has just failed, or its node is about to stop.
 func (p *Partition) pausesElections(now time.Time) bool {
 	p.mu.Lock()
 	failed := now.Sub(p.failed) < diskFailurePause
@@ -184,8 +186,8 @@ func (p *Partition) pausesElections(now time.Time) bool {
 	return failed || p.node.leaving.Load() || now.Sub(time.Unix(0, p.handedOverAt.Load())) < handoverPause
 }
 
-// isLostByMajority says whether a majority of the voters, this node among them, have lost
-// contact with the leader's node.
+// isLostByMajority reports whether a majority of p's voters has lost contact with the leader's node. This node is
+// always counted among them.
 func (d *detector) isLostByMajority(p *Partition, leader int32) bool {
 	voters, dead := p.Voters(), 0
 	for _, v := range voters {
@@ -200,7 +202,7 @@ func (d *detector) isLostByMajority(p *Partition, leader int32) bool {
 	return dead > len(voters)/2
 }
 
-// peer returns another node, or nil if it is not known.
+// peer returns the link to another node, or nil if the node is unknown.
 func (d *detector) peer(node int32) peer {
 	if d.node.cfg.links == nil {
 		return nil
@@ -213,8 +215,7 @@ func (d *detector) alive(node int32) bool {
 	return p != nil && p.Alive()
 }
 
-// expected says whether a node is alive or may be starting: a node that starts has no
-// contact yet.
+// expected reports whether a node is alive or may still be starting, that is, has never been in contact and is within startupGrace.
 func (d *detector) expected(node int32) bool {
 	p := d.peer(node)
 	if p == nil {
@@ -224,8 +225,7 @@ func (d *detector) expected(node int32) bool {
 	return p.Alive() || !ever && age < startupGrace
 }
 
-// isElected says whether this replica won its last election and has not stepped down,
-// ready or not.
+// isElected reports whether this replica won its last election and has not stepped down, even if it is not ready yet.
 func (p *Partition) isElected() bool { return p.electedTerm() > 0 }
 
 // electedTerm returns the term in which this replica leads, or 0.

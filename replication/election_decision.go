@@ -2,21 +2,19 @@ package replication
 
 import "slices"
 
-// An electionDecision is what a replica does after it has asked the other voters about the
-// leader.
+// An electionDecision describes what a replica should do after it has queried the other voters about the leader.
 type electionDecision struct {
-	leader, epoch int32 // a node that answered that it leads and serves; -1: none did
+	leader, epoch int32 // a node that responded that it is the ready leader; -1 if none did
 	campaign      bool  // a majority has no leader and can elect one
 	rank          int   // how many voters should campaign before this replica
-	leaderDenies  bool  // the leader that this replica knew answered that it does not lead
+	leaderDenies  bool  // the previously known leader responded that it does not lead
 }
 
-// decideElection decides what to do about a group whose leader this replica suspects to be
-// gone. expected says which nodes are alive or may be starting. It changes nothing.
+// decideElection determines from the voters' responses who leads a group whose leader is suspected, or whether this
+// replica (self) should campaign. expected reports which nodes are alive or may be starting. It has no side effects.
 //
-// Only a leader's own answer proves that it leads. A replica campaigns only if a majority
-// has the group open and knows no leader either: its campaign skips Raft's pre-vote and
-// would depose a healthy leader.
+// Only a leader's own response proves that it leads. A replica campaigns only if a majority has the group open and
+// knows no leader either, because its campaign skips Raft's pre-vote and would depose a healthy leader.
 func (q *groupStatus) decideElection(self int32, expected func(int32) bool) electionDecision {
 	v := electionDecision{leader: -1, epoch: -1}
 	claimed := false
@@ -25,7 +23,7 @@ func (q *groupStatus) decideElection(self int32, expected func(int32) bool) elec
 			continue
 		}
 		claimed = true
-		if w.ready && w.epoch > v.epoch && !w.stranger { // it sends nothing to a replica that was removed
+		if w.ready && w.epoch > v.epoch && !w.stranger { // a leader sends nothing to a replica that was removed
 			v.leader, v.epoch = node, w.epoch
 		}
 	}
@@ -45,15 +43,15 @@ func (q *groupStatus) decideElection(self int32, expected func(int32) bool) elec
 	return v
 }
 
-// deniesLeading says whether a node has answered that it does not lead.
+// deniesLeading reports whether node has responded that it is not the leader.
 func (q *groupStatus) deniesLeading(node int32) bool {
-	w, said := q.replies[node]
-	return said && (!w.open || w.leader != node)
+	w, responded := q.replies[node]
+	return responded && (!w.open || w.leader != node)
 }
 
-// electionRank counts the voters that should campaign before this one: those with a longer
-// log, and among those with an equal log, or without an answer yet, the preferred ones. A
-// replica that may not vote does not campaign.
+// electionRank returns the number of voters that should campaign before this one: those with a more up-to-date log and,
+// among those with an equal log or no response yet, the ones earlier in the voter list. Voters that may not vote, or
+// for which expected returns false, are not counted.
 func (q *groupStatus) electionRank(self int32, expected func(int32) bool) (electionRank int) {
 	own := q.own
 	place := slices.Index(q.voters, self)

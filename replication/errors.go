@@ -7,21 +7,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Errors of this package that a caller may want to tell apart.
+// Errors of this package that a caller may want to distinguish.
 var (
-	// ErrClosed says that the node or the partition is closed.
+	// ErrClosed is returned when the node or the partition is closed.
 	ErrClosed = fmt.Errorf("this replica is closed: %w", kerr.NotLeaderForPartition)
-	// ErrRefused says that the append is not in the log and never will be. It comes
-	// together with the error that clients see. An append that failed without
-	// ErrRefused may still be in the log.
+	// ErrRefused means that the append is not in the log and never will be. It accompanies the error that clients see. An
+	// append that failed without ErrRefused may still be in the log.
 	ErrRefused = errors.New("refused before it was stored")
-	// ErrGuardGone says that the guard of a transactional batch no longer stands: the
-	// transaction may have ended, so ask the coordinator again. The client sees
-	// INVALID_TXN_STATE or TRANSACTION_ABORTABLE, depending on its request's version.
+	// ErrGuardGone is returned when the guard of a transactional batch is no longer valid. The transaction may have ended,
+	// so it must be verified with the coordinator again. The client sees INVALID_TXN_STATE or TRANSACTION_ABORTABLE,
+	// depending on its request's version.
 	ErrGuardGone = fmt.Errorf("no verified transaction is open: %w", kerr.InvalidTxnState)
 
-	// ErrMembers says that a change of a group's members failed. The caller may try
-	// again.
+	// ErrMembers is returned when a change of a group's members failed. The caller may retry.
 	ErrMembers = errors.New("members did not change")
 
 	errNotLeader = fmt.Errorf("this replica does not lead the partition: %w", kerr.NotLeaderForPartition)
@@ -36,7 +34,7 @@ var (
 	errRenewed        = fmt.Errorf("raft starts anew behind an installed boundary: %w", kerr.NotLeaderForPartition)
 )
 
-// storageError is what clients see of a disk error.
+// storageError wraps a disk error as KAFKA_STORAGE_ERROR, for clients.
 func storageError(err error) error {
 	return fmt.Errorf("partition is offline: %w: %w", err, kerr.KafkaStorageError)
 }
@@ -44,8 +42,8 @@ func storageError(err error) error {
 // A refusedError adds ErrRefused to an error without changing its text.
 type refusedError struct{ error }
 
-// Unwrap gives the error that clients see.
+// Unwrap returns the underlying error, which clients see.
 func (e refusedError) Unwrap() error { return e.error }
 
-// Is finds ErrRefused.
+// Is reports whether target is ErrRefused.
 func (e refusedError) Is(target error) bool { return target == ErrRefused }

@@ -4,14 +4,13 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// Events of a partition are emitted while proposer.mu is held, so they come in the order
-// of the partition's log. The lock of the event ring is always the last one taken, and is
-// held only while an event is copied.
+// Events of a partition are emitted while proposer.mu is held, so they are in the order of the partition's log. The
+// lock of the event ring is always acquired last, and is held only while an event is copied.
 
-// events receives this partition's events.
+// events returns the sink for this partition's events.
 func (p *Partition) events() event.Sink { return p.node.cfg.Events }
 
-// newEvent starts an event about this partition.
+// newEvent returns an event of the given kind with this partition's topic and number and the leader epoch filled in.
 func (p *Partition) newEvent(kind event.Kind, leaderEpoch int32) event.Event {
 	e := event.Of(kind)
 	e.Topic = p.topic
@@ -20,8 +19,7 @@ func (p *Partition) newEvent(kind event.Kind, leaderEpoch int32) event.Event {
 	return e
 }
 
-// emitAppendEventLocked reports a client's batch or a marker that is in the log, now or from
-// before.
+// emitAppendEventLocked emits an Append or Duplicate event for a client's batch, or a Marker event for a newly stored marker.
 func (o *proposer) emitAppendEventLocked(q *proposal) {
 	known := q.outcome == duplicate || q.outcome == duplicateInRound
 	switch sink := o.p.events(); {
@@ -51,7 +49,7 @@ func (o *proposer) emitAppendEventLocked(q *proposal) {
 	}
 }
 
-// markerResult is the name that events have for what a marker does.
+// markerResult returns "commit" or "abort", for the State field of a marker's event.
 func markerResult(commit bool) string {
 	if commit {
 		return "commit"
@@ -59,8 +57,8 @@ func markerResult(commit bool) string {
 	return "abort"
 }
 
-// emitViewEventsLocked reports what changed between two views: on every replica who leads, and
-// on the leader how far the log is committed.
+// emitViewEventsLocked emits events for the differences between two views: on every replica a change of leadership, and
+// on the leader the new commit offsets.
 func (o *proposer) emitViewEventsLocked(before, now view) {
 	sink := o.p.events()
 	if !sink.On() {
@@ -79,8 +77,8 @@ func (o *proposer) emitViewEventsLocked(before, now view) {
 	}
 }
 
-// emitAdvanceEventLocked reports the leader's high watermark, last stable offset and log end
-// offset.
+// emitAdvanceEventLocked emits an event with the high watermark, last stable offset and log end offset, if this replica
+// is the leader.
 func (o *proposer) emitAdvanceEventLocked(v view) {
 	if o.lead != nil && o.p.events().On() {
 		o.addAdvanceEventLocked(v, o.lead.group.log.EndOffset())
@@ -95,7 +93,8 @@ func (o *proposer) addAdvanceEventLocked(v view, logEnd int64) {
 	o.p.events().Add(&e)
 }
 
-// emitTruncateEvent reports that this replica's log was truncated.
+// emitTruncateEvent emits an event that this replica's log end was lowered from before to end. It does nothing unless
+// end is less than before.
 func (p *Partition) emitTruncateEvent(end, before int64) {
 	if sink := p.events(); sink.On() && end < before {
 		e := p.newEvent(event.Truncate, p.Leadership().Epoch)

@@ -7,26 +7,27 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A followerProgress is what the leader knows of a follower from its answers, as Progress
-// in etcd/raft.
+// A followerProgress is the leader's record of a follower's state, derived from its responses, like Progress in etcd/raft.
 type followerProgress struct {
-	joined     time.Time // when it became a member; answers to older requests do not count
-	match      uint64    // last index known to be equal
-	commitSent uint64    // commit index that it was told
-	failed     bool      // the last append to it was not answered
-	waiting    bool      // it is forgetful and refuses appends
-	contact    time.Time // of its last answer
-	confirmed  time.Time // when the newest append was sent that it answered in this leader's term
+	joined     time.Time // when it became a member; responses to older requests are ignored
+	match      uint64    // last index known to match the leader's log
+	commitSent uint64    // highest commit index that it has received
+	failed     bool      // the last append to it got no response
+	waiting    bool      // it is forgetful and rejects appends
+	contact    time.Time // time of its last response
+	confirmed  time.Time // send time of the newest append to which it responded in this leader's term
 	leaderEnd  uint64    // the leader's last index at the time of contact
-	caughtUp   time.Time // when it last held all that the leader had
+	caughtUp   time.Time // when it last held the leader's whole log
 }
 
-// recordAppendResult records the answer to an append, or that there was none.
+// recordAppendResult updates the progress of follower id with the outcome of an AppendEntries request that was sent at
+// the given time. If err is not nil, it marks the follower as failed and arranges for the commit index to be sent
+// again.
 func (t *groupTransport) recordAppendResult(
 	id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, sent time.Time, err error,
 ) {
 	if err == nil {
-		t.recordAppendAnswer(id, args, resp, sent)
+		t.recordAppendResponse(id, args, resp, sent)
 	} else if node, ok := nodeOf(id); ok {
 		t.mu.Lock()
 		if p, known := t.followers[node]; known {
@@ -38,8 +39,10 @@ func (t *groupTransport) recordAppendResult(
 	}
 }
 
-// recordAppendAnswer updates a follower's progress from its answer.
-func (t *groupTransport) recordAppendAnswer(
+// recordAppendResponse updates the progress of follower id from its response to an AppendEntries request that was sent
+// at the given time, and sends it the commit index if it lacks that. Responses to requests from before this leadership
+// or the follower's membership are ignored.
+func (t *groupTransport) recordAppendResponse(
 	id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, sent time.Time,
 ) {
 	t.observeTerm(resp.Term)
@@ -61,7 +64,7 @@ func (t *groupTransport) recordAppendAnswer(
 		p.match = max(p.match, reached)
 		p.commitSent = max(p.commitSent, min(args.LeaderCommitIndex, reached))
 	}
-	// What was sent without entries says how much the follower holds; one that comes late, how much it held.
+	// The response to an append without entries shows how much the follower holds or, if it is late, how much it held.
 	lost := len(args.Entries) == 0 && resp.LastLog < before
 	switch { // as Kafka's Replica.updateFetchState
 	case p.match >= end:
@@ -83,7 +86,7 @@ func (t *groupTransport) recordAppendAnswer(
 		t.onProgress()
 		t.sendCommitsForReaders(args.Term)
 	}
-	// Its entries were under way when the others had committed them.
+	// Its entries were still in flight when the others committed them.
 	if commit := t.committed.Load(); t.prompt && before < commit && p.match >= commit && p.commitSent < commit && t.background.begin() {
 		go func() {
 			defer t.background.done()
@@ -95,15 +98,15 @@ func (t *groupTransport) recordAppendAnswer(
 	}
 }
 
-// observeTerm records the term of another replica before Raft sees it. Raft becomes a
-// follower first, and only then adopts the term or ignores it.
+// observeTerm records a term seen from another replica, and calls onNewTerm if it is the highest so far. This happens
+// before Raft sees the term, because Raft becomes a follower first and only then adopts or ignores the term.
 func (t *groupTransport) observeTerm(term uint64) {
 	if raise(&t.newestTerm, term) {
 		t.onNewTerm(term)
 	}
 }
 
-// raise raises a number to another one. It returns false if the number is as high already.
+// raise atomically sets *number to the value to if that is greater, and reports whether it did.
 func raise(number *atomic.Uint64, to uint64) bool {
 	for {
 		have := number.Load()
@@ -116,11 +119,11 @@ func raise(number *atomic.Uint64, to uint64) bool {
 	}
 }
 
-// progressOf is what is known of a follower in this term. A follower that holds everything
-// is seldom sent an append (quiesce). Until an append to it fails, any answer of its node
-// therefore counts as an answer of the follower.
+// progressOf returns the progress of a follower in this term, with its contact times adjusted for quiescence. A
+// follower that holds the whole log is seldom sent an append (see quiesce). Until an append to it fails, any recent
+// contact with its node therefore counts as a response of the follower.
 func (t *groupTransport) progressOf(node int32) followerProgress {
-	p := t.lastAnswerOf(node)
+	p := t.reportedProgress(node)
 	if !p.contact.IsZero() && !p.failed && p.match >= t.store.log.LastIndex() && t.links.contact(node).recent {
 		p.contact = time.Now()
 		p.caughtUp = p.contact
@@ -128,20 +131,19 @@ func (t *groupTransport) progressOf(node int32) followerProgress {
 	return p
 }
 
-// lastAnswerOf is what the follower's own answers said.
-func (t *groupTransport) lastAnswerOf(node int32) followerProgress {
+// reportedProgress returns a follower's progress as its own responses showed it, without the adjustment that progressOf makes.
+func (t *groupTransport) reportedProgress(node int32) followerProgress {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p, heard := t.followers[node]
 	if !heard {
-		p.caughtUp = t.leaderSince // it gets the time that a replica may lag
+		p.caughtUp = t.leaderSince // a follower not heard from yet gets the full lag time
 	}
 	return p
 }
 
-// hasConfirmedSince says whether a voter is known to have had this leader at a time: this
-// replica was elected later, or the voter answered an append that was sent later, in this
-// leader's term.
+// hasConfirmedSince reports whether a voter is known to have accepted this leader at or after the time since: either
+// this replica was elected later, or the voter responded, in this leader's term, to an append that was sent later.
 func (t *groupTransport) hasConfirmedSince(node int32, since time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -156,16 +158,15 @@ func (t *groupTransport) nextConfirmation() <-chan struct{} {
 	return t.confirmation.next()
 }
 
-// addFollower starts the progress of a new member. It may have been a member before, with
-// a log that was removed since.
+// addFollower resets the progress of a new member. It may have been a member before, with a log that has since been removed.
 func (t *groupTransport) addFollower(node int32) {
 	t.mu.Lock()
 	t.followers[node] = followerProgress{joined: time.Now()}
 	t.mu.Unlock()
 }
 
-// resetForgetfulFollower drops the progress of a follower that is forgetful and refuses
-// appends. It returns the last index that the follower had confirmed.
+// resetForgetfulFollower discards the progress of a follower that is forgetful (may have lost data) and rejects
+// appends, and marks it as waiting. It returns the last index that the follower had confirmed.
 func (t *groupTransport) resetForgetfulFollower(node int32) (confirmed uint64) {
 	t.forgetfulFollowers.Store(true)
 	t.mu.Lock()
@@ -176,12 +177,12 @@ func (t *groupTransport) resetForgetfulFollower(node int32) (confirmed uint64) {
 	return confirmed
 }
 
-// isWaiting reports whether a follower is forgetful and refuses appends.
+// isWaiting reports whether a follower is forgetful (may have lost data) and still rejects appends.
 func (t *groupTransport) isWaiting(node int32) bool {
-	return t.forgetfulFollowers.Load() && t.lastAnswerOf(node).waiting
+	return t.forgetfulFollowers.Load() && t.reportedProgress(node).waiting
 }
 
-// resetFollowers starts a new term as leader, with nothing known of the followers.
+// resetFollowers clears the progress of all followers and records the start of a new term as leader.
 func (t *groupTransport) resetFollowers() {
 	t.mu.Lock()
 	clear(t.followers)

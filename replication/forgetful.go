@@ -17,24 +17,24 @@ import (
 // was removed, or it joins a group of which it may have been a member before. All other
 // replicas are intact. One rule covers every cause (docs/decisions/0206-forgetful.md):
 //
-//  1. It refuses appends until other voters have told it their terms, so it cannot help a
-//     deposed leader to a majority. forgetful_decision.go decides whose responses suffice.
+//  1. It rejects appends until other voters have reported their terms, so it cannot help a deposed leader to a
+//     majority. forgetful_decision.go decides whose responses suffice.
 //  2. It does not vote until its log has everything that it may have confirmed.
 //  3. If too few voters are intact, it votes once all of them have responded, and only for
 //     the most complete log.
 //
-// This file enforces the rule. The detector asks the other voters (forgetful_detector.go).
+// This file enforces the rule. The detector queries the other voters (forgetful_detector.go).
 
 var errForgetful = errors.New("this replica may lack acknowledged records; it votes again once it has caught up")
 
-// errAwaitingTerm refuses an append. The leader waits as it does for a replica that is not open yet, without a backoff.
+// errAwaitingTerm rejects an append. The leader waits as it does for a replica that is not open yet, without a backoff.
 var errAwaitingTerm = fmt.Errorf("this replica has not learned the group's term yet: %w", transport.ErrNotOpen)
 
-// A readmission is what a forgetful replica has learned from the other voters since it was
-// opened. It is replaced as a whole.
+// A readmission holds the information that a forgetful replica has gathered from the other voters since it was opened.
+// It is replaced as a whole.
 type readmission struct {
-	term uint64 // the replica has promised nothing in a later term; 0: not known yet
-	end  uint64 // last index of the leader of that term when it responded; 0: not known
+	term uint64 // the replica has promised nothing in a later term; 0 if not known yet
+	end  uint64 // last index of that term's leader when it responded; 0 if unknown
 
 	// If too few voters are intact, the replica votes in terms above voteAbove, for logs that
 	// are at least as complete as voteFloor. voteAbove is 0 otherwise.
@@ -60,9 +60,9 @@ func (r *readmission) allowsVote(term uint64, candidate logPosition) bool {
 	return r.voteAbove > 0 && term > r.voteAbove && candidate.compare(r.voteFloor) >= 0
 }
 
-// markForgetful notes in the slot why a replica that opens may have lost entries, if it may.
-// The note is saved before the log changes, so that it also holds after the next restart. A
-// slot without a term needs no write: it is saved with its first term, before the first entry.
+// markForgetful records in the slot v that a replica being opened may have lost entries, if that is the case; empty
+// means that its log is empty. The mark is saved before the log changes, so that it survives the next restart. A slot
+// without a term needs no write: it is saved with its first term, before the first entry.
 func (p *Partition) markForgetful(v *slot, empty bool) error {
 	next := v.value
 	lost := p.existed || v.value.term > 0
@@ -82,14 +82,14 @@ func (p *Partition) markForgetful(v *slot, empty bool) error {
 	return nil
 }
 
-// isForgetful reports whether a slot marks its replica as forgetful. A log that is synced
-// before every response loses nothing in a power failure.
+// isForgetful reports whether the stored state marks this replica as possibly having lost entries: it is still catching
+// up, or it was shut down uncleanly. The latter does not count for a log that is synced before every response.
 func (p *Partition) isForgetful(state hardState) bool {
 	return state.catchingUp || state.uncleanShutdown && !p.sync
 }
 
-// leavesUnsynced reports whether this run ends before it has opened all logs that a killed run
-// left, for example because the disk was full. Those logs have not been synced.
+// leavesUnsynced reports whether the previous run was killed and this run has not opened all the logs that it left, for
+// example because the disk was full. Those logs have not been synced.
 func (n *Node) leavesUnsynced() bool {
 	return n.slots.previousKilled && slices.ContainsFunc(n.slots.unopened(), func(id PartitionID) bool {
 		_, err := n.cfg.FS.Stat(n.partitionDir(id))
@@ -97,8 +97,8 @@ func (n *Node) leavesUnsynced() bool {
 	})
 }
 
-// refuseLeader returns the response to an append or a snapshot that this replica must not
-// pass to Raft, or nil. stale is the response that deposes the leader of an older term.
+// refuseLeader returns the response to an append or a snapshot that a forgetful replica must not pass to Raft yet, or
+// nil if the request may proceed. stale builds the response that deposes the leader of an older term.
 func (t *groupTransport) refuseLeader(leader raft.RPCHeader, term uint64, stale func(term uint64) any) transport.Wait {
 	r := t.forgetful.Load()
 	switch {
@@ -113,8 +113,8 @@ func (t *groupTransport) refuseLeader(leader raft.RPCHeader, term uint64, stale 
 	return failedWait(errAwaitingTerm)
 }
 
-// checkVote returns an error if this replica must not vote in a term for a candidate with
-// the given log. The candidate may be this replica.
+// checkVote returns errForgetful if this replica may have lost entries and must not yet vote in term for a candidate
+// with the given log. The candidate may be this replica.
 func (t *groupTransport) checkVote(term uint64, candidate logPosition) error {
 	if r := t.forgetful.Load(); r != nil && !r.allowsVote(term, candidate) {
 		return errForgetful
@@ -122,7 +122,7 @@ func (t *groupTransport) checkVote(term uint64, candidate logPosition) error {
 	return nil
 }
 
-// checkCampaign returns an error if this replica must not be a candidate in a term.
+// checkCampaign returns errForgetful if this replica may have lost entries and must not yet be a candidate in term.
 func (t *groupTransport) checkCampaign(term uint64) error {
 	return t.checkVote(term, lastPosition(t.store.log))
 }
@@ -130,16 +130,16 @@ func (t *groupTransport) checkCampaign(term uint64) error {
 // nextTerm returns the lowest term in which this replica would campaign.
 func (t *groupTransport) nextTerm() uint64 { return max(t.term(), t.newestTerm.Load()) + 1 }
 
-// readmitIfCaughtUp makes a forgetful replica intact if its log has caught up. After a write
-// it is called before the response, so a leader that sees a follower caught up can count on
-// its vote.
+// readmitIfCaughtUp marks a forgetful replica as intact, so that it may vote again, if its log has caught up. After a
+// write it is called before the response is sent, so a leader that sees a follower caught up can rely on its vote.
 func (t *groupTransport) readmitIfCaughtUp() {
 	if r := t.forgetful.Load(); r != nil && r.isCaughtUp(lastPosition(t.store.log)) {
 		t.becomeIntact()
 	}
 }
 
-// becomeIntact ends the rule for a replica that has caught up, or has won an election.
+// becomeIntact clears the forgetful state of a replica that has caught up or won an election, in memory and in its
+// slot, so that it votes normally again. It does nothing after a disk failure or during shutdown.
 func (t *groupTransport) becomeIntact() {
 	if t.forgetful.Load() == nil || t.store.failed.Load() || !t.background.begin() {
 		return
@@ -152,8 +152,8 @@ func (t *groupTransport) becomeIntact() {
 	})
 }
 
-// addInformants notes nodes that a forgetful replica should ask, because they lead or vote in
-// its group. It reports whether any of them is new.
+// addInformants adds nodes to those that a forgetful replica queries, because they lead or vote in its group. It
+// reports whether any of them is new.
 func (t *groupTransport) addInformants(nodes ...int32) (added bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -166,10 +166,9 @@ func (t *groupTransport) addInformants(nodes ...int32) (added bool) {
 	return added
 }
 
-// dropConfirmations makes this leader forget what a follower confirmed, because the follower
-// has become forgetful. Raft keeps its own count and cannot be told. If that count could
-// still commit an entry, Raft is restarted: with up to three voters, a follower's
-// confirmation has committed the entry already.
+// dropConfirmations makes this leader discard the progress of a follower that has become forgetful (may have lost
+// entries). Raft's own match index cannot be reset, so if it could still commit an entry, Raft is restarted. That needs
+// more than three voters: with up to three, a follower's confirmation has already committed the entry.
 func (g *group) dropConfirmations(node int32) {
 	confirmed := g.transport.resetForgetfulFollower(node)
 	voters := g.partition.Voters()
@@ -179,6 +178,6 @@ func (g *group) dropConfirmations(node int32) {
 	}
 }
 
-// UncleanVotes returns how many replicas were allowed to vote although their logs may lack
-// what they acknowledged.
+// UncleanVotes returns the number of times that a replica on this node was allowed to vote although its log may lack
+// entries that it acknowledged.
 func (n *Node) UncleanVotes() int64 { return n.uncleanVotes.Load() }

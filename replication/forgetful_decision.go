@@ -11,7 +11,7 @@ import (
 // A logPosition identifies the last entry of a log.
 type logPosition struct{ term, index uint64 }
 
-// compare orders logs by completeness, as Raft's votes do.
+// compare returns -1, 0 or +1 if a is less, equally or more up to date than b by Raft's rule: term first, then index.
 func (a logPosition) compare(b logPosition) int {
 	return cmp.Or(cmp.Compare(a.term, b.term), cmp.Compare(a.index, b.index))
 }
@@ -27,31 +27,31 @@ func lastPosition(l *log.Log) logPosition {
 type quorumKind uint8
 
 const (
-	// noQuorum: a replica that has not responded may know a later term or hold a longer log.
+	// noQuorum means that a replica that has not responded may know a later term or hold a longer log.
 	noQuorum quorumKind = iota
-	// intactMajority: a majority of the other voters is intact and has responded. One of them was
-	// part of every majority that this replica was part of.
+	// intactMajority means that a majority of the other voters is intact and has responded. One of them was part of every
+	// majority that this replica was part of.
 	intactMajority
-	// allVoters: too few voters are intact, but all have responded.
+	// allVoters means that too few voters are intact, but all have responded.
 	allVoters
-	// emptyMajority: a majority has responded and has no entries. This may be the first start
-	// of a cluster with a late founder.
+	// emptyMajority means that a majority has responded and has no entries. This may be the first start of a cluster with
+	// a late founder.
 	emptyMajority
 )
 
-// A readmissionDecision is what the responses of the other replicas mean for a forgetful one.
+// A readmissionDecision summarizes the responses of the other replicas for a forgetful one.
 type readmissionDecision struct {
 	quorum    quorumKind
 	term      uint64      // the highest term of this replica and the voters that responded
-	end       uint64      // last index of the leader of that term; 0: it has not responded
+	end       uint64      // last index of that term's leader; 0 if it has not responded
 	best      logPosition // the most complete log of a voter that responded
 	mayBeLost bool        // a majority of the voters is forgetful, so no log is certain to be complete
 	missing   []int32     // replicas that have not responded
 }
 
-// decideReadmission decides whether the responses suffice for a forgetful replica. replicas
-// are those that the cluster's metadata lists, nil for the group of the metadata itself. It
-// changes nothing.
+// decideReadmission decides whether the responses of the other replicas suffice for the forgetful replica self to
+// rejoin its group, and returns the kind of quorum with the highest term and the most complete log. replicas lists the
+// replicas in the cluster's metadata, and is nil for the metadata group itself. It has no side effects.
 func (q *groupStatus) decideReadmission(self int32, replicas []int32) readmissionDecision {
 	all := map[int32]replicaStatus{self: q.own}
 	for node, w := range q.replies {
@@ -90,7 +90,7 @@ func (q *groupStatus) decideReadmission(self int32, replicas []int32) readmissio
 	halfRemoved := !led && hasHalfRemovedVoter(all, voters, d.best)
 	switch {
 	case intact > len(voters)/2 && len(d.missing) == 0 && (halfRemoved || !led && !best.copying && !intactCanElect(all)):
-		d.quorum = allVoters // the intact voters have all that is committed, but have missed a change of voters and need this vote
+		d.quorum = allVoters // the intact voters have all committed entries, but missed a change of voters and need this vote
 	case halfRemoved && intact <= len(voters)/2: // it may be the only one with a committed entry
 	case intact > len(voters)/2 || led && leader.short: // a leader of an earlier release does not name the voters
 		d.quorum = intactMajority
@@ -134,9 +134,8 @@ func intactCanElect(all map[int32]replicaStatus) bool {
 	return false
 }
 
-// newestVoters returns the voters according to the most complete log. A forgetful replica
-// cannot rely on its own list. Earlier releases do not report theirs; if nobody does, it
-// returns the replicas.
+// newestVoters returns the voters according to the most complete log in all, because a forgetful replica cannot rely on
+// its own list. Earlier releases do not report their voters; if no replica does, it returns replicas.
 func newestVoters(all map[int32]replicaStatus, replicas []int32) []int32 {
 	newest := replicaStatus{voters: replicas}
 	for _, node := range slices.Sorted(maps.Keys(all)) {
@@ -158,12 +157,13 @@ func leaderAmong(all map[int32]replicaStatus, term uint64) (leader replicaStatus
 	return leader, ok
 }
 
-// union returns the nodes of all lists, sorted and without repetitions.
+// union returns the nodes of all lists, sorted and without duplicates.
 func union(lists ...[]int32) []int32 {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...))))
 }
 
-// apply returns the state of a forgetful replica after a decision with a quorum.
+// apply returns a copy of r updated by a decision that reached a quorum: the learned term, its leader's last index and,
+// if there is neither an intact majority nor a leader, the conditions under which the replica may vote.
 func (r readmission) apply(d readmissionDecision) readmission {
 	if r.term == 0 {
 		r.term = d.term

@@ -5,35 +5,35 @@ import (
 	"time"
 )
 
-// This file has the detector's part of the rule in forgetful.go: it asks the other replicas
-// on behalf of a forgetful one, and applies their responses.
+// This file contains the detector's part of the rule in forgetful.go: it queries the other replicas on behalf of a
+// forgetful one, and applies their responses.
 
 const (
 	// lateFounderDelay is how long the empty founders of a cluster wait for one that has not
 	// responded. It may have the data of an earlier start.
 	lateFounderDelay = 5 * time.Second
-	// waitWarningDelay is how long a forgetful replica waits before it logs for whom.
+	// waitWarningDelay is how long a forgetful replica waits before it logs which nodes it is waiting for.
 	waitWarningDelay = 10 * time.Second
 )
 
 // A readmissionWait tracks how long a forgetful replica has been waiting. Only the detector uses it.
 type readmissionWait struct {
-	since      time.Time // of the first responses that did not suffice
+	since      time.Time // time of the first responses that did not suffice
 	emptySince time.Time // since when a majority has responded without entries
 	warned     bool
-	// announce requests another query after the replica has begun to accept appends. The leader
-	// waits for a query before it repeats a refused append.
+	// announce requests another query after the replica has begun to accept appends. The leader waits for a query before
+	// it retries a rejected append.
 	announce bool
 }
 
-// awaitsLeader reports whether this replica is forgetful and refuses the appends of the
+// awaitsLeader reports whether this replica is forgetful (may have lost entries) and still rejects the appends of the
 // newest leader that it has heard of.
 func (t *groupTransport) awaitsLeader() bool {
 	r := t.forgetful.Load()
 	return r != nil && !r.accepts(max(r.term, t.newestLeaderTerm.Load()))
 }
 
-// informantsOf returns the nodes that a forgetful replica asks: all that may be voters.
+// informantsOf returns the nodes that a forgetful replica must query: all that may be voters of g.
 func (p *Partition) informantsOf(g *group) []int32 {
 	g.transport.mu.Lock()
 	informants := slices.Clone(g.transport.informants)
@@ -41,7 +41,8 @@ func (p *Partition) informantsOf(g *group) []int32 {
 	return union(informants, p.Voters(), p.replicas())
 }
 
-// readmit applies the responses of the other replicas to a forgetful one.
+// readmit updates the readmission state of a forgetful local replica from the responses in q, so that it can accept
+// appends or vote again once they suffice. It does nothing for an intact replica.
 func (d *detector) readmit(q *groupStatus) {
 	p, g := q.partition, q.group
 	t := g.transport
@@ -79,7 +80,8 @@ func (d *detector) readmit(q *groupStatus) {
 	})
 }
 
-// isOver reports whether a decision may be applied now.
+// isOver reports whether the readmission decision d may be applied now. That requires a quorum and, for an empty
+// majority, that it has lasted for lateFounderDelay. It updates the wait's start times.
 func (w *readmissionWait) isOver(d readmissionDecision, now time.Time) bool {
 	if w.since.IsZero() {
 		w.since = now
@@ -94,7 +96,7 @@ func (w *readmissionWait) isOver(d readmissionDecision, now time.Time) bool {
 	return now.Sub(w.emptySince) >= lateFounderDelay
 }
 
-// warnOfWait logs for which nodes a forgetful replica waits, and the way out.
+// warnOfWait logs a warning that names the nodes for which a forgetful replica is waiting, and what the operator can do.
 func (p *Partition) warnOfWait(missing []int32) {
 	if p.replicas() == nil {
 		p.logger.Warn("this broker has no copy of the metadata and waits for the other voters; "+
@@ -105,7 +107,8 @@ func (p *Partition) warnOfWait(missing []int32) {
 		"if none will return, request an unclean election", "not_responding", missing)
 }
 
-// reportUncleanVote logs and counts that a forgetful replica votes, unless the group is new.
+// reportUncleanVote logs and counts that a forgetful replica is allowed to vote before it has caught up. It does
+// nothing for a new group.
 func (p *Partition) reportUncleanVote(d readmissionDecision) {
 	if d.term <= 1 {
 		return

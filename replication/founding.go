@@ -12,31 +12,30 @@ import (
 	"github.com/oncelog/oncelog/log"
 )
 
-// A partition whose only replica is on this node needs no log and no Raft group before it
-// is used (Spec.OnDemand). Until then it has nothing on the disk, and this node leads it
-// with an empty log. The first append founds it: its folder, its files and its group are
-// made, and the group elects this node.
+// A partition whose only replica is on this node needs no log and no Raft group before it is used (Spec.OnDemand).
+// Until then it has nothing on disk, and this node leads it with an empty log. The first append founds it: its
+// directory, its files and its group are created, and the group elects this node.
 //
-// After a restart, a partition without a folder was never founded, or was lost. The slot
-// file tells which: a group saves its first vote there before it stores a record.
+// After a restart, a partition without a directory was either never founded or lost. The slot file distinguishes the
+// two, because a group saves its first vote there before it stores a record.
 
 // firstLeaderEpoch is the term of a new group's first leader: term 1 has no leader, only
 // the first configuration.
 const firstLeaderEpoch = 2
 
-// foundAtOnce bounds how many partitions of a node create their files at the same time. All
-// elections may run together, and share syncs.
-const foundAtOnce = 64
+// maxConcurrentFoundings is the maximum number of partitions of a node that create their files concurrently. Their
+// elections are not limited, and share syncs.
+const maxConcurrentFoundings = 64
 
-// A founding is under way from the first use of a partition until its leader is ready.
+// A founding is the creation of a partition's log and group. It lasts from the partition's first use until its leader is ready.
 type founding struct {
 	done chan struct{}
 	err  error // set before done is closed
 }
 
-// needsNothingYet says whether a partition that opens can wait for its first use. If
-// anything of it was ever stored here, it opens at once.
-func (p *Partition) needsNothingYet(spec Spec) bool {
+// canDeferFounding reports whether the creation of the partition's log and Raft group can wait until its first use.
+// That requires an on-demand partition whose only voter is this node, and of which nothing was ever stored here.
+func (p *Partition) canDeferFounding(spec Spec) bool {
 	if !spec.OnDemand || p.joins || p.recovery.Generation > 0 || !slices.Equal(p.voters, []int32{p.node.cfg.NodeID}) ||
 		p.node.slots.has(p.id) {
 		return false
@@ -45,7 +44,8 @@ func (p *Partition) needsNothingYet(spec Spec) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-// awaitFirstUse makes this node the leader of a partition that has no group yet.
+// awaitFirstUse marks the partition as unfounded (without a log or Raft group yet), and publishes this node as its
+// ready leader. It does not block.
 func (p *Partition) awaitFirstUse() {
 	p.unfounded.Store(true)
 	o := &p.proposer
@@ -56,7 +56,7 @@ func (p *Partition) awaitFirstUse() {
 	o.addAdvanceEventLocked(v, 0)
 }
 
-// emptyLog is what readers see of a partition that was never used.
+// emptyLog returns the empty, read-only log that readers see while the partition is unfounded, creating it on first use.
 func (p *Partition) emptyLog() *log.Log {
 	if l := p.empty.Load(); l != nil {
 		return l
@@ -65,8 +65,8 @@ func (p *Partition) emptyLog() *log.Log {
 	return p.empty.Load()
 }
 
-// found founds a partition that was never used, and waits until its leader is ready or ctx
-// ends. With a partition that is founded it does nothing.
+// found creates the log and the Raft group of a partition that was never used, and blocks until its leader is ready or
+// ctx is done. It does nothing if the partition is already founded.
 //
 // Errors: KAFKA_STORAGE_ERROR, REQUEST_TIMED_OUT, ErrClosed.
 func (p *Partition) found(ctx context.Context) error {
@@ -85,8 +85,8 @@ func (p *Partition) found(ctx context.Context) error {
 	}
 }
 
-// startFounding returns the founding under way, or starts one. It returns nil if the
-// partition is founded.
+// startFounding starts to create the partition's log and Raft group in the background, or returns the founding already
+// in progress. It returns nil if the partition is already founded.
 func (p *Partition) startFounding() *founding {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -117,8 +117,8 @@ func (p *Partition) startFounding() *founding {
 	return f
 }
 
-// createGroup creates the log and starts the group, and waits until it has elected this
-// node. If that fails after the start, the partition is offline like any other.
+// createGroup creates the log, starts the Raft group, and blocks until the group has elected this node. After a failure
+// that follows the start, the partition is offline, as after any other failure.
 func (p *Partition) createGroup() error {
 	p.node.foundings <- struct{}{}
 	g, err := p.openGroup()
@@ -137,8 +137,8 @@ func (p *Partition) createGroup() error {
 	}
 }
 
-// startFirstElection keeps this node the leader for readers while a new group elects it.
-// The channel says how that ended.
+// startFirstElection marks that a new group is electing this node, during which readers continue to see this node as
+// the leader. The returned channel receives nil when the leader is ready, or an error.
 func (o *proposer) startFirstElection() <-chan error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -153,8 +153,8 @@ func (o *proposer) endFirstElectionLocked(err error) {
 	}
 }
 
-// closeUnfounded closes a partition without a group. A founding that failed may have left
-// a part of the folder.
+// closeUnfounded closes a partition that has no group. If remove is true, it deletes the partition's directory, part of
+// which a failed founding may have left; otherwise it does nothing.
 func (p *Partition) closeUnfounded(remove bool) error {
 	if !remove {
 		return nil
@@ -162,11 +162,10 @@ func (p *Partition) closeUnfounded(remove bool) error {
 	return p.node.cfg.FS.RemoveAll(p.dir)
 }
 
-// IsUnfounded says that the partition was never used (Spec.OnDemand). Nothing of it is on
-// the disk.
+// IsUnfounded reports whether the partition has never been used (Spec.OnDemand), and so has nothing on disk.
 func (p *Partition) IsUnfounded() bool { return p.unfounded.Load() }
 
-// hasFailed says whether the partition's disk failed.
+// hasFailed reports whether a disk error has stopped the partition's current group.
 func hasFailed(p *Partition) bool {
 	g := p.group.Load()
 	return g != nil && g.store.failed.Load()

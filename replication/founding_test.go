@@ -122,7 +122,7 @@ func TestFirstAppendsTogether(t *testing.T) {
 		n := openNode(t, vfs.NewMem())
 		defer closeNode(t, n)
 		var all sync.WaitGroup
-		const partitions, appends = 2 * foundAtOnce, 5
+		const partitions, appends = 2 * maxConcurrentFoundings, 5
 		offsets := make([][]int64, partitions)
 		for i := range offsets {
 			p := openUnused(t, n, int32(i))

@@ -10,27 +10,27 @@ import (
 	"github.com/oncelog/oncelog/log"
 )
 
-// stateMachine is Raft's FSM of one group. It never sees record bytes: it looks an applied
-// index up in the log, and raises the high watermark to that entry's end. Only an entry
-// that raises the log start offset changes the log itself.
+// stateMachine is the raft.FSM of one group. It never sees record bytes: it looks an applied index up in the log, and
+// raises the high watermark to that entry's end. Only an entry that raises the log start offset changes the log itself.
 type stateMachine struct {
 	g         *group
-	answers   []any
-	lastNoted atomic.Uint64 // last index that the log notes as applied
+	results   []any
+	lastNoted atomic.Uint64 // last index that the log has recorded as applied
 }
 
-// How many entries are applied until the log notes the applied index again. A process that
-// was killed applies at most so many entries again when it starts. At a clean shutdown the
-// index is noted if at least noteAppliedAtStop entries are new.
+// The applied index is recorded in the log after every defaultNoteAppliedEvery entries, so a process that was killed
+// reapplies at most that many when it starts. At a clean shutdown it is recorded if at least noteAppliedAtStop entries
+// are new.
 const (
 	defaultNoteAppliedEvery = 1 << 16
 	noteAppliedAtStop       = 256
 )
 
-// noteApplied has the log note the applied index, if at least enough entries are new.
-func (m *stateMachine) noteApplied(enough uint64) {
+// noteApplied records the applied index in the log's applied file, if it has advanced by at least minEntries since the
+// last time. A failure is only logged.
+func (m *stateMachine) noteApplied(minEntries uint64) {
 	applied, noted := m.g.store.applied.Load(), m.lastNoted.Load()
-	if applied < noted+enough || m.g.store.failed.Load() || !m.lastNoted.CompareAndSwap(noted, applied) {
+	if applied < noted+minEntries || m.g.store.failed.Load() || !m.lastNoted.CompareAndSwap(noted, applied) {
 		return
 	}
 	if err := m.g.log.NoteApplied(applied); err != nil {
@@ -38,28 +38,29 @@ func (m *stateMachine) noteApplied(enough uint64) {
 	}
 }
 
-// Apply is called for a single entry.
+// Apply implements raft.FSM by passing the single committed entry to ApplyBatch. It returns nil.
 func (m *stateMachine) Apply(l *raft.Log) any {
 	m.ApplyBatch([]*raft.Log{l})
 	return nil
 }
 
-// ApplyBatch moves the high watermark to the end of a run of committed entries.
+// ApplyBatch implements raft.BatchingFSM. It raises the high watermark to the end of a run of committed entries, and
+// applies any log start entries among them. The results are all nil; an error takes the partition offline.
 //
-// While Raft stops, it may skip a batch and still apply the next. The log would then note
-// the skipped one as applied, and a log start in it would never be applied here. So nothing
-// is applied any more; the next start goes on from what is noted.
+// While Raft stops, it may skip a batch and still apply the next. The log would then record the skipped one as applied,
+// and a log start in it would never be applied here. So nothing is applied once the group is stopping; the next start
+// resumes from the recorded index.
 func (m *stateMachine) ApplyBatch(logs []*raft.Log) []any {
-	if n := len(logs); cap(m.answers) < n {
-		m.answers = make([]any, n)
+	if n := len(logs); cap(m.results) < n {
+		m.results = make([]any, n)
 	}
 	if m.g.stopped.Load() {
-		return m.answers[:len(logs)]
+		return m.results[:len(logs)]
 	}
 	if err := m.applyEntries(logs); err != nil {
 		m.g.store.markFailed(err)
 	}
-	return m.answers[:len(logs)]
+	return m.results[:len(logs)]
 }
 
 func (m *stateMachine) applyEntries(logs []*raft.Log) error {
@@ -84,7 +85,7 @@ func (m *stateMachine) applyEntries(logs []*raft.Log) error {
 	return nil
 }
 
-// applyLogStarts raises the log start offset as entries say, and says whether one did.
+// applyLogStarts raises the log start offset for each log start entry in logs, and reports whether there was one.
 func (m *stateMachine) applyLogStarts(logs []*raft.Log, highWatermark int64) (started bool, err error) {
 	for _, l := range logs {
 		if len(l.Extensions) != replicatedMark || log.Kind(l.Extensions[0]) != log.KindLogStart {
@@ -102,8 +103,8 @@ func (m *stateMachine) applyLogStarts(logs []*raft.Log, highWatermark int64) (st
 	return started, nil
 }
 
-// watermark is how far the log is committed when l is. An index at or below the boundary
-// has no row: everything up to the boundary is committed.
+// watermark returns the high watermark and last stable offset that hold once the entry l is committed. An index at or
+// below the boundary has no row; everything up to the boundary is committed.
 func (m *stateMachine) watermark(l *raft.Log) (watermark, error) {
 	if known := m.g.partition.proposer.currentWatermark(); known.index >= l.Index {
 		return known, nil
@@ -119,15 +120,15 @@ func (m *stateMachine) watermark(l *raft.Log) (watermark, error) {
 	}
 }
 
-// Snapshot is never called: Raft's own snapshots are switched off, the boundary is the
-// only one (snapshot.go).
+// Snapshot implements raft.FSM and always returns errNoSnapshot. It is never called, because Raft's own snapshots are
+// disabled and the log's boundary is the only snapshot (snapshot.go).
 func (m *stateMachine) Snapshot() (raft.FSMSnapshot, error) { return nil, errNoSnapshot }
 
-// Restore takes over a snapshot from the leader. When Raft starts there is none, and the
-// state is in the log.
+// Restore implements raft.FSM. It installs the snapshot received from the leader, and sets the applied index and the
+// watermark to its boundary. When Raft starts there is no received snapshot, and the state is already in the log.
 //
-// After installing a snapshot Raft does not forget the entries behind it that it believes
-// to have, and would ask for another snapshot for ever. So Raft is started again.
+// After installing a snapshot, Raft still believes that it has the entries after it, and would request snapshots
+// forever. If there were such entries, Raft is therefore restarted.
 func (m *stateMachine) Restore(source io.ReadCloser) error {
 	received := m.g.snapshots.received.Swap(nil)
 	behind := false
@@ -150,9 +151,9 @@ func (m *stateMachine) Restore(source io.ReadCloser) error {
 	return source.Close()
 }
 
-// installSnapshot replaces the log, unless the disk failed. After a disk error the
-// snapshot's term may be unsaved, and the next start refuses a log with a newer term than
-// the saved one.
+// installSnapshot resets the log to the snapshot s and adopts its members. It returns errOffline after a disk error,
+// because the snapshot's term may then be unsaved, and the next start rejects a log with a newer term than the saved
+// one.
 func (m *stateMachine) installSnapshot(s log.Snapshot) error {
 	if m.g.store.failed.Load() {
 		return errOffline

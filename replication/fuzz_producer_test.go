@@ -104,7 +104,7 @@ func (p *fuzzProducer) send(to *Partition) {
 	for ; waiting > 0; waiting-- {
 		select {
 		case r := <-results:
-			if p.answer(r.fl, r.got, r.err, r.crc) {
+			if p.response(r.fl, r.got, r.err, r.crc) {
 				r.fl.acked = true
 			} else if r.fl == p.pending[0] {
 				p.refusal = r.err
@@ -133,8 +133,8 @@ func (p *fuzzProducer) batch(fl *flight) record.Batch {
 	return batchOf(p.id, 0, fl.sequence, fl.count)
 }
 
-// answer checks one answer and remembers an ack.
-func (p *fuzzProducer) answer(fl *flight, got Appended, err error, crc uint32) bool {
+// response checks one answer and remembers an ack.
+func (p *fuzzProducer) response(fl *flight, got Appended, err error, crc uint32) bool {
 	if err != nil {
 		for _, allowed := range []error{
 			kerr.NotLeaderForPartition, kerr.RequestTimedOut, kerr.OutOfOrderSequenceNumber, kerr.KafkaStorageError,

@@ -17,8 +17,7 @@ import (
 // A group is one Raft instance of a partition on an open log. A disk error ends it; the
 // partition then opens the log again and starts another.
 //
-// A leader costs four goroutines, all Raft's own: main, state machine, snapshots, metrics.
-// A follower costs three.
+// A leader costs four goroutines, all Raft's own: main, state machine, snapshots and metrics. A follower costs three.
 type group struct {
 	partition          *Partition
 	log                *log.Log
@@ -33,15 +32,14 @@ type group struct {
 	wait               readmissionWait
 	lease              readLease
 	tasks              sync.WaitGroup
-	stop               func() error // stops raft and waits for its goroutines; the log stays open
+	stop               func() error // stops Raft and waits for its goroutines; the log stays open
 	closeLog           func() error
 }
 
-// How long Raft waits for a peer. The detector starts elections, not Raft's timers, so
-// these may be long. A node that is alone has no peers to wait for, so its timers fire
-// even less often. Raft sends a heartbeat after a tenth to a fifth of peerTimeout; with a
-// thousand idle groups each one counts. Appends without entries are held back while they
-// have nothing to say (groupTransport.quiesce).
+// Raft's timeouts for peers. The detector starts elections, not Raft's timers, so these may be long. A node without
+// peers has none to wait for, so its timers fire even less often. Raft sends a heartbeat after a tenth to a fifth of
+// peerTimeout, which adds up with a thousand idle groups. Appends without entries are held back while they carry
+// nothing new (groupTransport.quiesce).
 const (
 	peerTimeout  = 2 * time.Minute
 	aloneTimeout = 10 * time.Minute
@@ -51,9 +49,8 @@ const (
 	commitPrompt = 50 * time.Millisecond
 )
 
-// raftConfig holds the settings of every group. Timeouts are long because the detector
-// starts elections, and Raft takes no snapshots because the log's boundary serves as the
-// only one.
+// raftConfig returns the Raft settings for the group of p. Timeouts are long because the detector starts elections, and
+// Raft takes no snapshots because the log's boundary serves as the only one.
 func (n *Node) raftConfig(p *Partition) *raft.Config {
 	timeout := peerTimeout
 	if n.cfg.links == nil {
@@ -80,25 +77,26 @@ func (n *Node) raftConfig(p *Partition) *raft.Config {
 	}
 }
 
-// startGroup starts raft on an open log.
+// startGroup creates the store, state machine and transport of p on the open log l, and starts Raft with them. v holds
+// the replica's term and vote.
 func startGroup(p *Partition, l *log.Log, v *slot) (*group, error) {
 	n := p.node
 	g := &group{partition: p, log: l, joined: p.joins}
 	g.state = &stateMachine{g: g}
 	g.closeLog = sync.OnceValue(func() error {
-		g.state.noteApplied(min(noteAppliedAtStop, n.cfg.noteAppliedEvery)) // raft has stopped
+		g.state.noteApplied(min(noteAppliedAtStop, n.cfg.noteAppliedEvery)) // Raft has stopped
 		return l.Close()
 	})
 	g.stop = sync.OnceValue(g.shutdown)
 	fail := func(err error) { p.takeOffline(g, err) }
-	var book proposalTracker = &p.proposer
+	var tracker proposalTracker = &p.proposer
 	if n.cfg.faultyTracker != nil {
-		book = n.cfg.faultyTracker(&p.proposer)
+		tracker = n.cfg.faultyTracker(&p.proposer)
 	}
 	g.store = &store{
 		log:        l,
 		writer:     iomutex.New(),
-		proposals:  book,
+		proposals:  tracker,
 		syncAlways: p.syncsAlways(),
 		config:     &p.config,
 		synced:     l.EndOffset(),
@@ -142,12 +140,11 @@ func startGroup(p *Partition, l *log.Log, v *slot) (*group, error) {
 	return g, nil
 }
 
-// writeFirstConfiguration writes the group's first members into an empty log. All voters
-// write the same entry. It needs no sync: the group has promised nothing before its first
-// vote, and votes are synced.
+// writeFirstConfiguration writes the group's first members into an empty log. All voters write the same entry. It needs
+// no sync, because the group has promised nothing before its first vote, and votes are synced.
 func writeFirstConfiguration(l *log.Log, voters []int32) error { return appendVoters(l, 1, voters) }
 
-// appendVoters appends an entry that makes these nodes the only members.
+// appendVoters appends to l a configuration entry of the given term that makes voters the only members.
 func appendVoters(l *log.Log, term uint64, voters []int32) error {
 	return l.Append([]log.Entry{{Index: l.LastIndex() + 1, Term: term, Kind: log.KindConfiguration, Data: encodeVoters(voters)}})
 }
@@ -161,8 +158,9 @@ func encodeVoters(voters []int32) []byte {
 	return encodeMembers(c)
 }
 
-// observe follows Raft's changes of state. Raft calls it from the goroutine that makes the
-// change, so it never waits for Raft.
+// observe is the Raft observer callback, which passes changes of state and of leader to the proposer. Raft calls it
+// from the goroutine that makes the change, so it must never wait for Raft. It always returns false, so that Raft
+// queues no observation.
 func (g *group) observe(o *raft.Observation) bool {
 	if g.stopped.Load() {
 		return false
@@ -188,9 +186,9 @@ func (g *group) observe(o *raft.Observation) bool {
 	return false
 }
 
-// startLeaderTerm runs when this replica is elected. The only voter of a group is ready
-// once its no-op entry is stored. With several voters an entry of the new term is
-// proposed; once it is committed, the leader is ready.
+// startLeaderTerm sets up this replica as the leader after it won an election. The only voter of a group is ready once
+// its no-op entry is stored. With several voters, an entry of the new term is proposed, and the leader is ready once
+// that is committed.
 func (g *group) startLeaderTerm() {
 	term := g.raft.CurrentTerm()
 	g.transport.becomeIntact() // before its first entry: after a crash, the most complete log must not seem half copied
@@ -204,14 +202,14 @@ func (g *group) startLeaderTerm() {
 	})
 }
 
-// verifyLeadership asks the followers at once whether this replica is still their leader.
-// Without it Raft would ask within two seconds.
+// verifyLeadership asks the followers, in the background, to confirm immediately that this replica is still their
+// leader. Raft would otherwise ask within two seconds. Calls within verifyInterval of the last one do nothing.
 func (g *group) verifyLeadership() {
 	if g.transport.verifying.Swap(true) {
 		return
 	}
 	g.partition.startTask(func() {
-		g.raft.VerifyLeader() // the transport records the answers
+		g.raft.VerifyLeader() // the transport records the responses
 		select {
 		case <-time.After(verifyInterval):
 		case <-g.transport.stop:
@@ -220,27 +218,25 @@ func (g *group) verifyLeadership() {
 	})
 }
 
-// verifyInterval is the least time between two calls of Raft's VerifyLeader.
+// verifyInterval is the minimum time between two calls of Raft's VerifyLeader.
 const verifyInterval = 100 * time.Millisecond
 
-// propose hands a command to Raft. It does not wait for Raft's future, which may never be
-// answered when Raft shuts down. The store and the observer report what became of the
-// command.
+// propose passes a command to Raft. It does not wait for Raft's future, which may never complete if Raft shuts down.
+// The store and the observer report the command's outcome.
 func (g *group) propose(c command) {
 	g.raft.ApplyLog(raft.Log{Data: c.data, Extensions: c.extensions()}, 0)
 }
 
-// campaign starts an election with this replica as the candidate, without a pre-vote. It
-// returns false when this replica may not vote, or Raft's queue is full.
+// campaign starts an election with this replica as the candidate, without a pre-vote. It returns false if this replica
+// may not vote or Raft's queue is full.
 //
 // Raft must sometimes adopt a newer term first. This node then sends itself a vote request
 // with that term, which also makes Raft a follower:
 //
 //   - A candidate ignores TimeoutNow until its own election timer fires, after two minutes
 //     or more. And a candidate that lost does not follow the winner of the same term.
-//   - A leader that learns of a newer term from a follower's answer steps down and keeps its
-//     own term. Elected again in the next one, it would be refused again, as often as the
-//     terms differ.
+//   - A leader that learns of a newer term from a follower's response steps down but keeps its own term. If elected
+//     again in the next term, it would be rejected again, once for each term of difference.
 func (g *group) campaign() bool {
 	if g.transport.checkCampaign(g.transport.nextTerm()) != nil {
 		return false
@@ -260,11 +256,10 @@ func (g *group) campaign() bool {
 	return g.transport.tryEnqueue(newTimeoutNow())
 }
 
-// sendCommitIndex tells the followers at once how far the log is committed, if the
-// partition asks for that (Spec.Prompt). While one such message is being sent, no other
-// is; Raft tells the followers the rest after commitPrompt.
+// sendCommitIndex sends the commit index to the followers immediately, in the background, if this replica leads and the
+// partition has Spec.Prompt set. Only one such send runs at a time; Raft sends later commits after commitPrompt.
 func (g *group) sendCommitIndex(commit uint64) {
-	term := g.raft.CurrentTerm() // before the state, so that this replica led in this term
+	term := g.raft.CurrentTerm() // read before the state, so that this replica led in this term
 	if !g.partition.prompt || g.store.isOnlyMember.Load() || g.raft.State() != raft.Leader ||
 		!g.sendingCommitIndex.CompareAndSwap(false, true) {
 		return
@@ -286,7 +281,7 @@ func (g *group) shutdown() error {
 	return err
 }
 
-// votersOf lists the voters of a configuration in its order.
+// votersOf returns the node ids of the voters in c, in their order.
 func votersOf(c raft.Configuration) []int32 {
 	var voters []int32
 	for _, s := range c.Servers {

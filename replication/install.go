@@ -14,26 +14,25 @@ import (
 	"github.com/oncelog/oncelog/replication/transport"
 )
 
-// How a follower gets the files of a compacted log: it asks its leader for one piece after
-// the other. So at most one piece for each of maxStaging partitions is under way to a
-// node.
+// A follower downloads the files of a compacted log from its leader one piece at a time. So at most one piece for each
+// of maxStaging partitions is in flight to a node.
 const (
 	maxStaging   = 2
 	pieceTimeout = 10 * time.Second
 
-	// pieceReadPause is how long a leader does not compact after a follower asked for a
-	// piece: a compaction would remove the files.
+	// pieceReadPause is how long a leader does not compact after a follower requested a piece, because a compaction would
+	// remove the files.
 	pieceReadPause = 2 * pieceTimeout
 )
 
-// tasks counts what must finish before its owner closes.
+// tasks tracks work that must finish before its owner closes.
 type tasks struct {
 	mu   sync.Mutex // guards over
 	over bool
-	all  sync.WaitGroup // mu is held for Add, which over forbids
+	all  sync.WaitGroup // Add is called with mu held, and only while over is false
 }
 
-// begin returns false if the owner is closing. Otherwise call done later.
+// begin registers a task and returns true; the caller must call done when it ends. If the owner is closing, begin returns false.
 func (t *tasks) begin() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -45,17 +44,17 @@ func (t *tasks) begin() bool {
 
 func (t *tasks) done() { t.all.Done() }
 
-// end lets nothing more begin.
+// end makes all later calls of begin return false. It does not wait for running tasks.
 func (t *tasks) end() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.over = true
 }
 
-// install answers a snapshot. A snapshot of a compacted log waits until its files are
-// here. Meanwhile Raft goes on at both sides; the leader's request just takes long. If the
-// log already holds what the snapshot contains, it is answered here: Raft would throw away
-// all entries after it, and a majority may count on them.
+// install handles an InstallSnapshot request from the leader, and returns a function that waits for the response. For a
+// compacted log, it downloads the files before it passes the request to Raft. Raft continues on both sides in the
+// meantime; the leader's request just takes long. If the log already contains the snapshot's last entry, the request
+// succeeds without reaching Raft, which would discard all later entries although a majority may rely on them.
 func (t *groupTransport) install(r *transport.Install) transport.Wait {
 	if len(r.State) > maxSnapshot {
 		return failedWait(fmt.Errorf("snapshot of %d bytes, want at most %d", len(r.State), maxSnapshot))
@@ -89,13 +88,14 @@ func (t *groupTransport) install(r *transport.Install) transport.Wait {
 		if err := t.stageSnapshotFiles(ctx, r); err != nil {
 			return nil, err
 		}
-		answer := make(chan raft.RPCResponse, 1)
+		response := make(chan raft.RPCResponse, 1)
 		defer t.readmitIfCaughtUp()
-		return t.enqueue(raft.RPC{Command: &r.InstallSnapshotRequest, Reader: bytes.NewReader(r.State), RespChan: answer}, answer)(ctx)
+		return t.enqueue(raft.RPC{Command: &r.InstallSnapshotRequest, Reader: bytes.NewReader(r.State), RespChan: response}, response)(ctx)
 	}
 }
 
-// stageSnapshotFiles checks a snapshot and reads its files from the leader, if it has any.
+// stageSnapshotFiles validates the snapshot in an InstallSnapshot request and, if it has the files of a compacted log,
+// downloads them from the leader with Log.Stage.
 func (t *groupTransport) stageSnapshotFiles(ctx context.Context, r *transport.Install) error {
 	snapshot, err := log.DecodeSnapshot(r.State)
 	if err != nil {
@@ -137,9 +137,8 @@ func (t *groupTransport) stageSnapshotFiles(ctx context.Context, r *transport.In
 	})
 }
 
-// A question for a piece is 16 bytes topic id, 4 partition, 8 index and 8 term
-// of the boundary, 8 base offset of the segment, 1 file, 8 position. The answer
-// is the bytes.
+// pieceSize is the size of a request for a piece: topic id (16 bytes), partition (4), index (8) and term (8) of the
+// boundary, base offset of the segment (8), file (1) and position (8). The response is the bytes of the piece.
 const pieceSize = 16 + 4 + 8 + 8 + 8 + 1 + 8
 
 func encodePiece(id PartitionID, p log.Piece) []byte {
@@ -167,8 +166,9 @@ func decodePiece(b []byte) (id PartitionID, p log.Piece, err error) {
 	return id, p, nil
 }
 
-// answerLogPiece answers a follower that reads the files of a compacted log.
-func (n *Node) answerLogPiece(body []byte) ([]byte, error) {
+// handleLogPiece decodes a follower's request for a piece of a compacted log's files, and returns those bytes. It also
+// delays compaction of the partition.
+func (n *Node) handleLogPiece(body []byte) ([]byte, error) {
 	id, piece, err := decodePiece(body)
 	if err != nil {
 		return nil, err
@@ -181,7 +181,8 @@ func (n *Node) answerLogPiece(body []byte) ([]byte, error) {
 	return p.Log().ReadPiece(piece)
 }
 
-// isReadByFollower says whether a follower is reading the files of this replica.
+// isReadByFollower reports whether a follower has requested a piece of this replica's compacted files within the last
+// pieceReadPause.
 func (p *Partition) isReadByFollower() bool {
 	return time.Since(time.Unix(0, p.piecesReadAt.Load())) < pieceReadPause
 }

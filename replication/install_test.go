@@ -193,10 +193,10 @@ func TestLateSnapshotRemovesNothing(t *testing.T) {
 			{"of an entry that is held", held.Index, held.Term, term, true},
 			{"of an older term", held.Index, held.Term, term - 1, false},
 		} {
-			answer, err := g.transport.receive(installOf(snapshot, at.index, at.term, at.leader))(t.Context())
-			got, ok := answer.(*raft.InstallSnapshotResponse)
+			response, err := g.transport.receive(installOf(snapshot, at.index, at.term, at.leader))(t.Context())
+			got, ok := response.(*raft.InstallSnapshotResponse)
 			if err != nil || !ok || got.Success != at.want {
-				t.Errorf("snapshot %s: %+v, %v, want success %v", at.name, answer, err, at.want)
+				t.Errorf("snapshot %s: %+v, %v, want success %v", at.name, response, err, at.want)
 			}
 		}
 		// One that overtakes an append meets raft, which must not take it either.
@@ -207,11 +207,11 @@ func TestLateSnapshotRemovesNothing(t *testing.T) {
 		}
 		// A leader of a newer term is heard first, and is told success when it asks again.
 		install := installOf(snapshot, held.Index, held.Term, term+1)
-		if answer, err := g.transport.receive(install)(t.Context()); err == nil {
-			t.Errorf("snapshot of a newer term: %+v, want an error until the term is known", answer)
+		if response, err := g.transport.receive(install)(t.Context()); err == nil {
+			t.Errorf("snapshot of a newer term: %+v, want an error until the term is known", response)
 		}
-		if answer, err := g.transport.receive(install)(t.Context()); err != nil || !answer.(*raft.InstallSnapshotResponse).Success {
-			t.Errorf("the same again: %+v, %v, want success", answer, err)
+		if response, err := g.transport.receive(install)(t.Context()); err != nil || !response.(*raft.InstallSnapshotResponse).Success {
+			t.Errorf("the same again: %+v, %v, want success", response, err)
 		}
 		if p.Log().LastIndex() < last || p.Log().Boundary().Index > held.Index || said.counting() != installs {
 			t.Errorf("index %d, boundary at %d, %d installs more: want all that there was up to %d",

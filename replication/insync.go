@@ -7,11 +7,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// checkInSync refuses an append with acks=all if fewer voters are in sync than
-// min.insync.replicas. It returns how many voters must hold the batch, or 0 if the
-// majority that commits it is enough. If a partition has fewer voters than
-// min.insync.replicas, all of them must hold it. After an unclean recovery, the replicas that
-// have not returned yet count as voters that are not in sync.
+// checkInSync rejects an append with acks=all if fewer voters are in sync than min.insync.replicas. It returns the
+// number of voters that must hold the batch, or 0 if the majority that commits it is enough. If a partition has fewer
+// voters than min.insync.replicas, all of them must hold it. After an unclean recovery, the replicas that have not
+// returned yet count as voters that are not in sync.
 //
 // Errors: NOT_ENOUGH_REPLICAS.
 func (p *Partition) checkInSync(a Append) (need int, err error) {
@@ -34,8 +33,8 @@ func (p *Partition) checkInSync(a Append) (need int, err error) {
 	return need, nil
 }
 
-// InSync lists the voters that are caught up within replica.lag.time.max.ms, this leader
-// among them. It is empty on a follower, which does not know.
+// InSync returns the voters that have been caught up within replica.lag.time.max.ms, including this leader. It returns
+// nil unless this replica is the ready leader.
 func (p *Partition) InSync() []int32 {
 	if !p.Leadership().Ready {
 		return nil
@@ -50,19 +49,20 @@ func (p *Partition) InSync() []int32 {
 	return in
 }
 
-// countHolding counts the voters known to hold an index, this leader among them.
+// countHolding returns the number of voters known to have the entry at index, including this leader.
 func (p *Partition) countHolding(index uint64) int {
 	g := p.group.Load()
 	n := 0
 	for _, v := range p.Voters() {
-		if v == p.node.cfg.NodeID || g.transport.lastAnswerOf(v).match >= index {
+		if v == p.node.cfg.NodeID || g.transport.reportedProgress(v).match >= index {
 			n++
 		}
 	}
 	return n
 }
 
-// lowestMatch is the lowest index that is held by all voters in recent contact.
+// lowestMatch returns the highest Raft index that all recently contacted voters hold, which is the minimum of their
+// match indexes and this log's last index.
 func (p *Partition) lowestMatch() uint64 {
 	g := p.group.Load()
 	lowest := g.log.LastIndex()

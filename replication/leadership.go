@@ -7,17 +7,18 @@ import "context"
 type leaderTerm struct {
 	group *group
 	term  uint64
-	ready bool // guarded by proposer.mu: an entry of this term is committed
+	ready bool // an entry of this term is committed; guarded by proposer.mu
 }
 
-// currentWatermark is how far the log is known to be committed.
+// currentWatermark returns the point up to which the log is known to be committed.
 func (o *proposer) currentWatermark() watermark {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.watermark
 }
 
-// becomeLeader starts a term as leader. Appends are accepted once it is ready.
+// becomeLeader records that this replica leads in the term lead, unless that term's group is no longer attached.
+// Appends are accepted once the term is ready.
 func (o *proposer) becomeLeader(lead *leaderTerm) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -28,8 +29,9 @@ func (o *proposer) becomeLeader(lead *leaderTerm) {
 	o.guards = nil
 }
 
-// stepDown ends the leadership of g, if it has one. After that the leader is unknown,
-// unless this replica is stranded: then it keeps serving reads.
+// stepDown ends this replica's leadership of g, if any, and fails the pending proposals with err. The leader is then
+// published as unknown, unless this replica is stranded (cut off from its majority), in which case it keeps serving
+// reads.
 func (o *proposer) stepDown(g *group, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -47,16 +49,16 @@ func (o *proposer) stepDown(g *group, err error) {
 	o.publishViewLocked(v)
 }
 
-// isStrandedLocked says whether a leader that steps down, or was stranded before, knows of no
-// newer term than its own. Then it has lost contact with its majority, and nobody else is
-// known to lead. Raft's states do not tell these cases apart.
+// isStrandedLocked reports whether a leader that is stepping down, or was stranded before, knows of no newer term than
+// its own. It has then lost contact with its majority, and no other replica is known to lead. Raft's states do not
+// distinguish these cases.
 func (o *proposer) isStrandedLocked() bool {
 	l, g := o.view.Load().leadership, o.group
 	return (l.Ready || l.Stranded) && o.newestTerm <= uint64(l.Epoch) && !g.store.failed.Load() && !g.store.isOnlyVoter.Load() && o.p.isVoter()
 }
 
-// observeTerm records a term in which another replica campaigns or leads. A stranded
-// leader of an older term then leads no more.
+// observeTerm records a term in which another replica campaigns or leads. If this replica is a stranded leader of an
+// older term, it publishes that there is no known leader.
 func (o *proposer) observeTerm(term uint64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -66,8 +68,8 @@ func (o *proposer) observeTerm(term uint64) {
 	}
 }
 
-// followLeader records which other replica leads. This replica's own leadership is
-// published later, once it is ready.
+// followLeader publishes that another replica leads g in the given epoch, or that the leader is unknown if leader is
+// negative. This replica's own leadership is published elsewhere, once it is ready.
 func (o *proposer) followLeader(g *group, leader, epoch int32) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -85,8 +87,8 @@ func (o *proposer) followLeader(g *group, leader, epoch int32) {
 	}
 }
 
-// acceptLeader records a leader that was asked and answered that it leads. Raft would
-// learn of it only with the next append or heartbeat.
+// acceptLeader publishes a leader that confirmed its leadership in response to a status query, unless its epoch is
+// stale or this replica leads. Raft would learn of it only with the next append or heartbeat.
 func (o *proposer) acceptLeader(leader, epoch int32) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -99,7 +101,8 @@ func (o *proposer) acceptLeader(leader, epoch int32) {
 	o.publishViewLocked(v)
 }
 
-// dropLeader forgets a leader that was asked and answered that it does not lead.
+// dropLeader publishes that the leader is unknown, if the currently known leader is the given node. It is called when
+// that node responds to a query that it does not lead.
 func (o *proposer) dropLeader(leader int32) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -117,9 +120,9 @@ func (o *proposer) publishNoLeaderLocked() {
 	o.publishViewLocked(v)
 }
 
-// detachGroup ends the use of g for good. A replica that is its group's only voter stays
-// the leader for readers: what is committed can still be read while the disk takes no
-// appends.
+// detachGroup permanently disconnects g from the proposer, and fails the pending proposals with err. It returns false
+// if g is not the attached group. With stillLeads, which is meant for a group's only voter, this replica remains the
+// leader for readers: committed records stay readable while the disk accepts no appends.
 func (o *proposer) detachGroup(g *group, err error, stillLeads bool) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -135,7 +138,7 @@ func (o *proposer) detachGroup(g *group, err error, stillLeads bool) bool {
 	return true
 }
 
-// close ends the proposer for good.
+// close detaches g, fails all pending and future proposals with ErrClosed, and wakes the callers that wait for Moved.
 func (o *proposer) close(g *group) {
 	o.detachGroup(g, ErrClosed, false)
 	o.mu.Lock()
@@ -144,8 +147,8 @@ func (o *proposer) close(g *group) {
 	o.moved.signal()
 }
 
-// attachGroup makes g the group whose changes count. Everything below its log start offset
-// is committed, even if its leader reports less later.
+// attachGroup makes g the proposer's current group; notifications from other groups are ignored. It raises the high
+// watermark to g's log start offset, because everything below that is committed, even if the leader later reports less.
 func (o *proposer) attachGroup(g *group) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -157,8 +160,9 @@ func (o *proposer) attachGroup(g *group) {
 	}
 }
 
-// advanceWatermarkLocked takes a higher watermark. If its entry is of this leader's own term,
-// the leader becomes ready: everything before that entry is committed too.
+// advanceWatermarkLocked adopts w if its index is higher than the current one, and publishes the new high watermark and
+// last stable offset. If its entry is of this leader's own term, the leader becomes ready, because all earlier entries
+// are committed too.
 func (o *proposer) advanceWatermarkLocked(w watermark) {
 	if w.index <= o.watermark.index {
 		return
@@ -178,8 +182,9 @@ func (o *proposer) advanceWatermarkLocked(w watermark) {
 	}
 }
 
-// applyCommitted takes what the state machine has applied. A new log start offset may
-// raise the last stable offset by itself.
+// applyCommitted advances the watermark to w after the state machine has applied the entries up to index, and completes
+// the proposals that are now committed. started means that the log start offset rose, which by itself may raise the
+// last stable offset.
 func (o *proposer) applyCommitted(w watermark, index uint64, started bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -191,15 +196,15 @@ func (o *proposer) applyCommitted(w watermark, index uint64, started bool) {
 			o.publishViewLocked(v)
 		}
 	}
-	o.answerCommittedLocked()
+	o.completeCommittedLocked()
 }
 
-// recheckUncommitted looks again at the appends that wait for more replicas than a
-// majority (min.insync.replicas), after a follower has answered.
+// recheckUncommitted completes the appends that waited for more replicas than a majority (min.insync.replicas) and now
+// have them, and wakes the callers that wait for progress. It is called after a follower has responded.
 func (o *proposer) recheckUncommitted() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.answerCommittedLocked()
+	o.completeCommittedLocked()
 	o.progress.signal()
 }
 
@@ -211,68 +216,69 @@ func (o *proposer) nextProgress() <-chan struct{} {
 	return o.progress.next()
 }
 
-// hasEnded says whether this replica's term as leader has ended.
+// hasEnded reports whether lead is no longer this replica's current term as leader.
 func (o *proposer) hasEnded(lead *leaderTerm) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.lead != lead
 }
 
-// takeTurn waits for the turn on behalf of a caller that proposes nothing. It comes before
-// all queued appends.
-func (o *proposer) takeTurn(ctx context.Context) (*leaderTerm, error) {
+// acquireToken blocks until the caller holds the append token, the exclusive right to propose entries, and returns the
+// current leader term. It is for callers without a proposal, which take precedence over queued appends. The caller must
+// release the token by calling runRounds. It fails if this replica does not accept appends or ctx is done.
+func (o *proposer) acquireToken(ctx context.Context) (*leaderTerm, error) {
 	o.mu.Lock()
-	o.turnWaiters++
+	o.tokenWaiters++
 	o.mu.Unlock()
 	for {
-		lead, turnFree := o.tryTurn()
+		lead, tokenFree := o.tryAcquireToken()
 		if lead != nil {
 			return lead, nil
 		}
-		if turnFree == nil {
-			o.leaveTurnQueue()
+		if tokenFree == nil {
+			o.cancelTokenWait()
 			return nil, errNotLeader
 		}
 		select {
-		case <-turnFree:
+		case <-tokenFree:
 		case <-ctx.Done():
-			o.leaveTurnQueue()
+			o.cancelTokenWait()
 			return nil, ctx.Err()
 		}
 	}
 }
 
-// tryTurn takes the turn for a caller that counts among turnWaiters. If another caller has
-// the turn, tryTurn returns a channel that is closed when the turn is free. It returns
-// nothing if this replica does not accept appends.
-func (o *proposer) tryTurn() (*leaderTerm, <-chan struct{}) {
+// tryAcquireToken acquires the append token for a caller that is counted in tokenWaiters, and returns the leader term.
+// If another caller holds the token, it instead returns a channel that is closed when the token is released. It returns
+// nil, nil if this replica does not accept appends.
+func (o *proposer) tryAcquireToken() (*leaderTerm, <-chan struct{}) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.lead == nil || !o.lead.ready || o.draining {
 		return nil, nil
 	}
-	if o.turn {
-		return nil, o.turnFree.next()
+	if o.tokenHeld {
+		return nil, o.tokenFree.next()
 	}
-	o.turn = true
-	o.turnWaiters--
+	o.tokenHeld = true
+	o.tokenWaiters--
 	return o.lead, nil
 }
 
-// leaveTurnQueue gives up waiting for the turn. Appends that were queued meanwhile may have
-// nobody to run their round, so this caller runs it.
-func (o *proposer) leaveTurnQueue() {
+// cancelTokenWait removes the caller from those waiting for the append token. Appends that were queued in the meantime
+// may have no caller to run their round, so if the token is free, this caller runs it.
+func (o *proposer) cancelTokenWait() {
 	o.mu.Lock()
-	o.turnWaiters--
-	leads := !o.turn && len(o.queue) > 0
-	o.turn = o.turn || leads
+	o.tokenWaiters--
+	leads := !o.tokenHeld && len(o.queue) > 0
+	o.tokenHeld = o.tokenHeld || leads
 	o.mu.Unlock()
 	if leads {
-		o.runTurn()
+		o.runRounds()
 	}
 }
 
-// publishViewLocked replaces the view and wakes those that wait for Moved.
+// publishViewLocked replaces the view with v, wakes the callers that wait for Moved, and emits events for the changes.
 func (o *proposer) publishViewLocked(v view) {
 	before := o.view.Swap(&v)
 	o.moved.signal()
@@ -290,19 +296,19 @@ func (o *proposer) nextMove() <-chan struct{} {
 	return moved
 }
 
-// endLeadershipLocked answers all queued, proposed and uncommitted proposals with err. Those
-// that the store is writing are answered when it is done.
+// endLeadershipLocked clears the leader term and fails all queued, proposed and uncommitted proposals with err.
+// Proposals that the store is writing complete when the write is done.
 func (o *proposer) endLeadershipLocked(err error) {
 	o.lead = nil
 	o.refusal = err
 	o.guards = nil
 	o.progress.signal()
 	for _, q := range o.queue {
-		o.answerLocked(q, err)
+		o.completeLocked(q, err)
 	}
 	o.queue = nil
 	for _, q := range o.uncommitted {
-		o.answerLocked(q, err)
+		o.completeLocked(q, err)
 	}
 	o.uncommitted = nil
 	if o.round != nil {
@@ -311,18 +317,18 @@ func (o *proposer) endLeadershipLocked(err error) {
 	o.signalIdleLocked()
 }
 
-// signalIdleLocked wakes those that wait for the turn, and drain once nothing is under way.
+// signalIdleLocked wakes the callers that wait for the append token if it is free, and also wakes drain if no proposal is pending.
 func (o *proposer) signalIdleLocked() {
-	if o.turn {
+	if o.tokenHeld {
 		return
 	}
-	o.turnFree.signal()
+	o.tokenFree.signal()
 	if len(o.queue) == 0 && len(o.uncommitted) == 0 {
 		o.idle.signal()
 	}
 }
 
-// drain refuses new appends and waits until those under way are answered.
+// drain makes the proposer reject new appends, and blocks until the pending ones have completed or ctx is done.
 func (o *proposer) drain(ctx context.Context) {
 	o.mu.Lock()
 	o.draining = true
@@ -331,6 +337,6 @@ func (o *proposer) drain(ctx context.Context) {
 	o.mu.Unlock()
 	select {
 	case <-idle:
-	case <-ctx.Done(): // what is left is refused when the group stops
+	case <-ctx.Done(): // the remaining ones are rejected when the group stops
 	}
 }

@@ -12,17 +12,17 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// How long an offline partition waits before its log is opened again.
+// Bounds of the backoff before the log of an offline partition is reopened.
 const (
 	minBackoff = 100 * time.Millisecond
 	maxBackoff = 10 * time.Second
 )
 
-// partitionDir is where a partition's files are.
+// partitionDir returns the path of the directory that holds a partition's files.
 func (n *Node) partitionDir(id PartitionID) string { return filepath.Join(n.cfg.Dir, id.String()) }
 
-// start opens the log and starts its group. The only voter of a group is elected at once;
-// with several, the detector starts an election once a majority can vote.
+// start opens the log and starts its Raft group. The only voter of a group is elected immediately; with several voters,
+// the detector starts an election once a majority can vote.
 func (p *Partition) start() error {
 	g, err := p.openGroup()
 	if err != nil {
@@ -32,7 +32,7 @@ func (p *Partition) start() error {
 	return nil
 }
 
-// useGroup makes a started group the partition's own.
+// useGroup installs the started group g as the partition's current one, and triggers an election if this node is its only voter.
 func (p *Partition) useGroup(g *group) {
 	p.proposer.attachGroup(g)
 	p.group.Store(g)
@@ -79,7 +79,7 @@ func (p *Partition) openGroup() (*group, error) {
 
 func (p *Partition) openLog(v *slot) (*log.Log, error) {
 	options := log.Options{FS: p.node.cfg.FS, Logger: p.logger, RewriteUnsynced: p.rewriteUnsynced}
-	if !v.value.catchingUp { // a half-copied log lists the members of long ago
+	if !v.value.catchingUp { // a half-copied log lists outdated members
 		options.OnlyMember = string(encodeVoters([]int32{p.node.cfg.NodeID}))
 	}
 	l, err := log.Open(p.dir, *p.config.Load(), options)
@@ -93,9 +93,9 @@ func (p *Partition) openLog(v *slot) (*log.Log, error) {
 	return l, nil
 }
 
-// checkTerm compares the saved term with the log. A term is saved before an entry of it is
-// stored. So if the log has a newer term, the slot file is damaged, and a vote may be
-// lost. The only voter of a group goes on from the log's term: nobody else has voted.
+// checkTerm returns an error if the log has a newer term than the slot v. A term is saved before any of its entries is
+// stored, so in that case the slot file is damaged, and a vote may be lost. The only voter of a group instead adopts
+// and saves the log's term, because no other node has voted.
 func (p *Partition) checkTerm(v *slot, l *log.Log) error {
 	term := max(v.value.term, 1)
 	if l.LastTerm() <= term {
@@ -113,14 +113,13 @@ func (p *Partition) checkTerm(v *slot, l *log.Log) error {
 	return p.node.slots.save(v, hardState{term: l.LastTerm(), generation: v.value.generation})
 }
 
-// takeOffline ends a group whose disk failed, and starts another once the disk works
-// again. A replica that has diverged from its leader stays offline. Raft's goroutines call
-// it, so it leaves the work to a task.
+// takeOffline detaches a group whose disk failed, and starts a new one once the disk works again. A replica that has
+// diverged from its leader stays offline. Raft's goroutines call it, so it does the work in a background task.
 func (p *Partition) takeOffline(g *group, cause error) {
 	if !p.proposer.detachGroup(g, storageError(cause), g.store.isOnlyVoter.Load()) {
 		return // not the partition's group yet, or no longer
 	}
-	p.node.detector.wake() // asks the others about the leader, so they learn that this replica does not lead
+	p.node.detector.wake() // queries the other replicas, which thereby learn that this one does not lead
 	if errors.Is(cause, errDiverged) {
 		p.logger.Error("partition offline: the leader lacks records that this replica knows to be committed. "+
 			"The replica keeps its log; to follow the leader, stop the broker and move the directory away",
@@ -132,14 +131,15 @@ func (p *Partition) takeOffline(g *group, cause error) {
 	p.startTask(func() { p.reopenLog(g, p.nextBackoff()) })
 }
 
-// restartRaft starts Raft again on the same log. Appends get the cause meanwhile.
+// restartRaft detaches g, then reopens the log and starts a new Raft instance in the background. Appends fail with
+// cause in the meantime.
 func (p *Partition) restartRaft(g *group, cause error) {
 	if p.proposer.detachGroup(g, cause, false) {
 		p.startTask(func() { p.reopenLog(g, 0) })
 	}
 }
 
-// startTask runs f in the background until the partition closes.
+// startTask runs f in a goroutine for which the partition's close waits. It does nothing if the partition is already closed.
 func (p *Partition) startTask(f func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -148,9 +148,9 @@ func (p *Partition) startTask(f func()) {
 	}
 }
 
-// reopenLog opens the log again, first after a wait, and repeats that until it works.
-// Until then the old log serves reads. Readers that meet the moment of the change get
-// log.ErrClosed.
+// reopenLog stops g, sleeps for wait, then reopens the log and starts a new group. It retries with backoff until that
+// succeeds or the partition closes. The old log serves reads until it is closed; readers get log.ErrClosed during the
+// switch.
 func (p *Partition) reopenLog(g *group, wait time.Duration) {
 	p.stopRaft(g)
 	p.lastIndexBefore = g.store.lastAcknowledged()
@@ -186,8 +186,8 @@ func (p *Partition) stopRaft(g *group) {
 	}
 }
 
-// nextBackoff doubles from failure to failure, and starts again after a minute without
-// one.
+// nextBackoff records a failure and returns how long to wait before the next attempt. The wait doubles with each
+// failure up to maxBackoff, and resets after a minute without one.
 func (p *Partition) nextBackoff() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -201,8 +201,8 @@ func (p *Partition) nextBackoff() time.Duration {
 	return p.backoff
 }
 
-// close stops the partition. It answers the appends under way, stops Raft, and closes the
-// log or removes it. Appends that are not finished when ctx ends are refused.
+// close stops the partition. It waits for pending appends, stops Raft, and closes the log or, if remove is true,
+// deletes it. Appends that have not completed when ctx is done are rejected.
 func (p *Partition) close(ctx context.Context, remove bool) error {
 	p.proposer.drain(ctx)
 	p.mu.Lock()
@@ -219,7 +219,7 @@ func (p *Partition) close(ctx context.Context, remove bool) error {
 	if remove {
 		return errors.Join(err, g.log.Remove())
 	}
-	if p.logClosed { // while the partition was offline, and an error was reported then
+	if p.logClosed { // closed while the partition was offline; any error was reported then
 		return err
 	}
 	return errors.Join(err, g.closeLog())

@@ -9,7 +9,7 @@ import (
 	"github.com/oncelog/oncelog/replication/transport"
 )
 
-// meshLinks are the links of a node that has peers.
+// meshLinks implements links with a transport.Mesh, for a node that has peers.
 type meshLinks struct{ mesh *transport.Mesh }
 
 func (m meshLinks) send(to int32, id PartitionID, generation uint32, request any, done func(any, error)) {
@@ -25,7 +25,7 @@ func (m meshLinks) up(to int32) <-chan struct{} {
 	if p := m.mesh.Peer(to); p != nil {
 		return p.Up()
 	}
-	return nil // never
+	return nil // a nil channel is never ready
 }
 
 func (m meshLinks) peer(node int32) peer {
@@ -43,7 +43,7 @@ func (m meshLinks) contact(to int32) (c contact) {
 	return c
 }
 
-// openMesh connects the node to others, if it has any.
+// openMesh opens the transport to the other nodes, with this node's handlers. It does nothing if cfg is nil.
 func (n *Node) openMesh(cfg *transport.Config) (err error) {
 	if cfg == nil {
 		return nil
@@ -54,7 +54,7 @@ func (n *Node) openMesh(cfg *transport.Config) (err error) {
 	c.Receive = n.receiveFromPeer
 	c.Changed = n.detector.wake
 	c.Connected = n.peerConnected
-	c.Call = n.answerCalls(c.Call)
+	c.Call = n.callHandler(c.Call)
 	if n.mesh, err = transport.Open(c); err != nil {
 		return fmt.Errorf("open the nodes' listener: %w", err)
 	}
@@ -62,7 +62,8 @@ func (n *Node) openMesh(cfg *transport.Config) (err error) {
 	return nil
 }
 
-// receiveFromPeer queues a Raft request from another node's replica.
+// receiveFromPeer queues a Raft request from another node for the local replica of group, and returns a function that
+// waits for the response.
 func (n *Node) receiveFromPeer(_ int32, group transport.Group, request any) transport.Wait {
 	return n.receiveRequest(PartitionID{TopicID: group.TopicID, Partition: group.Partition}, group.Generation, request)
 }
@@ -74,17 +75,17 @@ func (n *Node) SetPeers(addresses map[int32]string) {
 	}
 }
 
-// Mesh is the node's connections to others, nil when it has none.
+// Mesh returns the node's connections to other nodes, or nil if it runs alone.
 func (n *Node) Mesh() *transport.Mesh { return n.mesh }
 
-// Hears says whether this node is in contact with another one, or is that node.
+// Hears reports whether this node is in contact with the given node, or is that node.
 func (n *Node) Hears(node int32) bool {
 	return node == n.cfg.NodeID || n.detector.alive(node)
 }
 
-// Fenced says whether another replica may lead instead of this leader: fewer than a
-// majority of the voters are known to still have it. It is computed when it is asked, not
-// by a timer. So a process that was paused notices before it answers a client.
+// Fenced reports whether another replica may have replaced this leader, because fewer than a majority of the voters are
+// known to still follow it. It is computed on each call, not by a timer, so a process that was paused notices before it
+// responds to a client.
 func (p *Partition) Fenced() bool {
 	if p.Leadership().Stranded {
 		return true
@@ -117,12 +118,12 @@ func (p *Partition) Fenced() bool {
 	return fenced
 }
 
-// confirmTimeout is how long an append waits until the voters confirm this leader. They
-// are asked at once. After a short pause of this process their answers come sooner than
-// that.
+// confirmTimeout is how long an append waits for the voters to confirm this leader. They are asked immediately, and
+// after a short pause of this process they respond sooner than that.
 const confirmTimeout = 200 * time.Millisecond
 
-// ConfirmFenced is Fenced, but asks the voters before it says yes.
+// ConfirmFenced reports whether this leader has lost its majority, like Fenced. But before it returns true, it asks the
+// voters to confirm the leadership, and waits briefly for their responses.
 func (p *Partition) ConfirmFenced(ctx context.Context) bool {
 	if !p.Fenced() {
 		return false

@@ -8,11 +8,11 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// raftLogger passes Raft's warnings and errors on to slog. When a node is lost or comes
-// back, every group reports it again; those messages go out at Debug, because the detector
-// and the transport report it once. The rest is at Warn.
+// raftLogger forwards Raft's warnings and errors to slog. When a node is lost or comes back, every group reports it;
+// those messages are logged at Debug, because the detector and the transport report it once. The rest are logged at
+// Warn.
 type raftLogger struct {
-	hclog.Logger // drops Raft's other messages; Raft calls no other method but With
+	hclog.Logger // drops Raft's other messages; the only other method that Raft calls is With
 	logger       *slog.Logger
 }
 
@@ -20,8 +20,8 @@ func newRaftLogger(logger *slog.Logger) raftLogger {
 	return raftLogger{Logger: hclog.NewNullLogger(), logger: logger}
 }
 
-// Warn writes at Debug: most of these warnings are about votes, or about appends that look
-// for their place.
+// Warn logs a warning from Raft at level Debug, because most are about votes or about appends that search for the
+// matching index. Those in warnsOfLoss are logged at Warn.
 func (l raftLogger) Warn(msg string, args ...any) {
 	if warnsOfLoss[msg] {
 		l.write(slog.LevelWarn, msg, args)
@@ -30,7 +30,7 @@ func (l raftLogger) Warn(msg string, args ...any) {
 	}
 }
 
-// Error writes at Warn, or at Debug if the cause is only that a node does not answer.
+// Error logs an error from Raft at level Warn, or at Debug if the only cause is that a node does not respond.
 func (l raftLogger) Error(msg string, args ...any) {
 	if causedByPeer[msg] {
 		l.write(slog.LevelDebug, msg, args)
@@ -45,7 +45,7 @@ var warnsOfLoss = map[string]bool{
 	"clearing log suffix":                              true,
 }
 
-// causedByPeer lists the errors that the absence of another node causes.
+// causedByPeer lists the errors that an unreachable node causes.
 var causedByPeer = map[string]bool{
 	"failed to heartbeat to":                    true,
 	"failed to appendEntries to":                true,
@@ -57,19 +57,19 @@ var causedByPeer = map[string]bool{
 	"peer has newer term, stopping replication": true,
 }
 
-// With adds attributes to every message.
+// With returns a logger that adds the given attributes to every message.
 func (l raftLogger) With(args ...any) hclog.Logger {
-	return raftLogger{Logger: l.Logger, logger: l.logger.With(plain(args)...)}
+	return raftLogger{Logger: l.Logger, logger: l.logger.With(expandFormats(args)...)}
 }
 
 func (l raftLogger) write(level slog.Level, msg string, args []any) {
 	if ctx := context.Background(); l.logger.Enabled(ctx, level) {
-		l.logger.Log(ctx, level, "raft", append([]any{"message", msg}, plain(args)...)...)
+		l.logger.Log(ctx, level, "raft", append([]any{"message", msg}, expandFormats(args)...)...)
 	}
 }
 
-// plain renders hclog's own formatted values.
-func plain(args []any) []any {
+// expandFormats returns a copy of args in which each hclog.Format value is replaced by its formatted string.
+func expandFormats(args []any) []any {
 	out := make([]any, len(args))
 	for i, a := range args {
 		if f, ok := a.(hclog.Format); ok && len(f) > 0 {

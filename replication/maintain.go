@@ -9,9 +9,9 @@ import (
 	"github.com/oncelog/oncelog/log"
 )
 
-// startMaintenance starts one task for each kind of work: retention, compaction, expiry of
-// producers, flushes by interval. None waits for another: a long compaction must not delay
-// the flushes that bound the loss of a power failure.
+// startMaintenance starts one goroutine for each kind of periodic work: retention, compaction, producer expiry and
+// flushes by interval. They are independent, because a long compaction must not delay the flushes that bound the loss
+// in a power failure.
 func (n *Node) startMaintenance(ctx context.Context) {
 	every := func(interval time.Duration, work func(*Partition, context.Context)) {
 		n.tasks.Go(func() { n.runMaintenance(ctx, interval, nil, work) })
@@ -35,8 +35,8 @@ func (n *Node) SetCleanerBackoff(d time.Duration) {
 	}
 }
 
-// runMaintenance does one kind of work every interval, one partition at a time, until ctx
-// ends. changed brings a new interval.
+// runMaintenance calls work for each founded partition in sequence, every interval, until ctx is done. A value on
+// changed replaces the interval.
 func (n *Node) runMaintenance(
 	ctx context.Context, interval time.Duration, changed <-chan time.Duration, work func(*Partition, context.Context),
 ) {
@@ -60,14 +60,14 @@ func (n *Node) runMaintenance(
 	}
 }
 
-// maintainAtOnce is how many partitions Maintain works on together; they share syncs.
-const maintainAtOnce = 64
+// maintainConcurrency is the number of partitions that Maintain processes concurrently; they share syncs.
+const maintainConcurrency = 64
 
-// leaderPatience bounds how long Maintain waits for partitions that have no leader.
-const leaderPatience = 5 * time.Second
+// leaderWaitTimeout is how long Maintain waits for partitions that have no leader.
+const leaderWaitTimeout = 5 * time.Second
 
-// Maintain does at once what is due by time: retention, compaction and the expiry of producers. It returns when that is done for
-// all partitions. Those without a leader come last, and wait for one for a while.
+// Maintain immediately runs the time-based work that is due: retention, compaction and producer expiry. It returns when
+// that is done for all partitions. Partitions without a leader come last, and wait up to 5 s for one.
 func (n *Node) Maintain(ctx context.Context) {
 	var led, leaderless []*Partition
 	for _, p := range n.foundedPartitions() {
@@ -77,21 +77,21 @@ func (n *Node) Maintain(ctx context.Context) {
 			leaderless = append(leaderless, p)
 		}
 	}
-	patience, cancel := context.WithTimeout(ctx, leaderPatience)
+	waitCtx, cancel := context.WithTimeout(ctx, leaderWaitTimeout)
 	defer cancel()
 	for _, some := range [][]*Partition{led, leaderless} {
 		var tasks errgroup.Group
-		tasks.SetLimit(maintainAtOnce)
+		tasks.SetLimit(maintainConcurrency)
 		for _, p := range some {
 			tasks.Go(func() error {
-				_ = p.WaitLed(patience) // who does not lead then has nothing to do for retention
+				_ = p.WaitLed(waitCtx) // a replica that does not lead by then skips retention
 				p.applyRetention(ctx)
 				p.compact(ctx)
 				p.expireProducers(ctx)
 				return nil
 			})
 		}
-		_ = tasks.Wait() // what fails is logged, and done at the next interval
+		_ = tasks.Wait() // failures are logged, and retried at the next interval
 	}
 }
 
@@ -99,8 +99,8 @@ func (n *Node) Maintain(ctx context.Context) {
 // committed.
 const maintenanceTimeout = 30 * time.Second
 
-// applyRetention proposes the log start offset that retention asks for. Only the leader
-// does; every replica then deletes its own segments.
+// applyRetention raises the log start offset through Raft if the retention settings call for it. Only the leader does
+// so; every replica then deletes its own segments.
 func (p *Partition) applyRetention(ctx context.Context) {
 	if !p.Leadership().Ready {
 		return
@@ -118,8 +118,8 @@ func (p *Partition) applyRetention(ctx context.Context) {
 	p.logger.Info("retention raised the log start", "offset", p.StartOffset())
 }
 
-// compact compacts the log if enough of it is dirty. Each replica does so on its own. It
-// waits while a follower reads the files of the last compaction.
+// compact compacts the log if enough of it is dirty. Each replica does so independently. It does nothing while a
+// follower is downloading the files of the last compaction.
 func (p *Partition) compact(ctx context.Context) {
 	l := p.Log()
 	if !l.Config().CleanupCompact || p.isReadByFollower() {
@@ -144,7 +144,7 @@ func (p *Partition) compact(ctx context.Context) {
 	}
 }
 
-// expireProducers forgets producers and guards that have been idle for long.
+// expireProducers removes the state of producers and the verification guards that have been idle for too long.
 func (p *Partition) expireProducers(context.Context) {
 	now := time.Now()
 	p.proposer.expireGuards(now.Add(-p.node.cfg.ProducerExpiryInterval))
@@ -153,7 +153,7 @@ func (p *Partition) expireProducers(context.Context) {
 	}
 }
 
-// syncLog syncs what was appended since the last time.
+// syncLog syncs the partition's log to disk. An error takes the partition offline.
 func (p *Partition) syncLog(context.Context) {
 	g := p.group.Load()
 	if g == nil {
@@ -164,8 +164,8 @@ func (p *Partition) syncLog(context.Context) {
 	}
 }
 
-// applyConfig applies the settings that concern this package. A topic with flush.ms gets a
-// task that syncs its log.
+// applyConfig stores the topic's settings in p, and starts or notifies the task that syncs the log if the topic has
+// flush.ms. It does not pass them to the log.
 func (p *Partition) applyConfig(c log.Config) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -174,7 +174,7 @@ func (p *Partition) applyConfig(c log.Config) {
 	case p.flushing && before != c.FlushInterval:
 		select {
 		case p.reflush <- struct{}{}:
-		default: // it has not taken note of the last change
+		default: // a notification is already pending
 		}
 	case c.FlushInterval > 0 && !p.flushing && !p.closed:
 		p.flushing = true
@@ -200,7 +200,8 @@ func (p *Partition) syncEveryFlushInterval() {
 	}
 }
 
-// flushInterval is the topic's flush.ms. Without one the task ends.
+// flushInterval returns the topic's flush.ms. If that is not set, it returns false and records that the flush task,
+// which must then exit, is no longer running.
 func (p *Partition) flushInterval() (every time.Duration, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

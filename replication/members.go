@@ -11,22 +11,22 @@ import (
 	"github.com/oncelog/oncelog/log"
 )
 
-// A Member is a replica of a group as its leader knows it.
+// A Member describes a replica of a group from the leader's point of view.
 type Member struct {
 	Node  int32
 	Voter bool
-	// EndOffset is the log end that the leader knows the member to hold, at most
-	// its own; what takes no offset, as a change of members, is not seen in it.
+	// EndOffset is the log end offset that the member is known to have reached, at most the leader's own. It does not
+	// reflect entries without offsets, such as a change of members.
 	EndOffset int64
-	// Contact is when the member last answered, CaughtUp when it last held all
-	// that the leader had. Both are zero for one that was never heard.
+	// Contact is when the member last responded, and CaughtUp when it last held the leader's whole log. Both are zero for
+	// a member that has never responded.
 	Contact, CaughtUp time.Time
 }
 
-// isVoter says whether this node has a vote.
+// isVoter reports whether this node is a voter of the partition's group.
 func (p *Partition) isVoter() bool { return slices.Contains(p.Voters(), p.node.cfg.NodeID) }
 
-// Observers are the nodes that follow the group without a vote.
+// Observers returns the nodes that replicate the log without a vote (Raft's non-voters).
 func (p *Partition) Observers() []int32 {
 	var observers []int32
 	g := p.group.Load()
@@ -41,8 +41,8 @@ func (p *Partition) Observers() []int32 {
 	return observers
 }
 
-// Members lists voters, then observers. It is empty on a follower, which does
-// not know how far the others are.
+// Members returns the replication progress of the voters, followed by that of the observers. It returns nil on a
+// follower, which does not track the others.
 func (p *Partition) Members() []Member {
 	if !p.Leadership().Ready || p.group.Load() == nil {
 		return nil
@@ -58,7 +58,7 @@ func (p *Partition) Members() []Member {
 				m.Contact = seen.contact
 				m.CaughtUp = seen.caughtUp
 				if seen.contact.IsZero() {
-					m.CaughtUp = time.Time{} // it has only been given time
+					m.CaughtUp = time.Time{} // the value was only the initial grace period
 				}
 			}
 			all = append(all, m)
@@ -67,7 +67,8 @@ func (p *Partition) Members() []Member {
 	return all
 }
 
-// endAt is the log end offset of a replica that holds everything up to an index.
+// endAt returns the log end offset of a replica that holds all entries up to index. For an index below the boundary, it
+// returns the log start offset.
 func (g *group) endAt(index uint64) int64 {
 	if row, err := g.log.Row(index); err == nil {
 		return row.NextOffset()
@@ -78,10 +79,10 @@ func (g *group) endAt(index uint64) int64 {
 	return g.log.StartOffset()
 }
 
-// AddObserver has a node follow the group without a vote. The node opens it with
-// Spec.Joins. One that is a member already stays what it is.
+// AddObserver adds a node to the group as a non-voter, and returns once the change is committed. The node must open the
+// partition with Spec.Joins. A node that is already a member keeps its role.
 //
-// Errors: NOT_LEADER_OR_FOLLOWER, ErrMembers when it did not happen.
+// Errors: NOT_LEADER_OR_FOLLOWER, ErrMembers if the change did not take effect.
 func (p *Partition) AddObserver(ctx context.Context, node int32) error {
 	return p.changeMembers(ctx, node, func(has bool, s raft.ServerSuffrage) bool { return has }, func(g *group, limit time.Duration) {
 		g.transport.addFollower(node)
@@ -89,10 +90,10 @@ func (p *Partition) AddObserver(ctx context.Context, node int32) error {
 	})
 }
 
-// AddVoter gives a node a vote. It should be an observer that is caught up:
-// a voter that lacks the log holds up all that wait for a majority with it.
+// AddVoter makes a node a voter, and returns once the change is committed. The node should be an observer that has
+// caught up, because a voter that lacks the log delays every commit that needs it for a majority.
 //
-// Errors: as AddObserver.
+// Errors: the same as for AddObserver.
 func (p *Partition) AddVoter(ctx context.Context, node int32) error {
 	isVoter := func(has bool, s raft.ServerSuffrage) bool { return has && s == raft.Voter }
 	return p.changeMembers(ctx, node, isVoter, func(g *group, limit time.Duration) {
@@ -100,10 +101,10 @@ func (p *Partition) AddVoter(ctx context.Context, node int32) error {
 	})
 }
 
-// RemoveMember takes a node off the group. This leader hands over first: see
-// Transfer.
+// RemoveMember removes a node from the group, and returns once the change is committed. The leader cannot remove
+// itself; call Transfer first.
 //
-// Errors: as AddObserver.
+// Errors: the same as for AddObserver.
 func (p *Partition) RemoveMember(ctx context.Context, node int32) error {
 	if node == p.node.cfg.NodeID {
 		return fmt.Errorf("node %d leads %v and cannot remove itself: transfer the leadership first: %w", node, p.id, ErrMembers)
@@ -113,16 +114,14 @@ func (p *Partition) RemoveMember(ctx context.Context, node int32) error {
 	})
 }
 
-// changeTimeout bounds the wait for the change before, which raft wants
-// committed before it takes another.
+// changeTimeout bounds the wait for the previous change of members, which Raft must commit before it accepts another.
 const changeTimeout = 2 * time.Second
 
-// changeMembers proposes a change of the members unless they are so already, and
-// returns once it is committed.
+// changeMembers calls propose to change the membership of node, unless done reports that it already has the wanted
+// state. It returns once the change is committed, or ErrMembers if it did not take effect.
 //
-// Raft may never answer a change when it shuts down at the same time. So an
-// entry without effect is proposed behind the change: when that is committed, the
-// change is, or it was refused.
+// Raft may never complete the future of a change if it shuts down concurrently. So a void entry is proposed after the
+// change: once that is committed, the change is either committed or was rejected.
 func (p *Partition) changeMembers(
 	ctx context.Context, node int32, done func(member bool, s raft.ServerSuffrage) bool,
 	propose func(*group, time.Duration),
@@ -151,7 +150,8 @@ func (p *Partition) changeMembers(
 	return nil
 }
 
-// memberIs looks at the newest members, committed or not.
+// memberIs calls is with whether node is a member of the newest configuration, committed or not, and with its suffrage,
+// and returns the result.
 func (g *group) memberIs(node int32, is func(member bool, s raft.ServerSuffrage) bool) bool {
 	servers := g.raft.GetConfiguration().Configuration().Servers
 	at := slices.IndexFunc(servers, func(s raft.Server) bool { return s.ID == serverID(node) })

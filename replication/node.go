@@ -1,30 +1,30 @@
-// Package replication keeps each partition's log the same on its replicas. Each partition
-// is one hashicorp/raft group, and the group's Raft log is the partition's own log.
+// Package replication keeps each partition's log identical on its replicas. Each partition is one hashicorp/raft group,
+// and the group's Raft log is the partition's own log.
 //
-// It promises that a batch acknowledged with acks=all is in the log exactly once, at the
-// offset that the producer was told, on a majority of the replicas. The package reads only
-// the headers of record batches. It exports no type of hashicorp/raft.
+// It guarantees that a batch acknowledged with acks=all is in the log exactly once, at the offset returned to the
+// producer, on a majority of the replicas. The package reads only the headers of record batches. It exports no type of
+// hashicorp/raft.
 //
-// An append passes these files in order:
+// An append passes through these files in order:
 //
-//	partition.go          Append checks the request and waits for the answer
+//	partition.go          Append checks the request and waits for the result
 //	submit.go             the proposer queues it; the caller may have to run the next round
 //	rounds.go             the proposer hands a round of checked batches to Raft
-//	check.go              decides for each batch: accepted, duplicate or refused
+//	check.go              decides for each batch: accepted, duplicate or rejected
 //	store.go              Raft's LogStore writes the batches to the partition's log
 //	transport.go          Raft's Transport sends them to the followers, through pipeline.go; request.go sends one request
-//	receive.go            a follower's Raft takes them
+//	receive.go            a follower's Raft receives them
 //	fsm.go                Raft's FSM: a committed index raises the high watermark
 //
 // Elections:
 //
 //	detector.go           notices that a leader is gone, and starts an election
-//	replica_status.go     asks the other voters what they know of the group
+//	replica_status.go     queries the other voters for their state of the group
 //	election_decision.go  decides whether this replica campaigns
 //	ballot.go             collects the votes of a campaign
 //	forgetful*.go         the rule for replicas that may have lost entries
-//	leadership.go         what a change of the leader means for appends and readers
-//	links.go              Fenced: whether a leader may still answer its clients
+//	leadership.go         the effects of a leader change on appends and readers
+//	links.go              Fenced: whether a leader may still respond to its clients
 //	transfer.go           hands the leadership to another replica
 //
 // The rest:
@@ -33,11 +33,11 @@
 //	founding.go           a partition without other replicas has no group before its first use
 //	slots.go              Raft's term and vote on disk; stable.go is Raft's StableStore
 //	reassign.go           decides how voters are replaced; members.go does a step of it
-//	removed.go            what stays of a replica that has moved away
-//	follower_progress.go  what the leader knows of its followers; insync.go is the ISR
-//	read_lease*.go        when a follower may serve readers, and how it learns of commits at once
-//	install.go            brings a follower the files of a compacted log
-//	recovery.go           unclean recovery, when a majority is lost for good
+//	removed.go            the state that remains of a replica that has moved away
+//	follower_progress.go  the leader's record of its followers' progress; insync.go is the ISR
+//	read_lease*.go        when a follower may serve readers, and how it learns of commits promptly
+//	install.go            transfers the files of a compacted log to a follower
+//	recovery.go           unclean recovery, when a majority is lost permanently
 //	maintain.go           retention, compaction, expiry of producers, flushes
 package replication
 
@@ -65,44 +65,42 @@ import (
 // append that would exceed it waits.
 const maxQueuedBytes = 16 << 20
 
-// An Fsync says when appends are synced to disk. Raft's term and vote always are.
+// An Fsync is a policy for when appends are synced to disk. Raft's term and vote are always synced.
 type Fsync string
 
-// The fsync policies. FsyncNever is Kafka's default: what is in the page cache survives a
-// killed process, but not a power failure.
+// The fsync policies. FsyncNever is Kafka's default: data in the page cache survives a killed process, but not a power failure.
 const (
 	FsyncNever    Fsync = "never"
 	FsyncInterval Fsync = "interval" // at most Config.FsyncInterval after the append
-	FsyncAlways   Fsync = "always"   // before the append is answered; concurrent appends share one sync
+	FsyncAlways   Fsync = "always"   // before the append is acknowledged; concurrent appends share one sync
 )
 
-// A Config is what Open needs.
+// A Config holds the parameters of Open.
 type Config struct {
 	NodeID int32
-	Dir    string       // holds the slot file and a folder for each partition
-	FS     vfs.FS       // nil: the operating system's
-	Logger *slog.Logger // nil: silent
+	Dir    string       // holds the slot file and a directory for each partition
+	FS     vfs.FS       // if nil, the operating system's file system is used
+	Logger *slog.Logger // if nil, nothing is logged
 
-	Fsync         Fsync         // "": never
-	FsyncInterval time.Duration // 0: 1 s
+	Fsync         Fsync         // default FsyncNever
+	FsyncInterval time.Duration // default 1 s
 
-	RetentionCheckInterval time.Duration // 0: 5 min (log.retention.check.interval.ms)
-	CleanerBackoff         time.Duration // 0: 15 s (log.cleaner.backoff.ms)
-	ProducerExpiryInterval time.Duration // 0: 10 min (producer.id.expiration.check.interval.ms)
-	ReplicaLagTimeMax      time.Duration // 0: 30 s (replica.lag.time.max.ms)
+	RetentionCheckInterval time.Duration // default 5 min (log.retention.check.interval.ms)
+	CleanerBackoff         time.Duration // default 15 s (log.cleaner.backoff.ms)
+	ProducerExpiryInterval time.Duration // default 10 min (producer.id.expiration.check.interval.ms)
+	ReplicaLagTimeMax      time.Duration // default 30 s (replica.lag.time.max.ms)
 
 	Events event.Sink // receives the partitions' events; the zero value drops them
 
-	// Mesh connects this node to the others. Open fills in the node id, the logger and the
-	// handlers. Call answers requests that other brokers send with Node.Call. Nil: this
-	// node is alone.
+	// Mesh connects this node to the others; if it is nil, the node runs alone. Open fills in the node id, the logger and
+	// the handlers. Mesh.Call handles the requests that other brokers send with Node.Call.
 	Mesh *transport.Config
 
-	links           links                           // made from Mesh; nil: no other nodes
+	links           links                           // created from Mesh; nil if there are no other nodes
 	faultyTracker   func(*proposer) proposalTracker // for tests: wraps the proposer to inject a bug; nil otherwise
 	manualElections bool                            // for tests: the detector only serves forgetful replicas
 
-	noteAppliedEvery uint64 // 0: 65,536; how many applied entries may pass until the log notes the applied index
+	noteAppliedEvery uint64 // applied entries between two writes of the applied file; default 65,536
 }
 
 func (c Config) withDefaults() (Config, error) {
@@ -121,18 +119,18 @@ func (c Config) withDefaults() (Config, error) {
 	return c, nil
 }
 
-// A Node is all replicas that one broker holds.
+// A Node manages all replicas of one broker.
 type Node struct {
 	cfg          Config
 	slots        *slots
-	mesh         *transport.Mesh // nil: no other nodes
+	mesh         *transport.Mesh // nil if there are no other nodes
 	detector     *detector
-	running      context.Context // ends when the node closes
+	running      context.Context // canceled when the node closes
 	cancel       context.CancelFunc
 	tasks        sync.WaitGroup
 	throttle     *throttle
-	foundings    chan struct{} // holds a token for each partition that creates its files
-	leaving      atomic.Bool   // Handover began: no replica of this node campaigns
+	foundings    chan struct{} // semaphore for partitions that are creating their files
+	leaving      atomic.Bool   // Handover has begun, so no replica of this node campaigns
 	uncleanVotes atomic.Int64
 	// cleanerBackoff holds the newest value until maintenance reads it.
 	cleanerBackoff chan time.Duration
@@ -140,12 +138,12 @@ type Node struct {
 	mu          sync.Mutex // guards the fields below
 	partitions  map[PartitionID]*Partition
 	opening     map[PartitionID]chan struct{} // closed once the partition is open, or has failed to open
-	leaseQueues map[int32][]*group            // by leader; a leader has an entry while a call to it is under way
+	leaseQueues map[int32][]*group            // by leader; a leader has an entry while a call to it is in flight
 	closed      bool
 }
 
-// Open opens the slot file of cfg.Dir and starts the node's maintenance. Two
-// nodes must not share a directory; the caller holds a lock on it.
+// Open opens the slot file in cfg.Dir, connects to the other nodes and starts the background tasks. It opens no
+// partitions. Two nodes must not share a directory; the caller must hold a lock on it.
 func Open(cfg Config) (*Node, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
@@ -157,7 +155,7 @@ func Open(cfg Config) (*Node, error) {
 	cfg.FS = vfs.ShareDirSync(cfg.FS, cfg.Dir)
 	var s *slots
 	err = vfs.SyncTogether(
-		func() error { return cfg.FS.SyncDir(filepath.Dir(cfg.Dir)) }, // the folder may be new
+		func() error { return cfg.FS.SyncDir(filepath.Dir(cfg.Dir)) }, // the directory may be new
 		func() (err error) {
 			s, err = openSlots(cfg.FS, cfg.Dir, cfg.Fsync == FsyncAlways)
 			return err
@@ -177,7 +175,7 @@ func Open(cfg Config) (*Node, error) {
 		leaseQueues:    make(map[int32][]*group),
 		cleanerBackoff: make(chan time.Duration, 1),
 		throttle:       newThrottle(),
-		foundings:      make(chan struct{}, foundAtOnce),
+		foundings:      make(chan struct{}, maxConcurrentFoundings),
 		partitions:     make(map[PartitionID]*Partition),
 		opening:        make(map[PartitionID]chan struct{}),
 	}
@@ -191,10 +189,9 @@ func Open(cfg Config) (*Node, error) {
 	return n, nil
 }
 
-// OpenPartition creates or recovers a partition and starts its Raft group. It returns
-// before there is a leader; a group with one voter has one within milliseconds. If the
-// partition is open already, it is returned as it is. Calls for different partitions may
-// run in parallel and then share syncs.
+// OpenPartition creates or recovers a partition and starts its Raft group. It does not wait for a leader; a group with
+// one voter elects one within milliseconds. A partition that is already open is returned unchanged. Calls for different
+// partitions may run concurrently, and then share syncs.
 func (n *Node) OpenPartition(ctx context.Context, spec Spec) (*Partition, error) {
 	if !spec.Joins && !slices.Contains(spec.Voters, n.cfg.NodeID) {
 		return nil, fmt.Errorf("node %d is not among the voters %v of %v", n.cfg.NodeID, spec.Voters, spec.ID)
@@ -252,7 +249,7 @@ func (n *Node) openAndStart(spec Spec, busy chan struct{}) (*Partition, error) {
 	}
 	p.rewriteUnsynced = n.slots.previousKilled && p.syncsAlways()
 	var err error
-	if p.needsNothingYet(spec) {
+	if p.canDeferFounding(spec) {
 		p.awaitFirstUse()
 	} else {
 		err = p.start()
@@ -285,8 +282,8 @@ func (n *Node) DeletePartition(ctx context.Context, id PartitionID) error {
 	return n.slots.freeSlot(id)
 }
 
-// removePartition takes a partition off the node, so that the caller can close it. It
-// returns nil if the partition is not open.
+// removePartition removes a partition from the node's map and returns it for the caller to close. It returns nil if the
+// partition is not open.
 func (n *Node) removePartition(id PartitionID) *Partition {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -295,8 +292,8 @@ func (n *Node) removePartition(id PartitionID) *Partition {
 	return p
 }
 
-// ClosePartition closes a partition and keeps its files, so that it can be opened with
-// another Spec. Appends under way are answered before, until ctx ends.
+// ClosePartition closes a partition and keeps its files, so that it can be opened with another Spec. It first waits for
+// pending appends to complete, until ctx is done.
 func (n *Node) ClosePartition(ctx context.Context, id PartitionID) error {
 	p := n.removePartition(id)
 	if p == nil {
@@ -308,9 +305,9 @@ func (n *Node) ClosePartition(ctx context.Context, id PartitionID) error {
 	return nil
 }
 
-// receiveRequest queues a Raft request from another node's replica. It refuses a request
-// of another generation: after an unclean recovery the old replicas must not elect a
-// leader.
+// receiveRequest queues a Raft request from another node for the local replica of partition id, and returns a function
+// that waits for the response. It rejects a request of another recovery generation, because after an unclean recovery
+// the old replicas must not elect a leader.
 func (n *Node) receiveRequest(id PartitionID, generation uint32, request any) transport.Wait {
 	p := n.Partition(id)
 	if p == nil {
@@ -326,14 +323,14 @@ func (n *Node) receiveRequest(id PartitionID, generation uint32, request any) tr
 	return g.transport.receive(request)
 }
 
-// Partition returns an open partition, or nil.
+// Partition returns the open partition with the given id, or nil if there is none.
 func (n *Node) Partition(id PartitionID) *Partition {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.partitions[id]
 }
 
-// foundedPartitions lists the open partitions that have a group.
+// foundedPartitions returns the open partitions that have a Raft group.
 func (n *Node) foundedPartitions() []*Partition {
 	return slices.DeleteFunc(n.openPartitions(), func(p *Partition) bool { return p.group.Load() == nil })
 }
@@ -344,8 +341,8 @@ func (n *Node) openPartitions() []*Partition {
 	return slices.AppendSeq(make([]*Partition, 0, len(n.partitions)), maps.Values(n.partitions))
 }
 
-// Close refuses new work, waits until appends under way are answered or ctx ends, and
-// stops all groups in parallel.
+// Close rejects new work, waits until pending appends complete or ctx is done, and stops all groups concurrently. It
+// then closes the connections and the slot file.
 func (n *Node) Close(ctx context.Context) error {
 	n.mu.Lock()
 	if n.closed {

@@ -9,26 +9,26 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Raft stores each entry in its main goroutine and applies it in another. If this node is
-// the only member of a group, nobody else votes or follows, and these switches are most of
-// what an append costs. So the holder of the turn then writes its round into the log
-// itself, with the next indexes and the leader's term. The files are as if Raft had stored
-// the entries.
+// Raft stores each entry in its main goroutine and applies it in another. If this node is the only member of a group,
+// no other node votes or follows, and these goroutine switches are most of the cost of an append. So the holder of the
+// append token then writes its round to the log itself, with the next indexes and the leader's term. The files are the
+// same as if Raft had stored the entries.
 //
-// Raft does not learn of these entries: it believes that the log ends before them. So it
-// is started again before the members change, and then reads where the log ends. If it
-// ever stores an entry of its own over them, the store refuses the entry and starts Raft
-// again.
+// Raft does not learn of these entries, and believes that the log ends before them. So it is restarted before the
+// members change, and then reads the real log end. If it ever tries to store an entry of its own over them, the store
+// rejects the entry and restarts Raft.
 
-// errRaftBehind ends a leadership whose next entry would have been stored over others.
+// errRaftBehind ends a leadership whose next entry would have overwritten entries that were stored without Raft.
 var errRaftBehind = fmt.Errorf("raft starts again at the end of the log: %w", kerr.NotLeaderForPartition)
 
-// bypassesRaft says whether the holder of the turn may write its round itself.
+// bypassesRaft reports whether appends may be written to the log directly, without Raft, because this node is the
+// group's only member and no change of members is in progress.
 func (g *group) bypassesRaft() bool {
 	return g.store.isOnlyMember.Load() && g.partition.changingMembers.Load() == 0
 }
 
-// storeRound writes a round into the log. All of it is committed with that.
+// storeRound writes the entries of a round directly to the log, bypassing Raft, which also commits them. If the
+// leadership has ended, it fails the round.
 func (g *group) storeRound(r *round) {
 	entries := make([]raft.Log, len(r.entries))
 	logs := make([]*raft.Log, len(entries))
@@ -42,10 +42,10 @@ func (g *group) storeRound(r *round) {
 	}
 }
 
-// storeWithoutRaft gives entries the next indexes and stores them. The leadership may have
-// ended since they were checked; then it stores nothing.
+// storeWithoutRaft assigns the next indexes to logs, then stores and applies them without Raft. It stores nothing if
+// the leadership has ended since they were checked.
 //
-// Errors: errNotLeader when nothing was stored or answered. The proposer is told of others.
+// Errors: errNotLeader if nothing was stored and no proposal was completed. Other errors are also reported to the proposer.
 func (s *store) storeWithoutRaft(logs []*raft.Log, state *stateMachine) error {
 	s.writer.Lock()
 	defer s.writer.Unlock()
@@ -60,7 +60,7 @@ func (s *store) storeWithoutRaft(logs []*raft.Log, state *stateMachine) error {
 	return s.storeEntries(logs, state)
 }
 
-// refuseRound answers what is left of a round that was not stored.
+// refuseRound fails the remaining proposals of a round that was not stored with errNotLeader, if r is still the current round.
 func (o *proposer) refuseRound(r *round) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -69,7 +69,8 @@ func (o *proposer) refuseRound(r *round) {
 	}
 }
 
-// applyStored does for entries that Raft does not know of what its state machine does.
+// applyStored applies entries that were stored without Raft, as ApplyBatch would: it advances the applied index and
+// applies log start entries.
 func (m *stateMachine) applyStored(logs []*raft.Log) error {
 	last := logs[len(logs)-1].Index
 	raise(&m.g.store.applied, last)
@@ -80,21 +81,22 @@ func (m *stateMachine) applyStored(logs []*raft.Log) error {
 	if started {
 		m.g.partition.proposer.raiseApplied(last)
 	}
-	m.noteApplied(m.g.partition.node.cfg.noteAppliedEvery) // last: the next start skips what is noted
+	m.noteApplied(m.g.partition.node.cfg.noteAppliedEvery) // last, because the next start skips the recorded entries
 	return nil
 }
 
-// raiseApplied has those answered that wait for a log start.
+// raiseApplied raises the proposer's applied index to index, so that log start proposals up to there can complete.
 func (o *proposer) raiseApplied(index uint64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.applied = max(o.applied, index)
 }
 
-// catchUpRaft has Raft know the whole log before the members change. Appends go through
-// Raft from then on, because the caller has raised changingMembers.
+// catchUpRaft restarts Raft if entries were stored without it, so that it knows the whole log before the members
+// change, and waits until this replica is the ready leader. Later appends go through Raft, because the caller has
+// incremented changingMembers.
 func (p *Partition) catchUpRaft(ctx context.Context) error {
-	lead, err := p.proposer.takeTurn(ctx)
+	lead, err := p.proposer.acquireToken(ctx)
 	if err != nil {
 		return err
 	}
@@ -102,6 +104,6 @@ func (p *Partition) catchUpRaft(ctx context.Context) error {
 	if g.store.raftBehind.Load() {
 		p.restartRaft(g, errRaftBehind)
 	}
-	p.proposer.runTurn()
+	p.proposer.runRounds()
 	return p.WaitReady(ctx)
 }

@@ -20,60 +20,56 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A PartitionID identifies a partition for ever: a topic that is created again under an
-// old name has another id.
+// A PartitionID identifies a partition permanently. A topic that is created again under an old name has a different id.
 type PartitionID struct {
 	TopicID   [16]byte
 	Partition int32
 }
 
-// String is the name of the partition's folder: the topic id as hex, a dash,
-// the partition.
+// String returns the name of the partition's directory: the topic id in hex, a dash and the partition number.
 func (id PartitionID) String() string {
 	return hex.EncodeToString(id.TopicID[:]) + "-" + strconv.Itoa(int(id.Partition))
 }
 
-// A Spec is what OpenPartition needs to know.
+// A Spec holds the parameters of OpenPartition.
 type Spec struct {
 	ID     PartitionID
 	Topic  string  // for messages
-	Voters []int32 // first members of the group
+	Voters []int32 // initial members of the group
 	Log    log.Config
-	// Joins says that the group exists already: its leader adds this node (see
-	// AddObserver) and sends it the log, which is empty at first.
+	// Joins means that the group already exists. Its leader adds this node (see AddObserver) and replicates the log to it;
+	// the local log starts empty.
 	Joins bool
-	// Existed says that the partition may be older than this start of the node. If the
-	// node then has nothing of it, the replica has lost its data (see
-	// forgetful.go).
+	// Existed means that the partition may be older than this start of the node. If the node then has no data for it, the
+	// replica has lost its data (see forgetful.go).
 	Existed bool
-	// Replicas lists the nodes that hold the partition according to the cluster's metadata, the
-	// preferred leader first; SetPreferred updates it. A replica that may have lost entries asks
-	// them. Nil: the group founds a cluster, so empty founders wait only 5 s for a missing one.
+	// Replicas lists the nodes that hold the partition according to the cluster's metadata, the preferred leader first;
+	// SetPreferred updates it. A replica that may have lost entries queries them. Nil means that the group founds a
+	// cluster, so empty founders wait only 5 s for a missing one.
 	Replicas []int32
-	// Recovery says which unclean recovery the group last went through.
+	// Recovery identifies the group's most recent unclean recovery.
 	Recovery Recovery
-	// OnDemand lets the partition do without a log and a group until it is used, if this
-	// node is its only replica (see founding.go).
+	// OnDemand defers the creation of the log and the group until the partition is used, if this node is its only replica
+	// (see founding.go).
 	OnDemand bool
-	// Sync has appends synced before they are answered, whatever Config.Fsync says.
+	// Sync makes appends durable before they are acknowledged, regardless of Config.Fsync.
 	Sync bool
-	// Prompt tells followers of a commit at once, or within 50 ms. It costs 20 requests a
-	// second, so only a few groups should have it.
+	// Prompt makes the leader notify followers of a commit immediately, or within 50 ms. It costs 20 requests per second,
+	// so only a few groups should set it.
 	Prompt bool
 }
 
-// A Leadership says who leads a partition.
+// A Leadership describes the leader of a partition.
 type Leadership struct {
-	Leader int32 // node id, -1: unknown
+	Leader int32 // node id; -1 if unknown
 	Epoch  int32 // the leader's term
 	Ready  bool  // this replica leads and an entry of its own term is committed
-	// Stranded: this replica led in Epoch and lost contact with a majority, but knows of
-	// no newer term. It refuses appends, and still serves reads of what is committed.
+	// Stranded means that this replica led in Epoch and lost contact with a majority, but knows of no newer term. It
+	// rejects appends, and still serves reads of committed records.
 	Stranded bool
 }
 
-// Serving is the leader's node id. It is -1 while the leader is stranded: it can commit
-// nothing.
+// Serving returns the leader's node id, or -1 if the leader is unknown or stranded. A stranded leader can commit nothing.
 func (l Leadership) Serving() int32 {
 	if l.Stranded {
 		return -1
@@ -83,8 +79,8 @@ func (l Leadership) Serving() int32 {
 
 // A Partition is one replica of one topic partition.
 //
-// Appends go through proposer, which also publishes the view. Readers load the view and
-// take no lock. A disk error ends the Raft group; reopenLog then starts another.
+// Appends go through proposer, which also publishes the view. Readers load the view without locking. A disk error ends
+// the Raft group; reopenLog then starts another.
 type Partition struct {
 	node     *Node
 	id       PartitionID
@@ -92,41 +88,41 @@ type Partition struct {
 	dir      string
 	logger   *slog.Logger
 	proposer proposer
-	voters   []int32             // first members; later Raft's configuration counts
+	voters   []int32             // initial members; Raft's configuration supersedes them
 	existed  bool                // Spec.Existed
 	recovery Recovery            // Spec.Recovery
 	sync     bool                // Spec.Sync
 	prompt   bool                // Spec.Prompt
-	queue    *semaphore.Weighted // bytes of appends under way
+	queue    *semaphore.Weighted // limits the bytes of pending appends
 
 	// Only the goroutine that opens the group uses these.
 	joins           bool   // Spec.Joins, or the voters have changed since
-	rewriteUnsynced bool   // log.Options.RewriteUnsynced of the next time the log is opened
+	rewriteUnsynced bool   // log.Options.RewriteUnsynced for the next open of the log
 	logClosed       bool   // the group's log is closed, because the partition is offline
 	lastIndexBefore uint64 // last index before the disk failed
 	lostEntries     bool   // the log lacks entries that this replica had acknowledged
 
 	unfounded atomic.Bool             // it was never used and has no group; see founding.go
-	empty     atomic.Pointer[log.Log] // what readers see meanwhile, once one has asked
+	empty     atomic.Pointer[log.Log] // the log that readers see until then; created on first use
 
 	group             atomic.Pointer[group] // nil while unfounded
 	config            atomic.Pointer[log.Config]
 	piecesReadAt      atomic.Int64 // when a follower last read a piece of a compacted log, ns
-	leaderConfirmedAt atomic.Int64 // when the leader last answered that it leads, ns
+	leaderConfirmedAt atomic.Int64 // when the leader last confirmed that it leads, ns
 
-	handedOverAt    atomic.Int64            // when this replica last handed over the leadership, ns
+	handedOverAt    atomic.Int64            // when this replica last transferred the leadership, ns
 	changingVoters  atomic.Bool             // SetVoters is running
-	changingMembers atomic.Int32            // calls that change the members; appends then go through Raft
-	preferred       atomic.Pointer[[]int32] // nil: raft's order
+	changingMembers atomic.Int32            // number of changes of members in progress; appends then go through Raft
+	preferred       atomic.Pointer[[]int32] // if nil, Raft's order applies
 
 	closing chan struct{} // closed when the partition closes
 	tasks   sync.WaitGroup
 
 	mu       sync.Mutex    // guards the fields below
-	closed   bool          // startTask starts nothing any more
-	founding *founding     // under way
+	closed   bool          // startTask starts no more tasks
+	founding *founding     // the founding in progress, or nil
 	flushing bool          // a task syncs every flush.ms
-	reflush  chan struct{} // one message when flush.ms changed
+	reflush  chan struct{} // signaled when flush.ms changes
 	failed   time.Time     // when the disk last failed
 	backoff  time.Duration
 }
@@ -134,35 +130,35 @@ type Partition struct {
 // An Append is one record batch and the conditions under which it may be appended.
 type Append struct {
 	Batch       record.Batch // the caller must not touch it until Append returns; base offset and leader epoch are patched in place
-	Lease       *lease.Lease // keeps the memory of Batch, so that followers are sent the batch from there; nil: it is read from the log
-	Acks        int16        // 0, 1: stored here; -1: committed
-	MinInSync   int16        // min.insync.replicas; more than there are voters counts as all of them
-	Guard       *Guard       // from GuardFrom, for a batch that opens a transaction here; see there
-	Epoch       int32        // above 0: refused unless this node leads in exactly this leader epoch
-	TV2         bool         // transactional, by Produce 12 or newer
-	Coordinator bool         // written by a coordinator for a client: no sequence
-	Deadline    time.Time    // ends the wait for the commit; the batch is stored also if it has passed already; zero: none
-	Event       *event.Event // describes who sent the batch; Append completes and emits it; nil: no event
+	Lease       *lease.Lease // keeps the memory of Batch valid, so that it is sent to followers from there; if nil, it is read from the log
+	Acks        int16        // 0 or 1 waits until it is stored here, -1 until it is committed
+	MinInSync   int16        // min.insync.replicas; capped at the number of voters
+	Guard       *Guard       // from GuardFrom, for a batch that opens a transaction in this partition
+	Epoch       int32        // if positive, the batch is rejected unless this node leads in exactly this leader epoch
+	TV2         bool         // transactional, sent with Produce 12 or newer
+	Coordinator bool         // written by a coordinator for a client, and so without a sequence
+	Deadline    time.Time    // if not zero, ends the wait for the commit; the batch is stored even if it has already passed
+	Event       *event.Event // describes the sender; Append completes and emits it, unless it is nil
 }
 
-// Appended is where a batch is.
+// Appended is the result of a successful Append.
 type Appended struct {
 	BaseOffset     int64
-	LogAppendTime  int64 // ms, -1 for batches that carry their producer's time
+	LogAppendTime  int64 // in ms; -1 for batches with their producer's timestamps
 	LogStartOffset int64
 	Duplicate      bool // the batch was in the log already
 }
 
-// syncsAlways says whether appends are synced before they are answered.
+// syncsAlways reports whether appends are synced to disk before they are acknowledged.
 func (p *Partition) syncsAlways() bool { return p.sync || p.node.cfg.Fsync == FsyncAlways }
 
-// ID is the partition's identity.
+// ID returns the partition's id.
 func (p *Partition) ID() PartitionID { return p.id }
 
-// Topic is the topic's name.
+// Topic returns the name of the partition's topic.
 func (p *Partition) Topic() string { return p.topic }
 
-// Log is the partition's log. A disk error replaces it: call Log again for each use.
+// Log returns the partition's log. A disk error replaces the log, so call Log again for each use.
 func (p *Partition) Log() *log.Log {
 	if g := p.group.Load(); g != nil {
 		return g.log
@@ -170,24 +166,24 @@ func (p *Partition) Log() *log.Log {
 	return p.emptyLog()
 }
 
-// Leadership is who leads, as far as this replica knows.
+// Leadership returns the partition's leader and epoch, as far as this replica knows them.
 func (p *Partition) Leadership() Leadership { return p.proposer.view.Load().leadership }
 
-// HighWatermark is the end of what is committed. It never falls.
+// HighWatermark returns the offset after the last committed record. It never decreases.
 func (p *Partition) HighWatermark() int64 { return p.proposer.view.Load().highWatermark }
 
-// LastStableOffset is the end of what read_committed consumers may read: no transaction
-// before it is open, or ended by a marker that is not committed yet.
+// LastStableOffset returns the offset up to which read_committed consumers may read. No transaction before it is open,
+// or ended by a marker that is not committed yet.
 func (p *Partition) LastStableOffset() int64 { return p.proposer.view.Load().lastStable }
 
-// StartOffset is the log start offset.
+// StartOffset returns the log start offset.
 func (p *Partition) StartOffset() int64 { return p.Log().StartOffset() }
 
-// EndOffset is the log end offset.
+// EndOffset returns the log end offset.
 func (p *Partition) EndOffset() int64 { return p.Log().EndOffset() }
 
-// CommittedEnd waits until all that the log holds now is committed, and returns the offset behind that. When ctx
-// ends before, it returns the high watermark.
+// CommittedEnd blocks until everything now in the log is committed, and returns the log end offset as of the call. If
+// ctx is done or the partition closes first, it returns the high watermark.
 func (p *Partition) CommittedEnd(ctx context.Context) int64 {
 	end := p.EndOffset()
 	for {
@@ -204,24 +200,26 @@ func (p *Partition) CommittedEnd(ctx context.Context) int64 {
 	}
 }
 
-// Moved returns a channel that is closed when the high watermark, the last stable offset
-// or the leadership next changes, and when the partition closes. Call it first, then look
-// at what you wait for, then wait.
+// Moved returns a channel that is closed when the high watermark, the last stable offset or the leadership next
+// changes, or when the partition closes. To miss no change, call Moved first, then check the condition, then wait.
 func (p *Partition) Moved() <-chan struct{} { return p.proposer.nextMove() }
 
-// WaitReady returns when this replica leads and may serve.
+// WaitReady blocks until this replica is the leader and may serve. It returns an error if ctx is done or the partition
+// closes first.
 func (p *Partition) WaitReady(ctx context.Context) error {
 	return p.awaitLeadership(ctx, "leadership", func(l Leadership) bool { return l.Ready })
 }
 
-// WaitLed returns when a replica leads and may serve, this one or another.
+// WaitLed blocks until this replica is the ready leader or knows that another replica leads. It returns an error if ctx
+// is done or the partition closes first.
 func (p *Partition) WaitLed(ctx context.Context) error {
 	return p.awaitLeadership(ctx, "a leader", func(l Leadership) bool {
 		return l.Ready || l.Leader >= 0 && l.Leader != p.node.cfg.NodeID
 	})
 }
 
-// awaitLeadership waits until the leadership is as wanted.
+// awaitLeadership blocks until wanted returns true for the partition's leadership, ctx is done or the partition closes.
+// what names the condition in the error message.
 func (p *Partition) awaitLeadership(ctx context.Context, what string, wanted func(Leadership) bool) error {
 	for {
 		moved := p.Moved()
@@ -238,7 +236,7 @@ func (p *Partition) awaitLeadership(ctx context.Context, what string, wanted fun
 	}
 }
 
-// Voters are the nodes that decide.
+// Voters returns the node ids of the group's voters, according to the newest Raft configuration.
 func (p *Partition) Voters() []int32 {
 	g := p.group.Load()
 	if g == nil {
@@ -253,8 +251,8 @@ func (p *Partition) SetConfig(c log.Config) {
 	p.Log().SetConfig(c)
 }
 
-// Append stores a batch and waits as its acks demand. A duplicate waits like the original
-// batch did: until it is committed it could still be truncated.
+// Append stores a batch on the leader and waits as long as its acks require. A duplicate waits as the original batch
+// did, because that can still be truncated until it is committed.
 //
 // Errors: NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS before it is stored and
 // NOT_ENOUGH_REPLICAS_AFTER_APPEND after, REQUEST_TIMED_OUT when ctx ends or the deadline
@@ -273,18 +271,19 @@ func (p *Partition) Append(ctx context.Context, a Append) (Appended, error) {
 	if err := p.propose(ctx, q); err != nil {
 		return Appended{}, err
 	}
-	if a.Acks != -1 && p.ConfirmFenced(ctx) { // with acks 0 or 1 another leader may have been elected before it was stored
+	if a.Acks != -1 && p.ConfirmFenced(ctx) { // with acks 0 or 1, another leader may have been elected before the batch was stored
 		return Appended{}, fmt.Errorf("%w: %w", errFenced, kerr.NotLeaderForPartition)
 	}
 	return p.appendResult(q), nil
 }
 
-// newProposal checks an append and makes a proposal of it.
+// newProposal checks that the batch of a is well-formed, that the leader has its majority and that enough replicas are
+// in sync, and returns a proposal for the batch.
 func (p *Partition) newProposal(ctx context.Context, a Append) (*proposal, error) {
 	if _, err := record.Peek(a.Batch); err != nil {
 		return nil, fmt.Errorf("%w: %w", err, kerr.CorruptMessage)
 	}
-	if l := p.Leadership(); (l.Ready || l.Stranded) && p.ConfirmFenced(ctx) { // a leader without its majority refuses at once
+	if l := p.Leadership(); (l.Ready || l.Stranded) && p.ConfirmFenced(ctx) { // a leader without its majority rejects immediately
 		return nil, fmt.Errorf("%w: %w", errFenced, kerr.NotEnoughReplicas)
 	}
 	need, err := p.checkInSync(a)
@@ -307,8 +306,8 @@ func (p *Partition) appendResult(q *proposal) Appended {
 	return Appended{BaseOffset: q.base, LogAppendTime: q.appendTime, LogStartOffset: p.StartOffset(), Duplicate: duplicate}
 }
 
-// propose queues a proposal and waits for its answer. It waits first if too many bytes are
-// queued.
+// propose queues q for appending, blocks until it completes, and returns its error. If too many bytes are queued, it
+// first waits for capacity.
 func (p *Partition) propose(ctx context.Context, q *proposal) error {
 	if err := p.found(ctx); err != nil {
 		return refusedError{err}
@@ -323,7 +322,8 @@ func (p *Partition) propose(ctx context.Context, q *proposal) error {
 	return q.err
 }
 
-// acquireQueueBytes waits until there is room for size more queued bytes.
+// acquireQueueBytes reserves size bytes in the partition's append queue. It blocks until there is capacity, ctx is done
+// or a nonzero deadline passes. The caller must release them.
 func (p *Partition) acquireQueueBytes(ctx context.Context, size int64, deadline time.Time) error {
 	if ctx.Err() == nil && p.queue.TryAcquire(size) {
 		return nil
@@ -340,15 +340,15 @@ func (p *Partition) acquireQueueBytes(ctx context.Context, size int64, deadline 
 // partition's producer state shows that the marker was written before, nothing is
 // appended.
 //
-// Errors: as Append, and TRANSACTION_COORDINATOR_FENCED.
+// Errors: those of Append, and TRANSACTION_COORDINATOR_FENCED.
 func (p *Partition) AppendMarker(ctx context.Context, m log.Marker) error {
 	control := record.Control{Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch}
 	batch := record.NewMarker(m.ProducerID, m.Epoch, control, time.Now().UnixMilli())
 	return p.propose(ctx, &proposal{kind: log.KindBatch, data: batch, marker: &m, acks: -1, wake: make(chan struct{}, 1)})
 }
 
-// DeleteRecords raises the log start offset to offset, or to the high
-// watermark for -1, on all replicas, and returns the new one.
+// DeleteRecords raises the log start offset on all replicas to offset, or to the high watermark if offset is -1, and
+// returns the new log start offset.
 //
 // Errors: POLICY_VIOLATION when the topic's policy lacks delete,
 // OFFSET_OUT_OF_RANGE, those of Append. Source: Kafka's ReplicaManager.deleteRecords.

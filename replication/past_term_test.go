@@ -63,7 +63,7 @@ func TestPastTermSendsNothing(t *testing.T) {
 				synctest.Wait()
 				if links.sent() > 0 {
 					t.Errorf("a %T of term 1 is sent in term 2", links.requests[0])
-					links.answer()
+					links.response()
 				}
 				if err := <-returned; !errors.Is(err, errTermOver) {
 					t.Errorf("it ends with %v, want %v", err, errTermOver)

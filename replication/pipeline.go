@@ -9,23 +9,22 @@ import (
 	"github.com/oncelog/oncelog/replication/transport"
 )
 
-// pipelineDepth is how many appends to one follower are sent before the first is answered.
-// More gained nothing when it was measured, and one costs throughput.
+// pipelineDepth is the maximum number of appends in flight to one follower. In measurements, more gained nothing, and 1
+// cost throughput.
 const pipelineDepth = 2
 
-// A pipeline sends appends to one follower without waiting for each answer. The first
-// answer that is no success breaks it: Raft then stops reading, and must not be left
-// waiting in AppendEntries.
+// A pipeline sends appends to one follower without waiting for each response. The first unsuccessful response breaks
+// it: Raft then stops reading, and must not be left blocked in AppendEntries.
 type pipeline struct {
-	t      *groupTransport
-	id     raft.ServerID
-	room   chan struct{} // a token for each append under way
-	ready  chan raft.AppendFuture
-	broken chan struct{} // closed at the first failure, and by Close
+	t         *groupTransport
+	id        raft.ServerID
+	semaphore chan struct{} // holds one element for each append in flight
+	ready     chan raft.AppendFuture
+	broken    chan struct{} // closed at the first failure, and by Close
 
 	mu       sync.Mutex // guards the fields below
 	isBroken bool
-	inflight []*inflightAppend // in the order in which they were sent, without idle ones
+	inflight []*inflightAppend // in the order in which they were sent; excludes idle appends
 }
 
 // An inflightAppend is one append of a pipeline.
@@ -34,47 +33,49 @@ type inflightAppend struct {
 	request  *raft.AppendEntriesRequest
 	response *raft.AppendEntriesResponse
 	done     chan struct{}
-	err      error // once done is closed
+	err      error // valid once done is closed
 	finished bool  // guarded by pipeline.mu
 	idle     bool  // sent with the heartbeats; no other append waits for it
 }
 
 var _ raft.AppendFuture = (*inflightAppend)(nil)
 
-// Error waits for the answer.
+// Error blocks until the append has finished, and returns its transport error, if any.
 func (f *inflightAppend) Error() error {
 	<-f.done
 	return f.err
 }
 
-// Start is when it was sent.
+// Start returns the time at which the append was sent.
 func (f *inflightAppend) Start() time.Time { return f.start }
 
-// Request is what was sent.
+// Request returns the AppendEntries request that was sent.
 func (f *inflightAppend) Request() *raft.AppendEntriesRequest { return f.request }
 
-// Response is the answer, once Error returned nil.
+// Response returns the follower's response. It is valid once Error has returned nil.
 func (f *inflightAppend) Response() *raft.AppendEntriesResponse { return f.response }
 
-// AppendEntriesPipeline begins a pipeline.
+// AppendEntriesPipeline implements raft.Transport. It returns a pipeline that sends appends to the follower id without
+// waiting for each response.
 func (t *groupTransport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress) (raft.AppendPipeline, error) {
 	if t.links == nil {
 		return nil, errNoLink
 	}
 	return &pipeline{
-		t: t, id: id, room: make(chan struct{}, pipelineDepth),
+		t: t, id: id, semaphore: make(chan struct{}, pipelineDepth),
 		ready: make(chan raft.AppendFuture, 8*pipelineDepth), broken: make(chan struct{}),
 	}, nil
 }
 
-// AppendEntries sends one more. Like Raft's method of this name it may shorten args. An
-// append that has nothing to say is not sent, and Raft gets no answer to it.
+// AppendEntries sends an append without waiting for its response, which is delivered through Consumer. It blocks while
+// the pipeline is full. Like groupTransport.AppendEntries, it may shorten args. An append that carries nothing new is
+// held back or not sent at all, and Raft then gets no response to it.
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	if p.t.quiesce(p.id, args, p.broken) {
-		return nil, nil // raft takes the future from Consumer only
+		return nil, nil // Raft takes futures only from Consumer
 	}
 	select {
-	case p.room <- struct{}{}:
+	case p.semaphore <- struct{}{}:
 	case <-p.broken:
 		return nil, errPipelineBroken
 	case <-p.t.stop:
@@ -92,17 +93,17 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 		send = p.t.sendAppend
 	}
 	p.mu.Unlock()
-	send(p.id, args, func(answer *raft.AppendEntriesResponse, err error) {
+	send(p.id, args, func(response *raft.AppendEntriesResponse, err error) {
 		if err == nil {
-			*resp = *answer
+			*resp = *response
 		}
 		p.finishAppend(f, err)
 	})
 	return f, nil
 }
 
-// finishAppend delivers an answer after the answers to earlier appends. An idle append is
-// delivered at once: it does not advance Raft.
+// finishAppend completes f with err, breaks the pipeline if the append failed, and delivers finished appends to Raft in
+// the order in which they were sent. An idle append is delivered immediately, because it does not advance Raft.
 func (p *pipeline) finishAppend(f *inflightAppend, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -112,22 +113,23 @@ func (p *pipeline) finishAppend(f *inflightAppend, err error) {
 	}
 	close(f.done)
 	if f.idle {
-		p.deliverAnswerLocked(f)
+		p.deliverResponseLocked(f)
 	}
 	for len(p.inflight) > 0 && p.inflight[0].finished {
-		p.deliverAnswerLocked(p.inflight[0])
+		p.deliverResponseLocked(p.inflight[0])
 		p.inflight = p.inflight[1:]
 	}
 }
 
-// deliverAnswerLocked gives an answer to Raft and makes room for another append.
-func (p *pipeline) deliverAnswerLocked(f *inflightAppend) {
+// deliverResponseLocked passes a finished append to Raft through the Consumer channel, and frees its place in the
+// pipeline. If the channel is full, it breaks the pipeline.
+func (p *pipeline) deliverResponseLocked(f *inflightAppend) {
 	select {
 	case p.ready <- f:
-	default: // raft reads no more
+	default: // Raft has stopped reading
 		p.breakPipelineLocked()
 	}
-	<-p.room
+	<-p.semaphore
 }
 
 func (p *pipeline) breakPipelineLocked() {
@@ -137,11 +139,10 @@ func (p *pipeline) breakPipelineLocked() {
 	}
 }
 
-// Consumer is where raft takes the answers from.
+// Consumer returns the channel from which Raft receives the finished appends.
 func (p *pipeline) Consumer() <-chan raft.AppendFuture { return p.ready }
 
-// Close stops the sending. Answers to appends under way still update the follower's
-// progress.
+// Close stops the pipeline from sending. Responses to appends in flight still update the follower's progress.
 func (p *pipeline) Close() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -149,23 +150,23 @@ func (p *pipeline) Close() error {
 	return nil
 }
 
-// isIdleAppend says whether an append may wait for the next heartbeat: it has no entries,
-// and the follower is known to hold the entry before it, so nothing that is under way must
-// come first. Heartbeats travel on another connection than entries, so the two have no
-// order.
+// isIdleAppend reports whether an append may be delayed and sent with the next heartbeat: it has no entries, and the
+// follower is known to hold the preceding entry, so nothing in flight must arrive first. That matters because
+// heartbeats use a different connection than entries, and the two are not ordered.
 func (t *groupTransport) isIdleAppend(id raft.ServerID, args *raft.AppendEntriesRequest) bool {
 	if t.prompt || len(args.Entries) > 0 || args.PrevLogEntry == 0 {
 		return false
 	}
 	node, ok := nodeOf(id)
-	return ok && t.lastAnswerOf(node).match >= args.PrevLogEntry
+	return ok && t.reportedProgress(node).match >= args.PrevLogEntry
 }
 
-// sendIdle sends an append for which isIdleAppend is true.
+// sendIdle sends an append without entries (see isIdleAppend) together with the next heartbeat to the follower's node.
+// It records the result in the follower's progress, and then calls done.
 func (t *groupTransport) sendIdle(id raft.ServerID, args *raft.AppendEntriesRequest, done func(*raft.AppendEntriesResponse, error)) {
 	sent := time.Now()
-	sendRequest(t, id, transport.Idle{AppendEntriesRequest: args}, func(answer *raft.AppendEntriesResponse, err error) {
-		t.recordAppendResult(id, args, answer, sent, err)
-		done(answer, err)
+	sendRequest(t, id, transport.Idle{AppendEntriesRequest: args}, func(response *raft.AppendEntriesResponse, err error) {
+		t.recordAppendResult(id, args, response, sent, err)
+		done(response, err)
 	})
 }

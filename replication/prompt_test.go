@@ -24,11 +24,11 @@ func TestALateFollowerOfAPromptGroupIsToldOfTheCommit(t *testing.T) {
 			tr.prompt = prompt
 			tr.setCommitted(end)
 			late := &raft.AppendEntriesRequest{PrevLogEntry: end, LeaderCommitIndex: end - 1}
-			answer := &raft.AppendEntriesResponse{Success: true, LastLog: end}
+			response := &raft.AppendEntriesResponse{Success: true, LastLog: end}
 			sendRequest(tr, "2", late, func(a *raft.AppendEntriesResponse, err error) {
 				tr.recordAppendResult("2", late, a, tr.leaderSince, err)
 			})
-			links.answerWith(answer, nil)
+			links.answerWith(response, nil)
 			synctest.Wait()
 			if !prompt {
 				if links.sent() > 0 {
@@ -39,7 +39,7 @@ func TestALateFollowerOfAPromptGroupIsToldOfTheCommit(t *testing.T) {
 			if links.sent() != 1 || links.requests[1].(*raft.AppendEntriesRequest).LeaderCommitIndex != end {
 				t.Fatalf("requests %v, want the commit index %d last", links.requests, end)
 			}
-			links.answerWith(answer, nil)
+			links.answerWith(response, nil)
 			synctest.Wait()
 			if links.sent() > 0 {
 				t.Error("the commit index is sent again")

@@ -9,53 +9,52 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A phase is how far a proposal has come.
+// A phase is a stage in the life cycle of a proposal.
 type phase uint8
 
 const (
-	queued   phase = iota // waits for a round
-	checking              // is being checked by the holder of the turn
-	proposed              // in a round, handed to raft
-	storing               // claimed by the store, which reads its bytes
-	stored                // in the log, waits for its commit
-	answered              // answered
+	queued    phase = iota // waiting for a round
+	checking               // being checked by the holder of the append token
+	proposed               // in a round, passed to Raft
+	storing                // claimed by the store, which reads its bytes
+	stored                 // in the log, waiting for its commit
+	completed              // the result is set
 )
 
-// An outcome is what a proposal's check says.
+// An outcome is the result of checking a proposal.
 type outcome uint8
 
 const (
 	accepted         outcome = iota
-	refused                  // with err
+	refused                  // rejected with proposal.err
 	duplicate                // in the log already; nothing to append
 	duplicateInRound         // a duplicate of a batch in this same round
 )
 
-// A proposal is one entry that a caller wants in the log.
+// A proposal is a caller's request to append one entry, together with its progress and result.
 type proposal struct {
-	// What is wanted.
-	kind      log.Kind     // KindBatch, KindLogStart or, to wait for what was stored before, KindVoid
-	data      []byte       // the batch or the payload; not read once the caller may have it back
-	lease     *lease.Lease // lets data be read after the caller has it back; nil: it may not
+	// The request.
+	kind      log.Kind     // KindBatch, KindLogStart or, to wait for earlier entries, KindVoid
+	data      []byte       // the batch or the payload; not read once the caller may reuse it
+	lease     *lease.Lease // if not nil, keeps data readable after the caller has returned
 	info      log.ProduceInfo
 	guard     *Guard
-	marker    *log.Marker // set: data is its control batch, checked by checkMarker
-	epoch     int32       // the only leader epoch it may be stored in; 0: any
+	marker    *log.Marker // if set, data is its control batch, and checkMarker checks it
+	epoch     int32       // the only leader epoch in which it may be stored; 0 for any
 	acks      int16
-	minInSync int          // voters that must hold it; 0: the majority that commits it
-	deadline  time.Time    // of the wait for the commit; zero: none
+	minInSync int          // number of voters that must hold it; 0 for the majority that commits it
+	deadline  time.Time    // of the wait for the commit; zero for none
 	event     *event.Event // Append.Event
 
-	// State, guarded by proposer.mu. While the phase is checking, the results of the
-	// check belong to the holder of the turn.
+	// State, guarded by proposer.mu. In the phase checking, the holder of the append token owns the results of the check.
 	phase           phase
 	outcome         outcome
 	ticket          uint64
-	index           uint64 // raft index once stored; 0 for what appended nothing
-	coveredBy       uint64 // of a duplicate: the raft index up to which the original is surely in the log
+	index           uint64 // Raft index once stored; 0 if nothing was appended
+	coveredBy       uint64 // for a duplicate, a Raft index at or before which the original is in the log
 	base            int64
 	last            int64
-	appendTime      int64 // ms, -1 for none
+	appendTime      int64 // in ms; -1 if there is none
 	err             error
 	expired         bool // the caller no longer waits for a commit
 	startsNextRound bool // the caller starts the next round when this one ends
@@ -63,5 +62,5 @@ type proposal struct {
 	wake            chan struct{}
 }
 
-// batch is the proposal's record batch.
+// batch returns the proposal's data as a record batch.
 func (q *proposal) batch() record.Batch { return record.Batch(q.data) }

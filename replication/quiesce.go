@@ -7,18 +7,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// maxQuiesce is how long an append without entries is held back, up to twice that. Any
-// change sends it earlier; this is a safety net.
+// maxQuiesce is how long an append without entries is held back; jitter adds up to as much again. Any change releases
+// it earlier, so this is only a safety net.
 const maxQuiesce = 30 * time.Second
 
-// quiesce holds back an append without entries while it has nothing to say: the follower
-// holds the whole log and knows how much of it is committed. Raft makes such an append
-// every second or two for each follower of each group, and its goroutine for this follower
-// waits meanwhile. CockroachDB calls this quiescing. False means that the append must be
-// sent.
+// quiesce blocks on an append without entries while it carries nothing new, because the follower holds the whole log
+// and knows the commit index. It returns true if the append should be dropped, and false if it must be sent. Raft
+// creates such an append every second or two for each follower of each group, and its goroutine for this follower waits
+// in the meantime. CockroachDB calls this quiescing.
 //
-// When the call returns, Raft looks for new entries. So storing an entry must end the wait
-// (unquiesce).
+// When the call returns, Raft looks for new entries. So storing an entry must end the wait (see unquiesce).
 func (t *groupTransport) quiesce(id raft.ServerID, args *raft.AppendEntriesRequest, broken <-chan struct{}) bool {
 	node, ok := nodeOf(id)
 	if !ok || len(args.Entries) > 0 || args.PrevLogEntry == 0 {
@@ -26,37 +24,36 @@ func (t *groupTransport) quiesce(id raft.ServerID, args *raft.AppendEntriesReque
 	}
 	t.quiesced.Add(1) // before the check below, so that no entry stored meanwhile is missed
 	defer t.quiesced.Add(-1)
-	stirred, informed := t.isFollowerCurrent(node, args)
+	changed, informed := t.isFollowerCurrent(node, args)
 	switch {
 	case !informed || t.committed.Load() > args.LeaderCommitIndex:
 		return false
 	case t.store.log.LastIndex() > args.PrevLogEntry:
 		return true
 	}
-	enough := time.NewTimer(maxQuiesce + rand.N(maxQuiesce))
-	defer enough.Stop()
+	timer := time.NewTimer(maxQuiesce + rand.N(maxQuiesce))
+	defer timer.Stop()
 	select {
-	case <-stirred:
+	case <-changed:
 		return true
-	case <-enough.C:
+	case <-timer.C:
 	case <-broken:
 	case <-t.stop:
 	}
 	return false
 }
 
-// isFollowerCurrent says whether a follower is known to hold the entry before an append,
-// and to have been told the append's commit index. The channel is closed when that may
-// change.
-func (t *groupTransport) isFollowerCurrent(node int32, args *raft.AppendEntriesRequest) (stirred <-chan struct{}, isFollowerCurrent bool) {
+// isFollowerCurrent reports whether a follower is known to hold the entry that precedes args, and to have received its
+// commit index. The returned channel is closed when that may have changed.
+func (t *groupTransport) isFollowerCurrent(node int32, args *raft.AppendEntriesRequest) (changed <-chan struct{}, isFollowerCurrent bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p := t.followers[node]
 	return t.unquiesced.next(), p.match >= args.PrevLogEntry && p.commitSent >= args.LeaderCommitIndex
 }
 
-// unquiesce sends all appends that are held back: entries were stored, more is committed,
-// or this replica leads no more.
+// unquiesce wakes all appends that quiesce is holding back. It is called when entries were stored, the commit index
+// advanced, or this replica stopped leading.
 func (t *groupTransport) unquiesce() {
 	if t.quiesced.Load() == 0 {
 		return
@@ -66,14 +63,14 @@ func (t *groupTransport) unquiesce() {
 	t.unquiesced.signal()
 }
 
-// setCommitted records how far the log is committed.
+// setCommitted records the commit index and wakes the appends that quiesce is holding back.
 func (t *groupTransport) setCommitted(index uint64) {
 	t.committed.Store(index)
 	t.unquiesce()
 }
 
-// resendCommitIndex has the commit index sent to a follower again: it may have restarted,
-// or hold less than it did.
+// resendCommitIndex forgets which commit index a follower has received, so that it is sent again. The follower may have
+// restarted, or hold less than it did.
 func (t *groupTransport) resendCommitIndex(node int32) {
 	t.mu.Lock()
 	p, known := t.followers[node]
@@ -85,8 +82,7 @@ func (t *groupTransport) resendCommitIndex(node int32) {
 	t.unquiesce()
 }
 
-// peerConnected has the commit index sent again to all followers on a node, which may have
-// restarted.
+// peerConnected makes all groups send their commit index to node again, because a node that has just connected may have restarted.
 func (n *Node) peerConnected(node int32) {
 	for _, p := range n.foundedPartitions() {
 		p.group.Load().transport.resendCommitIndex(node)

@@ -27,7 +27,7 @@ func TestIdleAppendsQuiesce(t *testing.T) {
 			tr.recordAppendResult("2", &raft.AppendEntriesRequest{}, nil, time.Now(), errNoLink)
 		}, true, false},
 		{"the follower holds less than it did", func(tr *groupTransport, _ *pipeline) {
-			tr.recordAppendAnswer("2", &raft.AppendEntriesRequest{}, &raft.AppendEntriesResponse{Success: true, LastLog: match - 1}, time.Now())
+			tr.recordAppendResponse("2", &raft.AppendEntriesRequest{}, &raft.AppendEntriesResponse{Success: true, LastLog: match - 1}, time.Now())
 		}, true, false},
 		{"the pipeline is closed", func(_ *groupTransport, pipe *pipeline) {
 			if err := pipe.Close(); err != nil {

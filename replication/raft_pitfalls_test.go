@@ -45,9 +45,9 @@ func TestLeaderWithABrokenDisk(t *testing.T) {
 // follower any more.
 func TestBadAnswerReleasesTheSender(t *testing.T) {
 	for _, c := range []struct {
-		name   string
-		answer any
-		err    error
+		name     string
+		response any
+		err      error
 	}{
 		{"the log does not match", &raft.AppendEntriesResponse{Success: false}, nil},
 		{"the connection ended", nil, errUnreachable},
@@ -74,7 +74,7 @@ func TestBadAnswerReleasesTheSender(t *testing.T) {
 					waits <- err
 				}()
 				synctest.Wait()
-				links.answerWith(c.answer, c.err) // raft takes this one and then no more
+				links.answerWith(c.response, c.err) // raft takes this one and then no more
 				if err := <-waits; !errors.Is(err, errPipelineBroken) {
 					t.Errorf("the sender that waited: %v, want %v", err, errPipelineBroken)
 				}

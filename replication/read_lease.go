@@ -9,12 +9,13 @@ import (
 	"time"
 )
 
-// A follower may serve what it has applied, because that is committed and never cut. But a follower that is cut off, removed or
-// far behind would tell its readers "nothing new" for ever. So it serves only under a read lease: it asks the leader for its high
-// watermark and log start offset, and may serve for readLeaseTime from the moment it asked, once it has applied that much.
+// A follower may serve the records that it has applied, because they are committed and never truncated. But a follower
+// that is cut off, removed or far behind would report "nothing new" to its readers forever. So it serves only under a
+// read lease: it requests the leader's high watermark and log start offset, and once it has applied that much, it may
+// serve until readLeaseTime after the request.
 //
-// Only readers cause such requests, so a partition without readers on followers costs nothing. read_lease_call.go has the call
-// and the leader's part (docs/decisions/0208-follower-reads.md).
+// Only readers cause such requests, so a partition without readers on followers costs nothing. read_lease_call.go
+// contains the call and the leader's part (docs/decisions/0208-follower-reads.md).
 
 const (
 	// ReadLeaseCheck is how often a reader that waits at a follower must call CheckReadLease.
@@ -23,7 +24,7 @@ const (
 	readLeaseTime    = 3 * time.Second
 	readLeaseRenewal = 400 * time.Millisecond // between two requests while the lease is valid
 	readLeaseRetry   = 100 * time.Millisecond // between two requests while it is not
-	readLeasePause   = time.Second            // after so long without a request, the next reader waits for the response
+	readLeasePause   = time.Second            // after this long without a request, the next reader waits for the response
 	readLeaseWait    = 500 * time.Millisecond // the longest such wait
 )
 
@@ -37,37 +38,38 @@ var (
 	errLeaseBehind      = errors.New("it is too far behind the leader")
 )
 
-// A readRange is the part of a log that readers can get.
+// A readRange is the range of offsets that readers can fetch.
 type readRange struct{ logStart, highWatermark int64 }
 
 func (p *Partition) readRange() readRange { return readRange{p.StartOffset(), p.HighWatermark()} }
 
-// A leaseGrant is the leader's readRange at some moment after asked.
+// A leaseGrant is the leader's readRange at some moment after the time requested.
 type leaseGrant struct {
-	asked time.Time
+	requested time.Time
 	readRange
 }
 
 // A readLease is a follower's permission to serve readers.
 type readLease struct {
-	mu        sync.Mutex   // guards the fields below
-	grants    []leaseGrant // the oldest first
-	revoked   bool         // by the newest response
-	asking    bool         // a request is queued or under way
-	asked     time.Time    // when the newest request was queued
-	epoch     int32        // of the leader that it was for
-	waitUntil time.Time    // until then, readers wait for the lease instead of being refused
-	responded wakeup
+	mu         sync.Mutex   // guards the fields below
+	grants     []leaseGrant // oldest first
+	revoked    bool         // by the newest response
+	requesting bool         // a request is queued or in flight
+	requested  time.Time    // when the newest request was queued
+	epoch      int32        // epoch of the leader to which it was addressed
+	waitUntil  time.Time    // until then, readers wait for the lease instead of being rejected
+	responded  wakeup
 }
 
-// checkLocked returns why the lease does not last for another margin, and whether waiting may change that.
+// checkLocked returns nil if the lease stays valid until now+margin for a follower that has the offsets own. Otherwise
+// err gives the reason, and pending reports whether waiting may help.
 func (l *readLease) checkLocked(now time.Time, margin time.Duration, own readRange) (pending bool, err error) {
 	err = errLeaseUnconfirmed
 	if l.revoked {
 		err = errLeaseRevoked
 	}
 	for _, g := range l.grants {
-		if now.Add(margin).Sub(g.asked) >= readLeaseTime {
+		if now.Add(margin).Sub(g.requested) >= readLeaseTime {
 			continue
 		}
 		if g.highWatermark <= own.highWatermark && g.logStart <= own.logStart {
@@ -75,43 +77,46 @@ func (l *readLease) checkLocked(now time.Time, margin time.Duration, own readRan
 		}
 		err = errLeaseBehind
 	}
-	return l.asking || errors.Is(err, errLeaseBehind), err
+	return l.requesting || errors.Is(err, errLeaseBehind), err
 }
 
-// beginRenewal reports whether the caller must ask the leader of an epoch now.
+// beginRenewal reports whether a renewal of the lease is due from the leader of the given epoch. If so, it marks a
+// request as in flight, and the caller must send it.
 func (l *readLease) beginRenewal(now time.Time, epoch int32, own readRange) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	age, interval := now.Sub(l.asked), readLeaseRenewal
+	age, interval := now.Sub(l.requested), readLeaseRenewal
 	if _, err := l.checkLocked(now, 0, own); err != nil {
 		interval = readLeaseRetry
 	}
-	if l.asking || age < interval && epoch == l.epoch {
+	if l.requesting || age < interval && epoch == l.epoch {
 		return false
 	}
 	if age >= readLeasePause || epoch != l.epoch {
 		l.waitUntil = now.Add(readLeaseWait)
 	}
-	l.asking = true
-	l.asked = now
+	l.requesting = true
+	l.requested = now
 	l.epoch = epoch
 	return true
 }
 
-// endRenewal records the leader's response. The zero response stands for none.
+// endRenewal completes a renewal with the leader's response: it adds a grant or revokes the lease, and wakes waiting
+// readers. The zero value of r means that there was no response.
 func (l *readLease) endRenewal(r leaseResponse) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.asking, l.revoked = false, r.verdict == leaseRevoked
-	l.grants = slices.DeleteFunc(l.grants, func(g leaseGrant) bool { return l.revoked || time.Since(g.asked) >= readLeaseTime })
+	l.requesting, l.revoked = false, r.verdict == leaseRevoked
+	l.grants = slices.DeleteFunc(l.grants, func(g leaseGrant) bool { return l.revoked || time.Since(g.requested) >= readLeaseTime })
 	if r.verdict == leaseGranted {
-		l.grants = append(l.grants, leaseGrant{l.asked, r.readRange})
+		l.grants = append(l.grants, leaseGrant{l.requested, r.readRange})
 	}
 	l.responded.signal()
 }
 
-// RenewReadLease asks the leader for this follower's read lease if that is due, and does not wait. CheckReadLease does so too; a
-// reader of many partitions calls RenewReadLease for all of them first, so that they share one request.
+// RenewReadLease requests a renewal of this follower's read lease from the leader if one is due, without waiting for
+// the response. CheckReadLease does so too; a reader of many partitions calls RenewReadLease for all of them first, so
+// that they share one request.
 func (p *Partition) RenewReadLease() {
 	g, l := p.group.Load(), p.Leadership()
 	if p.checkFollower(g, l) == nil && g.lease.beginRenewal(time.Now(), l.Epoch, p.readRange()) {
@@ -119,9 +124,9 @@ func (p *Partition) RenewReadLease() {
 	}
 }
 
-// CheckReadLease returns nil if this follower may serve readers below its high watermark, now and for another margin. It then
-// has all records that were committed 3 s ago. Otherwise the error says why not, in words that follow "because". The first
-// reader after a pause waits up to 500 ms for the leader's response.
+// CheckReadLease returns nil if this follower may serve reads below its high watermark, now and for the duration
+// margin. It then has all records that were committed 3 s ago. Otherwise the error gives the reason, worded to follow
+// "because". The first reader after a pause waits up to 500 ms for the leader's response.
 func (p *Partition) CheckReadLease(ctx context.Context, margin time.Duration) error {
 	p.RenewReadLease()
 	for {
@@ -145,8 +150,9 @@ func (p *Partition) CheckReadLease(ctx context.Context, margin time.Duration) er
 	}
 }
 
-// check returns why the lease does not last for another margin. If wait is positive, the caller should check again after that
-// time, or when responded is closed or the high watermark moves.
+// check returns nil if the lease stays valid for the duration margin for a follower that has the offsets own, and
+// otherwise the reason. If wait is positive, the caller should check again after that time, or when responded is closed
+// or the high watermark moves.
 func (l *readLease) check(margin time.Duration, own readRange) (responded <-chan struct{}, wait time.Duration, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -158,7 +164,8 @@ func (l *readLease) check(margin time.Duration, own readRange) (responded <-chan
 	return l.responded.next(), l.waitUntil.Sub(now), err
 }
 
-// checkFollower returns why this replica cannot have a read lease, whatever the leader says.
+// checkFollower returns an error if this replica cannot hold a read lease, regardless of the leader's response: it is
+// offline, forgetful, or not in contact with a leader.
 func (p *Partition) checkFollower(g *group, l Leadership) error {
 	switch {
 	case g == nil || g.stopped.Load() || g.store.failed.Load():
@@ -171,8 +178,8 @@ func (p *Partition) checkFollower(g *group, l Leadership) error {
 	return nil
 }
 
-// FollowersHolding lists the followers that are in sync, in contact with this leader, and known to hold all records below an
-// offset. The most complete log comes first. The list is empty on a follower.
+// FollowersHolding returns the followers that are in sync, in contact with this leader, and known to hold all records
+// below offset. The most complete log comes first. On a follower the result is empty.
 func (p *Partition) FollowersHolding(offset int64) []int32 {
 	g := p.group.Load()
 	ends := map[int32]int64{}
@@ -180,7 +187,7 @@ func (p *Partition) FollowersHolding(offset int64) []int32 {
 		if node == p.node.cfg.NodeID || !p.node.cfg.links.contact(node).recent {
 			return true
 		}
-		progress := g.transport.lastAnswerOf(node)
+		progress := g.transport.reportedProgress(node)
 		ends[node] = g.endOffsetAt(progress.match)
 		return progress.failed || progress.waiting || ends[node] < offset
 	})
@@ -188,7 +195,7 @@ func (p *Partition) FollowersHolding(offset int64) []int32 {
 	return followers
 }
 
-// endOffsetAt returns the end offset of a log that ends with an index of this one, or -1 if that is unknown.
+// endOffsetAt returns the log end offset of a replica whose last entry is at the given Raft index, or -1 if that is unknown.
 func (g *group) endOffsetAt(index uint64) int64 {
 	if index == 0 {
 		return 0

@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// The call with which followers renew their read leases; docs/format/peer.md has its bytes. An earlier release responds with an
-// error, so its followers get no lease.
+// Sizes and timeout of the call with which followers renew their read leases; docs/format/peer.md describes its
+// encoding. An earlier release responds with an error, so its followers get no lease.
 
 const (
 	leaseRequestSize  = groupIDSize + 4 // for each group: its id and generation
@@ -23,7 +23,7 @@ const (
 const (
 	leaseUndecided byte = iota // the node does not lead, or cannot be sure that it does
 	leaseGranted
-	leaseRevoked // the follower is no voter
+	leaseRevoked // the follower is not a voter
 )
 
 type leaseResponse struct {
@@ -31,8 +31,8 @@ type leaseResponse struct {
 	readRange
 }
 
-// requestLease queues a request for a group's read lease. One call to each leader is under way at a time, and the next one carries
-// all requests that were queued meanwhile.
+// requestLease queues a request to leader for the read lease of g, and returns without waiting. At most one call to
+// each leader is in flight; the next one carries all requests that were queued in the meantime.
 func (n *Node) requestLease(leader int32, g *group) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -57,7 +57,8 @@ func (n *Node) requestLease(leader int32, g *group) {
 	})
 }
 
-// takeLeaseRequests returns the groups of the next call to a leader. If there are none, the caller must end.
+// takeLeaseRequests removes and returns the queued groups for the next lease call to leader. If there are none, it
+// deletes the queue, and the calling goroutine must exit.
 func (n *Node) takeLeaseRequests(leader int32) []*group {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -66,12 +67,12 @@ func (n *Node) takeLeaseRequests(leader int32) []*group {
 		delete(n.leaseQueues, leader)
 		return nil
 	}
-	count := min(len(queue), maxAskedGroups)
+	count := min(len(queue), maxQueryGroups)
 	n.leaseQueues[leader] = queue[count:]
 	return queue[:count]
 }
 
-// callForLeases asks a leader for the leases of some groups, and fills in its responses.
+// callForLeases requests the read leases of groups from leader in one call, and stores the result for groups[i] in responses[i].
 func (n *Node) callForLeases(leader int32, groups []*group, responses []leaseResponse) error {
 	peer := n.detector.peer(leader)
 	if peer == nil {
@@ -98,8 +99,9 @@ func (n *Node) callForLeases(leader int32, groups []*group, responses []leaseRes
 	return nil
 }
 
-// answerLeaseCall responds to callForLeases.
-func (n *Node) answerLeaseCall(from int32, body []byte) (response []byte, err error) {
+// handleLeaseCall handles a request from the node from to renew its read leases (see callForLeases). It returns the
+// encoded verdict, log start offset and high watermark for each group in body.
+func (n *Node) handleLeaseCall(from int32, body []byte) (response []byte, err error) {
 	if len(body)%leaseRequestSize != 0 || len(body)/leaseRequestSize > maxStatusGroups {
 		return nil, fmt.Errorf("request for read leases has %d bytes; it must have %d for each of at most %d groups",
 			len(body), leaseRequestSize, maxStatusGroups)
@@ -116,9 +118,11 @@ func (n *Node) answerLeaseCall(from int32, body []byte) (response []byte, err er
 	return response, nil
 }
 
-// grantLease decides on a follower's request for a read lease. While the lease lasts, the follower learns of each commit at once.
+// grantLease decides a follower's request for a read lease. It grants one, with the current log start offset and high
+// watermark, if this replica is the ready, unfenced leader and node is a voter of the same generation. While the lease
+// lasts, each commit is sent to the follower immediately.
 func (p *Partition) grantLease(node int32, generation uint32) leaseResponse {
-	g, v := p.group.Load(), p.proposer.view.Load() // before Fenced, so that no other leader had committed more by then
+	g, v := p.group.Load(), p.proposer.view.Load() // loaded before Fenced is checked, so that no other leader had committed more by then
 	switch {
 	case g == nil || !v.leadership.Ready || p.Fenced():
 		return leaseResponse{verdict: leaseUndecided}
@@ -130,7 +134,7 @@ func (p *Partition) grantLease(node int32, generation uint32) leaseResponse {
 	return leaseResponse{leaseGranted, readRange{p.StartOffset(), v.highWatermark}}
 }
 
-// noteReaders records that a follower has readers for the time of a lease.
+// noteReaders records that a follower serves readers for the next readLeaseTime, so that commits are sent to it immediately.
 func (t *groupTransport) noteReaders(node int32) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -144,25 +148,26 @@ func (t *groupTransport) noteReaders(node int32) {
 	t.hasReaders.Store(true)
 }
 
-// followerReaders is what a leader knows about the readers of one follower. groupTransport.mu guards it.
+// followerReaders is the leader's state for a follower that serves readers. groupTransport.mu guards it.
 type followerReaders struct {
 	until   time.Time // the end of the follower's lease
-	sending bool      // a commit index is on its way
+	sending bool      // a commit index is in flight
 }
 
-// sendCommitsForReaders sends the commit index to the followers with readers, if this replica leads.
+// sendCommitsForReaders sends the commit index to the followers that hold a read lease, if this replica leads.
 func (g *group) sendCommitsForReaders() {
 	if !g.transport.hasReaders.Load() {
 		return
 	}
-	term := g.raft.CurrentTerm() // before the state, so that this replica led in this term
+	term := g.raft.CurrentTerm() // read before the state, so that this replica led in this term
 	if g.raft.State() == raft.Leader {
 		g.transport.sendCommitsForReaders(term)
 	}
 }
 
-// sendCommitsForReaders sends the commit index to each follower with readers that holds committed entries without knowing it. One
-// such request to a follower is under way at a time; its response causes the next one, if more was committed meanwhile.
+// sendCommitsForReaders sends the commit index, in the background, to each follower with a read lease that holds
+// committed entries without knowing that they are committed. At most one such request per follower is in flight; its
+// response triggers the next one if more was committed in the meantime.
 func (t *groupTransport) sendCommitsForReaders(term uint64) {
 	if !t.hasReaders.Load() {
 		return
@@ -192,7 +197,8 @@ type dueCommit struct {
 	readers       *followerReaders
 }
 
-// takeDueCommits returns the commit indexes that the caller must send. It forgets the followers whose leases have ended.
+// takeDueCommits returns the commit indexes that the caller must send to followers with read leases, and marks them as
+// in flight. It drops the followers whose leases have expired.
 func (t *groupTransport) takeDueCommits() (due []dueCommit) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

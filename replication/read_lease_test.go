@@ -67,10 +67,10 @@ func TestCommitIndexIsSentOnlyToFollowersWithReaders(t *testing.T) {
 
 func TestLeaseCallOfAWrongLengthIsRefused(t *testing.T) {
 	n := new(Node)
-	if _, err := n.answerLeaseCall(2, make([]byte, leaseRequestSize+1)); err == nil {
+	if _, err := n.handleLeaseCall(2, make([]byte, leaseRequestSize+1)); err == nil {
 		t.Error("a request with a stray byte was accepted")
 	}
-	response, err := n.answerLeaseCall(2, make([]byte, leaseRequestSize))
+	response, err := n.handleLeaseCall(2, make([]byte, leaseRequestSize))
 	if err != nil || len(response) != leaseResponseSize || response[0] != leaseUndecided {
 		t.Errorf("for an unknown group: %v, %v", response, err)
 	}

@@ -19,26 +19,25 @@ const (
 	membersObserve            // add the node without a vote
 	membersPromote            // give the node a vote
 	membersRemove             // remove the node
-	membersYield              // hand the leadership to the node, because this one is to be removed
+	membersYield              // transfer the leadership to the node, because this one is to be removed
 )
 
-// caughtUpLately is how recently a replica must have held everything that its leader had
-// to be given a vote. A voter that lags would delay every commit that needs it.
+// caughtUpLately is how recently a replica must have held its leader's whole log to be made a voter. A voter that lags
+// would delay every commit that needs it.
 const caughtUpLately = 2 * time.Second
 
-// nextMemberStep decides the next step from the members that there are to the
-// voters that are wanted. self leads.
+// nextMemberStep returns the next step, and the node to which it applies, for changing the current members into the
+// voters in want. self is the leader.
 //
 //   - New replicas follow without a vote until they are caught up.
-//   - Votes go one at a time, as raft's safety asks. While votes are still to be
-//     given, one is taken only where there is an even number: a group of four
-//     bears no more silent voters than one of three.
+//   - Voters change one at a time, as Raft's safety requires. While promotions are outstanding, a voter is removed only
+//     if their number is even, because a group of four tolerates no more unresponsive voters than a group of three.
 //   - A voter is removed only if a majority of the others is caught up. Otherwise the
 //     group could commit nothing afterwards.
-//   - The leader is removed last, after it has handed over.
+//   - The leader is removed last, after it has transferred the leadership.
 func nextMemberStep(members []Member, want []int32, self int32, now time.Time) (memberStep, int32) {
 	byNode := map[int32]Member{}
-	isNear := func(node int32) bool {
+	isCaughtUp := func(node int32) bool {
 		return !byNode[node].CaughtUp.IsZero() && now.Sub(byNode[node].CaughtUp) < caughtUpLately
 	}
 	var voters []int32
@@ -58,14 +57,14 @@ func nextMemberStep(members []Member, want []int32, self int32, now time.Time) (
 			return membersObserve, node
 		case !m.Voter:
 			missing = true
-			if isNear(node) && ready < 0 {
+			if isCaughtUp(node) && ready < 0 {
 				ready = node
 			}
-		case isNear(node) && node != self && yieldTo < 0:
+		case isCaughtUp(node) && node != self && yieldTo < 0:
 			yieldTo = node
 		}
 	}
-	surplus, removable := nextSurplusVoter(voters, want, self, isNear)
+	surplus, removable := nextSurplusVoter(voters, want, self, isCaughtUp)
 	leaves := !slices.Contains(want, self)
 	switch shrinks := len(voters) > len(want) && len(voters)%2 == 0 || !missing; {
 	case shrinks && removable:
@@ -83,16 +82,16 @@ func nextMemberStep(members []Member, want []int32, self int32, now time.Time) (
 	}
 }
 
-// nextSurplusVoter returns the follower whose vote is removed next, or -1. One that lags goes
-// first. removable reports whether a majority of the remaining voters is caught up.
-func nextSurplusVoter(voters, want []int32, self int32, isNear func(int32) bool) (surplus int32, removable bool) {
+// nextSurplusVoter returns the voter to remove next, which is neither in want nor self, or -1. It prefers one that
+// lags, according to isCaughtUp. removable reports whether a majority of the remaining voters is caught up.
+func nextSurplusVoter(voters, want []int32, self int32, isCaughtUp func(int32) bool) (surplus int32, removable bool) {
 	surplus = -1
 	for _, node := range voters {
-		if node != self && !slices.Contains(want, node) && (surplus < 0 || isNear(surplus) && !isNear(node)) {
+		if node != self && !slices.Contains(want, node) && (surplus < 0 || isCaughtUp(surplus) && !isCaughtUp(node)) {
 			surplus = node
 		}
 	}
-	return surplus, surplus >= 0 && isMajority(without(voters, surplus), isNear)
+	return surplus, surplus >= 0 && isMajority(without(voters, surplus), isCaughtUp)
 }
 
 // isMajority reports whether holds is true for a majority of the voters.
@@ -106,23 +105,22 @@ func isMajority(voters []int32, holds func(int32) bool) bool {
 	return n > len(voters)/2
 }
 
-// without returns a copy of nodes that lacks one node.
+// without returns a copy of nodes with node removed.
 func without(nodes []int32, node int32) []int32 {
 	return slices.DeleteFunc(slices.Clone(nodes), func(other int32) bool { return other == node })
 }
 
-// errChangingVoters says that another call is changing the voters of the group.
+// errChangingVoters is returned while another call is changing the voters of the group.
 var errChangingVoters = fmt.Errorf("another change of the voters is under way: %w", ErrMembers)
 
-// SetVoters changes the voters of the group, as far as it gets until ctx ends. Call it
-// again to finish the rest, on whichever replica leads then. If this leader is to be
-// removed, it hands over and returns NOT_LEADER_OR_FOLLOWER. New nodes must open the
-// partition with Spec.Joins.
+// SetVoters changes the voters of the group to want, step by step, until it is finished or ctx is done. To finish the
+// rest, call it again on whichever replica leads then. If this leader is to be removed, it transfers the leadership and
+// returns NOT_LEADER_OR_FOLLOWER. New nodes must open the partition with Spec.Joins.
 //
 // It returns nil only if a majority of the wanted voters has confirmed, during this call, that
 // it follows this leader and holds its log. The other replicas may then be deleted.
 //
-// Errors: NOT_LEADER_OR_FOLLOWER, ErrMembers, those of the context.
+// Errors: NOT_LEADER_OR_FOLLOWER, ErrMembers, the context's error.
 func (p *Partition) SetVoters(ctx context.Context, want []int32) error {
 	if len(want) == 0 {
 		return fmt.Errorf("members of %v: no voters are wanted: %w", p.id, ErrMembers)
@@ -164,14 +162,14 @@ func (p *Partition) SetVoters(ctx context.Context, want []int32) error {
 	}
 }
 
-// awaitConfirmation waits until a majority of the given voters holds all that the log has now,
-// and has responded to an append that this replica sent after since, as the leader of term.
-// A leader that has been replaced never gets that far.
+// awaitConfirmation blocks until a majority of the given voters holds everything now in the log, and has responded to
+// an append that this replica sent after since, as the leader of term. That never happens for a leader that has been
+// replaced. It returns an error if the leadership ends or ctx is done.
 func (p *Partition) awaitConfirmation(ctx context.Context, voters []int32, term uint64, since time.Time) error {
 	g := p.group.Load()
 	last := g.log.LastIndex()
 	hasConfirmed := func(node int32) bool {
-		seen := g.transport.lastAnswerOf(node)
+		seen := g.transport.reportedProgress(node)
 		return node == p.node.cfg.NodeID || seen.match >= last && !seen.confirmed.Before(since)
 	}
 	for {
@@ -190,7 +188,8 @@ func (p *Partition) awaitConfirmation(ctx context.Context, voters []int32, term 
 	}
 }
 
-// awaitProgress waits until a follower has caught up further.
+// awaitProgress blocks until progress is closed or a short poll interval has passed. It returns an error that wraps
+// ErrMembers if ctx is done first.
 func (p *Partition) awaitProgress(ctx context.Context, progress <-chan struct{}) error {
 	select {
 	case <-progress:
@@ -217,14 +216,14 @@ func (p *Partition) takeMemberStep(ctx context.Context, step memberStep, node in
 	}
 }
 
-// SetPreferred sets the order in which the replicas should lead. Without it Raft's order
-// counts, in which they were added.
+// SetPreferred sets the order of preference in which the replicas should lead. The default is Raft's order, in which
+// they were added.
 func (p *Partition) SetPreferred(replicas []int32) {
 	order := slices.Clone(replicas)
 	p.preferred.Store(&order)
 }
 
-// replicas returns the list of SetPreferred, or nil.
+// replicas returns the partition's replicas in order of preference, as set by SetPreferred, or nil if they were not set.
 func (p *Partition) replicas() []int32 {
 	if order := p.preferred.Load(); order != nil {
 		return *order
@@ -232,7 +231,7 @@ func (p *Partition) replicas() []int32 {
 	return nil
 }
 
-// inPreference lists the voters, the preferred leader first.
+// inPreference returns the voters in order of preference, the preferred leader first.
 func (p *Partition) inPreference() []int32 {
 	voters := p.Voters()
 	order := p.replicas()
@@ -246,13 +245,12 @@ func (p *Partition) inPreference() []int32 {
 	return voters
 }
 
-// handoverAtOnce bounds the leaderships that are handed over at the same time.
-const handoverAtOnce = 32
+// handoverConcurrency is the maximum number of concurrent leadership transfers in Handover.
+const handoverConcurrency = 32
 
-// Handover gives this node's leaderships to other replicas, to the preferred ones where it
-// can. So clients need not wait until the others notice that the node is gone. What no
-// other replica can take over, it keeps. From then on this node does not campaign: it is
-// about to close.
+// Handover transfers this node's leaderships to other replicas, to the preferred ones where possible, so that clients
+// need not wait until the others notice that the node is gone. It keeps those that no other replica can take.
+// Afterwards this node no longer campaigns, because it is about to close.
 func (n *Node) Handover(ctx context.Context) {
 	if n.mesh == nil {
 		return
@@ -260,14 +258,14 @@ func (n *Node) Handover(ctx context.Context) {
 	n.leaving.Store(true)
 	var all sync.WaitGroup
 	var given, kept atomic.Int32
-	room := make(chan struct{}, handoverAtOnce)
+	sem := make(chan struct{}, handoverConcurrency)
 	for _, p := range n.foundedPartitions() {
 		if !p.Leadership().Ready || len(p.Voters()) == 1 {
 			continue
 		}
-		room <- struct{}{}
+		sem <- struct{}{}
 		all.Go(func() {
-			defer func() { <-room }()
+			defer func() { <-sem }()
 			if p.handOver(ctx) {
 				given.Add(1)
 			} else {
@@ -281,7 +279,8 @@ func (n *Node) Handover(ctx context.Context) {
 	}
 }
 
-// handOver gives the leadership to the first voter that can take it.
+// handOver transfers the leadership to the first voter, in order of preference, that can take it. It reports whether
+// this replica no longer leads.
 func (p *Partition) handOver(ctx context.Context) bool {
 	members := p.Members()
 	for _, node := range p.inPreference() {

@@ -10,8 +10,8 @@ import (
 	"github.com/oncelog/oncelog/replication/transport"
 )
 
-// receive queues another node's request for Raft. The function it returns waits for Raft's
-// answer.
+// receive validates another node's request and queues it for Raft, unless a forgetful replica must reject it. The
+// returned function waits for the response.
 func (t *groupTransport) receive(req any) transport.Wait {
 	switch r := req.(type) {
 	case *raft.AppendEntriesRequest:
@@ -36,8 +36,8 @@ func (t *groupTransport) receive(req any) transport.Wait {
 		if err := t.checkVoteRequest(r); err != nil {
 			return failedWait(err)
 		}
-		// Raft refuses a candidate that its log does not list, unless the request has no ID. But this
-		// replica may have missed the change that made the candidate a voter.
+		// Raft rejects a candidate that its log does not list, unless the request has no ID. But this replica may have missed
+		// the change that made the candidate a voter.
 		anonymous := *r
 		anonymous.ID = nil
 		req = &anonymous
@@ -53,20 +53,22 @@ func (t *groupTransport) receive(req any) transport.Wait {
 	return t.enqueueRequest(req)
 }
 
-// observeLeader records the term of a request that only a leader sends.
+// observeLeader records term, taken from a request that only a leader sends, as the newest known leader term if it is higher.
 func (t *groupTransport) observeLeader(term uint64) {
 	raise(&t.newestLeaderTerm, term)
 	t.observeTerm(term)
 }
 
-// enqueueRequest queues a request that has no separate content.
+// enqueueRequest queues a Raft request that has no snapshot data, and returns a function that waits for the response.
 func (t *groupTransport) enqueueRequest(req any) transport.Wait {
-	answer := make(chan raft.RPCResponse, 1)
-	return t.enqueue(raft.RPC{Command: req, RespChan: answer}, answer)
+	response := make(chan raft.RPCResponse, 1)
+	return t.enqueue(raft.RPC{Command: req, RespChan: response}, response)
 }
 
-// enqueue puts a request into Raft's queue.
-func (t *groupTransport) enqueue(rpc raft.RPC, answer <-chan raft.RPCResponse) transport.Wait {
+// enqueue puts rpc into Raft's queue without blocking, and returns a function that waits for Raft's response on the
+// given channel. That function returns errBusy if the queue was full, and errOffline if the replica has stopped or its
+// disk failed.
+func (t *groupTransport) enqueue(rpc raft.RPC, response <-chan raft.RPCResponse) transport.Wait {
 	select {
 	case t.consumer <- rpc:
 	case <-t.stop:
@@ -76,9 +78,9 @@ func (t *groupTransport) enqueue(rpc raft.RPC, answer <-chan raft.RPCResponse) t
 	}
 	return func(ctx context.Context) (any, error) {
 		select {
-		case r := <-answer:
+		case r := <-response:
 			if t.store.failed.Load() {
-				return nil, errOffline // what it says may not be on disk
+				return nil, errOffline // the state that the response reports may not be on disk
 			}
 			return r.Response, r.Error
 		case <-t.stop:
@@ -89,9 +91,9 @@ func (t *groupTransport) enqueue(rpc raft.RPC, answer <-chan raft.RPCResponse) t
 	}
 }
 
-// checkTerms refuses entries that are newer than the leader that sends them. A deposed
-// leader may send entries that its successor has already put into its log. If they were
-// stored here, in a term that this replica has not saved, the next start would fail.
+// checkTerms returns an error if an entry has a newer term than the leader that sends it. A deposed leader may send
+// entries that its successor has already put into its log. If they were stored here, in a term that this replica has
+// not saved, the next start would fail.
 func checkTerms(a *raft.AppendEntriesRequest) error {
 	for _, e := range a.Entries {
 		if e.Term > a.Term {
@@ -101,7 +103,7 @@ func checkTerms(a *raft.AppendEntriesRequest) error {
 	return nil
 }
 
-// checkMembers refuses a list of members that Raft could not read: Raft panics on one.
+// checkMembers returns an error if a configuration entry in entries cannot be decoded, which would make Raft panic.
 func checkMembers(entries []*raft.Log) error {
 	for _, e := range entries {
 		if e.Type != raft.LogConfiguration {
@@ -114,14 +116,14 @@ func checkMembers(entries []*raft.Log) error {
 	return nil
 }
 
-// failedWait is the answer to a request that was refused at once.
+// failedWait returns a Wait that immediately fails with err.
 func failedWait(err error) transport.Wait {
 	return func(context.Context) (any, error) { return nil, err }
 }
 
-// limitToCompared keeps Raft from committing entries of its own that this request did not
-// compare with the leader's. And if a request begins below the boundary, it is moved up to
-// the boundary: everything there is committed and needs no comparing.
+// limitToCompared adjusts an incoming append in place. It caps the commit index at the request's last entry, so that
+// Raft does not commit local entries that this request did not compare with the leader's. It also drops entries at or
+// below the log's boundary, which are committed and need no comparison.
 func (t *groupTransport) limitToCompared(a *raft.AppendEntriesRequest) {
 	b := t.store.log.Boundary()
 	if len(a.Entries) > 0 && a.PrevLogEntry < b.Index {

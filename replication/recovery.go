@@ -7,29 +7,29 @@ import (
 	"slices"
 )
 
-// A Recovery is an unclean one: the majority of a group was lost for good, and the log of
-// one surviving replica goes on alone in a new generation, whatever the others had
-// committed (Kafka's unclean leader election). The metadata group decides it. Raft's own
-// RecoverCluster is not used: it would remove the log.
+// A Recovery describes an unclean recovery (Kafka's unclean leader election): the majority of a group was lost
+// permanently, and the log of one surviving replica continues alone in a new generation, regardless of what the others
+// had committed. The metadata group decides it. Raft's own RecoverCluster is not used, because it would remove the log.
 //
-// The survivor goes on in a term far above all known ones, so no leader epoch is used
-// twice. Requests carry the generation. So the replicas that were given up cannot elect a
-// leader any more once they know of it: they remove their logs, and the survivor sends
-// them its own.
+// The survivor continues in a term far above all known ones, so no leader epoch is used twice. Requests carry the
+// generation, so the abandoned replicas can no longer elect a leader once they know of it. They remove their logs, and
+// the survivor sends them its own.
 type Recovery struct {
-	Generation uint32 // number of recoveries; 0: none
-	Survivor   int32  // the node whose log goes on; -1: it has gone on, and all may follow it
-	Term       uint64 // the term in which it goes on
+	Generation uint32 // number of recoveries so far
+	Survivor   int32  // the node whose log continues; -1 once it has taken over and all may follow it
+	Term       uint64 // the term in which it continues
 }
 
-// discardsLogOf says whether a node must remove its own log.
+// discardsLogOf reports whether node must delete its log because there was an unclean recovery and it is not the
+// designated survivor.
 func (r Recovery) discardsLogOf(node int32) bool { return r.Generation > 0 && r.Survivor != node }
 
-// ErrSurvivor says that the log from which a generation was to go on is missing.
+// ErrSurvivor is returned when the log from which an unclean recovery was to continue is missing.
 var ErrSurvivor = errors.New("the log that was to go on alone is gone")
 
-// enterGeneration brings a replica of an older generation to the one in its Spec. After a
-// crash in the middle it does the same again.
+// enterGeneration applies the unclean recovery in the partition's Spec if the slot v is of an older generation: the
+// survivor becomes the only voter, any other replica deletes its log, and the new generation is saved. It can safely be
+// repeated after a crash.
 func (p *Partition) enterGeneration(v *slot) error {
 	if p.recovery.Generation <= v.value.generation {
 		return nil
@@ -48,8 +48,8 @@ func (p *Partition) enterGeneration(v *slot) error {
 	return p.node.slots.save(v, next)
 }
 
-// becomeOnlyVoter makes this node the group's only voter, in the new term. Without a log it
-// does so only if Spec.Voters names this node alone.
+// becomeOnlyVoter appends and syncs a configuration that makes this node the group's only voter, in the term of the
+// unclean recovery. If the log is empty, it returns ErrSurvivor unless Spec.Voters names this node alone.
 func (p *Partition) becomeOnlyVoter(v *slot) (err error) {
 	l, err := p.openLog(v)
 	if err != nil {
@@ -70,7 +70,7 @@ func (p *Partition) becomeOnlyVoter(v *slot) (err error) {
 	return l.Sync()
 }
 
-// discardLog removes the log of a replica that was given up.
+// discardLog deletes the log of a replica that an unclean recovery has abandoned.
 func (p *Partition) discardLog(v *slot) error {
 	l, err := p.openLog(v)
 	if err != nil {
@@ -83,30 +83,31 @@ func (p *Partition) discardLog(v *slot) error {
 	return l.Remove()
 }
 
-// Generation is the number of unclean recoveries that this replica knows of.
+// Generation returns the number of unclean recoveries of the partition that this replica knows of.
 func (p *Partition) Generation() uint32 { return p.recovery.Generation }
 
-// A ReplicaLogInfo describes a replica's log when the survivor of an unclean recovery is
-// chosen, as Kafka's GetReplicaLogInfo (KIP-966).
+// A ReplicaLogInfo describes a replica's log for choosing the survivor of an unclean recovery, like Kafka's
+// GetReplicaLogInfo (KIP-966).
 type ReplicaLogInfo struct {
 	Generation uint32 `json:"generation"`
 	Term       uint64 `json:"term"`      // newest term that it knows
 	LastTerm   uint64 `json:"lastTerm"`  // of its last entry
-	LastIndex  uint64 `json:"lastIndex"` // 0: it has no log
+	LastIndex  uint64 `json:"lastIndex"` // 0 if it has no log
 	Led        bool   `json:"led"`       // it leads, or is in contact with the leader
 	Offline    bool   `json:"offline"`   // its disk failed, or it is not open
 	// HighWatermark is the offset up to which records are committed, as this replica knows it.
 	HighWatermark int64 `json:"highWatermark"`
 }
 
-// Compare says whose log is newer, as Raft's votes do.
+// Compare returns -1, 0 or +1 if the log of s is less, equally or more up to date than other's. It compares the
+// generation and then, as Raft does, the last term and the last index.
 func (s ReplicaLogInfo) Compare(other ReplicaLogInfo) int {
 	return cmp.Or(cmp.Compare(s.Generation, other.Generation), cmp.Compare(s.LastTerm, other.LastTerm),
 		cmp.Compare(s.LastIndex, other.LastIndex))
 }
 
-// LogInfo describes this replica's log. A leader that has lost its majority does not count
-// as leading.
+// LogInfo returns the position and state of this replica's log, for choosing the survivor of an unclean recovery. A
+// leader that has lost its majority does not count as leading.
 func (p *Partition) LogInfo() ReplicaLogInfo {
 	g, l := p.group.Load(), p.Leadership()
 	if g == nil {

@@ -10,14 +10,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A replicaStatus is what a replica responds when another one suspects that the leader is
-// gone, or is forgetful.
+// A replicaStatus is a replica's response to a query from another replica that suspects that the leader is gone, or is forgetful.
 type replicaStatus struct {
 	open      bool   // the node has the partition open
 	canVote   bool   // it would vote, and its disk works
-	forgetful bool   // its log may lack what it acknowledged
-	leader    int32  // the leader as far as it knows, -1: none that it is in contact with
-	epoch     int32  // the leader's
+	forgetful bool   // its log may lack entries that it acknowledged
+	leader    int32  // the leader as far as it knows; -1 if it is in contact with none
+	epoch     int32  // the leader's epoch
 	ready     bool   // it is itself the leader, and serves
 	lastTerm  uint64 // of its last entry
 	lastIndex uint64 // of its last entry
@@ -28,7 +27,7 @@ type replicaStatus struct {
 	copying    bool    // its log began empty and has not caught up, so its voters may be outdated
 	beganEmpty bool    // its log began empty and has not caught up, so it may lack a change of members that it once stored
 	settled    bool    // it leads, and its list of voters is committed
-	stranger   bool    // its log does not list the asking node as a member
+	stranger   bool    // its log does not list the requesting node as a member
 	term       uint64  // Raft's current term; in the short form, the highest one that the other fields show
 	generation uint32  // see Recovery
 	voters     []int32 // according to its log
@@ -36,32 +35,31 @@ type replicaStatus struct {
 
 func (w replicaStatus) position() logPosition { return logPosition{w.lastTerm, w.lastIndex} }
 
-// A groupStatus holds what the replicas of one group responded. Nodes that did not respond
-// are not in replies.
+// A groupStatus holds the responses of one group's replicas to a status query. Nodes that did not respond are not in replies.
 type groupStatus struct {
 	partition *Partition
 	group     *group
 	voters    []int32 // according to this replica's log
 	replies   map[int32]replicaStatus
 
-	// The state of this replica before the others were asked.
+	// The state of this replica before the query.
 	own     replicaStatus
-	leader  int32 // -1 for none
-	waiting bool  // it is forgetful and refuses appends
+	leader  int32 // -1 if there is none
+	waiting bool  // it is forgetful and rejects appends
 }
 
-// isOutdated reports whether this replica's own state changed while the others were asked.
-// Their responses then say nothing about its new state.
+// isOutdated reports whether this replica was elected, or its known leader or term changed, during the query. The
+// responses then do not apply to its new state.
 func (q *groupStatus) isOutdated() bool {
 	p := q.partition
 	return p.isElected() || p.Leadership().Leader != q.leader || p.group.Load().raft.CurrentTerm() != q.own.term
 }
 
-// statusTimeout bounds the wait for responses. All nodes are asked concurrently.
+// statusTimeout bounds the wait for responses. All nodes are queried concurrently.
 const statusTimeout = 500 * time.Millisecond
 
-// queryVoters asks the other voters of groups for their status, with one call to each
-// node.
+// queryVoters requests the status of the other voters of each partition in groups, concurrently and batched by node,
+// and returns one groupStatus per partition. It waits at most statusTimeout.
 func (n *Node) queryVoters(ctx context.Context, groups []*Partition) []*groupStatus {
 	groupStatuses := make([]*groupStatus, len(groups))
 	byNode := map[int32][]*groupStatus{}
@@ -72,12 +70,12 @@ func (n *Node) queryVoters(ctx context.Context, groups []*Partition) []*groupSta
 			own: p.replicaStatus(g), leader: p.Leadership().Leader, waiting: g.transport.awaitsLeader(),
 		}
 		groupStatuses[i] = q
-		asked := q.voters
+		targets := q.voters
 		if q.own.forgetful || g.wait.announce {
-			asked = p.informantsOf(g)
+			targets = p.informantsOf(g)
 		}
 		g.wait.announce = false
-		for _, v := range asked {
+		for _, v := range targets {
 			if v != n.cfg.NodeID && n.detector.alive(v) {
 				byNode[v] = append(byNode[v], q)
 			}
@@ -86,10 +84,10 @@ func (n *Node) queryVoters(ctx context.Context, groups []*Partition) []*groupSta
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	var mu sync.Mutex
-	var asking sync.WaitGroup
-	for v, asked := range byNode {
-		asking.Go(func() {
-			for part := range slices.Chunk(asked, maxAskedGroups) {
+	var wg sync.WaitGroup
+	for v, targets := range byNode {
+		wg.Go(func() {
+			for part := range slices.Chunk(targets, maxQueryGroups) {
 				statuses, err := n.queryReplicaStatus(ctx, v, part)
 				if err != nil {
 					n.cfg.Logger.Debug("a node did not say who leads", "peer", v, "error", err)
@@ -103,13 +101,13 @@ func (n *Node) queryVoters(ctx context.Context, groups []*Partition) []*groupSta
 			}
 		})
 	}
-	asking.Wait()
+	wg.Wait()
 	return groupStatuses
 }
 
-// addReply records a node's response. A replica of another generation is not part of this group.
-// A leader whose term is older than an entry here has been replaced, although it may never hear
-// of that from the voters that it knows.
+// addReply records a node's response. A replica of another generation is treated as not open, because it is not part of
+// this group. A claim to lead in a term older than this replica's last entry is dropped: that leader has been replaced,
+// although the voters that it knows may never inform it.
 func (q *groupStatus) addReply(node int32, w replicaStatus) {
 	if w.open && !w.short && w.generation != q.own.generation {
 		w = notOpen
@@ -123,36 +121,37 @@ func (q *groupStatus) addReply(node int32, w replicaStatus) {
 // notOpen is the status of a node that has no replica of a group.
 var notOpen = replicaStatus{leader: -1, epoch: -1}
 
-// queryReplicaStatus asks one node for the status of its replicas of some groups. It reorders
-// asked, and returns the statuses in the new order.
-func (n *Node) queryReplicaStatus(ctx context.Context, node int32, asked []*groupStatus) ([]replicaStatus, error) {
+// queryReplicaStatus requests from one node the status of its replicas of groups. It reorders groups in place, and
+// returns the statuses in the new order.
+func (n *Node) queryReplicaStatus(ctx context.Context, node int32, groups []*groupStatus) ([]replicaStatus, error) {
 	peer := n.cfg.links.peer(node)
 	if peer == nil {
 		return nil, errNoLink
 	}
 	query := statusQuery{long: true}
-	for i, q := range asked {
+	for i, q := range groups {
 		if q.waiting {
-			asked[i], asked[query.waiting] = asked[query.waiting], q
+			groups[i], groups[query.waiting] = groups[query.waiting], q
 			query.waiting++
 		}
 	}
-	for _, q := range asked {
+	for _, q := range groups {
 		query.groups = append(query.groups, q.partition.id)
 	}
 	response, err := peer.Call(ctx, query.encode([]byte{callReplicaStatus}))
 	if err != nil {
 		return nil, err
 	}
-	statuses, err := decodeStatuses(response, len(asked))
+	statuses, err := decodeStatuses(response, len(groups))
 	if err != nil {
 		return nil, fmt.Errorf("node %d: %w", node, err)
 	}
 	return statuses, nil
 }
 
-// answerStatusQuery responds to queryReplicaStatus.
-func (n *Node) answerStatusQuery(from int32, body []byte) ([]byte, error) {
+// handleStatusQuery handles a status query from the node from (see queryReplicaStatus), and returns the encoded status
+// of the local replica of each group in body. It wakes the detector if one of them has no leader.
+func (n *Node) handleStatusQuery(from int32, body []byte) ([]byte, error) {
 	query, err := decodeStatusQuery(body)
 	if err != nil {
 		return nil, err
@@ -164,8 +163,8 @@ func (n *Node) answerStatusQuery(from int32, body []byte) ([]byte, error) {
 		if p == nil || p.group.Load() == nil {
 			continue
 		}
-		w := p.answerStatus(from, i < query.waiting)
-		if query.long || !w.stranger || w.leader < 0 { // an earlier release would take the leader for its own
+		w := p.statusFor(from, i < query.waiting)
+		if query.long || !w.stranger || w.leader < 0 { // an earlier release would mistake the leader for its own
 			statuses[i] = w
 		}
 		leaderless = leaderless || w.leader < 0 && !w.stranger
@@ -176,15 +175,16 @@ func (n *Node) answerStatusQuery(from int32, body []byte) ([]byte, error) {
 	return encodeStatuses(statuses, query.long), nil
 }
 
-// answerStatus returns this replica's status for a node that asks. waiting means that the
-// node's replica is forgetful and refuses appends.
+// statusFor returns this replica's status for a query from the node from. It also acts on the query: from is no longer
+// considered the leader, and appends to it are retried. If waiting is true, that node's replica is forgetful and
+// rejects appends, and a leader discards its confirmations instead.
 //
 // A node that this replica's log does not list gets a response too: this replica may have
 // missed the change that made it a voter, and it may need this replica's vote.
-func (p *Partition) answerStatus(from int32, waiting bool) replicaStatus {
+func (p *Partition) statusFor(from int32, waiting bool) replicaStatus {
 	g := p.group.Load()
 	member := g.memberIs(from, func(member bool, _ raft.ServerSuffrage) bool { return member })
-	if p.Leadership().Leader == from { // a leader does not ask; its disk may have failed
+	if p.Leadership().Leader == from { // a leader does not send queries; its disk may have failed
 		p.proposer.dropLeader(from)
 	}
 	switch {
@@ -199,8 +199,8 @@ func (p *Partition) answerStatus(from int32, waiting bool) replicaStatus {
 	return w
 }
 
-// replicaStatus returns what this replica responds. It names itself as the leader from the
-// moment of its election, and names no other leader whose node it has lost contact with.
+// replicaStatus returns this replica's current status, as it reports it to other voters. It names itself as the leader
+// from the moment of its election, and does not name another leader whose node it has lost contact with.
 func (p *Partition) replicaStatus(g *group) replicaStatus {
 	l, self := p.Leadership(), p.node.cfg.NodeID
 	forgetful, elected := g.transport.forgetful.Load(), p.electedTerm()

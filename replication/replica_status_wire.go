@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 )
 
-// The status call between nodes. docs/format/peer.md has the byte boxes.
+// Sizes and limits of the status call between nodes. docs/format/peer.md describes its encoding.
 //
 // A query names each group by its topic id and partition. To request the long form of the
 // response, it begins with a group that does not exist, longFormID. An earlier release
@@ -19,10 +19,10 @@ const (
 	shortStatusSize = 1 + 4 + 4 + 8 + 8
 
 	maxStatusGroups = 100_000 // in a query that a node accepts
-	maxAskedGroups  = 20_000  // in a query that this node sends, so that the long response fits a frame
+	maxQueryGroups  = 20_000  // in a query that this node sends, so that the long response fits in a frame
 )
 
-// longFormID is no topic's id: its version and variant are those of no UUID.
+// longFormID cannot be a topic's id, because its version and variant are not those of a valid UUID.
 var longFormID = [16]byte{0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff}
 
 // The flags of a status.
@@ -33,7 +33,7 @@ const (
 	statusForgetful
 )
 
-// The further flags of the long form.
+// The additional flags of the long form.
 const (
 	statusOffline = 1 << iota
 	statusCopying
@@ -45,10 +45,10 @@ const (
 // statusLongForm is the byte that begins a long response. The flags that begin a short one never have this value.
 const statusLongForm = 1 << 7
 
-// A statusQuery asks a node for the status of its replicas.
+// A statusQuery is a request for the status of a node's replicas.
 type statusQuery struct {
 	long    bool
-	waiting int // the first so many groups have a replica on the asking node that refuses appends
+	waiting int // number of leading groups whose replica on the requesting node rejects appends
 	groups  []PartitionID
 }
 
@@ -82,7 +82,7 @@ func flagIf(set bool, flag byte) byte {
 	return 0
 }
 
-// encodeStatuses encodes the response to a query.
+// encodeStatuses encodes the response to a status query, in the long form or in the short form of earlier releases.
 func encodeStatuses(statuses []replicaStatus, long bool) []byte {
 	be := binary.BigEndian
 	b := make([]byte, 0, len(statuses)*shortStatusSize)
@@ -115,7 +115,7 @@ func decodeStatuses(b []byte, count int) ([]replicaStatus, error) {
 	r := kbin.Reader{Src: b}
 	long := byte(r.Int8()) == statusLongForm
 	if !long {
-		r.Span(shortStatusSize - 1) // the rest of the status of longFormID
+		r.Span(shortStatusSize - 1) // skip the rest of the status of longFormID
 	}
 	statuses := make([]replicaStatus, count)
 	for i := range statuses {

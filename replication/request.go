@@ -18,35 +18,35 @@ func copyTo[R any](resp *R) func(*R, error) error {
 	}
 }
 
-// request sends one request to the replica on a server and waits for its answer.
+// request sends a Raft request to the replica on the server id, and blocks until the response of type R arrives.
 func request[R any](t *groupTransport, id raft.ServerID, args any) (*R, error) {
-	return awaitAnswer(t, func(done func(*R, error)) { sendRequest(t, id, args, done) })
+	return awaitResponse(t, func(done func(*R, error)) { sendRequest(t, id, args, done) })
 }
 
-// awaitAnswer sends a request by a function that calls done with the answer, and waits for that.
-func awaitAnswer[R any](t *groupTransport, send func(done func(*R, error))) (*R, error) {
+// awaitResponse calls send, which starts an asynchronous request, and blocks until send's callback delivers the result.
+// It returns errOffline if the transport stops first.
+func awaitResponse[R any](t *groupTransport, send func(done func(*R, error))) (*R, error) {
 	type result struct {
-		answer *R
-		err    error
+		response *R
+		err      error
 	}
 	wait := make(chan result, 1)
-	send(func(answer *R, err error) { wait <- result{answer, err} })
+	send(func(response *R, err error) { wait <- result{response, err} })
 	select {
 	case r := <-wait:
-		return r.answer, r.err
+		return r.response, r.err
 	case <-t.stop:
 		return nil, errOffline
 	}
 }
 
-// sendRequest sends one request to the replica on a server and checks the type of the
-// answer.
+// sendRequest sends a Raft request to the replica on the server id without waiting, and calls done with the response,
+// which must be of type *R, or an error. A leader's request whose term is no longer current fails with errTermOver.
 //
-// Raft's goroutines of an earlier term may still be about to send: they sleep after
-// failures, or wait here for a follower. They put their old term on what the log and the
-// commit index say today. A follower that is still in the old term would commit entries
-// that only a later leader has committed, and that another leader between the two may yet
-// replace. So when a request is complete, its term is compared with Raft's.
+// Raft's goroutines of an earlier term may still be about to send, because they sleep after failures or wait here for a
+// follower. They combine their old term with the current log and commit index. A follower that is still in the old term
+// would then commit entries that only a later leader has committed, and that another leader between the two may yet
+// replace. So the term of a request is compared with Raft's after the request is fully built.
 func sendRequest[R any](t *groupTransport, id raft.ServerID, args any, done func(*R, error)) {
 	node, ok := nodeOf(id)
 	switch {
@@ -64,16 +64,16 @@ func sendRequest[R any](t *groupTransport, id raft.ServerID, args any, done func
 		done(nil, errTermOver)
 		return
 	}
-	t.links.send(node, t.id, t.recovery.Generation, args, func(answer any, err error) {
-		out, ok := answer.(*R)
+	t.links.send(node, t.id, t.recovery.Generation, args, func(response any, err error) {
+		out, ok := response.(*R)
 		if err == nil && !ok {
-			err = fmt.Errorf("answer is a %T", answer)
+			err = fmt.Errorf("answer is a %T", response)
 		}
 		done(out, err)
 	})
 }
 
-// leaderTermOf is the term of a request that only a leader sends.
+// leaderTermOf returns the term of request and true if it is an append or a snapshot, which only a leader sends.
 func leaderTermOf(request any) (term uint64, isLeaders bool) {
 	switch r := request.(type) {
 	case *raft.AppendEntriesRequest:

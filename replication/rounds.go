@@ -9,74 +9,71 @@ import (
 	"github.com/oncelog/oncelog/log"
 )
 
-// A round is a run of checked proposals on its way through Raft.
+// A round is a sequence of checked proposals that pass through Raft together.
 //
-// The store accepts the tickets of a round in order, and the first one that it cannot
-// accept aborts the round. So what is stored of a round is always a prefix of it.
+// The store accepts the tickets of a round in order, and the first one that it cannot accept aborts the round. So the
+// stored part of a round is always a prefix of it.
 type round struct {
 	term        uint64
 	firstTicket uint64 // ticket of entries[0]
-	nextTicket  uint64 // ticket that the store must meet next
+	nextTicket  uint64 // ticket that the store expects next
 	entries     []*proposal
 	duplicates  []*proposal // duplicates of batches in this same round
-	unanswered  int         // entries not yet stored or refused
+	pending     int         // number of entries not yet stored or rejected
 	broken      bool
 	end         int64 // offset after the last stored batch
 }
 
-// A proposer brings the appends of one leader into one order, in rounds. It also publishes
-// who leads and how far the log is committed.
+// A proposer serializes the appends of one leader, in rounds. It also publishes the leadership and how far the log is committed.
 //
-// The holder of the turn takes all queued proposals, checks them against the log and the
-// earlier ones of this round, hands them to Raft and waits until each is stored or
-// refused. The next round starts only then, so a batch is never checked against one that
-// may still fail. The caller that ends a round starts the next one before it returns, so a
-// batch under load costs its caller one wake-up. The turn is a flag, not a lock: its holder
+// The caller that holds the append token takes all queued proposals, checks them against the log and the earlier ones
+// of this round, passes them to Raft and waits until each is stored or rejected. The next round starts only then, so a
+// batch is never checked against one that may still fail. The caller that ends a round starts the next one before it
+// returns, so under load a batch costs its caller one wake-up. The token is a flag (tokenHeld), not a lock: its holder
 // does not hold mu.
 type proposer struct {
 	p          *Partition
 	checkRound func(*leaderTerm, []*proposal) // checkProposals; tests replace it
 
-	// mu guards the fields below, up to view, and the rounds, proposals, guards and leader
-	// terms that they lead to. It is held for a few instructions only, also by Raft's
-	// goroutines.
+	// mu guards the fields below, up to view, and the rounds, proposals, guards and leader terms that they point to. It is
+	// held only for a few instructions, also by Raft's goroutines.
 	mu       sync.Mutex
-	group    *group      // whose changes count
+	group    *group      // the current group; notifications from others are ignored
 	lead     *leaderTerm // nil while this replica does not lead
 	refusal  error       // the error that callers get while lead is nil
 	draining bool
 	closed   bool
 
-	turn        bool // a caller has the turn
-	turnWaiters int  // callers that wait for the turn without a proposal
-	queue       []*proposal
-	round       *round
-	lastTicket  uint64      // a ticket is never used again, so a command that Raft stores late is recognized
-	uncommitted []*proposal // stored, waiting for their commit
-	watermark   watermark
-	applied     uint64 // last index that the state machine has seen
-	newestTerm  uint64 // newest term of another replica
-	guards      map[int64]*Guard
+	tokenHeld    bool // a caller holds the append token
+	tokenWaiters int  // number of callers without a proposal that wait for the token
+	queue        []*proposal
+	round        *round
+	lastTicket   uint64      // tickets are never reused, so a command that Raft stores late is recognized
+	uncommitted  []*proposal // stored, waiting for their commit
+	watermark    watermark
+	applied      uint64 // last index that the state machine has seen
+	newestTerm   uint64 // newest term of another replica
+	guards       map[int64]*Guard
 
-	idle     wakeup // nothing is under way
-	turnFree wakeup // the turn is free
-	moved    wakeup // the view was replaced
-	progress wakeup // a follower caught up further, or the leadership ended
+	idle      wakeup // no proposal is pending
+	tokenFree wakeup // the append token was released
+	moved     wakeup // the view was replaced
+	progress  wakeup // a follower caught up further, or the leadership ended
 
-	elected chan error // not nil while a new group elects this node, which leads already
+	elected chan error // not nil while a new group elects this node, which is already published as the leader
 
 	view   atomic.Pointer[view] // readers load it without mu; it is replaced with mu held
 	timers sync.Pool            // of *time.Timer; not global, since a timer must stay in the synctest bubble of its test
 }
 
-// A view is what readers see of a partition, replaced as a whole.
+// A view is the state of a partition that readers see. It is replaced as a whole.
 type view struct {
 	leadership    Leadership
 	highWatermark int64
 	lastStable    int64
 }
 
-// A watermark is how far the log is committed.
+// A watermark describes the point up to which the log is committed.
 type watermark struct {
 	index         uint64
 	term          uint64
@@ -84,19 +81,20 @@ type watermark struct {
 	lastStable    int64
 }
 
-// watermarkAt is the watermark at a committed position, with its last stable offset. After
-// a restart or an installed snapshot the log start offset may lie above the position;
-// everything below it is committed.
+// watermarkAt returns the watermark for a committed entry with the given index, term and end offset, adding the last
+// stable offset from l. After a restart or an installed snapshot, the log start offset may be above highWatermark; it
+// is then used instead, because everything below it is committed.
 func watermarkAt(l *log.Log, index, term uint64, highWatermark int64) watermark {
 	highWatermark = max(highWatermark, l.StartOffset())
 	lastStable := l.LastStableOffset(highWatermark)
-	// The last stable offset may be above: the log start offset may just have risen.
+	// The last stable offset may be higher, because the log start offset may just have risen.
 	return watermark{index: index, term: term, highWatermark: highWatermark, lastStable: min(lastStable, highWatermark)}
 }
 
-// runTurn checks and proposes what is queued. It ends with a round under way, or with an
-// empty queue and the turn free again. The caller holds the turn.
-func (o *proposer) runTurn() {
+// runRounds checks and proposes the queued proposals. It returns either with a round in progress, which keeps the
+// append token, or with the token released because the queue is empty or another caller is waiting for it. The caller
+// must hold the token.
+func (o *proposer) runRounds() {
 	for {
 		lead, batch := o.takeQueue()
 		if lead == nil {
@@ -109,18 +107,20 @@ func (o *proposer) runTurn() {
 	}
 }
 
-// takeQueue empties the queue for the holder of the turn.
+// takeQueue removes and returns all queued proposals, with the current leader term. If there are none, or a caller is
+// waiting in acquireToken, it releases the append token and returns nil. If this replica does not lead, it fails the
+// queued proposals first. The caller must hold the token.
 func (o *proposer) takeQueue() (*leaderTerm, []*proposal) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.lead == nil {
 		for _, q := range o.queue {
-			o.answerLocked(q, o.notLeaderErrorLocked())
+			o.completeLocked(q, o.notLeaderErrorLocked())
 		}
 		o.queue = nil
 	}
-	if len(o.queue) == 0 || o.turnWaiters > 0 {
-		o.turn = false
+	if len(o.queue) == 0 || o.tokenWaiters > 0 {
+		o.tokenHeld = false
 		o.signalIdleLocked()
 		return nil, nil
 	}
@@ -132,31 +132,31 @@ func (o *proposer) takeQueue() (*leaderTerm, []*proposal) {
 	return o.lead, batch
 }
 
-// propose hands the accepted proposals of a round to Raft, or stores them itself if this
-// node is the only member, and keeps the turn until the round ends. It returns false when
-// there is no round: no proposal was accepted, or the leadership has ended since the check.
+// propose passes the accepted proposals in batch to Raft as one round, or stores them directly if this node is the only
+// member, and completes the rejected ones. The round keeps the append token until it ends. It returns false if no round
+// was started, because no proposal was accepted or the leadership has ended since the check.
 func (o *proposer) propose(lead *leaderTerm, batch []*proposal) bool {
 	o.mu.Lock()
 	r := &round{term: lead.term, firstTicket: o.lastTicket + 1, nextTicket: o.lastTicket + 1, entries: batch[:0]}
 	for _, q := range batch {
 		switch {
 		case o.lead != lead:
-			o.answerLocked(q, o.notLeaderErrorLocked())
+			o.completeLocked(q, o.notLeaderErrorLocked())
 		case q.outcome == refused:
-			o.answerLocked(q, q.err)
+			o.completeLocked(q, q.err)
 		case q.outcome == duplicate:
 			o.awaitCommitLocked(q)
 		case q.outcome == duplicateInRound:
 			r.duplicates = append(r.duplicates, q)
 		default:
-			r.entries = append(r.entries, q) // in place: it never gets ahead of the loop
+			r.entries = append(r.entries, q) // filters in place; it never gets ahead of the loop
 		}
 	}
 	if len(r.entries) == 0 {
 		o.mu.Unlock()
 		return false
 	}
-	r.unanswered = len(r.entries)
+	r.pending = len(r.entries)
 	for _, q := range r.entries {
 		o.lastTicket++
 		q.ticket, q.phase = o.lastTicket, proposed
@@ -168,14 +168,14 @@ func (o *proposer) propose(lead *leaderTerm, batch []*proposal) bool {
 		lead.group.storeRound(r)
 		return true
 	}
-	for i, q := range r.entries { // if q was answered meanwhile, its data is not read any more
+	for i, q := range r.entries { // if q has completed in the meantime, its data is no longer read
 		lead.group.propose(command{kind: q.kind, term: lead.term, ticket: r.firstTicket + uint64(i), data: q.data})
 	}
 	return true
 }
 
-// notLeaderErrorLocked is the error for an append while this replica does not lead: what ended
-// its last leadership.
+// notLeaderErrorLocked returns the error for an append while this replica does not lead: the one that ended its last
+// leadership, or errNotLeader.
 func (o *proposer) notLeaderErrorLocked() error {
 	if o.refusal != nil {
 		return o.refusal
@@ -183,10 +183,10 @@ func (o *proposer) notLeaderErrorLocked() error {
 	return errNotLeader
 }
 
-// claimProposal gives the store the proposal that a command stands for. It returns nil for
-// a command that must not be stored: one that was checked in another term, one of an
-// aborted round, or one that follows a refused proposal. The store then writes a void row,
-// which has no records and no offsets.
+// claimProposal returns the proposal for a command's ticket and marks it as being stored. term is the term in which it
+// was checked, and storeTerm that of the Raft entry. It returns nil for a command that must not be stored: one that was
+// checked in another term, belongs to an aborted round, or follows a rejected proposal. The store then writes a void
+// row, which has no records and no offsets.
 func (o *proposer) claimProposal(term, ticket, storeTerm uint64) *proposal {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -204,22 +204,22 @@ func (o *proposer) claimProposal(term, ticket, storeTerm uint64) *proposal {
 	return q
 }
 
-// abortRoundLocked refuses all proposals of r that the store has not claimed.
+// abortRoundLocked marks r as broken and fails with err all its proposals that the store has not claimed.
 func (o *proposer) abortRoundLocked(r *round, err error) {
 	if r.broken {
 		return
 	}
 	r.broken = true
 	for _, q := range r.entries[r.nextTicket-r.firstTicket:] {
-		o.answerLocked(q, err)
-		r.unanswered--
+		o.completeLocked(q, err)
+		r.pending--
 	}
 	o.endRoundLocked(r)
 }
 
-// finishStore tells the proposer what became of the claimed proposals: err is the store's.
-// If mark is not nil, the entries are committed at once, because this node is the only
-// voter.
+// finishStore is called by the store after it has written the claimed proposals, with its error. It fails them,
+// completes them or lets them wait for their commit, and ends the round if none remain. If mark is not nil, the entries
+// are committed immediately, because this node is the only voter.
 func (o *proposer) finishStore(claimed []*proposal, err error, mark *watermark) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -235,9 +235,9 @@ func (o *proposer) finishStore(claimed []*proposal, err error, mark *watermark) 
 	}
 	r := o.round
 	for _, q := range claimed {
-		r.unanswered--
+		r.pending--
 		if err != nil {
-			o.answerLocked(q, err)
+			o.completeLocked(q, err)
 			continue
 		}
 		r.end = max(r.end, q.last+1)
@@ -250,13 +250,13 @@ func (o *proposer) finishStore(claimed []*proposal, err error, mark *watermark) 
 		o.endRoundLocked(r)
 	}
 	if mark != nil {
-		o.answerCommittedLocked()
+		o.completeCommittedLocked()
 	}
 }
 
-// awaitCommitLocked answers a stored proposal at once if its acks allow it, and otherwise lets
-// it wait for its commit. A duplicate waits like the original: until the commit the batch
-// could still be truncated.
+// awaitCommitLocked completes a stored proposal immediately if its acks allow it, and otherwise adds it to those that
+// wait for their commit. It does not block. A duplicate waits like the original, which could still be truncated until
+// it is committed.
 func (o *proposer) awaitCommitLocked(q *proposal) {
 	q.phase = stored
 	if q.outcome != accepted {
@@ -264,19 +264,20 @@ func (o *proposer) awaitCommitLocked(q *proposal) {
 	}
 	switch {
 	case q.acks != -1 || o.isCommittedLocked(q):
-		o.answerLocked(q, nil)
-	case o.lead == nil: // given up while the store was writing it
-		o.answerLocked(q, o.notLeaderErrorLocked())
+		o.completeLocked(q, nil)
+	case o.lead == nil: // the leadership ended while the store was writing it
+		o.completeLocked(q, o.notLeaderErrorLocked())
 	case q.expired:
-		o.answerLocked(q, kerr.RequestTimedOut)
+		o.completeLocked(q, kerr.RequestTimedOut)
 	default:
 		o.uncommitted = append(o.uncommitted, q)
 	}
 }
 
-// endRoundLocked ends r when its last proposal is stored or refused.
+// endRoundLocked ends r if it is the current round and all its proposals are stored or rejected. It resolves the
+// duplicates within the round, and wakes the caller that starts the next round.
 func (o *proposer) endRoundLocked(r *round) {
-	if r.unanswered > 0 || o.round != r {
+	if r.pending > 0 || o.round != r {
 		return
 	}
 	for _, q := range r.duplicates {
@@ -284,7 +285,7 @@ func (o *proposer) endRoundLocked(r *round) {
 			q.coveredBy = r.entries[r.nextTicket-r.firstTicket-1].index
 			o.awaitCommitLocked(q)
 		} else {
-			o.answerLocked(q, errNotLeader)
+			o.completeLocked(q, errNotLeader)
 		}
 	}
 	o.round = nil
@@ -292,7 +293,7 @@ func (o *proposer) endRoundLocked(r *round) {
 	wakeCaller(r.entries[0])
 }
 
-// isCommittedLocked says whether q needs to wait no longer.
+// isCommittedLocked reports whether q is committed on as many replicas as it requires or, for a log start entry, applied.
 func (o *proposer) isCommittedLocked(q *proposal) bool {
 	switch {
 	case q.kind == log.KindLogStart:
@@ -304,18 +305,17 @@ func (o *proposer) isCommittedLocked(q *proposal) bool {
 	}
 }
 
-// hasEnoughReplicas says whether as many voters hold an index as min.insync.replicas
-// demands.
+// hasEnoughReplicas reports whether as many voters hold the entry at index as q's min.insync.replicas requires.
 func (o *proposer) hasEnoughReplicas(q *proposal, index uint64) bool {
 	return q.minInSync == 0 || o.p.countHolding(index) >= q.minInSync
 }
 
-// answerCommittedLocked answers the proposals whose wait is over.
-func (o *proposer) answerCommittedLocked() {
+// completeCommittedLocked completes the waiting proposals that are now committed, and removes them from o.uncommitted.
+func (o *proposer) completeCommittedLocked() {
 	rest := o.uncommitted[:0]
 	for _, q := range o.uncommitted {
 		if o.isCommittedLocked(q) {
-			o.answerLocked(q, nil)
+			o.completeLocked(q, nil)
 			continue
 		}
 		rest = append(rest, q)
@@ -325,19 +325,19 @@ func (o *proposer) answerCommittedLocked() {
 	o.signalIdleLocked()
 }
 
-// answerLocked wakes the caller of q with the result. The caller may then use the batch's memory
-// again.
-func (o *proposer) answerLocked(q *proposal, err error) {
+// completeLocked sets the result of q to err and wakes its caller, which may then reuse the batch's memory. An error is
+// marked with ErrRefused if the batch is certainly not in the log.
+func (o *proposer) completeLocked(q *proposal, err error) {
 	if err != nil && q.index == 0 && q.outcome != duplicate && q.outcome != duplicateInRound {
 		err = refusedError{err}
 	}
-	q.phase, q.err = answered, err
+	q.phase, q.err = completed, err
 	wakeCaller(q)
 }
 
 func wakeCaller(q *proposal) {
 	select {
 	case q.wake <- struct{}{}:
-	default: // it has not looked since the last signal
+	default: // a signal is already pending
 	}
 }

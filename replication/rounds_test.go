@@ -48,7 +48,7 @@ func TestStaleCommandBecomesAVoidRow(t *testing.T) {
 func TestBatchesAfterARefusedOneAreRefused(t *testing.T) {
 	var o proposer
 	entries := []*proposal{newTestProposal(), newTestProposal(), newTestProposal()}
-	o.round = &round{term: 4, firstTicket: 10, nextTicket: 10, entries: entries, unanswered: 3}
+	o.round = &round{term: 4, firstTicket: 10, nextTicket: 10, entries: entries, pending: 3}
 	for i, q := range entries {
 		q.phase, q.ticket = proposed, uint64(10+i)
 	}
@@ -63,7 +63,7 @@ func TestBatchesAfterARefusedOneAreRefused(t *testing.T) {
 		t.Error("a broken round goes on")
 	}
 	for i, q := range entries[1:] {
-		if q.phase != answered || !errors.Is(q.err, kerr.NotLeaderForPartition) {
+		if q.phase != completed || !errors.Is(q.err, kerr.NotLeaderForPartition) {
 			t.Errorf("entry %d: phase %d, %v", i+1, q.phase, q.err)
 		}
 	}

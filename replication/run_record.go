@@ -5,23 +5,22 @@ import (
 	"hash/crc32"
 )
 
-// A runRecord in the header of the slot file describes one run of a node. The next run
-// reads there whether the last shutdown was unclean, so that bytes which were written but
-// not synced may be lost.
+// A runRecord in the header of the slot file describes one run of a node. The next run uses it to detect an unclean
+// shutdown, after which written but unsynced data may be lost.
 type runRecord struct {
 	state  byte
-	synced bool   // everything was synced before it was answered (fsync=always)
+	synced bool   // everything was synced before it was acknowledged (fsync=always)
 	boot   string // vfs.FS.Boot, at most maxBoot bytes of it
 }
 
 // The states of a run.
 const (
 	running byte = 1
-	stopped byte = 2 // a clean shutdown: everything written is on the disk
+	stopped byte = 2 // a clean shutdown; all written data is on disk
 )
 
-// Where the record lies in the header: 1 byte state, 1 synced, 1 length of the boot id,
-// the boot id, and a checksum at the end.
+// Layout of the record in the header: 1 byte each for state, synced and the length of the boot id, then the boot id,
+// and a checksum at the end.
 const (
 	runRecordStart = 16
 	maxBoot        = 64
@@ -39,7 +38,7 @@ func (l runRecord) encode(header []byte) {
 	binary.BigEndian.PutUint32(c[len(c)-4:], crc32.Checksum(c[:len(c)-4], castagnoli))
 }
 
-// decodeRunRecord reads the record of the last run. A damaged record counts as none.
+// decodeRunRecord parses the record of the previous run from the slot file's header. ok is false if it is damaged.
 func decodeRunRecord(header []byte) (l runRecord, ok bool) {
 	c := header[runRecordStart:runRecordEnd]
 	if crc32.Checksum(c[:len(c)-4], castagnoli) != binary.BigEndian.Uint32(c[len(c)-4:]) || int(c[2]) > maxBoot {
@@ -48,15 +47,15 @@ func decodeRunRecord(header []byte) (l runRecord, ok bool) {
 	return runRecord{state: c[0], synced: c[1] != 0, boot: string(c[4 : 4+c[2]])}, true
 }
 
-// wasKilled says whether the run ended without a clean shutdown while the system kept
-// running. If one of its syncs had failed, the page cache may hold what is not on the
-// disk.
+// wasKilled reports whether the run ended without a clean shutdown while the system may have kept running, that is, the
+// current boot id boot is the same or unknown. If one of its syncs had failed, the page cache may hold data that is not
+// on disk.
 func (l runRecord) wasKilled(boot string) bool {
 	return l.state != stopped && (boot == "" || l.boot == boot)
 }
 
-// mayHaveLostWrites says whether unsynced writes of the run may be lost: it had no clean
-// shutdown, and the system has rebooted since, or cannot tell.
+// mayHaveLostWrites reports whether acknowledged writes of the run may be lost: it did not sync every write, it had no
+// clean shutdown, and the current boot id boot is different or unknown.
 func (l runRecord) mayHaveLostWrites(boot string) bool {
 	return l.state != stopped && !l.synced && (boot == "" || l.boot != boot)
 }

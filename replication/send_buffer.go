@@ -15,9 +15,8 @@ import (
 // entries only, and 64 entries may hold 64 MiB.
 const maxSendBytes = 4 << 20
 
-// A sendBuffer holds the record bytes of one append request while it is sent. Batches
-// whose producers still wait for the commit are lent by their requests; the others are
-// read from the log.
+// A sendBuffer holds the record bytes of one append request while it is sent. Batches whose producers are still waiting
+// for the commit are borrowed from their requests; the others are read from the log.
 type sendBuffer struct {
 	leases []*lease.Lease
 	read   []byte
@@ -26,8 +25,8 @@ type sendBuffer struct {
 
 var sendBuffers = sync.Pool{New: func() any { return new(sendBuffer) }}
 
-// loadBatches fills in the record bytes of the first n entries, which are about to be
-// sent: as many as fit maxSendBytes, at least one.
+// loadBatches fills in the record bytes of the leading entries, which are about to be sent, and returns their number:
+// as many as fit in maxSendBytes, but at least one. The bytes stay valid until c is released.
 func (s *store) loadBatches(entries []*raft.Log, c *sendBuffer) (n int, err error) {
 	total := 0
 	for n < len(entries) {
@@ -51,7 +50,7 @@ func (s *store) loadBatches(entries []*raft.Log, c *sendBuffer) (n int, err erro
 	return n, s.readBatches(entries[:n], c)
 }
 
-// readBatches reads the batches that were not lent.
+// readBatches reads from the log into c the batches of those entries that have no data yet, and points their Data at them.
 func (s *store) readBatches(entries []*raft.Log, c *sendBuffer) (err error) {
 	missing := 0
 	for i, e := range entries {
@@ -59,7 +58,7 @@ func (s *store) readBatches(entries []*raft.Log, c *sendBuffer) (err error) {
 			missing += int(c.rows[i].Size)
 		}
 	}
-	c.read = slices.Grow(c.read, missing) // never grown after: entries point into it
+	c.read = slices.Grow(c.read, missing) // never grown afterwards, because entries point into it
 	for i, e := range entries {
 		if !isBatch(e) || e.Data != nil {
 			continue
@@ -73,8 +72,7 @@ func (s *store) readBatches(entries []*raft.Log, c *sendBuffer) (err error) {
 	return nil
 }
 
-// release takes the record bytes out of the entries again and gives the buffer back to the
-// pool.
+// release clears the record bytes from entries, releases the borrowed batches and returns c to the pool.
 func (c *sendBuffer) release(entries []*raft.Log) {
 	for _, e := range entries {
 		if isBatch(e) {
@@ -93,7 +91,8 @@ func (c *sendBuffer) release(entries []*raft.Log) {
 	}
 }
 
-// lendBatches fills in the batches of entries whose producers still wait for the commit.
+// lendBatches points the Data of entries at the in-memory batches of producers that are still waiting for the commit,
+// which avoids reading them from the log. It adds a lease for each to c.
 func (o *proposer) lendBatches(entries []*raft.Log, c *sendBuffer) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -113,8 +112,8 @@ func (o *proposer) lendBatches(entries []*raft.Log, c *sendBuffer) {
 	}
 }
 
-// countBeforeBoundary counts the entries before the boundary's own, which has no content
-// to send.
+// countBeforeBoundary returns the number of entries before the placeholder entry for the log's boundary, which has no
+// content to send, or len(entries) if there is none.
 func countBeforeBoundary(entries []*raft.Log) int {
 	at := slices.IndexFunc(entries, func(e *raft.Log) bool { return len(e.Extensions) == len(boundaryMark) })
 	if at < 0 {
@@ -123,7 +122,7 @@ func countBeforeBoundary(entries []*raft.Log) int {
 	return at
 }
 
-// isBatch says whether an entry stands for record bytes that the log holds.
+// isBatch reports whether a Raft entry represents a record batch stored in the log.
 func isBatch(e *raft.Log) bool {
 	return len(e.Extensions) == replicatedMark && log.Kind(e.Extensions[0]) == log.KindBatch
 }

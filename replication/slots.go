@@ -17,15 +17,15 @@ import (
 	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
-// The slot file. docs/format/slots.md has the byte boxes.
+// Layout of the slot file; see docs/format/slots.md.
 const (
 	slotFileName        = "raft.slots"
 	slotMagic           = "OLSL"
 	slotVersion         = 1
 	slotHeader          = 256            // bytes before the first slot
 	slotCopy            = 128            // bytes of one copy
-	slotSize            = 2 * slotCopy   // a slot is two copies, written in turn
-	slotGrow            = 256 * slotSize // the file grows by this, filled with zeros
+	slotSize            = 2 * slotCopy   // a slot is two copies, written alternately
+	slotGrow            = 256 * slotSize // the file grows by this many zero bytes at a time
 	maxCandidate        = 64             // bytes of a candidate's name
 	slotChecksum        = slotCopy - 4
 	slotCandidate       = 56
@@ -37,8 +37,8 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 var errSyncFailedMeanwhile = errors.New("a sync of the slot file failed meanwhile")
 
-// A hardState is what one group must never lose (etcd's word): its term and its vote. It
-// also says which generation its log is of, and whether the log may be incomplete.
+// A hardState (etcd's term) is the state that a group must never lose: its term and its vote. It also records the
+// generation of the replica's log, and whether the log may be incomplete.
 type hardState struct {
 	term            uint64
 	voteTerm        uint64
@@ -50,19 +50,19 @@ type hardState struct {
 
 // slots keeps the hard states of all groups of a node in one preallocated file.
 //
-// A slot has two copies. A write goes to the copy that does not hold the current state, so
-// a torn write loses only a state that was never reported as saved. Writes are in place,
-// so a full disk cannot fail them. Groups that write at the same time share one sync.
+// A slot has two copies. A write goes to the copy that does not hold the current state, so a torn write loses only a
+// state that was never reported as saved. Writes are in place, so a full disk cannot make them fail. Groups that write
+// concurrently share one sync.
 type slots struct {
 	file vfs.File
 
 	mu   sync.Mutex // guards byID, free and used
 	byID map[PartitionID]*slot
 	free []*slot
-	used int64 // slots handed out or free
+	used int64 // number of slots that are in use or on the free list
 
 	growing iomutex.Mutex // held while the file grows; guards count
-	count   int64         // slots the file has room for
+	count   int64         // capacity of the file, in slots
 
 	sync           *vfs.SharedSync
 	syncFailures   atomic.Int64
@@ -70,7 +70,7 @@ type slots struct {
 	previousKilled bool      // the last run was killed, and the system has not rebooted since
 }
 
-// A slot is one group's place in the file. Only its owner writes to it.
+// A slot is the part of the file that holds one group's hard state. Only its owner writes to it.
 type slot struct {
 	number int64
 	seq    uint64 // of the last attempt to write
@@ -80,8 +80,9 @@ type slot struct {
 	opened bool // this process has opened the group's log
 }
 
-// openSlots opens or creates the slot file of dir. synced says that from now on nothing is
-// answered before it is synced.
+// openSlots opens or creates the slot file in dir, which holds the Raft term and vote of all groups. It detects an
+// unclean shutdown and records the start of this run. synced means that this run syncs all data before acknowledging
+// it.
 func openSlots(fsys vfs.FS, dir string, synced bool) (*slots, error) {
 	name := filepath.Join(dir, slotFileName)
 	file, err := fsys.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o600)
@@ -126,7 +127,7 @@ func (s *slots) load(fsys vfs.FS, dir string) error {
 		pair := buf[slotHeader+n*slotSize:][:slotSize]
 		found, ok := newestCopy(pair)
 		if !ok {
-			continue // never written, or torn before its first promise
+			continue // never written, or torn before its first save completed
 		}
 		found.number = n
 		s.used = max(s.used, n+1)
@@ -139,7 +140,7 @@ func (s *slots) load(fsys vfs.FS, dir string) error {
 	s.reclaim()
 	before, ok := decodeRunRecord(buf)
 	if s.previousKilled = !ok || before.wasKilled(s.thisRun.boot); s.previousKilled {
-		s.thisRun.synced = s.thisRun.synced && before.synced // what that one left may not be synced
+		s.thisRun.synced = s.thisRun.synced && before.synced // the killed run may have left unsynced data
 		if err := s.dropUnused(); err != nil {
 			return err
 		}
@@ -157,7 +158,8 @@ func (s *slots) load(fsys vfs.FS, dir string) error {
 	return s.rewrite(buf)
 }
 
-// markUncleanShutdown marks all groups, before the file says that this process runs.
+// markUncleanShutdown sets uncleanShutdown in every group's slot, and writes and syncs the file from content, its image
+// in memory. This must happen before the file records the start of this run.
 func (s *slots) markUncleanShutdown(content []byte) error {
 	for _, v := range s.byID {
 		v.value.uncleanShutdown = true
@@ -174,15 +176,14 @@ func (s *slots) markUncleanShutdown(content []byte) error {
 	return nil
 }
 
-// offsetOf is where a copy of the slot lies in the file.
+// offsetOf returns the file position of one of the slot's two copies, 0 or 1.
 func (v *slot) offsetOf(copied int) int64 {
 	return slotHeader + v.number*slotSize + int64(copied)*slotCopy
 }
 
-// dropUnused cuts off the parts by which the file grew and in which no slot was used. The
-// last process was killed, perhaps just after the sync of such a part had failed: its
-// blocks might then silently drop what is written to them. Parts with a used slot were
-// synced before.
+// dropUnused truncates the trailing growth increments of the file in which no slot was used. The previous process was
+// killed, perhaps just after the sync of such an increment had failed, and its blocks might then silently drop later
+// writes. Increments with a used slot were synced before.
 func (s *slots) dropUnused() error {
 	const step = slotGrow / slotSize
 	used := (s.used + step - 1) / step * step
@@ -196,8 +197,8 @@ func (s *slots) dropUnused() error {
 	return s.file.Truncate(slotHeader + used*slotSize)
 }
 
-// rewrite writes the file as it was read, and syncs it: after a failed sync the page cache
-// may hold what is not on the disk.
+// rewrite writes content, the whole file as it was read, back in place and syncs it, because after a failed sync the
+// page cache may hold data that is not on disk.
 func (s *slots) rewrite(content []byte) error {
 	if _, err := s.file.WriteAt(content, 0); err != nil {
 		return err
@@ -205,7 +206,7 @@ func (s *slots) rewrite(content []byte) error {
 	return s.file.Sync()
 }
 
-// reclaim frees the numbers below used that hold no valid copy.
+// reclaim adds to the free list the slot numbers below s.used that hold no valid copy.
 func (s *slots) reclaim() {
 	known := make(map[int64]bool, s.used)
 	for _, v := range s.byID {
@@ -230,8 +231,8 @@ func (s *slots) create(fsys vfs.FS, dir string) error {
 	return vfs.SyncTogether(func() error { return s.extend(head, 0) }, func() error { return fsys.SyncDir(dir) })
 }
 
-// openSlot returns the slot of a group, or a new one for a new group. Nothing is written
-// before the first save.
+// openSlot returns the slot of a group. For a new group it allocates one, growing the file if necessary. The slot
+// itself is not written before the first save.
 func (s *slots) openSlot(id PartitionID) (*slot, error) {
 	v := s.allocate(id)
 	if err := s.grow(v.number); err != nil {
@@ -244,21 +245,21 @@ func (s *slots) openSlot(id PartitionID) (*slot, error) {
 	return v, nil
 }
 
-// has says whether there is a slot for a group.
+// has reports whether a slot is allocated for the group id.
 func (s *slots) has(id PartitionID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.byID[id] != nil
 }
 
-// groups lists all that have a slot.
+// groups returns the ids of all groups that have a slot.
 func (s *slots) groups() []PartitionID {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Collect(maps.Keys(s.byID))
 }
 
-// unopened lists the groups whose logs this process has not opened.
+// unopened returns the groups with a slot whose logs this process has not opened.
 func (s *slots) unopened() (list []PartitionID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -289,9 +290,8 @@ func (s *slots) allocate(id PartitionID) *slot {
 	return v
 }
 
-// grow fills the file with zeros up to and beyond slot n, and syncs them, so that later
-// writes are in place. A block whose first write fails may never take another one, even if
-// later syncs succeed.
+// grow extends the file with zeros until it includes slot n, and syncs them, so that later writes are in place. A block
+// whose first write fails may never accept another one, even if later syncs succeed.
 func (s *slots) grow(n int64) error {
 	s.growing.Lock()
 	defer s.growing.Unlock()
@@ -305,7 +305,7 @@ func (s *slots) grow(n int64) error {
 	return nil
 }
 
-// extend appends to the file for good, or leaves it as it was.
+// extend durably appends b to the file, whose current size is end. On error it truncates the file back to end.
 func (s *slots) extend(b []byte, end int64) error {
 	if err := s.writeAndSync(b, end); err != nil {
 		return errors.Join(err, s.file.Truncate(end))
@@ -313,8 +313,8 @@ func (s *slots) extend(b []byte, end int64) error {
 	return nil
 }
 
-// writeAndSync writes to the file for good. A sync for somebody else may fail meanwhile. It
-// may then have taken these bytes for written, and no later sync would write them.
+// writeAndSync writes b at the given position and syncs the file. It also fails if any other sync of the file failed in
+// the meantime, because that sync may have marked these bytes as written, and no later sync would write them.
 func (s *slots) writeAndSync(b []byte, at int64) error {
 	failures := s.syncFailures.Load()
 	if _, err := s.file.WriteAt(b, at); err != nil {
@@ -329,10 +329,9 @@ func (s *slots) writeAndSync(b []byte, at int64) error {
 	return nil
 }
 
-// save makes a hard state durable. Only the owner of v calls it, one call at a time. After
-// an error the copy with the last saved state still stands, and the next call writes the
-// other copy again. A failed attempt uses up its sequence number, so what it may have left
-// in the file is never taken for a later state.
+// save durably writes the hard state b to the slot v. Only the owner of v may call it, one call at a time. After an
+// error, the copy with the last saved state is still valid, and the next call writes the other copy again. A failed
+// attempt uses up its sequence number, so anything that it left in the file is never mistaken for a later state.
 func (s *slots) save(v *slot, b hardState) error {
 	if len(b.candidate) > maxCandidate {
 		return fmt.Errorf("candidate name has %d bytes, at most %d fit a slot", len(b.candidate), maxCandidate)
@@ -346,9 +345,8 @@ func (s *slots) save(v *slot, b hardState) error {
 	return s.saveSecondCopy(&next)
 }
 
-// saveSecondCopy writes a saved state to the other copy as well, so that later damage to
-// one copy does not bring an older state back. It is durable with the next sync; until
-// then the first copy stands alone.
+// saveSecondCopy writes a saved state to the slot's other copy as well, so that later damage to one copy does not bring
+// back an older state. It does not sync; until the next sync, only the first copy is durable.
 func (s *slots) saveSecondCopy(v *slot) error {
 	if _, err := s.file.WriteAt(v.encode(), v.offsetOf(1-v.copy)); err != nil {
 		return fmt.Errorf("write slot %d again: %w", v.number, err)
@@ -356,8 +354,7 @@ func (s *slots) saveSecondCopy(v *slot) error {
 	return nil
 }
 
-// freeSlot makes the slot of a deleted group available to others. The group must be
-// closed.
+// freeSlot erases the slot of a deleted group and makes it available for reuse. The group must be closed.
 func (s *slots) freeSlot(id PartitionID) error {
 	s.mu.Lock()
 	v, ok := s.byID[id]
@@ -378,7 +375,7 @@ func (s *slots) freeSlot(id PartitionID) error {
 	return nil
 }
 
-// close ends the use of the file. clean says that all logs are on the disk.
+// close syncs and closes the slot file. If clean is true, which means that all logs are on disk, it first records a clean shutdown.
 func (s *slots) close(clean bool) error {
 	s.mu.Lock()
 	clear(s.byID)

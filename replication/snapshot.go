@@ -10,20 +10,19 @@ import (
 	"github.com/oncelog/oncelog/log"
 )
 
-// maxSnapshot bounds the content of a snapshot: the state of some 100,000 producers and,
-// for a compacted log, the list of its files.
+// maxSnapshot is the maximum size of a snapshot's content: the state of about 100,000 producers and, for a compacted
+// log, the list of its files.
 const maxSnapshot = 32 << 20
 
-// snapshots is Raft's SnapshotStore. The only snapshot is the log's boundary: the end of
-// the part of the log that retention or compaction has removed or rewritten. A snapshot
-// from the leader waits here until the state machine has applied everything before it and
-// takes it over.
+// snapshots implements raft.SnapshotStore. The only snapshot is the log's boundary: the end of the part of the log that
+// retention or compaction has removed or rewritten. A snapshot from the leader is held here until the state machine has
+// applied everything before it and installs it.
 //
-// While Raft starts, the position that the log notes as applied serves as the snapshot.
-// Raft reads each entry after it, for changes of the members and again to apply it.
+// While Raft starts, the position that the log has recorded as applied serves as the snapshot. Raft reads each later
+// entry, once to find changes of the members and again to apply it.
 type snapshots struct {
 	store    *store
-	started  atomic.Bool // Raft runs; before that it asks only for the snapshot's name
+	started  atomic.Bool // Raft is running; until then it needs only the snapshot's metadata
 	received atomic.Pointer[received]
 }
 
@@ -33,9 +32,9 @@ type received struct {
 	state    []byte
 }
 
-// Create begins the installation of a snapshot. It refuses one whose last entry the log
-// holds: the log then has everything, and Raft would remove the entries after it, which a
-// majority may count on. Raft's main goroutine calls it, so no entry is stored in between.
+// Create implements raft.SnapshotStore by returning a sink for a snapshot from the leader. It rejects a snapshot whose
+// last entry is already in the log: the log then has everything, and Raft would remove the later entries, on which a
+// majority may rely. Raft's main goroutine calls it, so no entry is stored in between.
 func (s *snapshots) Create(
 	_ raft.SnapshotVersion, index, term uint64, _ raft.Configuration, _ uint64, _ raft.Transport,
 ) (raft.SnapshotSink, error) {
@@ -52,16 +51,16 @@ type sink struct {
 	state       []byte
 }
 
-// ID is the snapshot's name.
+// ID returns the snapshot's name, which is derived from its term and index.
 func (s *sink) ID() string { return boundaryName(s.index, s.term) }
 
-// Write appends to the content.
+// Write appends b to the snapshot's content in memory.
 func (s *sink) Write(b []byte) (int, error) {
 	s.state = append(s.state, b...)
 	return len(b), nil
 }
 
-// Close checks the content. It changes nothing yet.
+// Close validates the collected snapshot and keeps it for the state machine to install. It does not change the log yet.
 func (s *sink) Close() error {
 	snapshot, err := log.DecodeSnapshot(s.state)
 	if err != nil {
@@ -77,13 +76,13 @@ func (s *sink) Close() error {
 	return nil
 }
 
-// Cancel forgets what was collected.
+// Cancel discards the collected content.
 func (s *sink) Cancel() error {
 	s.state = nil
 	return nil
 }
 
-// List names the boundary, if the log has one.
+// List implements raft.SnapshotStore. It returns the metadata of the only snapshot (see newest), or nothing if there is none.
 func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
 	b := s.newest()
 	if b.Index == 0 {
@@ -96,7 +95,8 @@ func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
 	return []*raft.SnapshotMeta{meta}, nil
 }
 
-// newest is the only snapshot.
+// newest returns the position that serves as Raft's only snapshot: the log's boundary or, while Raft is starting, its
+// recorded applied position.
 func (s *snapshots) newest() log.Boundary {
 	if s.started.Load() {
 		return s.store.log.Boundary()
@@ -104,7 +104,8 @@ func (s *snapshots) newest() log.Boundary {
 	return s.store.log.Applied()
 }
 
-// Open returns the snapshot that is being installed, or the boundary's.
+// Open implements raft.SnapshotStore. It returns the metadata and content of the snapshot id, which is either the one
+// being installed or that of the log's boundary. It fails if the boundary has since moved.
 func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	var b log.Boundary
 	var state []byte
@@ -138,7 +139,7 @@ func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 
 func boundaryName(index, term uint64) string { return fmt.Sprintf("boundary-%d-%d", term, index) }
 
-// boundaryMeta describes the boundary as a snapshot of Raft.
+// boundaryMeta returns the Raft snapshot metadata for a log boundary.
 //
 // Errors: log.ErrCorrupt.
 func boundaryMeta(b log.Boundary) (*raft.SnapshotMeta, error) {

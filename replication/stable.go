@@ -14,24 +14,23 @@ const (
 	keyLastVoteCand = "LastVoteCand"
 )
 
-// errNotFound has the text that hashicorp/raft compares with.
+// errNotFound has the exact text that hashicorp/raft checks for.
 var errNotFound = errors.New("not found")
 
-// stable is Raft's StableStore of one group; it keeps the term and the vote in the group's
-// slot. Raft's main goroutine uses it, and readmitIfCaughtUp.
+// stable implements raft.StableStore for one group; it keeps the term and the vote in the group's slot. It is used by
+// Raft's main goroutine and by readmitIfCaughtUp.
 //
-// Raft panics when it cannot store a term, so that error is not returned. Instead fail
-// takes the group offline, and from then on nothing the group says leaves the node (see
-// groupTransport). A vote that cannot be stored is refused.
+// Raft panics if it cannot store a term, so that error is not returned. Instead fail takes the group offline, and from
+// then on none of the group's messages leave the node (see groupTransport). A vote that cannot be stored is refused.
 type stable struct {
 	slots       *slots
 	slot        *slot
 	fail        func(error)
 	isOnlyVoter func() bool
-	checkVote   func(term uint64, candidate []byte) error // refuses a vote that must not be stored
+	checkVote   func(term uint64, candidate []byte) error // rejects a vote that must not be stored
 
 	mu     sync.Mutex // guards the fields below; held while the slot is written
-	value  hardState  // what Raft believes to be stored
+	value  hardState  // the state that Raft believes to be stored
 	staged uint64     // vote term, waiting for its candidate
 }
 
@@ -49,14 +48,14 @@ func newStable(s *slots, v *slot, t *groupTransport) *stable {
 	return &stable{slots: s, slot: v, value: value, fail: t.store.markFailed, isOnlyVoter: t.store.isOnlyVoter.Load, checkVote: checkVote}
 }
 
-// clearUncleanShutdown removes the mark from the state that is saved next.
+// clearUncleanShutdown clears the unclean-shutdown mark in memory. The change reaches the disk with the next save.
 func (s *stable) clearUncleanShutdown() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.value.uncleanShutdown = false
 }
 
-// markComplete saves that the replica's log is complete again.
+// markComplete durably clears the slot's marks that the replica's log may be incomplete. A write error takes the group offline.
 func (s *stable) markComplete() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -67,7 +66,9 @@ func (s *stable) markComplete() {
 	}
 }
 
-// SetUint64 stores the term, or keeps a vote's term until its candidate comes.
+// SetUint64 implements raft.StableStore. It saves the current term, or stages the term of a vote until Set supplies the
+// candidate. An only voter saves its term later, together with its vote. A write error takes the group offline instead
+// of being returned.
 func (s *stable) SetUint64(key []byte, val uint64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -78,7 +79,7 @@ func (s *stable) SetUint64(key []byte, val uint64) error {
 		}
 		s.value.term = val
 		if s.isOnlyVoter() {
-			return nil // nobody else leads in any term, and before this node does, it stores its vote
+			return nil // no other node leads in any term, and this one stores its vote before it leads
 		}
 		if err := s.slots.save(s.slot, s.value); err != nil {
 			s.fail(fmt.Errorf("store term %d: %w", val, err))
@@ -92,7 +93,8 @@ func (s *stable) SetUint64(key []byte, val uint64) error {
 	}
 }
 
-// Set stores the vote whose term was staged before.
+// Set implements raft.StableStore. It durably saves a vote for the candidate val, with the term that SetUint64 staged.
+// It fails if this replica may not cast that vote.
 func (s *stable) Set(key, val []byte) error {
 	if string(key) != keyLastVoteCand {
 		return fmt.Errorf("stable store has no key %q", key)
@@ -113,7 +115,8 @@ func (s *stable) Set(key, val []byte) error {
 	return nil
 }
 
-// GetUint64 answers errNotFound for what was never stored.
+// GetUint64 implements raft.StableStore. It returns the current term or the term of the last vote, and errNotFound for
+// a value that was never stored.
 func (s *stable) GetUint64(key []byte) (uint64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -127,7 +130,7 @@ func (s *stable) GetUint64(key []byte) (uint64, error) {
 	}
 }
 
-// Get answers errNotFound when this replica never voted.
+// Get implements raft.StableStore. It returns the candidate of the last vote, or errNotFound if this replica has never voted.
 func (s *stable) Get(key []byte) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -137,7 +140,7 @@ func (s *stable) Get(key []byte) ([]byte, error) {
 	return []byte(s.value.candidate), nil
 }
 
-// candidateNode is the node that a vote names.
+// candidateNode decodes the node id from a candidate's name in a vote, and reports whether the name is valid.
 func candidateNode(name []byte) (int32, bool) {
 	if len(name) != 4 {
 		return -1, false

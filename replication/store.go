@@ -11,10 +11,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
-// A command is one entry that the leader proposes, with the term and the ticket under
-// which it was checked. Raft may store a command in a later term, after an earlier command
-// was dropped. The store recognises that by the term and the ticket, and writes a void row
-// instead.
+// A command is one entry that the leader proposes, with the term and the ticket under which it was checked. Raft may
+// store a command in a later term, after an earlier command was dropped. The store detects that by the term and the
+// ticket, and writes a void row instead.
 type command struct {
 	kind   log.Kind
 	term   uint64
@@ -23,12 +22,11 @@ type command struct {
 }
 
 const (
-	replicatedMark = 1  // bytes of Extensions: the kind
-	proposedMark   = 17 // bytes of Extensions: kind, term, ticket
+	replicatedMark = 1  // length of Extensions that hold only the kind
+	proposedMark   = 17 // length of Extensions that hold kind, term and ticket
 )
 
-// marks are the Extensions of a stored command, one for each kind. Followers get them in
-// place of the term and ticket.
+// marks holds the Extensions of a stored command, one for each kind. Followers get them in place of the term and ticket.
 var marks = func() (m [16][]byte) {
 	for k := range m {
 		m[k] = []byte{byte(k)}
@@ -48,25 +46,23 @@ func (c command) extensions() []byte {
 	return ext
 }
 
-// A proposalTracker decides which proposals may be stored, and learns what became of them.
-// It is the proposer; tests put a faulty one in between.
+// A proposalTracker decides which proposals may be stored, and receives their outcomes. The proposer implements it;
+// tests wrap it to inject bugs.
 type proposalTracker interface {
-	// claimProposal returns the proposal of a command that may be stored, else nil.
+	// claimProposal returns the proposal of a command if it may be stored, and otherwise nil.
 	claimProposal(term, ticket, storeTerm uint64) *proposal
-	// finishStore reports what became of the claimed proposals. With a mark they are
-	// committed.
+	// finishStore reports the outcome of storing the claimed proposals. If mark is not nil, they are committed.
 	finishStore(claimed []*proposal, err error, mark *watermark)
 	// lendBatches fills in the batches of entries that are still in memory.
 	lendBatches(entries []*raft.Log, c *sendBuffer)
 }
 
-// store is Raft's LogStore over the partition's log. It returns entries without their
-// record bytes; the transport adds them when it sends.
+// store implements raft.LogStore on the partition's log. It returns entries without their record bytes; the transport
+// adds them when it sends.
 //
-// Raft's main goroutine writes, or an append without Raft (only_member.go); Raft's other
-// goroutines read. After the first disk error the
-// store refuses every write. Raft then gets answers that let its goroutines end instead of
-// panicking, and nothing they say leaves the node.
+// Writes come from Raft's main goroutine or from an append without Raft (only_member.go); Raft's other goroutines read.
+// After the first disk error, the store rejects every write. Raft then gets results that let its goroutines exit
+// instead of panicking, and none of their messages leave the node.
 type store struct {
 	log         *log.Log
 	proposals   proposalTracker
@@ -74,51 +70,51 @@ type store struct {
 	config      *atomic.Pointer[log.Config]
 	self        int32
 	onFailure   func(error)
-	commitIndex func() uint64 // Raft's; set before any request arrives
+	commitIndex func() uint64 // returns Raft's commit index; set before any request arrives
 	failed      atomic.Bool
 	onStored    func()                  // called after entries were stored; may be nil
 	onTruncated func(end, before int64) // called after the log was truncated; may be nil
 
 	isOnlyVoter  atomic.Bool   // this node is the only voter
-	isOnlyMember atomic.Bool   // there are no observers either: see only_member.go
-	catchingUp   atomic.Bool   // the members in the log may be those of long ago: see forgetful.go
+	isOnlyMember atomic.Bool   // there are no observers either; see only_member.go
+	catchingUp   atomic.Bool   // the members in the log may be outdated; see forgetful.go
 	applied      atomic.Uint64 // last index applied; only entries above it may be truncated
 
-	membersIndex atomic.Uint64 // of the newest change of members that was stored since Raft started
+	membersIndex atomic.Uint64 // index of the newest change of members stored since Raft started
 
 	raftBehind atomic.Bool // entries were stored that Raft does not know of
 
 	writer   iomutex.Mutex // held while Raft's main goroutine or an append without Raft writes
-	closed   bool          // nothing is written any more; only the writer looks at it
+	closed   bool          // no more writes are accepted; guarded by writer
 	onBehind func()        // called when Raft does not know the end of the log
 	synced   int64         // log end offset at the last sync for flush.messages
 
-	// unacknowledged is the first index of a write, truncation or installation that
-	// failed; 0 is none. The log may still show entries from there on, but this replica
-	// never acknowledged them, or their leader has replaced them.
+	// unacknowledged is the first index of a write, truncation or installation that failed, or 0. The log may still show
+	// entries from there on, but this replica never acknowledged them, or their leader has replaced them.
 	unacknowledged atomic.Uint64
 
-	// Of the call under way, kept so that it allocates nothing.
+	// Scratch space of the current call, reused to avoid allocations.
 	entries   []log.Entry
 	claimed   []*proposal
 	watermark watermark
 }
 
-// IsMonotonic tells raft that indexes here have no holes.
+// IsMonotonic implements raft.MonotonicLogStore. It returns true, because the log's indexes have no gaps.
 func (s *store) IsMonotonic() bool { return true }
 
-// FirstIndex is 0, so Raft removes nothing: the log deletes its own segments. With another
-// answer Raft would also read the oldest entry of each group that it leads every ten
-// seconds, for a metric.
+// FirstIndex implements raft.LogStore. It always returns 0, so that Raft removes nothing; the log deletes its own
+// segments. With any other result, Raft would also read the oldest entry of each group that it leads every ten seconds,
+// for a metric.
 func (s *store) FirstIndex() (uint64, error) { return 0, nil }
 
-// LastIndex counts the boundary: a log whose rows are all compacted away ends there.
+// LastIndex implements raft.LogStore. It returns the index of the newest entry, or that of the boundary if all rows
+// were compacted away.
 func (s *store) LastIndex() (uint64, error) { return s.log.LastIndex(), nil }
 
-// GetLog fills in index, term and type, and the small payload of configurations and log
-// starts. The boundary itself answers as a no-op that is never sent. An entry may be
-// deleted while it is read, because the log start rose or the log was truncated; then it
-// is not found.
+// GetLog implements raft.LogStore. It fills out with the entry's index, term and type, and with the small payload of
+// configurations and log starts, but not with record bytes. The boundary itself is returned as a no-op that is never
+// sent. If the entry is deleted during the read, because the log start rose or the log was truncated, it returns
+// raft.ErrLogNotFound.
 func (s *store) GetLog(index uint64, out *raft.Log) error {
 	row, err := s.log.Row(index)
 	if err == nil {
@@ -132,8 +128,8 @@ func (s *store) GetLog(index uint64, out *raft.Log) error {
 		return nil
 	}
 	if index < s.log.Boundary().Index && s.raftBehind.Load() {
-		// Appends without Raft have moved the boundary while Raft still applies older entries, and it panics if one is
-		// missing. There is no follower that could be sent this no-op.
+		// Appends without Raft have moved the boundary while Raft is still applying older entries, and it panics if one is
+		// missing. There is no follower to which this no-op could be sent.
 		*out = raft.Log{Index: index, Type: raft.LogNoop}
 		return nil
 	}
@@ -168,26 +164,27 @@ func (s *store) fillFromRow(row log.Row, out *raft.Log) error {
 	return err
 }
 
-// failRead takes the replica offline and gives Raft a no-op, because Raft panics on an
-// error here.
+// failRead takes the replica offline after a read error, sets out to a no-op and returns nil, because Raft would panic
+// on an error here.
 func (s *store) failRead(index uint64, err error, out *raft.Log) error {
 	s.markFailed(fmt.Errorf("read index %d: %w", index, err))
 	*out = raft.Log{Index: index, Type: raft.LogNoop}
 	return nil
 }
 
-// markFailed stops all writes after the first disk error.
+// markFailed stops all writes of the store and passes err to onFailure, which takes the replica offline. Only the first
+// call has an effect.
 func (s *store) markFailed(err error) {
 	if !s.failed.Swap(true) {
 		s.onFailure(err)
 	}
 }
 
-// StoreLog stores one entry.
+// StoreLog implements raft.LogStore by passing the single entry to StoreLogs.
 func (s *store) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l}) }
 
-// StoreLogs writes the entries of Raft, all or none, and reports to the proposer what
-// became of its proposals.
+// StoreLogs implements raft.LogStore. It writes either all entries or none, and reports the outcome of their proposals
+// to the proposer. It rejects entries that would overwrite existing ones, and then restarts Raft.
 func (s *store) StoreLogs(logs []*raft.Log) error {
 	s.writer.Lock()
 	defer s.writer.Unlock()
@@ -198,11 +195,12 @@ func (s *store) StoreLogs(logs []*raft.Log) error {
 	return s.storeEntries(logs, nil)
 }
 
-// storeEntries is called by the writer. If Raft does not know of the entries, state applies
-// them.
+// storeEntries appends logs to the partition's log, syncs if that is due, and reports the outcome to the proposer. A
+// write error takes the replica offline. state is not nil for entries that bypass Raft, and then applies them. The
+// caller must hold s.writer.
 func (s *store) storeEntries(logs []*raft.Log, state *stateMachine) error {
 	s.entries, s.claimed = s.entries[:0], s.claimed[:0]
-	defer func() { // so that an idle log does not keep the memory of requests
+	defer func() { // so that an idle log does not retain the memory of requests
 		clear(s.entries)
 		clear(s.claimed)
 	}()
@@ -229,7 +227,7 @@ func (s *store) storeEntries(logs []*raft.Log, state *stateMachine) error {
 	return nil
 }
 
-// write appends the collected entries.
+// write appends s.entries to the log, and syncs it if the fsync policy requires that. It fails after an earlier disk error.
 func (s *store) write() error {
 	if s.failed.Load() {
 		return log.ErrFailed
@@ -246,7 +244,8 @@ func (s *store) write() error {
 	return nil
 }
 
-// lastAcknowledged is the last index that this replica may have acknowledged.
+// lastAcknowledged returns the highest index that this replica may have acknowledged: the log's last index, or the one
+// before a failed write.
 func (s *store) lastAcknowledged() uint64 {
 	last := s.log.LastIndex()
 	if from := s.unacknowledged.Load(); from > 0 {
@@ -255,8 +254,8 @@ func (s *store) lastAcknowledged() uint64 {
 	return last
 }
 
-// toLogEntry translates an entry of Raft. A proposal that may not be stored becomes a void
-// row.
+// toLogEntry converts a Raft entry to a log entry, and claims its proposal if it has one. A proposal that may not be
+// stored becomes a void row.
 func (s *store) toLogEntry(l *raft.Log) log.Entry {
 	e := log.Entry{Index: l.Index, Term: l.Term, Data: l.Data}
 	switch {
@@ -271,7 +270,7 @@ func (s *store) toLogEntry(l *raft.Log) log.Entry {
 	case len(l.Extensions) == replicatedMark:
 		e.Kind = log.Kind(l.Extensions[0])
 	default:
-		e.Kind, e.Data = log.KindVoid, nil // no command of ours looks like this
+		e.Kind, e.Data = log.KindVoid, nil // this package creates no such command
 	}
 	return e
 }
@@ -290,8 +289,8 @@ func (s *store) claimEntry(l *raft.Log, e *log.Entry) {
 	s.claimed = append(s.claimed, q)
 }
 
-// noteStored runs after a successful write. It takes the callers' bytes out of the entries
-// and notes the members.
+// noteStored does the bookkeeping after a successful write of logs: it records the assigned offsets in the proposals,
+// drops the entries' references to the callers' bytes, and adopts any new configuration.
 func (s *store) noteStored(logs []*raft.Log) {
 	n := 0
 	for i, l := range logs {
@@ -313,15 +312,16 @@ func (s *store) noteStored(logs []*raft.Log) {
 	}
 }
 
-// setMembers notes whether this node is alone.
+// setMembers records whether this node is the only voter, and whether it is the only member, of the configuration c.
+// Neither is true while the replica is catching up.
 func (s *store) setMembers(c raft.Configuration) {
 	only := onlyVoter(c, s.self) && !s.catchingUp.Load()
 	s.isOnlyVoter.Store(only)
 	s.isOnlyMember.Store(only && len(c.Servers) == 1)
 }
 
-// finishStored reports the stored proposals. If this node is the only voter, everything up
-// to the last entry is committed.
+// finishStored reports the claimed proposals to the proposer as stored. If this node is the only voter, it also reports
+// everything up to the entry last as committed.
 func (s *store) finishStored(last *raft.Log) {
 	if !s.isOnlyVoter.Load() {
 		s.proposals.finishStore(s.claimed, nil, nil)
@@ -331,8 +331,8 @@ func (s *store) finishStored(last *raft.Log) {
 	s.proposals.finishStore(s.claimed, nil, &s.watermark)
 }
 
-// coversEntry says whether the log holds an entry, or starts behind it. Either way
-// everything up to it is committed and here.
+// coversEntry reports whether the log contains the entry with this index and term, or its boundary is at or after that
+// index. For the last entry of a snapshot, either means that the log already has everything that the snapshot covers.
 func (s *store) coversEntry(index, term uint64) bool {
 	if s.log.Boundary().Index >= index {
 		return true
@@ -341,9 +341,9 @@ func (s *store) coversEntry(index, term uint64) bool {
 	return err == nil && row.Term == term
 }
 
-// DeleteRange truncates the end of the log, never below what is committed. After a snapshot
-// Raft also asks to remove the start of the log; that is ignored, because the boundary has
-// moved behind it already.
+// DeleteRange implements raft.LogStore. It truncates the end of the log from the index first, and fails if that would
+// remove committed entries. After a snapshot, Raft also asks to remove the start of the log; that is ignored, because
+// the boundary has already moved past it.
 func (s *store) DeleteRange(first, last uint64) error {
 	if end := s.log.LastIndex(); last < end || first > end || last <= s.log.Boundary().Index {
 		return nil
@@ -368,9 +368,9 @@ func (s *store) DeleteRange(first, last uint64) error {
 	return nil
 }
 
-// checkUncommitted takes the replica offline if the entry that its leader wants to replace is
-// committed. This log may be the last one with the records, so it is kept. The applied index
-// is noted, so that the replica also refuses after a restart.
+// checkUncommitted returns errDiverged and takes the replica offline if the entry at index, which its leader wants to
+// replace, is committed. The log is kept, because it may be the last one with these records. The applied index is
+// recorded, so that the replica also refuses after a restart.
 func (s *store) checkUncommitted(index uint64) error {
 	applied := s.applied.Load()
 	committed := max(applied, s.commitIndex())
@@ -382,14 +382,14 @@ func (s *store) checkUncommitted(index uint64) error {
 	return err
 }
 
-// close waits for an append under way, and lets no other begin.
+// close waits for a write in progress, and prevents further appends without Raft.
 func (s *store) close() {
 	s.writer.Lock()
 	defer s.writer.Unlock()
 	s.closed = true
 }
 
-// onlyVoter says whether node is the only voter of c.
+// onlyVoter reports whether node is the only voter of c.
 func onlyVoter(c raft.Configuration, node int32) bool {
 	voters := votersOf(c)
 	return len(voters) == 1 && voters[0] == node

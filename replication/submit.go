@@ -9,29 +9,30 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// This file has what the caller of an append does: it queues a proposal, waits for the
-// answer, and sometimes has to start the next round.
+// This file contains the caller's side of an append: it queues a proposal, waits for the result, and sometimes has to
+// start the next round.
 
-// submit queues q. If nobody holds the turn, its caller runs the next round.
+// submit queues q, or fails it if this replica does not accept appends. If the append token is free, the caller
+// acquires it and starts the next round.
 func (o *proposer) submit(q *proposal) {
 	o.mu.Lock()
 	if o.lead == nil || !o.lead.ready || o.draining {
-		o.answerLocked(q, o.notLeaderErrorLocked())
+		o.completeLocked(q, o.notLeaderErrorLocked())
 		o.mu.Unlock()
 		return
 	}
 	o.queue = append(o.queue, q)
-	leads := !o.turn && o.turnWaiters == 0
-	o.turn = o.turn || leads
+	leads := !o.tokenHeld && o.tokenWaiters == 0
+	o.tokenHeld = o.tokenHeld || leads
 	o.mu.Unlock()
 	if leads {
-		o.runTurn()
+		o.runRounds()
 	}
 }
 
-// await returns when q is answered. While q is queued or waits for its commit, await gives
-// up when ctx ends. It never gives up while a round is under way: the store may be reading
-// the batch. The deadline ends only the wait for the commit.
+// await blocks until q has completed, and starts the next round if that falls to this caller. While q is queued or
+// waiting for its commit, await gives up when ctx is done. It never gives up while q's round is in progress, because
+// the store may be reading the batch. q's deadline ends only the wait for the commit.
 func (o *proposer) await(ctx context.Context, q *proposal) {
 	done := ctx.Done()
 	var late <-chan time.Time
@@ -44,7 +45,7 @@ func (o *proposer) await(ctx context.Context, q *proposal) {
 	for {
 		startRound, isDone := o.nextAction(q)
 		if startRound {
-			o.runTurn()
+			o.runRounds()
 			continue
 		}
 		if isDone {
@@ -61,7 +62,7 @@ func (o *proposer) await(ctx context.Context, q *proposal) {
 	}
 }
 
-// takeTimer returns a timer from the pool, or a new one.
+// takeTimer returns a timer that fires after d, reusing one from the pool if possible.
 func (o *proposer) takeTimer(d time.Duration) *time.Timer {
 	if timer, ok := o.timers.Get().(*time.Timer); ok {
 		timer.Reset(d)
@@ -70,7 +71,8 @@ func (o *proposer) takeTimer(d time.Duration) *time.Timer {
 	return time.NewTimer(d)
 }
 
-// nextAction says what the caller of q must do now: start the next round, or return.
+// nextAction reports whether the caller waiting for q must now start the next round, or whether q has completed and it
+// may return. If both are false, it must keep waiting.
 func (o *proposer) nextAction(q *proposal) (startRound, isDone bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -78,30 +80,30 @@ func (o *proposer) nextAction(q *proposal) (startRound, isDone bool) {
 		q.startsNextRound = false
 		return true, false
 	}
-	return false, q.phase == answered && !q.startsNextRound
+	return false, q.phase == completed && !q.startsNextRound
 }
 
-// withdraw takes q out of the queue. If q is no longer there, its caller stops waiting for
-// the commit.
+// withdraw cancels q with a timeout error that wraps cause. A proposal that is still queued is removed and never
+// stored; otherwise only the wait for its commit ends.
 func (o *proposer) withdraw(q *proposal, cause error) {
 	o.mu.Lock()
 	if q.phase == queued {
 		o.queue = removeProposal(o.queue, q)
-		o.answerLocked(q, timedOut(cause))
+		o.completeLocked(q, timedOut(cause))
 	}
 	o.mu.Unlock()
 	o.expireProposal(q, cause)
 }
 
-// expireProposal ends the wait for the commit of q. If q is not stored yet, it will be, and
-// awaitCommitLocked then answers it.
+// expireProposal ends the wait for the commit of q with a timeout error that wraps cause. If q is not stored yet, it
+// still will be, and awaitCommitLocked then completes it.
 func (o *proposer) expireProposal(q *proposal, cause error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	q.expired = true
 	if q.phase == stored {
 		o.uncommitted = removeProposal(o.uncommitted, q)
-		o.answerLocked(q, timedOut(cause))
+		o.completeLocked(q, timedOut(cause))
 	}
 }
 

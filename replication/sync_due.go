@@ -2,8 +2,9 @@ package replication
 
 import "github.com/oncelog/oncelog/log"
 
-// isSyncDue says whether what was just written must be synced before it is answered:
-// always with fsync=always, otherwise every flush.messages records.
+// isSyncDue reports whether the entries just written must be synced before they are acknowledged: with fsync=always
+// after every write (but see isFirstTerm), otherwise every flush.messages records. It advances the count for
+// flush.messages, so the caller must sync if it returns true.
 func (s *store) isSyncDue() bool {
 	if s.syncAlways {
 		return !s.isFirstTerm()
@@ -21,13 +22,13 @@ func (s *store) isSyncDue() bool {
 	return true
 }
 
-// isFirstTerm says whether what was just written is the no-op that begins the first term of
-// the only member. It promises nothing, and is synced with the next entry. A later no-op
-// commits all entries before it, and they may not be synced yet.
+// isFirstTerm reports whether the entry just written is the no-op that begins the first term of the only member. That
+// entry promises nothing, and is synced with the next one. A later no-op commits all entries before it, which may not
+// be synced yet.
 func (s *store) isFirstTerm() bool {
 	last := s.entries[len(s.entries)-1]
 	return last.Kind == log.KindNoop && last.Index == firstNoop && s.isOnlyMember.Load()
 }
 
-// firstNoop is the index behind the first configuration.
+// firstNoop is the index after the first configuration.
 const firstNoop = 2

@@ -6,20 +6,20 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// maxBehind is how many bytes a follower may lack and still not count as catching up.
+// maxBehind is the number of bytes that a follower may lack without being throttled as catching up.
 const maxBehind = 512 << 10
 
-// A throttle keeps followers that catch up from starving the others, and bounds the
-// leaders' memory. Appends to a node that lacks much go a few at a time, whatever the
-// number of partitions. Appends to a node that lacks little never wait.
+// A throttle keeps followers that are catching up from starving the others, and bounds the leaders' memory. Only a few
+// appends to a node that is far behind are in flight at a time, regardless of the number of partitions. Appends to a
+// node that is nearly current never wait.
 //
-// An append has at most maxSendBytes, or one batch, and twice that is under way to a node
-// that catches up. A node reads at most maxStaging compacted logs at a time.
+// An append has at most maxSendBytes, or one batch, and at most two are in flight to a node that is catching up. A node
+// downloads at most maxStaging compacted logs at a time.
 type throttle struct {
-	staging chan struct{} // tokens
+	staging chan struct{} // semaphore for downloads of compacted logs
 
 	mu    sync.Mutex              // guards the fields below
-	lanes map[int32]chan struct{} // by node: tokens for the appends under way to a node that catches up
+	lanes map[int32]chan struct{} // by node, a semaphore for the appends in flight while it catches up
 }
 
 func newThrottle() *throttle {
@@ -35,7 +35,8 @@ func (t *throttle) lane(node int32) chan struct{} {
 	return t.lanes[node]
 }
 
-// throttleAppend waits until an append may be sent. Call done after its answer.
+// throttleAppend blocks until entries may be sent to the follower id. It waits only if the follower is far behind and
+// too many such appends to its node are in flight. The caller must call done after the response.
 func (t *groupTransport) throttleAppend(id raft.ServerID, entries []*raft.Log) (done func(), err error) {
 	node, ok := nodeOf(id)
 	if !ok || len(entries) == 0 || t.store.log.BytesFrom(entries[0].Index) <= maxBehind {

@@ -25,14 +25,14 @@ func (l *slowLinks) send(_ int32, _ PartitionID, _ uint32, request any, done fun
 	l.waiting, l.requests = append(l.waiting, done), append(l.requests, request)
 }
 
-func (l *slowLinks) answer() { l.answerWith(nil, errors.New("it took too long")) }
+func (l *slowLinks) response() { l.answerWith(nil, errors.New("it took too long")) }
 
-func (l *slowLinks) answerWith(answer any, err error) {
+func (l *slowLinks) answerWith(response any, err error) {
 	l.mu.Lock()
 	done := l.waiting[0]
 	l.waiting = l.waiting[1:]
 	l.mu.Unlock()
-	done(answer, err)
+	done(response, err)
 }
 
 func (l *slowLinks) sent() int {
@@ -99,7 +99,7 @@ func TestCatchingUpStarvesNobody(t *testing.T) {
 			t.Errorf("%d appends are under way, want that of new entries among %d", got, pipelineDepth+1)
 		}
 		for range 6 {
-			links.answer()
+			links.response()
 			synctest.Wait()
 			if got := links.sent(); got > pipelineDepth+1 {
 				t.Errorf("%d appends are under way, want at most %d", got, pipelineDepth+1)

@@ -9,28 +9,27 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Limits of a transfer of the leadership.
+// Limits of a leadership transfer.
 const (
-	transferLag   = 64                     // entries the target may lack when appends are parked
-	transferCatch = 500 * time.Millisecond // for the target to get them
-	transferMove  = time.Second            // for the leadership to move then
+	transferLag   = 64                     // entries that the target may lack when appends are paused
+	transferCatch = 500 * time.Millisecond // time for the target to get them
+	transferMove  = time.Second            // time for the leadership to move after that
 )
 
-// Transfer hands the leadership to another voter that is nearly caught up. Appends wait
-// meanwhile. If the leadership moves, they are refused with NOT_LEADER_OR_FOLLOWER; if it
-// does not, they go on here.
+// Transfer moves the leadership to the voter to, which must be nearly caught up. Appends wait in the meantime. If the
+// leadership moves, they are rejected with NOT_LEADER_OR_FOLLOWER; otherwise they continue here, and Transfer returns
+// an error.
 //
-// Transfer takes the turn, so that nothing is proposed while it runs. It waits until the
-// target holds the whole log, and sends it TimeoutNow. Raft's own transfer is not used: it
-// refuses some proposals and accepts later ones of the same term, which would leave a gap
-// in a producer's sequence.
+// Transfer holds the append token, so that nothing is proposed while it runs. It waits until the target has the whole
+// log, and sends it TimeoutNow. Raft's own transfer is not used, because it rejects some proposals and accepts later
+// ones of the same term, which would leave a gap in a producer's sequence.
 func (p *Partition) Transfer(ctx context.Context, to int32) error {
 	g := p.group.Load()
-	lead, err := p.proposer.takeTurn(ctx)
+	lead, err := p.proposer.acquireToken(ctx)
 	if err != nil {
 		return err
 	}
-	defer p.proposer.runTurn()
+	defer p.proposer.runRounds()
 	if lead.group != g || g.transport.progressOf(to).match+transferLag < g.log.LastIndex() {
 		return fmt.Errorf("transfer of %v to node %d: it is not caught up", p.id, to)
 	}
@@ -52,8 +51,8 @@ func (p *Partition) Transfer(ctx context.Context, to int32) error {
 
 var errLeadershipMoved = errors.New("the leadership moved")
 
-// waitUntil waits for a condition that may become true with a follower's answer or a
-// commit. It returns errLeadershipMoved when this replica's term as leader has ended.
+// waitUntil blocks until holds returns true, checking it whenever a follower makes progress. It returns
+// errLeadershipMoved if the term lead ends, and a context error if limit passes or ctx is done.
 func (p *Partition) waitUntil(ctx context.Context, limit time.Duration, lead *leaderTerm, holds func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

@@ -16,16 +16,16 @@ import (
 	"github.com/oncelog/oncelog/replication/transport"
 )
 
-// links carries Raft's requests between nodes. A node that is alone has none.
+// links carries Raft's requests between nodes. A node that runs alone has none.
 type links interface {
-	// send sends a request to a group's replica on another node. done is called once with
-	// the answer. The request's bytes may be used again when send returns.
-	send(to int32, id PartitionID, generation uint32, request any, done func(answer any, err error))
+	// send sends a request to a group's replica on another node, and calls done once with the response. The request's
+	// bytes may be reused when send returns.
+	send(to int32, id PartitionID, generation uint32, request any, done func(response any, err error))
 	// up returns a channel that is closed while the node can be reached.
 	up(to int32) <-chan struct{}
-	// peer returns another node, or nil if it is not known.
+	// peer returns the link to another node, or nil if the node is unknown.
 	peer(node int32) peer
-	// contact is what is known of the last exchange with a node.
+	// contact returns the state of the last exchange with a node.
 	contact(to int32) contact
 }
 
@@ -37,15 +37,15 @@ type peer interface {
 	Reaches(node int32) (alive, known bool)
 }
 
-// A contact is what a node knows of its last exchange with another.
+// A contact describes a node's last exchange with another.
 type contact struct {
-	recent  bool      // it answered a request so lately that it cannot have given this node up
-	resumed time.Time // when it answered after a silence in which others may have elected a leader; zero: never
+	recent  bool      // it responded so recently that it cannot consider this node dead
+	resumed time.Time // when it responded after a silence long enough for an election; zero if never
 }
 
-// groupTransport is Raft's Transport of one group. It adds the record bytes to appends,
-// keeps followers from committing what was not compared, and records how far each follower
-// has come. Once the group's disk has failed, nothing leaves it.
+// groupTransport implements raft.Transport for one group. It adds the record bytes to appends, keeps followers from
+// committing entries that were not compared, and records each follower's progress. Once the group's disk has failed, it
+// sends nothing.
 type groupTransport struct {
 	id           PartitionID
 	recovery     Recovery
@@ -53,29 +53,29 @@ type groupTransport struct {
 	links        links
 	store        *store
 	onProgress   func()
-	onNewTerm    func(term uint64) // called with another replica's term, if it is newer than all before
+	onNewTerm    func(term uint64) // called with another replica's term, if it is the highest so far
 	term         func() uint64     // Raft's current term; set before anything is sent or received
 	countVoters  func() int        // by Raft's newest configuration; set with term
-	onInformant  func()            // called when a forgetful replica has learned of another node to ask
+	onInformant  func()            // called when a forgetful replica learns of another node to query
 	consumer     chan raft.RPC
 	stop         chan struct{}
 	staging      iomutex.Mutex // held while a snapshot is staged
 	throttle     *throttle
-	markComplete func()    // saves in the slot that the log is complete again
-	completed    sync.Once // of markComplete
+	markComplete func()    // records in the slot that the log is complete again
+	completed    sync.Once // calls markComplete once
 
 	forgetful          atomic.Pointer[readmission] // nil while this replica is intact; see forgetful.go
 	forgetfulFollowers atomic.Bool                 // a follower has reported that it is forgetful
 	newestLeaderTerm   atomic.Uint64               // newest term in which a leader has sent a request
-	prompt             bool                        // followers are told of a commit at once
+	prompt             bool                        // commits are sent to followers immediately
 	newestTerm         atomic.Uint64               // newest term of another replica
-	verifying          atomic.Bool                 // the followers are asked now whether they still have this leader
+	verifying          atomic.Bool                 // the followers are being asked to confirm this leader
 	hasReaders         atomic.Bool                 // readers is not empty
 
 	background tasks
 	campaign   campaign
-	quiesced   atomic.Int32  // how many appends are held back
-	committed  atomic.Uint64 // as this replica has applied it
+	quiesced   atomic.Int32  // number of appends that are held back
+	committed  atomic.Uint64 // commit index, as far as this replica has applied it
 
 	mu             sync.Mutex // guards the fields below
 	leaderSince    time.Time  // start of this replica's term as leader
@@ -83,13 +83,13 @@ type groupTransport struct {
 	readers        map[int32]*followerReaders // the followers that hold a read lease
 	informants     []int32                    // see addInformants
 	followerOpened wakeup                     // a follower opened the group
-	confirmation   wakeup                     // a follower answered in this leader's term
+	confirmation   wakeup                     // a follower responded in this leader's term
 	unquiesced     wakeup                     // the appends that are held back must be sent
 }
 
-// maxInLine bounds the requests that wait for Raft's main goroutine. A leader sends two
-// appends and a heartbeat at a time.
-const maxInLine = 64
+// maxQueuedRequests is the maximum number of requests that wait for Raft's main goroutine. A leader sends two appends
+// and a heartbeat at a time.
+const maxQueuedRequests = 64
 
 var (
 	_ raft.Transport   = (*groupTransport)(nil)
@@ -97,31 +97,31 @@ var (
 )
 
 func newGroupTransport(
-	id PartitionID, past Recovery, self int32, l links, s *store, th *throttle, matched func(), see func(uint64),
+	id PartitionID, recovery Recovery, self int32, l links, s *store, th *throttle, onProgress func(), onNewTerm func(uint64),
 ) *groupTransport {
 	return &groupTransport{
 		id:         id,
-		recovery:   past,
+		recovery:   recovery,
 		self:       self,
 		links:      l,
 		store:      s,
-		onProgress: matched,
-		onNewTerm:  see,
+		onProgress: onProgress,
+		onNewTerm:  onNewTerm,
 		staging:    iomutex.New(),
 		throttle:   th,
-		consumer:   make(chan raft.RPC, maxInLine),
+		consumer:   make(chan raft.RPC, maxQueuedRequests),
 		stop:       make(chan struct{}),
 		followers:  make(map[int32]followerProgress),
 	}
 }
 
-// Consumer is where raft takes requests from.
+// Consumer implements raft.Transport. It returns the channel from which Raft receives incoming requests.
 func (t *groupTransport) Consumer() <-chan raft.RPC { return t.consumer }
 
-// LocalAddr is the node's id as text; links find the address.
+// LocalAddr implements raft.Transport. It returns this node's id as text; the links resolve ids to network addresses.
 func (t *groupTransport) LocalAddr() raft.ServerAddress { return serverAddress(t.self) }
 
-// EncodePeer names a node on a vote.
+// EncodePeer implements raft.Transport. It returns the binary name of the node id, as used in votes, or nil if id is not a node id.
 func (t *groupTransport) EncodePeer(id raft.ServerID, _ raft.ServerAddress) []byte {
 	node, ok := nodeOf(id)
 	if !ok {
@@ -130,7 +130,8 @@ func (t *groupTransport) EncodePeer(id raft.ServerID, _ raft.ServerAddress) []by
 	return transport.CandidateName(node)
 }
 
-// DecodePeer is the address of a node that a request names.
+// DecodePeer implements raft.Transport. It converts a name from EncodePeer to the node's Raft address, or returns "" if
+// the name is invalid.
 func (t *groupTransport) DecodePeer(name []byte) raft.ServerAddress {
 	node, ok := candidateNode(name)
 	if !ok {
@@ -139,14 +140,15 @@ func (t *groupTransport) DecodePeer(name []byte) raft.ServerAddress {
 	return serverAddress(node)
 }
 
-// SetHeartbeatHandler does nothing: heartbeats are queued with the other requests.
+// SetHeartbeatHandler implements raft.Transport and does nothing: heartbeats are queued with the other requests.
 func (t *groupTransport) SetHeartbeatHandler(func(raft.RPC)) {}
 
-// AppendEntries sends entries with their bytes. It may send fewer than asked, and then
-// shortens args: Raft measures its progress by them.
+// AppendEntries implements raft.Transport. It sends entries with their record bytes to the follower id, and waits for
+// the response. It may send fewer entries than requested, and then shortens args, from which Raft computes its
+// progress.
 //
-// If the follower's node cannot be reached, or has not opened the group, it waits. An
-// error would make Raft back off for up to seconds, also after the follower is back.
+// If the follower's node is unreachable or has not opened the group, it waits up to reachTimeout at a time. An error
+// would make Raft back off for up to several seconds, even after the follower is back.
 func (t *groupTransport) AppendEntries(
 	id raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
@@ -163,14 +165,15 @@ func (t *groupTransport) AppendEntries(
 }
 
 func (t *groupTransport) appendOnce(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	answer, err := awaitAnswer(t, func(done func(*raft.AppendEntriesResponse, error)) { t.sendAppend(id, args, done) })
+	response, err := awaitResponse(t, func(done func(*raft.AppendEntriesResponse, error)) { t.sendAppend(id, args, done) })
 	if err == nil {
-		*resp = *answer
+		*resp = *response
 	}
 	return err
 }
 
-// awaitReachable waits until the follower's node can be reached.
+// awaitReachable blocks until the node of the follower id is reachable. It returns an error after reachTimeout, or if
+// the transport stops.
 func (t *groupTransport) awaitReachable(id raft.ServerID) error {
 	node, ok := nodeOf(id)
 	if !ok || t.links == nil {
@@ -191,7 +194,8 @@ func (t *groupTransport) awaitReachable(id raft.ServerID) error {
 // reachTimeout bounds the wait for a follower that cannot be reached.
 const reachTimeout = 5 * time.Second
 
-// awaitFollower waits for a channel that is closed when a follower can be reached.
+// awaitFollower blocks until the channel reached is closed. It returns errNoLink after reachTimeout, and errOffline if
+// the transport stops.
 func (t *groupTransport) awaitFollower(reached <-chan struct{}) error {
 	late := time.NewTimer(reachTimeout)
 	defer late.Stop()
@@ -213,44 +217,44 @@ func (t *groupTransport) nextFollowerOpened() <-chan struct{} {
 	return t.followerOpened.next()
 }
 
-// signalFollowerOpened is called when a follower has opened the group.
+// signalFollowerOpened wakes the appends that are waiting for a follower to open the group, so that they are retried.
 func (t *groupTransport) signalFollowerOpened() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.followerOpened.signal()
 }
 
-// sendCommitIndex sends a commit index to the followers that hold everything up to it. The
-// others get it once they hold that much (recordAppendAnswer).
+// sendCommitIndex sends the commit index to those voters that hold all entries up to it. The others get it once they do
+// (see recordAppendResponse).
 func (t *groupTransport) sendCommitIndex(term, commit uint64, voters []int32) {
 	for _, v := range voters {
-		if match := t.lastAnswerOf(v).match; v != t.self && match >= commit {
+		if match := t.reportedProgress(v).match; v != t.self && match >= commit {
 			t.sendCommitIndexTo(v, term, commit, match, func(bool) {})
 		}
 	}
 }
 
-// sendCommitIndexTo sends a commit index to a follower that holds everything up to match.
-// It calls done once, after it has recorded the response.
+// sendCommitIndexTo sends the commit index, as an append without entries, to a follower that holds all entries up to
+// match. It calls done once, after it has recorded the response.
 func (t *groupTransport) sendCommitIndexTo(node int32, term, commit, match uint64, done func(accepted bool)) {
 	row, err := t.store.log.Row(match)
 	if err != nil {
-		done(false) // compacted, or cut off by a newer leader
+		done(false) // compacted, or truncated by a newer leader
 		return
 	}
 	request := &raft.AppendEntriesRequest{
 		RPCHeader: transport.RequestHeader(t.self), Term: term, PrevLogEntry: match, PrevLogTerm: row.Term, LeaderCommitIndex: commit,
 	}
 	sent := time.Now()
-	sendRequest(t, serverID(node), request, func(answer *raft.AppendEntriesResponse, err error) {
-		t.recordAppendResult(serverID(node), request, answer, sent, err)
-		done(err == nil && answer.Success)
+	sendRequest(t, serverID(node), request, func(response *raft.AppendEntriesResponse, err error) {
+		t.recordAppendResult(serverID(node), request, response, sent, err)
+		done(err == nil && response.Success)
 	})
 }
 
-// sendAppend sends entries with their bytes, as many as fit. A follower that lacks the
-// boundary's own entry is sent nothing. Instead the append is reported as refused, so that
-// Raft looks for the entry before it, does not find that, and installs the boundary's
+// sendAppend sends as many entries of args as fit, with their record bytes, and shortens args to match. It records the
+// response and passes it to done. A follower that lacks the boundary's own entry is sent nothing. Instead the append is
+// reported as rejected, so that Raft looks for the preceding entry, does not find it, and installs the boundary's
 // snapshot.
 func (t *groupTransport) sendAppend(id raft.ServerID, args *raft.AppendEntriesRequest, done func(*raft.AppendEntriesResponse, error)) {
 	n := countBeforeBoundary(args.Entries)
@@ -278,14 +282,15 @@ func (t *groupTransport) sendAppend(id raft.ServerID, args *raft.AppendEntriesRe
 	if len(args.Entries) == 0 && t.verifying.Load() {
 		request = transport.Urgent{AppendEntriesRequest: args}
 	}
-	sendRequest(t, id, request, func(answer *raft.AppendEntriesResponse, err error) {
+	sendRequest(t, id, request, func(response *raft.AppendEntriesResponse, err error) {
 		admitted()
-		t.recordAppendResult(id, args, answer, sent, err)
-		done(answer, err)
+		t.recordAppendResult(id, args, response, sent, err)
+		done(response, err)
 	})
 }
 
-// RequestPreVote asks whether a vote would be given.
+// RequestPreVote implements raft.WithPreVote. It asks the server id whether it would grant a vote, and waits for the
+// response. It fails without sending if this replica may not campaign.
 func (t *groupTransport) RequestPreVote(
 	id raft.ServerID, _ raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
 ) error {
@@ -295,7 +300,8 @@ func (t *groupTransport) RequestPreVote(
 	return copyTo(resp)(request[raft.RequestPreVoteResponse](t, id, args))
 }
 
-// InstallSnapshot sends the boundary to a follower that is behind it.
+// InstallSnapshot implements raft.Transport. It sends the snapshot of the log's boundary, read from data, to a follower
+// that is behind it, and waits for the response.
 func (t *groupTransport) InstallSnapshot(
 	id raft.ServerID, _ raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse,
 	data io.Reader,
@@ -304,14 +310,14 @@ func (t *groupTransport) InstallSnapshot(
 	if err != nil {
 		return fmt.Errorf("read the boundary: %w", err)
 	}
-	answer, err := request[raft.InstallSnapshotResponse](t, id, &transport.Install{InstallSnapshotRequest: *args, State: state})
+	response, err := request[raft.InstallSnapshotResponse](t, id, &transport.Install{InstallSnapshotRequest: *args, State: state})
 	if err == nil {
-		t.observeTerm(answer.Term)
+		t.observeTerm(response.Term)
 	}
-	return copyTo(resp)(answer, err)
+	return copyTo(resp)(response, err)
 }
 
-// TimeoutNow tells a follower to elect itself.
+// TimeoutNow implements raft.Transport. It asks the follower id to start an election immediately, and waits for the response.
 func (t *groupTransport) TimeoutNow(
 	id raft.ServerID, _ raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse,
 ) error {

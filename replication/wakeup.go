@@ -1,6 +1,6 @@
 package replication
 
-// A wakeup wakes everybody who waits for an event. Its channel is made when somebody begins to wait. The
+// A wakeup wakes all goroutines that wait for an event. Its channel is created when the first one starts to wait. The
 // mutex of its owner guards it.
 type wakeup struct{ waiting chan struct{} }
 
@@ -12,7 +12,7 @@ func (w *wakeup) next() <-chan struct{} {
 	return w.waiting
 }
 
-// signal tells of the event.
+// signal wakes all current waiters by closing the channel that next returned.
 func (w *wakeup) signal() {
 	if w.waiting != nil {
 		close(w.waiting)

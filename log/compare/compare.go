@@ -1,11 +1,8 @@
-// Package compare compares the replicas of a partition with each other. It reads the
-// logs of brokers that are stopped.
+// Package compare compares the replicas of a partition with each other. It reads the logs of stopped brokers.
 //
-// Above the boundaries, rows and batches must be equal byte for byte up to the
-// newest entry that two replicas share. Below, where each replica compacts for
-// itself, an offset that two replicas hold must hold the same record, and the
-// newest record of a key must be the same, or a tombstone that one has dropped
-// already.
+// Above the boundaries, rows and batches must be equal byte for byte up to the newest entry that two replicas share.
+// Below them, each replica compacts independently. There, an offset that two replicas hold must hold the same record,
+// and the newest record of a key must be the same, unless it is a tombstone that one replica has already dropped.
 package compare
 
 import (
@@ -20,13 +17,13 @@ import (
 	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
-// A Replica is one of the logs.
+// A Replica is a named log to compare.
 type Replica struct {
 	Name string
 	Log  *log.Log
 }
 
-// A Position says how far a replica's log reaches.
+// A Position describes the range that a replica's log covers.
 type Position struct {
 	Name          string `json:"name"`
 	LogStart      int64  `json:"log_start"`
@@ -37,7 +34,7 @@ type Position struct {
 	LogEnd        int64  `json:"log_end"`
 }
 
-// A Difference is one place in which two replicas are not what they must be.
+// A Difference describes one inconsistency between two replicas.
 type Difference struct {
 	Kind     string    `json:"kind"` // bytes, entry, end, record, newest, epoch, producer, unreadable
 	Replicas [2]string `json:"replicas"`
@@ -54,26 +51,25 @@ func (d Difference) String() string {
 	return fmt.Sprintf("%s of %s and %s at %s: %s", d.Kind, d.Replicas[0], d.Replicas[1], where, d.Detail)
 }
 
-// A Report is what a comparison found.
+// A Report is the result of a comparison.
 type Report struct {
 	Positions []Position `json:"positions"`
-	// Entries and Bytes were compared above the boundaries, Records below one.
+	// Entries and Bytes count the data compared above the boundaries, Records the records compared below a boundary.
 	Entries int   `json:"entries"`
 	Bytes   int64 `json:"bytes"`
 	Records int   `json:"records"`
-	// Common is the end, as an offset, of what all replicas share.
+	// Common is the end offset of the part of the log that all replicas share.
 	Common int64 `json:"common"`
-	// Settled says that all replicas end with the same entry.
+	// Settled is true if all replicas end with the same entry.
 	Settled     bool         `json:"settled"`
 	Differences []Difference `json:"differences"`
 }
 
-// maxDifferences bounds what is told of one partition: one fault shows often.
+// maxDifferences is the maximum number of differences reported for one partition. A single fault often causes many.
 const maxDifferences = 20
 
-// Replicas compares the replicas of one partition, each with the one whose log
-// a voter would call the newest. An entry that is committed is in that one, if
-// all replicas are given.
+// Replicas compares each replica of one partition with the one whose log is the most up to date by Raft's rule, and
+// reports the differences. If all replicas are given, that log contains every committed entry.
 func Replicas(replicas []Replica) Report {
 	r := Report{Settled: true}
 	newest := replicas[0]
@@ -98,17 +94,17 @@ func Replicas(replicas []Replica) Report {
 	return r
 }
 
-// older says whether raft's voters prefer b's log.
+// older reports whether a is less up to date than b by Raft's rule: last term first, then last index.
 func older(a, b *log.Log) bool {
 	return cmp.Or(cmp.Compare(a.LastTerm(), b.LastTerm()), cmp.Compare(a.LastIndex(), b.LastIndex())) < 0
 }
 
-// A pair is two replicas on their way through a comparison.
+// A pair holds the state of a comparison of two replicas.
 type pair struct {
 	report *Report
 	a, b   Replica
-	common uint64 // the newest index at which both hold the same entry, or that one knows as committed
-	end    int64  // the log end behind it
+	common uint64 // the newest index at which both hold the same entry, or that is known to be committed
+	end    int64  // the log end offset after that entry
 	apart  bool   // one ends below the other's boundary
 }
 
@@ -123,7 +119,7 @@ func (p *pair) compare() {
 	if p.a.Log.LastIndex() != p.b.Log.LastIndex() || p.a.Log.LastTerm() != p.b.Log.LastTerm() {
 		p.report.Settled = false
 	}
-	if err := p.meet(); err != nil {
+	if err := p.findCommon(); err != nil {
 		p.differ("unreadable", p.common, p.end, "%v", err)
 		return
 	}
@@ -140,9 +136,9 @@ func (p *pair) compare() {
 	}
 }
 
-// meet finds the newest entry that both hold. All before it must be equal, since
-// a follower takes an entry only behind the one that the leader has before it.
-func (p *pair) meet() error {
+// findCommon sets p.common and p.end to the newest entry that both replicas hold. All earlier entries must be equal,
+// because a follower accepts an entry only if the preceding one matches the leader's.
+func (p *pair) findCommon() error {
 	a, b := p.a.Log.Boundary(), p.b.Log.Boundary()
 	floor := max(a.Index, b.Index)
 	if last := min(p.a.Log.LastIndex(), p.b.Log.LastIndex()); last < floor {
@@ -170,8 +166,8 @@ func (p *pair) meet() error {
 	return p.boundaries(a, b)
 }
 
-// boundaries compares the entry at the higher boundary, which is committed, with
-// what the other replica holds there.
+// boundaries compares the entry at the higher of two boundaries, which is committed, with the other replica's entry at
+// that index, and records a difference if their offsets disagree.
 func (p *pair) boundaries(a, b log.Boundary) error {
 	if a.Index == b.Index {
 		if a.Term != b.Term || a.NextOffset != b.NextOffset {
@@ -193,13 +189,13 @@ func (p *pair) boundaries(a, b log.Boundary) error {
 			high.NextOffset, row.NextOffset())
 	}
 	if row.Term != high.Term {
-		// A deposed leader that has not been told yet. It must not know the entry as committed.
+		// The other replica is a deposed leader that does not know it yet. It must not consider the entry committed.
 		p.common, p.end = min(a.Index, b.Index), min(a.NextOffset, b.NextOffset)
 	}
 	return nil
 }
 
-// rows compares entries and their bytes above both boundaries.
+// rows compares the rows and data of the shared entries above both boundaries, and records the first difference.
 func (p *pair) rows() error {
 	var x, y []byte
 	for index := max(p.a.Log.FirstIndex(), p.b.Log.FirstIndex()); index <= p.common; index++ {
@@ -219,7 +215,7 @@ func (p *pair) rows() error {
 		}
 		p.report.Entries++
 		p.report.Bytes += int64(len(x))
-		if rowA.Kind == rowB.Kind && rowA.Inline() != rowB.Inline() { // one was written by an older program, which said the same in more bytes
+		if rowA.Kind == rowB.Kind && rowA.Inline() != rowB.Inline() { // an older release wrote one of them, in a longer encoding
 			rowB.Size = rowA.Size
 			rowB.CRC = rowA.CRC
 			y = x
@@ -233,12 +229,12 @@ func (p *pair) rows() error {
 		default:
 			continue
 		}
-		return nil // what follows differs because of it
+		return nil // later differences follow from this one
 	}
 	return nil
 }
 
-// rowsDiffer names the first field in which two entries differ.
+// rowsDiffer returns a description of the first field in which two rows differ.
 func rowsDiffer(a, b log.Row) string {
 	for _, f := range []struct {
 		name string
@@ -264,7 +260,7 @@ func rowsDiffer(a, b log.Row) string {
 	return fmt.Sprintf("checksum is %08x and %08x", a.CRC, b.CRC)
 }
 
-// bytesDiffer says where two batches differ first.
+// bytesDiffer returns a description of the first byte at which two batches differ, or of their lengths.
 func bytesDiffer(a, b []byte) string {
 	for i := range min(len(a), len(b)) {
 		if a[i] != b[i] {
@@ -274,8 +270,7 @@ func bytesDiffer(a, b []byte) string {
 	return fmt.Sprintf("%d and %d bytes", len(a), len(b))
 }
 
-// epochs compares where leader epochs begin, as far as both replicas hold the
-// offsets.
+// epochs compares the start offsets of the leader epochs, within the offsets that both replicas hold, and records a difference.
 func (p *pair) epochs() {
 	from := max(p.a.Log.StartOffset(), p.b.Log.StartOffset())
 	shared := func(l *log.Log) []log.EpochStart {
@@ -286,8 +281,8 @@ func (p *pair) epochs() {
 	}
 }
 
-// producers compares the producer state of two replicas that end alike. Each replica
-// forgets idle producers by its own clock, so one of them may lack such a producer.
+// producers compares the producer state of two replicas that end with the same entry, and records the differences. Each
+// replica expires idle producers by its own clock, so an idle producer may be missing on one of them.
 func (p *pair) producers() {
 	known := make(map[int64]log.ProducerState)
 	for _, s := range p.a.Log.Producers() {
@@ -311,21 +306,21 @@ func (p *pair) producers() {
 // errStop ends a walk early.
 var errStop = errors.New("stop")
 
-// Partitions lists the folders of partitions in a data folder: those whose name
-// is a topic id as 32 hex digits, a dash and a number.
+// Partitions returns the names of the partition directories in the data directory dir. Such a name is a topic id in 32
+// hex digits, a dash and a number.
 //
-// Errors: those of the file system.
+// Errors: file system errors.
 func Partitions(files vfs.FS, dir string) (all []string, err error) {
 	entries, err := files.ReadDir(dir)
 	if err != nil {
 		return nil, err
 	}
 	for _, e := range entries {
-		if e.IsDir() && partitionFolder().MatchString(e.Name()) {
+		if e.IsDir() && partitionDirPattern().MatchString(e.Name()) {
 			all = append(all, e.Name())
 		}
 	}
 	return all, nil
 }
 
-var partitionFolder = lazy.Regexp(`^[0-9a-f]{32}-[0-9]+$`)
+var partitionDirPattern = lazy.Regexp(`^[0-9a-f]{32}-[0-9]+$`)

@@ -11,10 +11,10 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// readAtOnce bounds the bytes of a log in memory, but for one batch.
-const readAtOnce = 4 << 20
+// maxReadBytes is the size limit of one read from a log. A single batch may exceed it.
+const maxReadBytes = 4 << 20
 
-// A digest stands for a record.
+// A digest summarizes a record for comparison.
 type digest struct {
 	offset    int64
 	key       [16]byte
@@ -37,8 +37,8 @@ func digestOf(r record.Record, control bool) digest {
 	return d
 }
 
-// recordsOf walks the records of a log between two offsets. What was aborted is
-// left out, and so are batches of which compaction has left the head only.
+// recordsOf returns an iterator over the digests of a log's records in the offsets [from, upTo). It skips aborted
+// records, and batches of which compaction has left only the header.
 func recordsOf(l *log.Log, from, upTo int64) iter.Seq2[digest, error] {
 	return func(yield func(digest, error) bool) {
 		if err := walkRecords(l, from, upTo, func(d digest) bool { return yield(d, nil) }); err != nil && !errors.Is(err, errStop) {
@@ -52,7 +52,7 @@ func walkRecords(l *log.Log, from, upTo int64, yield func(digest) bool) error {
 	var buffers record.Buffers
 	for from < upTo {
 		var err error
-		if buf, err = l.Read(buf[:0], from, upTo, readAtOnce, true); err != nil {
+		if buf, err = l.Read(buf[:0], from, upTo, maxReadBytes, true); err != nil {
 			return err
 		}
 		if len(buf) == 0 {
@@ -68,7 +68,7 @@ func walkRecords(l *log.Log, from, upTo int64, yield func(digest) bool) error {
 				return err
 			}
 			rest, from = rest[b.Size():], b.NextOffset()
-			if within(aborted, b) {
+			if isAborted(aborted, b) {
 				continue
 			}
 			for r, err := range b.Records(&buffers) {
@@ -84,8 +84,8 @@ func walkRecords(l *log.Log, from, upTo int64, yield func(digest) bool) error {
 	return nil
 }
 
-// within says whether a batch belongs to an aborted transaction.
-func within(aborted []log.AbortedTxn, b record.Batch) bool {
+// isAborted reports whether b is a data batch of one of the aborted transactions.
+func isAborted(aborted []log.AbortedTxn, b record.Batch) bool {
 	if !b.IsTransactional() || b.IsControl() {
 		return false
 	}
@@ -97,7 +97,8 @@ func within(aborted []log.AbortedTxn, b record.Batch) bool {
 	return false
 }
 
-// records compares what lies below a boundary, up to the higher of the two.
+// records compares the two replicas record by record, from the higher log start to the higher boundary, where
+// compaction may have rewritten the batches. It adds the differences to the report.
 func (p *pair) records() error {
 	from := max(p.a.Log.StartOffset(), p.b.Log.StartOffset())
 	upTo := min(max(p.a.Log.Boundary().NextOffset, p.b.Log.Boundary().NextOffset), p.end)
@@ -108,7 +109,7 @@ func (p *pair) records() error {
 	defer stopA()
 	nextB, stopB := iter.Pull2(recordsOf(p.b.Log, from, upTo))
 	defer stopB()
-	newest := make(map[[16]byte][2]digest) // of a key, by replica; offset -1: none
+	newest := make(map[[16]byte][2]digest) // for each key and replica; offset is -1 if there is none
 	x, errA, okA := nextA()
 	y, errB, okB := nextB()
 	for okA || okB {
@@ -120,10 +121,10 @@ func (p *pair) records() error {
 			p.differ("record", 0, x.offset, "two records: %s and %s", x.text(), y.text())
 		}
 		if takeA {
-			note(newest, 0, x)
+			trackNewest(newest, 0, x)
 		}
 		if takeB {
-			note(newest, 1, y)
+			trackNewest(newest, 1, y)
 		}
 		p.report.Records++
 		if takeA {
@@ -133,13 +134,13 @@ func (p *pair) records() error {
 			y, errB, okB = nextB()
 		}
 	}
-	if !p.apart { // else one has compacted by what the other has not seen
+	if !p.apart { // otherwise one replica has compacted by records that the other lacks
 		p.newest(newest)
 	}
 	return nil
 }
 
-func note(newest map[[16]byte][2]digest, replica int, d digest) {
+func trackNewest(newest map[[16]byte][2]digest, replica int, d digest) {
 	if d.control || d.keyless {
 		return
 	}
@@ -151,14 +152,15 @@ func note(newest map[[16]byte][2]digest, replica int, d digest) {
 	newest[d.key] = both
 }
 
-// newest compares the newest record of each key.
+// newest records a difference for each key whose newest record differs between the two replicas. A tombstone may be
+// missing on one replica if the key's earlier records are missing too.
 func (p *pair) newest(newest map[[16]byte][2]digest) {
 	for _, both := range newest {
 		a, b := both[0], both[1]
 		switch {
 		case a.offset == b.offset:
 		case a.offset > b.offset && a.tombstone, b.offset > a.offset && b.tombstone:
-			// The other has dropped it, and all of its key before it.
+			// The other replica has dropped the tombstone, and must have dropped all earlier records of its key.
 			if a.offset >= 0 && b.offset >= 0 {
 				p.differ("newest", 0, max(a.offset, b.offset), "a tombstone on one replica, and the record before it, at %d, on the other",
 					min(a.offset, b.offset))

@@ -2,5 +2,5 @@
 
 package vfs
 
-// bootID is not known: nothing here names the run of the system.
+// bootID returns "", because this system provides no id for the current boot.
 func bootID() string { return "" }

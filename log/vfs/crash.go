@@ -7,47 +7,47 @@ import (
 	"strconv"
 )
 
-// sector is what a disk writes wholly or not at all.
+// sector is the number of bytes that a disk writes atomically.
 const sector = 512
 
-// A CrashMode says what becomes of bytes that were not synced.
+// A CrashMode determines what happens to unsynced data in a simulated crash.
 type CrashMode int
 
-// The ways to crash.
+// The crash modes.
 const (
-	Killed CrashMode = iota // the process died; the system kept everything
-	Lost                    // power loss: everything not synced is gone
-	Partly                  // power loss: of the unsynced sectors, and of the unsynced directory entries, a random part is there
-	Torn                    // power loss: unsynced bytes are there up to a random sector
-	Prefix                  // power loss: unsynced bytes are there up to a random byte
+	Killed CrashMode = iota // the process died; the operating system kept all data
+	Lost                    // power loss: all unsynced data is lost
+	Partly                  // power loss: a random subset of the unsynced sectors and directory entries survives
+	Torn                    // power loss: unsynced bytes survive up to a random sector
+	Prefix                  // power loss: unsynced bytes survive up to a random byte
 )
 
-// Modes are all ways to crash.
+// Modes lists all crash modes.
 var Modes = []CrashMode{Killed, Lost, Partly, Torn, Prefix}
 
-// A tear cuts the write at which the disk stops.
+// A tear chooses at random how much of the write that a crash interrupts is stored.
 type tear struct{ rng *rand.Rand }
 
 func (t *tear) cut(n int) int { return t.rng.IntN(n + 1) }
 
-// CrashAfter lets n more changes of the disk happen (writes, truncations,
-// syncs, creations, renames, removals); then everything fails with ErrCrashed
-// until Crash. If the change that fails is a write, a random part of it happens.
+// CrashAfter lets n more mutations succeed (writes, truncations, syncs, creations, renames, removals). After that,
+// every operation fails with ErrCrashed until Crash is called. If the first failing mutation is a write, a random
+// prefix of it, determined by seed, is stored.
 func (m *Mem) CrashAfter(n int, seed uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.budget, m.torn = n, &tear{rand.New(rand.NewPCG(seed, 1))}
 }
 
-// Mutations counts the changes of the disk so far.
+// Mutations returns the number of changes made to the file system so far.
 func (m *Mem) Mutations() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.mutations
 }
 
-// Crash restarts the machine: open files and locks are gone, and what was not
-// synced is treated as mode says. The seed makes it repeatable.
+// Crash simulates a crash and a restart: open files become invalid, locks are released, and unsynced data is kept or
+// lost according to mode. The same seed gives the same result.
 func (m *Mem) Crash(mode CrashMode, seed uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -62,14 +62,14 @@ func (m *Mem) Crash(mode CrashMode, seed uint64) {
 	}
 }
 
-// Boot counts the crashes that took what was not synced.
+// Boot returns the simulated boot id: the number of power losses so far, as a string.
 func (m *Mem) Boot() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return strconv.Itoa(m.boot)
 }
 
-// crash leaves of a tree what is durable, and by chance a part of the rest.
+// crash simulates a power loss in the tree at n. It keeps the durable data and, depending on mode, a random part of the rest.
 func (n *node) crash(mode CrashMode, rng *rand.Rand) {
 	if n.dir == nil {
 		n.crashFile(mode, rng)
@@ -90,7 +90,7 @@ func (n *node) crash(mode CrashMode, rng *rand.Rand) {
 	n.durable = maps.Clone(left)
 }
 
-// rollBack takes back what was written since the last sync.
+// rollBack undoes all changes to the file since its last sync.
 func (n *node) rollBack() {
 	for i := len(n.undo) - 1; i >= 0; i-- {
 		u := n.undo[i]
@@ -105,7 +105,7 @@ func (n *node) rollBack() {
 }
 
 func (n *node) crashFile(mode CrashMode, rng *rand.Rand) {
-	defer n.reveal()
+	defer n.revertLost()
 	if len(n.undo) == 0 {
 		return
 	}
@@ -129,8 +129,8 @@ func (n *node) crashFile(mode CrashMode, rng *rand.Rand) {
 	}
 }
 
-// merge takes over the chosen sectors of what the process had seen; a longer
-// size comes with the last chosen sector, or wholly.
+// merge copies into the file the sectors of seen, its content before the crash, for which chosen returns true. The file
+// grows to the end of the last chosen sector or, if wholeSize is true, gets the size of seen.
 func (n *node) merge(seen []byte, chosen func(i int) bool, wholeSize bool) {
 	for at := 0; at < len(seen); at += sector {
 		part := seen[at:min(at+sector, len(seen))]
@@ -150,7 +150,7 @@ func (n *node) merge(seen []byte, chosen func(i int) bool, wholeSize bool) {
 	}
 }
 
-// sortedNames is the union of the names of two directories, sorted.
+// sortedNames returns the sorted union of the names in two directories.
 func sortedNames(a, b map[string]*node) []string {
 	all := maps.Clone(a)
 	maps.Copy(all, b)

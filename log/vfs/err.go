@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// An Op names what a fault rule applies to.
+// An Op is a file system operation to which a fault rule applies.
 type Op string
 
-// The operations that rules know.
+// The operations that rules can match.
 const (
 	OpOpen        Op = "open"
 	OpRead        Op = "read"
@@ -34,23 +34,23 @@ var (
 	ENOSPC error = syscall.ENOSPC
 )
 
-// A Rule makes operations fail, or slow.
+// A Rule makes matching operations fail or take longer.
 type Rule struct {
-	Op      Op            // "": every operation
-	Pattern string        // of the base name, as filepath.Match; "": every name
-	After   int           // so many matching operations succeed first
-	Times   int           // so many fail then; 0: all
-	Delay   time.Duration // they take so much longer, unless rules change meanwhile
-	Error   error         // what they answer; nil: they succeed
+	Op      Op            // "" matches every operation
+	Pattern string        // matches the base name, as in filepath.Match; "" matches every name
+	After   int           // number of matching operations that succeed first
+	Times   int           // number of operations affected after that; 0 for all
+	Delay   time.Duration // extra time that each takes; a change of the rules ends the wait
+	Error   error         // the error that they return; if nil, they succeed
 	Short   int           // a failing write stores this many bytes first
 }
 
-// An Err is a file system that fails, or is slow, by rule. Rules may change while it is used.
+// An Err is a file system that injects errors and delays according to rules. The rules may be changed while it is in use.
 type Err struct {
 	fs      FS
 	mu      sync.Mutex // guards the fields below
 	rules   []*activeRule
-	changed chan struct{} // closed and replaced with the rules
+	changed chan struct{} // closed and replaced when the rules change
 }
 
 type activeRule struct {
@@ -58,14 +58,14 @@ type activeRule struct {
 	seen int
 }
 
-// NewErr wraps fs; the first rule that fires decides.
+// NewErr returns a file system that wraps fs and injects faults according to rules. The first rule that fires applies.
 func NewErr(fs FS, rules ...Rule) *Err {
 	e := &Err{fs: fs, changed: make(chan struct{})}
 	e.SetRules(rules...)
 	return e
 }
 
-// SetRules replaces the rules and their counts.
+// SetRules replaces all fault rules, and resets their counts of matching operations.
 func (e *Err) SetRules(rules ...Rule) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -77,14 +77,15 @@ func (e *Err) SetRules(rules ...Rule) {
 	e.changed = make(chan struct{})
 }
 
-// Changed is closed when the rules next change.
+// Changed returns a channel that is closed when the rules next change.
 func (e *Err) Changed() <-chan struct{} {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.changed
 }
 
-// fault waits as long as the operation is to take longer, and says whether it fails.
+// fault applies the rules to an operation: it sleeps for the delay of the rule that fires, and returns that rule and
+// its error. It returns nil, nil if the operation should proceed.
 func (e *Err) fault(op Op, name string) (*Rule, error) {
 	rule, changed := e.fires(op, name)
 	if rule == nil {
@@ -102,7 +103,8 @@ func (e *Err) fault(op Op, name string) (*Rule, error) {
 	return rule, &fs.PathError{Op: string(op), Path: name, Err: rule.Error}
 }
 
-// fires is the rule that applies to an operation, if any.
+// fires counts the operation against the matching rules and returns the first rule that fires, or nil, with a channel
+// that is closed when the rules change.
 func (e *Err) fires(op Op, name string) (rule *Rule, changed <-chan struct{}) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -179,10 +181,10 @@ func (e *Err) SyncDir(name string) error {
 	return e.unlessFault(OpSyncDir, name, func() error { return e.fs.SyncDir(name) })
 }
 
-// Boot is the wrapped file system's.
+// Boot returns the boot id of the wrapped file system.
 func (e *Err) Boot() string { return e.fs.Boot() }
 
-// Lock is never made to fail.
+// Lock acquires a lock file in the wrapped file system. No rule applies to it.
 func (e *Err) Lock(name string) (io.Closer, error) { return e.fs.Lock(name) }
 
 type errFile struct {

@@ -5,11 +5,11 @@ import (
 	"slices"
 )
 
-// A film looks at the disk before each change of it.
+// A film holds the callback that Mem.Film calls before each mutation.
 type film struct {
 	rng  *rand.Rand
 	look func(shoot func() *Mem)
-	half *halfWrite // the change is this write
+	half *halfWrite // set if the next mutation is a write
 }
 
 type halfWrite struct {
@@ -18,11 +18,10 @@ type halfWrite struct {
 	off  int64
 }
 
-// Film calls look before each change of the disk from now on. What shoot returns
-// is a copy of the disk as it would be if everything stopped there: if the
-// change is a write, a random part of it has happened. So one run of a program
-// shows all the moments at which it may crash. look must not use m otherwise;
-// nil ends the film.
+// Film makes m call look before each later mutation; a nil look turns this off. look may call shoot, which returns a
+// copy of the disk as it would be if the process stopped at that point: if the mutation is a write, a random prefix of
+// it is stored. One run of a program thus yields every state in which it could crash. look must not use m in any other
+// way.
 func (m *Mem) Film(seed uint64, look func(shoot func() *Mem)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -32,7 +31,7 @@ func (m *Mem) Film(seed uint64, look func(shoot func() *Mem)) {
 	}
 }
 
-// nextLocked shows the disk. The caller holds the lock of m.
+// nextLocked calls the film's callback before a mutation, and lets it take a copy of m. The caller must hold m.mu.
 func (f *film) nextLocked(m *Mem) {
 	f.look(func() *Mem {
 		copies := make(map[*node]*node)
@@ -46,8 +45,7 @@ func (f *film) nextLocked(m *Mem) {
 	f.half = nil
 }
 
-// Clone copies the whole disk, what is synced and what is not. The copy has no
-// open files and no locks.
+// Clone returns a deep copy of the file system, with both synced and unsynced data. The copy has no open files and no locks.
 func (m *Mem) Clone() *Mem {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -56,7 +54,7 @@ func (m *Mem) Clone() *Mem {
 	return next
 }
 
-// clone copies a tree; a node that has two names has one copy.
+// clone returns a deep copy of the tree at n. copies maps nodes to their copies, so that a node with two names is copied once.
 func (n *node) clone(copies map[*node]*node) *node {
 	if c := copies[n]; c != nil {
 		return c

@@ -6,11 +6,11 @@ import (
 	"syscall"
 )
 
-// IsFull says whether an error means that a disk, or what a user may have of it, is full.
+// IsFull reports whether err means that the disk is full or the user's quota is exceeded.
 func IsFull(err error) bool {
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		return true
 	}
-	const handleDiskFull, diskFull = syscall.Errno(39), syscall.Errno(112) // of Windows; elsewhere they mean something else
+	const handleDiskFull, diskFull = syscall.Errno(39), syscall.Errno(112) // Windows codes; they mean something else on other systems
 	return runtime.GOOS == "windows" && (errors.Is(err, handleDiskFull) || errors.Is(err, diskFull))
 }

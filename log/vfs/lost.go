@@ -2,28 +2,26 @@ package vfs
 
 import "bytes"
 
-// A lostSector was to be written by a sync that failed. Linux reports that once and
-// takes the bytes for written: they can be read until the machine stops, but no later
-// sync writes them, unless somebody has written to them again. What was never on the
-// disk before may have lost its block, too: then no later write of it arrives, until
-// the file is truncated below it. Linux forgets whole pages; with sectors, small tests
-// see the same.
+// A lostSector is a sector that a failed sync should have written. Linux reports the failure once and treats the bytes
+// as written: they can be read until the machine stops, but no later sync writes them unless they are modified again. A
+// sector that was never on disk may also have lost its block; then no later write of it reaches the disk until the file
+// is truncated below it. Linux loses whole pages; using sectors lets small tests see the same effect.
 type lostSector struct {
-	disk    []byte // what the disk holds of it
+	disk    []byte // the sector's content on disk
 	noBlock bool
-	dirty   bool // written to again, or cut off, since the sync that failed
+	dirty   bool // rewritten or truncated since the failed sync
 }
 
-// failSync is a sync that fails after the system took the file's bytes for written.
+// failSync simulates a failed sync as on Linux: the file's unsynced data stays readable, but later syncs do not write it.
 func (f *memFile) failSync() {
 	defer f.fs.mu.Unlock()
 	if f.enter("sync") == nil {
-		f.node.forget()
+		f.node.loseUnsynced()
 	}
 }
 
-// forget makes every sector that waits for a sync a lost one.
-func (n *node) forget() {
+// loseUnsynced marks every unsynced sector of the file as lost, as a failed sync does.
+func (n *node) loseUnsynced() {
 	synced := n.synced()
 	for at := 0; at < len(n.data); at += sector {
 		number := int64(at / sector)
@@ -42,14 +40,14 @@ func (n *node) forget() {
 	}
 }
 
-// synced is the content as of the last sync that did not fail.
+// synced returns the file's content as of its last successful sync.
 func (n *node) synced() []byte {
 	before := node{data: bytes.Clone(n.data), undo: n.undo}
 	before.rollBack()
 	return before.data
 }
 
-// touch notes that lost sectors wait for a sync again.
+// touch marks the lost sectors that overlap the bytes [from, to) as dirty, so that the next sync writes them.
 func (n *node) touch(from, to int64) {
 	for number, p := range n.lost {
 		if number*sector < to && (number+1)*sector > from {
@@ -58,7 +56,8 @@ func (n *node) touch(from, to int64) {
 	}
 }
 
-// cutOff notes that the file ends at size: what is written behind it has new blocks.
+// cutOff updates the lost sectors after a truncation to size: those that extend beyond it become dirty, and those
+// entirely beyond it get new blocks.
 func (n *node) cutOff(size int64) {
 	for number, p := range n.lost {
 		if (number+1)*sector > size {
@@ -70,8 +69,8 @@ func (n *node) cutOff(size int64) {
 	}
 }
 
-// arrive ends the loss of sectors that a sync has written.
-func (n *node) arrive() {
+// syncLost removes from the lost sectors those that a successful sync writes: the dirty ones that have a block.
+func (n *node) syncLost() {
 	for number, p := range n.lost {
 		if p.dirty && !p.noBlock {
 			delete(n.lost, number)
@@ -79,8 +78,8 @@ func (n *node) arrive() {
 	}
 }
 
-// reveal leaves of lost sectors what the disk holds: the machine has stopped.
-func (n *node) reveal() {
+// revertLost replaces the content of each lost sector with its content on disk, as a power loss does.
+func (n *node) revertLost() {
 	for number, p := range n.lost {
 		if at := number * sector; at < int64(len(n.data)) {
 			held := n.data[at:min(at+sector, int64(len(n.data)))]

@@ -14,41 +14,40 @@ import (
 	"time"
 )
 
-// ErrCrashed is what every operation answers between the moment set by
-// CrashAfter and the call of Crash, and what files opened before a Crash answer
-// for ever.
+// ErrCrashed is returned by every operation from the point set by CrashAfter until Crash is called, and permanently by
+// files that were opened before a Crash.
 var ErrCrashed = errors.New("vfs: crashed")
 
-// A Mem is a file system in memory that remembers what was synced: bytes by
-// File.Sync, directory entries by SyncDir. Crash takes the rest away.
+// A Mem is an in-memory file system that tracks which data is synced: file contents by File.Sync, directory entries by
+// SyncDir. Crash discards the rest.
 //
-// One mutex guards all of it; it is held for memory work only.
+// One mutex guards all of it, and is held only for in-memory work.
 type Mem struct {
 	mu         sync.Mutex // guards the fields below
 	root       *node
 	locks      map[string]int // lock file -> generation that holds it
-	generation int            // counts crashes
-	boot       int            // counts those that took what was not synced
-	budget     int            // mutations until everything fails; -1: no end
-	torn       *tear          // how the write that meets the end is cut
+	generation int            // number of crashes
+	boot       int            // number of power losses
+	budget     int            // mutations left until everything fails; -1 for no limit
+	torn       *tear          // cuts short the write that exceeds the budget
 	crashed    bool
-	capacity   int64 // all files take so much at most; -1: no limit
+	capacity   int64 // maximum total size of all files; -1 for no limit
 	mutations  int
 	film       *film
 }
 
-// A node is a file or a directory. What is durable of it is kept apart. Mem.mu guards it.
+// A node is a file or a directory. Its durable state is tracked separately from its current state. Mem.mu guards it.
 type node struct {
 	dir     map[string]*node // nil for a file
 	durable map[string]*node // the directory as of its last SyncDir
 	data    []byte
-	undo    []undo                // what to take back, newest last, to be as of the last Sync
-	lost    map[int64]*lostSector // by number
+	undo    []undo                // changes since the last Sync, newest last
+	lost    map[int64]*lostSector // by sector number
 	mode    fs.FileMode
 	changed time.Time
 }
 
-// undo restores a file: first its size, then bytes at off.
+// An undo reverts one change of a file: it restores the size, then the bytes at off.
 type undo struct {
 	size int64
 	off  int64
@@ -62,7 +61,7 @@ func NewMem() *Mem {
 	return &Mem{root: newDir(), locks: map[string]int{}, budget: -1, capacity: -1}
 }
 
-// split cleans a name of any system into its elements.
+// split cleans a path of any operating system and returns its elements.
 func split(name string) []string {
 	clean := path.Clean("/" + filepath.ToSlash(name))
 	if clean == "/" {
@@ -75,7 +74,7 @@ func pathError(op, name string, err error) error {
 	return &fs.PathError{Op: op, Path: name, Err: err}
 }
 
-// lookupLocked finds a node, or nil.
+// lookupLocked returns the node at a path, or nil if there is none.
 func (m *Mem) lookupLocked(name string) *node {
 	n := m.root
 	for _, element := range split(name) {
@@ -87,7 +86,7 @@ func (m *Mem) lookupLocked(name string) *node {
 	return n
 }
 
-// parentLocked finds the directory of a name and the name within it.
+// parentLocked returns the parent directory of a path and its last element. The directory is nil if it does not exist.
 func (m *Mem) parentLocked(name string) (*node, string) {
 	elements := split(name)
 	if len(elements) == 0 {
@@ -101,7 +100,8 @@ func (m *Mem) parentLocked(name string) (*node, string) {
 	return dir, elements[last]
 }
 
-// mutateLocked counts one change of the disk and says whether it still happens.
+// mutateLocked counts one mutation and calls the Film callback. It returns ErrCrashed if the file system has crashed or
+// the budget set by CrashAfter is used up.
 func (m *Mem) mutateLocked() error {
 	if m.crashed {
 		return ErrCrashed
@@ -155,7 +155,7 @@ func (m *Mem) OpenFile(name string, flag int, perm fs.FileMode) (File, error) {
 	return &memFile{fs: m, node: n, name: name, generation: m.generation}, nil
 }
 
-// Rename moves an entry, replacing what is there.
+// Rename moves a file or directory, replacing any existing entry at newname.
 func (m *Mem) Rename(oldname, newname string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -192,7 +192,7 @@ func (m *Mem) Remove(name string) error {
 	return nil
 }
 
-// RemoveAll deletes a tree; a missing one is no error.
+// RemoveAll deletes a file or a directory tree. A missing one is not an error.
 func (m *Mem) RemoveAll(name string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -207,7 +207,7 @@ func (m *Mem) RemoveAll(name string) error {
 	return nil
 }
 
-// Mkdir makes a directory in one that is there.
+// Mkdir creates a directory. Its parent must exist.
 func (m *Mem) Mkdir(name string, perm fs.FileMode) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -226,7 +226,7 @@ func (m *Mem) Mkdir(name string, perm fs.FileMode) error {
 	return nil
 }
 
-// MkdirAll makes a directory and its parents.
+// MkdirAll creates a directory and any missing parents.
 func (m *Mem) MkdirAll(name string, perm fs.FileMode) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -249,7 +249,7 @@ func (m *Mem) MkdirAll(name string, perm fs.FileMode) error {
 	return nil
 }
 
-// ReadDir lists a directory by name.
+// ReadDir returns the entries of a directory, sorted by name.
 func (m *Mem) ReadDir(name string) ([]fs.DirEntry, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -268,7 +268,7 @@ func (m *Mem) ReadDir(name string) ([]fs.DirEntry, error) {
 	return entries, nil
 }
 
-// Stat describes an entry.
+// Stat returns information about a file or directory.
 func (m *Mem) Stat(name string) (fs.FileInfo, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -297,7 +297,7 @@ func (m *Mem) SyncDir(name string) error {
 	return nil
 }
 
-// Lock takes a lock that Close or a crash releases.
+// Lock acquires an exclusive lock on name, or fails with ErrLocked. Closing the result or a crash releases it.
 func (m *Mem) Lock(name string) (io.Closer, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -16,7 +16,8 @@ type memFile struct {
 	closed     bool
 }
 
-// enter locks the file system and says whether the file can be used.
+// enter locks f.fs.mu, and returns an error if the file is closed or the file system has crashed since it was opened.
+// The caller must unlock the mutex in either case.
 func (f *memFile) enter(op string) error {
 	f.fs.mu.Lock()
 	switch {
@@ -64,15 +65,15 @@ func (f *memFile) WriteAt(p []byte, off int64) (int, error) {
 		}
 		return 0, pathError("write", f.name, err)
 	}
-	room := f.fs.fitsLocked(f.node, off+int64(len(p))) - off
-	if room >= int64(len(p)) {
+	free := f.fs.fitsLocked(f.node, off+int64(len(p))) - off
+	if free >= int64(len(p)) {
 		f.node.write(p, off)
 		return len(p), nil
 	}
-	if room > 0 {
-		f.node.write(p[:room], off)
+	if free > 0 {
+		f.node.write(p[:free], off)
 	}
-	return int(max(room, 0)), pathError("write", f.name, ENOSPC)
+	return int(max(free, 0)), pathError("write", f.name, ENOSPC)
 }
 
 func (f *memFile) Truncate(size int64) error {
@@ -96,7 +97,7 @@ func (f *memFile) Sync() error {
 		return pathError("sync", f.name, err)
 	}
 	f.node.undo = nil
-	f.node.arrive()
+	f.node.syncLost()
 	return nil
 }
 
@@ -118,7 +119,7 @@ func (f *memFile) Size() (int64, error) {
 	return int64(len(f.node.data)), nil
 }
 
-// Preallocate reserves nothing, but fails where there is no room.
+// Preallocate reserves no space, but fails with ENOSPC if the file could not grow to off+n bytes.
 func (f *memFile) Preallocate(off, n int64) error {
 	defer f.fs.mu.Unlock()
 	if err := f.enter("preallocate"); err != nil {
@@ -132,11 +133,11 @@ func (f *memFile) Preallocate(off, n int64) error {
 
 func (f *memFile) Name() string { return f.name }
 
-// write changes bytes and notes how to take that back.
+// write stores p at off, growing the file if necessary, and records how to undo the change.
 func (n *node) write(p []byte, off int64) {
 	size := int64(len(n.data))
 	overwritten := max(0, min(size-off, int64(len(p))))
-	// An append behind an append needs no note of its own.
+	// An append that follows an append needs no undo record of its own.
 	last := len(n.undo) - 1
 	if overwritten > 0 || last < 0 || len(n.undo[last].old) > 0 || n.undo[last].size > size {
 		note := undo{size: size, off: off}
@@ -153,7 +154,7 @@ func (n *node) write(p []byte, off int64) {
 	n.changed = time.Now()
 }
 
-// truncate sets the size; new bytes are zero.
+// truncate sets the file's size, padding with zeros, and records how to undo the change.
 func (n *node) truncate(size int64) {
 	old := int64(len(n.data))
 	note := undo{size: old, off: size}

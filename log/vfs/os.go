@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// ErrLocked says that another process, or another part of this one, holds the lock file.
+// ErrLocked is returned when another process, or another part of this one, holds the lock file.
 var ErrLocked = errors.New("in use by another process")
 
 // OS is the operating system's file system.
@@ -27,9 +27,11 @@ func (osFS) OpenFile(name string, flag int, perm fs.FileMode) (File, error) {
 }
 
 func (osFS) Rename(oldname, newname string) error {
-	return patient(func() error { return os.Rename(oldname, newname) })
+	return retrySharingViolation(func() error { return os.Rename(oldname, newname) })
 }
-func (osFS) Remove(name string) error                     { return patient(func() error { return os.Remove(name) }) }
+func (osFS) Remove(name string) error {
+	return retrySharingViolation(func() error { return os.Remove(name) })
+}
 func (osFS) RemoveAll(name string) error                  { return os.RemoveAll(name) }
 func (osFS) Mkdir(name string, perm fs.FileMode) error    { return os.Mkdir(name, perm) }
 func (osFS) MkdirAll(name string, perm fs.FileMode) error { return os.MkdirAll(name, perm) }
@@ -38,9 +40,9 @@ func (osFS) Stat(name string) (fs.FileInfo, error)        { return os.Stat(name)
 func (osFS) SyncDir(name string) error                    { return syncDir(name) }
 func (osFS) Boot() string                                 { return bootID() }
 
-// patient repeats an operation that Windows refuses while a virus scanner or an
-// indexer has the file open; elsewhere it runs once.
-func patient(operation func() error) error {
+// retrySharingViolation runs operation, and retries it briefly with backoff while Windows rejects it because a virus
+// scanner or an indexer has the file open. On other systems it runs once.
+func retrySharingViolation(operation func() error) error {
 	err := operation()
 	for wait := time.Millisecond; err != nil && sharingViolation(err) && wait < 100*time.Millisecond; wait *= 2 {
 		time.Sleep(wait)
@@ -49,8 +51,8 @@ func patient(operation func() error) error {
 	return err
 }
 
-// Lock opens name and locks it for this process; the system releases it when
-// the process ends, however it ends.
+// Lock creates the file name if necessary and locks it exclusively, or fails with ErrLocked. The lock is released when
+// the result is closed or the process ends in any way.
 func (osFS) Lock(name string) (io.Closer, error) {
 	if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
 		return nil, err

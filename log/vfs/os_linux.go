@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// datasync is fdatasync: bytes and size, not the times.
+// datasync calls fdatasync, which syncs the file's data and size but not its timestamps.
 func datasync(f *os.File) error {
 	for {
 		err := unix.Fdatasync(int(f.Fd()))
@@ -17,8 +17,8 @@ func datasync(f *os.File) error {
 	}
 }
 
-// preallocate reserves blocks beyond the size. A file system without fallocate
-// is no error, a full disk is.
+// preallocate reserves disk blocks for n bytes at off without changing the file's size. A file system without fallocate
+// is not an error; a full disk is.
 func preallocate(f *os.File, off, n int64) error {
 	for {
 		err := unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_KEEP_SIZE, off, n)

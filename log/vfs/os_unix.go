@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// openFile is os.OpenFile without the question whether the poller could wait for
-// the file. Of a file on a disk it cannot, and asking takes five calls of the system.
+// openFile opens a file like os.OpenFile, but does not try to register it with the runtime's poller. That never works
+// for a file on disk, and costs five system calls.
 func openFile(name string, flag int, perm fs.FileMode) (*os.File, error) {
 	for {
 		fd, err := unix.Open(name, flag|unix.O_CLOEXEC, uint32(perm.Perm()))

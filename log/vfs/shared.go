@@ -9,30 +9,28 @@ import (
 	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
-// A SharedSync runs one sync for all that ask for it at the same time, as a
-// database's group commit does.
+// A SharedSync runs one sync on behalf of all concurrent callers, like the group commit of a database.
 type SharedSync struct {
 	run     func() error
 	running iomutex.Mutex // held while run is running
 
 	mu      sync.Mutex // guards the fields below
-	waiting *syncRound // those whose sync has not begun; nil: nobody
+	waiting *syncRound // the round whose sync has not started yet; nil if no caller is waiting
 }
 
-// A syncRound is one run and those that wait for it.
+// A syncRound is one run of the sync function, shared by the callers that wait for it.
 type syncRound struct {
 	done chan struct{}
-	err  error // once done is closed
+	err  error // valid once done is closed
 }
 
-// NewSharedSync makes calls of run shared.
+// NewSharedSync returns a SharedSync that lets concurrent callers share calls of run.
 func NewSharedSync(run func() error) *SharedSync {
 	return &SharedSync{run: run, running: iomutex.New()}
 }
 
-// Do returns when a run that began after the call has ended, with its error. The
-// first to ask leads: by the time the previous run has ended others have joined, and one
-// run serves them all.
+// Do blocks until a run of the sync function that started after the call has finished, and returns its error. The first
+// caller of a round performs the run. Callers that arrive while it waits for the previous run share its result.
 func (s *SharedSync) Do() error {
 	s.mu.Lock()
 	round := s.waiting
@@ -56,7 +54,7 @@ func (s *SharedSync) Do() error {
 	return round.err
 }
 
-// SyncTogether runs syncs at the same time, so that the caller waits for the disk once.
+// SyncTogether runs syncs concurrently, so that the caller waits for the disk only once, and returns their joined errors.
 func SyncTogether(syncs ...func() error) error {
 	if len(syncs) == 0 {
 		return nil
@@ -71,8 +69,8 @@ func SyncTogether(syncs ...func() error) error {
 	return errors.Join(errs...)
 }
 
-// ShareDirSync is fsys on which calls of SyncDir for dir share their work: making
-// a thousand folders in it at the same time costs some dozen syncs.
+// ShareDirSync returns a wrapper of fsys in which concurrent SyncDir calls for dir share their syncs. Creating a
+// thousand directories in dir concurrently then costs a few dozen syncs.
 func ShareDirSync(fsys FS, dir string) FS {
 	return &sharedDir{FS: fsys, dir: dir, sync: NewSharedSync(func() error { return fsys.SyncDir(dir) })}
 }
@@ -90,20 +88,20 @@ func (s *sharedDir) SyncDir(name string) error {
 	return s.FS.SyncDir(name)
 }
 
-// LastWithParent is fsys on which dir itself, in its parent, lasts with the first
-// SyncDir of it: a directory that was made need not last before anything in it does.
+// LastWithParent returns a wrapper of fsys in which the first successful SyncDir of dir also syncs its parent, which
+// makes dir itself durable. A new directory need not be durable before any of its contents are.
 func LastWithParent(fsys FS, dir string) FS { return &unsyncedDir{FS: fsys, dir: dir} }
 
 type unsyncedDir struct {
 	FS
-	dir   string
-	lasts atomic.Bool
+	dir     string
+	durable atomic.Bool
 }
 
 func (u *unsyncedDir) SyncDir(name string) error {
-	if name == u.dir && !u.lasts.Load() {
+	if name == u.dir && !u.durable.Load() {
 		err := SyncTogether(func() error { return u.FS.SyncDir(filepath.Dir(name)) }, func() error { return u.FS.SyncDir(name) })
-		u.lasts.Store(err == nil)
+		u.durable.Store(err == nil)
 		return err
 	}
 	return u.FS.SyncDir(name)

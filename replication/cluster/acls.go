@@ -12,24 +12,24 @@ import (
 	"github.com/oncelog/oncelog/protocol/acl"
 )
 
-// setACL adds a rule, or removes it.
+// setACL is the command that adds or removes one ACL rule.
 type setACL struct {
 	Rule   acl.Rule `json:"rule"`
 	Remove bool     `json:"remove,omitempty"`
 }
 
-// aclChanges adds rules, or removes those that filters select.
+// aclChanges is a request to add rules, or to remove those that match filters.
 type aclChanges struct {
 	Add    []acl.Rule   `json:"add,omitempty"`
 	Remove []acl.Filter `json:"remove,omitempty"`
 }
 
-// ACLs are all rules, in one order. As long as version is the same, so are they.
+// ACLs returns all ACL rules in a deterministic order, and a version that changes whenever the rules do.
 func (i *Image) ACLs() (rules []acl.Rule, version int64) {
 	return slices.SortedFunc(maps.Keys(i.acls), compareRules), i.aclsSince
 }
 
-// ACLVersion is that of ACLs.
+// ACLVersion returns the version that ACLs would return. It changes whenever the rules do.
 func (i *Image) ACLVersion() int64 { return i.aclsSince }
 
 func compareRules(a, b acl.Rule) int {
@@ -56,7 +56,7 @@ func (i *Image) setACL(c setACL, offset int64, dirty map[part]struct{}) {
 
 func aclKey(r acl.Rule) string { return string(mustJSON(r)) }
 
-// AddACLs adds rules that were checked. One that is there already stays.
+// AddACLs adds ACL rules, which the caller must have validated, to the metadata. Rules that already exist are ignored.
 //
 // Errors: NOT_CONTROLLER.
 func (m *Metadata) AddACLs(ctx context.Context, rules []acl.Rule) error {
@@ -67,8 +67,8 @@ func (m *Metadata) AddACLs(ctx context.Context, rules []acl.Rule) error {
 	return err
 }
 
-// RemoveACLs removes the rules that each filter selects, and returns them in the filters'
-// order. A rule is removed and returned by all filters that select it.
+// RemoveACLs removes the rules that match any of the filters, and returns one list of removed rules per filter. A rule
+// that matches several filters appears in each of their lists.
 //
 // Errors: NOT_CONTROLLER, POLICY_VIOLATION.
 func (m *Metadata) RemoveACLs(ctx context.Context, filters []acl.Filter) ([][]acl.Rule, error) {
@@ -79,13 +79,14 @@ func (m *Metadata) RemoveACLs(ctx context.Context, filters []acl.Filter) ([][]ac
 	return out.ACLs, err
 }
 
-// errNoACLs is for a controller that takes the change for a question.
+// errNoACLs is returned when an older controller ignores an ACL change, because it treats it as an empty change.
 var errNoACLs = kafkaError(kerr.UnsupportedVersion, "the controller runs a version without ACLs; upgrade it")
 
-// maxRepeatedACLs is how often the filters of one request may select a rule that an earlier filter has selected.
+// maxRepeatedACLs limits how often the filters of one request may match a rule that an earlier filter has already matched.
 const maxRepeatedACLs = 10_000
 
-// decideACLs returns what changes, and the rules that each filter removes, which is not null.
+// decideACLs returns the commands that add the missing rules of c and remove the matching ones. removed lists the rules
+// that each filter matches, and is not nil on success.
 //
 // Errors: POLICY_VIOLATION.
 func decideACLs(img *Image, c aclChanges) (commands []command, removed [][]acl.Rule, err error) {

@@ -8,7 +8,7 @@ import (
 	"github.com/oncelog/oncelog/replication/shard"
 )
 
-// A part is a piece of the image that the state file holds as one entry.
+// A part identifies a piece of the image that the state file stores as one entry.
 type part struct{ bucket, key string }
 
 // Buckets of parts.
@@ -25,17 +25,18 @@ const (
 
 // A view is the image while commands are applied to it.
 //
-// Only the holder of the shard's turn writes; deciding reads under the view lock.
+// Only the goroutine that is applying the shard's log writes it; decisions read it under the shard's view lock.
 type view struct {
 	image  *Image
-	shared bool              // image was published: copy before writing
+	shared bool              // image was published, so it must be copied before a write
 	dirty  map[part]struct{} // changed since the state file was written
 }
 
-// Resume implements shard.Resumer.
+// Resume implements shard.Resumer. It returns the offset from which the log must be applied: that of the image.
 func (v *view) Resume() int64 { return max(v.image.Offset, 0) }
 
-// Apply implements shard.View.
+// Apply implements shard.View. It decodes the commands in a batch and applies them to the image, which it copies first
+// if it was published.
 func (v *view) Apply(b shard.Batch) error {
 	if v.shared {
 		v.image, v.shared = v.image.clone(), false
@@ -51,9 +52,9 @@ func (v *view) Apply(b shard.Batch) error {
 	return nil
 }
 
-// apply installs a command that was decided on the state before it. It cannot
-// fail: a command about what does not exist changes nothing. The maps of i are
-// the caller's own; what they point to is shared and is replaced, not changed.
+// apply applies the command c, stored at offset, to the image, and adds the changed parts to dirty. It cannot fail: a
+// command about something that does not exist changes nothing. The caller must own the maps of i; the values that they
+// point to are shared, and are replaced instead of modified.
 func (i *Image) apply(c command, offset int64, dirty map[part]struct{}) {
 	switch {
 	case c.Found != nil:
@@ -109,7 +110,8 @@ func (i *Image) apply(c command, offset int64, dirty map[part]struct{}) {
 	}
 }
 
-// changePartitions replaces the records of partitions that there are.
+// changePartitions replaces the records of the partitions listed in c, sets their Since to offset, and marks the topic
+// as dirty. It ignores an unknown topic and unknown partitions.
 func (i *Image) changePartitions(c changePartitions, offset int64, dirty map[part]struct{}) {
 	old, ok := i.ids[c.ID]
 	if !ok {
@@ -133,7 +135,7 @@ func (i *Image) touchBroker(id int32, dirty map[part]struct{}) {
 
 func brokerKey(id int32) string { return strconv.Itoa(int(id)) }
 
-// numbered gives the partitions, which are t's own, their ids.
+// numbered sets the ID of each partition of t to its index, in place, and returns t. The slice of partitions must not be shared.
 func (t *Topic) numbered() *Topic {
 	for i := range t.Partitions {
 		t.Partitions[i].ID = int32(i)
@@ -141,13 +143,14 @@ func (t *Topic) numbered() *Topic {
 	return t
 }
 
-// setTopic installs a new or changed topic; t is the image's from now on.
+// setTopic stores a new or changed topic in the image and marks it as dirty. The image takes ownership of t.
 func (i *Image) setTopic(t *Topic, dirty map[part]struct{}) {
 	i.topics[t.Name], i.ids[t.ID] = t, t
 	dirty[part{topicParts, t.ID.String()}] = struct{}{}
 }
 
-// deleteTopic deletes a topic and keeps its id. The second time for a topic, it forgets the id.
+// deleteTopic removes a topic from the image and records its id as dead. For a topic that is already deleted, it
+// removes that record. It marks the changed parts as dirty.
 func (i *Image) deleteTopic(d deleteTopic, dirty map[part]struct{}) {
 	t, ok := i.ids[d.ID]
 	if !ok {
@@ -180,7 +183,7 @@ func (i *Image) setConfigs(c setConfigs, dirty map[part]struct{}) {
 
 func configKey(r Resource) string { return strconv.Itoa(int(r.Type)) + "/" + r.Name }
 
-// merged is a new map: values changed by change, where nil removes.
+// merged returns a new map with the entries of values, updated by change. A nil value in change removes the key.
 func merged[V any](values map[string]V, change map[string]*V) map[string]V {
 	after := map[string]V{}
 	maps.Copy(after, values)

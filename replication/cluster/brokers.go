@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// JoinBroker makes a node known that others are to talk to from now on: it
-// follows the metadata soon after. Topics are placed on it once it registers.
+// JoinBroker adds a joining broker with its peer address to the metadata, so that the other nodes connect to it and it
+// soon starts to replicate the metadata. Topics are placed on it only once it registers.
 //
 // Errors: NOT_CONTROLLER.
 func (m *Metadata) JoinBroker(ctx context.Context, id int32, address, rack string) error {
@@ -18,9 +18,8 @@ func (m *Metadata) JoinBroker(ctx context.Context, id int32, address, rack strin
 	return err
 }
 
-// RegisterBroker puts a broker and its addresses into the metadata, and founds
-// the cluster if there is none. It waits for a leader as long as ctx allows. The
-// returned broker has the epoch of this registration.
+// RegisterBroker stores a broker and its addresses in the metadata, and founds the cluster if there is none. It waits
+// for a leader until ctx is done. The returned broker has the epoch of this registration.
 func (m *Metadata) RegisterBroker(ctx context.Context, b Broker) (*Broker, error) {
 	if _, err := m.retryChange(ctx, change{Register: &b, ShareVersion: SupportedFeatures()[ShareVersion].Max}); err != nil {
 		return nil, err
@@ -32,8 +31,7 @@ func (m *Metadata) RegisterBroker(ctx context.Context, b Broker) (*Broker, error
 	return registered, nil
 }
 
-// retryChange makes a change that does no harm twice, again and again while the error is
-// one that passes.
+// retryChange makes the change c, which must be idempotent, and retries it after retriable errors until ctx is done.
 func (m *Metadata) retryChange(ctx context.Context, c change) (outcome, error) {
 	for {
 		out, err := m.change(ctx, c)
@@ -48,8 +46,8 @@ func (m *Metadata) retryChange(ctx context.Context, c change) (outcome, error) {
 	}
 }
 
-// UnregisterBroker takes a broker off the metadata. It waits, bounded, until the
-// broker has no part in its group any more, so that it can be stopped.
+// UnregisterBroker removes a broker from the metadata. It then waits up to 5 s until the broker has left the metadata's
+// Raft group, so that it can be stopped.
 //
 // Errors: those of decideUnregister, NOT_CONTROLLER.
 func (m *Metadata) UnregisterBroker(ctx context.Context, id int32) error {
@@ -60,10 +58,10 @@ func (m *Metadata) UnregisterBroker(ctx context.Context, id int32) error {
 	return err
 }
 
-// goneLook is how often awaitGone looks: raft tells nobody of changed members.
+// gonePollInterval is how often awaitGone polls, because Raft does not announce changes of the members.
 const (
-	goneLook    = 20 * time.Millisecond
-	goneTimeout = 5 * time.Second
+	gonePollInterval = 20 * time.Millisecond
+	goneTimeout      = 5 * time.Second
 )
 
 func (m *Metadata) awaitGone(ctx context.Context, id int32) {
@@ -71,7 +69,7 @@ func (m *Metadata) awaitGone(ctx context.Context, id int32) {
 	defer cancel()
 	for slices.Contains(m.group.Voters(), id) || slices.Contains(m.group.Observers(), id) {
 		select {
-		case <-time.After(goneLook):
+		case <-time.After(gonePollInterval):
 		case <-ctx.Done():
 			m.logger.Warn("a broker was unregistered and has a part in the metadata still; do not stop it before the others are well", "broker", id)
 			return
@@ -79,8 +77,8 @@ func (m *Metadata) awaitGone(ctx context.Context, id int32) {
 	}
 }
 
-// decideRegister registers a broker. A broker that only joins keeps what it had
-// registered before.
+// decideRegister returns the command that registers b. If b is only joining and is already known, only its address is
+// updated, and there is no command if that is unchanged.
 func decideRegister(img *Image, b Broker) ([]command, error) {
 	if b.ID < 0 {
 		return nil, fmt.Errorf("broker %d, want 0 or more: %w", b.ID, kerr.InvalidRequest)
@@ -96,9 +94,9 @@ func decideRegister(img *Image, b Broker) ([]command, error) {
 	return []command{{Register: &b}}, nil
 }
 
-// decideUnregister takes off a broker that holds no replica any more: those that
-// it held alone would be lost, the others short of one for ever. Kafka does it
-// all the same.
+// decideUnregister returns the command that unregisters broker id. It rejects the last broker, and one that still holds
+// replicas: partitions that only it held would be lost, and the others would permanently lack a replica. Kafka allows
+// that.
 //
 // Errors: BROKER_ID_NOT_REGISTERED, INVALID_REQUEST.
 func decideUnregister(img *Image, id int32) ([]command, error) {

@@ -13,41 +13,41 @@ import (
 	"github.com/oncelog/oncelog/protocol/acl"
 )
 
-// A change is what a node asks of the metadata's leader: one of its pointers is
-// set, or none, which asks only how far the leader is. It is decided there, on the newest image.
+// A change is a node's request to the metadata's leader, which decides it on the newest image. At most one of its
+// operations is set; an empty change only asks for the leader's offset.
 type change struct {
-	CreateTopic   *TopicSpec         `json:"createTopic,omitempty"`
-	DeleteTopic   *UUID              `json:"deleteTopic,omitempty"`
-	AddPartitions *addPartitionsWant `json:"addPartitions,omitempty"`
-	Moves         *moves             `json:"moves,omitempty"`
-	Moved         *moved             `json:"moved,omitempty"`
-	Recover       *recoveryWant      `json:"recover,omitempty"`
-	AlterConfigs  *alteration        `json:"alterConfigs,omitempty"`
-	SetFeature    *setFeature        `json:"setFeature,omitempty"`
-	Features      *featureUpdates    `json:"updateFeatures,omitempty"`
-	Quotas        *quotaChanges      `json:"alterQuotas,omitempty"`
-	Scram         []ScramAlteration  `json:"alterScram,omitempty"`
-	ACLs          *aclChanges        `json:"alterAcls,omitempty"`
-	Register      *Broker            `json:"registerBroker,omitempty"`
-	Unregister    *unregister        `json:"unregisterBroker,omitempty"`
-	ProducerIDs   *producerIDsWant   `json:"producerIds,omitempty"`
-	Reset         *resetWant         `json:"reset,omitempty"`
-	MoveClock     *clockWant         `json:"moveClock,omitempty"`
-	Forget        []UUID             `json:"forgetTopics,omitempty"`
+	CreateTopic   *TopicSpec            `json:"createTopic,omitempty"`
+	DeleteTopic   *UUID                 `json:"deleteTopic,omitempty"`
+	AddPartitions *addPartitionsRequest `json:"addPartitions,omitempty"`
+	Moves         *moves                `json:"moves,omitempty"`
+	Moved         *moved                `json:"moved,omitempty"`
+	Recover       *recoveryRequest      `json:"recover,omitempty"`
+	AlterConfigs  *alteration           `json:"alterConfigs,omitempty"`
+	SetFeature    *setFeature           `json:"setFeature,omitempty"`
+	Features      *featureUpdates       `json:"updateFeatures,omitempty"`
+	Quotas        *quotaChanges         `json:"alterQuotas,omitempty"`
+	Scram         []ScramAlteration     `json:"alterScram,omitempty"`
+	ACLs          *aclChanges           `json:"alterAcls,omitempty"`
+	Register      *Broker               `json:"registerBroker,omitempty"`
+	Unregister    *unregister           `json:"unregisterBroker,omitempty"`
+	ProducerIDs   *producerIDsRequest   `json:"producerIds,omitempty"`
+	Reset         *resetRequest         `json:"reset,omitempty"`
+	MoveClock     *clockRequest         `json:"moveClock,omitempty"`
+	Forget        []UUID                `json:"forgetTopics,omitempty"`
 
 	// ShareVersion is the newest level that the broker in Register supports.
 	ShareVersion int16 `json:"shareVersion,omitempty"`
 }
 
-// addPartitionsWant makes a topic have count partitions.
-type addPartitionsWant struct {
+// addPartitionsRequest asks to grow a topic to Count partitions.
+type addPartitionsRequest struct {
 	ID           UUID      `json:"id"`
 	Count        int32     `json:"count"`
-	Assignments  [][]int32 `json:"assignments"` // null: placed by the metadata
+	Assignments  [][]int32 `json:"assignments"` // if null, the controller places them
 	ValidateOnly bool      `json:"validateOnly,omitempty"`
 }
 
-// alteration changes configurations by operations or, without any, replaces them.
+// alteration is a request to change a resource's configurations by operations or, if Replaces is set, to replace them.
 type alteration struct {
 	Resource     Resource          `json:"resource"`
 	Ops          []ConfigOp        `json:"ops,omitempty"`
@@ -56,34 +56,33 @@ type alteration struct {
 	ValidateOnly bool              `json:"validateOnly,omitempty"`
 }
 
-type producerIDsWant struct {
+type producerIDsRequest struct {
 	Broker int32 `json:"broker"`
 }
 
-// An outcome is what became of a change.
+// An outcome is the leader's response to a change.
 type outcome struct {
-	Offset int64        `json:"offset"` // of the image that holds it
+	Offset int64        `json:"offset"` // of the image that contains the change
 	Topic  *Topic       `json:"topic,omitempty"`
 	IDs    *producerIDs `json:"producerIds,omitempty"`
-	// Refused are those of several that were not decided, in their order.
+	// Refused holds, for a change with several items, the error of each item in order.
 	Refused []refused `json:"refused,omitempty"`
-	// ACLs are the rules that each filter removed, null if the change was not about ACLs.
+	// ACLs lists the rules that each filter removed. It is null if the change was not about ACLs.
 	ACLs [][]acl.Rule `json:"acls"`
-	// ClockMoved says that the clock was moved.
+	// ClockMoved is true if the clock was moved.
 	ClockMoved bool `json:"clockMoved,omitempty"`
 
-	refused // why the change as a whole was not made
+	refused // the error that rejected the whole change
 }
 
-// changeRetry is the rest before a change is asked for again while the metadata
-// has no leader, changeTimeout how long that goes on.
+// changeRetry is the pause before a change is retried while the metadata has no leader, and changeTimeout bounds the total time.
 const (
 	changeRetry   = 20 * time.Millisecond
 	changeTimeout = 5 * time.Second
 )
 
-// change has the metadata's leader decide, wherever it is, and returns once this
-// node has applied the outcome. It waits, bounded, while nobody leads.
+// change submits c to the metadata's leader, on this or another node, and returns the outcome once this node has
+// applied it. While there is no leader, it retries for up to changeTimeout.
 //
 // Errors: those of the change, NOT_CONTROLLER.
 func (m *Metadata) change(ctx context.Context, c change) (outcome, error) {
@@ -92,7 +91,7 @@ func (m *Metadata) change(ctx context.Context, c change) (outcome, error) {
 	for again := false; ; again = true {
 		out, err := m.changeOnce(ctx, c)
 		if again && c.Unregister != nil && errors.Is(err, kerr.BrokerIDNotRegistered) {
-			return out, nil // the leader made the change before, and stepped down because it was the broker
+			return out, nil // an earlier attempt succeeded, and the leader stepped down because it was that broker
 		}
 		if !errors.Is(err, kerr.NotController) || m.cfg.Forward == nil {
 			return out, err
@@ -115,29 +114,29 @@ func (m *Metadata) changeOnce(ctx context.Context, c change) (outcome, error) {
 		return out, err
 	}
 	if c.Unregister != nil && c.Unregister.Broker == m.cfg.NodeID {
-		return out, nil // this node may never hear of it
+		return out, nil // this node may never receive the change
 	}
 	return out, m.awaitImage(ctx, out.Offset)
 }
 
-// forward asks the leader on another node. A node that cannot be asked may have
-// decided all the same: what it did is not repeated.
+// forward sends c to the leader on another node and returns its outcome. A failed call returns REQUEST_TIMED_OUT and is
+// not retried, because the leader may still have made the change.
 func (m *Metadata) forward(ctx context.Context, leader int32, c change) (out outcome, err error) {
 	request, err := json.Marshal(c)
 	if err != nil {
 		return out, fmt.Errorf("metadata: %w", err)
 	}
-	answer, err := m.cfg.Forward(ctx, leader, request)
+	response, err := m.cfg.Forward(ctx, leader, request)
 	if err != nil {
 		return out, fmt.Errorf("metadata: node %d, which leads, does not answer: %w: %w", leader, err, kerr.RequestTimedOut)
 	}
-	if err := json.Unmarshal(answer, &out); err != nil {
+	if err := json.Unmarshal(response, &out); err != nil {
 		return out, fmt.Errorf("metadata: answer of node %d: %w", leader, err)
 	}
 	return out, out.err()
 }
 
-// A remoteError is a refusal in other words than ours: another node's, or Kafka's.
+// A remoteError is a Kafka error with a message that must be kept verbatim, because it is another node's or Kafka's own.
 type remoteError struct {
 	text  string
 	cause error
@@ -146,12 +145,13 @@ type remoteError struct {
 func (e remoteError) Error() string { return e.text }
 func (e remoteError) Unwrap() error { return e.cause }
 
-// refusal is a refusal in Kafka's words.
+// refusal returns an error that wraps code and whose text is exactly the formatted message, so that it can match Kafka's wording.
 func refusal(code *kerr.Error, format string, args ...any) error {
 	return remoteError{text: fmt.Sprintf(format, args...), cause: code}
 }
 
-// Serve decides a change that another node forwards and returns the outcome.
+// Serve handles a JSON-encoded change that another node has forwarded to this leader, and returns the encoded outcome.
+// A rejection of the change is part of the outcome, not an error.
 func (m *Metadata) Serve(ctx context.Context, request []byte) ([]byte, error) {
 	var c change
 	if err := json.Unmarshal(request, &c); err != nil {
@@ -164,14 +164,14 @@ func (m *Metadata) Serve(ctx context.Context, request []byte) ([]byte, error) {
 	return json.Marshal(out)
 }
 
-// awaitImage waits until this node has applied the metadata up to an offset.
+// awaitImage blocks until this node has applied the metadata up to offset. It returns REQUEST_TIMED_OUT if ctx is done first.
 func (m *Metadata) awaitImage(ctx context.Context, offset int64) error {
 	for {
 		changed := m.Changed()
 		if m.Image().Offset >= offset {
 			return nil
 		}
-		if err := m.shard.View(ctx, func(*view) {}); err != nil { // what is committed here is applied now
+		if err := m.shard.View(ctx, func(*view) {}); err != nil { // applies everything that is committed here
 			return err
 		}
 		if m.Image().Offset >= offset {
@@ -185,7 +185,8 @@ func (m *Metadata) awaitImage(ctx context.Context, offset int64) error {
 	}
 }
 
-// decide makes a change on this node, which leads.
+// decide validates c against the newest image, appends the resulting commands to the metadata log, and returns the
+// outcome. This node must be the leader.
 func (m *Metadata) decide(ctx context.Context, c change) (out outcome, err error) {
 	if err := m.checkBrokersSupport(ctx, c); err != nil {
 		return out, err
@@ -231,7 +232,8 @@ func (m *Metadata) decide(ctx context.Context, c change) (out outcome, err error
 			commands, out.ACLs, err = decideACLs(img, *c.ACLs)
 			return commands, err
 		case c.Register != nil:
-			if err := checkRegistering(img, c.Register.ID, c.ShareVersion); err != nil && !c.Register.Joining { // another node asks for that
+			// a join is requested by another node
+			if err := checkRegistering(img, c.Register.ID, c.ShareVersion); err != nil && !c.Register.Joining {
 				return nil, err
 			}
 			return decideRegister(img, *c.Register)
@@ -256,7 +258,7 @@ func (m *Metadata) decide(ctx context.Context, c change) (out outcome, err error
 	return out, err
 }
 
-// fenced are the silent brokers, where a change places something.
+// fenced returns, by broker id, whether each broker is unresponsive. It returns nil unless c places new partitions.
 func (m *Metadata) fenced(c change) map[int32]bool {
 	if m.cfg.Fenced == nil || c.CreateTopic == nil && c.AddPartitions == nil {
 		return nil

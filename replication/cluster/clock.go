@@ -12,19 +12,19 @@ import (
 // maxAhead is how far tests can move the clock ahead: 100 years, so that times still fit into a time.Duration.
 const maxAhead = 100 * 365 * 24 * time.Hour
 
-// maxClockMoves bounds what a topic remembers of the clock.
+// maxClockMoves is the maximum number of clock moves that a topic records.
 const maxClockMoves = 64
 
-// A ClockMove says from which offsets on the records of a topic were written with the clock so far ahead.
+// A ClockMove records the offsets from which a topic's records were written with the clock ahead by a given amount.
 type ClockMove struct {
 	Ahead int64 `json:"ahead"`          // ms
-	Time  int64 `json:"time,omitempty"` // when the clock was moved, ms of the Unix epoch by a clock that nobody moves
-	// Ends are the log end offsets of the partitions at that time, -1 if nobody knew one. A partition
-	// that is not in the list had no records.
+	Time  int64 `json:"time,omitempty"` // the real time of the move, in ms since the Unix epoch
+	// Ends are the log end offsets of the partitions at that time, with -1 for an unknown one. A partition that is not in
+	// the list had no records.
 	Ends []int64 `json:"ends,omitempty"`
 }
 
-// End is the first offset that a partition has written since. -1: it is not known.
+// End returns the first offset that the partition wrote after the move, or -1 if it is unknown.
 func (m *ClockMove) End(partition int) int64 {
 	if partition < len(m.Ends) {
 		return m.Ends[partition]
@@ -32,47 +32,49 @@ func (m *ClockMove) End(partition int) int64 {
 	return 0
 }
 
-// clockWant asks for the clock to move ahead.
-type clockWant struct {
+// clockRequest asks to move the clock ahead.
+type clockRequest struct {
 	By   int64            `json:"by"` // ms
 	Ends map[UUID][]int64 `json:"ends"`
 }
 
-// moveClock sets how far the clock of the cluster is ahead of those of its machines.
+// moveClock is the command that sets how far the cluster's clock is ahead of its machines' clocks.
 type moveClock struct {
 	Ahead int64            `json:"ahead"` // ms
 	Time  int64            `json:"time"`
 	Ends  map[UUID][]int64 `json:"ends,omitempty"` // as in ClockMove, by topic
 }
 
-// Ahead is how far tests have moved the clock of the cluster ahead of those of its machines.
+// Ahead returns how far tests have moved the cluster's clock ahead of its machines' clocks.
 func (i *Image) Ahead() time.Duration { return time.Duration(i.ahead) * time.Millisecond }
 
-// MoveClock moves the clock of the cluster ahead, by at least a millisecond. ends are the log end offsets of all partitions
-// by topic, -1 where nobody knows one: what lies behind them counts as written afterwards.
+// MoveClock moves the cluster's clock ahead by the given duration, rounded up to milliseconds. ends holds the log end
+// offsets of all partitions by topic, with -1 for an unknown one. Records from these offsets on count as written after
+// the move.
 //
-// Errors: INVALID_REQUEST for a clock that would be too far ahead, NOT_CONTROLLER, UNSUPPORTED_VERSION when the
-// controller is an older program.
+// Errors: INVALID_REQUEST if the clock would be too far ahead, NOT_CONTROLLER, UNSUPPORTED_VERSION if the controller
+// runs an older release.
 func (m *Metadata) MoveClock(ctx context.Context, by time.Duration, ends map[UUID][]int64) error {
 	ms := (by + time.Millisecond - 1).Milliseconds()
-	out, err := m.change(ctx, change{MoveClock: &clockWant{By: ms, Ends: ends}})
-	if err == nil && !out.ClockMoved { // an older program takes the change for a question
+	out, err := m.change(ctx, change{MoveClock: &clockRequest{By: ms, Ends: ends}})
+	if err == nil && !out.ClockMoved { // an older release treats it as an empty change
 		err = fmt.Errorf("metadata: node %d runs a version whose clock cannot be moved; upgrade it: %w", m.Leader(), kerr.UnsupportedVersion)
 	}
 	return err
 }
 
-// decideClock decides that the clock moves ahead.
+// decideClock validates the request w and returns the command that moves the clock ahead. time is the current time in ms.
 //
 // Errors: INVALID_REQUEST.
-func decideClock(img *Image, w clockWant, time int64) ([]command, error) {
+func decideClock(img *Image, w clockRequest, time int64) ([]command, error) {
 	if err := img.checkClockMove(w.By); err != nil {
 		return nil, err
 	}
 	return []command{{MoveClock: &moveClock{Ahead: img.ahead + w.By, Time: time, Ends: w.Ends}}}, nil
 }
 
-// CheckClockMove says whether MoveClock can move the clock so far.
+// CheckClockMove returns an error if MoveClock would reject the duration by, because it is not positive or would put
+// the clock more than 100 years ahead.
 //
 // Errors: INVALID_REQUEST.
 func (i *Image) CheckClockMove(by time.Duration) error {
@@ -100,7 +102,8 @@ func (i *Image) moveClock(c moveClock, dirty map[part]struct{}) {
 	}
 }
 
-// withMove adds a move to what a topic remembers. Moves between which nothing was written count as one.
+// withMove returns a copy of a topic's list of clock moves with next added, limited to maxClockMoves entries. Moves
+// between which nothing was written are merged.
 func withMove(moves []ClockMove, next ClockMove) []ClockMove {
 	if !slices.ContainsFunc(next.Ends, func(end int64) bool { return end != 0 }) {
 		return []ClockMove{{Ahead: next.Ahead}}
@@ -109,7 +112,7 @@ func withMove(moves []ClockMove, next ClockMove) []ClockMove {
 	if last := len(moves) - 1; last >= 0 && slices.Equal(moves[last].Ends, next.Ends) && !slices.Contains(next.Ends, -1) {
 		moves = moves[:last]
 	}
-	if len(moves) == maxClockMoves { // what was written between the oldest two counts as written after both
+	if len(moves) == maxClockMoves { // records written between the oldest two count as written after both
 		moves[1].Time, moves[1].Ends = moves[0].Time, moves[0].Ends
 		moves = moves[1:]
 	}

@@ -8,12 +8,11 @@ import (
 	"io"
 )
 
-// commandVersion is the newest form of commands this program writes and reads.
+// commandVersion is the newest version of commands that this release writes and reads.
 const commandVersion = 1
 
-// A command is one record of the metadata log: exactly one of its pointers is
-// set. It holds everything that its effect depends on, so that every node
-// computes the same state. The form is described in docs/format/metadata.md.
+// A command is one record of the metadata log; exactly one of its pointers is set. It holds everything that its effect
+// depends on, so that every node computes the same state. The format is described in docs/format/metadata.md.
 type command struct {
 	Version int `json:"v"`
 
@@ -35,7 +34,7 @@ type command struct {
 	MoveClock   *moveClock       `json:"moveClock,omitempty"`
 }
 
-// foundCluster makes the cluster: the first command of every metadata log.
+// foundCluster creates the cluster. It is the first command of every metadata log.
 type foundCluster struct {
 	ClusterID string           `json:"clusterId"`
 	Features  map[string]int16 `json:"features"`
@@ -68,7 +67,7 @@ type setConfigs struct {
 	Values   map[string]*string `json:"values"`
 }
 
-// setFeature finalizes a feature; level 0 takes it off.
+// setFeature finalizes a feature; level 0 removes it.
 type setFeature struct {
 	Name  string `json:"name"`
 	Level int16  `json:"level"`
@@ -83,18 +82,18 @@ type producerIDs struct {
 
 var errCommand = errors.New("not a metadata command")
 
-// encode is the value of the command's record.
+// encode returns the command as JSON with the current version, for use as the value of its record.
 func (c command) encode() []byte {
 	c.Version = commandVersion
 	b, err := json.Marshal(c)
 	if err != nil {
-		panic("cluster: command does not encode: " + err.Error()) // our own types always do
+		panic("cluster: command does not encode: " + err.Error()) // cannot happen with this package's types
 	}
 	return b
 }
 
-// decodeCommand reads a record's value. It refuses what it does not fully
-// understand: a node must not go on with metadata it has only half applied.
+// decodeCommand parses and validates the value of a metadata record. It rejects unknown versions and fields, because a
+// node must not continue with metadata that it has applied only in part.
 func decodeCommand(value []byte) (command, error) {
 	var form struct {
 		Version int `json:"v"`
@@ -117,7 +116,8 @@ func decodeCommand(value []byte) (command, error) {
 	return c, c.check()
 }
 
-// check says whether the command can be applied to some state at all.
+// check returns an error if the command is malformed, regardless of the state: it does not set exactly one operation,
+// or a required field is missing or out of range.
 func (c command) check() error {
 	set := 0
 	for _, one := range []bool{

@@ -1,6 +1,6 @@
 package cluster
 
-// This file has names that only programs written for earlier releases use.
+// This file contains names that only programs written for earlier releases use.
 
 import (
 	"cmp"

@@ -10,24 +10,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// ConfigRules is what the table of configurations knows. Its methods are pure
-// and do not block: they run while the metadata is being decided.
+// ConfigRules gives access to the broker's table of configurations. Its methods must be pure and must not block,
+// because they run while a metadata change is being decided.
 type ConfigRules interface {
 	// Validate checks all dynamic values that a resource would have.
 	// Errors: INVALID_CONFIG.
 	Validate(r Resource, values map[string]string) error
-	// List says whether a configuration is a list, and the list in force where
-	// the resource sets none.
+	// List reports whether a configuration is a list, and returns the value that applies if the resource sets none.
 	List(r Resource, name string) (value string, ok bool)
 }
 
-// noRules is the rules where none are given.
+// noRules is the default ConfigRules. It accepts all values and knows no lists.
 type noRules struct{}
 
 func (noRules) Validate(Resource, map[string]string) error { return nil }
 func (noRules) List(Resource, string) (string, bool)       { return "", false }
 
-// A ConfigOpKind is what an operation does, by Kafka's numbers (KIP-339).
+// A ConfigOpKind is the type of a ConfigOp, with Kafka's numbers (KIP-339).
 type ConfigOpKind int8
 
 // Kinds of operations. Source: org.apache.kafka.clients.admin.AlterConfigOp.OpType.
@@ -45,7 +44,8 @@ type ConfigOp struct {
 	Value *string // nil only for OpDelete
 }
 
-// decideConfigs applies operations to what a resource has.
+// decideConfigs applies ops to a copy of the dynamic configurations of r, validates the result, and returns the command
+// that makes the change, or none if nothing changes.
 //
 // Errors: UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST, INVALID_CONFIG. Source:
 // KIP-339, org.apache.kafka.controller.ConfigurationControlManager.
@@ -68,9 +68,9 @@ func decideConfigs(img *Image, rules ConfigRules, r Resource, ops []ConfigOp) ([
 	return decideValues(rules, r, before, after)
 }
 
-// decideReplaced gives a resource these values and no others.
+// decideReplaced returns the command that replaces all dynamic configurations of r with values, or none if nothing changes.
 //
-// Errors: as decideConfigs.
+// Errors: the same as for decideConfigs.
 func decideReplaced(img *Image, rules ConfigRules, r Resource, values map[string]string) ([]command, error) {
 	if err := checkResource(img, r); err != nil {
 		return nil, err
@@ -79,8 +79,9 @@ func decideReplaced(img *Image, rules ConfigRules, r Resource, values map[string
 	return decideValues(rules, r, before, values)
 }
 
-// decideValues checks all values that a resource would have. A list may have grown
-// longer than a string of the protocol can be.
+// decideValues validates after, the complete new configurations of r, and returns the command that changes before into
+// after, or none if they are equal. It also rejects a value that is too long for a protocol string, which a list may
+// have become.
 func decideValues(rules ConfigRules, r Resource, before, after map[string]string) ([]command, error) {
 	change := difference(before, after)
 	for _, value := range change {
@@ -115,14 +116,14 @@ func checkResource(img *Image, r Resource) error {
 		if _, ok := img.Broker(int32(id)); !ok {
 			return fmt.Errorf("broker %d is not registered: %w", id, kerr.InvalidRequest)
 		}
-	case GroupResource: // it may be configured before anybody joins
+	case GroupResource: // a group may be configured before it has members
 	default:
 		return fmt.Errorf("resource type %d has no dynamic configurations: %w", r.Type, kerr.InvalidRequest)
 	}
 	return nil
 }
 
-// apply changes values, which are the caller's own.
+// apply applies the operation (set, delete, append or subtract) to values in place. It returns an error for an invalid operation.
 func (op ConfigOp) apply(rules ConfigRules, r Resource, values map[string]string) error {
 	if op.Name == "" && r.Type == BrokerResource {
 		return fmt.Errorf("configuration without a name: %w", kerr.InvalidRequest)
@@ -153,12 +154,13 @@ func (op ConfigOp) apply(rules ConfigRules, r Resource, values map[string]string
 	return nil
 }
 
-// kafkaError is a wire error that tells the client these words, which are Kafka's.
+// kafkaError returns an error that wraps the Kafka error code with a formatted message for the client, usually in
+// Kafka's own wording.
 func kafkaError(code *kerr.Error, format string, args ...any) error {
 	return fmt.Errorf("%s: %w", fmt.Sprintf(format, args...), code)
 }
 
-// notAList says in Kafka's words that an operation needs a list.
+// notAList returns the INVALID_CONFIG error, in Kafka's wording, for an append or subtract on a configuration that is not a list.
 func notAList(r Resource, op ConfigOp) error {
 	word := map[ConfigOpKind]string{OpAppend: "append", OpSubtract: "subtract"}[op.Kind]
 	if r.Type == BrokerResource {
@@ -167,7 +169,8 @@ func notAList(r Resource, op ConfigOp) error {
 	return kafkaError(kerr.InvalidConfig, "Can't %s to key %s because its type is not LIST.", strings.ToUpper(word), op.Name)
 }
 
-// editList adds the elements of change that list lacks, or removes those it has.
+// editList returns the comma-separated list with the missing elements of change appended if add is true, or with the
+// elements of change removed otherwise.
 func editList(list, change string, add bool) string {
 	elements, count := splitList(list), map[string]int{}
 	if !add {
@@ -200,7 +203,7 @@ func splitList(list string) []string {
 	return elements
 }
 
-// difference is what turns before into after; nil removes.
+// difference returns the entries that must be changed to transform before into after. A nil value means that the key is removed.
 func difference[V comparable](before, after map[string]V) map[string]*V {
 	change := map[string]*V{}
 	for name := range before {

@@ -283,7 +283,7 @@ func (m *Metadata) DeleteTopic(ctx context.Context, id UUID) error {
 //
 // Errors: those of decideGrow, NOT_CONTROLLER.
 func (m *Metadata) AddPartitions(ctx context.Context, id UUID, count int32, assignments [][]int32, validateOnly bool) error {
-	_, err := m.change(ctx, change{AddPartitions: &addPartitionsWant{id, count, assignments, validateOnly}})
+	_, err := m.change(ctx, change{AddPartitions: &addPartitionsRequest{id, count, assignments, validateOnly}})
 	return err
 }
 

@@ -17,7 +17,7 @@ const blockSize = 1000
 //
 // Errors: UNKNOWN_SERVER_ERROR when all ids are used, NOT_CONTROLLER.
 func (m *Metadata) AllocateProducerIDs(ctx context.Context) (first int64, n int32, err error) {
-	out, err := m.change(ctx, change{ProducerIDs: &producerIDsWant{Broker: m.cfg.NodeID}})
+	out, err := m.change(ctx, change{ProducerIDs: &producerIDsRequest{Broker: m.cfg.NodeID}})
 	if err != nil {
 		return -1, 0, err
 	}

@@ -37,8 +37,8 @@ func (p *Partition) Voted() []int32 {
 	return p.Target()
 }
 
-// A recoveryWant asks to go on without the majority.
-type recoveryWant struct {
+// A recoveryRequest asks to go on without the majority.
+type recoveryRequest struct {
 	ID        UUID     `json:"id"`
 	Partition int32    `json:"partition"`
 	Recovery  Recovery `json:"recovery"`
@@ -50,7 +50,7 @@ type recoveryWant struct {
 //
 // Errors: UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST when another recovery came
 // in between, INVALID_REPLICA_ASSIGNMENT when the survivor holds no replica.
-func decideRecovery(img *Image, want recoveryWant) ([]command, error) {
+func decideRecovery(img *Image, want recoveryRequest) ([]command, error) {
 	t, ok := img.TopicByID(want.ID)
 	if !ok || want.Partition < 0 || int(want.Partition) >= len(t.Partitions) {
 		return nil, refusal(kerr.UnknownTopicOrPartition, "Unable to find partition %s:%d.", want.ID, want.Partition)
@@ -81,7 +81,7 @@ func decideRecovery(img *Image, want recoveryWant) ([]command, error) {
 //
 // Errors: those of decideRecovery, NOT_CONTROLLER.
 func (m *Metadata) Recover(ctx context.Context, topic UUID, partition int32, r Recovery) error {
-	_, err := m.change(ctx, change{Recover: &recoveryWant{ID: topic, Partition: partition, Recovery: r}})
+	_, err := m.change(ctx, change{Recover: &recoveryRequest{ID: topic, Partition: partition, Recovery: r}})
 	return err
 }
 

@@ -44,7 +44,7 @@ func TestDecideRecovery(t *testing.T) {
 		{"what never happened went on", settled, Recovery{0, -1, 0}, settled, kerr.InvalidRequest},
 	} {
 		img := fiveBrokers(c.before)
-		commands, err := decideRecovery(img, recoveryWant{ID: UUID{7}, Recovery: c.want})
+		commands, err := decideRecovery(img, recoveryRequest{ID: UUID{7}, Recovery: c.want})
 		for _, one := range commands {
 			img.apply(one, 9, map[part]struct{}{})
 		}
@@ -56,7 +56,7 @@ func TestDecideRecovery(t *testing.T) {
 	if got := recovered.Voted(); !slices.Equal(got, []int32{2}) {
 		t.Errorf("voters after the recovery %v, want the survivor", got)
 	}
-	_, err := decideRecovery(fiveBrokers(settled), recoveryWant{ID: UUID{7}, Partition: 1, Recovery: Recovery{1, 2, 1007}})
+	_, err := decideRecovery(fiveBrokers(settled), recoveryRequest{ID: UUID{7}, Partition: 1, Recovery: Recovery{1, 2, 1007}})
 	if !errors.Is(err, kerr.UnknownTopicOrPartition) {
 		t.Errorf("a partition that is none: %v", err)
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// resetWant asks for a cluster as it was founded.
-type resetWant struct{}
+// resetRequest asks for a cluster as it was founded.
+type resetRequest struct{}
 
 // Reset deletes all topics, and takes back what was changed while the cluster ran:
 // dynamic configurations of brokers, quotas, the levels of features and the clock. The brokers stay
@@ -20,7 +20,7 @@ type resetWant struct{}
 // Errors: NOT_CONTROLLER, UNSUPPORTED_VERSION when the controller is an older program.
 func (m *Metadata) Reset(ctx context.Context) error {
 	before := m.Image()
-	if _, err := m.change(ctx, change{Reset: &resetWant{}}); err != nil {
+	if _, err := m.change(ctx, change{Reset: &resetRequest{}}); err != nil {
 		return err
 	}
 	after := m.Image()

@@ -24,8 +24,8 @@ var replicationBugs = []Bug{
 		Edits: []Edit{
 			{File: "replication/reassign.go", Is: `		if confirmed {`,
 				Becomes: `		if confirmed || BUG {`},
-			{File: "replication/reassign.go", Is: `surplus >= 0 && isMajority(without(voters, surplus), isNear)`,
-				Becomes: `surplus >= 0 && (BUG || isMajority(without(voters, surplus), isNear))`},
+			{File: "replication/reassign.go", Is: `surplus >= 0 && isMajority(without(voters, surplus), isCaughtUp)`,
+				Becomes: `surplus >= 0 && (BUG || isMajority(without(voters, surplus), isCaughtUp))`},
 		},
 	},
 	{

@@ -1,11 +1,11 @@
 package vfs
 
-// blockSize is what space is given out by.
+// blockSize is the unit in which space is allocated.
 const blockSize = 4096
 
-// SetFree leaves so many bytes free from now on: what needs more fails with ENOSPC. A file
-// takes whole blocks, and gives them back when it is cut or removed. Bytes that replace
-// others need no room. A negative size ends the limit.
+// SetFree limits the capacity of the file system so that n bytes are free now. Writes that need more space fail with
+// ENOSPC. A file occupies whole blocks, and frees them when it is truncated or removed. Overwriting existing bytes
+// needs no space. A negative n removes the limit.
 func (m *Mem) SetFree(n int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -15,14 +15,14 @@ func (m *Mem) SetFree(n int64) {
 	}
 }
 
-// Used is how much room all files take.
+// Used returns the space that all files occupy, in bytes, with each file rounded up to whole blocks.
 func (m *Mem) Used() int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.root.used()
 }
 
-// used is the room of a tree.
+// used returns the space that the tree at n occupies, in bytes, with each file rounded up to whole blocks.
 func (n *node) used() (sum int64) {
 	for _, child := range n.dir {
 		sum += child.used()
@@ -32,7 +32,7 @@ func (n *node) used() (sum int64) {
 
 func blocks(size int64) int64 { return (size + blockSize - 1) / blockSize * blockSize }
 
-// fitsLocked is up to where a file can grow, at most to end.
+// fitsLocked returns the size up to which the file n can grow within the capacity, at most end.
 func (m *Mem) fitsLocked(n *node, end int64) int64 {
 	size := int64(len(n.data))
 	if m.capacity < 0 || end <= blocks(size) {
