@@ -52,7 +52,7 @@ func fetchBrokerViews(ctx context.Context, client *kgo.Client, brokers []int32) 
 }
 
 // confirmPartitions replaces the leaders and in-sync replicas in meta with confirmed ones, and returns the brokers that did not respond.
-// It asks twice: a leader learns that a replica has lost its data only when that replica's broker has started.
+// It queries twice: a leader learns that a replica has lost its data only when that replica's broker has started.
 func confirmPartitions(ctx context.Context, client *kgo.Client, meta kadm.Metadata) (silent []int32) {
 	first := fetchBrokerViews(ctx, client, meta.Brokers.NodeIDs())
 	responded := slices.DeleteFunc(meta.Brokers.NodeIDs(), func(id int32) bool { return first[id] == nil })

@@ -136,11 +136,11 @@ func refuseCluster(dir string) error {
 // at the first that is missing.
 func dataDirsIn(dir string) (dirs []broker.Folder, err error) {
 	for i := 1; ; i++ {
-		folder, found, err := broker.ReadFolder(filepath.Join(dir, strconv.Itoa(i)))
+		identity, found, err := broker.ReadFolder(filepath.Join(dir, strconv.Itoa(i)))
 		if err != nil || !found {
 			return dirs, err
 		}
-		dirs = append(dirs, folder)
+		dirs = append(dirs, identity)
 	}
 }
 

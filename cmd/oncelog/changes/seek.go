@@ -13,16 +13,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// ErrMembers is the error of Commit for a group that has members.
+// ErrMembers is returned by Commit for a group that has members.
 var ErrMembers = errors.New("the group has members")
 
-// A Target is where a group is moved to in each partition of a topic.
+// A Target is a position to which a group's offsets are moved in each partition of a topic.
 type Target struct {
 	kind   string // "start", "end", "time" or "offset"
 	number int64
 }
 
-// ParseTarget reads start, end, @MILLIS or an offset. Its error continues a sentence that names the argument.
+// ParseTarget parses start, end, @MILLIS or an offset. Its error text is meant to follow the name of the argument.
 func ParseTarget(to string) (Target, error) {
 	if to == "start" || to == "end" {
 		return Target{kind: to}, nil
@@ -60,8 +60,8 @@ func (t Target) Offsets(ctx context.Context, admin *kadm.Client, topic string) (
 	return listed.Offsets(), listed.Error()
 }
 
-// boundedOffsets returns the same offset for each partition, kept between its start and its end as Kafka's own tool keeps it.
-// The leader epoch is left out, because the batch at that offset is not known.
+// boundedOffsets returns the given offset for each partition of a topic, clamped to the partition's start and end
+// offsets as Kafka's own tool does. The leader epoch is omitted, because the batch at that offset is not known.
 func boundedOffsets(ctx context.Context, admin *kadm.Client, offset int64, topic string) (kadm.Offsets, error) {
 	start, err := admin.ListStartOffsets(ctx, topic)
 	if err != nil {
@@ -79,7 +79,8 @@ func boundedOffsets(ctx context.Context, admin *kadm.Client, offset int64, topic
 	return target, errors.Join(start.Error(), end.Error())
 }
 
-// Commit moves a group of any kind. A share group also forgets what it has delivered.
+// Commit sets the offsets of a consumer group or a share group; a share group also forgets its deliveries. It returns
+// ErrMembers if the group is not empty.
 func Commit(ctx context.Context, admin *kadm.Client, group string, to kadm.Offsets) error {
 	committed, err := admin.CommitOffsets(ctx, group, to)
 	if err != nil {
@@ -99,13 +100,13 @@ func Commit(ctx context.Context, admin *kadm.Client, group string, to kadm.Offse
 
 const maxSeekTopics = 1000
 
-// A Seek asks to move a group: either in some topics to a target, or to given offsets.
+// A Seek is a request to move a group's offsets: either to a target in some topics, or to explicit offsets.
 type Seek struct {
 	Group   string     `json:"group"`
 	Topics  []string   `json:"topics,omitempty"`
 	To      string     `json:"to,omitempty"` // start, end, @MILLIS or an offset
 	Offsets []Position `json:"offsets,omitempty"`
-	Preview bool       `json:"preview,omitempty"` // only return the offsets
+	Preview bool       `json:"preview,omitempty"` // return the offsets without committing them
 }
 
 // A Position is the new offset of a group in a partition.
@@ -166,7 +167,8 @@ func (s *Seek) targetOffsets(ctx context.Context, admin *kadm.Client) (offsets k
 	return offsets, nil
 }
 
-// givenOffsets checks all offsets first, because a commit can succeed for some partitions and fail for others.
+// givenOffsets validates the explicit offsets of the request against the partitions' end offsets, and returns them. All
+// are checked before the commit, because a commit can succeed for some partitions and fail for others.
 func (s *Seek) givenOffsets(ctx context.Context, admin *kadm.Client) (offsets kadm.Offsets, err error) {
 	for _, p := range s.Offsets {
 		offsets.AddOffset(p.Topic, p.Partition, p.Offset, -1)

@@ -19,16 +19,17 @@ const maxHeaders = 1000
 // A NewRecord is a record to send to an existing topic.
 type NewRecord struct {
 	Topic     string     `json:"topic"`
-	Partition *int32     `json:"partition,omitempty"` // nil: chosen by the key, as Java's producer does
+	Partition *int32     `json:"partition,omitempty"` // if nil, chosen by the key, as Java's producer does
 	Key       *Content   `json:"key,omitempty"`
-	Value     *Content   `json:"value,omitempty"` // nil: a tombstone
+	Value     *Content   `json:"value,omitempty"` // nil for a tombstone
 	Headers   NewHeaders `json:"headers,omitempty"`
 }
 
 // NewHeaders are the headers of a NewRecord.
 type NewHeaders []NewHeader
 
-// UnmarshalJSON stops at maxHeaders, because a header needs much more memory than its shortest text.
+// UnmarshalJSON decodes a JSON array of headers. It fails beyond maxHeaders, because a decoded header needs much more
+// memory than its shortest text.
 func (h *NewHeaders) UnmarshalJSON(text []byte) error {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.DisallowUnknownFields()
@@ -60,11 +61,11 @@ type Content struct {
 	Text    *string `json:"text,omitempty"`
 	Base64  []byte  `json:"base64,omitempty"`
 	Subject string  `json:"subject,omitempty"` // its newest schema is used
-	Message string  `json:"message,omitempty"` // of that subject's Protobuf file; "": the first one
+	Message string  `json:"message,omitempty"` // of that subject's Protobuf file; empty for the first one
 	Like    []byte  `json:"like,omitempty"`    // a stored key or value, whose schema and Protobuf message are used
 }
 
-// A Stored says where the record is.
+// A Stored is the position of a stored record.
 type Stored struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
@@ -106,7 +107,8 @@ func (s *server) send(ctx context.Context, r *http.Request) (any, error) {
 	return Stored{record.Topic, record.Partition, record.Offset}, nil
 }
 
-// produce returns when ctx ends, although an idempotent producer would go on until it is closed.
+// produce sends one record and waits for its result. It returns a 504 error when ctx is done, although an idempotent
+// producer keeps retrying until it is closed.
 func produce(ctx context.Context, client *kgo.Client, record *kgo.Record) error {
 	done := make(chan error, 1)
 	client.Produce(context.WithoutCancel(ctx), record, func(_ *kgo.Record, err error) { done <- err })
@@ -144,7 +146,8 @@ func (s *server) recordOf(ctx context.Context, req *NewRecord) (record *kgo.Reco
 
 func (c *Content) hasSchema() bool { return c.Subject != "" || c.Message != "" || c.Like != nil }
 
-// bytesOf keeps null and empty apart.
+// bytesOf returns the bytes of a key or value, encoded with a schema if c names one. It returns nil for a nil c, and a
+// non-nil empty slice for empty text.
 func (s *server) bytesOf(ctx context.Context, topic string, key bool, c *Content) ([]byte, error) {
 	switch {
 	case c == nil:

@@ -13,7 +13,7 @@ import (
 	"github.com/oncelog/oncelog/broker/registry/store"
 )
 
-// userTopic describes a topic. It refuses those in which the brokers and the schema registry keep their state.
+// userTopic returns the metadata of a topic. It rejects the topics in which the brokers and the schema registry keep their state.
 func userTopic(ctx context.Context, admin *kadm.Client, name string) (kadm.TopicDetail, error) {
 	if name == "" {
 		return kadm.TopicDetail{}, badRequest("name a topic")
@@ -43,7 +43,8 @@ func (s *server) deleteTopic(ctx context.Context, r *http.Request) (any, error) 
 	return nil, topicError("delete", name, err, deleted.ErrMessage)
 }
 
-// emptyTopic moves the start of each partition to its end. Offsets go on from there, so consumers keep their positions.
+// emptyTopic handles a request to delete all records of a topic, by moving each partition's start offset to its end.
+// Offsets continue from there, so consumers keep their positions.
 func (s *server) emptyTopic(ctx context.Context, r *http.Request) (any, error) {
 	client, err := s.newClient()
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package clients does what franz-go leaves to those who use it: it ends a transaction safely when
-// answers are lost, reads a topic to its end, and tells a group of a dead member.
+// Package clients has helpers that franz-go leaves to its users: ending a transaction safely when responses are lost,
+// reading a topic to its end, and removing a dead member from its group.
 package clients
 
 import (
@@ -15,16 +15,15 @@ import (
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
-// ErrUnknown says that no answer came: the transaction may have ended or not. The client
-// can only be closed then.
+// ErrUnknown reports that no response arrived, so the transaction may or may not have ended. The client can then only be closed.
 var ErrUnknown = errors.New("no answer, so it may have happened or not")
 
-// askAgain is how long EndTransaction waits before it asks again.
-const askAgain = 100 * time.Millisecond
+// retryDelay is how long EndTransaction waits before it retries.
+const retryDelay = 100 * time.Millisecond
 
-// EndTransaction commits or aborts, and asks until it is answered or ctx ends. What could not be
-// committed is aborted; the error says why. A commit whose answer is lost is sent again, and never
-// followed by an abort.
+// EndTransaction commits or aborts the client's transaction, and retries until it gets a definite response. If ctx is
+// done first, it returns ErrUnknown. A transaction that cannot be committed is aborted, and the error gives the reason.
+// A commit whose response is lost is retried, and never followed by an abort.
 func EndTransaction(ctx context.Context, client *kgo.Client, how kgo.TransactionEndTry) error {
 	for {
 		err := client.EndTransaction(ctx, how)
@@ -33,25 +32,26 @@ func EndTransaction(ctx context.Context, client *kgo.Client, how kgo.Transaction
 			return nil
 		case errors.Is(err, kerr.OperationNotAttempted), errors.Is(err, kerr.TransactionAbortable):
 			return errors.Join(err, client.EndTransaction(ctx, kgo.TryAbort))
-		case answered(err):
+		case isDefinite(err):
 			return err
 		}
-		if !sleep.For(ctx, askAgain) {
+		if !sleep.For(ctx, retryDelay) {
 			return fmt.Errorf("%w: %w", ErrUnknown, err)
 		}
 	}
 }
 
-// answered says that an error is the coordinator's verdict.
-func answered(err error) bool {
+// isDefinite reports whether err is a final Kafka error from the coordinator, as opposed to a network error, a
+// retriable error, UNKNOWN_SERVER_ERROR or CONCURRENT_TRANSACTIONS.
+func isDefinite(err error) bool {
 	var code *kerr.Error
 	return errors.As(err, &code) && !code.Retriable && code != kerr.UnknownServerError && code != kerr.ConcurrentTransactions
 }
 
-// Read gives all records of a topic that lie before the ends of its partitions. The options say how
-// to connect, and which records the client sees.
+// Read consumes a topic from its start and calls each for every data record before its partition's offset in ends. The
+// options configure the connection and the isolation level.
 func Read(ctx context.Context, topic string, ends map[int32]int64, each func(*kgo.Record), options ...kgo.Opt) error {
-	open := map[int32]int64{} // where the partitions end that are not read to their end
+	open := map[int32]int64{} // end offsets of the partitions that are not fully read yet
 	start := map[int32]kgo.Offset{}
 	for partition, end := range ends {
 		if end > 0 {
@@ -86,8 +86,8 @@ func Read(ctx context.Context, topic string, ends map[int32]int64, each func(*kg
 	return nil
 }
 
-// Leave removes a dead member from its group, which otherwise waits until the member's session has
-// timed out. static is its group.instance.id, if it has one.
+// Leave removes a dead member from its group, which would otherwise wait until the member's session times out. static
+// is the member's group.instance.id, or nil.
 func Leave(ctx context.Context, client *kgo.Client, group, member string, static *string) error {
 	request := kmsg.NewPtrLeaveGroupRequest()
 	request.Group, request.MemberID = group, member

@@ -8,13 +8,13 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 )
 
-// Access is how clients connect to brokers. The zero value is TCP without a login.
+// Access describes how clients connect to brokers. The zero value is TCP without a login.
 type Access struct {
-	Dial  func(ctx context.Context, network, address string) (net.Conn, error) // nil: TCP
-	Login sasl.Mechanism                                                       // nil: clients do not log in
+	Dial  func(ctx context.Context, network, address string) (net.Conn, error) // nil for TCP
+	Login sasl.Mechanism                                                       // nil if clients do not log in
 }
 
-// Options are those of a client that connects to the brokers themselves.
+// Options returns the client options, dialer and login, for connecting directly to the brokers.
 func (a Access) Options() []kgo.Opt {
 	if a.Dial == nil {
 		return a.login()
@@ -22,7 +22,8 @@ func (a Access) Options() []kgo.Opt {
 	return append(a.login(), kgo.Dialer(a.Dial))
 }
 
-// login is for clients behind the demo's proxy as well, which passes logins on.
+// login returns the client option for the SASL login, if there is one. It also applies to clients behind the demo's
+// proxy, which passes logins through.
 func (a Access) login() []kgo.Opt {
 	if a.Login == nil {
 		return nil
@@ -30,7 +31,7 @@ func (a Access) login() []kgo.Opt {
 	return []kgo.Opt{kgo.SASL(a.Login)}
 }
 
-// direct are the options of a client that no fault can hit.
+// direct returns the options of a client that bypasses the proxy, so that no fault affects it.
 func (a Access) direct(brokers []string) []kgo.Opt {
-	return append(append(soon(), kgo.SeedBrokers(brokers...), kgo.ClientID("demo")), a.Options()...)
+	return append(append(fastOptions(), kgo.SeedBrokers(brokers...), kgo.ClientID("demo")), a.Options()...)
 }

@@ -28,17 +28,17 @@ var acks = Demo{
 	},
 }
 
-// fireAndForget makes a producer with acks=0.
+// fireAndForget returns the options of a producer with acks=0.
 func fireAndForget() []kgo.Opt {
 	return []kgo.Opt{kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite()}
 }
 
-// leaderOnly makes a producer with acks=1.
+// leaderOnly returns the options of a producer with acks=1.
 func leaderOnly() []kgo.Opt {
 	return []kgo.Opt{kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite()}
 }
 
-// allInSync makes a producer with acks=all, which is the default.
+// allInSync returns the options of a producer with acks=all, which is the default.
 func allInSync() []kgo.Opt {
 	return []kgo.Opt{kgo.RequiredAcks(kgo.AllISRAcks())}
 }
@@ -46,18 +46,18 @@ func allInSync() []kgo.Opt {
 // cutOffRecords is how many records are sent to a leader that is cut off.
 const cutOffRecords = 20
 
-// replaceLeader writes to a leader before and after it is cut off from its followers,
-// which elect another.
+// replaceLeader plays a scene in which a producer with the given options writes to a leader before and after it is cut
+// off from its followers, which elect a new leader.
 func replaceLeader(ctx context.Context, sc *Scene, how []kgo.Opt) {
 	producer := sc.Producer("producer", how...)
-	sc.Agreed(ctx) // with acks=0, nobody tells the producer that it asked the wrong broker
+	sc.Agreed(ctx) // with acks=0, the producer would not learn that it sent to the wrong broker
 	leader := sc.Leader(ctx, 0)
 	sc.stream(ctx, producer, "before", cutOffRecords)
 	sc.Reaches(ctx, 0, cutOffRecords)
 	sc.Ask("cut-off-1", "Broker %d is the leader. It loses contact with its followers, but does not notice yet. The producer sends it %d more records, from cut-off-1.", leader, cutOffRecords)
 	sc.Part(ctx, leader)
 	sc.stream(ctx, producer, "cut-off", cutOffRecords)
-	if producer.OptValue(kgo.RequiredAcks) != kgo.AllISRAcks() { // who waits for all waits until another leads
+	if producer.OptValue(kgo.RequiredAcks) != kgo.AllISRAcks() { // with acks=all, a flush would block until there is a new leader
 		sc.must(producer.Flush(ctx))
 	}
 	sc.Does(producer.Name, "", "has sent %d records and got %d acknowledgements", 2*cutOffRecords, sc.ledger.acked())
@@ -69,7 +69,7 @@ func replaceLeader(ctx context.Context, sc *Scene, how []kgo.Opt) {
 	sc.Does(hostName(leader), "", "becomes a follower, and deletes the records that only it had")
 }
 
-// stream sends records without waiting for answers. What became of them is in the ledger.
+// stream sends n records with the keys when-1, when-2 and so on, without waiting for responses. The ledger records their results.
 func (sc *Scene) stream(ctx context.Context, producer *Client, when string, n int) {
 	for i := range n {
 		producer.Produce(ctx, &kgo.Record{Key: fmt.Append(nil, when, "-", i+1)}, nil)

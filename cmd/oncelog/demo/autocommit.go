@@ -30,7 +30,7 @@ var autoCommit = Demo{
 	},
 }
 
-// workWhilePolling polls three records and does their work before it polls again.
+// workWhilePolling polls up to three records and processes them all before it returns to poll again.
 func workWhilePolling(ctx context.Context, client *kgo.Client, work func(*kgo.Record) error) error {
 	fetches := client.PollRecords(ctx, 3)
 	if err := fetches.Err(); err != nil {
@@ -44,21 +44,22 @@ func workWhilePolling(ctx context.Context, client *kgo.Client, work func(*kgo.Re
 	return nil
 }
 
-// byItself has a consumer commit every 100 ms what the polls before gave it
+// byItself returns the options of a consumer that commits the records of earlier polls every 100 ms
 // (enable.auto.commit=true, auto.commit.interval.ms=100).
 func byItself() []kgo.Opt { return []kgo.Opt{kgo.AutoCommitInterval(100 * time.Millisecond)} }
 
-// greedily has it commit what the newest poll gave it, too. Kafka's Java client cannot.
+// greedily returns the options of a consumer that commits every 100 ms, including the records of the latest poll.
+// Kafka's Java client has no such setting.
 func greedily() []kgo.Opt {
 	return []kgo.Opt{kgo.AutoCommitInterval(100 * time.Millisecond), kgo.GreedyAutoCommit()}
 }
 
-// packed kills a consumer at order-5 when it has done order-4, and its client has
-// committed by itself what it is to: up to this offset.
+// packed plays a scene in which an auto-committing consumer with the given options is killed at order-5, after it has
+// processed order-4 and its client has committed the offset committed. A second consumer continues.
 func (sc *Scene) packed(ctx context.Context, committed int64, how []kgo.Opt) {
 	sc.Send(ctx, "order", 7)
 	sc.Ask("order-5", "The consumer polls three orders at a time, and its client commits every 100 ms. It is killed at order-5.")
-	sc.lives(ctx, func(name string, first bool) (*Client, func() error) {
+	sc.runInstances(ctx, func(name string, first bool) (*Client, func() error) {
 		c := sc.AutoConsumer(name, how...)
 		return c, func() error {
 			return workWhilePolling(ctx, c.Client, func(r *kgo.Record) error {

@@ -27,7 +27,7 @@ var billing = Demo{
 	},
 }
 
-// chargeThenCommit takes one invoice: it commits the offset last.
+// chargeThenCommit polls one invoice, calls charge, and only then commits its offset.
 func chargeThenCommit(ctx context.Context, client *kgo.Client, charge func(*kgo.Record) error) error {
 	fetches := client.PollRecords(ctx, 1)
 	if err := fetches.Err(); err != nil {
@@ -37,15 +37,15 @@ func chargeThenCommit(ctx context.Context, client *kgo.Client, charge func(*kgo.
 		if err := charge(invoice); err != nil {
 			return err
 		}
-		if err := client.CommitRecords(ctx, invoice); err != nil { // a crash before this, and it is charged again
+		if err := client.CommitRecords(ctx, invoice); err != nil { // after a crash before this commit, the invoice is charged again
 			return err
 		}
 	}
 	return nil
 }
 
-// chargeOnce charges unless it did so before. In a real program paid is a table of the
-// database that holds the balances, written in the same transaction.
+// chargeOnce charges an invoice and marks it as paid, unless it is already paid. In a real program, paid is a table in
+// the database that holds the balances, written in the same transaction.
 func chargeOnce(paid map[string]bool, invoice *kgo.Record, charge func(*kgo.Record)) {
 	if paid[string(invoice.Key)] {
 		return
@@ -65,16 +65,17 @@ func playBillingCrash(ctx context.Context, sc *Scene) {
 	})
 }
 
-// charge tells that a consumer charges a customer, and counts it.
+// charge reports the step that a consumer charges a customer for r, and counts the record as processed.
 func (c *Client) charge(r *kgo.Record) { c.scene.Processed(c.Name, r, "charges 10 for %s", r.Key) }
 
-// work is a charge that succeeds.
+// work calls charge for r and always returns nil.
 func (c *Client) work(r *kgo.Record) error {
 	c.charge(r)
 	return nil
 }
 
-// crashAt is where the first of several consumers is killed.
+// crashAt returns errCrash if first is true (the consumer has not been restarted yet) and the record has the given key.
+// Otherwise it returns nil.
 func crashAt(first bool, r *kgo.Record, key string) error {
 	if first && keyOf(r) == key {
 		return errCrash
@@ -90,7 +91,7 @@ func playBillingRefused(ctx context.Context, sc *Scene) {
 		err := chargeThenCommit(ctx, c.Client, c.work)
 		if errors.Is(err, kerr.UnknownMemberID) {
 			sc.Does(c.Name, "", "gets an error for its commit: %v", err)
-			return errCrash // an application that knows no better ends, and is started again
+			return errCrash // a simple application exits here and is restarted
 		}
 		return err
 	})

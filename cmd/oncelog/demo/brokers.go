@@ -13,14 +13,13 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/login"
 )
 
-// administrator may do everything on brokers with users.
+// administrator is the superuser on brokers with users.
 const administrator = "admin"
 
-// logIn logs in as a user of the demo's own brokers, whose password is its name.
+// logIn returns the SASL PLAIN mechanism for a user of the demo's own brokers, whose password is the user name.
 func logIn(user string) sasl.Mechanism { return plain.Auth{User: user, Pass: user}.AsMechanism() }
 
-// startBrokers starts the brokers that a demo needs, with their data in memory, and lists
-// their addresses.
+// startBrokers starts the brokers that a demo needs, with their data in memory, and returns them with their addresses.
 func startBrokers(ctx context.Context, needs Needs) (r *rig.Rig, addresses []string, err error) {
 	properties := map[string]string{
 		"auto.create.topics.enable": "false", "auto.leader.rebalance.enable": "false",
@@ -39,7 +38,7 @@ func startBrokers(ctx context.Context, needs Needs) (r *rig.Rig, addresses []str
 		properties["listeners"] = users.Protocol() + "://127.0.0.1:0"
 		maps.Copy(properties, users.Logins(users.Protocol()))
 		maps.Copy(properties, users.Permissions())
-		properties["sasl.enabled.mechanisms"] = auth.Plain // browsers have no others
+		properties["sasl.enabled.mechanisms"] = auth.Plain // the only mechanism available in a browser
 	}
 	r = new(rig.Rig)
 	if err := r.OpenMemory(ctx, max(needs.Brokers, 1), broker.Config{Properties: properties}); err != nil {

@@ -29,7 +29,7 @@ var chain = Demo{
 	},
 }
 
-// A delivery is what one stage promises, by the function that it works with.
+// A delivery is the delivery guarantee of one stage.
 type delivery string
 
 const (
@@ -38,11 +38,12 @@ const (
 	exactlyOnce delivery = "exactly once"
 )
 
-// hire makes the worker of a stage that keeps a promise, and no more.
-func (sc *Scene) hire(ctx context.Context, name string, keeps delivery) (*Client, worker) {
+// newStageWorker creates the consumer of a pipeline stage, and a worker function that processes one record with the
+// given delivery guarantee.
+func (sc *Scene) newStageWorker(ctx context.Context, name string, keeps delivery) (*Client, worker) {
 	if keeps == exactlyOnce {
 		c, one := sc.Session(ctx, name, append(seeCommitted(), kgo.TransactionalID(sc.Group))...)
-		c.tellID(ctx)
+		c.reportID(ctx)
 		return c, one
 	}
 	take := chargeThenCommit
@@ -53,8 +54,8 @@ func (sc *Scene) hire(ctx context.Context, name string, keeps delivery) (*Client
 	return c, func(work func(*kgo.Record) error) error { return take(ctx, c.Client, work) }
 }
 
-// link passes five orders through stages. In each the worker is killed once, at an
-// order of its own, at the point that is the worst for its promise.
+// link plays a scene that passes five orders through a pipeline of stages with the given guarantees. Each stage's
+// worker is killed once, at a different order, at the worst point for its guarantee.
 func link(ctx context.Context, sc *Scene, stages []delivery) {
 	sc.Send(ctx, "order", 5)
 	topic := sc.Topic
@@ -67,13 +68,14 @@ func link(ctx context.Context, sc *Scene, stages []delivery) {
 	sc.Collect(ctx, "reader", topic, "reads %s")
 }
 
-// pass is one stage: it copies a topic to the next.
+// pass runs one pipeline stage, which copies the scene's topic to the topic next with the given guarantee. Its worker
+// is killed once, at the record with key killedAt, and restarted.
 func (sc *Scene) pass(ctx context.Context, stage, next string, keeps delivery, killedAt string) {
-	sc.lives(ctx, func(_ string, first bool) (*Client, func() error) {
+	sc.runInstances(ctx, func(_ string, first bool) (*Client, func() error) {
 		if !first {
 			stage += "-again"
 		}
-		c, one := sc.hire(ctx, stage, keeps)
+		c, one := sc.newStageWorker(ctx, stage, keeps)
 		return c, func() error {
 			return one(func(r *kgo.Record) error {
 				if keeps == atMostOnce { // its offset is committed by now

@@ -52,17 +52,17 @@ func inTransactions(ctx context.Context, producer *kgo.Client, n, size int, reco
 
 func playOneByOne(ctx context.Context, sc *Scene) {
 	const n = 50
-	quickest := map[string]time.Duration{} // record; a busy machine lengthens some, and the sum
+	quickest := map[string]time.Duration{} // the fastest record of each; a busy machine slows some records, and so the sum
 	for _, way := range []struct {
 		name string
-		size int // records of a transaction; 0: there is none
+		size int // records per transaction; 0 for no transactions
 		how  []kgo.Opt
 	}{
 		{"acks-0", 0, fireAndForget()}, {"acks-1", 0, leaderOnly()}, {"acks-all", 0, tryAgain()}, {"idempotent", 0, idempotent()},
 		{"txn-of-1", 1, []kgo.Opt{kgo.TransactionalID(sc.Topic + "-1")}}, {"txn-of-50", n, []kgo.Opt{kgo.TransactionalID(sc.Topic + "-50")}},
 	} {
 		producer := sc.Producer(way.name, way.how...)
-		producer.one(ctx) // it knows the brokers then
+		producer.sendOne(ctx) // warm-up: connects to the brokers
 		var begun []time.Time
 		record := func(i int) *kgo.Record {
 			begun = append(begun, time.Now())
@@ -86,7 +86,8 @@ func playOneByOne(ctx context.Context, sc *Scene) {
 	sc.Reaches(ctx, 0, 4*(n+1))
 }
 
-// playCommitOrder has two groups read the same records, one commit for each.
+// playCommitOrder plays a scene in which two groups read the same records and commit each one, one before and one after
+// the work, and reports their time per record.
 func playCommitOrder(ctx context.Context, sc *Scene) {
 	sc.Send(ctx, "record", 100)
 	for name, one := range map[string]func(context.Context, *kgo.Client, func(*kgo.Record) error) error{"commits-first": commitThenCharge, "commits-last": chargeThenCommit} {
@@ -96,7 +97,7 @@ func playCommitOrder(ctx context.Context, sc *Scene) {
 			handled++
 			return nil
 		}
-		sc.must(one(ctx, consumer.Client, work)) // it is in the group then
+		sc.must(one(ctx, consumer.Client, work)) // warm-up: joins the group
 		began := time.Now()
 		sc.must(consumer.Each(ctx, func() error { return one(ctx, consumer.Client, work) }))
 		sc.Check(handled == 100, "%s: handled %d records, want 100", name, handled)
@@ -108,7 +109,7 @@ func playCommitInterval(ctx context.Context, sc *Scene) {
 	sc.Explain("A producer writes a record every 4 ms, and a read_committed consumer reads them. The transactions get longer.")
 	reader := sc.Reader("reader", seeCommitted()...)
 	producer := sc.Producer("producer", kgo.TransactionalID(sc.Topic), kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	relay(ctx, producer, reader, "first", 4, 1) // both know the brokers then
+	relay(ctx, producer, reader, "first", 4, 1) // warm-up: both connect to the brokers
 	const n = 40
 	var ages []time.Duration
 	for _, size := range []int{1, 8, n} {
@@ -119,12 +120,12 @@ func playCommitInterval(ctx context.Context, sc *Scene) {
 		sc.Does(reader.Name, "", "with transactions of %d: gets records after %d ms; the log has %d records and %d markers",
 			size, age.Milliseconds(), n, markers)
 	}
-	// On average half of the transaction comes after a record. How short ones fare depends on the machine.
+	// On average, half of the transaction follows a record. The ages for short transactions depend on the machine.
 	sc.Check(ages[2] > n*4*time.Millisecond/3, "records of long transactions are to be read when those end: %v", ages)
 }
 
-// relay writes n records, one every 4 ms, in transactions of size records each, and
-// tells how old they are on average when they are read.
+// relay writes n records, one every 4 ms, in transactions of size records each, and returns their mean age when reader
+// receives them.
 func relay(ctx context.Context, producer, reader *Client, name string, n, size int) (age time.Duration) {
 	every := time.NewTicker(4 * time.Millisecond)
 	defer every.Stop()
@@ -138,13 +139,13 @@ func relay(ctx context.Context, producer, reader *Client, name string, n, size i
 		return &kgo.Record{Key: fmt.Append(nil, name, "-", i+1), Partition: int32(i % 4), Timestamp: time.Now()}
 	})
 	if err != nil {
-		reader.Close() // nothing more will come
+		reader.Close() // no more records will come
 	}
 	reader.scene.must(errors.Join(err, reading.Wait()))
 	return age
 }
 
-// size is how many offsets the topic has taken, records and markers.
+// size returns the sum of the end offsets of the scene's topic, which counts records and markers.
 func (sc *Scene) size(ctx context.Context) (sum int64) {
 	ends, err := sc.ends(ctx, sc.Topic)
 	sc.must(err)
@@ -154,7 +155,7 @@ func (sc *Scene) size(ctx context.Context) (sum int64) {
 	return sum
 }
 
-// meanAge reads n records and tells how long ago they were written.
+// meanAge reads n records and returns the mean time between their timestamps and their arrival.
 func meanAge(ctx context.Context, reader *kgo.Client, n int) (time.Duration, error) {
 	var sum time.Duration
 	for read := 0; read < n; {
@@ -170,7 +171,8 @@ func meanAge(ctx context.Context, reader *kgo.Client, n int) (time.Duration, err
 	return sum / time.Duration(n), nil
 }
 
-// measure sends measurements over a line that breaks once.
+// measure plays a scene in which a producer with the given options sends 100 measurements, one Produce request is
+// dropped, and the longest wait is reported.
 func measure(ctx context.Context, sc *Scene, how []kgo.Opt) {
 	sc.Fault("drop api=Produce topic=" + sc.Topic + " nth=50")
 	producer := sc.Producer("sensor", how...)
@@ -188,8 +190,8 @@ func measure(ctx context.Context, sc *Scene, how []kgo.Opt) {
 	sc.settle(ctx, fmt.Sprint("reading-", n))
 }
 
-// settle waits until the record of a producer without acknowledgements that it sent last
-// is stored: all that it sent before is by then, or never will be.
+// settle waits until the newest record of the scene's topic has the key last. It is for producers with acks=0: their
+// earlier records are then stored, or never will be.
 func (sc *Scene) settle(ctx context.Context, last string) {
 	sc.must(until(ctx, func() error {
 		newest := ""

@@ -14,7 +14,7 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// withDatabase are the demos whose consumers write to a database.
+// withDatabase lists the demos whose consumers write to a database.
 var withDatabase = []Demo{dedup}
 
 var dedup = Demo{
@@ -38,18 +38,18 @@ var dedup = Demo{
 	},
 }
 
-// A booking enters an order into the database, unless it knows it. It runs within a
-// transaction: what it remembers and the balance are written together or not at all.
+// A booking enters an order into the database, unless it is a duplicate. It runs in a transaction, so its deduplication
+// state and the balance are written atomically.
 type booking func(tx *bbolt.Tx, order *kgo.Record) (booked bool, err error)
 
-// bookAnyway adds an order to the balance.
+// bookAnyway adds an order to the balance without checking for duplicates, and returns true.
 func bookAnyway(tx *bbolt.Tx, order *kgo.Record) (bool, error) {
 	accounts := tx.Bucket([]byte("accounts"))
 	balance := number(accounts.Get([]byte("balance")))
 	return true, accounts.Put([]byte("balance"), bytesOf(balance+10))
 }
 
-// bookByKey remembers the key of each order.
+// bookByKey books an order unless its key is already stored, and stores the key. It reports whether it booked the order.
 func bookByKey(tx *bbolt.Tx, order *kgo.Record) (bool, error) {
 	known := tx.Bucket([]byte("known"))
 	if known.Get(order.Key) != nil {
@@ -61,11 +61,11 @@ func bookByKey(tx *bbolt.Tx, order *kgo.Record) (bool, error) {
 	return bookAnyway(tx, order)
 }
 
-// errMissing says that a source has sent what never came.
+// errMissing reports a gap in the order numbers of a source.
 var errMissing = errors.New("an order is missing")
 
-// bookByNumber remembers the last number of each till. Tills number their orders, and
-// send them to one partition, in order.
+// bookByNumber books an order if it has the next number of its till, and reports whether it did. It skips duplicates,
+// and returns errMissing for a gap. Tills number their orders and send them to one partition, in order.
 func bookByNumber(tx *bbolt.Tx, order *kgo.Record) (bool, error) {
 	known, till, n := tx.Bucket([]byte("known")), order.Headers[0].Value, number(order.Headers[1].Value)
 	switch last := number(known.Get(till)); {
@@ -80,8 +80,8 @@ func bookByNumber(tx *bbolt.Tx, order *kgo.Record) (bool, error) {
 	return bookAnyway(tx, order)
 }
 
-// bookByOffset remembers where to read on. Whoever starts begins there, and not where
-// the group has committed.
+// bookByOffset books an order and stores the next offset in the same transaction. A restarted consumer starts there,
+// instead of at the group's committed offset.
 func bookByOffset(tx *bbolt.Tx, order *kgo.Record) (bool, error) {
 	if err := tx.Bucket([]byte("known")).Put([]byte("next offset"), bytesOf(order.Offset+1)); err != nil {
 		return false, err
@@ -91,7 +91,7 @@ func bookByOffset(tx *bbolt.Tx, order *kgo.Record) (bool, error) {
 
 func bytesOf(n int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(n)) }
 
-// number reads what bytesOf made; nothing is 0.
+// number decodes a big-endian number that bytesOf encoded. It returns 0 for a missing value.
 func number(b []byte) int64 {
 	if len(b) != 8 {
 		return 0
@@ -105,13 +105,13 @@ type books struct {
 	scene *Scene
 }
 
-// withBooks opens the database for a part of the scene.
+// withBooks creates a temporary database, calls use with it, and deletes it.
 func (sc *Scene) withBooks(use func(*books)) {
-	folder, err := os.MkdirTemp("", "oncelog-demo-")
+	dir, err := os.MkdirTemp("", "oncelog-demo-")
 	sc.must(err)
-	defer func() { sc.must(os.RemoveAll(folder)) }()
-	// Processes die here, not machines: nothing needs to be on the disk for that.
-	db, err := bbolt.Open(filepath.Join(folder, "books.db"), 0o600, &bbolt.Options{NoSync: true})
+	defer func() { sc.must(os.RemoveAll(dir)) }()
+	// Only processes crash here, not machines, so no fsync is needed.
+	db, err := bbolt.Open(filepath.Join(dir, "books.db"), 0o600, &bbolt.Options{NoSync: true})
 	sc.must(err)
 	defer func() { sc.must(db.Close()) }()
 	sc.must(db.Update(func(tx *bbolt.Tx) error {
@@ -122,7 +122,8 @@ func (sc *Scene) withBooks(use func(*books)) {
 	use(&books{DB: db, scene: sc})
 }
 
-// enter books an order and tells of it.
+// enter applies the booking function to an order in one database transaction, and reports whether it was booked or
+// skipped as a step of client c.
 func (b *books) enter(c *Client, order *kgo.Record, how booking) (err error) {
 	booked := false
 	err = b.Update(func(tx *bbolt.Tx) (err error) {
@@ -139,14 +140,14 @@ func (b *books) enter(c *Client, order *kgo.Record, how booking) (err error) {
 	return err
 }
 
-// balance checks that the database holds what was counted.
+// balance reports the balance in the database as a step, and checks that it equals want.
 func (b *books) balance(want int64) {
 	balance := b.number("accounts", "balance")
 	b.scene.Does("books", "", "have a balance of %d", balance)
 	b.scene.Check(balance == want, "the books hold %d, want %d", balance, want)
 }
 
-// number reads a number.
+// number returns the number that is stored under key in a bucket, or 0 if there is none.
 func (b *books) number(bucket, key string) (n int64) {
 	b.scene.must(b.View(func(tx *bbolt.Tx) error {
 		n = number(tx.Bucket([]byte(bucket)).Get([]byte(key)))
@@ -155,21 +156,22 @@ func (b *books) number(bucket, key string) (n int64) {
 	return n
 }
 
-// ring has a till send the orders with these numbers. It does not look whether one fails.
+// ring sends the orders with the given numbers from a till, one at a time. It ignores errors.
 func (c *Client) ring(ctx context.Context, numbers ...int64) {
 	for _, n := range numbers {
 		order := &kgo.Record{Key: fmt.Append(nil, "order-", n), Headers: []kgo.RecordHeader{{Key: "till", Value: []byte(c.Name)}, {Key: "number", Value: bytesOf(n)}}}
-		_ = c.ProduceSync(ctx, order) // the hooks have told
+		_ = c.ProduceSync(ctx, order) // the hooks report the result
 	}
 }
 
-// orders sends order-1 to order-5, and order-2 twice.
+// orders announces the scene and sends order-1 to order-5, with order-2 twice.
 func (sc *Scene) orders(ctx context.Context) {
 	sc.Ask("order-4", "A till sends five orders, and order-2 twice. The consumer is killed after it has booked order-4, before it commits.")
 	sc.Producer("till-1").ring(ctx, 1, 2, 2, 3, 4, 5)
 }
 
-// till has a consumer book orders that come twice, for one or the other reason.
+// till plays a scene in which a consumer uses the booking function on orders that arrive twice: one because it was sent
+// twice, and one because the consumer crashes before its commit.
 func till(ctx context.Context, sc *Scene, how booking) {
 	sc.orders(ctx)
 	sc.withBooks(func(b *books) {
@@ -183,7 +185,8 @@ func till(ctx context.Context, sc *Scene, how booking) {
 	})
 }
 
-// playMissing loses an order before it is stored. The number of the next one tells.
+// playMissing plays a scene in which an order is lost before it is stored. The consumer detects the gap from the next
+// order's number, and the till resends.
 func playMissing(ctx context.Context, sc *Scene) {
 	sc.Ask("order-3", "order-3 is lost on its way to the broker, and the till ignores the error.")
 	sc.Fault("drop api=Produce nth=3 topic=" + sc.Topic)
@@ -204,7 +207,7 @@ func playMissing(ctx context.Context, sc *Scene) {
 				return err
 			})
 		}
-		for range 2 { // what is there, and what comes again
+		for range 2 { // first the stored orders, then the resent ones
 			sc.must(c.Each(ctx, enter))
 		}
 		b.balance(40)
@@ -215,7 +218,7 @@ func playMissing(ctx context.Context, sc *Scene) {
 func playByOffset(ctx context.Context, sc *Scene) {
 	sc.orders(ctx)
 	sc.withBooks(func(b *books) {
-		sc.lives(ctx, func(name string, first bool) (*Client, func() error) {
+		sc.runInstances(ctx, func(name string, first bool) (*Client, func() error) {
 			next := b.number("known", "next offset")
 			sc.Does(name, "", "starts at offset %d, which it finds in the database", next)
 			c := sc.Client(name, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{sc.Topic: {0: kgo.NewOffset().At(next)}}))

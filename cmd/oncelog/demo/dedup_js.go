@@ -1,4 +1,4 @@
 package demo
 
-// bbolt, the database, maps files into memory: a browser has none.
+// withDatabase is empty in a browser, because bbolt needs memory-mapped files.
 var withDatabase []Demo

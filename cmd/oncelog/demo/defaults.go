@@ -27,7 +27,7 @@ var defaults = Demo{
 	Scenes:     []Plan{{Name: "five producers, and what each sends", Play: playDefaults}},
 }
 
-// A produceSeen is what a Produce request says of its producer's guarantee.
+// A produceSeen holds the fields of a Produce request that determine its producer's guarantee.
 type produceSeen struct {
 	Acks          int16
 	TransactionID *string
@@ -38,7 +38,7 @@ type produceSeen struct {
 	}
 }
 
-// promise says what a producer can promise that sends such requests.
+// promise describes the delivery guarantee of a producer, from the acks, producer id and transactional id in its Produce request.
 func promise(r produceSeen) string {
 	idempotent := r.Topics[0].Partitions[0].Records[0].ProducerID >= 0
 	switch {
@@ -77,18 +77,19 @@ func playDefaults(ctx context.Context, sc *Scene) {
 	}
 	for _, p := range all {
 		producer := sc.Producer(p.name, p.how...)
-		producer.one(ctx)
+		producer.sendOne(ctx)
 		seen, err := nextProduce(ctx, watcher)
 		sc.must(err)
-		said := promise(seen)
-		sc.Check(said == p.promise, "%s promises %q, want %q", p.name, said, p.promise)
+		promised := promise(seen)
+		sc.Check(promised == p.promise, "%s promises %q, want %q", p.name, promised, p.promise)
 		id := seen.Topics[0].Partitions[0].Records[0].ProducerID
-		sc.Does("wire", "", "acks=%d, producer id %d, transactional id %v: %s", seen.Acks, id, seen.TransactionID != nil, said)
+		sc.Does("wire", "", "acks=%d, producer id %d, transactional id %v: %s", seen.Acks, id, seen.TransactionID != nil, promised)
 	}
 }
 
-// one sends a record that is named like its producer, in a transaction where it must be.
-func (c *Client) one(ctx context.Context) {
+// sendOne sends one record whose key names the client, in a transaction if the client is transactional, and waits until
+// it is stored.
+func (c *Client) sendOne(ctx context.Context) {
 	record := &kgo.Record{Key: fmt.Append(nil, "by-", c.Name)}
 	if c.OptValue(kgo.TransactionalID) == "" {
 		c.send(ctx, record)
@@ -100,7 +101,7 @@ func (c *Client) one(ctx context.Context) {
 	c.scene.must(write(ctx, c.Client, kgo.TryCommit, keyOf(record)))
 }
 
-// nextProduce waits for a request and decodes what matters of it.
+// nextProduce waits for the next Produce request that the watcher sees, and decodes the fields that determine its guarantee.
 func nextProduce(ctx context.Context, watcher *proxy.Watcher) (seen produceSeen, err error) {
 	for {
 		message, err := watcher.Next(ctx)

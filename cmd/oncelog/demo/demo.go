@@ -1,17 +1,16 @@
-// Package demo shows what delivery guarantees do: small programs that lose, double
-// and keep records on purpose, on real brokers and with real clients, and that count
-// what became of each record.
+// Package demo shows what delivery guarantees do. Its small programs lose, duplicate and keep records on purpose, on
+// real brokers and with real clients, and count the outcome of each record.
 //
-// A Demo is data: a list of scenes, which are played on a Stage. The Stage has the brokers and
-// the proxy that breaks things before them. What a scene must come to is part of its Plan, so
-// that every demo is a test as well. A scene is written as a test is: a step that fails ends it.
+// A Demo is data: a list of scenes, which are played on a Stage. The Stage has the brokers and, in front of them, the
+// proxy that injects faults. The expected outcome of a scene is part of its Plan, so every demo is also a test. As in a
+// test, a step that fails ends the scene.
 //
-//   - demo.go has the list of demos and runs one; scenarios_test.go lists what they are to show.
+//   - demo.go has the list of demos and runs one; scenarios_test.go lists the scenarios that they must show.
 //   - stage.go finds the brokers and plays the scenes; brokers.go starts brokers for them, and
 //     access.go logs in to others.
-//   - scene.go has the steps of all scenes, txn.go those with transactions, inside.go those that
-//     break brokers, client.go the clients; step.go tells what happens.
-//   - ledger.go counts what became of each record, and gives the verdict.
+//   - scene.go has the steps of all scenes, txn.go those with transactions, inside.go those that break brokers,
+//     client.go the clients; step.go reports the steps.
+//   - ledger.go counts the outcome of each record, and gives the verdict.
 //   - source.go prints the client code of a demo.
 package demo
 
@@ -29,34 +28,34 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// A Demo answers one question.
+// A Demo is a sequence of scenes that answers one question about delivery guarantees.
 type Demo struct {
 	Name       string   `json:"name"`
 	Title      string   `json:"title"`
 	Question   string   `json:"question"`
-	Scenarios  []int    `json:"scenarios"` // of the list in docs/demos/README.md
+	Scenarios  []int    `json:"scenarios"` // numbers in the list in docs/demos/README.md
 	Moral      []string `json:"moral"`     // three lines
 	Correction string   `json:"correction,omitempty"`
 	Needs      Needs    `json:"needs"`
 	Code       []string `json:"-"` // the functions and variables that Source prints
-	Scenes     []Plan   `json:"-"` // one after the other
+	Scenes     []Plan   `json:"-"` // played in order
 }
 
-// Needs are what a demo wants of its brokers.
+// Needs holds a demo's requirements for its brokers.
 type Needs struct {
-	Brokers int  `json:"brokers"` // at least
-	Faults  bool `json:"faults"`  // between clients and brokers, which the proxy has for any broker
-	Inside  bool `json:"inside"`  // between brokers, or to one of them: only brokers of the demo's own have them
-	// Users have permissions of their own, which only a broker of the demo's own has. A client with
-	// the name of one logs in as this user, all others may do everything.
+	Brokers int  `json:"brokers"` // the minimum number
+	Faults  bool `json:"faults"`  // faults between clients and brokers, which the proxy injects for any broker
+	Inside  bool `json:"inside"`  // faults between or inside brokers, which need the demo's own brokers
+	// Users lists users with their own permissions, which need the demo's own broker. A client with the name of a user
+	// logs in as that user; all other clients may do everything.
 	Users []string `json:"users,omitempty"`
-	API   kmsg.Key `json:"-"` // that not all brokers support
+	API   kmsg.Key `json:"-"` // a required API that not all brokers support
 }
 
-// Anywhere says that the demo runs on any Kafka brokers, if they are enough.
+// Anywhere reports whether the demo can run on any Kafka-compatible cluster with enough brokers.
 func (d *Demo) Anywhere() bool { return !d.Needs.Inside && len(d.Needs.Users) == 0 }
 
-// All lists the demos in the order in which to learn from them.
+// All returns all demos, in the recommended order for learning.
 func All() []Demo {
 	return slices.Concat([]Demo{
 		oneMessage, payments, billing, lostAnswer, idempotence, window, acks, ordering, minInSync, uncleanElection, defaults, cost,
@@ -64,10 +63,10 @@ func All() []Demo {
 	}, withDatabase, []Demo{sideEffects, poison, shareGroup, chain})
 }
 
-// ErrUnknown says that there is no demo of that name.
+// ErrUnknown reports that there is no demo with the given name.
 var ErrUnknown = errors.New("no such demo")
 
-// Find finds a demo by its name.
+// Find returns the demo with the given name, or an error that wraps ErrUnknown.
 func Find(name string) (Demo, error) {
 	all := All()
 	at := slices.IndexFunc(all, func(d Demo) bool { return d.Name == name })
@@ -81,38 +80,38 @@ func Find(name string) (Demo, error) {
 	return Demo{}, fmt.Errorf("%w: %q; the demos are %s", ErrUnknown, name, strings.Join(names, ", "))
 }
 
-// Options of a run. The zero value runs a demo as fast as it can, on brokers of its own.
+// Options configures a run. The zero value runs a demo as fast as possible, on its own brokers.
 type Options struct {
-	Against string // brokers that run already, host:port with commas; "": the demo starts its own
+	Against string // running brokers, host:port with commas; if empty, the demo starts its own
 	Remote  bool   // Against may name another machine
 	Access  Access // to the brokers of Against
-	// Inside reaches into the brokers of Against, for demos that break some. nil: nobody
-	// does, and such demos want brokers of their own.
+	// Inside injects faults into the brokers of Against, for demos that break brokers. If it is nil, such demos need their
+	// own brokers.
 	Inside proxy.Inside
-	Keep   bool // leave topics and groups on the brokers of Against, for who looks at them there
+	Keep   bool // leave topics and groups on the brokers of Against, for inspection
 
-	// Events is told what faults do to requests, beside what the brokers of Against tell it.
+	// Events receives the events of injected faults, in addition to those of the brokers of Against.
 	Events *event.Ring
-	// Steps is told of all that happens, one call at a time.
+	// Steps is called for each step of the demo, never concurrently.
 	Steps func(Step)
-	// Pace waits after each step that explains. nil: nothing is waited for.
+	// Pace is called to pause after each explanation. If it is nil, the demo does not pause.
 	Pace func(context.Context) error
 }
 
-// runTime bounds a demo without what Pace takes.
+// runTime is the timeout of a demo that runs without Pace.
 const runTime = time.Minute
 
-// A Result is what a demo came to.
+// A Result is the outcome of a demo.
 type Result struct {
 	Demo    string        `json:"demo"`
 	Against string        `json:"against,omitempty"`
 	Scenes  []SceneResult `json:"scenes"`
-	Failed  []string      `json:"failed"` // what is not as it must be
+	Failed  []string      `json:"failed"` // the expectations that were not met
 	Took    time.Duration `json:"took_ns"`
 }
 
-// Run plays a demo. The error says that it could not be played to its end; what came
-// out otherwise than it must is in the result.
+// Run plays the named demo and returns its result. An error means that it could not be played to its end; unmet
+// expectations are listed in Result.Failed.
 func Run(ctx context.Context, name string, options Options) (result Result, err error) {
 	d, err := Find(name)
 	if err != nil {

@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// A farConn is a connection on which all that is read arrives later, as over a long
-// line: many answers may be on their way at once. One goroutine reads it.
+// A farConn is a connection that delays all incoming data, like a long-distance link; many responses can be in flight
+// concurrently. Only one goroutine may read from it.
 type farConn struct {
 	net.Conn
 	away    time.Duration
 	arrived chan piece
 	closed  chan struct{}
 	once    sync.Once
-	first   piece // of those that arrived
+	first   piece // the piece that Read is consuming
 }
 
 type piece struct {
@@ -23,12 +23,13 @@ type piece struct {
 	err   error
 }
 
-// onTheWay bounds the pieces that a farConn carries; beyond it the sender waits.
-const onTheWay = 256
+// maxInFlight limits the pieces that a farConn buffers; beyond it, the sender blocks.
+const maxInFlight = 256
 
-// newFarConn starts a goroutine, which ends when the connection is closed.
+// newFarConn wraps c so that incoming data is delayed by away. It starts a goroutine in tasks, which ends when the
+// connection is closed.
 func newFarConn(c net.Conn, away time.Duration, tasks *sync.WaitGroup) *farConn {
-	f := &farConn{Conn: c, away: away, arrived: make(chan piece, onTheWay), closed: make(chan struct{})}
+	f := &farConn{Conn: c, away: away, arrived: make(chan piece, maxInFlight), closed: make(chan struct{})}
 	tasks.Go(f.carry)
 	return f
 }

@@ -37,22 +37,22 @@ var groupProtocol = Demo{
 	},
 }
 
-// classicProtocol is what Kafka's Java client does by default: group.protocol=classic. The
-// members hear of a rebalance by their heartbeats.
+// classicProtocol returns the options of a consumer that behaves as Kafka's Java client does by default:
+// group.protocol=classic. Members learn of a rebalance through their heartbeats.
 func classicProtocol() []kgo.Opt {
 	return []kgo.Opt{kgo.Balancers(kgo.RangeBalancer()), kgo.HeartbeatInterval(50 * time.Millisecond)}
 }
 
-// newProtocol is group.protocol=consumer: the broker assigns the partitions.
+// newProtocol returns the options of a consumer with group.protocol=consumer, where the broker assigns the partitions.
 func newProtocol() []kgo.Opt {
 	return []kgo.Opt{kgo.ServerSideBalancer(), kgo.Balancers(kgo.StickyBalancer())}
 }
 
-// A team is the consumers of a group, which work side by side.
+// A team is the set of consumers of a group, which work concurrently.
 type team struct {
 	sc      *Scene
 	working errgroup.Group
-	busy    chan struct{} // closed when somebody works on long-invoice
+	busy    chan struct{} // closed when a consumer starts on long-invoice
 	done    chan struct{} // closed when that work may end
 	allSent chan struct{} // closed when no more invoices arrive
 
@@ -64,17 +64,17 @@ type team struct {
 // A clerk is one consumer of a team. The team's mutex guards it.
 type clerk struct {
 	*Client
-	owns    map[int32]bool // partitions
-	stopped bool           // it had none for a while
-	charged int            // invoices
+	owns    map[int32]bool // its partitions
+	stopped bool           // it has had no partitions at some point
+	charged int            // number of invoices
 	last    time.Time
-	longest time.Duration // between two invoices
+	longest time.Duration // the longest gap between two invoices
 }
 
 const longInvoice = "long-invoice"
 
-// hire has one more consumer join the group, and charge invoices until ctx ends.
-func (t *team) hire(ctx context.Context, name string, how []kgo.Opt) {
+// addConsumer starts one more member of the group, with the given options, which charges invoices in a goroutine until ctx is done.
+func (t *team) addConsumer(ctx context.Context, name string, how []kgo.Opt) {
 	w := &clerk{owns: map[int32]bool{}, last: time.Now()}
 	gets := func(_ context.Context, _ *kgo.Client, moved map[string][]int32) {
 		t.mu.Lock()
@@ -124,7 +124,7 @@ func (t *team) charge(ctx context.Context, w *clerk, r *kgo.Record) error {
 	return nil
 }
 
-// send writes invoices to all partitions, one every 20 ms, until ctx ends.
+// send writes one invoice every 20 ms, to the partitions in round-robin order, until ctx is done.
 func (t *team) send(ctx context.Context, producer *Client) error {
 	defer close(t.allSent)
 	every := time.NewTicker(20 * time.Millisecond)
@@ -145,7 +145,8 @@ func (t *team) send(ctx context.Context, producer *Client) error {
 	}
 }
 
-// await waits until the team is as wanted.
+// await polls until wanted, which is called with t.mu held, returns true. If ctx is done first, the scene fails with an
+// error that names what.
 func (t *team) await(ctx context.Context, what string, wanted func() bool) {
 	t.sc.must(until(ctx, func() error {
 		t.mu.Lock()
@@ -161,7 +162,7 @@ func (t *team) await(ctx context.Context, what string, wanted func() bool) {
 	}))
 }
 
-// chargedLocked is how many invoices all have charged.
+// chargedLocked returns the total number of invoices that the consumers have charged.
 func (t *team) chargedLocked() (n int) {
 	for _, w := range t.clerks {
 		n += w.charged
@@ -169,8 +170,8 @@ func (t *team) chargedLocked() (n int) {
 	return n
 }
 
-// thirdJoins has a third consumer join while the first one works on a long invoice, which takes
-// until what is expected has happened.
+// thirdJoins plays a scene in which a third consumer joins the group while the first works on a long invoice. That work
+// lasts until expected, which checks the behavior of the others, has returned.
 func (sc *Scene) thirdJoins(ctx context.Context, how []kgo.Opt, expected func(*team, context.Context)) {
 	t := &team{sc: sc, busy: make(chan struct{}), done: make(chan struct{}), allSent: make(chan struct{})}
 	working, stop := context.WithCancel(ctx)
@@ -179,7 +180,7 @@ func (sc *Scene) thirdJoins(ctx context.Context, how []kgo.Opt, expected func(*t
 		sc.must(t.working.Wait())
 	}()
 	for _, name := range []string{"billing-1", "billing-2"} {
-		t.hire(working, name, how)
+		t.addConsumer(working, name, how)
 	}
 	t.await(ctx, "each consumer has half of the partitions", func() bool { return len(t.clerks[0].owns) == 3 && len(t.clerks[1].owns) == 3 })
 	sc.Ask(longInvoice, "Two consumers have three partitions each. billing-1 works on a long invoice. Meanwhile, billing-3 joins the group, and new invoices arrive in all partitions.")
@@ -188,7 +189,7 @@ func (sc *Scene) thirdJoins(ctx context.Context, how []kgo.Opt, expected func(*t
 	sending, enough := context.WithCancel(ctx)
 	defer enough()
 	t.working.Go(func() error { return t.send(sending, producer) })
-	t.hire(working, "billing-3", how)
+	t.addConsumer(working, "billing-3", how)
 	expected(t, ctx)
 	close(t.done)
 	t.settle(ctx)
@@ -197,7 +198,8 @@ func (sc *Scene) thirdJoins(ctx context.Context, how []kgo.Opt, expected func(*t
 	t.await(ctx, "all invoices are charged", func() bool { return t.chargedLocked() == t.sent+1 })
 }
 
-// begin gives billing-1 the long invoice, and begins to measure the others.
+// begin sends the long invoice to a partition of billing-1, waits until billing-1 works on it, and resets the
+// consumers' measurements.
 func (t *team) begin(ctx context.Context, producer *Client) {
 	t.mu.Lock()
 	invoice := &kgo.Record{Key: []byte(longInvoice), Partition: slices.Min(slices.Collect(maps.Keys(t.clerks[0].owns)))}
@@ -216,7 +218,7 @@ func (t *team) begin(ctx context.Context, producer *Client) {
 	}
 }
 
-// allStop sees that nobody charges anything once billing-2 has heard of the rebalance.
+// allStop checks that no consumer charges an invoice once billing-2 has given up its partitions in the rebalance.
 func (t *team) allStop(ctx context.Context) {
 	t.await(ctx, "billing-2 has given up its partitions", func() bool { return t.clerks[1].stopped })
 	t.sc.Does("billing-2", "", "gives up all its partitions, and waits for billing-1")
@@ -229,7 +231,7 @@ func (t *team) allStop(ctx context.Context) {
 	t.sc.Check(t.chargedLocked() == charged, "%d invoices were charged while the group waited for billing-1, want none", t.chargedLocked()-charged)
 }
 
-// othersGoOn sees that the others charge invoices while billing-1 is busy.
+// othersGoOn checks that billing-2 and billing-3 keep charging invoices while billing-1 is busy.
 func (t *team) othersGoOn(ctx context.Context) {
 	t.await(ctx, "billing-2 and billing-3 charge invoices", func() bool { return t.clerks[1].charged >= 5 && t.clerks[2].charged >= 5 })
 	t.sc.Does("billing-3", "", "has a partition of billing-2, and charges its invoices. It still waits for one of billing-1")
@@ -239,7 +241,7 @@ func (t *team) othersGoOn(ctx context.Context) {
 	t.sc.Check(len(t.clerks[2].owns) == 1, "billing-3 has %d partitions while billing-1 is busy, want 1", len(t.clerks[2].owns))
 }
 
-// settle waits until all consumers work again, and tells how long each had nothing to do.
+// settle waits until all consumers have two partitions and charge invoices again, and reports the longest idle time of each.
 func (t *team) settle(ctx context.Context) {
 	before := map[*clerk]int{}
 	t.mu.Lock()

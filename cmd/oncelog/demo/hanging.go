@@ -27,16 +27,15 @@ var hanging = Demo{
 	},
 }
 
-// patient makes a producer whose transactions may be open for so long
-// (transaction.timeout.ms).
+// patient returns the options of a transactional producer whose transactions may stay open for timeout (transaction.timeout.ms).
 func patient(id string, timeout time.Duration) []kgo.Opt {
 	return []kgo.Opt{kgo.TransactionalID(id), kgo.TransactionTimeout(timeout)}
 }
 
-// asleep opens a transaction with order-1 and leaves it open. Behind it order-2 and
-// order-3 are committed by another producer, and a reader of committed data waits. What
-// ends it is explained before: who reads along must not lengthen the wait.
-func (sc *Scene) asleep(ctx context.Context, timeout time.Duration, ends string) (sleeper, reader *Client, since time.Time) {
+// leaveOpen writes order-1 in a transaction and leaves it open; another producer then commits order-2 and order-3. It
+// returns the paused producer, a read_committed consumer, and the start time of the transaction. ends explains what
+// will end it, and is shown first, so that pausing the demo does not lengthen the wait.
+func (sc *Scene) leaveOpen(ctx context.Context, timeout time.Duration, ends string) (sleeper, reader *Client, since time.Time) {
 	sc.Ask("order-1", "A producer writes order-1 in a transaction, and then pauses. After that, another producer commits order-2 and order-3. %s", ends)
 	sleeper = sc.Producer("sleeper", patient(sc.Group, timeout)...)
 	sc.must(sleeper.BeginTransaction())
@@ -47,8 +46,9 @@ func (sc *Scene) asleep(ctx context.Context, timeout time.Duration, ends string)
 	return sleeper, sc.Reader("warehouse", seeCommitted()...), since
 }
 
-// released waits until the reader has what was held back.
-func (sc *Scene) released(ctx context.Context, reader *Client, since time.Time) (waited time.Duration) {
+// awaitReleased waits until the reader receives the two orders that the open transaction held back, and returns the
+// time elapsed since the given start.
+func (sc *Scene) awaitReleased(ctx context.Context, reader *Client, since time.Time) (waited time.Duration) {
 	seen := reader.Take(ctx, 2)
 	waited = time.Since(since)
 	sc.Aborted("order-1")
@@ -59,9 +59,9 @@ func (sc *Scene) released(ctx context.Context, reader *Client, since time.Time) 
 
 func playTimeout(ctx context.Context, sc *Scene) {
 	const timeout = 500 * time.Millisecond
-	sleeper, reader, since := sc.asleep(ctx, timeout,
+	sleeper, reader, since := sc.leaveOpen(ctx, timeout,
 		fmt.Sprintf("The open transaction times out after %v. The warehouse gets nothing until the coordinator has aborted it. (The coordinator of Apache Kafka checks every 10 s.)", timeout))
-	waited := sc.released(ctx, reader, since)
+	waited := sc.awaitReleased(ctx, reader, since)
 	sc.Check(waited >= timeout, "the transaction was aborted after %v, before its timeout of %v", waited, timeout)
 	sc.Explain("The paused producer continues, and sends order-4.")
 	err := sleeper.ProduceSync(ctx, &kgo.Record{Key: []byte("order-4")}).FirstErr()
@@ -70,9 +70,9 @@ func playTimeout(ctx context.Context, sc *Scene) {
 }
 
 func playSuccessor(ctx context.Context, sc *Scene) {
-	_, reader, since := sc.asleep(ctx, time.Minute,
+	_, reader, since := sc.leaveOpen(ctx, time.Minute,
 		"The open transaction times out only after a minute. But the producer is started again, with the same transactional.id, and its first request ends the old transaction.")
 	successor := sc.Producer("successor", patient(sc.Group, time.Minute)...)
-	successor.tellID(ctx)
-	sc.released(ctx, reader, since)
+	successor.reportID(ctx)
+	sc.awaitReleased(ctx, reader, since)
 }

@@ -30,12 +30,12 @@ var idempotence = Demo{
 	},
 }
 
-// idempotent makes a producer as it is by default, in Kafka's clients since 3.0 too.
+// idempotent returns the options of an idempotent producer, which is the default, also in Kafka's clients since 3.0.
 func idempotent() []kgo.Opt {
 	return []kgo.Opt{kgo.RequiredAcks(kgo.AllISRAcks())}
 }
 
-// sendTwice is what an application does that does not trust the first answer.
+// sendTwice produces the same order twice, as an application does that does not trust the first response.
 func sendTwice(ctx context.Context, client *kgo.Client, order string) error {
 	for range 2 {
 		record := &kgo.Record{Key: []byte(order), Value: []byte("a book")}
@@ -52,8 +52,8 @@ func playSendTwice(ctx context.Context, sc *Scene) {
 	sc.must(sendTwice(ctx, producer.Client, "order-1"))
 }
 
-// tellID tells the producer id that a client was given.
-func (c *Client) tellID(ctx context.Context) int64 {
+// reportID reports the client's producer id and epoch as a step, requesting them if necessary, and returns the id.
+func (c *Client) reportID(ctx context.Context) int64 {
 	id, epoch, err := c.ProducerID(ctx)
 	c.scene.must(err)
 	c.scene.Does(c.Name, "", "has producer id %d, epoch %d", id, epoch)
@@ -64,11 +64,11 @@ func playNewSession(ctx context.Context, sc *Scene) {
 	sc.Ask("order-1", "order-1 is stored, but the producer is killed before it gets the answer. The next producer sends the order again.")
 	rule := sc.Fault("lose-answer api=Produce then=hang topic=" + sc.Topic)
 	var ids [2]int64
-	for life := range ids {
-		producer := sc.Producer(fmt.Sprint("producer-", life+1), idempotent()...)
-		ids[life] = producer.tellID(ctx)
+	for instance := range ids {
+		producer := sc.Producer(fmt.Sprint("producer-", instance+1), idempotent()...)
+		ids[instance] = producer.reportID(ctx)
 		order := &kgo.Record{Key: []byte("order-1"), Value: []byte("a book")}
-		if life > 0 {
+		if instance > 0 {
 			producer.send(ctx, order)
 			continue
 		}

@@ -15,39 +15,39 @@ import (
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
-// others are all brokers but one.
+// others returns the ids of all brokers except the given one.
 func (sc *Scene) others(than int32) []int32 {
 	return slices.DeleteFunc(slices.Clone(sc.stage.nodes), func(node int32) bool { return node == than })
 }
 
 func hostName(node int32) string { return fmt.Sprint("broker ", node) }
 
-// Part cuts all links between a broker and the others. Clients still reach it.
+// Part isolates a broker from the other brokers until Heal is called. Clients still reach it.
 func (sc *Scene) Part(ctx context.Context, node int32) {
-	sc.ail(ctx, fault.Isolate, node, "loses contact with the other brokers; clients can still reach it")
+	sc.inject(ctx, fault.Isolate, node, "loses contact with the other brokers; clients can still reach it")
 }
 
-// Kill ends a broker at once. What it had written stays on its disk.
+// Kill stops a broker abruptly until Heal is called. The data that it has written stays on its disk.
 func (sc *Scene) Kill(ctx context.Context, node int32) {
-	sc.ail(ctx, fault.Kill, node, "is killed")
+	sc.inject(ctx, fault.Kill, node, "is killed")
 }
 
-// ail does something to a broker that lasts until Heal.
-func (sc *Scene) ail(ctx context.Context, act fault.Act, node int32, what string) {
+// inject applies a fault to a broker that lasts until Heal, and reports it as a step with the text what.
+func (sc *Scene) inject(ctx context.Context, act fault.Act, node int32, what string) {
 	_, end, err := sc.stage.inside.Do(ctx, fault.Rule{Act: act}, fault.Event{Node: node})
 	if err != nil {
 		sc.must(fmt.Errorf("%s broker %d: %w", act, node, err))
 	}
-	sc.ailing[node] = end
+	sc.brokerFaults[node] = end
 	sc.Breaks(hostName(node), "%s", what)
 }
 
-// Heal starts a broker that was killed, and joins one that was parted to the others.
+// Heal ends the fault on a broker: it restarts a killed broker, or reconnects an isolated one.
 func (sc *Scene) Heal(ctx context.Context, node int32) { sc.must(sc.heal(ctx, node)) }
 
 func (sc *Scene) heal(ctx context.Context, node int32) error {
-	end := sc.ailing[node]
-	delete(sc.ailing, node)
+	end := sc.brokerFaults[node]
+	delete(sc.brokerFaults, node)
 	outcome, err := end(ctx)
 	if err != nil {
 		return fmt.Errorf("heal broker %d: %w", node, err)
@@ -56,21 +56,21 @@ func (sc *Scene) heal(ctx context.Context, node int32) error {
 	return nil
 }
 
-// healAll leaves no broker ailing, whatever the scene came to.
+// healAll ends all remaining broker faults, regardless of the scene's outcome.
 func (sc *Scene) healAll(ctx context.Context) error {
 	var errs []error
-	for _, node := range slices.Sorted(maps.Keys(sc.ailing)) {
+	for _, node := range slices.Sorted(maps.Keys(sc.brokerFaults)) {
 		errs = append(errs, sc.heal(ctx, node))
 	}
 	return errors.Join(errs...)
 }
 
-// Agreed waits until all brokers name the same leader of partition 0.
+// Agreed waits until all brokers report the same leader for partition 0 of the scene's topic.
 func (sc *Scene) Agreed(ctx context.Context) {
 	sc.must(until(ctx, func() error {
 		leaders := map[int32]bool{}
 		for _, node := range sc.stage.nodes {
-			leader, err := sc.leaderSays(ctx, node, 0)
+			leader, err := sc.reportedLeader(ctx, node, 0)
 			if err != nil {
 				return err
 			}
@@ -83,19 +83,18 @@ func (sc *Scene) Agreed(ctx context.Context) {
 	}))
 }
 
-// lookAgain is the pause between two questions to brokers that have to agree first.
-const lookAgain = 10 * time.Millisecond
+// pollInterval is the delay between two attempts of until.
+const pollInterval = 10 * time.Millisecond
 
-// Leader waits until the brokers that nothing ails say that one of them leads a
-// partition of the scene's topic.
+// Leader waits until a healthy broker reports a healthy leader for a partition of the scene's topic, and returns the leader's id.
 func (sc *Scene) Leader(ctx context.Context, partition int32) (leader int32) {
 	sc.must(until(ctx, func() (err error) {
 		for _, node := range sc.stage.nodes {
-			if sc.ailing[node] != nil {
+			if sc.brokerFaults[node] != nil {
 				continue
 			}
-			leader, err = sc.leaderSays(ctx, node, partition)
-			if err == nil && leader >= 0 && sc.ailing[leader] == nil {
+			leader, err = sc.reportedLeader(ctx, node, partition)
+			if err == nil && leader >= 0 && sc.brokerFaults[leader] == nil {
 				return nil
 			}
 		}
@@ -106,11 +105,11 @@ func (sc *Scene) Leader(ctx context.Context, partition int32) (leader int32) {
 
 var errNotYet = errors.New("not yet")
 
-// until tries again until it succeeds, or ctx ends.
+// until calls try repeatedly until it returns nil. If ctx is done first, it returns the last error.
 func until(ctx context.Context, try func() error) error {
 	err := try()
 	for err != nil {
-		if !sleep.For(ctx, lookAgain) {
+		if !sleep.For(ctx, pollInterval) {
 			return fmt.Errorf("%w: %w", err, ctx.Err())
 		}
 		err = try()
@@ -118,17 +117,17 @@ func until(ctx context.Context, try func() error) error {
 	return nil
 }
 
-// leaderSays asks one broker who leads a partition.
-func (sc *Scene) leaderSays(ctx context.Context, node, partition int32) (int32, error) {
+// reportedLeader returns the leader of a partition of the scene's topic according to the metadata of one broker.
+func (sc *Scene) reportedLeader(ctx context.Context, node, partition int32) (int32, error) {
 	request := kmsg.NewPtrMetadataRequest()
 	topic := kmsg.NewMetadataRequestTopic()
 	topic.Topic = &sc.Topic
 	request.Topics = append(request.Topics, topic)
-	answer, err := sc.stage.plain.Broker(int(node)).Request(ctx, request)
+	response, err := sc.stage.plain.Broker(int(node)).Request(ctx, request)
 	if err != nil {
 		return -1, err
 	}
-	for _, t := range answer.(*kmsg.MetadataResponse).Topics {
+	for _, t := range response.(*kmsg.MetadataResponse).Topics {
 		for _, p := range t.Partitions {
 			if p.Partition == partition {
 				return p.Leader, kerr.ErrorForCode(p.ErrorCode)

@@ -29,14 +29,14 @@ var isolation = Demo{
 	},
 }
 
-// seeAll makes a reader as it is by default (isolation.level=read_uncommitted).
+// seeAll returns the options of a consumer with isolation.level=read_uncommitted, which is the default.
 func seeAll() []kgo.Opt { return []kgo.Opt{kgo.FetchIsolationLevel(kgo.ReadUncommitted())} }
 
-// seeCommitted makes a reader that minds transactions (isolation.level=read_committed).
+// seeCommitted returns the options of a consumer with isolation.level=read_committed.
 func seeCommitted() []kgo.Opt { return []kgo.Opt{kgo.FetchIsolationLevel(kgo.ReadCommitted())} }
 
-// isolate has a reader take what it is given while a transaction is open, which is to be
-// first, and what comes when that was committed.
+// isolate plays a scene with committed, aborted and open transactions, and a consumer with the given options. It checks
+// that the consumer receives exactly the keys in first while a transaction is open, and the rest after its commit.
 func (sc *Scene) isolate(ctx context.Context, how []kgo.Opt, first ...string) {
 	shop := sc.Transactor("shop", "shop")
 	slow := sc.Transactor("slow-shop", "slow")
@@ -44,7 +44,7 @@ func (sc *Scene) isolate(ctx context.Context, how []kgo.Opt, first ...string) {
 	sc.must(write(ctx, shop.Client, kgo.TryCommit, "order-1"))
 	sc.must(write(ctx, shop.Client, kgo.TryAbort, "order-2"))
 	sc.Aborted("order-2")
-	sc.awaitMarks(ctx, 4, 4) // or order-3 could come before the marker of order-2
+	sc.awaitMarks(ctx, 4, 4) // otherwise order-3 could come before the marker of order-2
 	sc.must(slow.BeginTransaction())
 	slow.send(ctx, &kgo.Record{Key: []byte("order-3")})
 	sc.must(write(ctx, shop.Client, kgo.TryCommit, "order-4"))

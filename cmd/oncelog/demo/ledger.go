@@ -11,10 +11,10 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// A Count is how many records a scene has to lose or double.
+// A Count is the number of records that a scene is expected to lose or duplicate.
 type Count int
 
-// Some is one at least: how many depends on when a fault strikes.
+// Some means at least one; the exact number depends on the timing of a fault.
 const Some Count = -1
 
 func (c Count) is(n int) bool { return n == int(c) || c == Some && n > 0 }
@@ -26,48 +26,48 @@ func (c Count) String() string {
 	return strconv.Itoa(int(c))
 }
 
-// A Fate is what went wrong with a record, "" if nothing did.
+// A Fate is what went wrong with a record, or "" if nothing did.
 type Fate string
 
 const (
 	fateLost    Fate = "lost"
 	fateDoubled Fate = "doubled"
-	fateDirty   Fate = "dirty" // its transaction was aborted, and yet it had an effect
+	fateDirty   Fate = "dirty" // it had an effect although its transaction was aborted
 )
 
-// A Row is what became of one record.
+// A Row is the outcome of one record.
 type Row struct {
 	Record    string  `json:"record"`
 	Sent      int     `json:"sent"`      // how often the application sent it
-	Acked     int     `json:"acked"`     // how often it was told that the record is stored
-	Failed    int     `json:"failed"`    // how often it was told that it failed
+	Acked     int     `json:"acked"`     // how often it was acknowledged
+	Failed    int     `json:"failed"`    // how often sending it failed
 	Stored    int     `json:"stored"`    // copies in the log
 	Processed int     `json:"processed"` // how often it had its effect
 	Offsets   []int64 `json:"offsets,omitempty"`
-	Aborted   bool    `json:"aborted,omitempty"` // its transaction was: it is to have no effect
-	Often     int     `json:"often"`             // Processed, or Stored where nobody processes records
+	Aborted   bool    `json:"aborted,omitempty"` // its transaction was aborted, so it must have no effect
+	Often     int     `json:"often"`             // Processed, or Stored in a scene that processes no records
 	Fate      Fate    `json:"fate,omitempty"`
-	Words     string  `json:"words,omitempty"` // says so in a few words
+	Words     string  `json:"words,omitempty"` // a short description of the outcome
 }
 
-// A SceneResult is the ledger of a scene, and what it says.
+// A SceneResult is the ledger of a scene and its verdict.
 type SceneResult struct {
 	Scene     string `json:"scene"`
-	Effect    string `json:"effect,omitempty"` // what processing a record is: "charged"; "": nobody processes any
+	Effect    string `json:"effect,omitempty"` // the effect of processing a record, such as "charged"; empty if none are processed
 	Rows      []Row  `json:"rows"`
-	Lost      int    `json:"lost"`       // records without an effect, or a copy where none has any
-	AckedLost int    `json:"acked_lost"` // of those, the ones that were acknowledged
+	Lost      int    `json:"lost"`       // records without an effect or, if the scene has no effect, without a stored copy
+	AckedLost int    `json:"acked_lost"` // lost records that were acknowledged
 	Doubled   int    `json:"doubled"`
 	Dirty     int    `json:"dirty,omitempty"`  // aborted records that had an effect
 	Unsure    int    `json:"unsure,omitempty"` // stored records whose producer got an error
 	Verdict   string `json:"verdict"`
 }
 
-// A ledger counts. Any goroutine may use it.
+// A ledger counts what happens to each record. It is safe for concurrent use.
 type ledger struct {
 	mu   sync.Mutex // guards the fields below
 	rows map[string]*Row
-	keys []string // in the order in which they came up
+	keys []string // in order of first appearance
 }
 
 func newLedger() *ledger { return &ledger{rows: map[string]*Row{}} }
@@ -83,7 +83,7 @@ func (l *ledger) count(record string, how func(*Row)) {
 	how(r)
 }
 
-// acked is how many records were acknowledged.
+// acked returns the number of distinct records that were acknowledged.
 func (l *ledger) acked() (n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -95,7 +95,7 @@ func (l *ledger) acked() (n int) {
 	return n
 }
 
-// processed is how many effects records had, all together.
+// processed returns how often records were processed, in total.
 func (l *ledger) processed() (n int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -105,7 +105,8 @@ func (l *ledger) processed() (n int64) {
 	return n
 }
 
-// result judges by the last thing that a scene does to records.
+// result classifies each record and returns the scene's totals and verdict. Records are judged by how often they were
+// processed if the plan has an Effect, and otherwise by how often they were stored.
 func (l *ledger) result(plan *Plan) SceneResult {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -113,7 +114,7 @@ func (l *ledger) result(plan *Plan) SceneResult {
 	for _, key := range l.keys {
 		r := *l.rows[key]
 		slices.Sort(r.Offsets)
-		r.judge(plan.Effect)
+		r.classify(plan.Effect)
 		result.Rows = append(result.Rows, r)
 		switch r.Fate {
 		case fateLost:
@@ -134,11 +135,11 @@ func (l *ledger) result(plan *Plan) SceneResult {
 	return result
 }
 
-// isUnsure says that the record is stored, and its producer was told only that it failed.
+// isUnsure reports whether the record is stored although its producer got only errors for it.
 func (r *Row) isUnsure() bool { return r.Fate == "" && !r.Aborted && r.Failed > 0 && r.Acked == 0 }
 
-// judge fills in how often a record came to where it was to come, and what that means.
-func (r *Row) judge(effect string) {
+// classify sets Often, Fate and Words from how often the record was processed or, if effect is empty, stored.
+func (r *Row) classify(effect string) {
 	r.Often = r.Processed
 	if effect == "" {
 		r.Often = r.Stored
@@ -167,7 +168,8 @@ func times(n int) string {
 	return fmt.Sprintf("%d times", n)
 }
 
-// verdict says what went wrong in a scene.
+// verdict returns a sentence that lists the lost, duplicated and dirty records of the scene, or states that each was
+// handled exactly once.
 func (r *SceneResult) verdict() string {
 	effect := cmp.Or(r.Effect, "stored")
 	var wrong []string
@@ -201,7 +203,7 @@ func (r *SceneResult) verdict() string {
 	return text
 }
 
-// ackedLost stands for the acknowledged ones of the lost records.
+// ackedLost returns the phrase for the lost records that were acknowledged: "it", "them" or "N of them".
 func (r *SceneResult) ackedLost() string {
 	switch {
 	case r.AckedLost < r.Lost:
@@ -212,7 +214,7 @@ func (r *SceneResult) ackedLost() string {
 	return "them"
 }
 
-// name begins a sentence about the records with a fate: "order-2 was", "3 of 40 records were".
+// name returns the start of a sentence about the records with the given fate, such as "order-2 was" or "3 of 40 records were".
 func (r *SceneResult) name(fate Fate) string {
 	some := slices.DeleteFunc(slices.Clone(r.Rows), func(row Row) bool { return row.Fate != fate })
 	if len(some) == 1 {
@@ -221,7 +223,7 @@ func (r *SceneResult) name(fate Fate) string {
 	return fmt.Sprintf("%d of %s were", len(some), protocol.Count(len(r.Rows), "record"))
 }
 
-// Wrong lists the rows of records that were lost or doubled, or had an effect in vain.
+// Wrong returns the rows of the records that were lost or duplicated, or had an effect although they were aborted.
 func (r *SceneResult) Wrong() []Row {
 	return slices.DeleteFunc(slices.Clone(r.Rows), func(row Row) bool { return row.Fate == "" })
 }

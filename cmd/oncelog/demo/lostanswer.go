@@ -35,17 +35,18 @@ var lostAnswer = Demo{
 	},
 }
 
-// tryOnce makes a producer that delivers at most once (retries=0).
+// tryOnce returns the options of a producer that delivers at most once (retries=0).
 func tryOnce() []kgo.Opt {
 	return []kgo.Opt{kgo.DisableIdempotentWrite(), kgo.RecordRetries(0)}
 }
 
-// tryAgain makes a producer that delivers at least once (enable.idempotence=false).
+// tryAgain returns the options of a producer that delivers at least once (enable.idempotence=false).
 func tryAgain() []kgo.Opt {
 	return []kgo.Opt{kgo.DisableIdempotentWrite()}
 }
 
-// lose sends three orders, of which the second meets a fault.
+// lose sends three orders from a producer with the options of how, and injects the fault act into the second Produce
+// request. why is the explanation to show.
 func (sc *Scene) lose(ctx context.Context, act string, how func() []kgo.Opt, why string) {
 	sc.Ask("order-2", "%s", why)
 	rule := sc.Fault(act + " api=Produce topic=" + sc.Topic + " nth=2")

@@ -31,14 +31,14 @@ var minInSync = Demo{
 func playMinInSync(ctx context.Context, sc *Scene) {
 	h := sc.byHand(ctx)
 	sc.Explain("The topic has three replicas, and two must have a record before it is acknowledged. Both followers are killed, one after the other.")
-	h.stores(ctx, 0)
+	h.mustSend(ctx, 0)
 	followers := sc.others(h.topic.Partitions[0].Leader)
 	sc.Kill(ctx, followers[0])
-	h.stores(ctx, 1)
+	h.mustSend(ctx, 1)
 	sc.Kill(ctx, followers[1])
 	h.timeout = 500 * time.Millisecond
 	err := error(kerr.RequestTimedOut)
-	for errors.Is(err, kerr.RequestTimedOut) { // at first the leader hopes that somebody answers it
+	for errors.Is(err, kerr.RequestTimedOut) { // at first, the leader still waits for its followers
 		_, err = h.send(ctx, 2)
 	}
 	sc.Check(errors.Is(err, kerr.NotEnoughReplicas) || errors.Is(err, kerr.NotEnoughReplicasAfterAppend), "with one replica of three: %v, want NOT_ENOUGH_REPLICAS", err)
@@ -60,7 +60,7 @@ func playOneReplica(ctx context.Context, sc *Scene) {
 	only := h.topic.Partitions[0].Leader
 	sc.Kill(ctx, only)
 	sc.must(until(ctx, func() error {
-		leader, err := sc.leaderSays(ctx, sc.others(only)[0], 0)
+		leader, err := sc.reportedLeader(ctx, sc.others(only)[0], 0)
 		if err == nil && leader >= 0 {
 			return fmt.Errorf("broker %d is said to lead: %w", leader, errNotYet)
 		}

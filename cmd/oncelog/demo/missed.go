@@ -29,30 +29,28 @@ var missed = Demo{
 	},
 }
 
-// latest has a consumer without a valid offset begin behind all records
-// (auto.offset.reset=latest).
+// latest returns the option that makes a consumer without a valid offset start after the last record (auto.offset.reset=latest).
 func latest() kgo.Opt { return kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()) }
 
-// earliest has it begin at the first one (auto.offset.reset=earliest).
+// earliest returns the option that makes a consumer without a valid offset start at the first record (auto.offset.reset=earliest).
 func earliest() kgo.Opt { return kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()) }
 
-// none has it fail where its offset is no longer there (auto.offset.reset=none, with
-// which Kafka's Java client fails where none was committed, too).
+// none returns the option that makes a consumer fail if its offset is out of range (auto.offset.reset=none; Kafka's
+// Java client then also fails if no offset was committed).
 func none() kgo.Opt { return kgo.ConsumeResetOffset(kgo.NoResetOffset()) }
 
-// mail is a topic of which a consumer has read and committed the first n records, and
-// is gone.
+// mail writes a number of letters (all) to the topic, and lets a consumer read and commit the first n before it leaves the group.
 func (sc *Scene) mail(ctx context.Context, n, all int) {
 	sc.Send(ctx, "letter", all)
 	c := sc.Consumer("reader")
 	defer c.Close()
 	for range n {
-		sc.must(c.open(ctx))
+		sc.must(c.openLetter(ctx))
 	}
 }
 
-// open reads one letter and commits.
-func (c *Client) open(ctx context.Context) error {
+// openLetter polls one letter, counts it as processed, and commits its offset.
+func (c *Client) openLetter(ctx context.Context) error {
 	return chargeThenCommit(ctx, c.Client, func(r *kgo.Record) error {
 		c.scene.Processed(c.Name, r, "opens %s", r.Key)
 		return nil
@@ -68,7 +66,7 @@ func forgotten(ctx context.Context, sc *Scene, reset kgo.Opt) {
 	c := sc.Consumer("reader-back", reset)
 	c.Positioned(ctx)
 	sc.Producer("writer").send(ctx, &kgo.Record{Key: []byte("letter-5")})
-	sc.must(c.Each(ctx, func() error { return c.open(ctx) }))
+	sc.must(c.Each(ctx, func() error { return c.openLetter(ctx) }))
 }
 
 func overtaken(ctx context.Context, sc *Scene, tell bool) {
@@ -81,12 +79,12 @@ func overtaken(ctx context.Context, sc *Scene, tell bool) {
 	sc.Breaks("retention", "deletes all records before offset 3")
 	if tell {
 		c := sc.Consumer("reader-back", none())
-		err = c.open(ctx)
+		err = c.openLetter(ctx)
 		sc.Does(c.Name, "", "gets an error: %v", err)
 		sc.Check(errors.Is(err, kerr.OffsetOutOfRange), "the reader is told %v, want OFFSET_OUT_OF_RANGE", err)
 		c.Close()
 		sc.Explain("Somebody sees the error, writes down which letters are missing, and starts the reader at the first letter that is left.")
 	}
 	c := sc.Consumer("reader-again", earliest())
-	sc.must(c.Each(ctx, func() error { return c.open(ctx) }))
+	sc.must(c.Each(ctx, func() error { return c.openLetter(ctx) }))
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// followed is the message that the demo follows: at it each consumer is killed once.
+// followed is the key of the message that the demo follows. Each scene kills its consumer once at this message.
 const followed = "message-3"
 
 var oneMessage = Demo{
@@ -59,8 +59,8 @@ func playAtLeastOnce(ctx context.Context, sc *Scene) {
 	})
 }
 
-// workInTransaction takes one message: what the work writes and the offset are
-// committed together, or neither is.
+// workInTransaction polls one message and calls work in a transaction. The records that work writes and the offset are
+// committed together, or not at all.
 func workInTransaction(ctx context.Context, session *kgo.GroupTransactSession, work func(*kgo.Record) error) error {
 	fetches := session.PollRecords(ctx, 1)
 	if err := fetches.Err(); err != nil {
@@ -82,7 +82,7 @@ func playExactlyOnce(ctx context.Context, sc *Scene) {
 	results := sc.NewTopic(ctx, "results")
 	sc.Send(ctx, "message", 5)
 	sc.Ask(followed, "The consumer writes a result to another topic, in one transaction with its offset. It is killed in between, at %s.", followed)
-	sc.lives(ctx, func(name string, first bool) (*Client, func() error) {
+	sc.runInstances(ctx, func(name string, first bool) (*Client, func() error) {
 		c, one := sc.Session(ctx, name, kgo.TransactionalID(sc.Group))
 		return c, func() error {
 			return one(func(r *kgo.Record) error {
@@ -95,8 +95,7 @@ func playExactlyOnce(ctx context.Context, sc *Scene) {
 	sc.Collect(ctx, "reader", results, "reads the result of %s")
 }
 
-// workLater polls, and leaves the work to others. The client commits by itself what it
-// was given, whether the work is done or not.
+// workLater polls up to three messages and hands them to workers. The client auto-commits them, whether or not the work is done.
 func workLater(ctx context.Context, client *kgo.Client, workers chan<- *kgo.Record) error {
 	fetches := client.PollRecords(ctx, 3)
 	if err := fetches.Err(); err != nil {
@@ -111,21 +110,21 @@ func workLater(ctx context.Context, client *kgo.Client, workers chan<- *kgo.Reco
 func playNoGuarantee(ctx context.Context, sc *Scene) {
 	sc.Send(ctx, "message", 6)
 	sc.Ask(followed, "The consumer hands messages to worker threads. Its client commits them every 100 ms, even if the workers have not finished. The worker of %s is slow.", followed)
-	for life := 1; life <= 2; life++ {
-		c := sc.AutoConsumer(fmt.Sprint("consumer-", life), kgo.AutoCommitInterval(100*time.Millisecond))
+	for instance := 1; instance <= 2; instance++ {
+		c := sc.AutoConsumer(fmt.Sprint("consumer-", instance), kgo.AutoCommitInterval(100*time.Millisecond))
 		workers := make(chan *kgo.Record, 6)
 		sc.must(c.Each(ctx, func() error { return workLater(ctx, c.Client, workers) }))
-		if life == 1 { // what the first poll gave is committed, done or not
+		if instance == 1 { // the first poll's records are committed, processed or not
 			sc.Committed(ctx, 3)
 		}
 		close(workers)
 		for r := range workers {
-			slow := life == 1 && (keyOf(r) == followed || r.Offset > 3)
+			slow := instance == 1 && (keyOf(r) == followed || r.Offset > 3)
 			if !slow {
 				sc.Processed(c.Name, r, "processes %s", r.Key)
 			}
 		}
-		if life == 1 {
+		if instance == 1 {
 			c.Crash(ctx)
 			sc.Explain("The consumer is started again, at the committed offset. This is after %s, which was never processed, but before message-4, which was.", followed)
 		}

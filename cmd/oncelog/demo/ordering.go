@@ -33,24 +33,24 @@ var ordering = Demo{
 	},
 }
 
-// fiveAtOnce makes a producer that has up to five requests under way
+// fiveAtOnce returns the options of a producer with up to five requests in flight
 // (max.in.flight.requests.per.connection=5, enable.idempotence=false).
 func fiveAtOnce() []kgo.Opt {
 	return []kgo.Opt{kgo.DisableIdempotentWrite(), kgo.MaxProduceRequestsInflightPerBroker(5)}
 }
 
-// oneAtATime makes a producer that waits for each answer
-// (max.in.flight.requests.per.connection=1, enable.idempotence=false).
+// oneAtATime returns the options of a producer that waits for each response (max.in.flight.requests.per.connection=1,
+// enable.idempotence=false).
 func oneAtATime() []kgo.Opt {
 	return []kgo.Opt{kgo.DisableIdempotentWrite(), kgo.MaxProduceRequestsInflightPerBroker(1)}
 }
 
-// single has a producer put each record into a batch and a request of its own.
+// single appends options to how that make batches so small that each record of steps needs its own batch and request.
 func single(how []kgo.Opt) []kgo.Opt {
 	return append(how, kgo.ProducerBatchMaxBytes(512), kgo.ProducerBatchCompression(kgo.NoCompression()))
 }
 
-// steps sends n records, each of which fills a batch, and waits until they are stored.
+// steps sends n records with the keys what-1 to what-n, each of which fills a batch, and waits for their results.
 func (c *Client) steps(ctx context.Context, what string, n int) {
 	for i := range n {
 		c.Produce(ctx, &kgo.Record{Key: fmt.Append(nil, what, "-", i+1), Value: make([]byte, 400)}, nil)
@@ -58,14 +58,14 @@ func (c *Client) steps(ctx context.Context, what string, n int) {
 	c.scene.must(c.Flush(ctx))
 }
 
-// overtake has the second of six requests fail once, while the answer to the first is
-// late: all that may be under way is.
+// overtake plays a scene in which the second of six Produce requests fails once, while the response to the first is
+// delayed so that the maximum number of requests is in flight. It checks whether the log is still in order.
 func overtake(ctx context.Context, sc *Scene, how []kgo.Opt) {
 	sc.Ask("step-3", "The broker rejects the second request once, as it does when the leader changes. It accepts the other requests that are in flight.")
 	ordered := sc.plan.Doubled == 0
 	late := 50 * time.Millisecond
 	if !ordered {
-		late = 300 * time.Millisecond // until then, a busy machine has sent all five
+		late = 300 * time.Millisecond // long enough for a busy machine to send all five
 	}
 	sc.Fault(fmt.Sprintf("delay at=answer for=%v api=Produce topic=%s", late, sc.Topic))
 	rule := sc.Fault("error code=NOT_LEADER_FOR_PARTITION api=Produce nth=2 topic=" + sc.Topic)
@@ -97,10 +97,10 @@ func playTwoPartitions(ctx context.Context, sc *Scene) {
 	sc.Check(!slices.IsSorted(read), "the consumer is to read the partitions in turns, and reads %v", read)
 }
 
-// inFlight is a hook that counts the produce requests that are under way at once.
+// inFlight is a client hook that counts the Produce requests in flight, and their maximum.
 type inFlight struct {
 	mu        sync.Mutex // guards the fields below
-	now, most int
+	now, peak int
 }
 
 func (f *inFlight) add(key int16, n int) {
@@ -108,7 +108,7 @@ func (f *inFlight) add(key int16, n int) {
 	defer f.mu.Unlock()
 	if key == kmsg.Produce.Int16() {
 		f.now += n
-		f.most = max(f.most, f.now)
+		f.peak = max(f.peak, f.now)
 	}
 }
 
@@ -120,7 +120,7 @@ func (f *inFlight) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ tim
 	f.add(key, -1)
 }
 
-// playWaiting measures the same work three times.
+// playWaiting plays a scene that times 20 requests with each of three producers: one request in flight, five, and idempotent.
 func playWaiting(ctx context.Context, sc *Scene) {
 	const batches = 20
 	for _, way := range []struct {
@@ -129,10 +129,10 @@ func playWaiting(ctx context.Context, sc *Scene) {
 	}{{"one-at-a-time", oneAtATime()}, {"five-at-once", fiveAtOnce()}, {"idempotent", idempotent()}} {
 		requests := new(inFlight)
 		producer := sc.Producer(way.name, append(single(way.how), kgo.WithHooks(requests))...)
-		producer.steps(ctx, "first-"+way.name, 1) // it knows the brokers then
+		producer.steps(ctx, "first-"+way.name, 1) // warm-up: connects to the brokers
 		began := time.Now()
 		producer.steps(ctx, way.name, batches)
 		sc.Does(way.name, "", "%d requests in %v", batches, time.Since(began).Round(time.Millisecond))
-		sc.Check((requests.most == 1) == (way.name == "one-at-a-time"), "%s: %d requests were in flight", way.name, requests.most)
+		sc.Check((requests.peak == 1) == (way.name == "one-at-a-time"), "%s: %d requests were in flight", way.name, requests.peak)
 	}
 }

@@ -27,7 +27,7 @@ var payments = Demo{
 	},
 }
 
-// commitThenCharge takes one payment: it commits the offset first.
+// commitThenCharge polls one payment, commits its offset, and only then calls charge.
 func commitThenCharge(ctx context.Context, client *kgo.Client, charge func(*kgo.Record) error) error {
 	fetches := client.PollRecords(ctx, 1)
 	if err := fetches.Err(); err != nil {
@@ -37,14 +37,14 @@ func commitThenCharge(ctx context.Context, client *kgo.Client, charge func(*kgo.
 		if err := client.CommitRecords(ctx, payment); err != nil {
 			return err
 		}
-		if err := charge(payment); err != nil { // a crash here, and nobody is ever charged
+		if err := charge(payment); err != nil { // after a crash here, the customer is never charged
 			return err
 		}
 	}
 	return nil
 }
 
-// errCrash is where a client's process ends.
+// errCrash is the sentinel error by which a scene makes a client crash at that point.
 var errCrash = errors.New("the process is killed")
 
 func playPayments(ctx context.Context, sc *Scene) {
@@ -68,7 +68,7 @@ func playDoubledPayment(ctx context.Context, sc *Scene) {
 	})
 }
 
-// Send has an idempotent producer write records with the keys what-1 to what-n.
+// Send writes n records with the keys what-1 to what-n to the scene's topic, with an idempotent producer.
 func (sc *Scene) Send(ctx context.Context, what string, n int) {
 	producer := sc.Producer("producer")
 	defer producer.Close()
@@ -78,18 +78,19 @@ func (sc *Scene) Send(ctx context.Context, what string, n int) {
 	}
 }
 
-// Restarted runs a consumer over the topic. Where one, which takes a record, returns
-// errCrash, the consumer crashes there and another one goes on.
+// Restarted consumes the scene's topic to its end by calling one repeatedly to handle a record. If one returns
+// errCrash, the consumer crashes and a new one continues. first is true for the first consumer.
 func (sc *Scene) Restarted(ctx context.Context, one func(c *Client, first bool) error) {
-	sc.lives(ctx, func(name string, first bool) (*Client, func() error) {
+	sc.runInstances(ctx, func(name string, first bool) (*Client, func() error) {
 		c := sc.Consumer(name)
 		return c, func() error { return one(c, first) }
 	})
 }
 
-// lives runs one consumer after the other until one comes to the end of the topic, or begin
-// starts none.
-func (sc *Scene) lives(ctx context.Context, begin func(name string, first bool) (*Client, func() error)) {
+// runInstances runs consumer instances one after another: begin creates each, with a function that handles a record,
+// and a new one starts when that returns errCrash. It stops when an instance reaches the end of the topic or begin
+// returns nil.
+func (sc *Scene) runInstances(ctx context.Context, begin func(name string, first bool) (*Client, func() error)) {
 	for n := 1; ; n++ {
 		c, one := begin(fmt.Sprintf("consumer-%d", n), n == 1)
 		if c == nil {

@@ -29,8 +29,8 @@ var permission = Demo{
 	},
 }
 
-// abortIfRefused writes one more order in the open transaction. If the broker refuses it, nothing
-// of the transaction may count.
+// abortIfRefused writes one more order in the open transaction. If the broker rejects it, it aborts the transaction and
+// returns the error.
 func abortIfRefused(ctx context.Context, client *kgo.Client, order string) error {
 	err := client.ProduceSync(ctx, &kgo.Record{Key: []byte(order)}).FirstErr()
 	if err != nil {
@@ -39,7 +39,7 @@ func abortIfRefused(ctx context.Context, client *kgo.Client, order string) error
 	return nil
 }
 
-// mayWrite are the permissions to write to the scene's topic, and to a transactional id.
+// mayWrite returns the ACLs that allow user to write to the scene's topic and to use the transactional id.
 func (sc *Scene) mayWrite(user, id string) (topic, transactionalID *kadm.ACLBuilder) {
 	write := func() *kadm.ACLBuilder {
 		return kadm.NewACLs().Allow("User:" + user).AllowHosts().Operations(kadm.OpWrite).ResourcePatternType(kadm.ACLPatternLiteral)
@@ -66,8 +66,9 @@ func (sc *Scene) revoke(ctx context.Context, user, what string, permission *kadm
 	sc.Breaks("admin", "takes away the permission of %s to write to the %s", user, what)
 }
 
-// begun has the shop write order-1 in a transaction that stays open.
-func (sc *Scene) begun(ctx context.Context, timeout time.Duration) (shop *Client, topic, id *kadm.ACLBuilder) {
+// beginTransaction grants the user shop its permissions, and writes order-1 as that user in a transaction that stays
+// open. It returns the producer and its ACLs for the topic and the transactional id.
+func (sc *Scene) beginTransaction(ctx context.Context, timeout time.Duration) (shop *Client, topic, id *kadm.ACLBuilder) {
 	topic, id = sc.mayWrite("shop", sc.Group)
 	sc.grant(ctx, topic, id)
 	shop = sc.Producer("shop", patient(sc.Group, timeout)...)
@@ -78,7 +79,7 @@ func (sc *Scene) begun(ctx context.Context, timeout time.Duration) (shop *Client
 
 func playTopicForbidden(ctx context.Context, sc *Scene) {
 	sc.Ask("order-1", "The shop writes order-1 in a transaction. Then an administrator takes away its permission for the topic, and order-2 is refused. Later, the shop gets the permission back, and repeats both orders.")
-	shop, topic, _ := sc.begun(ctx, explainingTime)
+	shop, topic, _ := sc.beginTransaction(ctx, explainingTime)
 	sc.revoke(ctx, "shop", "topic", topic)
 	err := abortIfRefused(ctx, shop.Client, "order-2")
 	sc.Check(errors.Is(err, kerr.TopicAuthorizationFailed), "order-2 is answered %v, want TOPIC_AUTHORIZATION_FAILED", err)
@@ -92,7 +93,7 @@ func playTopicForbidden(ctx context.Context, sc *Scene) {
 func playIDForbidden(ctx context.Context, sc *Scene) {
 	const timeout = 2 * time.Second
 	sc.Ask("order-1", "Again, order-1 is in an open transaction. This time, the shop loses the permission for its transactional.id. After that, another shop commits order-2. The transaction times out after %v.", timeout)
-	shop, _, id := sc.begun(ctx, timeout)
+	shop, _, id := sc.beginTransaction(ctx, timeout)
 	since := time.Now()
 	sc.revoke(ctx, "shop", "transactional.id", id)
 	for _, end := range []kgo.TransactionEndTry{kgo.TryCommit, kgo.TryAbort} {

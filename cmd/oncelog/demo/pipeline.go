@@ -25,14 +25,14 @@ var pipeline = Demo{
 	},
 }
 
-// A death is where a worker is killed: when a rule strikes, or with none as soon as it
+// A crashPoint is the step at which a worker is killed: when the rule hits or, without a rule, as soon as the worker
 // has read its record.
-type death struct{ when, rule string }
+type crashPoint struct{ when, rule string }
 
-// deaths are the steps of a worker that writes to the topic out. It commits its offset
-// by the request of this name.
-func (sc *Scene) deaths(out, commit string) []death {
-	return []death{
+// crashPoints returns the steps at which to kill a worker that writes to the topic out. commit is the name of the API
+// with which the worker commits its offset.
+func (sc *Scene) crashPoints(out, commit string) []crashPoint {
+	return []crashPoint{
 		{"after it has read order-1", ""},
 		{"while its result is on the way to the broker", "drop then=hang api=Produce topic=" + out},
 		{"after its result is stored, but before it gets the answer", "lose-answer then=hang api=Produce topic=" + out},
@@ -41,16 +41,16 @@ func (sc *Scene) deaths(out, commit string) []death {
 	}
 }
 
-// dying has one worker after the other die, each at the next step, until one comes to
-// the end.
-func (sc *Scene) dying(ctx context.Context, out string, deaths []death, hire func(name string) (*Client, worker)) {
+// crashEach sends four orders and runs workers from newWorker that copy them to the topic out. It kills one worker at
+// each of the points, lets the last finish, and counts the results in out.
+func (sc *Scene) crashEach(ctx context.Context, out string, points []crashPoint, newWorker func(name string) (*Client, worker)) {
 	sc.Send(ctx, "order", 4)
-	life := 0
-	sc.lives(ctx, func(name string, _ bool) (*Client, func() error) {
-		c, one := hire(name)
-		at := death{}
-		if life++; life <= len(deaths) {
-			at = deaths[life-1]
+	instance := 0
+	sc.runInstances(ctx, func(name string, _ bool) (*Client, func() error) {
+		c, one := newWorker(name)
+		at := crashPoint{}
+		if instance++; instance <= len(points) {
+			at = points[instance-1]
 			sc.Explain("%s will be killed %s.", name, at.when)
 		}
 		rule := ""
@@ -70,22 +70,22 @@ func (sc *Scene) dying(ctx context.Context, out string, deaths []death, hire fun
 			return c.KilledBy(ctx, rule, func() error { return one(transform) })
 		}
 	})
-	sc.Check(life == len(deaths)+1, "%d workers lived, want %d", life, len(deaths)+1)
+	sc.Check(instance == len(points)+1, "%d workers lived, want %d", instance, len(points)+1)
 	sc.Collect(ctx, "reader", out, "reads the result of %s")
 }
 
 func playLoosePipeline(ctx context.Context, sc *Scene) {
 	out := sc.NewTopic(ctx, "results")
-	sc.dying(ctx, out, sc.deaths(out, "OffsetCommit"), func(name string) (*Client, worker) {
-		return sc.hire(ctx, name, atLeastOnce)
+	sc.crashEach(ctx, out, sc.crashPoints(out, "OffsetCommit"), func(name string) (*Client, worker) {
+		return sc.newStageWorker(ctx, name, atLeastOnce)
 	})
 }
 
 func playPipeline(ctx context.Context, sc *Scene) {
 	out := sc.NewTopic(ctx, "results")
-	deaths := append(sc.deaths(out, "TxnOffsetCommit"),
-		death{"while its commit is on the way to the broker", "drop then=hang api=EndTxn txid=" + sc.Group},
-		death{"after its transaction is committed, but before it gets the answer", "lose-answer then=hang api=EndTxn txid=" + sc.Group},
+	points := append(sc.crashPoints(out, "TxnOffsetCommit"),
+		crashPoint{"while its commit is on the way to the broker", "drop then=hang api=EndTxn txid=" + sc.Group},
+		crashPoint{"after its transaction is committed, but before it gets the answer", "lose-answer then=hang api=EndTxn txid=" + sc.Group},
 	)
-	sc.dying(ctx, out, deaths, func(name string) (*Client, worker) { return sc.hire(ctx, name, exactlyOnce) })
+	sc.crashEach(ctx, out, points, func(name string) (*Client, worker) { return sc.newStageWorker(ctx, name, exactlyOnce) })
 }

@@ -21,15 +21,15 @@ var poison = Demo{
 	Needs: Needs{Brokers: 1},
 	Code:  []string{"parse", "insist", "skip", "setAside", "workInTransaction"},
 	Scenes: []Plan{
-		{Name: "retried forever", Effect: "handled", Lost: 3, Play: with(swallow, insist)},
-		{Name: "skipped", Effect: "handled", Lost: 1, Play: with(swallow, skip)},
-		{Name: "written to a dead-letter topic", Effect: "handled", Play: with(swallow, setAside)},
+		{Name: "retried forever", Effect: "handled", Lost: 3, Play: with(playPoison, insist)},
+		{Name: "skipped", Effect: "handled", Lost: 1, Play: with(playPoison, skip)},
+		{Name: "written to a dead-letter topic", Effect: "handled", Play: with(playPoison, setAside)},
 	},
 }
 
 var errParse = errors.New("the amount is not a number")
 
-// parse does the work on an order, which fails for what is no amount.
+// parse processes an order: it returns a record with twice the amount, or errParse if the value is not a number.
 func parse(order *kgo.Record) (result *kgo.Record, err error) {
 	var amount int
 	if _, err := fmt.Sscan(string(order.Value), &amount); err != nil {
@@ -38,24 +38,24 @@ func parse(order *kgo.Record) (result *kgo.Record, err error) {
 	return &kgo.Record{Key: order.Key, Value: fmt.Append(nil, 2*amount)}, nil
 }
 
-// insist ends with the error: whoever is started next gets the same order.
+// insist handles a failed order by returning the error, so the worker exits and the next one gets the same order.
 func insist(_ *kgo.Record, err error) (*kgo.Record, error) { return nil, err }
 
-// skip goes on without a result.
+// skip handles a failed order by continuing without a result.
 func skip(*kgo.Record, error) (*kgo.Record, error) { return nil, nil }
 
-// setAside has the order and its error written to the dead-letter topic instead.
+// setAside handles a failed order by returning a copy for the dead-letter topic, with the error in a header.
 func setAside(order *kgo.Record, err error) (*kgo.Record, error) {
 	why := kgo.RecordHeader{Key: "error", Value: []byte(err.Error())}
 	return &kgo.Record{Topic: "dead-letters", Key: order.Key, Value: order.Value, Headers: []kgo.RecordHeader{why}}, nil
 }
 
-// tries is how often a worker is started before somebody gives up.
+// tries is how often a worker is started before the demo gives up.
 const tries = 5
 
-// swallow has workers take five orders, of which the third is no good. The worker is
-// killed besides, when it has dealt with that and not yet committed.
-func swallow(ctx context.Context, sc *Scene, fail func(*kgo.Record, error) (*kgo.Record, error)) {
+// playPoison plays a scene in which transactional workers process five orders, the third of which is invalid and is
+// passed to fail. The first worker is also killed after it has handled that order, before it commits.
+func playPoison(ctx context.Context, sc *Scene, fail func(*kgo.Record, error) (*kgo.Record, error)) {
 	topics := map[string]string{"": "results", "dead-letters": "dead-letters"}
 	for name, what := range topics {
 		topics[name] = sc.NewTopic(ctx, what)
@@ -65,17 +65,17 @@ func swallow(ctx context.Context, sc *Scene, fail func(*kgo.Record, error) (*kgo
 	for i, amount := range []string{"10", "20", "ten", "40", "50"} {
 		shop.send(ctx, &kgo.Record{Key: fmt.Append(nil, "order-", i+1), Value: []byte(amount)})
 	}
-	life := 0
-	sc.lives(ctx, func(name string, first bool) (*Client, func() error) {
-		if life++; life > tries {
+	instance := 0
+	sc.runInstances(ctx, func(name string, first bool) (*Client, func() error) {
+		if instance++; instance > tries {
 			return nil, nil
 		}
-		c, one := sc.hire(ctx, name, exactlyOnce)
+		c, one := sc.newStageWorker(ctx, name, exactlyOnce)
 		return c, func() error {
-			return one(func(order *kgo.Record) error { return c.digest(ctx, order, fail, topics, first) })
+			return one(func(order *kgo.Record) error { return c.processOrder(ctx, order, fail, topics, first) })
 		}
 	})
-	if life > tries {
+	if instance > tries {
 		sc.Explain("After %d attempts, the demo stops the worker. order-3 was not handled, and neither were the orders after it.", tries)
 	}
 	for _, topic := range topics {
@@ -83,9 +83,10 @@ func swallow(ctx context.Context, sc *Scene, fail func(*kgo.Record, error) (*kgo
 	}
 }
 
-// digest writes what an order leads to. Its worker dies if it is to insist, or where an
-// order has failed if it is to be killed there.
-func (c *Client) digest(ctx context.Context, order *kgo.Record, fail func(*kgo.Record, error) (*kgo.Record, error), topics map[string]string, killed bool) error {
+// processOrder parses an order and produces the result; for an invalid order, it produces what fail returns. topics
+// maps the results' topic names to real ones. It returns errCrash if fail returns an error, or if the order was invalid
+// and killed is set.
+func (c *Client) processOrder(ctx context.Context, order *kgo.Record, fail func(*kgo.Record, error) (*kgo.Record, error), topics map[string]string, killed bool) error {
 	result, failed := parse(order)
 	if failed != nil {
 		c.scene.Does(c.Name, keyOf(order), "cannot process %s: %v", order.Key, failed)

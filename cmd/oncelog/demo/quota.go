@@ -32,14 +32,14 @@ var quota = Demo{
 	},
 }
 
-// Kafka measures over ten seconds. So the first 100 kB are free, and the rest takes two seconds.
+// Kafka measures quotas over ten seconds, so the first 100 kB are free, and the rest takes two seconds.
 const (
 	photos    = 24
 	photoSize = 5000
 	lastPhoto = "photo-24"
 )
 
-// upload sends photos, one after the other.
+// upload sends the photos one at a time, and waits for each response.
 func upload(ctx context.Context, client *kgo.Client) error {
 	for i := range photos {
 		photo := &kgo.Record{Key: fmt.Append(nil, "photo-", i+1), Value: []byte(strings.Repeat("x", photoSize))}
@@ -50,14 +50,14 @@ func upload(ctx context.Context, client *kgo.Client) error {
 	return nil
 }
 
-// throttled is a hook that counts how often the broker tells the client to wait.
+// throttled is a client hook that counts how often the broker throttles the client.
 type throttled struct{ times atomic.Int64 }
 
 func (t *throttled) OnBrokerThrottle(kgo.BrokerMetadata, time.Duration, bool) { t.times.Add(1) }
 
-// uploads measures an upload with a quota in bytes a second; 0: none.
+// uploads plays a scene that times an upload under a producer quota in bytes per second; 0 means no quota.
 func uploads(ctx context.Context, sc *Scene, quota float64) {
-	id := sc.Group + "-camera" // nobody else's quota
+	id := sc.Group + "-camera" // a client id that nothing else uses
 	if quota > 0 {
 		sc.limit(ctx, id, &quota)
 		defer func() {
@@ -82,7 +82,8 @@ func uploads(ctx context.Context, sc *Scene, quota float64) {
 	sc.Check((times > 0) == (quota > 0), "the client was told %d times to wait", times)
 }
 
-// limit sets the quota of a client id, or removes it (nil).
+// limit sets the producer byte-rate quota of a client id, or removes it if quota is nil, and waits until all brokers
+// have applied the change.
 func (sc *Scene) limit(ctx context.Context, id string, quota *float64) {
 	op := kadm.AlterClientQuotaOp{Key: "producer_byte_rate", Remove: quota == nil}
 	if quota != nil {
@@ -94,21 +95,21 @@ func (sc *Scene) limit(ctx context.Context, id string, quota *float64) {
 		err = errors.Join(err, one.Err)
 	}
 	sc.must(err)
-	sc.limited(ctx, id, quota != nil)
+	sc.awaitQuota(ctx, id, quota != nil)
 }
 
-// limited waits until each broker knows whether a client id has a quota: they hear of it one
-// after the other.
-func (sc *Scene) limited(ctx context.Context, id string, want bool) {
+// awaitQuota waits until every broker reports that the client id has a quota, if want is true, or has none. Brokers
+// learn of a change at different times.
+func (sc *Scene) awaitQuota(ctx context.Context, id string, want bool) {
 	request := kmsg.NewPtrDescribeClientQuotasRequest()
 	request.Components = []kmsg.DescribeClientQuotasRequestComponent{{EntityType: "client-id", MatchType: kmsg.QuotasMatchTypeExact, Match: &id}}
 	sc.must(until(ctx, func() error {
 		for _, node := range sc.stage.nodes {
-			answer, err := sc.stage.plain.Broker(int(node)).Request(ctx, request)
+			response, err := sc.stage.plain.Broker(int(node)).Request(ctx, request)
 			if err != nil {
 				return err
 			}
-			quotas := answer.(*kmsg.DescribeClientQuotasResponse)
+			quotas := response.(*kmsg.DescribeClientQuotasResponse)
 			if err := kerr.ErrorForCode(quotas.ErrorCode); err != nil {
 				return err
 			}

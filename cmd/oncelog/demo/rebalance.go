@@ -33,33 +33,31 @@ var rebalance = Demo{
 	},
 }
 
-// chargeInPeace is chargeThenCommit of a consumer with kgo.BlockRebalanceOnPoll: between
-// the poll and AllowRebalance it keeps its partitions. Kafka's Java client always does
-// so between two calls of poll, for up to max.poll.interval.ms.
+// chargeInPeace calls chargeThenCommit and then allows a rebalance. With kgo.BlockRebalanceOnPoll, the consumer keeps
+// its partitions between the poll and AllowRebalance. Kafka's Java client always does so between two calls of poll, for
+// up to max.poll.interval.ms.
 func chargeInPeace(ctx context.Context, client *kgo.Client, charge func(*kgo.Record) error) error {
 	defer client.AllowRebalance()
 	return chargeThenCommit(ctx, client, charge)
 }
 
-// pausable are the options of a consumer that will be paused. A paused program sends no
-// heartbeats. By one, this consumer would learn that its group has removed it, and could
-// join again before the heir. With a cooperative balancer, franz-go sends the first after
-// half a second, whatever the interval is. The heir needs heartbeats: the consumer comes back
-// in the end, and the group then waits for the heir.
+// pausable returns the options of a consumer that sends no heartbeats, like a paused program. From a heartbeat, it
+// would learn that its group has removed it, and could rejoin before its successor. It uses an eager balancer, because
+// with a cooperative one franz-go sends the first heartbeat after half a second, whatever the interval. The successor
+// needs heartbeats, because this consumer rejoins in the end, and the group then waits for the successor.
 func pausable() []kgo.Opt {
 	return []kgo.Opt{kgo.Balancers(kgo.RangeBalancer()), kgo.SessionTimeout(runTime), kgo.HeartbeatInterval(runTime)}
 }
 
-// Expel has the group take a pausable client for dead, as when nothing is heard of it for
-// session.timeout.ms. The client does not know.
+// Expel removes a client with the pausable options from its group, as if its session had timed out. The client does not notice.
 func (c *Client) Expel(ctx context.Context) {
 	c.scene.Breaks(c.Name, "is paused, and its group removes it")
 	member, _ := c.GroupMetadata()
 	c.leave(ctx, member)
 }
 
-// meanwhile starts work that pauses at its first record, has other things happen, and
-// lets it go on then.
+// meanwhile runs work in a goroutine until it calls pause, then calls others, and then lets work finish. An error from
+// work is reported as a failed commit.
 func (sc *Scene) meanwhile(work func(pause func()) error, others func()) {
 	paused, ended := make(chan struct{}), make(chan error, 1)
 	pausing, goOn := context.WithCancel(sc.ctx)
@@ -82,7 +80,7 @@ func (sc *Scene) meanwhile(work func(pause func()) error, others func()) {
 	}
 }
 
-// finish has a consumer charge what is left.
+// finish polls, charges and commits the remaining records of the topic.
 func (c *Client) finish(ctx context.Context) error {
 	return c.Each(ctx, func() error { return chargeThenCommit(ctx, c.Client, c.work) })
 }
@@ -125,8 +123,8 @@ func playDeadInTransaction(ctx context.Context, sc *Scene) {
 	sc.Collect(ctx, "bank", charges, "charges 10 for %s")
 }
 
-// joined has another consumer join the group while the first one works on invoice-1.
-// By its name it is the one that the range assignor gives the only partition to.
+// joined plays a scene in which a second consumer joins the group while the first, which uses take and the options how,
+// works on invoice-1. The new consumer's name makes the range assignor give it the only partition.
 func (sc *Scene) joined(ctx context.Context, take func(context.Context, *kgo.Client, func(*kgo.Record) error) error, how ...kgo.Opt) {
 	sc.Send(ctx, "invoice", 3)
 	sc.Ask("invoice-1", "No consumer is paused. But another one joins while the first one works on invoice-1, and gets its partition.")
@@ -155,7 +153,7 @@ func (sc *Scene) joined(ctx context.Context, take func(context.Context, *kgo.Cli
 	sc.must(<-joined)
 }
 
-// Waiting waits until a rebalance of the scene's group waits for a member.
+// Waiting blocks until the scene's group has two members and is in PreparingRebalance, waiting for one of them to rejoin.
 func (sc *Scene) Waiting(ctx context.Context) {
 	sc.must(until(ctx, func() error {
 		groups, err := kadm.NewClient(sc.stage.plain).DescribeGroups(ctx, sc.Group)

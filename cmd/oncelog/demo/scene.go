@@ -21,31 +21,32 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/clients"
 )
 
-// A Plan is one scene: what happens, and what it must come to.
+// A Plan defines one scene: its setup, the function that plays it, and its expected outcome.
 type Plan struct {
 	Name string
 	Play func(context.Context, *Scene)
 
 	Lost, Doubled Count
 	Dirty         Count  // aborted records that have an effect
-	Effect        string // what processing a record is called, such as "charged"; "": the log is the end
+	Effect        string // the effect of processing a record, such as "charged"; if empty, only the log is checked
 
-	Topic      string            // what the topic's name begins with; "": the demo's name
-	Partitions int32             // 0: one
-	Replicas   int16             // 0: as many as the brokers' default says
-	On         []int32           // the brokers that have the replicas of its one partition; nil: who has them is left to the brokers
+	Topic      string            // prefix of the topic's name; if empty, the demo's name
+	Partitions int32             // 0 means one
+	Replicas   int16             // 0 means the brokers' default
+	On         []int32           // the brokers for the replicas of its one partition; if nil, the cluster chooses
 	Configs    map[string]string // of the topic
-	Quiet      bool              // too many records to tell of each
-	Follow     string            // the only record to tell of; the ledger has all
-	Away       time.Duration     // how much later clients get each answer: brokers far from them
+	Quiet      bool              // report no steps for single records, because there are too many
+	Follow     string            // the only record whose steps are reported; the ledger counts all
+	Away       time.Duration     // delay of each response, to simulate distant brokers
 }
 
-// with plays a scene in one of the ways in which several plans have it.
+// with binds the last argument of play to how, and returns a function for Plan.Play. Several plans can so share one
+// scene with different parameters.
 func with[T any](play func(context.Context, *Scene, T), how T) func(context.Context, *Scene) {
 	return func(ctx context.Context, sc *Scene) { play(ctx, sc, how) }
 }
 
-// A Scene has a topic and a group of its own, and counts what becomes of records.
+// A Scene is a Plan being played. It has its own topic and group, and counts the outcome of each record.
 type Scene struct {
 	Topic, Group string
 
@@ -54,12 +55,12 @@ type Scene struct {
 	plan   *Plan
 	ledger *ledger
 
-	ailing  map[int32]proxy.End // what was done to brokers and has not ended, by node id
-	working *sync.WaitGroup     // goroutines of the scene, which end with its rules and clients
+	brokerFaults map[int32]proxy.End // ends each active broker fault, by node id
+	working      *sync.WaitGroup     // the scene's goroutines, which end with its rules and clients
 }
 
-// must ends the scene if a step has failed, as Fatal ends a test. Only the goroutine that plays
-// the scene may call it: others return their errors.
+// must ends the scene with err if it is not nil, as Fatal ends a test. Only the goroutine that plays the scene may call
+// it; other goroutines return their errors.
 func (sc *Scene) must(err error) {
 	if err != nil {
 		sc.stage.broken = errors.Join(sc.stage.broken, err)
@@ -67,23 +68,22 @@ func (sc *Scene) must(err error) {
 	}
 }
 
-// Brokers are where the scene's clients begin: the proxy.
+// Brokers returns the bootstrap address for the scene's clients, which is that of the proxy.
 func (sc *Scene) Brokers() string { return sc.stage.proxy.Address() }
 
-// Check notes what is not as it must be.
+// Check records a failed expectation with the formatted message, prefixed by the scene's name, if ok is false. The scene continues.
 func (sc *Scene) Check(ok bool, format string, args ...any) {
 	sc.stage.Check(ok, "%s: %s", sc.plan.Name, fmt.Sprintf(format, args...))
 }
 
-// NewTopic makes one more topic and gives its name.
+// NewTopic creates an additional topic, named after the scene's topic plus a suffix, and returns its name.
 func (sc *Scene) NewTopic(ctx context.Context, what string) string {
 	name := sc.Topic + "-" + what
 	sc.createTopic(ctx, name)
 	return name
 }
 
-// from is the same scene with another topic, for who goes on from there in a group of
-// its own.
+// from returns a copy of the scene that uses another topic, and a group of the same name, for a downstream consumer.
 func (sc *Scene) from(topic string) *Scene {
 	next := *sc
 	next.Topic, next.Group = topic, topic
@@ -99,7 +99,7 @@ func (sc *Scene) createTopic(ctx context.Context, name string) {
 		sc.must(fmt.Errorf("create topic %s: %w", name, err))
 	}
 	sc.stage.topics = append(sc.stage.topics, name)
-	sc.must(until(ctx, func() error { // the brokers hear of it one after the other
+	sc.must(until(ctx, func() error { // the brokers learn of it at different times
 		_, err := sc.ends(ctx, name)
 		return err
 	}))
@@ -113,7 +113,7 @@ func (sc *Scene) createNow(ctx context.Context, name string, configs map[string]
 	return errors.Join(err, created.Err)
 }
 
-// createOn makes a topic with one partition on the brokers of the plan.
+// createOn creates a topic with one partition whose replicas are on the brokers in Plan.On.
 func (sc *Scene) createOn(ctx context.Context, name string, configs map[string]*string) error {
 	request := kmsg.NewPtrCreateTopicsRequest()
 	topic := kmsg.NewCreateTopicsRequestTopic()
@@ -130,23 +130,23 @@ func (sc *Scene) createOn(ctx context.Context, name string, configs map[string]*
 	return kerr.ErrorForCode(response.Topics[0].ErrorCode)
 }
 
-// Fault puts a rule in force for this scene and gives its id.
+// Fault parses a fault rule, activates it in the proxy until the scene ends, and returns its id.
 func (sc *Scene) Fault(line string) (id string) {
 	rule, err := fault.Parse(line)
 	sc.must(err)
 	id, err = sc.stage.faults.Add(rule)
 	sc.must(err)
 	sc.Breaks("network", "%s", rule)
-	sc.working.Go(func() { sc.tellHits(id) })
+	sc.working.Go(func() { sc.reportHits(id) })
 	return id
 }
 
-// tellHits tells what a rule does, until it is out of force.
-func (sc *Scene) tellHits(id string) {
-	for told := 0; ; {
-		err := sc.stage.faults.Wait(sc.ctx, id, int64(told+1))
-		for _, hit := range sc.stage.faults.Hits(id)[told:] {
-			if told++; told == 1 || !sc.plan.Quiet {
+// reportHits reports the hits of a fault rule as steps, until the rule is removed or the scene ends.
+func (sc *Scene) reportHits(id string) {
+	for reported := 0; ; {
+		err := sc.stage.faults.Wait(sc.ctx, id, int64(reported+1))
+		for _, hit := range sc.stage.faults.Hits(id)[reported:] {
+			if reported++; reported == 1 || !sc.plan.Quiet {
 				sc.Breaks("network", "%s request from %s: %s", hit.API, hit.Event.ClientID, hit.Outcome)
 			}
 		}
@@ -156,10 +156,10 @@ func (sc *Scene) tellHits(id string) {
 	}
 }
 
-// Struck waits until a rule has acted.
+// Struck waits until the fault rule with the given id has hit at least once.
 func (sc *Scene) Struck(ctx context.Context, id string) { sc.must(sc.stage.faults.Wait(ctx, id, 1)) }
 
-// Processed counts the effect of a record, and tells of it.
+// Processed counts one effect of a record in the ledger and, unless the plan is quiet, reports it as a step of who.
 func (sc *Scene) Processed(who string, r *kgo.Record, format string, args ...any) {
 	sc.ledger.count(keyOf(r), func(row *Row) { row.Processed++ })
 	if !sc.plan.Quiet {
@@ -167,9 +167,10 @@ func (sc *Scene) Processed(who string, r *kgo.Record, format string, args ...any
 	}
 }
 
-// end closes what the scene left open.
+// end cleans up after the scene: it heals the brokers, removes the fault rules, closes the clients, and waits for the
+// scene's goroutines.
 func (sc *Scene) end() error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(sc.ctx), closeTime) // the brokers may be others'
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(sc.ctx), closeTime) // the brokers may outlive the demo
 	defer cancel()
 	err := sc.healAll(ctx)
 	sc.stage.faults.Clear()
@@ -181,14 +182,14 @@ func (sc *Scene) end() error {
 	return err
 }
 
-// readBack counts the copies of each record in the scene's topic.
+// readBack reads the scene's topic, and records the number of copies and the offsets of each record in the ledger.
 func (sc *Scene) readBack(ctx context.Context) error {
 	return sc.read(ctx, sc.Topic, kgo.ReadUncommitted(), func(r *kgo.Record) {
 		sc.ledger.count(keyOf(r), func(row *Row) { row.Stored, row.Offsets = row.Stored+1, append(row.Offsets, r.Offset) })
 	})
 }
 
-// Log is the keys of the scene's topic as they lie there, partition by partition.
+// Log returns the keys of the records in the scene's topic, by partition and in log order, and reports them as steps.
 func (sc *Scene) Log(ctx context.Context) map[int32][]string {
 	log := map[int32][]string{}
 	sc.must(sc.read(ctx, sc.Topic, kgo.ReadUncommitted(), func(r *kgo.Record) {
@@ -200,13 +201,14 @@ func (sc *Scene) Log(ctx context.Context) map[int32][]string {
 	return log
 }
 
-// Collect has somebody process all records of a topic that a reader of committed data sees.
+// Collect reads all committed records of a topic and counts each as processed by who. format describes the step, with
+// the record's key as its argument.
 func (sc *Scene) Collect(ctx context.Context, who, topic, format string) {
 	sc.must(sc.ReadCommitted(ctx, topic, func(r *kgo.Record) { sc.Processed(who, r, format, r.Key) }))
 }
 
-// ReadCommitted gives all records of a topic that a reader of committed data sees, once
-// no transaction is open there: markers follow when the producer was answered.
+// ReadCommitted waits until no transaction is open in a topic, and then calls each for all its committed records. The
+// wait is needed because markers are written after the producer gets its response.
 func (sc *Scene) ReadCommitted(ctx context.Context, topic string, each func(*kgo.Record)) error {
 	err := until(ctx, func() error {
 		stable, err := sc.endsFor(ctx, topic, kgo.ReadCommitted())
@@ -225,7 +227,8 @@ func (sc *Scene) ReadCommitted(ctx context.Context, topic string, each func(*kgo
 	return sc.read(ctx, topic, kgo.ReadCommitted(), each)
 }
 
-// read goes through a topic up to its high watermark, or its last stable offset.
+// read calls each for the records of a topic, up to the high watermark or, with read_committed, the last stable offset.
+// It bypasses the proxy.
 func (sc *Scene) read(ctx context.Context, topic string, level kgo.IsolationLevel, each func(*kgo.Record)) error {
 	ends, err := sc.endsFor(ctx, topic, level)
 	if err != nil {
@@ -235,7 +238,7 @@ func (sc *Scene) read(ctx context.Context, topic string, level kgo.IsolationLeve
 	return clients.Read(ctx, topic, ends, each, append(direct, kgo.FetchIsolationLevel(level))...)
 }
 
-// Reaches waits until the high watermark of a partition is n or more.
+// Reaches waits until the high watermark of a partition of the scene's topic is at least n.
 func (sc *Scene) Reaches(ctx context.Context, partition int32, n int64) {
 	sc.must(until(ctx, func() error {
 		ends, err := sc.ends(ctx, sc.Topic)
@@ -246,7 +249,7 @@ func (sc *Scene) Reaches(ctx context.Context, partition int32, n int64) {
 	}))
 }
 
-// ends are the high watermarks of a topic's partitions.
+// ends returns the high watermark of each partition of a topic.
 func (sc *Scene) ends(ctx context.Context, topic string) (map[int32]int64, error) {
 	return sc.endsFor(ctx, topic, kgo.ReadUncommitted())
 }
@@ -265,30 +268,29 @@ func (sc *Scene) endsFor(ctx context.Context, topic string, level kgo.IsolationL
 	return ends, nil
 }
 
-// Sent counts a record that the application sends by hand.
+// Sent counts a record as sent in the ledger. It is for records that bypass the client's hooks.
 func (sc *Scene) Sent(key string) { sc.ledger.count(key, func(row *Row) { row.Sent++ }) }
 
-// Acked counts that the application was told that a record is stored.
+// Acked counts an acknowledgment of a record in the ledger. It is for records that bypass the client's hooks.
 func (sc *Scene) Acked(key string) { sc.ledger.count(key, func(row *Row) { row.Acked++ }) }
 
-// Aborted notes that the transactions of these records were aborted: they are to have
-// no effect.
+// Aborted marks the records with these keys as belonging to aborted transactions, so they are expected to have no effect.
 func (sc *Scene) Aborted(keys ...string) {
 	for _, key := range keys {
 		sc.ledger.count(key, func(row *Row) { row.Aborted = true })
 	}
 }
 
-// coordinated waits until the scene's group has a coordinator: a cluster that never had
-// a group first makes the topic for them.
-func (sc *Scene) coordinated(ctx context.Context) {
+// awaitCoordinator waits until the scene's group has a coordinator. A cluster that never had a group first creates the
+// offsets topic.
+func (sc *Scene) awaitCoordinator(ctx context.Context) {
 	sc.must(until(ctx, func() error {
 		_, err := kadm.NewClient(sc.stage.plain).FetchOffsets(ctx, sc.Group)
 		return err
 	}))
 }
 
-// Committed waits until the scene's group has committed an offset of partition 0.
+// Committed waits until the scene's group has committed exactly the given offset for partition 0.
 func (sc *Scene) Committed(ctx context.Context, offset int64) {
 	sc.must(until(ctx, func() error {
 		offsets, err := kadm.NewClient(sc.stage.plain).FetchOffsets(ctx, sc.Group)

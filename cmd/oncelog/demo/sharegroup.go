@@ -23,7 +23,7 @@ var shareGroup = Demo{
 		"After five deliveries, the broker gives a record up. Look at the delivery count, and write the record elsewhere in time.",
 	},
 	Needs: Needs{Brokers: 1, API: kmsg.ShareFetch},
-	Code:  []string{"takeOne", "answer", "renewUntil", "parse"},
+	Code:  []string{"takeOne", "acknowledge", "renewUntil", "parse"},
 	Scenes: []Plan{
 		{Name: "a lock that expires", Effect: "charged", Doubled: 1, Play: with(tooSlow, false)},
 		{Name: "a lock that is renewed", Effect: "charged", Play: with(tooSlow, true)},
@@ -32,7 +32,7 @@ var shareGroup = Demo{
 	},
 }
 
-// takeOne takes a record, which is locked for this worker from then on.
+// takeOne polls one record from a share group. The record is then locked for this worker.
 func takeOne(ctx context.Context, worker *kgo.Client) (*kgo.Record, error) {
 	fetches := worker.PollRecords(ctx, 1)
 	if err := fetches.Err(); err != nil {
@@ -41,16 +41,16 @@ func takeOne(ctx context.Context, worker *kgo.Client) (*kgo.Record, error) {
 	return fetches.Records()[0], nil
 }
 
-// answer accepts a record, or releases it for the next try.
-func answer(ctx context.Context, worker *kgo.Client, r *kgo.Record, how kgo.AckStatus) error {
+// acknowledge accepts a record, releases it for another attempt, or renews its lock, and waits for the broker's response.
+func acknowledge(ctx context.Context, worker *kgo.Client, r *kgo.Record, how kgo.AckStatus) error {
 	r.Ack(how)
 	return worker.FlushAcks(ctx)
 }
 
-// renewUntil renews the lock of a record several times before it expires, as long as the work takes.
+// renewUntil keeps renewing the lock of a record, well before it expires, until the time done.
 func renewUntil(ctx context.Context, worker *kgo.Client, r *kgo.Record, done time.Time) error {
 	for time.Now().Before(done) {
-		if err := answer(ctx, worker, r, kgo.AckRenew); err != nil {
+		if err := acknowledge(ctx, worker, r, kgo.AckRenew); err != nil {
 			return err
 		}
 		select {
@@ -62,10 +62,11 @@ func renewUntil(ctx context.Context, worker *kgo.Client, r *kgo.Record, done tim
 	return nil
 }
 
-// shortestLock is the least that Kafka allows by default.
+// shortestLock is the minimum lock duration, in ms, that Kafka allows by default.
 const shortestLock = "15000"
 
-// share has the scene's group begin at the start of the topic. Locks are short on the demo's own brokers.
+// share configures the scene's share group to start at the beginning of the topic. On external brokers it also selects
+// the shortest lock duration; the demo's own brokers have short locks already.
 func (sc *Scene) share(ctx context.Context) {
 	settings := map[string]string{sharegroup.OffsetReset: "earliest"}
 	if sc.stage.brokers == nil {
@@ -74,8 +75,8 @@ func (sc *Scene) share(ctx context.Context) {
 	sc.must(sharegroup.Configure(ctx, sc.stage.plain, sc.Group, settings))
 }
 
-// Worker makes a worker of the scene's share group, which takes one record at a time. It tells which acknowledgements the
-// broker rejects.
+// Worker creates a member of the scene's share group that fetches one record at a time. Acknowledgments that the broker
+// rejects are reported as steps.
 func (sc *Scene) Worker(name string) *Client {
 	sc.addGroup(sc.Group)
 	rejected := func(_ *kgo.Client, results kgo.ShareAckResults) {
@@ -87,7 +88,8 @@ func (sc *Scene) Worker(name string) *Client {
 		kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict(), kgo.ShareAckCallback(rejected))
 }
 
-// tooSlow has a worker take longer for an invoice than it is locked, while another worker has nothing to do.
+// tooSlow plays a scene in which a share-group worker needs longer for an invoice than its lock lasts, while another
+// worker is idle. If renews is set, the slow worker renews its lock.
 func tooSlow(ctx context.Context, sc *Scene, renews bool) {
 	sc.share(ctx)
 	sc.Send(ctx, "invoice", 1)
@@ -96,21 +98,21 @@ func tooSlow(ctx context.Context, sc *Scene, renews bool) {
 	sc.must(err)
 	if renews {
 		sc.Ask("invoice-1", "The same invoice, and it takes as long. But now the worker renews its lock while it works.")
-		sc.keep(ctx, slow, idle, invoice)
+		sc.keepLock(ctx, slow, idle, invoice)
 	} else {
 		sc.Ask("invoice-1", "A worker takes invoice-1, and needs longer than the lock lasts. Another worker is waiting for records.")
 		again, err := takeOne(ctx, idle.Client)
 		sc.must(err)
 		sc.Processed(idle.Name, again, "charges 10 for %s, which is its delivery %d", again.Key, again.DeliveryCount())
-		sc.must(answer(ctx, idle.Client, again, kgo.AckAccept))
+		sc.must(acknowledge(ctx, idle.Client, again, kgo.AckAccept))
 	}
 	sc.Processed(slow.Name, invoice, "finishes, and charges 10 for %s", invoice.Key)
-	sc.must(answer(ctx, slow.Client, invoice, kgo.AckAccept))
+	sc.must(acknowledge(ctx, slow.Client, invoice, kgo.AckAccept))
 	sc.Check(!sc.hasMore(ctx), "invoice-1 is accepted, but the group would deliver it again")
 }
 
-// keep renews the lock of a record for longer than it would have lasted. The other worker must get nothing meanwhile.
-func (sc *Scene) keep(ctx context.Context, slow, idle *Client, r *kgo.Record) {
+// keepLock makes slow renew the lock of a record beyond its original deadline, and checks that idle receives no record meanwhile.
+func (sc *Scene) keepLock(ctx context.Context, slow, idle *Client, r *kgo.Record) {
 	done := r.AcquisitionDeadline().Add(time.Second)
 	waiting, stop := context.WithCancel(ctx)
 	defer stop()
@@ -121,11 +123,11 @@ func (sc *Scene) keep(ctx context.Context, slow, idle *Client, r *kgo.Record) {
 	sc.Check(<-got == 0, "another worker was given %s, although its lock was renewed", r.Key)
 }
 
-// mostTries is how often a careful worker tries to process a record.
-const mostTries = 3
+// maxTries is how often a careful worker tries to process a record.
+const maxTries = 3
 
-// failing has a worker take five orders, of which the third is no good. A careful worker writes that one to another topic
-// after its last try.
+// failing plays a scene in which a share-group worker takes five orders, the third of which is invalid and is released
+// each time. If careful is set, the worker writes it to a dead-letter topic after maxTries.
 func failing(ctx context.Context, sc *Scene, careful bool) {
 	sc.share(ctx)
 	letters := sc.NewTopic(ctx, "dead-letters")
@@ -134,7 +136,7 @@ func failing(ctx context.Context, sc *Scene, careful bool) {
 		shop.send(ctx, &kgo.Record{Key: fmt.Append(nil, "order-", i+1), Value: []byte(amount)})
 	}
 	if careful {
-		sc.Ask("order-3", "The same orders. But now the worker looks at the delivery count, and sets an order aside after %d tries.", mostTries)
+		sc.Ask("order-3", "The same orders. But now the worker looks at the delivery count, and sets an order aside after %d tries.", maxTries)
 	} else {
 		sc.Ask("order-3", "Five orders arrive, and the amount of order-3 is \"ten\". The worker releases an order that fails, to try it again.")
 	}
@@ -147,18 +149,18 @@ func failing(ctx context.Context, sc *Scene, careful bool) {
 		switch {
 		case failed == nil:
 			sc.Processed(worker.Name, order, "handles %s", order.Key)
-		case careful && order.DeliveryCount() >= mostTries:
+		case careful && order.DeliveryCount() >= maxTries:
 			worker.send(ctx, &kgo.Record{Topic: letters, Key: order.Key, Value: order.Value})
 			sc.Processed(worker.Name, order, "writes %s to %s", order.Key, letters)
 		default:
 			sc.Does(worker.Name, keyOf(order), "cannot process %s, which is its delivery %d: %v", order.Key, order.DeliveryCount(), failed)
 			how = kgo.AckRelease
 		}
-		sc.must(answer(ctx, worker.Client, order, how))
+		sc.must(acknowledge(ctx, worker.Client, order, how))
 	}
 }
 
-// hasMore says whether the share group has records that are neither acknowledged nor given up.
+// hasMore reports whether the share group has records that are neither acknowledged nor archived.
 func (sc *Scene) hasMore(ctx context.Context) bool {
 	var all kadm.TopicsSet
 	all.Add(sc.Topic, 0)

@@ -31,7 +31,8 @@ var sideEffects = Demo{
 	},
 }
 
-// orderAndMail takes an order in a transaction, and aborts when the card is refused.
+// orderAndMail writes an order, calls mail and calls pay, all in one transaction. It aborts if a step fails, such as
+// when the card is declined.
 func orderAndMail(ctx context.Context, client *kgo.Client, order *kgo.Record, mail, pay func(order string) error) error {
 	if err := client.BeginTransaction(); err != nil {
 		return err
@@ -49,7 +50,7 @@ func orderAndMail(ctx context.Context, client *kgo.Client, order *kgo.Record, ma
 	return client.EndTransaction(ctx, kgo.TryCommit)
 }
 
-// mailNow calls the mail service.
+// mailNow sends the e-mail for an order immediately, with an HTTP request to the mail service. The order is the idempotency key.
 func mailNow(ctx context.Context, service, order string) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, service, nil)
 	if err != nil {
@@ -66,20 +67,20 @@ func mailNow(ctx context.Context, service, order string) error {
 	return errors.Join(err, response.Body.Close())
 }
 
-// mailLater writes the mail to the topic outbox, in the transaction that is open. A
-// program of its own reads that and calls the mail service.
+// mailLater writes the e-mail for an order to the outbox topic, in the open transaction. A separate program reads that
+// topic and calls the mail service.
 func mailLater(ctx context.Context, client *kgo.Client, outbox, order string) error {
 	return client.ProduceSync(ctx, &kgo.Record{Topic: outbox, Key: []byte(order)}).FirstErr()
 }
 
-// A mailService is a server of the world outside.
+// A mailService is an HTTP server that stands in for a service outside Kafka.
 type mailService struct {
 	http.Server
 	address string
 	serving sync.WaitGroup
 
 	mu   sync.Mutex      // guards the fields below
-	keys map[string]bool // that it remembers; nil: none
+	keys map[string]bool // the idempotency keys seen; nil if it does not deduplicate
 }
 
 func (sc *Scene) mailService(remembers bool) *mailService {
@@ -113,8 +114,8 @@ func (m *mailService) close() {
 
 var errCard = errors.New("the card was declined")
 
-// shop takes three orders: the card of order-2 is refused, and at order-3 the shop is
-// killed before it commits, and started again.
+// shop processes three orders in transactions, and calls mail for each attempt. The card of order-2 is declined, and at
+// order-3 the shop is killed before it commits, and repeats the order.
 func (sc *Scene) shop(ctx context.Context, mail func(c *Client, order string) error) {
 	sc.Ask("order-2", "A shop writes each order in a transaction, and sends the customer an e-mail. The card for order-2 is declined, so the shop aborts. At order-3 the shop is killed before it commits, and then repeats the order.")
 	shop := sc.Transactor("shop", "shop")
@@ -146,8 +147,9 @@ func playMailNow(ctx context.Context, sc *Scene) {
 	sc.shop(ctx, func(_ *Client, order string) error { return mailNow(ctx, service.address, order) })
 }
 
-// outbox has a mailer send what the shop has committed. It is killed once, when it has
-// sent a mail and not yet committed its offset.
+// outbox plays a scene in which a mailer sends the e-mails that the shop has committed to an outbox topic. The mailer
+// is killed once, between sending an e-mail and committing its offset. If remembers is set, the mail service
+// deduplicates by key.
 func outbox(ctx context.Context, sc *Scene, remembers bool) {
 	topic := sc.NewTopic(ctx, "outbox")
 	sc.shop(ctx, func(c *Client, order string) error { return mailLater(ctx, c.Client, topic, order) })
@@ -155,7 +157,7 @@ func outbox(ctx context.Context, sc *Scene, remembers bool) {
 	service := sc.mailService(remembers)
 	defer service.close()
 	mails := sc.from(topic)
-	mails.lives(ctx, func(name string, first bool) (*Client, func() error) {
+	mails.runInstances(ctx, func(name string, first bool) (*Client, func() error) {
 		c := mails.Consumer(name, seeCommitted()...)
 		return c, func() error {
 			return chargeThenCommit(ctx, c.Client, func(r *kgo.Record) error {

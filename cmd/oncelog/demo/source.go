@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// sources are the very files that this program was built from.
+// sources holds the source files that this package was built from.
 //
 //go:embed *.go
 var sources embed.FS
 
-// Source is the client code of the demo, as it runs.
+// Source returns the source text of the declarations in d.Code, which are the demo's client code.
 func (d *Demo) Source() (string, error) {
 	var parts []string
 	for _, name := range d.Code {
@@ -25,8 +25,8 @@ func (d *Demo) Source() (string, error) {
 	return strings.Join(parts, "\n\n") + "\n", nil
 }
 
-// declaration finds a function or a variable with its comment. gofmt has each begin at
-// the start of a line, and end with the next line that does.
+// declaration returns the source text of the named function or variable of this package, with its doc comment. It
+// relies on gofmt: a declaration starts and ends in the first column.
 func declaration(name string) (string, error) {
 	files, err := fs.Glob(sources, "*.go")
 	if err != nil {

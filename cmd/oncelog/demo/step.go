@@ -9,7 +9,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
-// A Kind is what a step is.
+// A Kind is the type of a Step.
 type Kind string
 
 const (
@@ -20,53 +20,55 @@ const (
 	Counts   Kind = "count"   // the ledger of a scene, at its end
 )
 
-// A Step is one thing that happened, for people and for programs.
+// A Step is one event in a demo, as it is shown to users or encoded as JSON.
 type Step struct {
-	N      int          `json:"n"`
-	Time   time.Time    `json:"time"`
-	Demo   string       `json:"demo"`
-	Scene  string       `json:"scene,omitempty"`
-	Kind   Kind         `json:"kind"`
-	Who    string       `json:"who,omitempty"` // the client id, "network" or "broker 2"
-	What   string       `json:"what"`
-	Detail string       `json:"detail,omitempty"`
-	Record string       `json:"record,omitempty"` // the key of the record that it is about
-	Ask    string       `json:"ask,omitempty"`    // of Explains: what a reader may guess of the record before the scene goes on
-	Topic  string       `json:"topic,omitempty"`  // of Begins: the scene's topic; others of the scene begin with its name and "-"
-	Result *SceneResult `json:"result,omitempty"` // of Counts
+	N      int       `json:"n"`
+	Time   time.Time `json:"time"`
+	Demo   string    `json:"demo"`
+	Scene  string    `json:"scene,omitempty"`
+	Kind   Kind      `json:"kind"`
+	Who    string    `json:"who,omitempty"` // the client id, "network" or "broker 2"
+	What   string    `json:"what"`
+	Detail string    `json:"detail,omitempty"`
+	Record string    `json:"record,omitempty"` // the key of the record that it is about
+	// for Explains: a question about the record, for the user to guess before the scene continues
+	Ask    string       `json:"ask,omitempty"`
+	Topic  string       `json:"topic,omitempty"`  // for Begins: the scene's topic; its other topics start with this name and "-"
+	Result *SceneResult `json:"result,omitempty"` // for Counts
 }
 
-// tell numbers a step and passes it on.
-func (s *Stage) tell(step Step) {
-	s.telling.Lock()
-	defer s.telling.Unlock()
-	s.told++
-	step.N, step.Time, step.Demo = s.told, time.Now(), s.demo.Name
+// emit sets the number, time and demo name of a step, and passes it to Options.Steps.
+func (s *Stage) emit(step Step) {
+	s.stepsMu.Lock()
+	defer s.stepsMu.Unlock()
+	s.steps++
+	step.N, step.Time, step.Demo = s.steps, time.Now(), s.demo.Name
 	if s.options.Steps != nil {
 		s.options.Steps(step)
 	}
 }
 
-// Does tells what somebody does, about a record or about none ("").
+// Does reports an action of who as a step. record is the key of the record concerned, or "". If the plan follows one
+// record, steps about other records are dropped.
 func (sc *Scene) Does(who, record, format string, args ...any) {
 	if sc.plan.Follow != "" && record != "" && record != sc.plan.Follow {
 		return
 	}
-	sc.stage.tell(Step{Scene: sc.plan.Name, Kind: Does, Who: who, What: fmt.Sprintf(format, args...), Record: record})
+	sc.stage.emit(Step{Scene: sc.plan.Name, Kind: Does, Who: who, What: fmt.Sprintf(format, args...), Record: record})
 }
 
-// Breaks tells what goes wrong.
+// Breaks reports a fault or a crash of who as a step.
 func (sc *Scene) Breaks(who, format string, args ...any) {
-	sc.stage.tell(Step{Scene: sc.plan.Name, Kind: Breaks, Who: who, What: fmt.Sprintf(format, args...)})
+	sc.stage.emit(Step{Scene: sc.plan.Name, Kind: Breaks, Who: who, What: fmt.Sprintf(format, args...)})
 }
 
-// Explain says what is about to happen, and gives the reader time.
+// Explain reports an explanation of what is about to happen, and then pauses with Options.Pace.
 func (sc *Scene) Explain(format string, args ...any) {
 	sc.explain(Step{What: fmt.Sprintf(format, args...)})
 }
 
-// Ask explains, and lets the reader guess what the scene does to a record. Its ledger has
-// the answer.
+// Ask reports an explanation like Explain, with a question for the user about how often the record will be processed or
+// stored. The scene's ledger gives the solution.
 func (sc *Scene) Ask(record, format string, args ...any) {
 	sc.explain(Step{
 		What: fmt.Sprintf(format, args...), Record: record,
@@ -76,16 +78,16 @@ func (sc *Scene) Ask(record, format string, args ...any) {
 
 func (sc *Scene) explain(step Step) {
 	step.Scene, step.Kind = sc.plan.Name, Explains
-	sc.stage.tell(step)
+	sc.stage.emit(step)
 	if sc.stage.options.Pace != nil {
 		sc.must(sc.stage.options.Pace(sc.ctx))
 	}
 }
 
-// readingTime is what Slow gives a reader for an explanation.
+// readingTime is how long Slow pauses after an explanation.
 const readingTime = 3 * time.Second
 
-// Slow is a pace for Options: somebody reads along.
+// Slow is a function for Options.Pace that pauses three seconds, or until ctx is done, so that the user can read along.
 func Slow(ctx context.Context) error {
 	sleep.For(ctx, readingTime)
 	return ctx.Err()

@@ -8,13 +8,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Reader makes a client that reads the scene's topic from its beginning, in no group.
+// Reader creates a client that reads the scene's topic from its start, without a consumer group.
 func (sc *Scene) Reader(name string, opts ...kgo.Opt) *Client {
 	all := []kgo.Opt{kgo.ConsumeTopics(sc.Topic), earliest()}
 	return sc.Client(name, append(all, opts...)...)
 }
 
-// Take polls until the application was given n records, and counts them as processed.
+// Take polls until it has received at least n records, counts them as processed, and returns their keys.
 func (c *Client) Take(ctx context.Context, n int) (keys []string) {
 	for len(keys) < n {
 		fetches := c.PollFetches(ctx)
@@ -29,17 +29,16 @@ func (c *Client) Take(ctx context.Context, n int) (keys []string) {
 	return keys
 }
 
-// explainingTime is how long a reader may take over an explanation while a transaction is
-// open or a request is held.
+// explainingTime is how long the user may pause at an explanation while a transaction is open or a request is held.
 const explainingTime = 15 * time.Minute // brokers allow no longer transactions by default
 
-// Transactor makes a producer with a transactional id that begins with the group's name:
-// two producers of one id are one to the brokers.
+// Transactor creates a producer whose transactional id is the scene's group name plus id, with a long transaction
+// timeout. Producers with the same id fence each other.
 func (sc *Scene) Transactor(name, id string, opts ...kgo.Opt) *Client {
 	return sc.Producer(name, append(patient(sc.Group+"-"+id, explainingTime), opts...)...)
 }
 
-// write is a whole transaction of records with these keys, and how it ends.
+// write produces records with the given keys in one transaction, and commits or aborts it according to end.
 func write(ctx context.Context, client *kgo.Client, end kgo.TransactionEndTry, keys ...string) error {
 	if err := client.BeginTransaction(); err != nil {
 		return err
@@ -52,7 +51,7 @@ func write(ctx context.Context, client *kgo.Client, end kgo.TransactionEndTry, k
 	return client.EndTransaction(ctx, end)
 }
 
-// Marks waits until partition 0 has this last stable offset and this high watermark, and says so.
+// Marks waits until partition 0 has the given last stable offset and high watermark, and reports them as a step.
 func (sc *Scene) Marks(ctx context.Context, stable, high int64) {
 	sc.awaitMarks(ctx, stable, high)
 	sc.Does(sc.Topic+"-0", "", "has last stable offset %d and high watermark %d", stable, high)

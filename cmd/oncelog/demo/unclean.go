@@ -29,7 +29,7 @@ var uncleanElection = Demo{
 
 var twoInSync = map[string]string{"min.insync.replicas": "2"}
 
-// electSurvivor has any replica that is alive lead partition 0, as
+// electSurvivor requests an unclean election, which makes any live replica the leader of partition 0, as
 // kafka-leader-election.sh --election-type UNCLEAN does.
 func electSurvivor(ctx context.Context, admin *kadm.Client, topic string) error {
 	results, err := admin.ElectLeaders(ctx, kadm.ElectLiveReplica, kadm.TopicsSet{topic: {0: {}}})
@@ -39,12 +39,11 @@ func electSurvivor(ctx context.Context, admin *kadm.Client, topic string) error 
 	return results[topic][0].Err
 }
 
-// behindRecords is how many records broker 3 lacks at least: it may have been a little
-// behind before.
+// behindRecords is the minimum number of records that broker 3 lacks; it may already have been slightly behind.
 const behindRecords = 5
 
-// loseNewest writes while broker 3 is dead, kills the others that have the partition,
-// and may have broker 3 elected before they come back.
+// loseNewest plays a scene that writes records while broker 3 is down, and then kills the other two replicas and
+// restarts broker 3. If elect is set, broker 3 is elected uncleanly before the others come back.
 func loseNewest(ctx context.Context, sc *Scene, elect bool) {
 	producer := sc.Producer("producer", allInSync()...)
 	send := func(when string) {
@@ -60,7 +59,7 @@ func loseNewest(ctx context.Context, sc *Scene, elect bool) {
 	sc.Kill(ctx, 2)
 	sc.Heal(ctx, 3)
 	if elect {
-		sc.must(until(ctx, func() error { // it is refused as long as the dead are not known to be dead
+		sc.must(until(ctx, func() error { // rejected until the cluster has noticed that the brokers are down
 			return electSurvivor(ctx, kadm.NewClient(sc.stage.plain), sc.Topic)
 		}))
 	}

@@ -31,15 +31,15 @@ var unsent = Demo{
 	},
 }
 
-// sendAndForget passes no callback.
+// sendAndForget produces an order asynchronously without a callback, so a failure goes unnoticed.
 func sendAndForget(ctx context.Context, client *kgo.Client, order *kgo.Record) {
 	client.Produce(ctx, order, nil)
 }
 
-// sendAndLook sends again what failed, a few times. A real program then writes it down
-// and wakes somebody. The new record is no retry to the broker: where the error does not
-// say that nothing was stored, it may be there twice. TryProduce does not wait for room
-// in the buffer, which a callback must not do.
+// sendAndLook produces an order asynchronously, and resends it from the callback if it fails, for at most tries
+// attempts. A real program would then log it and raise an alert. To the broker, the new record is not a retry: unless
+// the error proves that nothing was stored, it may be stored twice. TryProduce does not wait for free space in the
+// buffer, which a callback must not do.
 func sendAndLook(ctx context.Context, client *kgo.Client, order *kgo.Record, tries int) {
 	client.TryProduce(ctx, order, func(r *kgo.Record, err error) {
 		if err != nil && tries > 1 {
@@ -48,8 +48,8 @@ func sendAndLook(ctx context.Context, client *kgo.Client, order *kgo.Record, tri
 	})
 }
 
-// buffered sends five orders with linger.ms=60000, so that all wait for company when the
-// process ends.
+// buffered plays a scene in which a producer with linger.ms=60000 crashes with five orders in its buffer, or flushes
+// them first if flush is set.
 func buffered(ctx context.Context, sc *Scene, flush bool) {
 	producer := sc.Producer("producer", kgo.ProducerLinger(time.Minute))
 	sc.Ask("order-1", "The producer waits for more records before it sends a batch (linger.ms). Five records are in its buffer when the program ends.")
@@ -62,7 +62,7 @@ func buffered(ctx context.Context, sc *Scene, flush bool) {
 	producer.Crash(ctx)
 }
 
-// refuse sends three orders, of which the brokers refuse the second for good.
+// refuse plays a scene that sends three orders with send, and injects a non-retriable error for the second.
 func refuse(ctx context.Context, sc *Scene, send func(context.Context, *kgo.Client, *kgo.Record)) {
 	sc.Ask("order-2", "The broker rejects order-2 with an error that clients do not retry, as after a change of ACLs. A second attempt would succeed.")
 	rule := sc.Fault("error code=TOPIC_AUTHORIZATION_FAILED api=Produce nth=2 topic=" + sc.Topic)

@@ -30,7 +30,8 @@ var window = Demo{
 	Scenes:     []Plan{{Name: "six batches, and some of them again", Lost: 1, Play: playWindow}},
 }
 
-// sendBatch sends one record by hand, as the batch with this sequence number.
+// sendBatch builds a batch of one record with the given producer id and sequence number, sends it to partition 0 with
+// acks=all, and returns its offset.
 func sendBatch(ctx context.Context, leader *kgo.Broker, topic kadm.TopicDetail, producer int64, sequence int32, key string, timeout time.Duration) (offset int64, err error) {
 	batch := record.NewBuilder(record.BuilderOptions{ProducerID: producer, BaseSequence: sequence, LeaderEpoch: -1})
 	batch.Append(record.Record{Key: []byte(key), Timestamp: time.Now().UnixMilli()})
@@ -43,15 +44,15 @@ func sendBatch(ctx context.Context, leader *kgo.Broker, topic kadm.TopicDetail, 
 	to.Partitions = append(to.Partitions, partition)
 	request.Topics = append(request.Topics, to)
 
-	answer, err := leader.Request(ctx, request)
+	resp, err := leader.Request(ctx, request)
 	if err != nil {
 		return 0, err
 	}
-	response := answer.(*kmsg.ProduceResponse).Topics[0].Partitions[0]
+	response := resp.(*kmsg.ProduceResponse).Topics[0].Partitions[0]
 	return response.BaseOffset, kerr.ErrorForCode(response.ErrorCode)
 }
 
-// A byHand is a producer whose batches are numbered by hand.
+// A byHand is a producer whose caller chooses the sequence numbers.
 type byHand struct {
 	scene    *Scene
 	client   *Client
@@ -62,14 +63,15 @@ type byHand struct {
 
 func (sc *Scene) byHand(ctx context.Context) *byHand {
 	client := sc.Client("by-hand")
-	producer := client.tellID(ctx)
+	producer := client.reportID(ctx)
 	meta, err := kadm.NewClient(client.Client).Metadata(ctx, sc.Topic)
 	topic := meta.Topics[sc.Topic]
 	sc.must(errors.Join(err, topic.Err))
 	return &byHand{scene: sc, client: client, producer: producer, topic: topic, timeout: 10 * time.Second}
 }
 
-// send sends the batch with a sequence number to the leader, and tells the answer.
+// send sends a batch with the given sequence number to the leader, counts it in the ledger, reports the response as a
+// step, and returns the offset.
 func (h *byHand) send(ctx context.Context, sequence int32) (int64, error) {
 	key := fmt.Sprint("batch-", sequence)
 	h.scene.Sent(key)
@@ -84,8 +86,8 @@ func (h *byHand) send(ctx context.Context, sequence int32) (int64, error) {
 	return offset, nil
 }
 
-// stores is send where the broker has to store the batch.
-func (h *byHand) stores(ctx context.Context, sequence int32) {
+// mustSend calls send, and ends the scene if the broker does not store the batch.
+func (h *byHand) mustSend(ctx context.Context, sequence int32) {
 	_, err := h.send(ctx, sequence)
 	h.scene.must(err)
 }
@@ -94,7 +96,7 @@ func playWindow(ctx context.Context, sc *Scene) {
 	h := sc.byHand(ctx)
 	sc.Explain("A producer sends six batches of one record each, with the sequence numbers 0 to 5.")
 	for sequence := range int32(6) {
-		h.stores(ctx, sequence)
+		h.mustSend(ctx, sequence)
 	}
 	sc.Ask("batch-5", "It sends the last batch again, and then the fifth from the end.")
 	for _, sequence := range []int32{5, 1} {

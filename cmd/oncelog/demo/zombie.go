@@ -34,7 +34,7 @@ var zombie = Demo{
 	},
 }
 
-// transferLoosely books one side after the other.
+// transferLoosely produces the sides of a transfer one after the other, without a transaction.
 func transferLoosely(ctx context.Context, client *kgo.Client, sides ...*kgo.Record) error {
 	for _, side := range sides {
 		if err := client.ProduceSync(ctx, side).FirstErr(); err != nil {
@@ -44,9 +44,9 @@ func transferLoosely(ctx context.Context, client *kgo.Client, sides ...*kgo.Reco
 	return nil
 }
 
-// transfer books both sides or neither: beginTransaction, send, send, commitTransaction.
-// It aborts when a side cannot be written, and never after a commit: that may have
-// happened although its answer is lost. The client sends it again until it is answered.
+// transfer produces the sides of a transfer in one transaction, so both are booked or neither: beginTransaction, send,
+// send, commitTransaction. It aborts if a side cannot be written, but never after a commit, which may have succeeded
+// although its response was lost. The client retries the commit until it gets a response.
 func transfer(ctx context.Context, client *kgo.Client, sides ...*kgo.Record) error {
 	if err := client.BeginTransaction(); err != nil {
 		return err
@@ -59,13 +59,13 @@ func transfer(ctx context.Context, client *kgo.Client, sides ...*kgo.Record) err
 	return client.EndTransaction(ctx, kgo.TryCommit)
 }
 
-// mustStop says that a producer has a successor: it can neither abort nor try again.
-// When a write fails with another error, it aborts and does the transaction once more.
+// mustStop reports whether err means that the producer was fenced by a successor, so it can neither abort nor retry.
+// After other errors, a producer aborts and repeats the transaction.
 func mustStop(err error) bool {
 	return errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidProducerEpoch)
 }
 
-// sides are the records of one transfer, each in a partition of its own.
+// sides returns the two records of one transfer, the debit and the credit, for different partitions.
 func sides() []*kgo.Record {
 	return []*kgo.Record{
 		{Key: []byte("anna-minus-10"), Partition: 0},
@@ -73,8 +73,8 @@ func sides() []*kgo.Record {
 	}
 }
 
-// halfTransfer kills a producer when its first side is stored and the second is not,
-// and has another one do the transfer again.
+// halfTransfer plays a scene in which a producer is killed after the first side of a transfer is stored, and a new
+// producer repeats the transfer.
 func (sc *Scene) halfTransfer(ctx context.Context, transfer func(context.Context, *kgo.Client, ...*kgo.Record) error, how ...kgo.Opt) {
 	sc.Explain("A transfer takes 10 from Anna in partition 0, and gives 10 to Bert in partition 1. The producer is killed between the two.")
 	rule := sc.Fault("drop then=hang api=Produce partition=1 topic=" + sc.Topic)
@@ -90,20 +90,20 @@ func (sc *Scene) halfTransfer(ctx context.Context, transfer func(context.Context
 	sc.book(ctx)
 }
 
-// book is the reader of all transfers.
+// book reads the committed records of the scene's topic, and counts each as booked.
 func (sc *Scene) book(ctx context.Context) {
 	sc.Collect(ctx, "accounts", sc.Topic, "book %s")
 }
 
-// comesBack has a producer pause in the middle of a transfer until another one has done
-// it, and then go on.
+// comesBack plays a scene in which a producer pauses in the middle of a transfer, a successor does the transfer, and
+// the first producer then continues. If same is set, both use the same transactional id.
 func comesBack(ctx context.Context, sc *Scene, same bool) {
 	sc.Explain("The producer is paused between the two sides. It seems to be dead, so another producer is started, which does the transfer.")
 	rule := sc.Fault("hold api=Produce partition=1 client=bank topic=" + sc.Topic)
 	partitioner := kgo.RecordPartitioner(kgo.ManualPartitioner())
 	paused := sc.Transactor("bank", "1", partitioner, kgo.RequestTimeoutOverhead(explainingTime))
-	told := make(chan error, 1)
-	sc.working.Go(func() { told <- transfer(ctx, paused.Client, sides()...) })
+	result := make(chan error, 1)
+	sc.working.Go(func() { result <- transfer(ctx, paused.Client, sides()...) })
 	sc.Struck(ctx, rule)
 	id := "2"
 	if same {
@@ -113,7 +113,7 @@ func comesBack(ctx context.Context, sc *Scene, same bool) {
 	sc.must(transfer(ctx, successor.Client, sides()...))
 	sc.Ask("anna-minus-10", "The transfer is done. But the first producer is not dead: it continues where it stopped.")
 	sc.must(sc.stage.faults.Next(rule))
-	err := <-told
+	err := <-result
 	sc.Check(mustStop(err) == same, "the producer that comes back is told %v", err)
 	if same && err != nil {
 		sc.Does(paused.Name, "", "gets an error: %s", strings.ReplaceAll(err.Error(), "\n", "; "))

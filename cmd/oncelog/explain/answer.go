@@ -9,15 +9,15 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// An Answer says in words what a record, a request or an event is, and why.
+// An Answer is the explanation, in words, of a record, a request or an event.
 type Answer struct {
 	About string `json:"about"` // the question
 	Text  string `json:"text"`
-	Do    string `json:"do,omitempty"`    // what to do about it, if there is something
-	Error string `json:"error,omitempty"` // why there is no answer
+	Do    string `json:"do,omitempty"`    // advice, if there is any
+	Error string `json:"error,omitempty"` // why the question could not be answered
 }
 
-// Write writes an answer for people. Names in it come from clients.
+// Write writes the text and the advice to w. It escapes unprintable characters, because names in the text come from clients.
 func (a *Answer) Write(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintln(&b, Printable(a.Text))
@@ -26,20 +26,19 @@ func (a *Answer) Write(w io.Writer) error {
 	return err
 }
 
-// A narrator puts sentences together. all are the brokers' events, oldest first; there may
-// be none.
+// A narrator builds an Answer sentence by sentence. all holds the brokers' events, oldest first; it may be empty.
 type narrator struct {
 	all  []event.Event
 	text []string
 	do   string
 }
 
-// say adds a sentence.
-func (n *narrator) say(format string, args ...any) {
+// addf appends a formatted sentence to the answer.
+func (n *narrator) addf(format string, args ...any) {
 	n.text = append(n.text, fmt.Sprintf(format, args...))
 }
 
-// advise says what to do. The first advice counts.
+// advise sets the advice of the answer, unless it already has one or the advice starts with "nothing".
 func (n *narrator) advise(what string) {
 	if n.do == "" && !strings.HasPrefix(what, "nothing") {
 		n.do = what
@@ -50,10 +49,10 @@ func (n *narrator) answer() Answer {
 	return Answer{Text: strings.Join(n.text, " "), Do: n.do}
 }
 
-// second is when an event happened, as the page and the logs show it.
-func second(e *event.Event) string { return time.Unix(0, e.At).UTC().Format(time.TimeOnly) }
+// timeOf formats the time of an event as HH:MM:SS in UTC, as the page and the logs show it.
+func timeOf(e *event.Event) string { return time.Unix(0, e.At).UTC().Format(time.TimeOnly) }
 
-// capital begins a sentence.
+// capital returns s with its first letter in upper case.
 func capital(s string) string {
 	if s == "" {
 		return s
@@ -61,7 +60,7 @@ func capital(s string) string {
 	return strings.ToUpper(s[:1]) + s[1:]
 }
 
-// theRecords are the records of a batch, as a subject or an object.
+// theRecords returns "the record" or "the records", depending on whether the offsets first to last span more than one.
 func theRecords(first, last int64) string {
 	if last <= first {
 		return "the record"
@@ -69,7 +68,7 @@ func theRecords(first, last int64) string {
 	return "the records"
 }
 
-// isOrAre is "it is" for one record, "they are" for more.
+// isOrAre returns "it is" if the offsets first to last span one record, and "they are" otherwise.
 func isOrAre(first, last int64) string {
 	if last <= first {
 		return "it is"

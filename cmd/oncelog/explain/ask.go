@@ -14,7 +14,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// A Question is about a record, an event or a request.
+// A Question identifies a record, an event or a request to explain.
 type Question struct {
 	text      string
 	topic     string // "" for an event or a request
@@ -24,8 +24,8 @@ type Question struct {
 	events    []uint64 // their numbers
 }
 
-// ParseQuestion reads "orders:0@6" (the record at offset 6 of orders-0), "event:24" (the
-// event with this number) or "request:23,24" (the request that these events are of).
+// ParseQuestion parses "orders:0@6" (the record at offset 6 of orders-0), "event:24" (the event with this number) or
+// "request:23,24" (the request that these events belong to).
 func ParseQuestion(text string) (Question, error) {
 	q := Question{text: text}
 	if place, offset, ok := cutLast(text, "@"); ok {
@@ -58,8 +58,8 @@ func cutLast(s, sep string) (before, after string, found bool) {
 	return s[:i], s[i+len(sep):], true
 }
 
-// Ask answers questions, in their order. What it cannot answer has an Error. all are the
-// brokers' events, oldest first; there may be none.
+// Ask returns one answer for each question, in order, from the brokers' logs and their events. all holds the events,
+// oldest first, and may be empty. An answer that could not be found has its Error set.
 func Ask(ctx context.Context, client *kgo.Client, all []event.Event, questions []Question) []Answer {
 	answers := make([]Answer, len(questions))
 	note := func(i int, a Answer, err error) {
@@ -75,7 +75,7 @@ func Ask(ctx context.Context, client *kgo.Client, all []event.Event, questions [
 			records = append(records, i)
 			continue
 		}
-		a, err := questions[i].tell(all)
+		a, err := questions[i].answerFromEvents(all)
 		note(i, a, err)
 	}
 	slices.SortFunc(records, func(i, j int) int {
@@ -86,7 +86,7 @@ func Ask(ctx context.Context, client *kgo.Client, all []event.Event, questions [
 	if len(records) > 0 {
 		starts = findShareStarts(ctx, client)
 	}
-	for len(records) > 0 { // those near each other are answered by one stretch
+	for len(records) > 0 { // nearby records are answered from one stretch
 		n := 1
 		for n < len(records) && questions[records[n]].near(&questions[records[n-1]]) {
 			n++
@@ -111,13 +111,14 @@ func Ask(ctx context.Context, client *kgo.Client, all []event.Event, questions [
 	return answers
 }
 
-// near says that a record is in the same partition as one before it, and not far behind.
+// near reports whether q's record is in the same partition as that of before, and close enough after it to be read in one stretch.
 func (q *Question) near(before *Question) bool {
-	return q.topic == before.topic && q.partition == before.partition && q.offset-before.offset <= besides
+	return q.topic == before.topic && q.partition == before.partition && q.offset-before.offset <= searchOffsets
 }
 
-// sinceCreated are the events since the topic was created, without those of a deleted topic
-// with the same name: an empty log has a leader that is no newer than one that wrote to it.
+// sinceCreated returns the suffix of all that starts at the partition's latest re-creation, which drops the events of a
+// deleted topic with the same name. It detects a re-creation by an empty log whose leader epoch is no newer than that
+// of an earlier append.
 func sinceCreated(all []event.Event, topic string, partition int32) []event.Event {
 	created, wrote := 0, int32(-1)
 	for i := range all {
@@ -133,8 +134,9 @@ func sinceCreated(all []event.Event, topic string, partition int32) []event.Even
 	return all[created:]
 }
 
-// tell answers by the events alone.
-func (q *Question) tell(all []event.Event) (Answer, error) {
+// answerFromEvents answers a question about an event or a request from the events alone. It fails if all has none of
+// the question's events.
+func (q *Question) answerFromEvents(all []event.Event) (Answer, error) {
 	var at []int
 	for _, n := range q.events {
 		if i := slices.IndexFunc(all, func(e event.Event) bool { return e.N == n }); i >= 0 {

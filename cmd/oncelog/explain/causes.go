@@ -2,14 +2,14 @@ package explain
 
 import "github.com/twmb/franz-go/pkg/kerr"
 
-// A Cause is why something went wrong, in a few words. Programs compare causes, so the text of one does not change.
-// There are two tables: verdicts is for causes that follow from the error code alone, meanings for those that are found
+// A Cause is a short reason why something went wrong. Programs compare causes, so their texts must not change. There
+// are two tables: verdicts has the causes that follow from the error code alone, and meanings has those that are found
 // in the history.
 type Cause string
 
 // The causes that are found in the history.
 const (
-	// Of refused requests in a transaction.
+	// Causes of rejected requests in a transaction.
 	NewerInstance  Cause = "fenced by a newer instance"
 	TimedOut       Cause = "timeout"
 	EndedByRule    Cause = "a fault rule ended the transaction"
@@ -21,7 +21,7 @@ const (
 	SequenceGap    Cause = "sequence gap"
 	NothingOpen    Cause = "no transaction open"
 
-	// Of other refused requests.
+	// Causes of other rejected requests.
 	MissingBatch    Cause = "a batch before it is missing"
 	RepeatedLate    Cause = "repeated too late"
 	Overlaps        Cause = "overlaps with a batch that is stored"
@@ -39,27 +39,27 @@ const (
 	MissingPermission Cause = "a missing permission"
 	ForbiddenByACL    Cause = "an ACL that forbids it"
 
-	// Of duplicates.
+	// Causes of duplicates.
 	AnswerLost     Cause = "the answer was lost, and the client sent the batch again"
 	DeliveredTwice Cause = "the request reached the broker twice"
 	SentAgain      Cause = "the client sent the batch again"
 
-	// Of lost records.
+	// Causes of lost records.
 	LeaderReplaced Cause = "only the leader had the records, and another broker became the leader"
 	NeverArrived   Cause = "the request never reached the broker"
 	NoDeadLetter   Cause = "the share group could not write to its dead-letter topic"
 )
 
-// findsLeader is what to do about an answer of a broker that does not lead.
+// findsLeader is the advice for a response from a broker that is not the leader.
 const findsLeader = "nothing: the client asks for the leader, and sends the request there"
 
-// noID is what to do about a retry that the broker cannot recognize.
+// noID is the advice for a retry that the broker cannot recognize.
 const noID = "turn on idempotence (enable.idempotence=true, and acks=all): each batch then has a producer id and a sequence number, and the broker recognizes a copy"
 
-// A meaning says what to do about a cause and, where the cause alone says too little, what it means.
+// A meaning holds the advice for a cause and, if the cause is not self-explanatory, an explanation.
 type meaning struct{ do, means string }
 
-// meanings says what to do about the causes above. MissingPermission has no row: what to do depends on the permission.
+// meanings has the advice for the causes above. MissingPermission has no entry, because its advice depends on the permission.
 var meanings = map[Cause]meaning{
 	NewerInstance: {
 		do:    "close this producer: its transactional id belongs to the newer instance. If both must run, give each its own transactional id",
@@ -142,7 +142,7 @@ var meanings = map[Cause]meaning{
 	NeverArrived:   {do: "let the client retry (acks=all, retries, delivery.timeout.ms), and handle the error that it reports. With acks=0 a client does not notice the loss"},
 }
 
-// A verdict is what an error code means without any history.
+// A verdict is the cause and the advice for an error code, regardless of any history.
 type verdict struct {
 	cause Cause
 	do    string
@@ -178,5 +178,5 @@ var verdicts = map[*kerr.Error]verdict{
 	kerr.TransactionalIDAuthorizationFailed: {"transactional records without a transactional id", "send the transactional.id in the request"},
 }
 
-// Do is what to do about a cause, empty for no cause.
+// Do returns the advice for a cause that was found in the history, or "" if there is none.
 func (c Cause) Do() string { return meanings[c].do }

@@ -6,7 +6,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// What to do about dead letters.
+// Advice about dead letters.
 const (
 	repairLetters = "correct what the reason names, and read the record from its own topic while retention keeps it"
 	reviveLetters = "start the brokers of the dead-letter topic. The group stops share.partition.max.record.locks records behind this one"
@@ -17,9 +17,10 @@ func isLostLetter(e *event.Event) bool {
 	return e.Kind == event.Delivery && e.Action == event.DeadLetter && e.State == "archived" && e.DeadLetterOffset < 0
 }
 
-// lostLetters explains the dead letters that were lost, newest first.
-func lostLetters(all []event.Event, wanted func(*event.Event) bool, most int) (found []Explanation) {
-	for i := len(all) - 1; i >= 0 && len(found) < most; i-- {
+// lostLetters returns explanations, newest first, for up to limit wanted events in which a share group archived records
+// without writing their dead letters.
+func lostLetters(all []event.Event, wanted func(*event.Event) bool, limit int) (found []Explanation) {
+	for i := len(all) - 1; i >= 0 && len(found) < limit; i-- {
 		e := &all[i]
 		if !isLostLetter(e) || !wanted(e) {
 			continue
@@ -34,25 +35,26 @@ func lostLetters(all []event.Event, wanted func(*event.Event) bool, most int) (f
 	return found
 }
 
-// deadLetters says where a group has written the record that it gave up, or why it has not.
+// deadLetters adds a sentence on where a share group wrote the record's dead letter, or why it has not written it.
 func (n *recordNarrator) deadLetters(s *sharing) {
 	written := slices.IndexFunc(s.letters, func(e *event.Event) bool { return e.DeadLetterOffset >= 0 })
 	switch {
 	case written >= 0:
-		n.say("Share group %s %s.", s.group, s.letters[written].DeadLetters("it"))
+		n.addf("Share group %s %s.", s.group, s.letters[written].DeadLetters("it"))
 		if n.isReplaced(s.letters[written]) {
-			n.say("That dead letter is gone: its topic was deleted, and another record has the offset now.")
+			n.addf("That dead letter is gone: its topic was deleted, and another record has the offset now.")
 		}
 	case len(s.letters) > 0:
 		last := s.letters[len(s.letters)-1]
-		n.say("Share group %s %s.", s.group, last.DeadLetters("it"))
+		n.addf("Share group %s %s.", s.group, last.DeadLetters("it"))
 		n.adviseOnLetters(last)
 	case len(s.moves) > 0 && s.moves[len(s.moves)-1].State == "archiving":
-		n.say("It goes to the dead-letter topic of the group; no event confirms the write yet.")
+		n.addf("It goes to the dead-letter topic of the group; no event confirms the write yet.")
 	}
 }
 
-// isReplaced reports whether a later append has got the offset of a dead letter.
+// isReplaced reports whether a client's later append has taken the offset of a dead letter, which means that its topic
+// was re-created.
 func (n *narrator) isReplaced(letter *event.Event) bool {
 	for i := range slices.Backward(n.all) {
 		e := &n.all[i]
@@ -73,14 +75,14 @@ func (n *narrator) adviseOnLetters(e *event.Event) {
 	}
 }
 
-// origin says which record a dead letter stands for.
+// origin adds a sentence that names the original record, if the events show that the record at offset is a dead letter.
 func (n *recordNarrator) origin(offset int64) {
 	for i := range slices.Backward(n.all) {
 		e := &n.all[i]
 		original := e.Offset + offset - e.DeadLetterOffset
 		here := e.Action == event.DeadLetter && e.DeadLetterTopic == n.topic && e.DeadLetterPartition == n.partition
 		if here && e.Offset <= original && original <= e.LastOffset && !n.isReplaced(e) {
-			n.say("It is the dead letter of %s:%d@%d, which share group %s gave up.", e.Topic, e.Partition, original, e.Group)
+			n.addf("It is the dead letter of %s:%d@%d, which share group %s gave up.", e.Topic, e.Partition, original, e.Group)
 			return
 		}
 	}

@@ -14,13 +14,13 @@ import (
 )
 
 const (
-	// shareTime bounds how long brokers may take to say how far share groups are. Events tell most of it, too.
+	// shareTime is the timeout for fetching the offsets of share groups. The events have most of this information too.
 	shareTime = 500 * time.Millisecond
-	// maxGroups and maxReturns bound what an answer tells: the share groups, and why a record came back to one of them.
+	// maxGroups and maxReturns limit how many share groups an answer mentions, and how many reasons for redelivery in one group.
 	maxGroups, maxReturns = 3, 3
 )
 
-// What to do about records that share groups deliver again, or no more.
+// Advice about records that share groups redeliver, or no longer deliver.
 const (
 	workFaster = "process a record before its lock expires, or renew the lock meanwhile. " +
 		"share.record.lock.duration.ms of the group says how long it lasts"
@@ -30,10 +30,11 @@ const (
 	beginBefore = "move the group back with oncelog group seek, or set share.auto.offset.reset=earliest before a new group begins"
 )
 
-// shareStarts say how far share groups are: done with all records before an offset, and with how many behind it.
+// shareStarts holds the start offsets and lags of share groups, by group. A group is done with all records before its start offset.
 type shareStarts map[string]kadm.ShareOffsets
 
-// findShareStarts asks all brokers. Of groups whose coordinator does not answer, events alone tell.
+// findShareStarts fetches the offsets of all share groups, with a short timeout. It omits groups whose coordinator does
+// not respond; those are explained from the events alone.
 func findShareStarts(ctx context.Context, client *kgo.Client) shareStarts {
 	ctx, cancel := context.WithTimeout(ctx, shareTime)
 	defer cancel()
@@ -47,7 +48,7 @@ func findShareStarts(ctx context.Context, client *kgo.Client) shareStarts {
 	return starts
 }
 
-// of says how far groups are with a partition.
+// of returns the offsets of one partition, by group, for the share groups that have a start offset there.
 func (s shareStarts) of(topic string, partition int32) map[string]kadm.ShareOffset {
 	of := map[string]kadm.ShareOffset{}
 	for group, offsets := range s {
@@ -58,16 +59,16 @@ func (s shareStarts) of(topic string, partition int32) map[string]kadm.ShareOffs
 	return of
 }
 
-// A sharing is what a share group has done with one record.
+// A sharing is the history of one record in one share group.
 type sharing struct {
 	group string
-	began int64          // where the group began; -1: it is not known
-	moves []*event.Event // of the record since then, oldest first
+	began int64          // the group's initial offset; -1 if unknown
+	moves []*event.Event // the record's delivery events since then, oldest first
 
-	letters []*event.Event // about its dead letter, oldest first
+	letters []*event.Event // events about its dead letter, oldest first
 }
 
-// sharings finds all share groups that read the partition.
+// sharings returns the history of the record at offset in each share group that reads the partition, sorted by group.
 func (n *recordNarrator) sharings(offset int64) []*sharing {
 	found := map[string]*sharing{}
 	of := func(group string) *sharing {
@@ -105,7 +106,7 @@ func (n *recordNarrator) sharings(offset int64) []*sharing {
 	return all
 }
 
-// shared says what share groups have done with the record, or will do.
+// shared adds sentences on what each share group, up to maxGroups, has done or will do with the record at offset.
 func (n *recordNarrator) shared(offset int64) {
 	all := n.sharings(offset)
 	for _, s := range all[:min(maxGroups, len(all))] {
@@ -117,11 +118,12 @@ func (n *recordNarrator) shared(offset int64) {
 		n.deadLetters(s)
 	}
 	if more := len(all) - maxGroups; more > 0 {
-		n.say("%d more share groups read this partition.", more)
+		n.addf("%d more share groups read this partition.", more)
 	}
 }
 
-// delivered says how often a group has delivered the record, why it came again, and what became of it.
+// delivered adds a sentence on how often a share group delivered the record, why it was redelivered, and its outcome,
+// with advice for the worker.
 func (n *recordNarrator) delivered(s *sharing) {
 	last := s.moves[len(s.moves)-1]
 	times := int16(0)
@@ -129,26 +131,26 @@ func (n *recordNarrator) delivered(s *sharing) {
 	for _, e := range s.moves {
 		times = max(times, e.Deliveries)
 		if e.State == "available" && e != last {
-			returns = append(returns, e.Return()+" at "+second(e))
+			returns = append(returns, e.Return()+" at "+timeOf(e))
 		}
 	}
 	switch {
 	case times <= 1:
-		n.say("Share group %s delivered it once: %s.", s.group, outcome(last))
+		n.addf("Share group %s delivered it once: %s.", s.group, outcome(last))
 	case len(returns) == 0:
-		n.say("Share group %s delivered it %d times: %s.", s.group, times, outcome(last))
+		n.addf("Share group %s delivered it %d times: %s.", s.group, times, outcome(last))
 	default:
 		why := strings.Join(returns[max(0, len(returns)-maxReturns):], ", and ")
-		n.say("Share group %s delivered it %d times, because %s. Then %s.", s.group, times, why, outcome(last))
+		n.addf("Share group %s delivered it %d times, because %s. Then %s.", s.group, times, why, outcome(last))
 	}
 	for _, e := range slices.Backward(s.moves) {
 		n.adviseWorker(e)
 	}
 }
 
-// outcome says what the last move of a record means.
+// outcome returns a clause that describes the state of a share-group record after the delivery event e.
 func outcome(e *event.Event) string {
-	why := e.Return() + " at " + second(e)
+	why := e.Return() + " at " + timeOf(e)
 	switch {
 	case e.State == "acquired":
 		until := time.Unix(0, e.At).Add(time.Duration(e.LockMillis) * time.Millisecond)
@@ -163,15 +165,17 @@ func outcome(e *event.Event) string {
 	return why + ", so no worker gets it again"
 }
 
-// givenUp says that records came back from their last delivery.
+// givenUp reports whether a delivery event archives records because they reached the delivery limit, and not because of
+// a rejection or a gap.
 func givenUp(e *event.Event) bool {
 	return (e.State == "archived" || e.State == "archiving") && e.Action != event.Reject && e.Action != event.Gap
 }
 
-// adviseWorker says how a worker can keep records from coming again, or from being given up.
+// adviseWorker sets the advice, if there is one for the delivery event e, on how to avoid redeliveries or records that
+// are given up.
 func (n *narrator) adviseWorker(e *event.Event) {
 	switch {
-	case givenUp(e) && e.State == "archived": // else the group has a dead-letter topic
+	case givenUp(e) && e.State == "archived": // otherwise the group has a dead-letter topic
 		n.advise(setAside)
 	case e.Action == event.Expire:
 		n.advise(workFaster)
@@ -180,23 +184,24 @@ func (n *narrator) adviseWorker(e *event.Event) {
 	}
 }
 
-// undelivered says whether a group will deliver a record of which no event tells.
+// undelivered adds a sentence on whether a share group will deliver the record at offset, for which it has no delivery event.
 func (n *recordNarrator) undelivered(s *sharing, offset int64) {
 	o, known := n.shares[s.group]
 	switch {
 	case s.began > offset:
-		n.say("Share group %s began at offset %d, so it does not deliver it.", s.group, s.began)
+		n.addf("Share group %s began at offset %d, so it does not deliver it.", s.group, s.began)
 		n.advise(beginBefore)
 	case known && (offset < o.StartOffset || o.Lag == 0):
-		n.say("Share group %s is done with it, or began after it.", s.group)
+		n.addf("Share group %s is done with it, or began after it.", s.group)
 	case s.began >= 0:
-		n.say("Share group %s has not delivered it yet.", s.group)
+		n.addf("Share group %s has not delivered it yet.", s.group)
 	case known:
-		n.say("Share group %s can still deliver it, unless a worker has accepted or rejected it: the broker does not tell.", s.group)
+		n.addf("Share group %s can still deliver it, unless a worker has accepted or rejected it: the broker does not tell.", s.group)
 	}
 }
 
-// returned says what it means that records have left a member of a share group.
+// returned adds a sentence and advice on the consequence of a delivery event: whether the records will be redelivered,
+// archived or written to the dead-letter topic.
 func (n *narrator) returned(e *event.Event) {
 	it := event.Pronoun(e.Offset, e.LastOffset)
 	switch {
@@ -204,11 +209,11 @@ func (n *narrator) returned(e *event.Event) {
 		n.adviseOnLetters(e)
 		return
 	case e.State == "archiving":
-		n.say("No worker of the group gets %s again. The broker writes %s to the dead-letter topic of the group.", it, it)
+		n.addf("No worker of the group gets %s again. The broker writes %s to the dead-letter topic of the group.", it, it)
 	case e.State == "available":
-		n.say("The next worker that asks gets %s.", it)
+		n.addf("The next worker that asks gets %s.", it)
 	case e.State == "archived":
-		n.say("No worker of the group gets %s again. Other groups can still read %s.", it, it)
+		n.addf("No worker of the group gets %s again. Other groups can still read %s.", it, it)
 	}
 	n.adviseWorker(e)
 }

@@ -1,28 +1,28 @@
 // Package explain finds out why records are missing, duplicated, rejected or not visible.
 //
-// For oncelog why, Newest explains the newest problems by the events of oncelog brokers:
+// For oncelog why, Newest explains the newest problems from the events of oncelog brokers:
 //
-//	causes.go          has a row for each cause: its text, and what to do
+//	causes.go          has a row for each cause: its text and its advice
 //	refusal_causes.go  finds the cause of a rejected request; transactional_causes.go that of one in a transaction, and of a fence
 //	duplicates.go      finds records that are stored twice; losses.go those that are lost
 //	facts.go           finds the events that led to a problem
 //
-// For oncelog why orders:0@6 and for clicks on the page, Ask says what one thing is, and why:
+// For oncelog why orders:0@6 and for clicks on the page, Ask explains one record, event or request:
 //
-//	record_answer.go   a record, by its partition's log (stretch.go) and by events; deliveries.go what share groups did with it
+//	record_answer.go   a record, by its partition's log (stretch.go) and by events; deliveries.go its deliveries in share groups
 //	event_answer.go    an event, or a request
 //	handler.go         serves the page
 //
 // For the page's view of records, RecordHistories returns the history of one record:
 //
 //	record_history.go  its writer and its transaction
-//	record_copies.go   finds the records with the same key and value; record_repeat.go says why there are several
+//	record_copies.go   finds the records with the same key and value; record_repeat.go explains why there are several
 //	record_groups.go   which groups have committed past it
 //
-// For oncelog txn explain, Tell gives the history of a transactional id:
+// For oncelog txn explain, Tell returns the history of a transactional id:
 //
-//	evidence.go        asks any broker; state_records.go reads what __transaction_state has kept
-//	steps.go           makes steps of the events; next.go says what happens next
+//	evidence.go        queries any broker; state_records.go reads __transaction_state
+//	steps.go           converts the events to steps; next.go predicts what happens next
 //
 // open_transactions.go finds transactions that block readers.
 package explain

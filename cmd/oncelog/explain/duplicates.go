@@ -20,11 +20,12 @@ type Copy struct {
 	First, Second int64 // their base offsets
 }
 
-// comparedAtMost bounds the batches of a partition that FindCopies reads.
-const comparedAtMost = 1000
+// maxBatchesCompared is the number of newest appends of a partition that FindCopies compares.
+const maxBatchesCompared = 1000
 
-// FindCopies reads the newest batches that came without a producer id, as the events say,
-// and finds those that are stored twice. Of others, brokers recognize a copy.
+// FindCopies returns the batches that are stored twice. It uses the wanted append events in all to select the newest
+// batches without a producer id, and reads them from the brokers. Brokers detect duplicates of other batches
+// themselves.
 func FindCopies(ctx context.Context, client *kgo.Client, all []event.Event, wanted func(*event.Event) bool) ([]Copy, error) {
 	type place struct {
 		topic     string
@@ -49,7 +50,7 @@ func FindCopies(ctx context.Context, client *kgo.Client, all []event.Event, want
 		if len(all) < 2 || !topics.Has(at.topic) { // the topic was deleted
 			continue
 		}
-		from := slices.Min(all[max(0, len(all)-comparedAtMost):])
+		from := slices.Min(all[max(0, len(all)-maxBatchesCompared):])
 		found, err := copiesIn(ctx, client, topics[at.topic], at.partition, from)
 		if err != nil {
 			return nil, err
@@ -59,13 +60,14 @@ func FindCopies(ctx context.Context, client *kgo.Client, all []event.Event, want
 	return copies, nil
 }
 
-// copiesIn compares the batches of a partition by their checksums, which cover all but
-// what the broker writes.
+// copiesIn reads a bounded number of batches of a partition, starting at offset from, and returns the duplicates among
+// those without a producer id. It compares their checksums, which cover everything except the fields that the broker
+// writes.
 func copiesIn(ctx context.Context, client *kgo.Client, topic kadm.TopicDetail, partition int32, from int64) (found []Copy, err error) {
 	enough := errors.New("enough batches are compared")
 	first, read := map[uint32]int64{}, 0
 	_, err = logread.Batches(ctx, client, topic, partition, from, func(b record.Batch) error {
-		if read++; read > 2*comparedAtMost { // others may lie between them
+		if read++; read > 2*maxBatchesCompared { // other batches may lie between them
 			return enough
 		}
 		if b.IsControl() || b.ProducerID() >= 0 {
@@ -84,7 +86,7 @@ func copiesIn(ctx context.Context, client *kgo.Client, topic kadm.TopicDetail, p
 	return found, err
 }
 
-// Duplicates explains copies by the events of both batches.
+// Duplicates returns an explanation for each copy whose two append events are in all, and whose second one is wanted.
 func Duplicates(all []event.Event, copies []Copy, wanted func(*event.Event) bool) (found []Explanation) {
 	for _, c := range copies {
 		first, second := c.stored(all, c.First), c.stored(all, c.Second)
@@ -98,8 +100,8 @@ func Duplicates(all []event.Event, copies []Copy, wanted func(*event.Event) bool
 	return found
 }
 
-// whySentAgain finds why the batch of the event all[first] came again as all[second], and the
-// faults that show it.
+// whySentAgain returns the cause why the batch of the event all[first] arrived again as all[second], and the indexes of
+// the fault events that show it.
 func whySentAgain(all []event.Event, first, second int) (cause Cause, faults []int) {
 	cause = SentAgain
 	for _, i := range faultsOf(all, first) {
@@ -115,8 +117,8 @@ func whySentAgain(all []event.Event, first, second int) (cause Cause, faults []i
 	return cause, faults
 }
 
-// stored finds the event of a batch by its offset: the newest, as a topic may have been
-// created again.
+// stored returns the index in all of the append event at offset in the copy's partition, or -1. It takes the newest,
+// because the topic may have been re-created.
 func (c *Copy) stored(all []event.Event, offset int64) int {
 	return lastBefore(all, len(all), func(e *event.Event) bool {
 		return e.Kind == event.Append && e.Topic == c.Topic && e.Partition == c.Partition && e.Offset == offset

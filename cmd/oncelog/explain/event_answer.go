@@ -6,18 +6,18 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// TellEvent says what the event all[at] tells, and why it happened.
+// TellEvent returns an explanation of the event all[at]: what happened, and its cause or consequence.
 func TellEvent(all []event.Event, at int) Answer {
 	n := &narrator{all: all}
 	e := &all[at]
-	n.say("%s", sentence(e))
+	n.addf("%s", sentence(e))
 	switch e.Kind {
 	case event.Refused, event.Request:
 		if e.Code != 0 {
 			n.refusal(at)
 		}
 	case event.Duplicate:
-		n.say("%s already at %s.", capital(isOrAre(e.Offset, e.LastOffset)), event.Offsets(e.Offset, e.LastOffset))
+		n.addf("%s already at %s.", capital(isOrAre(e.Offset, e.LastOffset)), event.Offsets(e.Offset, e.LastOffset))
 	case event.Fence:
 		n.advise(ownID)
 	case event.Marker:
@@ -34,10 +34,11 @@ func TellEvent(all []event.Event, at int) Answer {
 	return n.answer()
 }
 
-// sentence ends the sentence of an event, whose reason may have ended it.
+// sentence returns the description of an event with exactly one final period.
 func sentence(e *event.Event) string { return strings.TrimSuffix(e.String(), ".") + "." }
 
-// refusal says why a request was rejected. What it named is told by an event before its answer.
+// refusal adds the cause of the rejection in n.all[at], and its advice. For a Request event, it uses the earlier
+// Refused event of the same request, which has the details.
 func (n *narrator) refusal(at int) {
 	if e := &n.all[at]; e.Kind == event.Request {
 		named := lastBefore(n.all, at, func(o *event.Event) bool { return o.Kind == event.Refused && sameRequest(o, e) })
@@ -47,26 +48,27 @@ func (n *narrator) refusal(at int) {
 	}
 	x := explainRefusal(n.all, at)
 	if why := meanings[x.Cause].means; why != "" {
-		n.say("%s", why)
+		n.addf("%s", why)
 	} else if x.Refused.Reason == "" {
-		n.say("The cause: %s.", x.Cause)
+		n.addf("The cause: %s.", x.Cause)
 	}
 	n.advise(x.Do)
 }
 
-// markerOf says what a marker means for readers.
+// markerOf adds a sentence on what a commit or abort marker means for read_committed consumers.
 func (n *narrator) markerOf(e *event.Event) {
 	if e.Offset < 0 {
 		return
 	}
 	if e.State == "commit" {
-		n.say("The transaction's records in this partition became readable for read_committed consumers.")
+		n.addf("The transaction's records in this partition became readable for read_committed consumers.")
 	} else {
-		n.say("read_committed consumers skip the transaction's records in this partition.")
+		n.addf("read_committed consumers skip the transaction's records in this partition.")
 	}
 }
 
-// leaderBefore says who led the partition before, and what had happened to that broker.
+// leaderBefore adds sentences for the leader event n.all[at]: which broker was the previous leader, whether it went
+// down, and what the change means for clients.
 func (n *narrator) leaderBefore(at int) {
 	e := &n.all[at]
 	before := lastBefore(n.all, at, func(o *event.Event) bool {
@@ -75,65 +77,66 @@ func (n *narrator) leaderBefore(at int) {
 	})
 	if before >= 0 {
 		leader := n.all[before].Leader
-		n.say("Before, broker %d was the leader.", leader)
+		n.addf("Before, broker %d was the leader.", leader)
 		since := lastBefore(n.all, at, func(o *event.Event) bool { return o.Kind == event.Broker && o.Node == leader })
 		if since > before && isDown(&n.all[since]) {
-			n.say("%s at %s.", &n.all[since], second(&n.all[since]))
+			n.addf("%s at %s.", &n.all[since], timeOf(&n.all[since]))
 		}
 	}
 	if e.Leader >= 0 {
-		n.say("Clients write to the leader and read from it. They find a new one by themselves.")
+		n.addf("Clients write to the leader and read from it. They find a new one by themselves.")
 	} else {
-		n.say("Until there is one, clients retry and nothing can be written.")
+		n.addf("Until there is one, clients retry and nothing can be written.")
 	}
 }
 
-// lostBy says whether a truncation has lost records that the old leader had accepted.
+// lostBy adds a sentence on whether the truncation e has lost records that the old leader had acknowledged.
 func (n *narrator) lostBy(e *event.Event) {
 	lost := Losses(n.all, func(o *event.Event) bool {
 		return o.Kind == event.Append && samePartition(o, e) && o.Offset <= e.LastOffset && o.LastOffset >= e.Offset && o.LeaderEpoch < e.LeaderEpoch
 	})
 	if len(lost) == 0 {
-		n.say("No producer was told that %s stored, so nothing is lost.", isOrAre(e.Offset, e.LastOffset))
+		n.addf("No producer was told that %s stored, so nothing is lost.", isOrAre(e.Offset, e.LastOffset))
 		return
 	}
 	records := event.Pronoun(e.Offset, e.LastOffset)
-	n.say("The old leader had accepted %s from %s, so %s lost.", records, lost[0].Batch.Who(), isOrAre(e.Offset, e.LastOffset)) // with acks=0, nobody was told
+	// with acks=0, the producer got no response
+	n.addf("The old leader had accepted %s from %s, so %s lost.", records, lost[0].Batch.Who(), isOrAre(e.Offset, e.LastOffset))
 	n.advise(lost[0].Do)
 }
 
-// consequence says what a fault means for the client. batch is what the broker stored of its
-// request, nil if that is nothing, or not known.
+// consequence adds sentences on what an injected fault means for the client. batch is the event in which the broker
+// stored the affected request's batch, or nil if there is none or it is unknown.
 func (n *narrator) consequence(fault, batch *event.Event) {
 	switch fault.State {
 	case "lose-answer", "close":
-		n.say("The client cannot know whether its request was carried out, so it sends it again.")
+		n.addf("The client cannot know whether its request was carried out, so it sends it again.")
 		switch {
 		case batch == nil:
 		case batch.ProducerID < 0:
-			n.say("Without a producer id, the broker stores the copy too.")
+			n.addf("Without a producer id, the broker stores the copy too.")
 			n.advise(noID)
 		default:
-			n.say("The broker recognizes the copy by its producer id and sequence number.")
+			n.addf("The broker recognizes the copy by its producer id and sequence number.")
 		}
 	case "drop":
-		n.say("The client gets no answer. If it waits for one, it sends the request again.")
+		n.addf("The client gets no answer. If it waits for one, it sends the request again.")
 	case "duplicate":
-		n.say("The broker gets the same request twice, as after a retry.")
+		n.addf("The broker gets the same request twice, as after a retry.")
 	case "error":
-		n.say("%s", meanings[Injected].means)
+		n.addf("%s", meanings[Injected].means)
 	case "hold":
 		if fault.Lasting {
-			n.say("It waits until you let it go, with Next on the page or with oncelog fault next %s.", fault.Rule)
+			n.addf("It waits until you let it go, with Next on the page or with oncelog fault next %s.", fault.Rule)
 		}
 	}
 }
 
-// maxTold bounds the events of one request that an answer tells.
-const maxTold = 5
+// maxRequestEvents is the maximum number of a request's events that an answer describes.
+const maxRequestEvents = 5
 
-// TellRequest says what became of a request. of are its events. The last one tells only how the
-// broker answered, so it is left out if others tell more.
+// TellRequest returns an explanation of the outcome of a request, whose events are at the indexes of in all. The
+// Request event itself only has the response, so it is omitted if the others are more informative.
 func TellRequest(all []event.Event, of []int) Answer {
 	n := &narrator{all: all}
 	refusal := -1
@@ -150,12 +153,12 @@ func TellRequest(all []event.Event, of []int) Answer {
 		case e.Kind == event.Request && len(of) > 1:
 			continue
 		}
-		if i < maxTold {
-			n.say("%s", sentence(e))
+		if i < maxRequestEvents {
+			n.addf("%s", sentence(e))
 		}
 	}
-	if more := len(of) - maxTold; more > 0 {
-		n.say("%d more events belong to this request.", more)
+	if more := len(of) - maxRequestEvents; more > 0 {
+		n.addf("%d more events belong to this request.", more)
 	}
 	if refusal >= 0 {
 		n.refusal(refusal)

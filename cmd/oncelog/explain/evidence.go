@@ -16,11 +16,11 @@ import (
 	"github.com/oncelog/oncelog/txn"
 )
 
-// stateTopic is where coordinators store transactional ids.
+// stateTopic is the topic in which coordinators store the state of transactional ids.
 const stateTopic = "__transaction_state"
 
-// Gather asks any broker about a transactional id: for all but the events. What it could
-// not find out is in Unknown. It fails if the broker does not answer.
+// Gather collects the evidence about a transactional id from any Kafka-compatible broker, except for the events. Parts
+// that it could not get are described in Unknown. It fails if the coordinator cannot be queried.
 func Gather(ctx context.Context, client *kgo.Client, id string) (Evidence, error) {
 	admin := kadm.NewClient(client)
 	k := Evidence{ID: id, Now: time.Now(), Partition: -1}
@@ -34,20 +34,20 @@ func Gather(ctx context.Context, client *kgo.Client, id string) (Evidence, error
 	case !errors.Is(d.Err, kerr.TransactionalIDNotFound):
 		return k, fmt.Errorf("describe %s: %w", id, d.Err)
 	}
-	if err := k.askRecords(ctx, client); err != nil {
+	if err := k.readRecords(ctx, client); err != nil {
 		k.Unknown = append(k.Unknown, fmt.Sprintf("the history: %s cannot be read: %v", stateTopic, err))
 	}
 	if k.Described == nil {
 		return k, nil
 	}
-	if err := k.askHeld(ctx, admin); err != nil {
+	if err := k.fetchHeld(ctx, admin); err != nil {
 		k.Unknown = append(k.Unknown, fmt.Sprintf("which readers it blocks: %v", err))
 	}
 	return k, nil
 }
 
-// askRecords reads what __transaction_state has kept of the id.
-func (k *Evidence) askRecords(ctx context.Context, client *kgo.Client) error {
+// readRecords reads the id's records from __transaction_state into k.Records, and sets k.Partition.
+func (k *Evidence) readRecords(ctx context.Context, client *kgo.Client) error {
 	topics, err := kadm.NewClient(client).ListTopicsWithInternal(ctx, stateTopic)
 	if err != nil {
 		return err
@@ -78,8 +78,9 @@ func (k *Evidence) askRecords(ctx context.Context, client *kgo.Client) error {
 	return err
 }
 
-// askHeld asks the partitions of the transaction since when it is open there.
-func (k *Evidence) askHeld(ctx context.Context, admin *kadm.Client) error {
+// fetchHeld fills k.Held with the transaction's first offset, the last stable offset and the high watermark of each of
+// its partitions.
+func (k *Evidence) fetchHeld(ctx context.Context, admin *kadm.Client) error {
 	set := k.Described.Topics
 	if len(set) == 0 {
 		return nil

@@ -11,7 +11,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// A Problem is what went wrong.
+// A Problem is the kind of failure that an Explanation is about.
 type Problem string
 
 // The problems.
@@ -22,48 +22,49 @@ const (
 	Lost       Problem = "lost"
 )
 
-// An Explanation says why a request was refused, a producer fenced, or a batch duplicated or lost.
+// An Explanation gives the reason why a request was rejected, a producer fenced, or a batch duplicated or lost.
 type Explanation struct {
 	Problem Problem      `json:"problem"`
-	Refused *event.Event `json:"refused,omitempty"` // the refusal
-	Fence   *event.Event `json:"fence,omitempty"`   // or the event of the fence
-	Batch   *event.Event `json:"batch,omitempty"`   // or what is known of the duplicated or lost batch
-	Error   string       `json:"error"`             // the name of the code, "" without a refusal
+	Refused *event.Event `json:"refused,omitempty"` // the rejection
+	Fence   *event.Event `json:"fence,omitempty"`   // or the fencing event
+	Batch   *event.Event `json:"batch,omitempty"`   // or the event of the duplicated or lost batch
+	Error   string       `json:"error"`             // name of the error code; empty without a rejection
 	Cause   Cause        `json:"cause"`
-	Because []Fact       `json:"because"` // what led to it, oldest first
+	Because []Fact       `json:"because"` // the events that led to it, oldest first
 	Do      string       `json:"do"`
 }
 
 // A Fact is an event that led to a problem.
 type Fact struct {
 	At    time.Time   `json:"at"`
-	Text  string      `json:"text"` // the same for people
+	Text  string      `json:"text"` // the event in words
 	Event event.Event `json:"event"`
 }
 
-// Newest explains the newest problems, newest first. all is what the brokers told, oldest first; wanted chooses by
-// the event of the problem. What clients retry by themselves is explained only if nothing else went wrong.
-func Newest(all []event.Event, copies []Copy, wanted func(*event.Event) bool, most int) []Explanation {
+// Newest returns explanations of the newest problems, at most limit, newest first. all holds the brokers' events,
+// oldest first; copies are the duplicates from FindCopies; wanted filters by the problem's event. Rejections that
+// clients retry automatically are included only if there is no other problem.
+func Newest(all []event.Event, copies []Copy, wanted func(*event.Event) bool, limit int) []Explanation {
 	serious := func(at int) bool { return !retried(all, at) && wanted(&all[at]) }
-	found := slices.Concat(refusals(all, serious, most), Fences(all, wanted), Duplicates(all, copies, wanted), Losses(all, wanted))
-	found = append(found, lostLetters(all, wanted, most)...)
+	found := slices.Concat(refusals(all, serious, limit), Fences(all, wanted), Duplicates(all, copies, wanted), Losses(all, wanted))
+	found = append(found, lostLetters(all, wanted, limit)...)
 	if len(found) == 0 {
-		return Refusals(all, wanted, most)
+		return Refusals(all, wanted, limit)
 	}
 	slices.SortStableFunc(found, func(a, b Explanation) int { return cmp.Compare(b.event().At, a.event().At) })
-	return found[:min(most, len(found))]
+	return found[:min(limit, len(found))]
 }
 
-// event is that of the problem.
+// event returns the event of the problem: the rejection, the fence or the batch.
 func (x *Explanation) event() *event.Event { return cmp.Or(x.Refused, x.Fence, x.Batch) }
 
-// explanation explains a batch that was duplicated or lost by the events that are shown.
+// explanation returns the Explanation for the duplicated or lost batch p.e, with the shown events as its facts.
 func (p *past) explanation(problem Problem, cause Cause) Explanation {
 	batch := *p.e
 	return Explanation{Problem: problem, Batch: &batch, Cause: cause, Because: p.because(), Do: cause.Do()}
 }
 
-// Write writes an explanation for people. Names and reasons come from clients.
+// Write writes the explanation to w as text. It escapes unprintable characters, because names and reasons come from clients.
 func (x *Explanation) Write(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintln(&b, Printable(x.title()))
@@ -78,7 +79,7 @@ func (x *Explanation) Write(w io.Writer) error {
 	return err
 }
 
-// writeLines writes what is below a title. The first line has the name, and empty ones are left out.
+// writeLines writes indented lines to b, the first with name as its label. It skips empty lines.
 func writeLines(b *strings.Builder, name string, lines ...string) {
 	for _, line := range lines {
 		if line != "" {
@@ -88,7 +89,7 @@ func writeLines(b *strings.Builder, name string, lines ...string) {
 	}
 }
 
-// title says what went wrong, and when.
+// title returns the first line of the explanation: the time and what went wrong.
 func (x *Explanation) title() string {
 	e := x.event()
 	text := time.Unix(0, e.At).UTC().Format(time.DateOnly+" "+clock) + "  "
@@ -105,7 +106,7 @@ func (x *Explanation) title() string {
 	return text + e.Place() + ": " + recordsAt(e, "is lost", "are lost")
 }
 
-// recordsAt says the same of the one record of a batch, or of its several.
+// recordsAt returns a phrase that names the offsets of an event, followed by is for one record or are for several.
 func recordsAt(e *event.Event, is, are string) string {
 	if e.LastOffset <= e.Offset {
 		return fmt.Sprintf("the record at offset %d %s", e.Offset, is)

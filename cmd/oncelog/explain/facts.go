@@ -10,8 +10,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// A past is what the brokers reported around the event e, which is all[at]. The methods find what
-// led to it, and keep it in shown.
+// A past is the context of the event e, which is all[at]. Its methods find the events that led to e, and add them to shown.
 type past struct {
 	all   []event.Event
 	at    int
@@ -21,7 +20,7 @@ type past struct {
 
 func (p *past) show(at ...int) { p.shown = append(p.shown, at...) }
 
-// because gives the events that are shown, oldest first, each once.
+// because returns the shown events as facts, oldest first and without duplicates.
 func (p *past) because() []Fact {
 	slices.Sort(p.shown)
 	facts := []Fact{}
@@ -32,7 +31,8 @@ func (p *past) because() []Fact {
 	return facts
 }
 
-// newest shows the last event before e that is like it in the way that a condition says; -1 for none.
+// newest finds the last event before p.e that satisfies like, adds it to the shown events, and returns its index. It
+// returns -1 if there is none.
 func (p *past) newest(like func(o *event.Event) bool) int {
 	at := lastBefore(p.all, p.at, like)
 	if at >= 0 {
@@ -41,7 +41,7 @@ func (p *past) newest(like func(o *event.Event) bool) int {
 	return at
 }
 
-// lastBefore finds the last event before all[at] that is as a condition says; -1 for none.
+// lastBefore returns the index of the last event before all[at] that satisfies is, or -1 if there is none.
 func lastBefore(all []event.Event, at int, is func(o *event.Event) bool) int {
 	for at--; at >= 0; at-- {
 		if is(&all[at]) {
@@ -51,15 +51,15 @@ func lastBefore(all []event.Event, at int, is func(o *event.Event) bool) int {
 	return -1
 }
 
-// sameProducer says that an event is about a batch of the same producer and epoch in the same partition.
+// sameProducer reports whether o has the same producer id, epoch and partition as p.e.
 func (p *past) sameProducer(o *event.Event) bool {
 	return o.ProducerID == p.e.ProducerID && o.ProducerEpoch == p.e.ProducerEpoch && samePartition(o, p.e)
 }
 
 func samePartition(a, b *event.Event) bool { return a.Topic == b.Topic && a.Partition == b.Partition }
 
-// missing shows what became of the batches between the sequence that should have
-// come and the one that did.
+// missing adds the events about the batches in the sequence gap of p.e (faults, rejections and late appends) to the
+// shown events, and reports whether it found any.
 func (p *past) missing() (found bool) {
 	gap := (p.e.Sequence - p.e.WantSequence) & math.MaxInt32
 	for i := range p.all {
@@ -77,7 +77,7 @@ func (p *past) missing() (found bool) {
 	return found
 }
 
-// newerEpoch shows the first batch that the producer wrote with a newer epoch.
+// newerEpoch adds to the shown events the first append before p.e by the same producer with a newer epoch.
 func (p *past) newerEpoch() {
 	for i := range p.all[:p.at] {
 		if o := &p.all[i]; o.ProducerID == p.e.ProducerID && o.ProducerEpoch > p.e.ProducerEpoch && o.Kind == event.Append {
@@ -87,12 +87,12 @@ func (p *past) newerEpoch() {
 	}
 }
 
-// leader shows who led the partition at that time.
+// leader adds to the shown events the last leader change of the partition before p.e.
 func (p *past) leader() {
 	p.newest(func(o *event.Event) bool { return o.Kind == event.Leader && samePartition(o, p.e) })
 }
 
-// downBrokers shows which brokers were not there.
+// downBrokers adds to the shown events the last state change of each broker that was down at the time of p.e.
 func (p *past) downBrokers() {
 	seen := map[int32]bool{}
 	for i := p.at - 1; i >= 0; i-- {
@@ -106,13 +106,13 @@ func (p *past) downBrokers() {
 	}
 }
 
-// isDown says that a broker has gone, or that others cannot reach it.
+// isDown reports whether a broker event has the state killed, stopped, paused or isolated.
 func isDown(e *event.Event) bool {
 	return slices.Contains([]string{"killed", "stopped", "paused", "isolated"}, e.State)
 }
 
-// group shows what last happened to the member in its group, who has its partitions since then, and
-// the last state of the group.
+// group adds to the shown events the last group event about the member of p.e, the next assignment after it, and the
+// last state change of the group.
 func (p *past) group() {
 	next := -1
 	for i := p.at - 1; i >= 0; i-- {
@@ -134,8 +134,8 @@ func (p *past) group() {
 	p.newest(func(o *event.Event) bool { return o.Kind == event.Group && o.Group == p.e.Group && o.From != o.State })
 }
 
-// concerns says that an event is about the member of the refusal, or about its client if the refusal
-// has no member: several members may have the same client id.
+// concerns reports whether o is about the same member as p.e. It compares client ids only if one of them has no member
+// id, because several members may share a client id.
 func (p *past) concerns(o *event.Event) bool {
 	if o.Member == "" || p.e.Member == "" {
 		return o.Client == p.e.Client
@@ -143,7 +143,7 @@ func (p *past) concerns(o *event.Event) bool {
 	return o.Member == p.e.Member || o.Replaces == p.e.Member
 }
 
-// faultsOf finds the faults that hit the request of the event all[at].
+// faultsOf returns the indexes of the fault events that belong to the same request as all[at].
 func faultsOf(all []event.Event, at int) (found []int) {
 	id, ok := all[at].RequestID()
 	for i := range all {

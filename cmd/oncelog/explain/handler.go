@@ -14,18 +14,18 @@ import (
 )
 
 const (
-	// maxQuestions bounds those of one request.
+	// maxQuestions is the maximum number of questions in one request.
 	maxQuestions = 500
-	// answerTime bounds how long the brokers may take for them.
+	// answerTime is the timeout for the broker requests that answer them.
 	answerTime = 3 * time.Second
-	// maxAnswering is how many requests are worked on concurrently. Each holds a copy of the events and a fetch response.
-	maxAnswering = 4
+	// maxConcurrent is how many requests are handled concurrently. Each holds a copy of the events and a fetch response.
+	maxConcurrent = 4
 )
 
-// Handler serves GET /api/why: ?about=orders:0@6&about=event:24 is answered by a JSON array of
-// an Answer each. reach says how the cluster is reached; events may be nil.
-func Handler(reach []kgo.Opt, events *event.Ring) http.Handler {
-	answering := make(chan struct{}, maxAnswering)
+// Handler returns the handler for GET /api/why. For a query such as ?about=orders:0@6&about=event:24, it responds with
+// a JSON array of one Answer per question. options configure the connection to the cluster; events may be nil.
+func Handler(options []kgo.Opt, events *event.Ring) http.Handler {
+	semaphore := make(chan struct{}, maxConcurrent)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		questions, err := questionsOf(r)
 		if err != nil {
@@ -33,12 +33,12 @@ func Handler(reach []kgo.Opt, events *event.Ring) http.Handler {
 			return
 		}
 		select {
-		case answering <- struct{}{}:
-			defer func() { <-answering }()
+		case semaphore <- struct{}{}:
+			defer func() { <-semaphore }()
 		case <-r.Context().Done():
 			return
 		}
-		client, err := newClient(reach)
+		client, err := newClient(options)
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 			return
@@ -48,14 +48,14 @@ func Handler(reach []kgo.Opt, events *event.Ring) http.Handler {
 		defer cancel()
 		answers := Ask(ctx, client, events.Kept(), questions)
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(answers) // the reader has gone if this fails
+		_ = json.NewEncoder(w).Encode(answers) // fails only if the client has disconnected
 	})
 }
 
-func newClient(reach []kgo.Opt) (*kgo.Client, error) {
+func newClient(options []kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(append([]kgo.Opt{
 		kgo.ClientID(console.ClientID), kgo.DialTimeout(time.Second), kgo.RetryTimeout(answerTime), kgo.DisableClientMetrics(),
-	}, reach...)...)
+	}, options...)...)
 }
 
 func questionsOf(r *http.Request) ([]Question, error) {

@@ -11,38 +11,38 @@ import (
 	"github.com/oncelog/oncelog/txn"
 )
 
-// Evidence is all that could be learned of a transactional id.
+// Evidence is everything that could be learned about a transactional id.
 type Evidence struct {
 	ID        string
 	Now       time.Time
-	Partition int32 // of __transaction_state; -1: not known
-	// Described is what the coordinator says; nil when it does not know the id.
+	Partition int32 // of __transaction_state; -1 if unknown
+	// Described is the coordinator's description, or nil if it does not know the id.
 	Described *kadm.DescribedTransaction
-	Records   []Record      // of __transaction_state, in their order
-	Events    []event.Event // in their order
-	Told      bool          // there are brokers that tell their events
+	Records   []Record      // from __transaction_state, oldest first
+	Events    []event.Event // oldest first
+	Told      bool          // whether any broker provided its events
 	Held      []Held
-	Expires   time.Duration // transactional.id.expiration.ms; 0: not known
+	Expires   time.Duration // transactional.id.expiration.ms; 0 if unknown
 	Unknown   []string      // what could not be learned, and why
 }
 
-// A Record is one that __transaction_state has kept: compaction leaves the newest.
+// A Record is a record of __transaction_state. Compaction keeps only the newest for each id.
 type Record struct {
 	Offset      int64
 	At          time.Time
-	Transaction *txn.Transaction // nil: the id was forgotten
+	Transaction *txn.Transaction // nil if the id was deleted
 }
 
-// Held is a partition on which the open transaction has written.
+// Held is a partition of the open transaction, where it can hold back read_committed consumers.
 type Held struct {
 	Topic         string `json:"topic"`
 	Partition     int32  `json:"partition"`
-	First         int64  `json:"first_offset"` // of the transaction; -1: it has written nothing there
+	First         int64  `json:"first_offset"` // first offset of the transaction; -1 if it has written nothing there
 	LastStable    int64  `json:"last_stable_offset"`
 	HighWatermark int64  `json:"high_watermark"`
 }
 
-// A History is what Tell makes of it.
+// A History is the explained history and current state of a transactional id, as Tell returns it.
 type History struct {
 	ID            string   `json:"transactional_id"`
 	State         string   `json:"state"` // Kafka's name; "Unknown" when no coordinator knows the id
@@ -51,22 +51,22 @@ type History struct {
 	ProducerID    int64    `json:"producer_id"`
 	ProducerEpoch int16    `json:"producer_epoch"`
 	TimeoutMs     int64    `json:"timeout_ms"`
-	LeftMs        int64    `json:"left_ms,omitempty"` // of the timeout, while a transaction is open
+	LeftMs        int64    `json:"left_ms,omitempty"` // remaining timeout, while a transaction is open
 	History       []Step   `json:"history"`
 	Held          []Held   `json:"held"`
 	Next          []string `json:"next"`
 	Unknown       []string `json:"unknown,omitempty"`
 }
 
-// A Step is one thing that happened.
+// A Step is one entry in the history of a transactional id.
 type Step struct {
 	At     time.Time `json:"at"`
-	What   string    `json:"what"` // the client's request, or what happened by itself
+	What   string    `json:"what"` // the client's request, or the coordinator's own action
 	Client string    `json:"client,omitempty"`
 	Text   string    `json:"text"`
-	Fences string    `json:"fences,omitempty"` // who may write no more
-	Times  int       `json:"times"`            // the same, one after the other
-	Cause  Cause     `json:"cause,omitempty"`  // of a refusal
+	Fences string    `json:"fences,omitempty"` // the producer that can no longer write
+	Times  int       `json:"times"`            // number of consecutive repetitions
+	Cause  Cause     `json:"cause,omitempty"`  // of a rejection
 	Since  *Step     `json:"since,omitempty"`  // the step that is the cause
 	Do     string    `json:"do,omitempty"`     // what the client should do
 }
@@ -74,12 +74,12 @@ type Step struct {
 // unknownState is the state of an id that no coordinator knows.
 const unknownState = "Unknown"
 
-// Tell gives the history of a transactional id, and what happens next.
+// Tell builds the history of a transactional id from the evidence: the current state, the steps so far, and what happens next.
 func Tell(k Evidence) History {
-	happened, filled := k.happened()
+	happened, filled := k.mergedEvents()
 	s := History{
 		ID: k.ID, State: unknownState, Coordinator: -1, Partition: k.Partition, ProducerID: txn.NoProducerID, ProducerEpoch: txn.NoProducerEpoch,
-		History: tellAll(happened), Held: append([]Held{}, k.Held...), Unknown: slices.Clone(k.Unknown),
+		History: buildSteps(happened), Held: append([]Held{}, k.Held...), Unknown: slices.Clone(k.Unknown),
 	}
 	if d := k.Described; d != nil {
 		s.State, s.Coordinator, s.ProducerID, s.ProducerEpoch = d.State, d.Coordinator, d.ProducerID, d.ProducerEpoch
@@ -98,15 +98,14 @@ func Tell(k Evidence) History {
 	return s
 }
 
-// happened is what events tell, and what only the records tell: what was before the
-// events, and what was stored when nobody could tell it. filled says that there was
-// such.
-func (k *Evidence) happened() (all []event.Event, filled bool) {
-	told := map[int64]bool{}
+// mergedEvents returns the brokers' events merged, in order, with events derived from those __transaction_state records
+// that no event covers, such as older ones. filled reports whether there were any such records.
+func (k *Evidence) mergedEvents() (all []event.Event, filled bool) {
+	covered := map[int64]bool{}
 	for i := range k.Events {
-		told[recorded(&k.Events[i])] = true
+		covered[recorded(&k.Events[i])] = true
 	}
-	old := slices.DeleteFunc(fromRecords(k.ID, k.Records), func(e event.Event) bool { return told[e.Offset] })
+	old := slices.DeleteFunc(fromRecords(k.ID, k.Records), func(e event.Event) bool { return covered[e.Offset] })
 	filled = len(old) > 0
 	for i, e := range k.Events {
 		until := k.recordedFrom(i)
@@ -118,7 +117,7 @@ func (k *Evidence) happened() (all []event.Event, filled bool) {
 	return append(all, old...), filled
 }
 
-// recorded is the offset of the record that an event tells of, -1 for none.
+// recorded returns the offset of the __transaction_state record that an event is about, or -1 if it is not a Transaction event.
 func recorded(e *event.Event) int64 {
 	if e.Kind == event.Transaction {
 		return e.Offset
@@ -126,8 +125,8 @@ func recorded(e *event.Event) int64 {
 	return -1
 }
 
-// recordedFrom is the offset of the next record that event i or one behind it tells
-// of.
+// recordedFrom returns the __transaction_state offset of the first event at or after index i that has one, or
+// math.MaxInt64 if none does.
 func (k *Evidence) recordedFrom(i int) int64 {
 	for ; i < len(k.Events); i++ {
 		if offset := recorded(&k.Events[i]); offset >= 0 {
@@ -137,5 +136,6 @@ func (k *Evidence) recordedFrom(i int) int64 {
 	return math.MaxInt64
 }
 
-// goesOn says that a new leader of the coordinator goes on with a transaction.
-func goesOn(e *event.Event) bool { return e.API < 0 && e.From == e.State }
+// isResumed reports whether a transaction event means that a new coordinator has resumed the transaction: it has no
+// request and no change of state.
+func isResumed(e *event.Event) bool { return e.API < 0 && e.From == e.State }

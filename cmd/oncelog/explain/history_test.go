@@ -16,15 +16,15 @@ import (
 	"github.com/oncelog/oncelog/txn"
 )
 
-// second is when a record is stored, in a test without a clock.
-func second(n int) time.Time { return time.Unix(int64(n), 0).UTC() }
+// timeOf is when a record is stored, in a test without a clock.
+func timeOf(n int) time.Time { return time.Unix(int64(n), 0).UTC() }
 
 // stored is a record of producer 7 in a transaction that began at second 1, with a
 // timeout of a minute.
 func stored(offset, at int, state txn.State, epoch int16, change func(*txn.Transaction)) explain.Record {
 	t := &txn.Transaction{
 		State: state, ProducerID: 7, ProducerEpoch: epoch, LastProducerEpoch: txn.NoProducerEpoch, Timeout: time.Minute,
-		LastUpdate: second(at).UnixMilli(), StartTime: second(1).UnixMilli(), ClientVersion: txn.TV2,
+		LastUpdate: timeOf(at).UnixMilli(), StartTime: timeOf(1).UnixMilli(), ClientVersion: txn.TV2,
 	}
 	if state != txn.Empty && !strings.HasPrefix(state.String(), "Complete") {
 		t.Participants = []txn.Participant{{Topic: "orders"}}
@@ -32,7 +32,7 @@ func stored(offset, at int, state txn.State, epoch int16, change func(*txn.Trans
 	if change != nil {
 		change(t)
 	}
-	return explain.Record{Offset: int64(offset), At: second(at), Transaction: t}
+	return explain.Record{Offset: int64(offset), At: timeOf(at), Transaction: t}
 }
 
 // moves names what moved the transactional id, in order.
@@ -75,7 +75,7 @@ func TestRecordsTellWhatHappened(t *testing.T) {
 			"EndTxn"},
 		{"a producer's own new epoch, which Kafka's records do not tell", []explain.Record{stored(2, 5, txn.PrepareCommit, 4, nil), stored(3, 5, txn.CompleteCommit, 4, nil), stored(4, 6, txn.Empty, 5, func(t *txn.Transaction) { t.LastProducerEpoch = 4 })},
 			"EndTxn markers InitProducerID"},
-		{"an id that is forgotten, and used again", []explain.Record{{Offset: 2, At: second(9)}, stored(3, 10, txn.Empty, 0, func(t *txn.Transaction) { t.ProducerID = 8 })},
+		{"an id that is forgotten, and used again", []explain.Record{{Offset: 2, At: timeOf(9)}, stored(3, 10, txn.Empty, 0, func(t *txn.Transaction) { t.ProducerID = 8 })},
 			"expiry InitProducerID"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -94,7 +94,7 @@ func TestRecordsFillInWhatEventsDoNotTell(t *testing.T) {
 	tell := func(offset int64, at int, from, state txn.State) event.Event {
 		e := event.Of(event.Transaction)
 		e.TransactionalID, e.Client, e.API, e.ProducerID, e.ProducerEpoch = "pay", "app", kmsg.EndTxn.Int16(), 7, 3
-		e.Offset, e.At, e.From, e.State, e.Reason = offset, second(at).UnixNano(), from.String(), state.String(), "told"
+		e.Offset, e.At, e.From, e.State, e.Reason = offset, timeOf(at).UnixNano(), from.String(), state.String(), "told"
 		return e
 	}
 	s := explain.Tell(explain.Evidence{
@@ -111,9 +111,9 @@ func TestRecordsFillInWhatEventsDoNotTell(t *testing.T) {
 // Without events the history says what it does not know, and hostile names do not steer
 // the terminal.
 func TestWhatIsWritten(t *testing.T) {
-	d := kadm.DescribedTransaction{Coordinator: 2, TxnID: "pay\x1b[2J", State: "Ongoing", TimeoutMillis: 60_000, StartTimestamp: second(1).UnixMilli(), ProducerID: 7, ProducerEpoch: 3}
+	d := kadm.DescribedTransaction{Coordinator: 2, TxnID: "pay\x1b[2J", State: "Ongoing", TimeoutMillis: 60_000, StartTimestamp: timeOf(1).UnixMilli(), ProducerID: 7, ProducerEpoch: 3}
 	s := explain.Tell(explain.Evidence{
-		ID: d.TxnID, Now: second(11), Partition: 17, Described: &d, Records: []explain.Record{stored(0, 0, txn.Empty, 3, nil), stored(1, 1, txn.Ongoing, 3, nil)},
+		ID: d.TxnID, Now: timeOf(11), Partition: 17, Described: &d, Records: []explain.Record{stored(0, 0, txn.Empty, 3, nil), stored(1, 1, txn.Ongoing, 3, nil)},
 		Held: []explain.Held{{Topic: "orders", First: 118, LastStable: 118, HighWatermark: 123}, {Topic: "orders", Partition: 1, First: 9, LastStable: 4, HighWatermark: 12}, {Topic: "orders", Partition: 2, First: -1}},
 	})
 	var b strings.Builder

@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// clock is how a step's time is shown.
+// clock is the time format of a step.
 const clock = "15:04:05.000"
 
-// Write writes a history for people: the newest steps, or all for last 0.
+// Write writes the history to w as text. It shows only the newest last steps, or all if last is 0.
 func (s *History) Write(w io.Writer, last int) error {
 	var b strings.Builder
 	fmt.Fprintln(&b, Printable(s.title()))
@@ -41,7 +41,7 @@ func (s *History) Write(w io.Writer, last int) error {
 	return err
 }
 
-// title is the state now.
+// title returns the first line of the history: the id, its current state, its producer and its coordinator.
 func (s *History) title() string {
 	text := fmt.Sprintf("%s  %s", s.ID, s.State)
 	if s.LeftMs > 0 {
@@ -83,7 +83,7 @@ func (s *Step) write(w io.Writer) {
 	more("do: ", s.Do)
 }
 
-// String says where read_committed consumers stop.
+// String describes where read_committed consumers stop in the partition.
 func (h Held) String() string {
 	name := fmt.Sprintf("%s-%d", h.Topic, h.Partition)
 	switch {

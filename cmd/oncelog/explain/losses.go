@@ -6,20 +6,20 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// Losses explains which batches were lost: those that a broker acknowledged and a new
-// leader does not have, and those that never reached a broker and were not sent again.
+// Losses returns explanations for the wanted batches that were lost, newest first: those that a broker acknowledged but
+// a new leader does not have, and those that never reached a broker and were not sent again.
 func Losses(all []event.Event, wanted func(*event.Event) bool) (found []Explanation) {
-	answered := map[event.RequestID]int{} // what a broker did with a request: index of the event
+	responses := map[event.RequestID]int{} // index of each request's Request event
 	for i := range all {
 		if id, ok := all[i].RequestID(); ok && all[i].Kind == event.Request {
-			answered[id] = i
+			responses[id] = i
 		}
 	}
 	type place struct {
 		topic     string
 		partition int32
 	}
-	lowest := map[place]int64{} // offset that a later event names
+	lowest := map[place]int64{} // the lowest offset of a later append or truncation
 	for i := len(all) - 1; i >= 0; i-- {
 		e := &all[i]
 		switch e.Kind {
@@ -27,8 +27,9 @@ func Losses(all []event.Event, wanted func(*event.Event) bool) (found []Explanat
 			at := place{e.Topic, e.Partition}
 			later, ok := lowest[at]
 			id, _ := e.RequestID()
-			if answer, told := answered[id]; ok && e.Kind == event.Append && later <= e.LastOffset && told && all[answer].Code == 0 && wanted(e) {
-				found = appendReplaced(found, all, i, answer)
+			response, responded := responses[id]
+			if ok && e.Kind == event.Append && later <= e.LastOffset && responded && all[response].Code == 0 && wanted(e) {
+				found = appendReplaced(found, all, i, response)
 			}
 			if !ok || e.Offset < later {
 				lowest[at] = e.Offset
@@ -43,9 +44,9 @@ func Losses(all []event.Event, wanted func(*event.Event) bool) (found []Explanat
 	return found
 }
 
-// appendReplaced explains the acknowledged batch all[i] if a newer leader has dropped it
-// or written something else in its place.
-func appendReplaced(found []Explanation, all []event.Event, i, answer int) []Explanation {
+// appendReplaced appends an explanation to found if a newer leader has truncated or overwritten the acknowledged batch
+// all[i]. response is the index of its Request event.
+func appendReplaced(found []Explanation, all []event.Event, i, response int) []Explanation {
 	e := &all[i]
 	for j := i + 1; j < len(all); j++ {
 		o := &all[j]
@@ -53,9 +54,9 @@ func appendReplaced(found []Explanation, all []event.Event, i, answer int) []Exp
 			continue
 		}
 		if o.LeaderEpoch <= e.LeaderEpoch {
-			return found // of another topic with this name
+			return found // a re-created topic with this name
 		}
-		p := past{all: all, at: i, e: e, shown: []int{i, answer, j}}
+		p := past{all: all, at: i, e: e, shown: []int{i, response, j}}
 		for k := i + 1; k < j; k++ {
 			if l := &all[k]; l.Kind == event.Leader && l.Topic == e.Topic && l.Partition == e.Partition && l.Leader >= 0 && l.LeaderEpoch > e.LeaderEpoch {
 				p.show(k)
@@ -67,13 +68,13 @@ func appendReplaced(found []Explanation, all []event.Event, i, answer int) []Exp
 	return found
 }
 
-// neverPassedOn says that a fault kept a Produce request from the broker.
+// neverPassedOn reports whether a fault event dropped a Produce request before it reached the broker.
 func neverPassedOn(e *event.Event) bool {
 	return e.API == kmsg.Produce.Int16() && e.Code == 0 && e.Topic != "" && e.State == "drop"
 }
 
-// sentAgain says that the client wrote to the partition later. Batches without a producer
-// id cannot be told apart, so any of them may be the retry.
+// sentAgain reports whether the later events include a write by the same client to the same partition that may be the
+// retry of lost. Batches without a producer id cannot be distinguished, so any of them counts.
 func sentAgain(later []event.Event, lost *event.Event) bool {
 	for i := range later {
 		e := &later[i]

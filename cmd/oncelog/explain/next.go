@@ -7,7 +7,7 @@ import (
 	"github.com/oncelog/oncelog/txn"
 )
 
-// next says what happens if nobody does anything more, and what clients will see.
+// next returns sentences on what will happen to the transactional id without further action, and what clients will see.
 func (k *Evidence) next(s *History) []string {
 	switch state, _ := txn.ParseState(s.State); {
 	case s.State == unknownState:
@@ -27,7 +27,7 @@ func (k *Evidence) next(s *History) []string {
 
 var completes = map[txn.State]txn.State{txn.PrepareCommit: txn.CompleteCommit, txn.PrepareAbort: txn.CompleteAbort}
 
-// last is the newest stored state, nil if none was read.
+// last returns the newest state that was read from __transaction_state, or nil if there is none.
 func (k *Evidence) last() *txn.Transaction {
 	if len(k.Records) == 0 {
 		return nil
@@ -35,8 +35,8 @@ func (k *Evidence) last() *txn.Transaction {
 	return k.Records[len(k.Records)-1].Transaction
 }
 
-// nextOngoing tells the timeout and what its producer is answered after it, which
-// depends on the protocol that it speaks.
+// nextOngoing returns sentences on when an open transaction times out, and which errors its producer gets afterward,
+// which depends on its transaction version.
 func (k *Evidence) nextOngoing(s *History) []string {
 	at := time.UnixMilli(k.Described.StartTimestamp).Add(time.Duration(s.TimeoutMs) * time.Millisecond).UTC()
 	next := []string{

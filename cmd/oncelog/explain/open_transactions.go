@@ -10,8 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// An OpenTransaction is open on one partition. It hangs if no coordinator will end it
-// (KIP-664).
+// An OpenTransaction is a transaction that is open on one partition. It hangs if no coordinator will end it (KIP-664).
 type OpenTransaction struct {
 	Topic            string    `json:"topic"`
 	Partition        int32     `json:"partition"`
@@ -20,23 +19,23 @@ type OpenTransaction struct {
 	CoordinatorEpoch int32     `json:"coordinator_epoch"`
 	FirstOffset      int64     `json:"first_offset"`
 	LastWrite        time.Time `json:"last_write"`
-	// ID is the transactional id whose coordinator knows it, "" for none: it hangs then.
+	// ID is its transactional id, or "" if no coordinator knows it, which means that it hangs.
 	ID string `json:"transactional_id,omitempty"`
-	// Began is when it did, as its coordinator says; else it is zero.
+	// Began is its start time according to its coordinator, or zero if there is none.
 	Began time.Time `json:"began,omitzero"`
 }
 
-// OpenTransactions lists the transactions that are open on partitions, all for none, and asks
-// which coordinator knows each.
+// OpenTransactions returns the transactions that are open on the given partitions, or on all partitions if on is empty,
+// each with its transactional id if a coordinator knows it.
 //
-// One that none knows may have ended between the two questions, so the partition is
-// asked again about it: the coordinator forgets a partition only after its marker.
+// A transaction that no coordinator knows may have ended between the two requests, so its partition is queried again:
+// the coordinator forgets a partition only after its marker.
 func OpenTransactions(ctx context.Context, admin *kadm.Client, on kadm.TopicsSet) ([]OpenTransaction, error) {
 	open, err := listOpen(ctx, admin, on)
 	if err != nil || len(open) == 0 {
 		return open, err
 	}
-	if err := askCoordinators(ctx, admin, open); err != nil {
+	if err := addCoordinatorInfo(ctx, admin, open); err != nil {
 		return nil, err
 	}
 	var unknown kadm.TopicsSet
@@ -59,7 +58,7 @@ func (t OpenTransaction) same(o OpenTransaction) bool {
 	return t.Topic == o.Topic && t.Partition == o.Partition && t.ProducerID == o.ProducerID && t.FirstOffset == o.FirstOffset
 }
 
-// listOpen asks the leaders of partitions.
+// listOpen returns the open transactions on the given partitions, from DescribeProducers. It does not set ID and Began.
 func listOpen(ctx context.Context, admin *kadm.Client, on kadm.TopicsSet) ([]OpenTransaction, error) {
 	described, err := admin.DescribeProducers(ctx, on)
 	if err != nil {
@@ -82,15 +81,15 @@ func listOpen(ctx context.Context, admin *kadm.Client, on kadm.TopicsSet) ([]Ope
 	return open, nil
 }
 
-// askCoordinators fills in what coordinators know of the transactions.
-func askCoordinators(ctx context.Context, admin *kadm.Client, open []OpenTransaction) error {
+// addCoordinatorInfo sets ID and Began in each of the open transactions that a coordinator knows.
+func addCoordinatorInfo(ctx context.Context, admin *kadm.Client, open []OpenTransaction) error {
 	producers := map[int64]bool{}
 	for _, t := range open {
 		producers[t.ProducerID] = true
 	}
 	listed, err := admin.ListTransactions(ctx, slices.Sorted(maps.Keys(producers)), nil)
 	if err != nil || len(listed) == 0 {
-		return err // kadm describes all there are for none
+		return err // with no ids, kadm would describe all transactions
 	}
 	known, err := admin.DescribeTransactions(ctx, listed.TransactionalIDs()...)
 	if err != nil {
@@ -107,8 +106,8 @@ func askCoordinators(ctx context.Context, admin *kadm.Client, open []OpenTransac
 	return nil
 }
 
-// Hangs says why a transaction will not end by itself, "" if it will. longest is
-// the largest timeout that a producer may have.
+// Hangs returns the reason why the transaction will not end by itself, or "" if it will. longest is the maximum timeout
+// that a producer may have.
 func (t OpenTransaction) Hangs(now time.Time, longest time.Duration) string {
 	switch {
 	case t.ID == "":
@@ -119,20 +118,20 @@ func (t OpenTransaction) Hangs(now time.Time, longest time.Duration) string {
 	return ""
 }
 
-// Abort ends a transaction on its partition alone, as its coordinator would.
+// Abort writes an abort marker for the transaction to its partition only, as its coordinator would.
 func (t OpenTransaction) Abort(ctx context.Context, admin *kadm.Client) error {
 	var at kadm.TopicsSet
 	at.Add(t.Topic, t.Partition)
-	answers, err := admin.WriteTxnMarkers(ctx, kadm.TxnMarkers{
+	results, err := admin.WriteTxnMarkers(ctx, kadm.TxnMarkers{
 		ProducerID: t.ProducerID, ProducerEpoch: t.ProducerEpoch, Topics: at,
-		CoordinatorEpoch: max(0, t.CoordinatorEpoch), // -1 says that no marker was ever written there
+		CoordinatorEpoch: max(0, t.CoordinatorEpoch), // -1 means that no marker was ever written there
 	})
 	if err != nil {
 		return err
 	}
-	answer, ok := answers[t.ProducerID].Topics[t.Topic].Partitions[t.Partition]
+	result, ok := results[t.ProducerID].Topics[t.Topic].Partitions[t.Partition]
 	if !ok {
 		return fmt.Errorf("%s-%d: the broker's answer does not include it", t.Topic, t.Partition)
 	}
-	return answer.Err
+	return result.Err
 }

@@ -8,11 +8,11 @@ import (
 	"unicode/utf8"
 )
 
-// Printable keeps what clients have named from steering a terminal: it shows an escape
-// character as \x1b.
+// Printable returns s with unprintable characters and invalid UTF-8 escaped, such as \x1b, so that names chosen by
+// clients cannot control a terminal.
 func Printable(s string) string { return printable(s, "") }
 
-// PrintableLines does so for text with lines and tabs of its own.
+// PrintableLines escapes unprintable characters like Printable, but keeps newlines and tabs.
 func PrintableLines(s string) string { return printable(s, "\n\t") }
 
 func printable(s, keep string) string {
@@ -32,7 +32,8 @@ func printable(s, keep string) string {
 	return b.String()
 }
 
-// visible says that a character only shows itself. Joiners are parts of words and emoji.
+// visible reports whether a character is safe to print: a graphic character, or a zero-width joiner or non-joiner,
+// which are parts of words and emoji.
 func visible(c rune) bool {
 	const nonJoiner, joiner = '\u200c', '\u200d'
 	return unicode.IsGraphic(c) || c == nonJoiner || c == joiner

@@ -12,30 +12,30 @@ import (
 	"github.com/oncelog/oncelog/txn"
 )
 
-// A recordNarrator tells what became of one batch.
+// A recordNarrator builds the answer about one stored batch.
 type recordNarrator struct {
 	narrator
 	*Stretch
 	b  *stored
-	at int // the event of its storing; -1: it is not known
+	at int // index of its append event; -1 if unknown
 }
 
-// Record says what became of the record at an offset, by the log and by the brokers'
-// events, oldest first. Without events it says what the log alone shows.
+// Record explains the record at an offset (its origin, duplicates and visibility) from the log and from all, the
+// brokers' events, oldest first. Without events, it uses the log alone.
 func (s *Stretch) Record(all []event.Event, offset int64) (Answer, error) {
-	answer, err := s.tell(all, offset)
+	answer, err := s.explainRecord(all, offset)
 	if err == nil && s.silent {
 		answer.Text += fmt.Sprintf(" The leader of %s-%d does not answer: this is what the brokers' events show.", s.topic, s.partition)
 	}
 	return answer, err
 }
 
-func (s *Stretch) tell(all []event.Event, offset int64) (Answer, error) {
+func (s *Stretch) explainRecord(all []event.Event, offset int64) (Answer, error) {
 	b := s.holding(offset)
 	if b == nil || offset < s.LogStart || b.left != nil && !slices.Contains(b.left, offset) {
 		return s.missing(all, offset)
 	}
-	n := &recordNarrator{narrator{all: all}, s, b, s.storing(all, b)}
+	n := &recordNarrator{narrator{all: all}, s, b, s.appendEvent(all, b)}
 	if b.control != "" {
 		n.marker()
 	} else {
@@ -43,28 +43,28 @@ func (s *Stretch) tell(all []event.Event, offset int64) (Answer, error) {
 		n.origin(offset)
 		n.readers()
 		n.shared(offset)
-		n.before()
+		n.overwritten()
 	}
 	return n.answer(), nil
 }
 
-// storing finds the event by which a leader stored the batch.
-func (s *Stretch) storing(all []event.Event, b *stored) int {
+// appendEvent returns the index in all of the event in which a leader stored the batch b, or -1 if there is none.
+func (s *Stretch) appendEvent(all []event.Event, b *stored) int {
 	at := lastBefore(all, len(all), func(e *event.Event) bool {
 		return (e.Kind == event.Append || e.Kind == event.Marker) && e.Offset == b.first && e.Topic == s.topic && e.Partition == s.partition
 	})
 	if at >= 0 && (all[at].LeaderEpoch != b.leaderEpoch || all[at].ProducerID != b.producer) {
-		return -1 // a newer topic of this name, or another leader's
+		return -1 // from a newer topic of this name, or from another leader
 	}
 	return at
 }
 
-// record says where the batch came from, and how often it is stored.
+// record adds sentences on which client wrote the batch, and whether it is stored once or has copies.
 func (n *recordNarrator) record() {
 	copies := n.alike(n.b)
 	if first := copies[0]; first != n.b {
-		n.say("A copy of %s.", event.Offsets(first.first, first.last))
-		n.again(first, n.b, event.Pronoun(n.b.first, n.b.last))
+		n.addf("A copy of %s.", event.Offsets(first.first, first.last))
+		n.explainCopy(first, n.b, event.Pronoun(n.b.first, n.b.last))
 		return
 	}
 	text := capital(event.Records(n.b.first, n.b.last))
@@ -76,8 +76,8 @@ func (n *recordNarrator) record() {
 		for _, c := range copies[1:] {
 			where = append(where, event.Offsets(c.first, c.last))
 		}
-		n.say("%s, stored here and again at %s.", text, strings.Join(where, " and "))
-		n.again(n.b, copies[1], event.Pronoun(n.b.first, n.b.last))
+		n.addf("%s, stored here and again at %s.", text, strings.Join(where, " and "))
+		n.explainCopy(n.b, copies[1], event.Pronoun(n.b.first, n.b.last))
 		return
 	}
 	text += ", stored"
@@ -85,27 +85,28 @@ func (n *recordNarrator) record() {
 		text += " once"
 	}
 	if n.at >= 0 {
-		text += " at " + second(&n.all[n.at])
+		text += " at " + timeOf(&n.all[n.at])
 	}
-	n.say("%s.", text)
+	n.addf("%s.", text)
 	n.recognized()
 }
 
-// again says why a batch is stored twice. It reports whether that is known: otherwise the equal bytes are the only evidence of a retry.
-func (n *recordNarrator) again(first, copied *stored, it string) (known bool) {
+// explainCopy adds a sentence on why the batch first was stored again as copied; it is the pronoun for its records. It
+// reports whether the cause is known; otherwise the equal bytes are the only evidence of a retry.
+func (n *recordNarrator) explainCopy(first, copied *stored, it string) (known bool) {
 	why := ""
-	if a, b := n.storing(n.all, first), n.storing(n.all, copied); a >= 0 && b >= 0 {
+	if a, b := n.appendEvent(n.all, first), n.appendEvent(n.all, copied); a >= 0 && b >= 0 {
 		why = n.whyAgain(a, b, it)
 	}
 	switch {
 	case first.producer >= 0: // the sequence numbers are equal too
-		n.say("%s, but the partition no longer knew the producer, so it did not recognize the retry.", cmp.Or(why, clientSentAgain(it)))
+		n.addf("%s, but the partition no longer knew the producer, so it did not recognize the retry.", cmp.Or(why, clientSentAgain(it)))
 		return true
 	case why == "":
-		n.say("Probably the client sent %s again, and without a producer id the broker cannot recognize %[1]s. "+
+		n.addf("Probably the client sent %s again, and without a producer id the broker cannot recognize %[1]s. "+
 			"An application that sends %[1]s twice with the same timestamp also writes the same bytes.", it)
 	default:
-		n.say("%s, and without a producer id the broker cannot recognize %s.", why, it)
+		n.addf("%s, and without a producer id the broker cannot recognize %s.", why, it)
 	}
 	n.advise(noID)
 	return why != ""
@@ -113,7 +114,8 @@ func (n *recordNarrator) again(first, copied *stored, it string) (known bool) {
 
 func clientSentAgain(it string) string { return fmt.Sprintf("The client sent %s again", it) }
 
-// whyAgain says why the batch of one event came again with another, "" if no event shows it.
+// whyAgain returns a clause on why the batch of the event at index first arrived again at index second, or "" if no
+// event shows the cause. it is the pronoun for the records.
 func (n *narrator) whyAgain(first, second int, it string) string {
 	cause, faults := whySentAgain(n.all, first, second)
 	switch {
@@ -123,7 +125,7 @@ func (n *narrator) whyAgain(first, second int, it string) string {
 		return fmt.Sprintf("The request reached the broker twice %s", byFault(&n.all[faults[len(faults)-1]]))
 	}
 	e := &n.all[first]
-	for i := first + 1; i < second; i++ { // it was stored, but its acks did not come in time
+	for i := first + 1; i < second; i++ { // it was stored, but not replicated in time
 		if o := &n.all[i]; o.Kind == event.Refused && o.Offset == e.Offset && sameRequest(o, e) {
 			return fmt.Sprintf("The broker answered %s although it had stored %s, the client sent %s again", o.CodeName(), it, it)
 		}
@@ -132,10 +134,11 @@ func (n *narrator) whyAgain(first, second int, it string) string {
 }
 
 func byFault(e *event.Event) string {
-	return fmt.Sprintf("(injected fault %s, %s)", e.Rule, second(e))
+	return fmt.Sprintf("(injected fault %s, %s)", e.Rule, timeOf(e))
 }
 
-// recognized says how often the batch came again and was not stored.
+// recognized adds a sentence on the retries of the batch that the broker recognized as duplicates and did not store, if
+// there were any.
 func (n *recordNarrator) recognized() {
 	var retries []int
 	for i := n.at + 1; n.at >= 0 && i < len(n.all); i++ {
@@ -152,36 +155,37 @@ func (n *recordNarrator) recognized() {
 	if len(retries) > 1 {
 		why += fmt.Sprintf(" %d times", len(retries))
 	}
-	n.say("%s, and the broker recognized the retry by its producer id and sequence number.", why)
+	n.addf("%s, and the broker recognized the retry by its producer id and sequence number.", why)
 }
 
-// readers says who can read the batch, and what decides it.
+// readers adds a sentence on which consumers can read the batch, given the state of its transaction and the last stable offset.
 func (n *recordNarrator) readers() {
 	it := theRecords(n.b.first, n.b.last)
 	if !n.b.transactional {
 		if n.b.last >= n.LastStable {
-			n.say("read_committed consumers cannot read %s yet: a transaction is open at offset %d.", event.Pronoun(n.b.first, n.b.last), n.LastStable)
+			n.addf("read_committed consumers cannot read %s yet: a transaction is open at offset %d.", event.Pronoun(n.b.first, n.b.last), n.LastStable)
 			return
 		}
-		n.say("Every consumer can read %s.", event.Pronoun(n.b.first, n.b.last))
+		n.addf("Every consumer can read %s.", event.Pronoun(n.b.first, n.b.last))
 		return
 	}
 	id := n.transaction()
 	switch marker := n.b.marker; {
 	case marker == nil && n.b.last < n.LastStable, marker != nil && marker.control == "end":
-		n.say("%s has ended.", id)
+		n.addf("%s has ended.", id)
 	case marker == nil:
-		n.say("%s is open: read_committed consumers stop at offset %d until it is committed or aborted. read_uncommitted consumers already get %s.", id, n.LastStable, it)
+		n.addf("%s is open: read_committed consumers stop at offset %d until it is committed or aborted. read_uncommitted consumers already get %s.", id, n.LastStable, it)
 	case marker.control == "abort":
-		n.say("%s was aborted%s: read_committed consumers skip %s, and read_uncommitted consumers get %s.", id, n.ending(marker), it, event.Pronoun(n.b.first, n.b.last))
+		n.addf("%s was aborted%s: read_committed consumers skip %s, and read_uncommitted consumers get %s.", id, n.ending(marker), it, event.Pronoun(n.b.first, n.b.last))
 	case n.b.last >= n.LastStable:
-		n.say("%s was committed%s, but read_committed consumers cannot read %s yet: an older transaction is open at offset %d.", id, n.ending(marker), it, n.LastStable)
+		n.addf("%s was committed%s, but read_committed consumers cannot read %s yet: an older transaction is open at offset %d.", id, n.ending(marker), it, n.LastStable)
 	default:
-		n.say("%s was committed%s: every consumer can read %s.", id, n.ending(marker), it)
+		n.addf("%s was committed%s: every consumer can read %s.", id, n.ending(marker), it)
 	}
 }
 
-// transaction names the transaction of the batch.
+// transaction returns the phrase "The transaction of ..." for the batch, with its transactional id or, if that is
+// unknown, its producer id.
 func (n *recordNarrator) transaction() string {
 	if id := n.transactionalID(); id != "" {
 		return "The transaction of " + id
@@ -189,7 +193,7 @@ func (n *recordNarrator) transaction() string {
 	return fmt.Sprintf("The transaction of producer %d", n.b.producer)
 }
 
-// transactionalID is that of the batch's producer, "" if no event tells it.
+// transactionalID returns the transactional id of the batch's producer, or "" if no event has it.
 func (n *recordNarrator) transactionalID() string {
 	for i := len(n.all) - 1; i >= 0; i-- {
 		if e := &n.all[i]; e.ProducerID == n.b.producer && e.TransactionalID != "" {
@@ -199,9 +203,10 @@ func (n *recordNarrator) transactionalID() string {
 	return ""
 }
 
-// ending says who ended a transaction, or why it was ended, "" if no event tells it.
+// ending returns a clause on which client ended the transaction of a marker or why it was aborted, or "" if no event
+// shows it. It may also set the advice.
 func (n *recordNarrator) ending(marker *stored) string {
-	at := lastBefore(n.all, n.storing(n.all, marker)+1, func(e *event.Event) bool {
+	at := lastBefore(n.all, n.appendEvent(n.all, marker)+1, func(e *event.Event) bool {
 		decided := e.State == txn.PrepareCommit.String() || e.State == txn.PrepareAbort.String()
 		return e.Kind == event.Transaction && e.ProducerID == marker.producer && decided
 	})
@@ -225,74 +230,76 @@ func (n *recordNarrator) ending(marker *stored) string {
 	return ""
 }
 
-// ownID is what to do about two instances that fence each other.
+// ownID is the advice for two instances that fence each other.
 const ownID = "if both instances must run, give each its own transactional id"
 
-// marker says what a marker has decided.
+// marker adds sentences on the transaction marker n.b: which records it commits or aborts, and what that means for consumers.
 func (n *recordNarrator) marker() {
 	whose := cmp.Or(n.transactionalID(), fmt.Sprint("producer ", n.b.producer))
 	switch decided := n.decided(); {
 	case n.b.control == "end":
-		n.say("The marker of a transaction of %s, which has ended.", whose)
+		n.addf("The marker of a transaction of %s, which has ended.", whose)
 	case decided == "":
-		n.say("The marker of %s's %s: the transaction has no records near it.", whose, n.b.control)
+		n.addf("The marker of %s's %s: the transaction has no records near it.", whose, n.b.control)
 	case n.b.control == "commit":
-		n.say("The marker of %s's commit: %s became readable for read_committed consumers.", whose, decided)
+		n.addf("The marker of %s's commit: %s became readable for read_committed consumers.", whose, decided)
 		if n.b.last >= n.LastStable {
-			n.say("They still wait, because an older transaction is open at offset %d.", n.LastStable)
+			n.addf("They still wait, because an older transaction is open at offset %d.", n.LastStable)
 		}
 	default:
-		n.say("The marker of %s's abort: read_committed consumers skip %s.", whose, decided)
+		n.addf("The marker of %s's abort: read_committed consumers skip %s.", whose, decided)
 		if ending := n.ending(n.b); ending != "" {
-			n.say("The transaction was aborted%s.", ending)
+			n.addf("The transaction was aborted%s.", ending)
 		}
 	}
 }
 
-// decided names the records that a marker decides: "offsets 3-5 and 7".
+// decided returns the offsets of the records that the marker n.b commits or aborts as text, such as "offsets 3-5 and
+// 7", or "" if none are nearby.
 func (n *recordNarrator) decided() string {
 	var spans [][2]int64
-	for _, b := range n.of(n.b) {
+	for _, b := range n.decidedBy(n.b) {
 		if last := len(spans) - 1; last >= 0 && spans[last][1]+1 == b.first {
 			spans[last][1] = b.last
 		} else {
 			spans = append(spans, [2]int64{b.first, b.last})
 		}
 	}
-	const most = 4
+	const limit = 4
 	var names []string
-	for _, s := range spans[:min(most, len(spans))] {
+	for _, s := range spans[:min(limit, len(spans))] {
 		names = append(names, event.Offsets(s[0], s[1]))
 	}
-	if more := len(spans) - most; more > 0 {
+	if more := len(spans) - limit; more > 0 {
 		names = append(names, fmt.Sprintf("%d more batches", more))
 	}
 	return strings.Join(names, " and ")
 }
 
-// before says what a former leader had stored at the same offsets.
-func (n *recordNarrator) before() {
+// overwritten adds a sentence if a former leader had stored another record at the batch's offsets, which is now lost.
+func (n *recordNarrator) overwritten() {
 	for _, x := range Losses(n.all, func(e *event.Event) bool {
 		return e.Kind == event.Append && e.Topic == n.topic && e.Partition == n.partition && e.Offset <= n.b.last && e.LastOffset >= n.b.first && e.LeaderEpoch < n.b.leaderEpoch
 	}) {
-		n.say("Another record from %s had this offset before. It is lost: %s.", x.Batch.Who(), x.Cause)
+		n.addf("Another record from %s had this offset before. It is lost: %s.", x.Batch.Who(), x.Cause)
 		n.advise(x.Do)
 		return
 	}
 }
 
-// missing says why nothing is stored at an offset.
+// missing explains why no record can be read at an offset: retention, compaction, truncation or incomplete replication.
+// It returns an error if the offset does not exist yet or nothing is known about it.
 func (s *Stretch) missing(all []event.Event, offset int64) (Answer, error) {
 	n := &narrator{all: all}
 	name := fmt.Sprintf("%s-%d", s.topic, s.partition)
 	switch {
 	case offset < s.LogStart:
-		n.say("No longer stored: retention or a DeleteRecords request has deleted the records before offset %d of %s.", s.LogStart, name)
+		n.addf("No longer stored: retention or a DeleteRecords request has deleted the records before offset %d of %s.", s.LogStart, name)
 		return n.answer(), nil
 	case offset < s.HighWatermark && s.silent:
 		return Answer{}, fmt.Errorf("the leader of %s does not answer, and the brokers no longer have the events of offset %d", name, offset)
 	case offset < s.HighWatermark:
-		n.say("No longer stored: compaction has removed the record. It keeps only the newest record of each key.")
+		n.addf("No longer stored: compaction has removed the record. It keeps only the newest record of each key.")
 		return n.answer(), nil
 	}
 	at := lastBefore(all, len(all), func(e *event.Event) bool {
@@ -308,11 +315,11 @@ func (s *Stretch) missing(all []event.Event, offset int64) (Answer, error) {
 	e := &all[at]
 	records, it := event.Offsets(e.Offset, e.LastOffset), event.Pronoun(e.Offset, e.LastOffset)
 	if e.Kind == event.Truncate {
-		n.say("No longer stored: broker %d removed %s at %s, because the new leader does not have %s.", e.Node, records, second(e), it)
+		n.addf("No longer stored: broker %d removed %s at %s, because the new leader does not have %s.", e.Node, records, timeOf(e), it)
 		n.lostBy(e)
 		return n.answer(), nil
 	}
-	n.say("%s from %s, which only the leader, broker %d, has stored so far.", capital(event.Records(e.Offset, e.LastOffset)), e.Who(), e.Node)
-	n.say("No consumer can read %s before a majority of the replicas has stored %s.", it, it)
+	n.addf("%s from %s, which only the leader, broker %d, has stored so far.", capital(event.Records(e.Offset, e.LastOffset)), e.Who(), e.Node)
+	n.addf("No consumer can read %s before a majority of the replicas has stored %s.", it, it)
 	return n.answer(), nil
 }

@@ -20,7 +20,7 @@ const (
 	maxComparedBytes = 96 << 20 // stored, or decompressed if that is more
 	maxComparedBatch = 16 << 20 // decompressed
 	compareTime      = 5 * time.Second
-	maxTwins         = 10 // that are listed
+	maxTwins         = 10 // the number that are listed
 )
 
 type recordCopies struct {
@@ -44,14 +44,14 @@ type recordPlace struct {
 	Offset    int64 `json:"offset"`
 }
 
-// A twin is one of the records that have the same key and value.
+// A twin is a record with the same key and value as the record in question.
 type twin struct {
 	recordPlace
 	batch      stored
 	epoch      int16
 	timestamp  int64
 	brokerTime bool   // the broker has set the timestamp
-	headers    bool   // they equal those of the record in question
+	headers    bool   // its headers equal those of the record in question
 	state      string // as in a recordOutcome
 }
 
@@ -83,7 +83,7 @@ type comparison struct {
 	*historian
 	own     twin
 	record  record.Record
-	size    int64 // the average of a record in its batch, in bytes
+	size    int64 // average size of a record in its batch, in bytes
 	buffers record.Buffers
 
 	twins           []twin               // at most maxTwins, sorted by rank
@@ -115,26 +115,26 @@ func (h *historian) copies(ctx context.Context) *recordCopies {
 		found.Role, found.Cause = "original", c.explain(n)
 	case found.Complete:
 		found.Role = "single"
-		n.say("No other record in this topic has the same key and value.")
+		n.addf("No other record in this topic has the same key and value.")
 	default:
 		found.Role = "unknown"
-		n.say("No copy was found, but only a part of the topic was compared.")
+		n.addf("No copy was found, but only a part of the topic was compared.")
 	}
 	if found.Cause == "aborted" && !found.Complete {
-		n.say("Only a part of the topic was compared, so it may have other copies.")
+		n.addf("Only a part of the topic was compared, so it may have other copies.")
 	}
 	n.b.first, n.b.last = h.b.first, h.b.first // the events name the first offset of the batch
 	n.recognized()
 	for _, t := range c.twins {
 		found.Others = append(found.Others, t.recordPlace)
 	}
-	told := n.answer()
-	found.Text, found.Do = told.Text, told.Do
+	answer := n.answer()
+	found.Text, found.Do = answer.Text, answer.Do
 	return found
 }
 
-// search compares the record with those around it, and with the other partitions if the topic is small enough. It reports whether
-// that covers the topic.
+// search looks for twins of the record: in the whole topic if it is small enough, and otherwise around the record in
+// its partition. It reports whether it covered the whole topic.
 func (c *comparison) search(ctx context.Context) (complete bool, err error) {
 	if err := c.load(ctx); err != nil {
 		return false, err
@@ -143,9 +143,9 @@ func (c *comparison) search(ctx context.Context) (complete bool, err error) {
 	if t.Records > 0 {
 		c.size = max(c.size, t.Bytes/t.Records)
 	}
-	room := min(maxCompared, maxComparedBytes/c.size)
-	if t.Records < 0 || t.Records > room {
-		from, to := c.offset-room/2, c.offset+room/2
+	budget := min(maxCompared, maxComparedBytes/c.size)
+	if t.Records < 0 || t.Records > budget {
+		from, to := c.offset-budget/2, c.offset+budget/2
 		return len(c.detail.Partitions) == 1 && from <= c.LogStart && to >= c.HighWatermark, c.scan(ctx, c.partition, from, to)
 	}
 	others := slices.DeleteFunc(c.detail.Partitions.Numbers(), func(p int32) bool { return p == c.partition })
@@ -158,7 +158,7 @@ func (c *comparison) search(ctx context.Context) (complete bool, err error) {
 	return true, nil
 }
 
-// load reads the record in question.
+// load fetches the record in question into c.record and c.own, and estimates the average record size.
 func (c *comparison) load(ctx context.Context) error {
 	_, err := logread.Batches(ctx, c.client, c.detail, c.partition, c.offset, func(b record.Batch) error {
 		size, found := 0, false
@@ -191,7 +191,8 @@ func (c *comparison) load(ctx context.Context) error {
 	return nil
 }
 
-// scan compares the record with the batches of a partition that have offsets between from and to.
+// scan reads the batches of a partition between the offsets from and to, and collects the twins of the record, with the
+// state of their transactions.
 func (c *comparison) scan(ctx context.Context, partition int32, from, to int64) error {
 	start := c.LogStart
 	if partition != c.partition {
@@ -220,7 +221,7 @@ func (c *comparison) scan(ctx context.Context, partition int32, from, to int64) 
 			}
 			size += len(r.Key) + len(r.Value)
 			if r.Offset >= start { // a log can begin within a batch
-				c.look(partition, b, &r)
+				c.check(partition, b, &r)
 			}
 		}
 		c.bytes += int64(max(size, b.Size()))
@@ -239,8 +240,9 @@ func (c *comparison) scan(ctx context.Context, partition int32, from, to int64) 
 	return err
 }
 
-// look adds a record to the twins if it is one.
-func (c *comparison) look(partition int32, b record.Batch, r *record.Record) {
+// check compares r with the record in question, and counts and lists it if it is a twin. A transactional twin is held
+// back until its marker is read.
+func (c *comparison) check(partition int32, b record.Batch, r *record.Record) {
 	c.compared++
 	if !same(r.Key, c.record.Key) || !same(r.Value, c.record.Value) || partition == c.partition && r.Offset == c.offset {
 		return
@@ -264,7 +266,7 @@ func (c *comparison) look(partition int32, b record.Batch, r *record.Record) {
 	}
 }
 
-// describe is twinOf with a comparison of the headers.
+// describe returns the twin for a record, including whether its headers equal those of the record in question.
 func (c *comparison) describe(partition int32, b record.Batch, r *record.Record) twin {
 	t := twinOf(partition, b, r)
 	t.headers = slices.EqualFunc(r.Headers, c.record.Headers, func(a, b record.Header) bool {
@@ -273,7 +275,8 @@ func (c *comparison) describe(partition int32, b record.Batch, r *record.Record)
 	return t
 }
 
-// decide lists the twins in the current transaction of a producer, with the state of that transaction.
+// decide gives the pending twins in the current transaction of a producer the state of that transaction, and moves them
+// to the list of twins.
 func (c *comparison) decide(producer int64, state string) {
 	u := c.open[producer]
 	if u == nil {
@@ -296,8 +299,8 @@ func (c *comparison) list(t twin) {
 	c.twins = c.twins[:min(len(c.twins), maxTwins)]
 }
 
-// rank is lowest for the twin that explains the most. Those that read_committed consumers get come first, and aborted ones last.
-// Among each of them, a resend comes first, and then an earlier record.
+// rank returns the sort key of a twin, which is lowest for the one that explains the most. Twins that read_committed
+// consumers get come first, and aborted ones last. Within each class, a resend comes first, and then an earlier record.
 func (c *comparison) rank(t twin) (rank int) {
 	switch t.state {
 	case "open", "ended":
@@ -314,5 +317,5 @@ func (c *comparison) rank(t twin) (rank int) {
 	return rank + 2
 }
 
-// same is bytes.Equal, except that null differs from empty.
+// same reports whether a and b are equal, like bytes.Equal, except that nil differs from empty.
 func same(a, b []byte) bool { return bytes.Equal(a, b) && (a == nil) == (b == nil) }

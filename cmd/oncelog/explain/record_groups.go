@@ -10,14 +10,14 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// A groupReading says how far a group is with a record.
+// A groupReading describes a group's progress relative to a record.
 type groupReading struct {
 	Name string `json:"name"`
 	Type string `json:"type"`
-	// State is "past" if the group's offset is after the record, which does not prove that it was processed. Events can tell more:
-	// "passed" if a member has moved it there from before the record, "began_past" if its first known commit was already there, and
-	// "set" if a client outside the group has put it there. It is "before" if the offset is not after the record, "rewound" if it was
-	// after it earlier, "none" without an offset in the partition, or "unknown".
+	// State is "past" if the group's offset is after the record, which does not prove that it was processed. Events can
+	// refine this: "passed" if a member has moved it there from before the record, "began_past" if its first known commit
+	// was already there, and "set" if a client outside the group has put it there. It is "before" if the offset is not
+	// after the record, "rewound" if it was after it earlier, "none" without an offset in the partition, or "unknown".
 	// Share groups also have "skipped" if they began after the record, and the states of Delivered.
 	State     string `json:"state"`
 	Committed int64  `json:"committed"` // its offset in the partition; -1 if there is none
@@ -26,7 +26,7 @@ type groupReading struct {
 	Do        string `json:"do,omitempty"`
 }
 
-// A position is that of a group in the record's partition.
+// A position is a group's offset in the record's partition.
 type position struct {
 	console.Offset
 	group *console.GroupOverview
@@ -56,9 +56,9 @@ func (h *historian) groups() []groupReading {
 		n, state := h.part(), "unknown"
 		switch {
 		case g.Error != "":
-			n.say("Its offsets are not known: %s.", strings.TrimSuffix(g.Error, "."))
+			n.addf("Its offsets are not known: %s.", strings.TrimSuffix(g.Error, "."))
 		case p.Committed > max(p.end, h.HighWatermark):
-			n.say("Its offset %d is beyond the end of the log, so it does not come from reading this partition.", p.Committed)
+			n.addf("Its offset %d is beyond the end of the log, so it does not come from reading this partition.", p.Committed)
 		case g.Type == "share":
 			state = h.shareState(n, p, cmp.Or(sharings[g.Name], &sharing{group: g.Name, began: -1}))
 		case p.Committed > h.offset:
@@ -66,15 +66,17 @@ func (h *historian) groups() []groupReading {
 		default:
 			state = h.notPast(n, p, commits[g.Name])
 		}
-		told := n.answer()
-		all = append(all, groupReading{g.Name, g.Type, state, p.Committed, g.Members, told.Text, told.Do})
+		answer := n.answer()
+		all = append(all, groupReading{g.Name, g.Type, state, p.Committed, g.Members, answer.Text, answer.Do})
 	}
 	return all
 }
 
-// past describes a consumer group whose committed offset is after the record, with the commit that passed it if that is known.
+// past adds sentences to n about a consumer group whose committed offset is after the record, and returns the
+// groupReading state. commits holds the indexes of the group's commit events, in which it looks for the one that passed
+// the record.
 func (h *historian) past(n *recordNarrator, p position, commits []int) (state string) {
-	n.say("Its committed offset is %d.", p.Committed)
+	n.addf("Its committed offset is %d.", p.Committed)
 	passed := len(commits) // the first of the newest commits that are all past the record
 	for passed > 0 && h.all[commits[passed-1]].Offset > h.offset {
 		passed--
@@ -84,62 +86,65 @@ func (h *historian) past(n *recordNarrator, p position, commits []int) (state st
 	}
 	switch e := &h.all[commits[passed]]; {
 	case commits[passed] < h.at:
-		n.say("It committed an offset after this one before the record was written, so it may have skipped it.")
+		n.addf("It committed an offset after this one before the record was written, so it may have skipped it.")
 		return "unknown"
 	case e.Generation < 0 && e.TransactionalID == "":
-		n.say("The commit came from the client %s, which is no member of the group: a tool that moves offsets, "+
+		n.addf("The commit came from the client %s, which is no member of the group: a tool that moves offsets, "+
 			"or a consumer that assigns its own partitions.", e.Who())
 		return "set"
 	case passed == 0 && !h.ranSinceStoring(p.group.Name, commits[0]):
-		n.say("Its first known commit here, by %s, was already past the record. "+
+		n.addf("Its first known commit here, by %s, was already past the record. "+
 			"If it began with auto.offset.reset=latest, it has skipped the record.", e.Who())
 		return "began_past"
 	case passed == 0:
-		n.say("It was running when the record was written, but its first known commit here, by %s, was already past the record.", e.Who())
+		n.addf("It was running when the record was written, but its first known commit here, by %s, was already past the record.", e.Who())
 	case h.all[commits[passed-1]].Offset < h.LogStart:
-		n.say("The records at its earlier offset %d have been deleted. If that came first, auto.offset.reset may have skipped this record.",
+		n.addf("The records at its earlier offset %d have been deleted. If that came first, auto.offset.reset may have skipped this record.",
 			h.all[commits[passed-1]].Offset)
 	case e.TransactionalID == "": // otherwise the event does not show whether the transaction was committed
-		n.say("Its member %s committed past the record at %s UTC.", e.Who(), second(e))
+		n.addf("Its member %s committed past the record at %s UTC.", e.Who(), timeOf(e))
 		return "passed"
 	}
 	return "past"
 }
 
-// ranSinceStoring reports whether a group had its partitions before the record was written, and did not change until an event.
+// ranSinceStoring reports whether a group had its partitions before the record was written, and had no group event from
+// then up to the event at index until.
 func (h *historian) ranSinceStoring(group string, until int) bool {
 	last := lastBefore(h.all, until, func(e *event.Event) bool { return e.Kind == event.Group && e.Group == group })
 	return last >= 0 && last < h.at && (h.all[last].State == "Stable" || h.all[last].Assigned)
 }
 
-// notPast describes a consumer group that has no committed offset after the record.
+// notPast adds sentences to n about a consumer group that has no committed offset after the record, and returns the
+// groupReading state: "none", "before" or "rewound".
 func (h *historian) notPast(n *recordNarrator, p position, commits []int) (state string) {
 	state = "before"
 	switch {
 	case p.Committed < 0:
 		state = "none"
-		n.say("It has no committed offset in partition %d.", h.partition)
+		n.addf("It has no committed offset in partition %d.", h.partition)
 	case p.Committed == h.offset:
-		n.say("Its committed offset is %d, so this record is its next.", p.Committed)
+		n.addf("Its committed offset is %d, so this record is its next.", p.Committed)
 	default:
-		n.say("Its committed offset is %d, and the record has offset %d.", p.Committed, h.offset)
+		n.addf("Its committed offset is %d, and the record has offset %d.", p.Committed, h.offset)
 	}
 	if last := len(commits) - 1; last > 0 && h.at >= 0 && h.all[commits[last]].Offset == p.Committed {
 		if slices.ContainsFunc(commits, func(i int) bool { return i > h.at && h.all[i].Offset > h.offset && h.all[i].TransactionalID == "" }) {
-			n.say("It was past the record earlier, and has been moved back.")
+			n.addf("It was past the record earlier, and has been moved back.")
 			state = "rewound"
 		}
 	}
 	switch {
 	case p.group.Members == 0:
-		n.say("It has no members now.")
+		n.addf("It has no members now.")
 	case p.group.Members > 0:
-		n.say("A member may have read it without committing yet.")
+		n.addf("A member may have read it without committing yet.")
 	}
 	return state
 }
 
-// shareState describes what a share group has done with the record. What the leader holds now counts before events.
+// shareState adds sentences to n on what a share group has done with the record, and returns the groupReading state.
+// The leader's current state takes precedence over the events.
 func (h *historian) shareState(n *recordNarrator, p position, s *sharing) (state string) {
 	held := slices.IndexFunc(p.Records, func(r console.Delivered) bool { return r.First <= h.offset && h.offset <= r.Last })
 	last := ""
@@ -157,22 +162,22 @@ func (h *historian) shareState(n *recordNarrator, p position, s *sharing) (state
 		return last
 	case held >= 0:
 		r := p.Records[held]
-		n.say("The leader has it as %s, after %s.", r.State, deliveries(r.Deliveries))
+		n.addf("The leader has it as %s, after %s.", r.State, deliveries(r.Deliveries))
 		return r.State
 	case s.began > h.offset:
 		n.undelivered(s, h.offset)
 		return "skipped"
 	case p.Committed > h.offset || p.Committed >= 0 && p.Lag == 0 && h.offset < p.end:
-		n.say("It is done with the record, or began after it. The broker does not keep whether it was accepted or rejected.")
+		n.addf("It is done with the record, or began after it. The broker does not keep whether it was accepted or rejected.")
 		return "past"
 	case p.Committed < 0:
-		n.say("It has not begun to read partition %d.", h.partition)
+		n.addf("It has not begun to read partition %d.", h.partition)
 		return "none"
 	case p.Records != nil && p.More == 0:
-		n.say("It has not delivered the record yet. Its start offset is %d.", p.Committed)
+		n.addf("It has not delivered the record yet. Its start offset is %d.", p.Committed)
 		return "before"
 	}
-	n.say("Its start offset is %d. The broker does not report the state of single records after that.", p.Committed)
+	n.addf("Its start offset is %d. The broker does not report the state of single records after that.", p.Committed)
 	return "unknown"
 }
 

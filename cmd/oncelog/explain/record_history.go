@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	// historyTime bounds the work on one history, including the comparison with other records.
+	// historyTime is the timeout for building one history, including the comparison with other records.
 	historyTime = 15 * time.Second
-	// maxHistories is how many histories are worked on concurrently. Each holds a copy of the events and a decompressed batch.
+	// maxHistories is how many histories are built concurrently. Each holds a copy of the events and a decompressed batch.
 	maxHistories = 2
 )
 
@@ -26,16 +26,16 @@ type RecordHistory struct {
 	Copies      *recordCopies  `json:"copies,omitempty"` // absent with copies=false
 	Transaction recordOutcome  `json:"transaction"`
 	Groups      []groupReading `json:"groups"`     // those with offsets or members in the topic, and those whose offsets are unknown
-	AllGroups   bool           `json:"all_groups"` // false: some groups may be missing
+	AllGroups   bool           `json:"all_groups"` // if false, some groups may be missing
 }
 
 type recordWriter struct {
 	Client          string `json:"client,omitempty"`
 	User            string `json:"user,omitempty"`      // absent if the client did not log in, or with Unknown
 	StoredMs        int64  `json:"stored_ms,omitempty"` // when the leader stored it, since 1970
-	ProducerID      int64  `json:"producer_id"`         // -1: the producer was not idempotent
+	ProducerID      int64  `json:"producer_id"`         // -1 if the producer was not idempotent
 	TransactionalID string `json:"transactional_id,omitempty"`
-	Origin          string `json:"origin,omitempty"`  // which record it stands for, if a broker wrote it as a dead letter
+	Origin          string `json:"origin,omitempty"`  // the original record, if a broker wrote this one as a dead letter
 	Unknown         string `json:"unknown,omitempty"` // why the client, the user and the time are not known
 }
 
@@ -45,8 +45,9 @@ type recordOutcome struct {
 	Do    string `json:"do,omitempty"`
 }
 
-// RecordHistories returns the function for console.Config.History. reach says how the cluster is reached; events may be nil.
-func RecordHistories(reach []kgo.Opt, events *event.Ring) func(context.Context, *console.TopicOverview, int32, int64, bool) (any, error) {
+// RecordHistories returns the function for console.Config.History, which builds the RecordHistory of one record, or
+// returns nil if there is no such record. options configure the connection to the cluster; events may be nil.
+func RecordHistories(options []kgo.Opt, events *event.Ring) func(context.Context, *console.TopicOverview, int32, int64, bool) (any, error) {
 	working := make(chan struct{}, maxHistories)
 	return func(ctx context.Context, topic *console.TopicOverview, partition int32, offset int64, copies bool) (any, error) {
 		select {
@@ -55,7 +56,7 @@ func RecordHistories(reach []kgo.Opt, events *event.Ring) func(context.Context, 
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
-		client, err := newClient(reach)
+		client, err := newClient(options)
 		if err != nil {
 			return nil, err
 		}
@@ -73,7 +74,7 @@ func RecordHistories(reach []kgo.Opt, events *event.Ring) func(context.Context, 
 			return nil, nil
 		}
 		all := sinceCreated(events.Kept(), topic.Name, partition)
-		h := historian{recordNarrator{narrator{all: all}, stretch, b, stretch.storing(all, b)}, client, topic, offset}
+		h := historian{recordNarrator{narrator{all: all}, stretch, b, stretch.appendEvent(all, b)}, client, topic, offset}
 		history := &RecordHistory{Writer: h.writer(ctx, events != nil), Transaction: h.outcome(), Groups: h.groups(), AllGroups: topic.AllGroups}
 		if copies {
 			history.Copies = h.copies(ctx)
@@ -90,7 +91,7 @@ type historian struct {
 	offset   int64
 }
 
-// part returns a narrator for one part of the history, which speaks of the record instead of its batch.
+// part returns a new narrator for one section of the history, whose sentences refer to the single record instead of its batch.
 func (h *historian) part() *recordNarrator {
 	one := *h.b
 	one.first, one.last = h.offset, h.offset
@@ -130,11 +131,12 @@ func (h *historian) writer(ctx context.Context, hasEvents bool) recordWriter {
 func (h *historian) outcome() recordOutcome {
 	n := h.part()
 	n.readers()
-	told := n.answer()
-	return recordOutcome{h.stateOf(h.b), told.Text, told.Do}
+	answer := n.answer()
+	return recordOutcome{h.stateOf(h.b), answer.Text, answer.Do}
 }
 
-// stateOf returns the State of a recordOutcome for a batch of the stretch.
+// stateOf returns the state of a batch's transaction, as in a recordOutcome: "none", "open", "committed", "aborted", or
+// "ended" if the outcome is not known.
 func (s *Stretch) stateOf(b *stored) string {
 	switch {
 	case !b.transactional:

@@ -26,8 +26,8 @@ import (
 
 // getHistory requests the history of a record in partition 0 from a new page. Without events, that is the page of any broker.
 func (s *stage) getHistory(topic string, offset int64, events *event.Ring) *httptest.ResponseRecorder {
-	reach := []kgo.Opt{kgo.SeedBrokers(s.servers[0].Address()), kgo.Dialer(s.servers[0].Dial)}
-	page := console.New(console.Config{Client: reach, History: explain.RecordHistories(reach, events)})
+	options := []kgo.Opt{kgo.SeedBrokers(s.servers[0].Address()), kgo.Dialer(s.servers[0].Dial)}
+	page := console.New(console.Config{Client: options, History: explain.RecordHistories(options, events)})
 	defer page.Close()
 	w := httptest.NewRecorder()
 	target := fmt.Sprintf("http://localhost/api/history?topic=%s&partition=0&offset=%d", topic, offset)

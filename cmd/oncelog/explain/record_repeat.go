@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// ownKeys is what to do about records that an application sends again.
+// ownKeys is the advice for records that an application sends again.
 const ownKeys = "if it must count once, give each record an id, and have consumers skip the ids that they have processed"
 
-// explain says why the record and its twins are stored, and returns the Cause of a recordCopies.
+// explain adds sentences to n on why the record and its twins are all stored, and returns the Cause for a recordCopies.
 func (c *comparison) explain(n *recordNarrator) (cause string) {
 	all, aborted := c.count+1, c.aborted
 	if c.own.state == "aborted" {
@@ -17,9 +17,9 @@ func (c *comparison) explain(n *recordNarrator) (cause string) {
 	first, second := c.twins[0], c.own
 	if all-aborted > 1 && second.state == "aborted" {
 		second = c.twins[1]
-		n.say("This record is aborted, but %s and %s repeat each other.", c.name(first), c.name(second))
+		n.addf("This record is aborted, but %s and %s repeat each other.", c.name(first), c.name(second))
 	} else if !first.headers {
-		defer n.say("Their headers differ.")
+		defer n.addf("Their headers differ.")
 	}
 	if first.compare(second) > 0 {
 		first, second = second, first
@@ -30,25 +30,26 @@ func (c *comparison) explain(n *recordNarrator) (cause string) {
 	}
 	cause = c.whyBoth(n, first, second)
 	if first.state == "ended" || second.state == "ended" {
-		n.say("One of them may be in an aborted transaction: its marker was not found.")
+		n.addf("One of them may be in an aborted transaction: its marker was not found.")
 	}
 	if aborted > 0 {
-		n.say("Aborts account for only %d of the %d equal records, so read_committed consumers can get it %d times.",
+		n.addf("Aborts account for only %d of the %d equal records, so read_committed consumers can get it %d times.",
 			aborted, all, all-aborted)
 	}
 	return cause
 }
 
-// whyBoth explains two records of which neither is known to be aborted.
+// whyBoth adds sentences to n on why two equal records, neither known to be aborted, are both stored, and returns the
+// cause, such as "retry" or "application".
 func (c *comparison) whyBoth(n *recordNarrator, first, second twin) (cause string) {
 	if first.resends(second) {
-		if n.again(&first.batch, &second.batch, "it") {
+		if n.explainCopy(&first.batch, &second.batch, "it") {
 			return "retry"
 		}
 		return "likely_retry"
 	}
 	if first.Partition == second.Partition && first.batch.first == second.batch.first {
-		n.say("The application sent it twice: both records are in one batch, so this is no retry of the client.")
+		n.addf("The application sent it twice: both records are in one batch, so this is no retry of the client.")
 		n.advise(ownKeys)
 		return "application"
 	}
@@ -58,16 +59,16 @@ func (c *comparison) whyBoth(n *recordNarrator, first, second twin) (cause strin
 	return c.withoutProducers(n, first, second)
 }
 
-// byAborts explains two records of which at least one is in an aborted transaction.
+// byAborts adds sentences and advice to n about two equal records of which at least one is in an aborted transaction.
 func (c *comparison) byAborts(n *recordNarrator, first, second twin) {
 	switch {
 	case first.state == "aborted" && second.state == "aborted":
-		n.say("Both are in aborted transactions, so read_committed consumers get neither.")
+		n.addf("Both are in aborted transactions, so read_committed consumers get neither.")
 	case first.state == "aborted":
-		n.say("The transaction of %s was aborted, and the application sent the record again. read_committed consumers skip the aborted one.",
+		n.addf("The transaction of %s was aborted, and the application sent the record again. read_committed consumers skip the aborted one.",
 			c.name(first))
 	default:
-		n.say("The application sent it again, but the transaction of %s was aborted. read_committed consumers skip the aborted one.",
+		n.addf("The application sent it again, but the transaction of %s was aborted. read_committed consumers skip the aborted one.",
 			c.name(second))
 	}
 	n.advise("set isolation.level=read_committed: read_uncommitted consumers also get aborted records")
@@ -83,62 +84,64 @@ func (c *comparison) name(t twin) string {
 	return fmt.Sprintf("offset %d in partition %d", t.Offset, t.Partition)
 }
 
-// storingOf finds the event by which a leader stored a twin, -1 if there is none.
-func (c *comparison) storingOf(t twin) int {
-	return (&Stretch{topic: c.topic, partition: t.Partition}).storing(c.all, &t.batch)
+// appendEventOf returns the index of the event in which a leader stored a twin, or -1 if there is none.
+func (c *comparison) appendEventOf(t twin) int {
+	return (&Stretch{topic: c.topic, partition: t.Partition}).appendEvent(c.all, &t.batch)
 }
 
-// byProducers explains two records of which at least one has a producer id.
+// byProducers adds sentences to n about two equal records of which at least one has a producer id, and returns the
+// cause: "application" or "producers".
 func (c *comparison) byProducers(n *recordNarrator, first, second twin) (cause string) {
 	defer n.advise(ownKeys)
-	a, b := c.storingOf(first), c.storingOf(second)
+	a, b := c.appendEventOf(first), c.appendEventOf(second)
 	switch {
 	case first.batch.producer == second.batch.producer && first.epoch == second.epoch:
-		n.say("The application sent it twice: one idempotent producer wrote both as new records. " +
+		n.addf("The application sent it twice: one idempotent producer wrote both as new records. " +
 			"Idempotence removes only the retries of the client library.")
 		return "application"
 	case first.batch.producer == second.batch.producer:
-		n.say("Producer %d sent it in epoch %d and again in epoch %d. The epoch changes with a restart, after some errors, "+
+		n.addf("Producer %d sent it in epoch %d and again in epoch %d. The epoch changes with a restart, after some errors, "+
 			"and with each transaction of newer clients. Idempotence removes only retries within one epoch.",
 			first.batch.producer, first.epoch, second.epoch)
 		return "producers"
 	case a >= 0 && b >= 0 && c.all[a].Client != c.all[b].Client:
-		n.say("Two clients sent it: first %s, then %s.", c.all[a].Who(), c.all[b].Who())
+		n.addf("Two clients sent it: first %s, then %s.", c.all[a].Who(), c.all[b].Who())
 	default:
-		n.say("Two producers sent it, such as two instances of an application, or one before and after a restart.")
+		n.addf("Two producers sent it, such as two instances of an application, or one before and after a restart.")
 	}
-	n.say("Idempotence removes only the retries of one producer.")
+	n.addf("Idempotence removes only the retries of one producer.")
 	return "producers"
 }
 
-// withoutProducers explains two records without a producer id, in batches that differ.
+// withoutProducers adds sentences to n about two equal records in different batches without a producer id, and returns
+// the cause that their clients and timestamps suggest.
 func (c *comparison) withoutProducers(n *recordNarrator, first, second twin) (cause string) {
-	a, b := c.storingOf(first), c.storingOf(second)
+	a, b := c.appendEventOf(first), c.appendEventOf(second)
 	switch {
 	case a >= 0 && b >= 0 && c.all[a].Client != c.all[b].Client:
-		n.say("Two clients sent it: first %s, then %s.", c.all[a].Who(), c.all[b].Who())
+		n.addf("Two clients sent it: first %s, then %s.", c.all[a].Who(), c.all[b].Who())
 		n.advise(ownKeys)
 		return "producers"
 	case first.brokerTime || second.brokerTime || first.timestamp < 0:
-		n.say("A retry of the client or the application has sent it again. The log does not show which: " +
+		n.addf("A retry of the client or the application has sent it again. The log does not show which: " +
 			"the records have no producer id, and no timestamps from the client.")
 	case first.timestamp != second.timestamp:
 		apart := (time.Duration(second.timestamp-first.timestamp) * time.Millisecond).Abs()
-		n.say("The application sent it twice: the timestamps are %v apart, and a retry of the client keeps the timestamp.", apart)
+		n.addf("The application sent it twice: the timestamps are %v apart, and a retry of the client keeps the timestamp.", apart)
 		n.advise(ownKeys)
 		return "application"
-	case a >= 0 && b > a && first.Partition == second.Partition && c.answerWasLost(a, b):
-		n.again(&first.batch, &second.batch, "it")
+	case a >= 0 && b > a && first.Partition == second.Partition && c.responseWasLost(a, b):
+		n.explainCopy(&first.batch, &second.batch, "it")
 		return "retry"
 	default:
-		n.say("The records have the same timestamp and no producer id. Either the client has retried in another batch, " +
+		n.addf("The records have the same timestamp and no producer id. Either the client has retried in another batch, " +
 			"or the application has sent it twice with this timestamp.")
 	}
 	n.advise(noID)
 	return "unknown"
 }
 
-func (c *comparison) answerWasLost(first, second int) bool {
+func (c *comparison) responseWasLost(first, second int) bool {
 	cause, _ := whySentAgain(c.all, first, second)
 	return cause == AnswerLost
 }

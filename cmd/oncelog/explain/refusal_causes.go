@@ -11,8 +11,9 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// judge names the cause, and shows the events that led to it. do is "" if the cause says what to do.
-func (p *past) judge() (cause Cause, do string) {
+// findCause returns the cause of the rejection p.e, and adds the events that led to it to the shown events. do is
+// specific advice, or "" if that of the cause applies.
+func (p *past) findCause() (cause Cause, do string) {
 	e := p.e
 	if e.Kind == event.Fault {
 		return Injected, ""
@@ -70,8 +71,8 @@ func (p *past) judge() (cause Cause, do string) {
 	return Cause(code.Description), "correct what the reason names, and send the request again"
 }
 
-// invalidTopic tells apart a topic that clients may not change, a name that no topic can have, and a
-// name that is only too similar to another one.
+// invalidTopic returns the cause of an INVALID_TOPIC_EXCEPTION: an internal topic that clients may not change, an
+// illegal name, or a name that is too similar to another.
 func invalidTopic(e *event.Event) Cause {
 	switch {
 	case e.API == int16(kmsg.Produce), e.API == int16(kmsg.DeleteRecords):
@@ -82,7 +83,8 @@ func invalidTopic(e *event.Event) Cause {
 	return ImpossibleName
 }
 
-// sequence explains a sequence that does not follow.
+// sequence returns the cause of an out-of-order sequence number in p.e (a missing batch, an unknown producer, a late
+// retry or an overlap), and adds the relevant events to the shown events.
 func (p *past) sequence() Cause {
 	e := p.e
 	newest := p.newest(func(o *event.Event) bool { return o.Kind == event.Append && p.sameProducer(o) })
@@ -107,7 +109,8 @@ func (p *past) sequence() Cause {
 	return RepeatedLate
 }
 
-// late explains a batch whose acks did not come in time.
+// late returns the cause for a request that timed out: StoredAnyway if the leader stored the batch, and NoAnswer
+// otherwise. It adds the brokers that were down to the shown events.
 func (p *past) late() Cause {
 	p.downBrokers()
 	if p.e.Offset < 0 {
@@ -116,7 +119,7 @@ func (p *past) late() Cause {
 	return StoredAnyway
 }
 
-// permission explains a refusal for want of a permission, and no other.
+// permission returns the cause and the advice if e is an authorization failure, and empty values otherwise.
 func permission(e *event.Event) (Cause, string) {
 	switch {
 	case e.Operation == "":
@@ -127,8 +130,8 @@ func permission(e *event.Event) (Cause, string) {
 	return MissingPermission, grant(e)
 }
 
-// grant tells how to grant a missing permission. Clients first ask where a topic or a
-// coordinator is, so what they want to do there often needs another one.
+// grant returns advice with the oncelog acl add command that grants the permission missing in e. Clients first need
+// describe to locate a topic or a coordinator, so their real operation often needs another permission.
 func grant(e *event.Event) string {
 	resource, literal, how := e.Resource, "", "grant the permission: "
 	if e.Operation == "describe" && !strings.HasPrefix(resource, "cluster:") {
@@ -143,7 +146,7 @@ func grant(e *event.Event) string {
 	return how + "oncelog acl add " + quote(strings.TrimPrefix(e.Principal, "User:")) + " " + e.Operation + " " + quote(resource) + literal
 }
 
-// quote writes a word so that a shell takes it as it is.
+// quote quotes a word for a POSIX shell, if it has any special characters.
 func quote(word string) string {
 	plain := func(r rune) bool {
 		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._-:/@=,", r)

@@ -10,33 +10,34 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// Refusals explains the newest refusals of which wanted says true, newest first. all is
-// what the brokers told, oldest first.
-func Refusals(all []event.Event, wanted func(*event.Event) bool, most int) []Explanation {
-	return refusals(all, func(at int) bool { return wanted(&all[at]) }, most)
+// Refusals returns explanations of the newest rejected requests that satisfy wanted, at most limit, newest first. all
+// holds the brokers' events, oldest first.
+func Refusals(all []event.Event, wanted func(*event.Event) bool, limit int) []Explanation {
+	return refusals(all, func(at int) bool { return wanted(&all[at]) }, limit)
 }
 
-func refusals(all []event.Event, wanted func(at int) bool, most int) []Explanation {
-	told := map[event.RequestID]bool{} // what is refused with its reason need not be told by its answer
+func refusals(all []event.Event, wanted func(at int) bool, limit int) []Explanation {
+	refused := map[event.RequestID]bool{} // requests with a Refused event, whose Request event is then skipped
 	for i := range all {
 		if id, ok := all[i].RequestID(); ok && all[i].Kind == event.Refused {
-			told[id] = true
+			refused[id] = true
 		}
 	}
 	found := []Explanation{}
-	for i := len(all) - 1; i >= 0 && len(found) < most; i-- {
+	for i := len(all) - 1; i >= 0 && len(found) < limit; i-- {
 		e := &all[i]
 		id, _ := e.RequestID()
-		answered := e.Kind == event.Request && e.Code != 0 && !routine(all, i) && !told[id]
-		made := e.Kind == event.Fault && e.Code != 0 // by a rule, in the broker's stead
-		if (e.Kind == event.Refused || answered || made) && wanted(i) {
+		failed := e.Kind == event.Request && e.Code != 0 && !routine(all, i) && !refused[id]
+		injected := e.Kind == event.Fault && e.Code != 0 // injected by a rule, not sent by the broker
+		if (e.Kind == event.Refused || failed || injected) && wanted(i) {
 			found = append(found, explainRefusal(all, i))
 		}
 	}
 	return found
 }
 
-// routine says that clients get the answer all[at] in the ordinary course of things, and ask again.
+// routine reports whether the error response all[at] is part of normal operation, such as NOT_COORDINATOR, so that
+// clients simply retry.
 func routine(all []event.Event, at int) bool {
 	switch all[at].Code {
 	case kerr.MemberIDRequired.Code, kerr.RebalanceInProgress.Code, kerr.CoordinatorNotAvailable.Code, kerr.CoordinatorLoadInProgress.Code,
@@ -50,12 +51,14 @@ func routine(all []event.Event, at int) bool {
 	return created >= 0 && created < at // the request itself has created the topic
 }
 
-// retried says that a client asks again by itself, and then gets what it asked for.
+// retried reports whether all[at] is a rejection that clients retry automatically and successfully:
+// CONCURRENT_TRANSACTIONS, or an unknown topic that has since been created.
 func retried(all []event.Event, at int) bool {
 	return realCode(&all[at]) == kerr.ConcurrentTransactions.Code || createdSince(all, at) >= 0
 }
 
-// createdSince finds the first leader of a topic since the request all[at], which did not find the topic; -1 for none.
+// createdSince returns the index of the topic's first leader event since the start of the Metadata request all[at],
+// which did not find the topic. It returns -1 if there is none, or if all[at] is another kind of event.
 func createdSince(all []event.Event, at int) int {
 	e := &all[at]
 	if e.Kind != event.Request || e.API != kmsg.Metadata.Int16() || e.Code != kerr.UnknownTopicOrPartition.Code || e.Topic == "" {
@@ -73,14 +76,14 @@ func createdSince(all []event.Event, at int) int {
 	return -1
 }
 
-// explainRefusal explains the refusal all[i] by what came before it, and by what was
-// overtaken by it and came after.
+// explainRefusal returns the explanation of the rejection all[i], from the events before it and from later ones of
+// batches that it overtook.
 func explainRefusal(all []event.Event, i int) Explanation {
 	e := &all[i]
 	p := past{all: all, at: i, e: e}
 	refused := *e
 	x := Explanation{Problem: Refused, Refused: &refused, Error: e.CodeName()}
-	cause, do := p.judge()
+	cause, do := p.findCause()
 	x.Cause, x.Do = cause, cmp.Or(do, cause.Do())
 	p.show(faultsOf(all, i)...)
 	x.Because = p.because()

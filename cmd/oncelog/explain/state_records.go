@@ -9,12 +9,12 @@ import (
 	"github.com/oncelog/oncelog/txn"
 )
 
-// fromRecords makes of each record the events that a coordinator would have told,
-// as far as a record says why. Who asked is not in it.
+// fromRecords reconstructs the events that a coordinator would have emitted for the __transaction_state records of an
+// id, inferring the reasons where it can. The events have no client names, because the records lack them.
 func fromRecords(id string, records []Record) []event.Event {
 	var all []event.Event
 	var last *txn.Transaction
-	fenced := false // nobody holds the present epoch
+	fenced := false // no producer holds the current epoch
 	for i, r := range records {
 		e := event.Of(event.Transaction)
 		e.TransactionalID, e.Offset, e.At, e.State = id, r.Offset, r.At.UnixNano(), txn.Dead.String()
@@ -30,7 +30,7 @@ func fromRecords(id string, records []Record) []event.Event {
 		e.At = time.UnixMilli(now.LastUpdate).UnixNano()
 		e.State, e.ProducerID, e.ProducerEpoch = now.State.String(), now.ProducerID, now.ProducerEpoch
 		fences := reasonOf(&e, last, now, following(records[i+1:]))
-		all = appendMove(all, e, last, now)
+		all = appendTransition(all, e, last, now)
 		if fences && !fenced {
 			e.Kind, e.Topic, e.Partition = event.Fence, "", -1
 			e.Reason = "the producer with the previous epoch can no longer write"
@@ -42,7 +42,7 @@ func fromRecords(id string, records []Record) []event.Event {
 	return all
 }
 
-// following is what follows once an abort is complete, nil if nothing does yet.
+// following returns the first state in the later records that is not CompleteAbort, or nil if there is none or the id was deleted.
 func following(behind []Record) *txn.Transaction {
 	for _, r := range behind {
 		if t := r.Transaction; t == nil || t.State != txn.CompleteAbort {
@@ -52,8 +52,9 @@ func following(behind []Record) *txn.Transaction {
 	return nil
 }
 
-// appendMove adds the event, once for each partition that has joined.
-func appendMove(all []event.Event, e event.Event, last, now *txn.Transaction) []event.Event {
+// appendTransition appends the state transition event e to all: once for each partition that joined the transaction
+// between last and now, or just once if none did.
+func appendTransition(all []event.Event, e event.Event, last, now *txn.Transaction) []event.Event {
 	before := map[txn.Participant]bool{}
 	if last != nil {
 		for _, p := range last.Participants {
@@ -74,28 +75,28 @@ func appendMove(all []event.Event, e event.Event, last, now *txn.Transaction) []
 	return append(all, e)
 }
 
-// reasonOf finds the request and the reason behind a move, and says whether it fences
-// the producer before. later is what followed once an abort was complete.
+// reasonOf infers the request and the reason for the transition from last to now, and sets them in e. It reports
+// whether the transition fences the previous producer. later is the state that followed a completed abort.
 func reasonOf(e *event.Event, last, now, later *txn.Transaction) (fences bool) {
-	asked := func(key kmsg.Key, reason string) { e.API, e.Reason = key.Int16(), reason }
+	setReason := func(key kmsg.Key, reason string) { e.API, e.Reason = key.Int16(), reason }
 	switch now.State {
 	case txn.Empty:
 		switch {
 		case last == nil:
-			asked(kmsg.InitProducerID, "its first producer began, or older records are compacted away")
+			setReason(kmsg.InitProducerID, "its first producer began, or older records are compacted away")
 		case now.LastProducerEpoch != txn.NoProducerEpoch:
-			asked(kmsg.InitProducerID, "its producer asked for a new epoch")
+			setReason(kmsg.InitProducerID, "its producer asked for a new epoch")
 		default:
-			asked(kmsg.InitProducerID, "another instance began, or its producer asked for a new epoch")
+			setReason(kmsg.InitProducerID, "another instance began, or its producer asked for a new epoch")
 			return true
 		}
 	case txn.Ongoing:
-		asked(kmsg.AddPartitionsToTxn, "its producer writes there")
+		setReason(kmsg.AddPartitionsToTxn, "its producer writes there")
 		if now.ClientVersion >= txn.TV2 {
-			asked(kmsg.Produce, "its producer writes there")
+			setReason(kmsg.Produce, "its producer writes there")
 		}
 	case txn.PrepareCommit:
-		asked(kmsg.EndTxn, "its producer committed")
+		setReason(kmsg.EndTxn, "its producer committed")
 	case txn.PrepareAbort:
 		return reasonOfAbort(e, last, now, later)
 	case txn.CompleteCommit, txn.CompleteAbort:
@@ -104,8 +105,8 @@ func reasonOf(e *event.Event, last, now, later *txn.Transaction) (fences bool) {
 	return false
 }
 
-// reasonOfAbort tells an abort by the producer from one against its will: by the
-// clock, by the epoch, and by who goes on.
+// reasonOfAbort infers from the timeout, the epoch and the later state whether an abort came from the producer, a
+// timeout or a new instance. It sets the API and reason in e, and reports whether the producer was fenced.
 func reasonOfAbort(e *event.Event, last, now, later *txn.Transaction) (fences bool) {
 	open := time.Duration(now.LastUpdate-now.StartTime) * time.Millisecond
 	bumped := last != nil && last.ProducerEpoch != now.ProducerEpoch

@@ -9,26 +9,27 @@ import (
 	"github.com/oncelog/oncelog/txn"
 )
 
-// A teller makes steps of the events of a transactional id.
-type teller struct {
+// A stepBuilder converts the events of a transactional id into steps.
+type stepBuilder struct {
 	past  []event.Event
-	of    []int // the step that past[i] is told in; -1: in none
+	of    []int // index of the step for past[i]; -1 if none
 	steps []Step
 }
 
-func tellAll(all []event.Event) []Step {
-	t := teller{past: all, steps: []Step{}}
+func buildSteps(all []event.Event) []Step {
+	t := stepBuilder{past: all, steps: []Step{}}
 	for i := range all {
-		t.tell(i)
+		t.addEvent(i)
 		t.of = append(t.of, len(t.steps)-1)
 	}
 	return t.steps
 }
 
-// tell adds what one event tells, to the last step if it is of the same request.
-func (t *teller) tell(i int) {
+// addEvent converts the event at index i into a step, or merges it into an earlier step of the same request. Events
+// that are not of interest are skipped.
+func (t *stepBuilder) addEvent(i int) {
 	e := &t.past[i]
-	s := Step{At: time.Unix(0, e.At).UTC(), What: whatMoved(e), Client: e.Client, Text: e.String(), Times: 1}
+	s := Step{At: time.Unix(0, e.At).UTC(), What: triggerOf(e), Client: e.Client, Text: e.String(), Times: 1}
 	switch e.Kind {
 	case event.Append, event.Duplicate, event.Commit, event.Fault:
 	case event.Transaction:
@@ -43,7 +44,7 @@ func (t *teller) tell(i int) {
 		t.refused(i, &s)
 	case event.Marker:
 		if e.Code == 0 {
-			return // the move that follows the last one tells it
+			return // the state transition after the last marker covers it
 		}
 	default:
 		return
@@ -51,8 +52,8 @@ func (t *teller) tell(i int) {
 	t.add(s)
 }
 
-// add appends a step, or counts it with the last one if that says the same.
-func (t *teller) add(s Step) {
+// add appends a step, or increments Times of the last step if it is identical.
+func (t *stepBuilder) add(s Step) {
 	if n := len(t.steps); n > 0 {
 		last := &t.steps[n-1]
 		if last.What == s.What && last.Client == s.Client && last.Text == s.Text && last.Fences == "" {
@@ -63,8 +64,8 @@ func (t *teller) add(s Step) {
 	t.steps = append(t.steps, s)
 }
 
-// joins says that the event tells of one more partition of the request before.
-func (t *teller) joins(i int) bool {
+// joins reports whether event i adds one more partition in the same request as the previous event.
+func (t *stepBuilder) joins(i int) bool {
 	if i == 0 || t.past[i].Topic == "" {
 		return false
 	}
@@ -72,8 +73,9 @@ func (t *teller) joins(i int) bool {
 	return a.Kind == event.Transaction && a.Topic != "" && b.From == b.State && a.API == b.API && (sameRequest(a, b) || a.At == b.At)
 }
 
-// whatMoved names the request that caused an event, or what happened by itself.
-func whatMoved(e *event.Event) string {
+// triggerOf returns the label of an event's step: the name of the request that caused it or, without one, a word such
+// as "timeout", "expiry" or "fault".
+func triggerOf(e *event.Event) string {
 	switch {
 	case e.Kind == event.Fault:
 		return "fault"
@@ -83,7 +85,7 @@ func whatMoved(e *event.Event) string {
 		return kmsg.NameForKey(e.API)
 	case e.State == txn.Dead.String():
 		return "expiry"
-	case goesOn(e):
+	case isResumed(e):
 		return "coordinator"
 	case e.State == txn.CompleteCommit.String() || e.State == txn.CompleteAbort.String():
 		return "markers"
@@ -91,8 +93,8 @@ func whatMoved(e *event.Event) string {
 	return "timeout"
 }
 
-// fence adds to the step of a move whom it fences.
-func (t *teller) fence(i int) {
+// fence sets Fences, from the fence event at index i, in the step of the last state transition before it.
+func (t *stepBuilder) fence(i int) {
 	for j := i - 1; j >= 0; j-- {
 		if t.past[j].Kind == event.Transaction && t.of[j] >= 0 {
 			t.steps[t.of[j]].Fences = t.past[i].Reason
@@ -101,8 +103,8 @@ func (t *teller) fence(i int) {
 	}
 }
 
-// refused adds the cause of a refusal.
-func (t *teller) refused(i int, s *Step) {
+// refused sets the cause, the advice and the causing step in s for the rejection at index i.
+func (t *stepBuilder) refused(i int, s *Step) {
 	e := &t.past[i]
 	if s.Cause, s.Do = permission(e); s.Cause != "" {
 		return

@@ -16,52 +16,53 @@ import (
 )
 
 const (
-	// besides is how many offsets before and after a record are searched for copies of its
-	// batch, and for the marker of its transaction.
-	besides = 1000
-	// maxBeside bounds the bytes that are read on each side.
-	maxBeside = 4 << 20
-	// besideBatches is how many batches are searched on each side, even if they have more than besides offsets. A producer has
-	// up to five requests in flight, so a retry can follow the original that much later.
-	besideBatches = 6
+	// searchOffsets is how many offsets before and after a record are searched for copies of its batch, and for the marker
+	// of its transaction.
+	searchOffsets = 1000
+	// maxSearchBytes limits the bytes that are read on each side.
+	maxSearchBytes = 4 << 20
+	// searchBatches is how many batches are searched on each side, even if they span more than searchOffsets. A producer
+	// has up to five requests in flight, so a retry can follow the original by that many batches.
+	searchBatches = 6
 	// maxToMarker bounds the bytes that are read after a record to find the marker of its transaction.
 	maxToMarker = 32 << 20
-	// maxUnpacked bounds what is unpacked of a batch that compaction has changed.
+	// maxUnpacked limits the decompressed size of a batch that compaction has changed.
 	maxUnpacked = 4 << 20
 )
 
-// A Stretch is a part of a partition's log, as any broker shows it to a client.
+// A Stretch is a contiguous part of a partition's log, as a client can fetch it from any broker.
 type Stretch struct {
 	logread.Ends
 	topic     string
 	partition int32
 	detail    kadm.TopicDetail
 	batches   []stored
-	whole     bool                        // it is the whole log
-	silent    bool                        // the leader did not answer: this is what events tell
-	shares    map[string]kadm.ShareOffset // how far share groups are
+	whole     bool                        // it covers the whole log
+	silent    bool                        // the leader did not respond, so it was built from events
+	shares    map[string]kadm.ShareOffset // offsets of share groups, by group
 }
 
-// A stored batch is what the log tells of one.
+// A stored holds the metadata of one batch in the log.
 type stored struct {
 	first, last   int64
-	left          []int64 // the offsets that compaction has left; nil: all
+	left          []int64 // the offsets that survived compaction; nil if all did
 	producer      int64
 	leaderEpoch   int32
 	crc           uint32
 	transactional bool
 	control       string  // "commit", "abort" or "end" for a marker
-	marker        *stored // of its transaction; nil: none is in the stretch
+	marker        *stored // of its transaction; nil if it is not in the stretch
 }
 
-// A noSuchError says that there is no such topic or partition.
+// A noSuchError reports that a topic or partition does not exist.
 type noSuchError struct{ error }
 
 func noSuch(format string, args ...any) error { return noSuchError{fmt.Errorf(format, args...)} }
 
 var errFar, errEnough = errors.New("the stretch begins too far away"), errors.New("the stretch is long enough")
 
-// ReadStretch reads the batches around some offsets of a partition.
+// ReadStretch fetches the batches of a partition from offset lowest to highest, plus a bounded number before and after
+// them, and the markers of their transactions.
 func ReadStretch(ctx context.Context, client *kgo.Client, topic string, partition int32, lowest, highest int64) (*Stretch, error) {
 	admin := kadm.NewClient(client)
 	topics, err := admin.ListTopicsWithInternal(ctx, topic)
@@ -86,9 +87,9 @@ func ReadStretch(ctx context.Context, client *kgo.Client, topic string, partitio
 	}
 	s := &Stretch{topic: topic, partition: partition, detail: detail}
 	lowest = min(lowest, ends.HighWatermark)
-	for before := int64(besides); ; before /= 8 { // large batches: begin nearer
+	for before := int64(searchOffsets); ; before /= 8 { // with large batches, start closer
 		err := s.read(ctx, client, max(lowest-before, 0), lowest, highest)
-		if err == nil && before == besides {
+		if err == nil && before == searchOffsets {
 			return s.widen(ctx, client, lowest, highest)
 		}
 		if !errors.Is(err, errFar) {
@@ -97,14 +98,15 @@ func ReadStretch(ctx context.Context, client *kgo.Client, topic string, partitio
 	}
 }
 
-// widen returns a stretch that begins earlier if s has too few batches before the offset lowest, and s otherwise.
+// widen returns a stretch that starts earlier, fetched anew, if s has too few batches before the offset lowest.
+// Otherwise it returns s.
 func (s *Stretch) widen(ctx context.Context, client *kgo.Client, lowest, highest int64) (*Stretch, error) {
 	own := slices.IndexFunc(s.batches, func(b stored) bool { return b.last >= lowest })
-	if own < 0 || own >= besideBatches || s.batches[0].first <= s.LogStart {
+	if own < 0 || own >= searchBatches || s.batches[0].first <= s.LogStart {
 		return s, nil
 	}
 	b := &s.batches[own]
-	for n := int64(besideBatches); n > 0; n /= 2 {
+	for n := int64(searchBatches); n > 0; n /= 2 {
 		from := max(b.first-n*(b.last-b.first+1), 0)
 		if from >= s.batches[0].first {
 			break
@@ -117,8 +119,8 @@ func (s *Stretch) widen(ctx context.Context, client *kgo.Client, lowest, highest
 	return s, nil
 }
 
-// read reads the batches from an offset on, until there are enough behind the highest that is asked for. After that it keeps
-// only the markers of the transactions that have records from lowest to highest.
+// read fills s with the batches from offset from until there are enough after highest. Beyond that, it keeps only the
+// markers of transactions with records between lowest and highest. It returns errFar if too many bytes precede lowest.
 func (s *Stretch) read(ctx context.Context, client *kgo.Client, from, lowest, highest int64) (err error) {
 	s.batches = nil
 	before, behind := 0, 0    // bytes
@@ -127,12 +129,12 @@ func (s *Stretch) read(ctx context.Context, client *kgo.Client, from, lowest, hi
 	s.Ends, err = logread.Batches(ctx, client, s.detail, s.partition, from, func(b record.Batch) error {
 		switch {
 		case b.LastOffset() < lowest:
-			if before += b.Size(); before > maxBeside && from < lowest {
+			if before += b.Size(); before > maxSearchBytes && from < lowest {
 				return errFar
 			}
 		case b.BaseOffset() > highest:
 			behind, after = behind+b.Size(), after+1
-			enough = behind > maxBeside || b.BaseOffset() > highest+besides && after > besideBatches
+			enough = behind > maxSearchBytes || b.BaseOffset() > highest+searchOffsets && after > searchBatches
 		case b.IsTransactional():
 			open[b.ProducerID()] = true
 		}
@@ -160,7 +162,7 @@ func storedOf(b record.Batch) stored {
 		first: b.BaseOffset(), last: b.LastOffset(), producer: b.ProducerID(), leaderEpoch: b.LeaderEpoch(), crc: b.CRC(), transactional: b.IsTransactional(),
 	}
 	if b.IsControl() {
-		one.control = "end" // of its transaction: compaction has removed how
+		one.control = "end" // compaction has removed whether it was a commit or an abort
 		if control, ok, err := b.Control(); ok && err == nil && control.Commit {
 			one.control = "commit"
 		} else if ok && err == nil {
@@ -174,7 +176,7 @@ func storedOf(b record.Batch) stored {
 	left := []int64{}
 	for r, err := range b.Records(&record.Buffers{MaxBytes: maxUnpacked}) {
 		if err != nil {
-			return one // which of them are left is not known
+			return one // the surviving offsets are unknown
 		}
 		left = append(left, r.Offset)
 	}
@@ -182,7 +184,7 @@ func storedOf(b record.Batch) stored {
 	return one
 }
 
-// stretchOfEvents is what the events tell of a partition whose leader does not answer.
+// stretchOfEvents reconstructs a partition's stretch from the events, for when its leader does not respond.
 func stretchOfEvents(all []event.Event, topic string, partition int32) *Stretch {
 	s := &Stretch{topic: topic, partition: partition, silent: true}
 	for i := range all {
@@ -194,7 +196,8 @@ func stretchOfEvents(all []event.Event, topic string, partition int32) *Stretch 
 		case e.Kind == event.Advance:
 			s.LastStable, s.HighWatermark = e.LastStableOffset, e.HighWatermark
 		case e.Kind == event.Append, e.Kind == event.Marker && e.Offset >= 0:
-			s.batches = slices.DeleteFunc(s.batches, func(b stored) bool { return b.last >= e.Offset }) // a new leader's, or another topic's
+			// overwritten by a new leader, or from a deleted topic
+			s.batches = slices.DeleteFunc(s.batches, func(b stored) bool { return b.last >= e.Offset })
 			one := stored{first: e.Offset, last: e.LastOffset, producer: e.ProducerID, leaderEpoch: e.LeaderEpoch, transactional: e.TransactionalID != ""}
 			if e.Kind == event.Marker {
 				one.control = e.State
@@ -207,7 +210,7 @@ func stretchOfEvents(all []event.Event, topic string, partition int32) *Stretch 
 	return s
 }
 
-// findMarkers gives each transactional batch the next marker of its producer.
+// findMarkers links each transactional batch to the next marker of its producer.
 func (s *Stretch) findMarkers() {
 	next := map[int64]*stored{}
 	for i := len(s.batches) - 1; i >= 0; i-- {
@@ -220,7 +223,7 @@ func (s *Stretch) findMarkers() {
 	}
 }
 
-// holding is the batch that an offset lies in, nil if none does.
+// holding returns the batch that contains offset, or nil if there is none.
 func (s *Stretch) holding(offset int64) *stored {
 	i := slices.IndexFunc(s.batches, func(b stored) bool { return b.first <= offset && offset <= b.last })
 	if i < 0 {
@@ -229,9 +232,9 @@ func (s *Stretch) holding(offset int64) *stored {
 	return &s.batches[i]
 }
 
-// alike are the batches with the same bytes, in their order, and so also this one.
+// alike returns the batches of the stretch with the same checksum and length as b, in log order, including b itself.
 func (s *Stretch) alike(b *stored) (all []*stored) {
-	if b.crc == 0 { // an event does not tell it
+	if b.crc == 0 { // events have no checksum
 		return []*stored{b}
 	}
 	for i := range s.batches {
@@ -242,8 +245,8 @@ func (s *Stretch) alike(b *stored) (all []*stored) {
 	return all
 }
 
-// of are the batches that a marker decides.
-func (s *Stretch) of(marker *stored) (all []*stored) {
+// decidedBy returns the batches whose transaction the given marker ends.
+func (s *Stretch) decidedBy(marker *stored) (all []*stored) {
 	for i := range s.batches {
 		if s.batches[i].marker == marker {
 			all = append(all, &s.batches[i])

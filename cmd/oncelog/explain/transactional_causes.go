@@ -12,7 +12,8 @@ import (
 	"github.com/oncelog/oncelog/txn"
 )
 
-// transactional asks the history of the transactional id.
+// transactional returns the cause of the rejection p.e from the history of its transactional id, or "" if there is
+// none. It adds the causing events to the shown events.
 func (p *past) transactional() Cause {
 	var own []event.Event
 	var at []int
@@ -35,8 +36,8 @@ func (p *past) transactional() Cause {
 	return cause
 }
 
-// causeOf names the cause of a refusal by what happened to its transactional id before
-// it, and which of those events that was; -1 for none.
+// causeOf returns the cause of the rejection e, given the earlier events of its transactional id, and the index in past
+// of the causing event or -1. The cause is "" if the error is not about transactions.
 func causeOf(e *event.Event, past []event.Event) (cause Cause, at int) {
 	switch realCode(e) {
 	case kerr.OutOfOrderSequenceNumber.Code:
@@ -46,9 +47,9 @@ func causeOf(e *event.Event, past []event.Event) (cause Cause, at int) {
 	case kerr.InvalidProducerIDMapping.Code, kerr.UnknownProducerID.Code:
 		return mappingOf(e, past)
 	case kerr.ProducerFenced.Code, kerr.InvalidProducerEpoch.Code:
-		return ended(e, past)
+		return epochEnd(e, past)
 	case kerr.InvalidTxnState.Code, kerr.TransactionAbortable.Code:
-		if cause, at = ended(e, past); cause == TimedOut || cause == EndedByRule || cause == NewerInstance {
+		if cause, at = epochEnd(e, past); cause == TimedOut || cause == EndedByRule || cause == NewerInstance {
 			return cause, at
 		}
 		if e.API == kmsg.EndTxn.Int16() {
@@ -59,12 +60,13 @@ func causeOf(e *event.Event, past []event.Event) (cause Cause, at int) {
 	return "", -1
 }
 
-// realCode is the error of a refusal, also for clients that are too old to know it.
+// realCode returns the error code of a rejection before any translation for old clients.
 func realCode(e *event.Event) int16 {
 	return cmp.Or(e.RealCode, e.Code)
 }
 
-// mappingOf tells an id that was forgotten from one that never had this producer id.
+// mappingOf returns ExpiredID and the index of the expiry event if the transactional id expired with e's producer id.
+// Otherwise it returns UnknownMapping and -1.
 func mappingOf(e *event.Event, past []event.Event) (Cause, int) {
 	expired := lastBefore(past, len(past), func(o *event.Event) bool {
 		return o.Kind == event.Transaction && o.State == txn.Dead.String() && o.ProducerID == e.ProducerID
@@ -75,8 +77,9 @@ func mappingOf(e *event.Event, past []event.Event) (Cause, int) {
 	return UnknownMapping, -1
 }
 
-// ended finds what ended the producer epoch that a request came with.
-func ended(e *event.Event, past []event.Event) (Cause, int) {
+// epochEnd returns what ended the producer epoch of the request e, such as a timeout or a newer instance, and the index
+// of that event in past. It returns "" and -1 if no event shows it.
+func epochEnd(e *event.Event, past []event.Event) (Cause, int) {
 	held := false
 	for i := range past {
 		p := &past[i]
@@ -100,7 +103,8 @@ func ended(e *event.Event, past []event.Event) (Cause, int) {
 	return "", -1
 }
 
-// fenceOf is the fence that came with a move, nil if nobody was fenced.
+// fenceOf returns the fence event, among the later events, that has the producer id and epoch of the state transition
+// moved, or nil if there is none.
 func fenceOf(moved *event.Event, behind []event.Event) *event.Event {
 	for i := range behind {
 		f := &behind[i]
@@ -111,11 +115,11 @@ func fenceOf(moved *event.Event, behind []event.Event) *event.Event {
 	return nil
 }
 
-// Fences explains which producers were fenced in the middle of a transaction, and why. An instance that starts after
-// the other one has ended its transactions fences it too, which harms nobody.
+// Fences returns explanations for the wanted producers that were fenced in the middle of a transaction. It omits
+// harmless fences between transactions, and those that the explanation of a later rejection covers.
 func Fences(all []event.Event, wanted func(*event.Event) bool) (found []Explanation) {
 	for i := range all {
-		if all[i].Kind != event.Fence || !wanted(&all[i]) || isToldByRefusal(all[i+1:], &all[i], wanted) {
+		if all[i].Kind != event.Fence || !wanted(&all[i]) || isCoveredByRefusal(all[i+1:], &all[i], wanted) {
 			continue
 		}
 		p := past{all: all, at: i, e: &all[i]}
@@ -135,14 +139,16 @@ func Fences(all []event.Event, wanted func(*event.Event) bool) (found []Explanat
 	return found
 }
 
-// isToldByRefusal says that the fenced producer has written again: the explanation of that refusal tells of the fence.
-func isToldByRefusal(later []event.Event, fence *event.Event, wanted func(*event.Event) bool) bool {
+// isCoveredByRefusal reports whether the fenced producer had a wanted rejection among the later events, whose
+// explanation already covers the fence.
+func isCoveredByRefusal(later []event.Event, fence *event.Event, wanted func(*event.Event) bool) bool {
 	return slices.ContainsFunc(later, func(e event.Event) bool {
 		return e.Kind == event.Refused && e.ProducerID == fence.ProducerID && e.ProducerEpoch < fence.ProducerEpoch && wanted(&e)
 	})
 }
 
-// fencedBy is the cause of a fence. If no client has asked for it, the transaction has timed out, or all[rule] ended it.
+// fencedBy returns the cause of a fence: NewerInstance if a client's request caused it, EndedByRule if the fault or
+// clock event all[rule] did, and otherwise TimedOut. rule is -1 if there is no such event.
 func fencedBy(fence *event.Event, all []event.Event) (cause Cause, rule int) {
 	if fence.API >= 0 {
 		return NewerInstance, -1
@@ -154,7 +160,7 @@ func fencedBy(fence *event.Event, all []event.Event) (cause Cause, rule int) {
 		switch {
 		case ofID && o.Kind == event.Transaction && o.State == txn.Ongoing.String():
 			if o.ProducerEpoch >= fence.ProducerEpoch {
-				return cause, rule // it is of the next transaction
+				return cause, rule // it belongs to the next transaction
 			}
 			cause, rule = TimedOut, -1
 		case isClock(o), ofID && o.Kind == event.Fault && o.State == string(fault.Expire):
@@ -164,7 +170,7 @@ func fencedBy(fence *event.Event, all []event.Event) (cause Cause, rule int) {
 	return cause, rule
 }
 
-// isClock says that somebody moved the clock, after which transactions time out.
+// isClock reports whether the event is a move of the test clock, after which transactions can time out.
 func isClock(e *event.Event) bool {
 	return (e.Kind == event.Fault || e.Kind == event.Broker) && e.State == string(fault.Clock)
 }

@@ -12,29 +12,30 @@ import (
 	"github.com/oncelog/oncelog/broker/rig"
 )
 
-// Brokers are those of one cluster, wherever they run, and what can be done to them: Here
-// has them in this process, package processes in one each.
+// Brokers controls the brokers of one cluster, wherever they run. Here implements it for brokers in this process, and
+// package processes for one process per broker.
 type Brokers interface {
-	rig.Brokers  // what commands do, and the nemesis
-	proxy.Inside // what fault rules do
+	rig.Brokers  // operations of commands and the nemesis
+	proxy.Inside // operations of fault rules
 
-	// Outages are what rules and commands have done to these brokers.
+	// Outages returns the record of the outages that rules and commands have caused.
 	Outages() *rig.Outages
-	// Process says what a broker's process does, and its process id.
+	// Process returns the state of a broker's process, such as Running, and its process id.
 	Process(node int32) (state string, pid int)
-	// Replica is a broker's copy of a partition. nil: it has none, or nobody can look.
+	// Replica returns a broker's replica of a partition, or nil if it has none or cannot be inspected.
 	Replica(node int32, topic string, partition int32) console.Copy
-	// Reset deletes all topics, groups and transactions. It asks a broker that runs.
+	// Reset deletes all topics, groups and transactions, through a running broker.
 	Reset(ctx context.Context) error
-	// ResetTo does the same, and has the brokers start from a fixture while their clients wait.
+	// ResetTo resets like Reset, and then loads a fixture while clients are held back.
 	ResetTo(ctx context.Context, s Start) error
-	// MoveClock moves the clock of the cluster ahead, 0 not at all, and says how far it is ahead then. It asks a broker that runs.
+	// MoveClock advances the cluster's clock through a running broker, and returns how far it is then ahead. If by is 0,
+	// it only reads the clock.
 	MoveClock(ctx context.Context, by time.Duration) (ahead time.Duration, err error)
-	// SchemaRegistry is one that keeps its schemas in the cluster.
+	// SchemaRegistry returns the handler of a schema registry that stores its schemas in the cluster.
 	SchemaRegistry(logger *slog.Logger) http.Handler
 }
 
-// What the process of a broker does.
+// The states of a broker's process.
 const (
 	Running  = "running"
 	Starting = "starting"
@@ -42,12 +43,12 @@ const (
 	Ended    = "ended"
 )
 
-// Here are brokers of this process.
+// Here implements Brokers for the brokers in this process.
 type Here struct{ *rig.Rig }
 
 var _ Brokers = Here{}
 
-// Process is this process for all.
+// Process returns the state of a broker, and the id of this process, or 0 if the broker has ended.
 func (h Here) Process(node int32) (state string, pid int) {
 	if h.Starting(node) {
 		return Starting, os.Getpid()

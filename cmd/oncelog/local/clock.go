@@ -15,23 +15,23 @@ import (
 	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
-// A Clock is what /api/clock answers.
+// A Clock is the response of /api/clock.
 type Clock struct {
-	Ahead string `json:"ahead"` // as Go writes times: 1h0m0s
+	Ahead string `json:"ahead"` // a Go duration, such as 1h0m0s
 }
 
-// A ClockMove is what POST /api/clock takes.
+// A ClockMove is the request body of POST /api/clock.
 type ClockMove struct {
 	By string `json:"by"` // such as 90s, 1h or 8d
 }
 
-// days is the part of a time that Go does not know: the 8d of +8d or 8d12h.
+// days matches the leading days of a duration, which Go cannot parse: the 8d of +8d or 8d12h.
 var days = lazy.Regexp(`^([0-9]+)d`)
 
 // maxDays is how far the clock can be ahead.
 const maxDays = 36_500
 
-// ParseTime reads a time as people write it: 90s, 1h30m, 8d, also with a plus sign before it.
+// ParseTime parses a positive duration such as 90s, 1h30m or 8d, with an optional plus sign. It rejects more than maxDays.
 func ParseTime(text string) (time.Duration, error) {
 	wrong, tooLong := fmt.Errorf("%q is not a time: write 90s, 1h or 8d", text), fmt.Errorf("the clock can be at most %d days ahead", maxDays)
 	rest, whole := strings.TrimPrefix(strings.TrimSpace(text), "+"), time.Duration(0)
@@ -57,12 +57,13 @@ func ParseTime(text string) (time.Duration, error) {
 	return whole + part, nil
 }
 
-// clockTime bounds how long a move of the clock may take.
+// clockTime is the timeout for moving the clock.
 const clockTime = 30 * time.Second
 
-// clockHandler serves GET and POST /api/clock.
+// clockHandler returns the handler for /api/clock: POST advances the clock by calling move, and GET calls it with 0.
+// Both respond with how far the clock is ahead.
 func clockHandler(move func(ctx context.Context, by time.Duration) (time.Duration, error)) http.Handler {
-	answer := func(w http.ResponseWriter, r *http.Request, by time.Duration) {
+	respond := func(w http.ResponseWriter, r *http.Request, by time.Duration) {
 		ctx, cancel := context.WithTimeout(r.Context(), clockTime)
 		defer cancel()
 		ahead, err := move(ctx, by)
@@ -75,22 +76,22 @@ func clockHandler(move func(ctx context.Context, by time.Duration) (time.Duratio
 			return
 		}
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(Clock{ahead.String()}) // the reader has gone if this fails
+		_ = json.NewEncoder(w).Encode(Clock{ahead.String()}) // fails only if the client has disconnected
 	}
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /api/clock", func(w http.ResponseWriter, r *http.Request) { answer(w, r, 0) })
+	mux.HandleFunc("GET /api/clock", func(w http.ResponseWriter, r *http.Request) { respond(w, r, 0) })
 	mux.HandleFunc("POST /api/clock", func(w http.ResponseWriter, r *http.Request) {
-		var asked ClockMove
-		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 4<<10)).Decode(&asked); err != nil {
+		var req ClockMove
+		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 4<<10)).Decode(&req); err != nil {
 			http.Error(w, `send JSON such as {"by": "1h"}: `+err.Error(), http.StatusBadRequest)
 			return
 		}
-		by, err := ParseTime(asked.By)
+		by, err := ParseTime(req.By)
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
-		answer(w, r, by)
+		respond(w, r, by)
 	})
 	return mux
 }

@@ -26,16 +26,16 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 )
 
-// Console makes the page of the cluster. It connects to nothing yet. The config names the
-// software, and the token if there is one. commands is whether the page's address takes
-// those of oncelog cluster.
+// Console creates the console page server for the cluster; it does not connect yet. config supplies the software name
+// and the token, if any. demos enables the demos and the page's changes to the cluster, and commands enables the
+// endpoint of oncelog cluster.
 func (c *Cluster) Console(config console.Config, demos, commands bool) *console.Server {
 	var direct, public []string
 	for _, n := range c.Nodes {
 		direct = append(direct, n.Address)
 		public = append(public, cmp.Or(n.Public, n.Address)) // not Bootstrap: programs in a browser cannot look up localhost
 	}
-	config.Client = c.reach()
+	config.Client = c.clientOptions()
 	config.Events, config.Inside = c.Events, inside{c.Brokers, c.proxy}
 	config.Why = explain.Handler(config.Client, config.Events)
 	config.History = explain.RecordHistories(config.Client, config.Events)
@@ -57,22 +57,22 @@ func (c *Cluster) Console(config console.Config, demos, commands bool) *console.
 	config.Text, config.Decode = c.text, c.decode
 	if c.Resets {
 		mux := http.NewServeMux()
-		mux.HandleFunc("POST /api/reset", c.resets())
+		mux.HandleFunc("POST /api/reset", c.resetHandler())
 		config.Reset = mux
 		config.Clock = clockHandler(c.Brokers.MoveClock)
 	}
 	return console.New(config)
 }
 
-// inside lets the console look into the brokers.
+// inside gives the console access to the brokers' internal state.
 type inside struct {
 	Brokers
-	proxy *proxy.Proxy // nil: there are no faults
+	proxy *proxy.Proxy // nil without fault injection
 }
 
 var _ console.Inside = inside{}
 
-// Address is where the proxy stands for a broker.
+// Address returns the proxy's address for a broker, or "" if there is no proxy.
 func (i inside) Address(node int32) string {
 	if i.proxy == nil {
 		return ""
@@ -80,7 +80,8 @@ func (i inside) Address(node int32) string {
 	return Localhost(i.proxy.AddressOf(node))
 }
 
-// AccessFor is how demos, the page and the proxy connect to a listener, and log in.
+// AccessFor returns the dialer and the SASL login with which demos, the page and the proxy connect to a listener, for
+// the given client credentials.
 func AccessFor(as auth.Client) (access demo.Access) {
 	if as.TLS != nil {
 		access.Dial = (&tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTime}, Config: as.TLS}).DialContext
@@ -99,7 +100,8 @@ func AccessFor(as auth.Client) (access demo.Access) {
 	return access
 }
 
-// A missingLogin is a mechanism for which the broker has no user of its own. Its error names the setting.
+// A missingLogin is a SASL mechanism for which the broker has no user of its own. Authentication fails with an error
+// that names the setting.
 type missingLogin string
 
 func (m missingLogin) Name() string { return string(m) }
@@ -115,5 +117,5 @@ func (m missingLogin) Authenticate(context.Context, string) (sasl.Session, []byt
 
 const dialTime = 10 * time.Second
 
-// ResetTime bounds a reset: brokers that a fault has killed start again first.
+// ResetTime is the timeout for a reset, which first restarts the brokers that a fault has killed.
 const ResetTime = 30 * time.Second

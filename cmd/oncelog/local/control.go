@@ -17,17 +17,17 @@ import (
 	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
-// ControlFile is where a Cluster says how oncelog cluster reaches it, in the folder of the data.
+// ControlFile is the file in a Cluster's data directory from which oncelog cluster learns how to reach it.
 const ControlFile = "cluster.json"
 
-// A Control is what ControlFile holds. Only this system user can read it.
+// A Control is the content of ControlFile. Only this system user can read it.
 type Control struct {
 	ClusterID string `json:"cluster_id"`
 	Bootstrap string `json:"bootstrap"`
 	PID       int    `json:"pid"`     // of the process that started the brokers
-	Control   string `json:"control"` // the URL for each Act
+	Control   string `json:"control"` // the URL to which an Act is sent
 	PageID    string `json:"page_id"` // of the server at Control; earlier releases wrote none
-	Token     string `json:"token"`   // which Control asks for; "": it asks for none
+	Token     string `json:"token"`   // required by Control; empty if none is
 	Now
 }
 
@@ -41,15 +41,15 @@ type Status struct {
 	HTTP    string `json:"http,omitempty"`
 }
 
-// A Now is what runs, and which links are cut or slow.
+// A Now is the current state of a cluster: its brokers, and the links that are cut or slow.
 type Now struct {
 	Nodes []Status `json:"nodes"`
 	Links []string `json:"links"`
-	// Warning says what else the caller should know, although the command was done.
+	// Warning describes a problem that occurred although the command succeeded.
 	Warning string `json:"warning,omitempty"`
 }
 
-// An Act is one thing that oncelog cluster does to a Cluster.
+// An Act is one operation of oncelog cluster on a Cluster, such as kill or cut.
 type Act struct {
 	Do     string        `json:"do"`
 	Node   int32         `json:"node,omitempty"`
@@ -58,7 +58,7 @@ type Act struct {
 	Delay  time.Duration `json:"delay,omitempty"`
 }
 
-// now says how things are.
+// now returns the current state of the brokers and their links.
 func (c *Cluster) now() Now {
 	now := Now{Links: c.Brokers.Links()}
 	for _, n := range c.Nodes {
@@ -68,7 +68,7 @@ func (c *Cluster) now() Now {
 	return now
 }
 
-// perform does what a command asks for.
+// perform executes an Act: it kills, pauses, resumes, restarts, isolates or rejoins a broker, or cuts, slows or heals links.
 func (c *Cluster) perform(ctx context.Context, act Act) error {
 	link := func(do func(from, to int32) error) error {
 		if err := do(act.Node, act.Other); err != nil || act.OneWay {
@@ -111,11 +111,10 @@ func (c *Cluster) perform(ctx context.Context, act Act) error {
 	return fmt.Errorf("unknown cluster command %q", act.Do)
 }
 
-// servePatience is how long a restart waits for the broker to serve, which it
-// does only where a majority of the brokers is there.
-const servePatience = 20 * time.Second
+// serveTimeout is how long a restart waits for the broker to serve, which requires a majority of the brokers.
+const serveTimeout = 20 * time.Second
 
-// restart ends a broker that runs, and starts it. It is not paused any more.
+// restart resumes and terminates a broker if it is running, starts it again, and waits up to serveTimeout until it serves.
 func (c *Cluster) restart(ctx context.Context, node int32) error {
 	if err := c.Brokers.Resume(node); err != nil {
 		return err
@@ -128,7 +127,7 @@ func (c *Cluster) restart(ctx context.Context, node int32) error {
 	if err := c.Brokers.Start(node); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, servePatience)
+	ctx, cancel := context.WithTimeout(ctx, serveTimeout)
 	defer cancel()
 	err := c.Brokers.AwaitServing(ctx, node)
 	if errors.Is(err, context.DeadlineExceeded) && len(c.Nodes) > 1 {
@@ -138,14 +137,14 @@ func (c *Cluster) restart(ctx context.Context, node int32) error {
 	return err
 }
 
-// maxAct bounds what a caller may send.
+// maxAct is the maximum size of a request body in bytes.
 const maxAct = 64 << 10
 
-// ClusterParameter names, in a request, the cluster that it is for. After a cluster was killed,
-// another one may serve at the address in its ControlFile.
+// ClusterParameter is the query parameter with the id of the cluster that a request is meant for. After a cluster was
+// killed, another may serve at the address in its ControlFile.
 const ClusterParameter = "cluster_id"
 
-// Commands serves oncelog cluster: POST does an Act, and both it and GET answer with a Now.
+// Commands returns the handler for oncelog cluster. POST executes an Act; both POST and GET respond with a Now.
 func (c *Cluster) Commands() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if id := r.URL.Query().Get(ClusterParameter); id != "" && id != c.ID {
@@ -176,11 +175,11 @@ func (c *Cluster) Commands() http.Handler {
 		now := c.now()
 		now.Warning = warning
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(now) // the caller has gone if this fails
+		_ = json.NewEncoder(w).Encode(now) // fails only if the client has disconnected
 	})
 }
 
-// WithToken serves only requests that bring the token.
+// WithToken returns a handler that passes requests with the token on to h, and rejects others with status 401.
 func WithToken(token string, h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if httpaccess.Check(r, token) != nil {
@@ -194,13 +193,13 @@ func WithToken(token string, h http.Handler) http.Handler {
 // A control keeps ControlFile up to date.
 type control struct {
 	cluster *Cluster
-	path    string        // "" when the file is removed
+	path    string        // empty once the file is removed
 	fileMu  iomutex.Mutex // held while the file is written or removed
-	file    Control       // this and path belong to who has the turn
+	file    Control       // guarded by fileMu, as is path
 }
 
-// Publish lets oncelog cluster find the cluster, which serves Commands at a URL, by the
-// folder of its data. If it fails, the next Update tries again.
+// Publish writes ControlFile in the data directory, so that oncelog cluster finds the url at which Commands is served,
+// and its token. If it fails, the next Update tries again.
 func (c *Cluster) Publish(url, token string) error {
 	c.control = &control{cluster: c, path: filepath.Join(c.Dir, ControlFile), fileMu: iomutex.New(), file: Control{
 		ClusterID: c.ID, Bootstrap: strings.Join(c.Bootstrap(), ","), PID: os.Getpid(), Control: url, PageID: c.PageID, Token: token,
@@ -208,15 +207,16 @@ func (c *Cluster) Publish(url, token string) error {
 	return c.control.write()
 }
 
-// Update tells ControlFile how things are now.
+// Update rewrites ControlFile with the current state of the cluster.
 func (c *Cluster) Update() error { return c.control.write() }
 
-// write replaces the file as a whole: somebody may be reading it.
+// write replaces the control file atomically with the current state, because another process may be reading it. It does
+// nothing after close.
 func (c *control) write() error {
 	c.fileMu.Lock()
 	defer c.fileMu.Unlock()
 	if c.path == "" {
-		return nil // it is removed
+		return nil // already removed
 	}
 	c.file.Now = c.cluster.now()
 	text, err := json.MarshalIndent(c.file, "", "  ")
@@ -229,7 +229,7 @@ func (c *control) write() error {
 	return os.Rename(c.path+".new", c.path)
 }
 
-// close removes the file, and the temporary file that a failed write has left.
+// close removes the control file, and any temporary file that a failed write has left.
 func (c *control) close() error {
 	c.fileMu.Lock()
 	defer c.fileMu.Unlock()

@@ -19,18 +19,18 @@ import (
 
 var formats = map[schema.Kind]string{schema.Avro: "avro", schema.Protobuf: "protobuf", schema.JSON: "json-schema"}
 
-// An outage is a registry's failure to respond, and the time until which it is not asked again.
+// An outage is a registry's failure to respond, and the time until which it is not queried again.
 type outage struct {
 	err   error
 	until time.Time
 }
 
-// DecoderOf returns the decoder of searches. Unlike serde.Client.Decode, it waits for a slow registry, because a record
-// that is not decoded makes a search incomplete.
+// DecoderOf returns a decoder that converts keys and values to JSON with the registry's schemas, for searches. Unlike
+// serde.Client.Decode, it waits for a slow registry, because a record that is not decoded makes a search incomplete.
 func DecoderOf(schemas *serde.Client) logread.Decoder {
 	const (
-		header     = 5 // a 0 and the id
-		longSize   = 8 // many numbers of Kafka's LongSerializer, such as times, begin like the id of a schema
+		header     = 5 // a zero byte and the schema id
+		longSize   = 8 // many numbers from Kafka's LongSerializer, such as timestamps, start like a schema id
 		outageTime = 5 * time.Second
 	)
 	converting := iomutex.New()     // the memory limit of a conversion is for one record

@@ -15,7 +15,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
-// encoderOf returns an encoder for the records that the page sends. It converts one at a time, which bounds its memory.
+// encoderOf returns an encoder that converts the JSON of records sent from the page with the registry's schemas. It
+// converts one at a time, which bounds its memory.
 func encoderOf(registry http.Handler, own auth.Client) changes.Encoder {
 	converting := iomutex.New()
 	return func(ctx context.Context, topic string, key bool, content *changes.Content) ([]byte, error) {
@@ -43,7 +44,7 @@ func schemaOf(ctx context.Context, client *serde.Client, at serde.Place, content
 		}
 		return found, id, err
 	}
-	const header = 5 // a 0 and the id
+	const header = 5 // a zero byte and the schema id
 	if len(content.Like) < header || content.Like[0] != 0 {
 		return nil, 0, errors.New("like must begin with a byte 0 and the id of a schema")
 	}

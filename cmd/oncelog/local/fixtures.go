@@ -26,10 +26,10 @@ import (
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
-// This file has brokers start from fixtures: when they are started, and after a reset.
+// This file loads fixtures into brokers, at their start and after a reset.
 
-// reach is how this process connects to the brokers themselves.
-func (c *Cluster) reach() []kgo.Opt {
+// clientOptions returns the options with which this process connects directly to the brokers, bypassing the proxy.
+func (c *Cluster) clientOptions() []kgo.Opt {
 	var direct []string
 	for _, n := range c.Nodes {
 		direct = append(direct, n.Address)
@@ -37,13 +37,13 @@ func (c *Cluster) reach() []kgo.Opt {
 	return append([]kgo.Opt{kgo.SeedBrokers(direct...)}, c.Access.Options()...)
 }
 
-// reachAs is the same, as a client with an id.
-func (c *Cluster) reachAs(clientID string) []kgo.Opt {
-	return append(c.reach(), kgo.ClientID(clientID))
+// clientOptionsAs returns the options for connecting directly to the brokers, with the given client id.
+func (c *Cluster) clientOptionsAs(clientID string) []kgo.Opt {
+	return append(c.clientOptions(), kgo.ClientID(clientID))
 }
 
-// Prepare makes a fixture ready for brokers with these properties, so that a mistake in it is
-// found before anything is done.
+// Prepare validates a fixture against the topic rules of brokers with these properties and makes it ready to load, so
+// that errors are found before anything is changed. keepTimes leaves the records' timestamps as they are.
 func Prepare(f *fixture.Fixture, properties map[string]string, keepTimes bool) (*fixture.Prepared, error) {
 	rules, err := broker.TopicRulesOf(properties)
 	if err != nil {
@@ -52,10 +52,11 @@ func Prepare(f *fixture.Fixture, properties map[string]string, keepTimes bool) (
 	return f.Prepare(rules, keepTimes)
 }
 
-// StartFrom loads a fixture into brokers that are new, before other clients are served. loaded is false if they have topics already.
+// StartFrom loads a fixture into newly started brokers, before other clients are served. If they already have topics,
+// it loads nothing and returns false.
 func (c *Cluster) StartFrom(ctx context.Context, p *fixture.Prepared) (loaded bool, err error) {
 	start := func(ctx context.Context, clientID string) error {
-		client, err := kgo.NewClient(append(logread.ClientOptions(), c.reachAs(clientID)...)...)
+		client, err := kgo.NewClient(append(logread.ClientOptions(), c.clientOptionsAs(clientID)...)...)
 		if err != nil {
 			return err
 		}
@@ -68,7 +69,7 @@ func (c *Cluster) StartFrom(ctx context.Context, p *fixture.Prepared) (loaded bo
 			return nil
 		}
 		loaded = true
-		return p.Load(ctx, c.reachAs(clientID)...)
+		return p.Load(ctx, c.clientOptionsAs(clientID)...)
 	}
 	if here, ok := c.Brokers.(Here); ok {
 		err = here.Healthy().WhileClientsWait(ctx, start)
@@ -78,20 +79,20 @@ func (c *Cluster) StartFrom(ctx context.Context, p *fixture.Prepared) (loaded bo
 	return loaded, err
 }
 
-// A Start is a fixture from which brokers start after a reset.
+// A Start is a fixture that brokers load after a reset.
 type Start struct {
 	Text      []byte // only for brokers in other processes
 	KeepTimes bool
 
-	replace func(context.Context, *broker.Broker) error // resets the cluster of a broker in this process, and loads it
+	replace func(context.Context, *broker.Broker) error // resets the cluster of a broker in this process, and loads the fixture
 }
 
-// A wrongFixture says what to change in a file.
+// A wrongFixture is an error in a fixture or a reset request. It is reported with status 400.
 type wrongFixture struct{ error }
 
-// resets serves POST /api/reset, one after the other: two tests may ask at the same time. A request that waits has not read its
-// body, so only one fixture is in memory.
-func (c *Cluster) resets() http.HandlerFunc {
+// resetHandler returns the handler for POST /api/reset. It serializes resets, because two tests may request one at the
+// same time. A waiting request has not read its body yet, so only one fixture is in memory.
+func (c *Cluster) resetHandler() http.HandlerFunc {
 	running := iomutex.New()
 	return func(w http.ResponseWriter, r *http.Request) {
 		err := checkReset(r)
@@ -103,7 +104,7 @@ func (c *Cluster) resets() http.HandlerFunc {
 			return
 		}
 		limitReading(w)
-		_, _ = io.CopyN(io.Discard, r.Body, 4*fixture.MaxSize) // many clients read no response before they have sent the whole body
+		_, _ = io.CopyN(io.Discard, r.Body, 4*fixture.MaxSize) // many clients read the response only after they have sent the whole body
 		var line *textfile.LineError
 		switch {
 		case errors.As(err, new(wrongFixture)):
@@ -116,7 +117,7 @@ func (c *Cluster) resets() http.HandlerFunc {
 	}
 }
 
-// resetAlone performs the reset while it holds running.
+// resetAlone acquires the mutex running, waiting at most ResetTime, and performs the reset that r requests.
 func (c *Cluster) resetAlone(running iomutex.Mutex, w http.ResponseWriter, r *http.Request) error {
 	waiting, cancel := context.WithTimeout(r.Context(), ResetTime)
 	defer cancel()
@@ -131,22 +132,23 @@ func (c *Cluster) resetAlone(running iomutex.Mutex, w http.ResponseWriter, r *ht
 	return c.reset(r)
 }
 
-// largeFixture is the size in bytes from which a fixture is most of what the process has in memory.
+// largeFixture is the size in bytes above which a fixture dominates the memory of the process.
 const largeFixture = 8 << 20
 
-// CollectOften makes Go collect garbage sooner, until restore is called. By default, the heap grows to twice the size of a fixture.
+// CollectOften makes the garbage collector run more often, until restore is called. By default, the heap would grow to
+// twice the size of a fixture.
 func CollectOften() (restore func()) {
 	const percent = 40
 	was := debug.SetGCPercent(percent)
 	return func() { debug.SetGCPercent(was) }
 }
 
-// limitReading bounds the time for the body of a request, so that a client that stalls does not block other resets.
+// limitReading sets a deadline for reading the request body, so that a stalled client does not block other resets.
 func limitReading(w http.ResponseWriter) {
-	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(ResetTime)) // it fails only where there is no connection
+	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(ResetTime)) // fails only if there is no connection
 }
 
-// checkReset checks what a request says before its body.
+// checkReset validates the query parameters and the content length of a reset request, without reading its body.
 func checkReset(r *http.Request) error {
 	for name := range r.URL.Query() {
 		if name != "fixture" && name != "keep_times" && name != "token" {
@@ -159,8 +161,8 @@ func checkReset(r *http.Request) error {
 	return nil
 }
 
-// reset ends the faults and deletes the data. The brokers then start from a fixture, if the request has one. One that they would
-// not accept deletes nothing.
+// reset ends the faults, deletes all data, and loads the fixture of the request, if it has one. If the fixture is
+// invalid, nothing is deleted.
 func (c *Cluster) reset(r *http.Request) error {
 	start, err := c.startOf(r)
 	if err != nil {
@@ -177,8 +179,9 @@ func (c *Cluster) reset(r *http.Request) error {
 	return c.Brokers.ResetTo(ctx, *start)
 }
 
-// startOf reads the fixture that a reset names, or has as its body; nil for none. Some programs send an empty object as the body
-// of each request. A request with keep_times has a fixture: an empty file must not delete everything.
+// startOf reads the fixture that a reset request names or has as its body. It returns nil if there is none; an empty
+// object counts as none, because some programs send it with every request. A request with keep_times must have a
+// fixture, so that an empty file does not delete everything.
 func (c *Cluster) startOf(r *http.Request) (*Start, error) {
 	query := r.URL.Query()
 	keepTimes := query.Get("keep_times") == "true"
@@ -225,7 +228,7 @@ func (c *Cluster) readStart(from io.Reader, keepTimes bool) (*Start, error) {
 	}
 	start := &Start{Text: text.Bytes(), KeepTimes: keepTimes}
 	if here {
-		start.replace = func(ctx context.Context, b *broker.Broker) error { return ready.Replace(ctx, b, c.reach()...) }
+		start.replace = func(ctx context.Context, b *broker.Broker) error { return ready.Replace(ctx, b, c.clientOptions()...) }
 	}
 	return start, nil
 }
@@ -237,7 +240,7 @@ func noSuchFixture(name string, known []string) error {
 	return fmt.Errorf("the broker was not started with a fixture %s, but with %s", name, strings.Join(known, ", "))
 }
 
-// FixtureNames are the names by which a reset finds files.
+// FixtureNames maps the base name of each file, by which a reset can select it, to its path.
 func FixtureNames(files []string) map[string]string {
 	names := map[string]string{}
 	for _, file := range files {

@@ -11,33 +11,33 @@ import (
 	"github.com/oncelog/oncelog/protocol/freeport"
 )
 
-// A Plan says which brokers a cluster of several has on this machine.
+// A Plan describes the layout of a cluster of several brokers on this machine.
 type Plan struct {
-	Dir        string            // each broker has a folder of its own in it
-	Properties map[string]string // that all have in common
-	Protocol   string            // of the listener for clients
-	Port       int               // of the first broker for clients, the others have the next ports; 0: any
-	HTTPPort   int               // the same for HTTP
+	Dir        string            // parent of the brokers' data directories
+	Properties map[string]string // shared by all brokers
+	Protocol   string            // security protocol of the client listener
+	Port       int               // client port of the first broker; the others use the next ports; 0 for any free ports
+	HTTPPort   int               // like Port, for HTTP
 	Headless   bool              // the brokers do not serve HTTP
-	Faults     bool              // a proxy has the ports for clients, and the brokers have others
-	Racks      []string          // of the brokers 1, 2 and so on; nil: none
+	Faults     bool              // a proxy takes the client ports, and the brokers listen on others
+	Racks      []string          // of the brokers 1, 2 and so on; may be nil
 }
 
-// A Node is one broker of a cluster. Its addresses stay the same when it starts again.
+// A Node is one broker of a cluster. Its addresses stay the same across restarts.
 type Node struct {
 	ID         int32
 	Properties map[string]string
 	Address    string // where it listens for clients
-	Controller string // where it listens for other brokers; "": there are none
-	Public     string // where a proxy listens for clients instead; "": there is none
-	HTTP       string // host:port; "": nowhere
-	Registry   string // where a process of its own has a schema registry, host:port; "": nowhere
+	Controller string // where it listens for other brokers; empty for a single broker
+	Public     string // where the proxy listens for its clients; empty without a proxy
+	HTTP       string // host:port; empty if it serves no HTTP
+	Registry   string // host:port of the schema registry in its own process; may be empty
 }
 
-// Bootstrap is where clients on this machine reach the broker.
+// Bootstrap returns the address at which clients on this machine reach the broker: that of the proxy, if there is one.
 func (n *Node) Bootstrap() string { return Localhost(cmp.Or(n.Public, n.Address)) }
 
-// URL is where the broker serves HTTP, "" if it does not.
+// URL returns the base URL of the broker's HTTP server, or "" if it has none.
 func (n *Node) URL() string {
 	if n.HTTP == "" {
 		return ""
@@ -45,7 +45,7 @@ func (n *Node) URL() string {
 	return "http://" + Localhost(n.HTTP)
 }
 
-// Node chooses the ports of one broker.
+// Node returns the configuration of the broker with the given id: its ports, its data directory and its properties.
 func (p *Plan) Node(id int32) (*Node, error) {
 	n := &Node{ID: id}
 	var err error
@@ -79,7 +79,7 @@ func (p *Plan) Node(id int32) (*Node, error) {
 	return n, nil
 }
 
-// Nodes chooses the ports of the brokers 1 to n, and tells each where the others are.
+// Nodes returns the configurations of brokers 1 to n, each with all of them as its controller.quorum.voters.
 func (p *Plan) Nodes(n int) (nodes []*Node, err error) {
 	for i := range n {
 		one, err := p.Node(int32(i + 1))
@@ -92,7 +92,8 @@ func (p *Plan) Nodes(n int) (nodes []*Node, err error) {
 	return nodes, nil
 }
 
-// Introduce tells each node where it reaches the others.
+// Introduce sets controller.quorum.voters in the properties of each node. address returns the address at which one node
+// reaches another.
 func Introduce(nodes []*Node, address func(from, to *Node) string) {
 	for _, n := range nodes {
 		var voters []string
@@ -108,7 +109,7 @@ func Introduce(nodes []*Node, address func(from, to *Node) string) {
 	}
 }
 
-// port is that of a broker when the first has this one, or any free one for 0.
+// port returns the localhost address for broker id, given that broker 1 uses the port first. If first is 0, it chooses a free port.
 func (p *Plan) port(first int, id int32) (string, error) {
 	if first != 0 {
 		return fmt.Sprintf("localhost:%d", next(first, id)), nil
@@ -118,7 +119,7 @@ func (p *Plan) port(first int, id int32) (string, error) {
 	return "localhost:" + port, err
 }
 
-// next is the port of a broker when the first has port; 0 is any free one.
+// next returns the port of broker id, given that broker 1 uses port. It returns 0, meaning any free port, if port is 0.
 func next(port int, id int32) int {
 	if port == 0 {
 		return 0

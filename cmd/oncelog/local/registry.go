@@ -10,7 +10,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/httpaccess"
 )
 
-// Healthy is a broker that runs, rather one that no fault keeps from the others. nil: none runs.
+// Healthy returns a running broker, preferably one that is not paused or isolated. It returns nil if none is running.
 func (h Here) Healthy() (found *broker.Broker) {
 	for _, b := range h.Brokers() {
 		if found == nil || h.State(b.NodeID()) == "" {
@@ -20,16 +20,17 @@ func (h Here) Healthy() (found *broker.Broker) {
 	return found
 }
 
-// Registry is the schema registry as clients reach it, with the faults of the rules.
+// Registry returns the schema registry's handler for clients, with the fault rules applied.
 func (c *Cluster) Registry() http.Handler { return proxy.BeforeRegistry(&c.rules, c.registry) }
 
-// OnlyLocal guards a registry that only programs on this machine can reach. A web page whose name an attacker's name server
-// points here could otherwise read and change the schemas.
+// OnlyLocal wraps a registry on a loopback address so that it rejects requests whose Host is not local. This prevents
+// DNS rebinding, by which a web page could read and change the schemas.
 func OnlyLocal(registry http.Handler) http.Handler {
 	return refuseHosts(registry, func(r *http.Request) bool { return !protocol.IsLocal(r.Host) })
 }
 
-// NotRebound guards a registry that programs reach by any host name, such as that of a container, against the same web pages.
+// NotRebound wraps a registry that programs reach by any host name, such as that of a container, so that it rejects
+// requests that may come from a web page through DNS rebinding.
 func NotRebound(registry http.Handler) http.Handler {
 	return refuseHosts(registry, httpaccess.MayBeRebound)
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
-// SchemaRegistry is one that asks any broker that runs.
+// SchemaRegistry returns the handler of a schema registry that stores its schemas through any running broker.
 func (h Here) SchemaRegistry(logger *slog.Logger) http.Handler {
 	return registry.New(func() registry.Broker {
 		if b := h.Healthy(); b != nil {
@@ -23,7 +23,8 @@ func (h Here) SchemaRegistry(logger *slog.Logger) http.Handler {
 	}, logger)
 }
 
-// OpenRegistry gives the cluster a schema registry. The console page uses it as the brokers themselves would.
+// OpenRegistry creates the cluster's schema registry, and the decoders and the encoder for the console page, which use
+// it with the brokers' own credentials.
 func (c *Cluster) OpenRegistry(own auth.Client, logger *slog.Logger) {
 	c.registry = c.Brokers.SchemaRegistry(logger)
 	schemas := serde.Within(c.registry, own.User, own.Password)
@@ -33,18 +34,19 @@ func (c *Cluster) OpenRegistry(own auth.Client, logger *slog.Logger) {
 	c.getSchemas = schemas.Get
 }
 
-// TextOf returns the function with which the page decodes keys and values.
+// TextOf returns the function with which the page decodes keys and values to JSON. That function returns the bytes
+// unchanged if it cannot decode them.
 func TextOf(schemas *serde.Client) console.Text {
 	converting := iomutex.New() // the memory limit of a conversion is for one record
-	return func(topic string, life [16]byte, key bool, b []byte) []byte {
+	return func(topic string, topicID [16]byte, key bool, b []byte) []byte {
 		if len(b) == 0 || b[0] != 0 {
-			return b // it names no schema
+			return b // it has no schema id
 		}
 		converting.Lock()
 		defer converting.Unlock()
-		if json, err := schemas.Decode(serde.Place{Topic: topic, Key: key, Life: life}, b); err == nil && json != nil {
+		if json, err := schemas.Decode(serde.Place{Topic: topic, Key: key, Life: topicID}, b); err == nil && json != nil {
 			return json
 		}
-		return b // the page has no room for a reason; oncelog consume gives it
+		return b // the page cannot show the reason; oncelog consume does
 	}
 }

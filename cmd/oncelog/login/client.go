@@ -12,23 +12,23 @@ import (
 
 const (
 	caFile = "ca.pem"
-	// ClientFile has the properties of a Java client.
+	// ClientFile is the name of the properties file for Java clients.
 	ClientFile  = "client.properties"
 	plainModule = "org.apache.kafka.common.security.plain.PlainLoginModule"
 )
 
-// CA is the file with the certificate to trust, "" without TLS.
+// CA returns the path of the CA certificate that clients must trust, or "" without TLS.
 func (s *Setup) CA() string {
 	if !s.TLS {
 		return ""
 	}
-	return filepath.Join(s.folder, caFile)
+	return filepath.Join(s.dir, caFile)
 }
 
-// File is the one for --command-config.
-func (s *Setup) File() string { return filepath.Join(s.folder, ClientFile) }
+// File returns the path of the client properties file, for --command-config.
+func (s *Setup) File() string { return filepath.Join(s.dir, ClientFile) }
 
-// First is the user whose login clients are told.
+// First returns the first user, whose credentials appear in the client settings, or the zero User if there is none.
 func (s *Setup) First() User {
 	if len(s.Users) == 0 {
 		return User{}
@@ -36,7 +36,7 @@ func (s *Setup) First() User {
 	return s.Users[0]
 }
 
-// Client is what a client needs, by librdkafka's names.
+// Client returns the TLS and login settings that a client needs, under librdkafka's names.
 func (s *Setup) Client() map[string]string {
 	all := map[string]string{"security.protocol": s.Protocol()}
 	if s.TLS {
@@ -51,7 +51,7 @@ func (s *Setup) Client() map[string]string {
 // A Property is one setting of a client.
 type Property struct{ Name, Value string }
 
-// Java is what a client needs, by the names of Java's clients.
+// Java returns the TLS and login settings that a client needs, under the names of the Java client.
 func (s *Setup) Java() []Property {
 	all := []Property{{"security.protocol", s.Protocol()}}
 	if s.TLS {
@@ -64,7 +64,7 @@ func (s *Setup) Java() []Property {
 	return all
 }
 
-// JavaFile is a client's properties file for Java. Without bootstrap, it names no brokers.
+// JavaFile returns the content of a properties file for a Java client. If bootstrap is empty, it omits bootstrap.servers.
 func (s *Setup) JavaFile(bootstrap string) string {
 	all := s.Java()
 	if bootstrap != "" {
@@ -77,7 +77,7 @@ func (s *Setup) JavaFile(bootstrap string) string {
 	return text.String()
 }
 
-// WriteFiles writes the files that clients need, if they need more than an address.
+// WriteFiles writes the client properties file and, with TLS, the CA certificate. It does nothing without TLS or users.
 func (s *Setup) WriteFiles(bootstrap string) error {
 	if !s.On() {
 		return nil

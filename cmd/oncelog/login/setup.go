@@ -1,5 +1,5 @@
-// Package login sets up brokers for development that accept only clients with TLS, with a
-// login, or with both. It makes the certificates, and says what clients must set.
+// Package login sets up development brokers that require TLS, a login, or both. It creates the certificates, and
+// provides the settings for clients.
 package login
 
 import (
@@ -25,19 +25,19 @@ import (
 )
 
 const (
-	// Self is whom the brokers, and what stands around them, log in as.
+	// Self is the user name with which the brokers, and the services around them, log in.
 	Self = "oncelog"
-	// valid is how long certificates are.
+	// valid is the validity period of the certificates.
 	valid = 397 * 24 * time.Hour
 )
 
-// A User can log in. Its password is never part of JSON.
+// A User is an account that can log in. Its password is never encoded in JSON.
 type User struct {
 	Name     string `json:"name"`
 	Password string `json:"-"`
 }
 
-// ParseUsers reads users of the form NAME:PASSWORD. Its errors quote no password.
+// ParseUsers parses users of the form NAME:PASSWORD, and rejects duplicate and reserved names. Its errors never contain a password.
 func ParseUsers(all []string) (users []User, err error) {
 	for _, text := range all {
 		name, password, _ := strings.Cut(text, ":")
@@ -52,8 +52,8 @@ func ParseUsers(all []string) (users []User, err error) {
 	return users, nil
 }
 
-// WithPasswords gives the users of an earlier setup, which was read from JSON, the passwords
-// that they had.
+// WithPasswords fills in the passwords of earlier, which was read from JSON without them, from the users of the same
+// name in now. It fails if one is missing.
 func WithPasswords(earlier, now []User) error {
 	for i := range earlier {
 		at := slices.IndexFunc(now, func(u User) bool { return u.Name == earlier[i].Name })
@@ -65,21 +65,21 @@ func WithPasswords(earlier, now []User) error {
 	return nil
 }
 
-// A Setup says who can connect, and how. The zero value is for everybody, without TLS.
+// A Setup defines which clients can connect, and how. The zero value allows all clients, without TLS.
 type Setup struct {
 	TLS   bool   `json:"tls,omitempty"`
-	Users []User `json:"users,omitempty"` // none: clients do not log in
+	Users []User `json:"users,omitempty"` // if empty, clients do not log in
 
-	folder           string // with the files for clients
-	ca               []byte // as PEM, like what follows
+	dir              string // directory of the files for clients
+	ca               []byte // PEM, as are the next two
 	certificate, key []byte
 	password         string // of Self
 }
 
-// On says whether clients need more than an address.
+// On reports whether TLS or logins are enabled.
 func (s *Setup) On() bool { return s.TLS || len(s.Users) > 0 }
 
-// Protocol is the security protocol that clients must set.
+// Protocol returns the security.protocol that clients must set, such as SASL_SSL.
 func (s *Setup) Protocol() string {
 	switch {
 	case s.TLS && len(s.Users) > 0:
@@ -92,10 +92,10 @@ func (s *Setup) Protocol() string {
 	return "PLAINTEXT"
 }
 
-// Open makes certificates, and a password for the brokers themselves. The files for clients
-// will be in the folder. Clients are told its whole name, as they may run in another one.
-func (s *Setup) Open(folder string) (err error) {
-	if s.folder, err = filepath.Abs(folder); err != nil {
+// Open generates a password for the brokers themselves and, with TLS, the certificates. The files for clients will be
+// written to dir, which it makes absolute, because clients may run in another directory.
+func (s *Setup) Open(dir string) (err error) {
+	if s.dir, err = filepath.Abs(dir); err != nil {
 		return err
 	}
 	s.password = rand.Text()
@@ -108,7 +108,7 @@ func (s *Setup) Open(folder string) (err error) {
 	return nil
 }
 
-// issue makes a CA and a certificate for this machine.
+// issue generates a CA and a server certificate for the host names of this machine.
 func (s *Setup) issue() error {
 	authority, err := auth.NewAuthority("oncelog dev CA", valid)
 	if err != nil {
@@ -123,7 +123,7 @@ func (s *Setup) issue() error {
 	return err
 }
 
-// Properties are those of a broker whose listener has this name.
+// Properties returns the broker settings for logins and TLS, for a listener with the given name.
 func (s *Setup) Properties(listener string) map[string]string {
 	all := s.Logins(listener)
 	if s.TLS {
@@ -135,7 +135,8 @@ func (s *Setup) Properties(listener string) map[string]string {
 	return all
 }
 
-// Logins are the properties of a broker behind something that ends TLS.
+// Logins returns the broker's SASL settings for the named listener, without TLS settings, as for a broker behind a
+// proxy that terminates TLS.
 func (s *Setup) Logins(listener string) map[string]string {
 	all := map[string]string{}
 	if len(s.Users) == 0 {
@@ -150,8 +151,7 @@ func (s *Setup) Logins(listener string) map[string]string {
 	return all
 }
 
-// Permissions are the properties of a broker that asks clients for permissions. The first
-// user may do everything.
+// Permissions returns the broker settings that enable ACL authorization, with the first user as the superuser.
 func (s *Setup) Permissions() map[string]string {
 	return map[string]string{
 		"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -159,7 +159,7 @@ func (s *Setup) Permissions() map[string]string {
 	}
 }
 
-// ServerTLS accepts connections with the certificate; nil: without TLS.
+// ServerTLS returns the TLS configuration for a server with the generated certificate, or nil without TLS.
 func (s *Setup) ServerTLS() (*tls.Config, error) {
 	if !s.TLS {
 		return nil, nil
@@ -168,7 +168,7 @@ func (s *Setup) ServerTLS() (*tls.Config, error) {
 	return &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12}, err
 }
 
-// StoreUsers lets the users log in with SCRAM, too.
+// StoreUsers stores the users' passwords in the broker, so that they can also log in with SCRAM.
 func (s *Setup) StoreUsers(ctx context.Context, b *broker.Broker) error {
 	for _, user := range s.Users {
 		if err := b.SetPassword(ctx, user.Name, user.Password); err != nil {
@@ -178,7 +178,8 @@ func (s *Setup) StoreUsers(ctx context.Context, b *broker.Broker) error {
 	return nil
 }
 
-// Own is how the brokers themselves connect to their listeners, and what stands around them.
+// Own returns the TLS configuration and credentials with which the brokers, and the services around them, connect to
+// the brokers' listeners.
 func (s *Setup) Own() (own auth.Client) {
 	if s.TLS {
 		own.TLS = &tls.Config{RootCAs: x509.NewCertPool(), MinVersion: tls.VersionTLS12}
@@ -190,7 +191,7 @@ func (s *Setup) Own() (own auth.Client) {
 	return own
 }
 
-// AsBroker logs in as the brokers themselves; nil: nobody logs in.
+// AsBroker returns the SASL mechanism that logs in as the brokers' own user, or nil if there are no logins.
 func (s *Setup) AsBroker() sasl.Mechanism {
 	if len(s.Users) == 0 {
 		return nil

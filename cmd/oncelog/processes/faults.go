@@ -12,7 +12,8 @@ import (
 	"github.com/oncelog/oncelog/broker/rig"
 )
 
-// Check refuses what needs the inside of a broker: it is another process.
+// Check returns an error unless the rule is an outage (kill, pause or isolate) with a valid target. Other faults need
+// access to a broker's internals, which are in another process.
 func (p *Brokers) Check(rule fault.Rule) error {
 	if !rig.IsOutage(rule.Act) {
 		return fmt.Errorf("%s needs brokers that share a process: start oncelog dev --faults without --processes", rule.Act)
@@ -20,7 +21,8 @@ func (p *Brokers) Check(rule fault.Rule) error {
 	return rig.CheckTarget(rule, p.Nodes())
 }
 
-// Do does what a rule asks for.
+// Do applies the outage of a rule to the event's broker or, if it names none, to the leader of its first partition. It
+// returns a description and a function that ends the outage.
 func (p *Brokers) Do(ctx context.Context, rule fault.Rule, e fault.Event) (string, proxy.End, error) {
 	node := e.Node
 	if node < 0 && len(e.Parts) > 0 {
@@ -32,12 +34,12 @@ func (p *Brokers) Do(ctx context.Context, rule fault.Rule, e fault.Event) (strin
 	return p.outages.Begin(p, rule.Act, node)
 }
 
-// Client connects to the brokers themselves.
+// Client creates a Kafka client that connects directly to the brokers.
 func (p *Brokers) Client() (*kgo.Client, error) {
 	return kgo.NewClient(append(p.Access.Options(), kgo.SeedBrokers(p.Bootstrap()...))...)
 }
 
-// leader asks the brokers who leads a partition.
+// leader returns the id of a partition's leader according to the brokers' metadata, or an error if it has none.
 func (p *Brokers) leader(ctx context.Context, topic string, partition int32) (int32, error) {
 	client, err := p.Client()
 	if err != nil {

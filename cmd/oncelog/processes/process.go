@@ -17,25 +17,25 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
 )
 
-// A process is one of the Brokers.
+// A process manages the operating-system process of one broker, across restarts.
 type process struct {
 	*local.Node
-	args    []string // of serve
+	args    []string // arguments of serve
 	secrets []byte   // settings that are not in args, as a properties file
 	logs    io.Writer
-	ended   func() // called when the process has ended, before anybody else learns of it
-	changed func() // called when it serves, and when everybody knows that it has ended
+	ended   func() // called when the process has exited, before done is closed
+	changed func() // called when it serves, and after done is closed
 
 	mu  sync.Mutex // guards the fields below
 	now *running   // the newest process
 }
 
-// A running process, or one that has ended.
+// A running is one start of a process, which may have exited.
 type running struct {
 	cmd     *exec.Cmd
-	alive   io.Closer     // standard input: its end tells the process that its parent is gone
-	serving chan struct{} // closed when it said where it serves
-	done    chan struct{} // closed when it has ended
+	alive   io.Closer     // standard input; its end signals to the process that its parent is gone
+	serving chan struct{} // closed when it has printed its banner
+	done    chan struct{} // closed when it has exited
 	paused  bool
 }
 
@@ -48,7 +48,7 @@ func (r *running) over() bool {
 	}
 }
 
-// start runs the broker, if it does not run, and returns before it serves.
+// start starts the broker's process unless it is running. It does not wait until the broker serves.
 func (p *process) start() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -64,9 +64,9 @@ func (p *process) start() error {
 		return err
 	}
 	r := &running{cmd: exec.Command(self, args...), serving: make(chan struct{}), done: make(chan struct{})}
-	r.cmd.Args[0] = os.Args[0] // which the broker's page suggests to type
+	r.cmd.Args[0] = os.Args[0] // the command name that the broker's page suggests
 	r.cmd.Stderr = p.logs
-	// The settings have been merged with the environment, which would win over the file.
+	// The settings already include the environment, which would otherwise override the file.
 	r.cmd.Env = slices.DeleteFunc(os.Environ(), func(variable string) bool { return strings.HasPrefix(variable, "KAFKA_") })
 	out, err := r.cmd.StdoutPipe()
 	if err != nil {
@@ -83,7 +83,8 @@ func (p *process) start() error {
 	return nil
 }
 
-// withSecrets writes the secrets to a file that only this user can read, and has serve read it.
+// withSecrets writes the secret settings, if any, to a file that only this user can read, and returns the arguments of
+// serve with --config for that file.
 func (p *process) withSecrets() ([]string, error) {
 	if len(p.secrets) == 0 {
 		return p.args, nil
@@ -96,7 +97,7 @@ func (p *process) withSecrets() ([]string, error) {
 
 func (p *process) secretsFile() string { return p.Properties["log.dirs"] + ".properties" }
 
-// removeSecrets removes that file. The broker will not be started again.
+// removeSecrets removes the file with the secret settings, if it exists. The broker must not be started again.
 func (p *process) removeSecrets() error {
 	if err := os.Remove(p.secretsFile()); !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -104,21 +105,22 @@ func (p *process) removeSecrets() error {
 	return nil
 }
 
-// watch notes when a process serves and when it has ended, which closes done.
+// watch closes r.serving when the process prints its first line to out, and r.done when it has exited, and calls the
+// callbacks. It blocks until then.
 func (p *process) watch(r *running, out io.Reader) {
-	said := bufio.NewReader(out)
-	if _, err := said.ReadBytes('\n'); err == nil {
+	stdout := bufio.NewReader(out)
+	if _, err := stdout.ReadBytes('\n'); err == nil {
 		close(r.serving)
 		p.changed()
 	}
-	_, _ = io.Copy(io.Discard, said) // it says nothing more
-	_ = r.cmd.Wait()                 // how it ended is in ProcessState
+	_, _ = io.Copy(io.Discard, stdout) // it prints nothing more of interest
+	_ = r.cmd.Wait()                   // the exit status is in ProcessState
 	p.ended()
 	close(r.done)
 	p.changed()
 }
 
-// running returns the process, if there is one.
+// running returns the current process, or an error if the broker is not running.
 func (p *process) running() (*running, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -140,10 +142,10 @@ func (p *process) kill() error {
 	return nil
 }
 
-// stopTime is twice what a broker allows itself to end.
+// stopTime is twice the time that a broker allows for its own shutdown.
 const stopTime = 40 * time.Second
 
-// stop asks the process to end, and kills one that does not.
+// stop asks the process to terminate and waits until it has exited. After stopTime, it kills the process and returns an error.
 func (p *process) stop() error {
 	r, err := p.running()
 	if err != nil {
@@ -163,7 +165,7 @@ func (p *process) stop() error {
 	}
 }
 
-// pause stops the process where it is; twice is as once.
+// pause suspends the process with SIGSTOP. It does nothing if the process is already paused.
 func (p *process) pause() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -180,7 +182,7 @@ func (p *process) pause() error {
 	return nil
 }
 
-// resume lets a paused process go on. One that has ended is not paused any more.
+// resume continues a paused process. It does nothing if the process is not paused or has exited.
 func (p *process) resume() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -194,7 +196,7 @@ func (p *process) resume() error {
 	return nil
 }
 
-// An EndedError says that a process has ended before its broker served.
+// An EndedError reports that a process exited before its broker served.
 type EndedError struct {
 	Node int32
 	*os.ProcessState
@@ -204,7 +206,7 @@ func (e *EndedError) Error() string {
 	return fmt.Sprintf("broker %d ended (%s); see its log above", e.Node, e.ProcessState)
 }
 
-// awaitServing waits until the process serves clients.
+// awaitServing waits until the process serves clients. It returns an EndedError if the process exits first.
 func (p *process) awaitServing(ctx context.Context) error {
 	r, err := p.running()
 	if err != nil {
@@ -220,7 +222,7 @@ func (p *process) awaitServing(ctx context.Context) error {
 	}
 }
 
-// state says what the process does, and its process id, 0 when there is none.
+// state returns the state of the process (starting, running, paused or ended) and its process id, or 0 if it has ended.
 func (p *process) state() (state string, pid int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

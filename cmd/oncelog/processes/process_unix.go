@@ -7,9 +7,9 @@ import (
 	"syscall"
 )
 
-// terminate asks a process to end.
+// terminate sends SIGTERM to the process.
 func terminate(p *os.Process) error { return p.Signal(syscall.SIGTERM) }
 
-// pause stops a process wherever it is, and resume lets it go on.
+// pause suspends the process with SIGSTOP; resume continues it.
 func pause(p *os.Process) error  { return p.Signal(syscall.SIGSTOP) }
 func resume(p *os.Process) error { return p.Signal(syscall.SIGCONT) }

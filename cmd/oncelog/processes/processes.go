@@ -1,9 +1,8 @@
-// Package processes runs the brokers of a cluster as processes of their own, so that they can
-// be killed and paused as the system does it.
+// Package processes runs each broker of a cluster in its own process, so that it can be killed and paused by the operating system.
 //
-//	processes.go  all brokers, and what can be done to them
+//	processes.go  all brokers, and the operations on them
 //	process.go    one of them
-//	faults.go     what fault rules do to them
+//	faults.go     the effects of fault rules on them
 //	relay.go      the events of all, for the console page
 package processes
 
@@ -32,15 +31,15 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// Brokers are those of one cluster, each in a process of its own, and the proxies through
-// which they reach each other. They restart none by themselves.
+// Brokers manages the brokers of one cluster, each in its own process, and the proxies through which they reach each
+// other. It never restarts a broker automatically.
 type Brokers struct {
-	Args   []string                 // of oncelog serve, which all brokers have
+	Args   []string                 // arguments of oncelog serve, shared by all brokers
 	Logs   func(id int32) io.Writer // where each writes its log
 	Access demo.Access              // how this process connects to them
-	Token  string                   // of their pages; "": they need none
-	Events *event.Ring              // learns what is done to them; nil: nobody does
-	Warn   func(error)              // of what nobody waits for
+	Token  string                   // of their pages; empty if they need none
+	Events *event.Ring              // receives their events and state changes; may be nil
+	Warn   func(error)              // receives errors that have no caller
 
 	mesh    *nemesis.Mesh
 	outages rig.Outages
@@ -48,25 +47,25 @@ type Brokers struct {
 
 	mu      sync.Mutex // guards the fields below
 	all     []*process
-	changed func() error // called when a process was started, serves or has ended; nil: nobody asked for it
+	changed func() error // called when a process starts, serves or exits; may be nil
 }
 
 var _ local.Brokers = (*Brokers)(nil)
 
-// Join gives one more broker a process, and does not start it. The links of one that joins later cannot be cut.
+// Join adds a broker to the set without starting its process. The links of a broker that joins after StartAll cannot be cut.
 func (p *Brokers) Join(n *local.Node) {
 	one := &process{Node: n, args: slices.Clone(p.Args), logs: p.Logs(n.ID)}
 	if n.HTTP != "" {
 		one.args = append(one.args, "--http", n.HTTP)
 	}
-	for _, name := range slices.Sorted(maps.Keys(n.Properties)) { // everybody on the machine can read a command line
+	for _, name := range slices.Sorted(maps.Keys(n.Properties)) { // secrets go to a file, because any local user can read a command line
 		if broker.IsSecret(name) {
 			one.secrets = append(one.secrets, broker.FormatProperty(name, n.Properties[name])+"\n"...)
 		} else {
 			one.args = append(one.args, "--set="+name+"="+n.Properties[name])
 		}
 	}
-	one.changed = p.tellChange
+	one.changed = p.notifyChange
 	one.ended = func() {
 		if err := p.mesh.Down(n.ID); err != nil {
 			p.Warn(fmt.Errorf("proxies of broker %d: %w", n.ID, err))
@@ -77,40 +76,40 @@ func (p *Brokers) Join(n *local.Node) {
 	p.all = append(p.all, one)
 }
 
-// Forget gives up the process of a broker that has left the cluster.
+// Forget removes a broker that has left the cluster from the set. It does not stop its process.
 func (p *Brokers) Forget(node int32) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.all = slices.DeleteFunc(p.all, func(one *process) bool { return one.ID == node })
 }
 
-// OnChange has told called when a process was started, serves or has ended.
-func (p *Brokers) OnChange(told func() error) {
+// OnChange registers a callback that is called when a process starts, begins to serve or exits. Its errors go to Warn.
+func (p *Brokers) OnChange(callback func() error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.changed = told
+	p.changed = callback
 }
 
-func (p *Brokers) tellChange() {
+func (p *Brokers) notifyChange() {
 	p.mu.Lock()
-	told := p.changed
+	callback := p.changed
 	p.mu.Unlock()
-	if told == nil {
+	if callback == nil {
 		return
 	}
-	if err := told(); err != nil {
+	if err := callback(); err != nil {
 		p.Warn(err)
 	}
 }
 
-// list is all processes there are now.
+// list returns a copy of the current list of processes.
 func (p *Brokers) list() []*process {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Clone(p.all)
 }
 
-// StartAll gives each of these brokers a process, and waits until all serve.
+// StartAll creates the proxies between the given brokers, starts a process for each, and waits until all serve.
 func (p *Brokers) StartAll(ctx context.Context, nodes []*local.Node) (err error) {
 	targets := make(map[int32]string)
 	for _, n := range nodes {
@@ -133,7 +132,7 @@ func (p *Brokers) StartAll(ctx context.Context, nodes []*local.Node) (err error)
 	return starting.Wait()
 }
 
-// Close ends all brokers together, and the proxies.
+// Close stops all brokers concurrently, closes the proxies, and removes the files with secrets.
 func (p *Brokers) Close() error {
 	p.relay.close()
 	if p.mesh == nil {
@@ -153,21 +152,22 @@ func (p *Brokers) Close() error {
 	return err
 }
 
-// on does something to one broker. told is what events say if that changes its State.
-func (p *Brokers) on(node int32, told string, do func(*process) error) error {
+// on calls do with the process of a broker, or returns an error if there is no such broker. If state is not empty and
+// the call changes the broker's State, it emits a broker event with that state.
+func (p *Brokers) on(node int32, state string, do func(*process) error) error {
 	all := p.list()
 	i := slices.IndexFunc(all, func(one *process) bool { return one.ID == node })
 	if i < 0 {
 		return rig.NoBroker(node, p.Nodes())
 	}
-	if told == "" {
+	if state == "" {
 		return do(all[i])
 	}
 	before := p.State(node)
 	err := do(all[i])
 	if err == nil && p.State(node) != before {
 		e := event.Of(event.Broker)
-		e.State = told
+		e.State = state
 		p.Events.Sink(node).Add(&e)
 	}
 	return err
@@ -190,7 +190,7 @@ func (p *Brokers) Bootstrap() (all []string) {
 func (p *Brokers) Start(node int32) error {
 	return p.on(node, "", func(one *process) error {
 		err := errors.Join(p.mesh.Up(node), one.start())
-		p.tellChange()
+		p.notifyChange()
 		return err
 	})
 }
@@ -209,7 +209,8 @@ func (p *Brokers) Ended(node int32) bool {
 	return state == local.Ended
 }
 
-// Process says what a broker's process does, and its process id.
+// Process returns the state of a broker's process, such as local.Running, and its process id. The state is "" for an
+// unknown broker.
 func (p *Brokers) Process(node int32) (state string, pid int) {
 	_ = p.on(node, "", func(one *process) error { // "" for a broker that does not exist
 		state, pid = one.state()
@@ -234,7 +235,7 @@ func (p *Brokers) Slow(from, to int32, delay time.Duration) error {
 	return p.mesh.Slow(from, to, delay)
 }
 
-// State is what commands and faults have done to a broker.
+// State returns the fault that affects a broker: "paused", "down", "isolated", or "" for none.
 func (p *Brokers) State(node int32) string {
 	switch state, _ := p.Process(node); state {
 	case local.Paused:
@@ -248,13 +249,13 @@ func (p *Brokers) State(node int32) string {
 	return ""
 }
 
-// Outages are those of these brokers.
+// Outages returns the record of the outages that rules and commands have caused in these brokers.
 func (p *Brokers) Outages() *rig.Outages { return &p.outages }
 
-// Reset asks the page of a broker that runs.
+// Reset deletes all topics, groups and transactions, with a request to the page of a running broker.
 func (p *Brokers) Reset(ctx context.Context) error { return p.reset(ctx, "", nil) }
 
-// ResetTo sends the fixture with it.
+// ResetTo resets the cluster and loads the fixture s, with a request to the page of a running broker.
 func (p *Brokers) ResetTo(ctx context.Context, s local.Start) error {
 	return p.reset(ctx, "?keep_times="+strconv.FormatBool(s.KeepTimes), s.Text)
 }
@@ -264,7 +265,7 @@ func (p *Brokers) reset(ctx context.Context, query string, fixture []byte) error
 		if state, _ := one.state(); state != local.Running {
 			continue
 		}
-		response, err := ask(ctx, http.MethodPost, one.URL()+"/api/reset"+query, p.Token, fixture)
+		response, err := sendRequest(ctx, http.MethodPost, one.URL()+"/api/reset"+query, p.Token, fixture)
 		var unanswered *url.Error
 		if errors.As(err, &unanswered) {
 			return fmt.Errorf("broker %d did not answer, so the reset may be incomplete; run it again: %w", one.ID, err)
@@ -277,7 +278,8 @@ func (p *Brokers) reset(ctx context.Context, query string, fixture []byte) error
 	return local.ErrNoneRuns
 }
 
-// MoveClock asks the page of a broker that runs, if possible of one that can reach the others.
+// MoveClock advances the cluster's clock, or only reads it if by is 0, and returns how far it is ahead. It sends the
+// request to a running broker, preferably one that can reach the others.
 func (p *Brokers) MoveClock(ctx context.Context, by time.Duration) (ahead time.Duration, err error) {
 	var running *process
 	for _, one := range p.list() {
@@ -292,7 +294,7 @@ func (p *Brokers) MoveClock(ctx context.Context, by time.Duration) (ahead time.D
 	if by > 0 {
 		method, body = http.MethodPost, fmt.Appendf(nil, `{"by":%q}`, by)
 	}
-	response, err := ask(ctx, method, running.URL()+"/api/clock", p.Token, body)
+	response, err := sendRequest(ctx, method, running.URL()+"/api/clock", p.Token, body)
 	if err != nil {
 		return 0, fmt.Errorf("broker %d: %w", running.ID, err)
 	}
@@ -304,5 +306,5 @@ func (p *Brokers) MoveClock(ctx context.Context, by time.Duration) (ahead time.D
 	return time.ParseDuration(clock.Ahead)
 }
 
-// Replica is nothing: the copies are in other processes.
+// Replica always returns nil, because the replicas are in other processes.
 func (p *Brokers) Replica(int32, string, int32) console.Copy { return nil }

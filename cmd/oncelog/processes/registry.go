@@ -10,7 +10,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
 )
 
-// SchemaRegistry passes requests on to the registry of a broker that runs.
+// SchemaRegistry returns a reverse proxy to the schema registry of a running broker.
 func (p *Brokers) SchemaRegistry(logger *slog.Logger) http.Handler {
 	return &httputil.ReverseProxy{
 		Transport: &http.Transport{DialContext: p.Access.Dial}, // this is TLS if the brokers use it
@@ -21,12 +21,13 @@ func (p *Brokers) SchemaRegistry(logger *slog.Logger) http.Handler {
 			logger.Info("no broker has answered for the schema registry", "error", err)
 			w.Header().Set("Content-Type", "application/vnd.schemaregistry.v1+json")
 			w.WriteHeader(http.StatusInternalServerError)
-			_, _ = fmt.Fprint(w, `{"error_code":50003,"message":"No broker answers for the schema registry"}`) // the client has gone if this fails
+			// fails only if the client has disconnected
+			_, _ = fmt.Fprint(w, `{"error_code":50003,"message":"No broker answers for the schema registry"}`)
 		},
 	}
 }
 
-// registry is the address of one that a running broker has, "" if none runs.
+// registry returns the schema registry address of a running broker, preferably one that is not isolated, or "" if none is running.
 func (p *Brokers) registry() (address string) {
 	for _, one := range p.list() {
 		if state, _ := one.state(); state == local.Running && (address == "" || p.State(one.ID) == "") {

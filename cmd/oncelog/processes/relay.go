@@ -19,9 +19,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
-// A relay passes on the events of all brokers, from the HTTP port of each.
+// A relay forwards the events of all brokers, which it reads from their HTTP ports.
 type relay struct {
-	cancel    context.CancelFunc // nil: it has not begun
+	cancel    context.CancelFunc // nil until Relay is called
 	following sync.WaitGroup
 }
 
@@ -32,33 +32,33 @@ func (r *relay) close() {
 	r.following.Wait()
 }
 
-// Relay adds to Events what the brokers have reported so far, in the order of time, and
-// passes on what they report from now on. It is called once.
+// Relay adds the events that the brokers have reported so far to Events, in time order, and starts goroutines that
+// forward their later events until Close. It must be called only once.
 func (p *Brokers) Relay() {
 	ctx, cancel := context.WithCancel(context.Background())
 	p.relay.cancel = cancel
 	all := p.list()
-	told := make([][]event.Event, len(all))
-	var asking sync.WaitGroup
+	stored := make([][]event.Event, len(all))
+	var wg sync.WaitGroup
 	for i, one := range all {
-		asking.Go(func() {
-			told[i], _ = p.past(ctx, one.URL()) // a broker for which it fails is asked again below
+		wg.Go(func() {
+			stored[i], _ = p.past(ctx, one.URL()) // after a failure, follow fetches these events below
 		})
 	}
-	asking.Wait()
-	past := slices.Concat(told...)
+	wg.Wait()
+	past := slices.Concat(stored...)
 	slices.SortStableFunc(past, func(a, b event.Event) int { return cmp.Compare(a.At, b.At) })
 	for i := range past {
 		p.Events.Relay(&past[i])
 	}
 	for i, one := range all {
 		var after uint64
-		if last := len(told[i]) - 1; last >= 0 {
-			after = told[i][last].N
+		if last := len(stored[i]) - 1; last >= 0 {
+			after = stored[i][last].N
 		}
 		p.relay.following.Go(func() {
 			for ctx.Err() == nil {
-				if err := p.follow(ctx, one.URL(), &after); err != nil { // the broker has ended, or hangs
+				if err := p.follow(ctx, one.URL(), &after); err != nil { // the broker has exited, or hangs
 					sleep.For(ctx, time.Second)
 				}
 			}
@@ -67,18 +67,18 @@ func (p *Brokers) Relay() {
 }
 
 const (
-	// maxPast bounds what is read of the events that one broker keeps, in bytes.
+	// maxPast is the maximum number of bytes read from one broker's stored events.
 	maxPast = 64 << 20
-	// maxEventLine bounds an event as JSON: what it holds of names is bounded, too.
+	// maxEventLine is the maximum size of an event in JSON. The names in an event are bounded too.
 	maxEventLine = 64 << 10
-	// pastTime bounds how long a broker may take to tell them.
+	// pastTime is the timeout for fetching a broker's stored events.
 	pastTime = 2 * time.Second
 )
 
 func (p *Brokers) past(ctx context.Context, page string) (all []event.Event, err error) {
 	ctx, cancel := context.WithTimeout(ctx, pastTime)
 	defer cancel()
-	response, err := ask(ctx, http.MethodGet, page+"/api/events?follow=false", p.Token, nil)
+	response, err := sendRequest(ctx, http.MethodGet, page+"/api/events?follow=false", p.Token, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -87,9 +87,10 @@ func (p *Brokers) past(ctx context.Context, page string) (all []event.Event, err
 	return all, err
 }
 
-// follow passes on the events of one broker until it ends.
+// follow streams the events of one broker, from the number *after on, into Events, and updates *after. It returns when
+// the stream fails or ends.
 func (p *Brokers) follow(ctx context.Context, page string, after *uint64) error {
-	response, err := ask(ctx, http.MethodGet, fmt.Sprint(page, "/api/events?after=", *after), p.Token, nil)
+	response, err := sendRequest(ctx, http.MethodGet, fmt.Sprint(page, "/api/events?after=", *after), p.Token, nil)
 	if err != nil {
 		return err
 	}
@@ -110,8 +111,9 @@ func (p *Brokers) follow(ctx context.Context, page string, after *uint64) error 
 	}
 }
 
-// ask sends one request to the page of a broker. A refusal is an error.
-func ask(ctx context.Context, method, url, token string, body []byte) (*http.Response, error) {
+// sendRequest sends one HTTP request to a broker's page, with the token if there is one. A status of 300 or above is
+// returned as an error with the server's message.
+func sendRequest(ctx context.Context, method, url, token string, body []byte) (*http.Response, error) {
 	request, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
 	if err != nil {
 		return nil, err

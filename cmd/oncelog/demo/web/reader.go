@@ -9,17 +9,17 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/demo"
 )
 
-// A reader follows a demo on the page, which waits for him after each explanation.
+// A reader is the user who follows a demo on the page. With the pace "step", the demo waits for the user after each explanation.
 type reader struct {
 	demo string
 	stop context.CancelFunc
 
 	explained atomic.Int64  // the number of the newest explanation
-	read      atomic.Int64  // up to which he has read
-	moved     chan struct{} // has room for one: he has read on
+	read      atomic.Int64  // the number of the last explanation that the user has read
+	moved     chan struct{} // capacity 1; signals that read has advanced
 }
 
-// wait is a pace for demo.Options.
+// wait blocks until the user has confirmed the newest explanation or ctx is done. It is a function for demo.Options.Pace.
 func (r *reader) wait(ctx context.Context) error {
 	for r.read.Load() < r.explained.Load() {
 		select {
@@ -31,8 +31,8 @@ func (r *reader) wait(ctx context.Context) error {
 	return nil
 }
 
-// goOn lets the demo go on behind an explanation. To say it twice changes nothing.
-func (r *reader) goOn(step int64) {
+// advance marks the explanations up to the given step number as read, so that the demo continues. It is idempotent.
+func (r *reader) advance(step int64) {
 	for {
 		read := r.read.Load()
 		if step <= read {
@@ -48,7 +48,8 @@ func (r *reader) goOn(step int64) {
 	}
 }
 
-// reader is who follows the demo that a request names, nil when it does not play.
+// reader returns the reader of the demo that the request names. If that demo is not playing, it responds with status
+// 409 and returns nil.
 func (s *stage) reader(w http.ResponseWriter, r *http.Request) *reader {
 	playing := s.playing.Load()
 	if name := r.PathValue("name"); playing == nil || playing.demo != name {
@@ -65,7 +66,7 @@ func (s *stage) next(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if follower := s.reader(w, r); follower != nil {
-		follower.goOn(step)
+		follower.advance(step)
 		w.WriteHeader(http.StatusNoContent)
 	}
 }
@@ -77,7 +78,8 @@ func (s *stage) stop(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// clean deletes what demos have left on the brokers, and the lessons that the request names.
+// clean handles a request to delete the topics and groups that demos have left, and those of the lessons that it names.
+// It fails while a demo is playing.
 func (s *stage) clean(w http.ResponseWriter, r *http.Request) {
 	if playing := s.playing.Load(); playing != nil {
 		http.Error(w, "demo "+playing.demo+" plays: stop it first", http.StatusConflict)

@@ -1,5 +1,4 @@
-// Package web serves demos to the console page: it lists them, and plays one at a time,
-// telling its steps as server-sent events.
+// Package web serves demos to the console page. It lists them, and plays one at a time, streaming its steps as server-sent events.
 package web
 
 import (
@@ -17,28 +16,28 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// A stage plays demos on the brokers of this process, for who looks at them on the
-// page. Those that break brokers from within, or want more of them, have their own.
+// A stage plays demos on the brokers of this process, so that the user can watch them on the page. Demos that need more
+// brokers, or faults that these brokers do not offer, start their own.
 type stage struct {
 	brokers []string
 	access  demo.Access
-	inside  proxy.Inside // breaks them; nil: they are started without --faults
+	inside  proxy.Inside // injects faults into the brokers; nil without --faults
 	events  *event.Ring  // of the brokers
 	playing atomic.Pointer[reader]
 }
 
-// A Demo is one as the page lists it.
+// A Demo is a demo as the page lists it.
 type Demo struct {
 	demo.Demo
 	Here bool `json:"here"` // it plays on the brokers that the page shows
 }
 
-// Handler serves the demos:
+// Handler returns the HTTP handler that lists, plays and controls the demos, on the given brokers where possible:
 //
 //	GET    /api/demos             lists them
-//	POST   /api/demos/{name}      plays one. Its answer is the steps, as server-sent events. ?pace=slow gives
-//	                              the reader some seconds after each explanation, fast none, and step waits for:
-//	POST   /api/demos/{name}/next the reader has read up to ?step=N, the number of an explanation
+//	POST   /api/demos/{name}      plays one, and streams its steps as server-sent events. ?pace=slow pauses
+//	                              after each explanation, fast does not, and step waits for the next route
+//	POST   /api/demos/{name}/next continues after the explanation with the number ?step=N
 //	POST   /api/demos/{name}/stop ends it
 //	DELETE /api/demos/topics      deletes the topics and groups that demos have left. ?lesson=acks also deletes
 //	                              those of that lesson, and may be repeated
@@ -62,11 +61,11 @@ func (s *stage) list(w http.ResponseWriter, _ *http.Request) {
 		all = append(all, Demo{d, s.here(&d)})
 	}
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(all) // the reader has gone if this fails
+	_ = json.NewEncoder(w).Encode(all) // fails only if the client has disconnected
 }
 
-// play tells the steps as server-sent events while the demo runs. It ends when the
-// reader goes, and leaves its topics for who wants to look at them.
+// play handles a request to run a demo, and streams its steps as server-sent events. The demo ends if the client
+// disconnects. Its topics are kept for inspection.
 func (s *stage) play(w http.ResponseWriter, r *http.Request) {
 	d, err := demo.Find(r.PathValue("name"))
 	if err != nil {
@@ -97,34 +96,34 @@ func (s *stage) play(w http.ResponseWriter, r *http.Request) {
 	}
 	defer s.playing.Store(nil)
 	w.Header().Set("Content-Type", "text/event-stream")
-	tell := teller(w)
+	writeStep := stepWriter(w)
 	options.Steps = func(step demo.Step) {
 		if step.Kind == demo.Explains {
 			follower.explained.Store(int64(step.N))
 		}
-		tell(step)
+		writeStep(step)
 	}
 	result, err := demo.Run(ctx, d.Name, options)
 	if ctx.Err() != nil {
-		return // somebody has stopped it, or gone
+		return // the demo was stopped, or the client disconnected
 	}
 	for _, why := range result.Failed {
 		err = errors.Join(err, errors.New(why))
 	}
 	if err != nil {
-		tell(demo.Step{Time: time.Now(), Demo: d.Name, Kind: Failed, What: err.Error()})
+		writeStep(demo.Step{Time: time.Now(), Demo: d.Name, Kind: Failed, What: err.Error()})
 	}
 }
 
-// Failed is what a demo says last that did not come to what it must.
+// Failed is the kind of the last step of a demo that had an error or an unexpected outcome.
 const Failed demo.Kind = "failed"
 
-// stepTime bounds how long a reader may take to accept a step.
+// stepTime is the write timeout for sending one step.
 const stepTime = 10 * time.Second
 
-// teller sends steps. What a reader who has gone does not get, nobody misses: the
-// request's context ends the demo.
-func teller(w http.ResponseWriter) func(demo.Step) {
+// stepWriter returns a function that writes a step to w as a server-sent event. It ignores write errors, because the
+// request's context ends the demo when the client disconnects.
+func stepWriter(w http.ResponseWriter) func(demo.Step) {
 	control := http.NewResponseController(w)
 	return func(step demo.Step) {
 		line, err := json.Marshal(step)

@@ -1,4 +1,4 @@
-// Package deadletters asks any broker about the dead-letter topic of a share group (KIP-1191).
+// Package deadletters queries any broker about the dead-letter topic of a share group (KIP-1191).
 package deadletters
 
 import (
@@ -35,7 +35,8 @@ func TopicOf(ctx context.Context, client *kgo.Client, group string) (string, err
 	return found[TopicName], nil
 }
 
-// Obstacle returns why the dead-letter topic of a group would lose dead letters, or "". It makes the checks of the broker.
+// Obstacle returns the reason why a group's dead-letter topic would not receive dead letters, or "" if there is none.
+// It repeats the broker's checks.
 func Obstacle(ctx context.Context, client *kgo.Client, group, topic string) (string, error) {
 	if supported, err := isSupported(ctx, client); err != nil || !supported {
 		return "it gets no records until share.version is 2", err
@@ -93,7 +94,7 @@ func brokerSettings(ctx context.Context, client *kgo.Client) (found map[string]s
 	return found, err
 }
 
-// settings returns the values of those named settings that the broker has.
+// settings returns the values of the named settings of a resource, from DescribeConfigs. Settings without a value are omitted.
 func settings(
 	ctx context.Context, client *kgo.Client, kind kmsg.ConfigResourceType, resource string, names ...string,
 ) (map[string]string, error) {

@@ -1,12 +1,12 @@
-// Command site builds the playground into a folder that any web server can serve:
+// Command site builds the playground into a directory that any web server can serve:
 //
 //	index.html       the console page
 //	page-HASH/       its scripts and styles, and those that start the brokers
 //	code-HASH.bin    the code of the brokers, a WebAssembly program, compressed with gzip
 //	data-HASH.bin    the initial content of the program's memory, compressed with gzip
 //
-// Names contain a hash of the content, so browsers may keep files for ever. Servers do not
-// know the ending .bin, so none compresses or unpacks the program.
+// Names contain a hash of the content, so browsers may cache the files forever. Servers do not know the extension .bin,
+// so none compresses or decompresses the program.
 package main
 
 import (
@@ -63,10 +63,10 @@ func build(dir string) error {
 	}
 	index := files["index.html"]
 	delete(files, "index.html")
-	folder := "page-" + sum(files)
+	pageDir := "page-" + sum(files)
 	for name, content := range files {
-		site[folder+"/"+name] = content
-		index = bytes.ReplaceAll(index, fmt.Appendf(nil, `="%s"`, name), fmt.Appendf(nil, `="%s/%s"`, folder, name))
+		site[pageDir+"/"+name] = content
+		index = bytes.ReplaceAll(index, fmt.Appendf(nil, `="%s"`, name), fmt.Appendf(nil, `="%s/%s"`, pageDir, name))
 	}
 	site["index.html"] = withPolicy(index)
 	for name, content := range site {
@@ -82,7 +82,7 @@ func build(dir string) error {
 	return nil
 }
 
-// compile builds the program that runs the brokers.
+// compile builds the playground's worker for WebAssembly with the go command, and returns the binary.
 func compile() ([]byte, error) {
 	dir, err := os.MkdirTemp("", "oncelog-site-")
 	if err != nil {
@@ -90,7 +90,7 @@ func compile() ([]byte, error) {
 	}
 	defer os.RemoveAll(dir)
 	file := filepath.Join(dir, "oncelog.wasm")
-	// Without inlining, the program is an eighth smaller, which a download feels and a reader does not.
+	// Without inlining, the program is an eighth smaller, which shortens the download without a noticeable slowdown.
 	cmd := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-gcflags=all=-l", "-o", file, "github.com/oncelog/oncelog/cmd/oncelog/playground/worker")
 	cmd.Env = append(os.Environ(), "GOOS=js", "GOARCH=wasm")
 	cmd.Stderr = os.Stderr
@@ -110,12 +110,13 @@ func compress(content []byte) []byte {
 		err = w.Close()
 	}
 	if err != nil {
-		panic(err) // a buffer takes all
+		panic(err) // writing to a buffer cannot fail
 	}
 	return packed.Bytes()
 }
 
-// scripts are the files of the page, with those of the playground in the place of some.
+// scripts returns the files of the console page by name, with the playground's own scripts added or substituted.
+// program is the content of program.js.
 func scripts(program string) (map[string][]byte, error) {
 	files := page.Files()
 	for _, name := range []string{"network.js", "worker.js"} {
@@ -134,8 +135,8 @@ func scripts(program string) (map[string][]byte, error) {
 	return files, err
 }
 
-// withPolicy gives the page in itself what the console sends as headers, and says what to do
-// where scripts do not run. Other pages may embed it.
+// withPolicy returns index.html with the console's Content-Security-Policy as a meta tag instead of a header, and with
+// a message for browsers in which scripts do not run. Other pages may embed it.
 func withPolicy(index []byte) []byte {
 	policy := strings.Replace(page.Policy, "script-src 'self'", "script-src 'self' 'wasm-unsafe-eval'; worker-src 'self'", 1)
 	for old, with := range map[string]string{
@@ -150,7 +151,7 @@ func withPolicy(index []byte) []byte {
 	return index
 }
 
-// sum is a short hash of files, for names.
+// sum returns a short hexadecimal hash of the names and contents of files, for use in file names.
 func sum(files map[string][]byte) string {
 	h := sha256.New()
 	for _, name := range slices.Sorted(maps.Keys(files)) {

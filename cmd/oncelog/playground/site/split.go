@@ -6,13 +6,13 @@ import (
 	"fmt"
 )
 
-// dataSection is the id of the section that fills the memory of a WebAssembly program.
+// dataSection is the id of the section that initializes the memory of a WebAssembly program.
 const dataSection = 11
 
 var errShort = errors.New("the WebAssembly program is cut off")
 
-// split takes the content of the memory out of a program. Browsers keep a program as long as it
-// runs, and so would have that content twice.
+// split separates a WebAssembly program into its code, without the data section, and the initial image of its memory.
+// Browsers keep a program's bytes while it runs, so they would otherwise hold that data twice.
 func split(program []byte) (code, memory []byte, err error) {
 	const head = 8 // magic number and version
 	if len(program) < head {
@@ -35,7 +35,7 @@ func split(program []byte) (code, memory []byte, err error) {
 	return code, memory, nil
 }
 
-// fill puts the segments of a data section where they are in the memory.
+// fill returns the memory image that the segments of a WebAssembly data section define.
 func fill(section []byte) (memory []byte, err error) {
 	number := func() int {
 		value, n := binary.Uvarint(section)

@@ -1,4 +1,4 @@
-// Command worker runs the playground's brokers in a Web Worker. Its argument is how many.
+// Command worker runs the playground's brokers in a Web Worker. Its argument is the number of brokers.
 //
 // Go's standard library connects listeners and clients of one WebAssembly program with each
 // other, so the brokers, their proxy and all clients are the same as on a machine.
@@ -18,20 +18,21 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/playground"
 )
 
-// The memory of a WebAssembly program never shrinks, so it must not grow for garbage: the
-// collector runs when that is half of what is in use, and all the time beyond memoryLimit.
+// The memory of a WebAssembly program never shrinks, so garbage must not make it grow. The collector runs when garbage
+// reaches half of the live heap, and continuously beyond memoryLimit.
 const (
 	garbagePercent = 50
 	memoryLimit    = 160 << 20
 )
 
-// firstPort is where the page says that the first broker is.
+// firstPort is the port that the page shows for the first broker.
 const firstPort = 9092
 
 func main() {
 	debug.SetGCPercent(garbagePercent)
 	debug.SetMemoryLimit(memoryLimit)
-	http.DefaultTransport.(*http.Transport).DialContext = new(net.Dialer).DialContext // not the browser's fetch: a demo has a server in here
+	// Do not use the browser's fetch, because a demo runs a server in this program.
+	http.DefaultTransport.(*http.Transport).DialContext = new(net.Dialer).DialContext
 	if err := run(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		js.Global().Call("postMessage", map[string]any{"failed": err.Error()})
@@ -48,7 +49,7 @@ func run() error {
 		return err
 	}
 	js.Global().Set("onmessage", js.FuncOf(func(_ js.Value, args []js.Value) any {
-		go answer(p.Console, args[0].Get("data"))
+		go serveRequest(p.Console, args[0].Get("data"))
 		return nil
 	}))
 	js.Global().Call("postMessage", map[string]any{"ready": true})

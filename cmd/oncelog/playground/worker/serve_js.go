@@ -7,13 +7,12 @@ import (
 	"syscall/js"
 )
 
-// answer has the handler answer a request of the page: {method, path, body, port}. The port
-// gets {status, headers}, then the content piece by piece, then null. What the page sends back
-// ends the request.
-func answer(handler http.Handler, asked js.Value) {
+// serveRequest serves a request from the page, {method, path, body, port}, with handler. It posts {status, headers} to
+// the port, then the body in chunks, then null. Any message from the page on the port cancels the request.
+func serveRequest(handler http.Handler, req js.Value) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	port := asked.Get("port")
+	port := req.Get("port")
 	gone := js.FuncOf(func(js.Value, []js.Value) any {
 		cancel()
 		return nil
@@ -21,7 +20,8 @@ func answer(handler http.Handler, asked js.Value) {
 	defer gone.Release()
 	port.Set("onmessage", gone)
 	w := &response{port: port, header: http.Header{}}
-	request, err := http.NewRequestWithContext(ctx, asked.Get("method").String(), "http://localhost/"+asked.Get("path").String(), strings.NewReader(asked.Get("body").String()))
+	url, body := "http://localhost/"+req.Get("path").String(), strings.NewReader(req.Get("body").String())
+	request, err := http.NewRequestWithContext(ctx, req.Get("method").String(), url, body)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 	} else {
@@ -33,7 +33,7 @@ func answer(handler http.Handler, asked js.Value) {
 	port.Call("postMessage", js.Null())
 }
 
-// A response passes on what the handler writes.
+// A response is an http.ResponseWriter that posts to a message port.
 type response struct {
 	port   js.Value
 	header http.Header
@@ -62,5 +62,5 @@ func (r *response) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// Flush does nothing: what was written is on its way.
+// Flush does nothing, because each Write is posted immediately.
 func (r *response) Flush() {}
