@@ -9,7 +9,7 @@ import (
 	"github.com/oncelog/oncelog/broker/registry/schema"
 )
 
-// A config is what people set for a subject, a context or all. nil is what is not set. Source: ConfigValue.
+// A config holds the settings of a subject, a context or the whole registry. A nil field is not set. Source: ConfigValue.
 type config struct {
 	Subject             string    `json:"subject,omitempty"` // only in records
 	Alias               *string   `json:"alias,omitempty"`
@@ -24,12 +24,12 @@ type config struct {
 	DefaultMetadata     *metadata `json:"defaultMetadata,omitempty"`
 	OverrideMetadata    *metadata `json:"overrideMetadata,omitempty"`
 
-	// Only Confluent Enterprise stores these. They must be there when it takes over the topic again.
+	// Only Confluent Enterprise stores these. They must be preserved in case it takes over the topic again.
 	DefaultRuleSet  json.RawMessage `json:"defaultRuleSet,omitempty"`
 	OverrideRuleSet json.RawMessage `json:"overrideRuleSet,omitempty"`
 }
 
-// A configChange is the answer to a client that changes a config: its level has another name.
+// A configChange is the response to a config update, in which the level has a different JSON name.
 type configChange struct {
 	config
 	Compatibility *string `json:"compatibility,omitempty"`
@@ -42,18 +42,20 @@ func (c *config) level() string {
 	return *c.Level
 }
 
-// validates says whether the defaults in new schemas must fit.
+// validates reports whether new schemas are parsed strictly, which includes validating their defaults. It is true
+// unless validateNewSchemas is false.
 func (c *config) validates() bool { return c.ValidateNewSchemas == nil || *c.ValidateNewSchemas }
 
-// told is a copy for clients, which always has a level.
-func (c *config) told() *config {
-	told := *c
-	told.Subject = ""
-	told.Level = new(c.level())
-	return &told
+// forClient returns a copy of c for a response: without the subject, and with the default level if none is set.
+func (c *config) forClient() *config {
+	out := *c
+	out.Subject = ""
+	out.Level = new(c.level())
+	return &out
 }
 
-// complete adds to the metadata of a new version what the latest one and the config have.
+// complete returns the metadata for a new version: sent, or that of latest if sent is nil, merged with the config's
+// default and override metadata.
 func (c *config) complete(sent *metadata, latest *version) *metadata {
 	if sent == nil && latest != nil {
 		sent = latest.Metadata
@@ -61,12 +63,14 @@ func (c *config) complete(sent *metadata, latest *version) *metadata {
 	return mergeMetadata(c.DefaultMetadata, sent, c.OverrideMetadata)
 }
 
-// scopes are the keys of the settings that count for a subject, the strongest first.
+// scopes returns the keys of the settings that apply to a subject, in order of precedence: the subject, its context,
+// the global context.
 func (s subject) scopes() []string {
 	return []string{s.String(), s.prefix(), subject{context: globalContext}.String()}
 }
 
-// configOf is what was set for exactly this subject or context, nil if nothing was. All and the global context have a default.
+// configOf returns the config that was set for exactly this subject or context, or nil. The top level and the global
+// context default to an empty config.
 func (v *view) configOf(s subject) *config {
 	if c := v.configs[s.String()]; c != nil {
 		return c
@@ -77,7 +81,8 @@ func (v *view) configOf(s subject) *config {
 	return nil
 }
 
-// configFor is what counts for a subject: its own config, or that of its context, or that for all.
+// configFor returns the effective config of a subject: its own, otherwise its context's, otherwise the global one,
+// otherwise an empty config.
 func (v *view) configFor(s subject) *config {
 	for _, scope := range s.scopes() {
 		if c := v.configs[scope]; c != nil {
@@ -96,10 +101,10 @@ func getConfig(v *view, r *request) (any, []change, error) {
 	if c == nil {
 		return nil, nil, fail(40408, "Subject '%s' does not have subject-level compatibility configured", s)
 	}
-	return c.told(), nil, nil
+	return c.forClient(), nil, nil
 }
 
-// putConfigOf changes the settings that the client sends, and unsets those that it sends as null.
+// putConfigOf handles PUT /config. It changes the settings that the client sends, and unsets those that it sends as null.
 func putConfigOf(v *view, r *request) (any, []change, error) {
 	s := r.subject()
 	var sent map[string]json.RawMessage
@@ -125,13 +130,13 @@ func putConfigOf(v *view, r *request) (any, []change, error) {
 	if err := v.checkSetting(s); err != nil {
 		return nil, nil, err
 	}
-	answer := configChange{*next, next.Level}
-	answer.Level = nil
+	resp := configChange{*next, next.Level}
+	resp.Level = nil
 	next.Subject = s.String()
-	return answer, []change{putConfig(s, next)}, nil
+	return resp, []change{putConfig(s, next)}, nil
 }
 
-// changed returns a copy with what a client sends. Rule sets stay as they are.
+// changed returns a copy of c, which may be nil, with the JSON fields in sent applied. Rule sets are left unchanged.
 func (c *config) changed(sent map[string]json.RawMessage) (*config, error) {
 	all := map[string]json.RawMessage{}
 	if c != nil {
@@ -164,7 +169,7 @@ func (c *config) changed(sent map[string]json.RawMessage) (*config, error) {
 	return next, err
 }
 
-// checkSetting says why the settings of a subject cannot be changed.
+// checkSetting returns an error if the settings of a subject cannot be changed, because its name is invalid or it is read-only.
 func (v *view) checkSetting(s subject) error {
 	if !s.isValid(true) {
 		return fail(42208, "The specified subject '%s' is not a valid.", s)
@@ -181,5 +186,5 @@ func deleteConfig(v *view, r *request) (any, []change, error) {
 	if err := v.checkWritable(s); err != nil {
 		return nil, nil, err
 	}
-	return old.told(), []change{dropSetting(configKey, s)}, nil
+	return old.forClient(), []change{dropSetting(configKey, s)}, nil
 }

@@ -2,8 +2,8 @@ package registry
 
 import "slices"
 
-// Schemas are deleted softly first: records with their ids can still be read, and the schema can be registered again. Then they
-// can be deleted permanently.
+// Schemas are soft-deleted first: records with their ids can still be read, and the schema can be registered again.
+// They can then be deleted permanently.
 
 func deleteVersion(v *view, r *request) (any, []change, error) {
 	s := r.subject()
@@ -43,7 +43,7 @@ func deleteVersion(v *view, r *request) (any, []change, error) {
 	return old.Version, changes, nil
 }
 
-// dropSettings deletes those of a subject that is gone.
+// dropSettings returns the tombstones for the mode and config of a subject that is permanently deleted.
 func (v *view) dropSettings(s subject) (changes []change) {
 	if v.modes[s.String()] != "" {
 		changes = append(changes, dropSetting(modeKey, s))

@@ -8,16 +8,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// An apiError is an answer that says what is wrong. Its codes and texts are those of Confluent's registry, because clients
-// compare the codes, and people search for the texts. Source: Errors, Rest*Exception.
+// An apiError is an error response. Its codes and messages are those of Confluent's registry, because clients compare
+// the codes, and users search for the messages. Source: Errors, Rest*Exception.
 type apiError struct {
-	Code    int    `json:"error_code"` // the HTTP status, or that and two more digits
+	Code    int    `json:"error_code"` // the HTTP status, optionally followed by two more digits
 	Message string `json:"message"`
 }
 
 func (e *apiError) Error() string { return e.Message }
 
-// status is the one of HTTP.
+// status returns the HTTP status code of the error.
 func (e *apiError) status() int {
 	if e.Code > 999 {
 		return e.Code / 100
@@ -46,7 +46,7 @@ var (
 	errForwardSubject = fail(42204, "Forward mode only supported on global level")
 )
 
-// errorOf is what a client is told of any error.
+// errorOf converts any error into the apiError that is sent to the client.
 func errorOf(err error) *apiError {
 	var known *apiError
 	switch {

@@ -2,13 +2,15 @@ package registry
 
 import "maps"
 
-// highestIDs is the value of the record that outlives schemas that were deleted permanently. Without it, a registry that reads the
-// topic after compaction would give their ids to other schemas. Confluent's registry skips records with its key, NOOP.
+// highestIDs is the value of a record that preserves the highest ids after their schemas are permanently deleted.
+// Without it, a registry that reads the topic after compaction would reuse these ids for other schemas. Confluent's
+// registry skips records with its key, NOOP.
 type highestIDs struct {
 	ByContext map[string]int `json:"maxIds"`
 }
 
-// withHighestIDs puts that record before changes that delete the schema with the highest id.
+// withHighestIDs returns changes, preceded by a highestIDs record if they permanently delete the schema with the
+// highest id of a context.
 func (v *view) withHighestIDs(changes []change) []change {
 	raised := map[string]int{}
 	for _, one := range changes {

@@ -34,7 +34,7 @@ func (s *slot) acquire(ctx context.Context) error {
 	}
 }
 
-// try reports whether the request holds a slot now. It does not wait.
+// try acquires the slot if one is free, and reports whether the request now holds it. It does not block.
 func (s *slot) try() bool {
 	if !s.held {
 		select {
@@ -60,7 +60,7 @@ func readBody(ctx context.Context, w http.ResponseWriter, r *http.Request, s *sl
 	}
 	// Only a writer without a connection does not support deadlines.
 	connection := http.NewResponseController(w)
-	_ = connection.SetReadDeadline(time.Now().Add(patience))
+	_ = connection.SetReadDeadline(time.Now().Add(requestTimeout))
 	body, err := io.ReadAll(io.LimitReader(r.Body, maxSmall+1))
 	if err == nil && len(body) > maxSmall {
 		if err := s.acquire(ctx); err != nil {
@@ -82,31 +82,32 @@ func readBody(ctx context.Context, w http.ResponseWriter, r *http.Request, s *sl
 
 // A response is an encoded body, or a list of schemas. A list can have a gigabyte, so it is encoded while it is sent.
 type response struct {
-	body []byte // nil: there is no content
+	body []byte // nil if there is no content
 	list []listedVersion
 }
 
-// encodeResponse writes JSON, or the text of a schema as it is.
-func encodeResponse(answer any) (r response, err error) {
-	switch answer := answer.(type) {
+// encodeResponse converts a handler's result into a response: JSON, the unquoted text of a schema, or no content for
+// nil. A list of schemas is encoded later, while it is sent.
+func encodeResponse(resp any) (r response, err error) {
+	switch resp := resp.(type) {
 	case nil:
 	case plainText:
-		r.body = []byte(answer)
+		r.body = []byte(resp)
 	case []listedVersion:
-		r = response{body: []byte("[]"), list: answer}
+		r = response{body: []byte("[]"), list: resp}
 	default:
-		r.body, err = compact(answer)
+		r.body, err = compact(resp)
 	}
 	return r, err
 }
 
 func (r *response) isLarge() bool { return len(r.body) > maxSmall || len(r.list) > 0 }
 
-// send writes the body. It stops if the client has gone, or does not read for too long.
+// send writes the body to w. It stops if the client disconnects or stops reading for too long.
 func (r *response) send(ctx context.Context, w http.ResponseWriter) error {
 	connection := http.NewResponseController(w)
 	write := func(part []byte) error {
-		_ = connection.SetWriteDeadline(time.Now().Add(patience)) // see readBody; the server clears it after the request
+		_ = connection.SetWriteDeadline(time.Now().Add(requestTimeout)) // see readBody; the server clears it after the request
 		_, err := w.Write(part)
 		return err
 	}

@@ -31,14 +31,14 @@ func repeated(text string, size int) string {
 
 // largeBodies are close to the limits, and take much memory for their size.
 func largeBodies(t *testing.T) map[string]string {
-	const most = maxBody - 1000
+	const maxItems = maxBody - 1000
 	return map[string]string{
-		"references": `{"schema":"\"int\"","references":[` + repeated(`{},`, most) + `{}]}`,
-		"metadata":   `{"schema":"\"int\"","metadata":{"tags":{` + repeated(`"N":[""],`, most) + `"":[]}}}`,
-		"settings":   `{"defaultMetadata":{"sensitive":[` + repeated(`"",`, most/2) + `""]},` + repeated(`"N":0,`, most/2) + `"":0}`,
-		"values":     bodyOf(t, `json {"allOf":[`+repeated(`{},`, most)+`{}]}`),
+		"references": `{"schema":"\"int\"","references":[` + repeated(`{},`, maxItems) + `{}]}`,
+		"metadata":   `{"schema":"\"int\"","metadata":{"tags":{` + repeated(`"N":[""],`, maxItems) + `"":[]}}}`,
+		"settings":   `{"defaultMetadata":{"sensitive":[` + repeated(`"",`, maxItems/2) + `""]},` + repeated(`"N":0,`, maxItems/2) + `"":0}`,
+		"values":     bodyOf(t, `json {"allOf":[`+repeated(`{},`, maxItems)+`{}]}`),
 		"objects":    bodyOf(t, `json {"allOf":[`+strings.Repeat(`{"minProperties":1,"minItems":1,"minLength":1},`, 24_000)+`{}]}`),
-		"patterns":   bodyOf(t, `json {"patternProperties":{`+repeated(`"N`+strings.Repeat(`\\pL{999}`, 2000)+`":{},`, most/2)+`"":{}}}`),
+		"patterns":   bodyOf(t, `json {"patternProperties":{`+repeated(`"N`+strings.Repeat(`\\pL{999}`, 2000)+`":{},`, maxItems/2)+`"":{}}}`),
 	}
 }
 
@@ -125,8 +125,8 @@ func TestMemoryOfLargeSchemas(t *testing.T) {
 // A heapWatcher is a ResponseWriter that records the most live memory while a body is written.
 type heapWatcher struct {
 	discarder
-	writes int
-	most   uint64
+	writes   int
+	maxItems uint64
 }
 
 func (h *heapWatcher) Write(part []byte) (int, error) {
@@ -134,7 +134,7 @@ func (h *heapWatcher) Write(part []byte) (int, error) {
 		runtime.GC()
 		var memory runtime.MemStats
 		runtime.ReadMemStats(&memory)
-		h.most = max(h.most, memory.HeapAlloc)
+		h.maxItems = max(h.maxItems, memory.HeapAlloc)
 	}
 	h.writes++
 	return h.discarder.Write(part)
@@ -148,8 +148,8 @@ func TestTheListOfSchemasIsStreamed(t *testing.T) {
 	}
 	response := new(heapWatcher)
 	w.registry.ServeHTTP(response, httptest.NewRequest(http.MethodGet, "/schemas", nil))
-	if response.size < 100e6 || response.most > 50e6 {
-		t.Errorf("a response of %d bytes took %d bytes of memory", response.size, response.most)
+	if response.size < 100e6 || response.maxItems > 50e6 {
+		t.Errorf("a response of %d bytes took %d bytes of memory", response.size, response.maxItems)
 	}
 }
 
@@ -213,13 +213,13 @@ func TestWorkEndsWithItsClient(t *testing.T) {
 	for _, path := range []string{"/subjects/a", "/subjects/a/versions", "/compatibility/subjects/a/versions"} {
 		w.restart()
 		w.run("GET /subjects")
-		to, asked, err := find(http.MethodPost, httptest.NewRequest(http.MethodPost, path, nil).URL)
+		to, requested, err := find(http.MethodPost, httptest.NewRequest(http.MethodPost, path, nil).URL)
 		if err != nil {
 			t.Fatal(err)
 		}
-		asked.body = []byte(oldest)
+		requested.body = []byte(oldest)
 		ctx := &endingContext{Context: t.Context(), left: 10}
-		_, records, err := w.registry.view.decide(ctx, to, asked)
+		_, records, err := w.registry.view.decide(ctx, to, requested)
 		if err == nil || len(records) > 0 || ctx.left < -10 {
 			t.Errorf("%s: error %v and %d records, %d steps after the client had gone", path, err, len(records), -ctx.left)
 		}

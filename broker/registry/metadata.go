@@ -11,17 +11,17 @@ import (
 	"strconv"
 )
 
-// versionProperty is a property of the metadata by which a client says which version it means.
+// versionProperty is the metadata property with which a client specifies a version.
 const versionProperty = "confluent:version"
 
-// A metadata is what people say about a schema.
+// A metadata holds the tags and properties that users attach to a schema.
 type metadata struct {
 	Tags       map[string][]string `json:"tags,omitempty"`
 	Properties map[string]string   `json:"properties,omitempty"`
 	Sensitive  []string            `json:"sensitive,omitempty"`
 }
 
-// mergeMetadata lets later metadata win over earlier.
+// mergeMetadata returns the union of its arguments, in which later values override earlier ones. It returns nil if all are nil.
 func mergeMetadata(all ...*metadata) *metadata {
 	var merged *metadata
 	for _, m := range all {
@@ -41,10 +41,10 @@ func mergeMetadata(all ...*metadata) *metadata {
 	return merged
 }
 
-// sorted has each word once, in order.
+// sorted returns a sorted copy of words without duplicates.
 func sorted(words []string) []string { return slices.Compact(slices.Sorted(slices.Values(words))) }
 
-// property is "" if there is none of this name.
+// property returns the value of the named property, or "" if it is not set or m is nil.
 func (m *metadata) property(name string) string {
 	if m == nil {
 		return ""
@@ -52,12 +52,12 @@ func (m *metadata) property(name string) string {
 	return m.Properties[name]
 }
 
-// numbered says in the metadata which version a schema is.
+// numbered returns a copy of m with versionProperty set to version.
 func (m *metadata) numbered(version int) *metadata {
 	return mergeMetadata(m, &metadata{Properties: map[string]string{versionProperty: strconv.Itoa(version)}})
 }
 
-// equal compares all but the version.
+// equal reports whether m and other are equal, ignoring versionProperty.
 func (m *metadata) equal(other *metadata) bool {
 	return string(m.withoutVersion().appendTo(nil)) == string(other.withoutVersion().appendTo(nil))
 }
@@ -71,7 +71,7 @@ func (m *metadata) withoutVersion() *metadata {
 	return without
 }
 
-// appendTo adds what the hash of a schema has of its metadata.
+// appendTo appends the bytes that the metadata contributes to a schema's hash.
 func (m *metadata) appendTo(b []byte) []byte {
 	if m == nil {
 		return b
@@ -91,7 +91,7 @@ func (m *metadata) appendTo(b []byte) []byte {
 	return b
 }
 
-// A hash is the same for two versions with the same text, references and metadata, in all registries. Source: MD5.ofSchema.
+// A hash is the MD5 sum of a version's text, references and metadata. It is the same in all registries. Source: MD5.ofSchema.
 type hash [md5.Size]byte
 
 func (v *version) hash() hash {
@@ -112,17 +112,17 @@ func (v *version) hash() hash {
 	return md5.Sum(b)
 }
 
-// guid is the hash as clients get it.
+// guid returns the hash formatted as a UUID, as clients receive it.
 func (h hash) guid() string {
 	return fmt.Sprintf("%x-%x-%x-%x-%x", h[:4], h[4:6], h[6:8], h[8:10], h[10:])
 }
 
-// described returns a copy for a client.
+// described returns a copy of v for a response: with its GUID and schema type, and without the fields that are only stored.
 func (v *version) described() *version {
-	told := *v
-	told.GUID = v.hash().guid()
-	told.MD5 = ""
-	told.OptionsKept = false
-	told.Kind = cmp.Or(told.Kind, avro)
-	return &told
+	out := *v
+	out.GUID = v.hash().guid()
+	out.MD5 = ""
+	out.OptionsKept = false
+	out.Kind = cmp.Or(out.Kind, avro)
+	return &out
 }

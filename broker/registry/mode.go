@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// The modes say what can be written to a subject. Source: Mode.
+// The modes determine what can be written to a subject. Source: Mode.
 const (
 	readWrite        = "READWRITE"
 	readOnly         = "READONLY"
@@ -17,7 +17,8 @@ const (
 
 var modes = []string{readWrite, readOnly, readOnlyOverride, importMode, forwardMode}
 
-// modeOf is what was set for exactly this subject or context, "" if nothing was. All and the global context have a default.
+// modeOf returns the mode that was set for exactly this subject or context, or "". The top level and the global context
+// default to READWRITE.
 func (v *view) modeOf(s subject) string {
 	if mode := v.modes[s.String()]; mode != "" {
 		return mode
@@ -28,7 +29,7 @@ func (v *view) modeOf(s subject) string {
 	return ""
 }
 
-// modeFor is what counts for a subject.
+// modeFor returns the effective mode of a subject: its own, otherwise its context's, otherwise the global one, otherwise READWRITE.
 func (v *view) modeFor(s subject) string {
 	for _, scope := range s.scopes() {
 		if mode := v.modes[scope]; mode != "" {
@@ -38,7 +39,7 @@ func (v *view) modeFor(s subject) string {
 	return readWrite
 }
 
-// imports says that clients copy schemas from another registry.
+// imports reports whether the subject's effective mode is IMPORT or FORWARD, in which clients copy schemas from another registry.
 func (v *view) imports(s subject) bool {
 	mode := v.modeFor(s)
 	return mode == importMode || mode == forwardMode
@@ -51,7 +52,8 @@ func (v *view) checkWritable(s subject) error {
 	return nil
 }
 
-// checkMode says why a schema cannot be registered. id is the one that the client asks for, 0 for any.
+// checkMode returns an error if the subject's mode forbids registering a schema. id is the schema id that the client
+// requests, or 0 for any.
 func (v *view) checkMode(s subject, id int) error {
 	if err := v.checkWritable(s); err != nil {
 		return err
@@ -65,8 +67,8 @@ func (v *view) checkMode(s subject, id int) error {
 	return nil
 }
 
-// A modeAnswer is a mode as clients send and get it.
-type modeAnswer struct {
+// A modeBody is the JSON body of requests and responses about a mode.
+type modeBody struct {
 	Mode string `json:"mode,omitempty"`
 }
 
@@ -79,12 +81,12 @@ func getMode(v *view, r *request) (any, []change, error) {
 	if mode == "" {
 		return nil, nil, fail(40409, "Subject '%s' does not have subject-level mode configured", s)
 	}
-	return modeAnswer{mode}, nil, nil
+	return modeBody{mode}, nil, nil
 }
 
 func putModeOf(v *view, r *request) (any, []change, error) {
 	s := r.subject()
-	var sent modeAnswer
+	var sent modeBody
 	if err := r.decode(&sent); err != nil {
 		return nil, nil, err
 	}
@@ -110,7 +112,8 @@ func putModeOf(v *view, r *request) (any, []change, error) {
 	return sent, append(changes, putMode(s, mode)), nil
 }
 
-// emptied deletes for good what was deleted, so that other schemas can have the ids.
+// emptied returns the changes that permanently delete the soft-deleted versions of a subject or context, so that
+// imported schemas can use their ids. It fails if any version is not deleted or is still referenced.
 func (v *view) emptied(s subject) (changes []change, err error) {
 	if v.has(s, false) {
 		return nil, fail(42205, "Cannot import since found existing subjects")
@@ -140,5 +143,5 @@ func deleteMode(v *view, r *request) (any, []change, error) {
 			}
 		}
 	}
-	return modeAnswer{old}, changes, nil
+	return modeBody{old}, changes, nil
 }

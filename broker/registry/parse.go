@@ -10,9 +10,9 @@ import (
 	"github.com/oncelog/oncelog/broker/registry/schema"
 )
 
-// parse reads a schema, together with all that it refers to. Only a new one must be without mistakes that older registries accepted,
-// and cannot refer to deleted versions. References to the latest version get its number. Source:
-// AbstractSchemaProvider.resolveReferences.
+// parse parses the schema of a version, together with all schemas that it references. If isNew is set, it rejects
+// mistakes that older registries accepted, and references to deleted versions. In a version that is not yet stored, it
+// replaces references to "latest" with the version number. Source: AbstractSchemaProvider.resolveReferences.
 func (v *view) parse(of *version, isNew bool) (*schema.Schema, error) {
 	if err := v.ended(); err != nil {
 		return nil, err
@@ -36,7 +36,7 @@ func (v *view) parse(of *version, isNew bool) (*schema.Schema, error) {
 	return parsed, nil
 }
 
-// A resolver collects the schemas that one refers to, each after those that it needs itself.
+// A resolver collects the schemas that a schema references, each after its own dependencies.
 type resolver struct {
 	view    *view
 	deleted bool
@@ -85,7 +85,8 @@ type candidate struct {
 	fromDescriptor bool
 }
 
-// newCandidate parses a schema and gives it the text that the registry stores.
+// newCandidate parses a schema that a client sent, and returns it with the canonical or, if normalize is set,
+// normalized text that the registry would store. isNew selects strict parsing.
 func (v *view) newCandidate(sent version, normalize, isNew bool) (*candidate, error) {
 	sent.References = slices.Clone(sent.References)
 	parsed, err := v.parse(&sent, isNew)
@@ -107,24 +108,25 @@ func (v *view) newCandidate(sent version, normalize, isNew bool) (*candidate, er
 	return c, nil
 }
 
-// is says whether the registry takes the candidate for a version that it has. Source: ParsedSchema.canLookup.
+// is reports whether the candidate counts as the same schema as the stored version old. Source: ParsedSchema.canLookup.
 func (c *candidate) is(old *version, v *view) bool {
-	asked, has := c.Metadata.property(versionProperty), old.Metadata.property(versionProperty)
-	if asked != "" && asked != has && (has != "" || asked != strconv.Itoa(old.Version)) {
+	requested, has := c.Metadata.property(versionProperty), old.Metadata.property(versionProperty)
+	if requested != "" && requested != has && (has != "" || requested != strconv.Itoa(old.Version)) {
 		return false
 	}
 	if c.Kind != old.Kind || !c.Metadata.equal(old.Metadata) {
 		return false
 	}
-	// Avro's clients send one schema that has all others in it.
+	// Avro's clients send one schema with all referenced types inlined.
 	if len(c.References) > 0 && !slices.Equal(c.References, old.References) {
 		return false
 	}
 	return *c.identity == v.identityOf(old) || c.Kind == schema.Protobuf && c.isOtherFormOf(old, v)
 }
 
-// identityOf is the same for two versions with the same schema, also if their texts differ. An older registry may have stored another
-// text. It is remembered, because a new schema is compared with all versions of its subject.
+// identityOf returns a hash that is equal for two versions with the same schema, even if their texts differ, as when an
+// older registry stored another text. The result is cached, because a new schema is compared with all versions of its
+// subject.
 func (v *view) identityOf(old *version) hash {
 	if old.identity == nil {
 		text := old.Text
@@ -138,7 +140,8 @@ func (v *view) identityOf(old *version) hash {
 	return *old.identity
 }
 
-// check compares a candidate with earlier versions, as the config of its subject asks for. It returns why they are not compatible.
+// check tests a candidate for compatibility with the earlier versions, at the level that the config with sets. It
+// returns the reasons why it is incompatible, or none.
 func (v *view) check(c *candidate, with *config, earlier []*version) ([]string, error) {
 	if group := with.CompatibilityGroup; group != nil {
 		mine := c.Metadata.property(*group)

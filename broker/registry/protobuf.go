@@ -19,8 +19,9 @@ func isDescriptor(kind schema.Kind, text string) bool {
 	return err == nil
 }
 
-// isOtherFormOf reports whether a Protobuf candidate is a stored version although their texts differ: an earlier release has stored
-// that text for the same input, or the candidate is the version's descriptor, which has full names and a message for each map.
+// isOtherFormOf reports whether a Protobuf candidate is the same schema as a stored version although their texts
+// differ: an earlier release stored that text for the same input, or the candidate is the version's descriptor, which
+// has full names and a message for each map.
 func (c *candidate) isOtherFormOf(old *version, v *view) bool {
 	if c.legacyText == old.Text && !old.OptionsKept {
 		return true
@@ -28,7 +29,8 @@ func (c *candidate) isOtherFormOf(old *version, v *view) bool {
 	return c.fromDescriptor && *c.identity == v.descriptorIdentityOf(old)
 }
 
-// descriptorIdentityOf returns the identity that the response to format=serialized has as a candidate.
+// descriptorIdentityOf returns the identity hash that a stored Protobuf version has when a client sends it back as a
+// serialized descriptor (format=serialized). The result is cached.
 func (v *view) descriptorIdentityOf(old *version) hash {
 	if old.descriptorIdentity == nil {
 		serialized := *old

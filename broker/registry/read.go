@@ -13,10 +13,10 @@ import (
 // apiVersion is the version of Confluent's registry whose API this is.
 const apiVersion = "8.3.1"
 
-// maxSchemas is how many schemas one answer has at most (schema.search.max.limit).
+// maxSchemas is the largest number of schemas in one response (schema.search.max.limit).
 const maxSchemas = 1000
 
-func answerNothing(*view, *request) (any, []change, error) { return struct{}{}, nil, nil }
+func emptyResponse(*view, *request) (any, []change, error) { return struct{}{}, nil, nil }
 
 func serverVersion(*view, *request) (any, []change, error) {
 	return map[string]string{"version": apiVersion, "commitId": "oncelog"}, nil, nil
@@ -27,12 +27,13 @@ func clusterID(_ *view, r *request) (any, []change, error) {
 	return map[string]any{"scope": map[string]any{"path": []string{}, "clusters": clusters}}, nil, nil
 }
 
-// deployment has the attributes that an operator gives to a registry of Confluent's.
+// deployment responds with an empty list of the attributes that an operator can give to Confluent's registry.
 func deployment(*view, *request) (any, []change, error) {
 	return map[string][]string{"attributes": {}}, nil, nil
 }
 
-// listAssociations has none. Java's serializers ask for those of each topic, and log a warning if they get no list.
+// listAssociations always responds with an empty list. Java's serializers request the associations of each topic, and
+// log a warning if they get no list.
 func listAssociations(*view, *request) (any, []change, error) { return []struct{}{}, nil, nil }
 
 func listTypes(*view, *request) (any, []change, error) {
@@ -42,24 +43,25 @@ func listTypes(*view, *request) (any, []change, error) {
 func listContexts(v *view, r *request) (any, []change, error) {
 	all := append([]string{defaultContext}, slices.Sorted(maps.Keys(v.contexts))...)
 	all = slices.DeleteFunc(all, func(name string) bool { return !strings.HasPrefix(name, r.query.Get("contextPrefix")) })
-	return answerPage(r, all, 0)
+	return respondPage(r, all, 0)
 }
 
-// answerPage answers with a part of a list.
-func answerPage[T any](r *request, all []T, most int) (any, []change, error) {
-	part, err := page(r, all, most)
+// respondPage returns, as a handler's result, the page of all that the request selects. See page for maxItems.
+func respondPage[T any](r *request, all []T, maxItems int) (any, []change, error) {
+	part, err := page(r, all, maxItems)
 	return part, nil, err
 }
 
-// wanted says which subjects begin with a prefix. That can be a context or the beginning of one, such as :.prod, or :*: for all.
+// wanted returns a filter for the subjects that start with prefix. The prefix can include a context or the start of
+// one, such as :.prod, or :*: for all contexts.
 func wanted(prefix string) func(subject) bool {
-	asked := parseSubject(prefix)
+	requested := parseSubject(prefix)
 	isPart := strings.HasPrefix(prefix, ":.") && strings.Count(prefix, ":") == 1
 	return func(s subject) bool {
 		if isPart {
-			return strings.HasPrefix(s.context, asked.context)
+			return strings.HasPrefix(s.context, requested.context)
 		}
-		return (asked.context == "*" || asked.context == s.context) && strings.HasPrefix(s.name, asked.name)
+		return (requested.context == "*" || requested.context == s.context) && strings.HasPrefix(s.name, requested.name)
 	}
 }
 
@@ -73,7 +75,7 @@ func listSubjects(v *view, r *request) (any, []change, error) {
 	if onlyDeleted {
 		names = slices.DeleteFunc(names, func(name string) bool { return v.latest(name) != nil })
 	}
-	return answerPage(r, names, 0)
+	return respondPage(r, names, 0)
 }
 
 // A listedVersion is an element of the list of all schemas.
@@ -107,7 +109,7 @@ func listSchemas(v *view, r *request) (any, []change, error) {
 	return part, nil, err
 }
 
-// aliases returns the wanted aliases of each subject, in order.
+// aliases returns, for each subject that has aliases matching wanted, the sorted names of these aliases.
 func (v *view) aliases(wanted func(subject) bool) map[string][]string {
 	all := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(v.configs)) {
@@ -133,10 +135,11 @@ func listVersions(v *view, r *request) (any, []change, error) {
 			numbers = append(numbers, one.Version)
 		}
 	}
-	return answerPage(r, numbers, 0)
+	return respondPage(r, numbers, 0)
 }
 
-// find returns the version that the address names. A subject without a context can be in any.
+// find returns the version that the request's path identifies, or a not-found error. A subject without a context is
+// looked up in all contexts. If deleted is set, soft-deleted versions count too.
 func (r *request) find(v *view, deleted bool) (*version, error) {
 	number, err := r.version()
 	if err != nil {
@@ -161,35 +164,35 @@ func getVersion(v *view, r *request) (any, []change, error) {
 	return r.format(v, found)
 }
 
-// format writes a schema as the client asks for it.
+// format returns a version as a handler's result, applying the query parameters format and referenceFormat.
 func (r *request) format(v *view, found *version) (any, []change, error) {
-	told := found.described()
+	out := found.described()
 	if format := strings.TrimSpace(r.query.Get("format")); format != "" {
 		parsed, err := v.parse(found, false)
 		if err != nil {
 			return nil, nil, err
 		}
-		told.Text = parsed.Formatted(format)
+		out.Text = parsed.Formatted(format)
 	}
 	if r.query.Get("referenceFormat") == "qualified" {
-		told.References = slices.Clone(told.References)
-		for i := range told.References {
-			told.References[i].Subject = found.in().within(told.References[i].Subject).String()
+		out.References = slices.Clone(out.References)
+		for i := range out.References {
+			out.References[i].Subject = found.in().within(out.References[i].Subject).String()
 		}
 	}
-	return told, nil, nil
+	return out, nil, nil
 }
 
-// A plainText is answered as it is, without quotes.
+// A plainText is a result that is sent as it is, without JSON quoting.
 type plainText string
 
 func getVersionText(v *view, r *request) (any, []change, error) { return textOf(getVersion(v, r)) }
 
-func textOf(answer any, _ []change, err error) (any, []change, error) {
+func textOf(resp any, _ []change, err error) (any, []change, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	return plainText(answer.(*version).Text), nil, nil
+	return plainText(resp.(*version).Text), nil, nil
 }
 
 func listReferrers(v *view, r *request) (any, []change, error) {
@@ -201,11 +204,12 @@ func listReferrers(v *view, r *request) (any, []change, error) {
 	for _, one := range v.referrers(to, r.is("deleted")) {
 		ids = append(ids, one.ID)
 	}
-	return answerPage(r, slices.Compact(slices.Sorted(slices.Values(ids))), maxSchemas)
+	return respondPage(r, slices.Compact(slices.Sorted(slices.Values(ids))), maxSchemas)
 }
 
-// findID returns a version with the id in the address. If the client names a subject, it must have the id, but any other
-// subject of its context will do. Source: getSchemaKeyUsingContexts.
+// findID returns a version with the schema id in the request's path. A version of the subject in the query is
+// preferred. If the query names no subject, or one in the default context, any subject of that context will do. Source:
+// getSchemaKeyUsingContexts.
 func (r *request) findID(v *view) (*version, error) {
 	id, err := strconv.ParseInt(r.path["id"], 10, 32)
 	if err != nil {
@@ -233,29 +237,30 @@ func getSchema(v *view, r *request) (any, []change, error) {
 	return r.describeSchema(v, found)
 }
 
-// describeSchema answers with a schema by its id.
+// describeSchema returns the result for a lookup by id: the formatted version without its id, and with the context's
+// highest id if fetchMaxId is set.
 func (r *request) describeSchema(v *view, found *version) (any, []change, error) {
-	answer, _, err := r.format(v, found)
+	resp, _, err := r.format(v, found)
 	if err != nil {
 		return nil, nil, err
 	}
-	told := answer.(*version)
-	told.ID = 0
+	out := resp.(*version)
+	out.ID = 0
 	if r.is("fetchMaxId") {
-		told.MaxID = v.maxIDs[found.in().context]
+		out.MaxID = v.maxIDs[found.in().context]
 	}
-	return told, nil, nil
+	return out, nil, nil
 }
 
 func getSchemaText(v *view, r *request) (any, []change, error) { return textOf(getSchema(v, r)) }
 
-// A place is a version of a subject.
+// A place identifies a version of a subject.
 type place struct {
 	Subject string `json:"subject"`
 	Version int    `json:"version"`
 }
 
-// places lists where an id is.
+// places returns the subjects and versions that have the schema id in the request's path, sorted by subject.
 func (r *request) places(v *view) ([]place, error) {
 	found, err := r.findID(v)
 	if err != nil {
@@ -276,7 +281,7 @@ func listVersionsOfID(v *view, r *request) (any, []change, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	return answerPage(r, all, 0)
+	return respondPage(r, all, 0)
 }
 
 func listSubjectsOfID(v *view, r *request) (any, []change, error) {
@@ -288,7 +293,7 @@ func listSubjectsOfID(v *view, r *request) (any, []change, error) {
 	for i, one := range all {
 		names[i] = one.Subject
 	}
-	return answerPage(r, names, 0)
+	return respondPage(r, names, 0)
 }
 
 // An idInContext is an id, which is unique only in its context.
@@ -297,7 +302,7 @@ type idInContext struct {
 	ID      int    `json:"id"`
 }
 
-// idsOfGUID lists the ids that the schema has, in each context.
+// idsOfGUID returns, for each context that has it, the id of the schema with the GUID in the request's path.
 func (r *request) idsOfGUID(v *view) []idInContext {
 	all := []idInContext{}
 	digits, err := hex.DecodeString(strings.ReplaceAll(r.path["guid"], "-", ""))
@@ -317,12 +322,12 @@ func getSchemaByGUID(v *view, r *request) (any, []change, error) {
 	if len(ids) == 0 {
 		return nil, nil, errNoID(r.path["guid"])
 	}
-	answer, _, err := r.describeSchema(v, v.byID(ids[0].Context, ids[0].ID))
-	if told, ok := answer.(*version); ok { // any subject can have it
-		told.Subject = ""
-		told.Version = 0
+	resp, _, err := r.describeSchema(v, v.byID(ids[0].Context, ids[0].ID))
+	if out, ok := resp.(*version); ok { // any subject can have it
+		out.Subject = ""
+		out.Version = 0
 	}
-	return answer, nil, err
+	return resp, nil, err
 }
 
 func listIDsOfGUID(v *view, r *request) (any, []change, error) { return r.idsOfGUID(v), nil, nil }

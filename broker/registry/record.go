@@ -9,15 +9,15 @@ import (
 	"github.com/oncelog/oncelog/broker/registry/store"
 )
 
-// The records of _schemas are JSON. Their keys must be the same bytes as those of Confluent's registry, or compaction would
-// keep both. So the order of the fields counts. Source: SchemaRegistryKey, SchemaRegistrySerializer.
+// The records of _schemas are JSON. Their keys must be the same bytes as those of Confluent's registry, or compaction
+// would keep both. So the order of the fields matters. Source: SchemaRegistryKey, SchemaRegistrySerializer.
 const (
 	schemaKey        = "SCHEMA"
 	configKey        = "CONFIG"
 	modeKey          = "MODE"
 	contextKey       = "CONTEXT"
-	deleteSubjectKey = "DELETE_SUBJECT" // deletes all versions up to one, softly
-	clearSubjectKey  = "CLEAR_SUBJECT"  // forgets the versions that were deleted softly
+	deleteSubjectKey = "DELETE_SUBJECT" // soft-deletes all versions up to a given one
+	clearSubjectKey  = "CLEAR_SUBJECT"  // removes the soft-deleted versions
 	noopKey          = "NOOP"           // Confluent's registry writes it without a value, to find the end of the topic; see highestIDs
 )
 
@@ -27,7 +27,7 @@ const schemaMagic = 1
 // defaultTenant is in the keys of contexts. Only Confluent Cloud has others.
 const defaultTenant = "default"
 
-// A key is that of a record.
+// A key is the key of a record in _schemas.
 type key struct {
 	Type    string `json:"keytype"`
 	Tenant  string `json:"tenant,omitempty"`
@@ -37,7 +37,7 @@ type key struct {
 	Magic   int    `json:"magic"`
 }
 
-// A version is a schema as a subject has it: the value of a record, and what clients get.
+// A version is one version of a subject's schema. It is both the value of a record and the body of a response.
 type version struct {
 	Subject    string             `json:"subject,omitempty"`
 	Version    int                `json:"version,omitempty"`
@@ -55,8 +55,8 @@ type version struct {
 	// OptionsKept is only in records, and only for a Protobuf text that looks as if an earlier release had dropped its custom options.
 	OptionsKept bool `json:"oncelogOptionsKept,omitempty"`
 
-	identity           *hash // nil: nobody has asked for it; see identityOf
-	descriptorIdentity *hash // the same for descriptorIdentityOf
+	identity           *hash // cached by identityOf; nil until needed
+	descriptorIdentity *hash // cached by descriptorIdentityOf
 	sum                *hash // of a stored version, so that lists need not read each text
 }
 
@@ -64,7 +64,7 @@ func (v *version) isDeleted() bool { return v.Deleted != nil && *v.Deleted }
 
 func (v *version) in() subject { return parseSubject(v.Subject) }
 
-// A mark is the value of a record that names a subject, and of one for a mode or a context.
+// A mark is the record value for the deletion of a subject, for a mode, or for a context.
 type mark struct {
 	Subject string `json:"subject,omitempty"`
 	Version int    `json:"version,omitempty"`
@@ -97,12 +97,12 @@ func putMode(s subject, mode string) change {
 	return change{key{Type: modeKey, Subject: s.String()}, mark{Subject: s.String(), Mode: mode}}
 }
 
-// dropSetting deletes a config or a mode.
+// dropSetting returns the tombstone for a subject's config or mode. kind is configKey or modeKey.
 func dropSetting(kind string, s subject) change {
 	return change{key: key{Type: kind, Subject: s.String()}}
 }
 
-// encode makes the record.
+// encode returns the change as a record with a JSON key and value.
 func (c change) encode() (one store.Record, err error) {
 	if one.Key, err = compact(c.key); err == nil && c.value != nil {
 		one.Value, err = compact(c.value)
@@ -110,7 +110,7 @@ func (c change) encode() (one store.Record, err error) {
 	return one, err
 }
 
-// compact writes JSON as Java does, which escapes no HTML.
+// compact encodes value as compact JSON without escaping HTML, as Java does.
 func compact(value any) ([]byte, error) {
 	var b bytes.Buffer
 	encoder := json.NewEncoder(&b)

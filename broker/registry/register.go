@@ -15,7 +15,7 @@ const maxStored = 1 << 20
 
 // A sentSchema is the body of requests about a schema.
 type sentSchema struct {
-	Version    schema.Number  `json:"version"` // 0: any, -1: the latest
+	Version    schema.Number  `json:"version"` // 0 for any, -1 for the latest
 	ID         *schema.Number `json:"id"`      // only in the modes IMPORT and FORWARD
 	Kind       schema.Kind    `json:"schemaType"`
 	References referenceList  `json:"references"`
@@ -40,7 +40,7 @@ func (l *referenceList) UnmarshalJSON(text []byte) error {
 	return json.Unmarshal(text, (*[]schema.Reference)(l))
 }
 
-// id is the one that the client asks for, 0 for any.
+// id returns the schema id that the client requests, or 0 for any.
 func (s *sentSchema) id() int {
 	if s.ID == nil || *s.ID < 0 {
 		return 0
@@ -48,21 +48,24 @@ func (s *sentSchema) id() int {
 	return int(*s.ID)
 }
 
-// isEmpty says that the client sends no schema, but perhaps new metadata for the latest one.
+// isEmpty reports whether the request has no schema text. It may still carry new metadata for the latest version.
 func (s *sentSchema) isEmpty() bool { return strings.TrimSpace(s.Text) == "" }
 
 func (s *sentSchema) version(of subject) version {
 	return version{Subject: of.String(), Kind: cmp.Or(s.Kind, avro), References: s.References, Metadata: s.Metadata, Text: s.Text}
 }
 
-// sent reads the body, and the config of the subject in the address.
+// sent decodes the request's body. It also returns the effective config of the subject in the path, and whether the
+// query or that config requires normalization.
 func (r *request) sent(v *view) (sent sentSchema, with *config, normalize bool, err error) {
 	err = r.decode(&sent)
 	with = v.configFor(r.subject())
 	return sent, with, r.is("normalize") || with.Normalize != nil && *with.Normalize, err
 }
 
-// registerSchema stores a new version. If the subject has the schema, nothing is stored. Source: KafkaSchemaRegistry.register.
+// registerSchema handles the registration of a schema: it checks compatibility and returns the new version with the
+// records to store. If the subject already has the schema, it returns that version and stores nothing. Source:
+// KafkaSchemaRegistry.register.
 func registerSchema(v *view, r *request) (any, []change, error) {
 	s := r.subject()
 	sent, with, normalize, err := r.sent(v)
@@ -108,7 +111,8 @@ func registerSchema(v *view, r *request) (any, []change, error) {
 	return r.registered(v, &sent, &next.version, changes)
 }
 
-// accepts says whether a version that is there is the one that the client wants. Without an id, a number is that of a new version.
+// accepts reports whether the existing version known satisfies the id and version number that the client requested. A
+// version number without an id always requests a new version.
 func (s *sentSchema) accepts(known *version) bool {
 	if s.id() == 0 {
 		return s.Version <= 0
@@ -116,29 +120,30 @@ func (s *sentSchema) accepts(known *version) bool {
 	return s.id() == known.ID && (s.Version <= 0 || int(s.Version) == known.Version)
 }
 
-// registered is the answer to a client that registers a schema.
+// registered returns the handler's result for a registration: the version one, without its subject, timestamp and
+// deleted flag, and the changes to store.
 func (r *request) registered(v *view, sent *sentSchema, one *version, changes []change) (any, []change, error) {
-	answer, _, err := r.format(v, one)
+	resp, _, err := r.format(v, one)
 	if err != nil {
 		return nil, nil, err
 	}
-	told := answer.(*version)
-	told.Subject = ""
-	told.Time = 0
-	told.Deleted = nil
+	out := resp.(*version)
+	out.Subject = ""
+	out.Time = 0
+	out.Deleted = nil
 	if isDescriptor(sent.Kind, sent.Text) && r.query.Get("format") == "" {
-		told.Text = "" // the client for Python remembers it, and then takes it for a serialized file
+		out.Text = "" // the Python client would cache the text and mistake it for a serialized file
 	}
-	return told, changes, nil
+	return out, changes, nil
 }
 
-// living lists the versions of a subject that are not deleted, the oldest first.
+// living returns the versions of a subject that are not deleted, oldest first.
 func (v *view) living(s subject) []*version {
 	return slices.DeleteFunc(slices.Clone(v.subjects[s.String()]), (*version).isDeleted)
 }
 
-// next completes a new version: what the client leaves out comes from the latest version and from the config. known is not nil
-// if the subject has the result already.
+// next builds the new version for a registration, filling in what the client omits from the latest version and the
+// config. If the subject already has the resulting schema, it returns that version as known instead.
 func (v *view) next(sent *sentSchema, s subject, with *config, normalize bool) (next *candidate, known *version, err error) {
 	number := 1
 	if all := v.subjects[s.String()]; len(all) > 0 {
@@ -178,7 +183,8 @@ func (v *view) next(sent *sentSchema, s subject, with *config, normalize bool) (
 	return next, nil, nil
 }
 
-// find returns the version of the subject that a candidate is, nil if there is none.
+// find returns the version of the candidate's subject that has the same schema, or nil. deleted includes soft-deleted
+// versions, and onlyLatest considers only the latest version.
 func (v *view) find(c *candidate, deleted, onlyLatest bool) *version {
 	context := c.in().context
 	if id, ok := v.hashes[hashIn{context, c.hash()}]; ok && !onlyLatest {
@@ -202,7 +208,8 @@ func (v *view) find(c *candidate, deleted, onlyLatest bool) *version {
 	return nil
 }
 
-// store gives a new version its id: that of the same schema in another subject, or a new one.
+// store returns the changes that store a new version. Unless the client chose an id, it sets next.ID to the id of the
+// same schema in another subject, or to a new id.
 func (v *view) store(next *candidate, s subject) (changes []change, err error) {
 	if id, ok := v.hashes[hashIn{s.context, next.hash()}]; ok && next.ID == 0 && v.byID(s.context, id) != nil {
 		next.ID = id
@@ -217,7 +224,7 @@ func (v *view) store(next *candidate, s subject) (changes []change, err error) {
 		named := mark{Tenant: defaultTenant, Context: s.context}
 		changes = append(changes, change{key{Type: contextKey, Tenant: defaultTenant, Context: s.context}, named})
 	}
-	for _, old := range v.subjects[s.String()] { // one number is enough for an id
+	for _, old := range v.subjects[s.String()] { // keep only one version number per id
 		if old.isDeleted() && old.ID == next.ID && old.Version < next.Version && len(v.referrers(old, true)) == 0 {
 			changes = append(changes, dropVersion(old))
 		}
@@ -234,7 +241,7 @@ func (v *view) store(next *candidate, s subject) (changes []change, err error) {
 	return append(changes, one), nil
 }
 
-// lookUpSchema finds the version of a schema in a subject.
+// lookUpSchema responds with the version of a subject that has the schema in the request's body.
 func lookUpSchema(v *view, r *request) (any, []change, error) {
 	sent, with, normalize, err := r.sent(v)
 	if err != nil {
@@ -249,7 +256,7 @@ func lookUpSchema(v *view, r *request) (any, []change, error) {
 			return nil, nil, err
 		}
 		if err != nil {
-			continue // what it refers to is in another context
+			continue // its references are in another context
 		}
 		found := v.find(c, r.is("deleted"), false)
 		if latest := v.latest(s.String()); found == nil && latest != nil {
@@ -267,10 +274,10 @@ func lookUpSchema(v *view, r *request) (any, []change, error) {
 	return nil, nil, errNoSchema
 }
 
-// A compatibility is the answer to a client that only asks.
+// A compatibility is the response to a compatibility check.
 type compatibility struct {
 	IsCompatible bool      `json:"is_compatible"`
-	Messages     *[]string `json:"messages,omitempty"` // only if the client asks for them
+	Messages     *[]string `json:"messages,omitempty"` // only with verbose=true
 }
 
 func checkWithSubject(v *view, r *request) (any, []change, error) {
@@ -309,10 +316,10 @@ func (r *request) checkWith(v *view, earlier []*version) (any, []change, error) 
 	default:
 		return nil, nil, err
 	}
-	answer := compatibility{IsCompatible: len(messages) == 0}
+	resp := compatibility{IsCompatible: len(messages) == 0}
 	if r.is("verbose") {
 		messages = append([]string{}, messages...)
-		answer.Messages = &messages
+		resp.Messages = &messages
 	}
-	return answer, nil, nil
+	return resp, nil, nil
 }

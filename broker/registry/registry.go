@@ -1,18 +1,18 @@
 // Package registry is a schema registry with the API of Confluent's. It stores its schemas in the topic _schemas, in the same
 // records, so each of the two can take over the other's data.
 //
-// An answer depends only on the request and on the records that are committed: see view.go. These files decide the answers:
+// A response depends only on the request and on the committed records: see view.go. These files contain the handlers:
 //
-//	route.go     the addresses, and what a request says
+//	route.go     the routes, and the parsing of requests
 //	read.go      schemas, by subject, id and guid
 //	register.go  new versions, lookups and compatibility checks; parse.go reads schemas and compares them
 //	protobuf.go  Protobuf files that are the same although their texts differ
 //	delete.go    deletions
 //	config.go    settings of subjects and contexts; mode.go has the modes
 //
-// large.go limits the memory for bodies and responses. highest_ids.go keeps the ids of deleted schemas from being given again.
+// large.go limits the memory for bodies and responses. highest_ids.go keeps the ids of deleted schemas from being reused.
 //
-// Package schema knows Avro, JSON Schema and Protobuf. Package store shares the topic among registries.
+// Package schema implements Avro, JSON Schema and Protobuf. Package store shares the topic among registries.
 package registry
 
 import (
@@ -29,16 +29,17 @@ import (
 	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
-// A Broker is what a registry needs of a broker.
+// A Broker is the interface through which a registry uses a broker.
 type Broker interface {
 	// ExchangeSchemas reads the topic _schemas, and appends to it.
 	ExchangeSchemas(context.Context, store.Request) (store.Answer, error)
-	// AdmitToSchemas decides whether the sender of a request may read or change schemas.
+	// AdmitToSchemas returns an error unless the sender of a request may read schemas or, if change is set, change them.
 	AdmitToSchemas(r *http.Request, change bool) error
 	ClusterID() string
 }
 
-// A Registry answers HTTP requests. It remembers what it has read of the topic. Any number of them can serve a cluster.
+// A Registry serves the HTTP API. It caches the state that it has read from the topic. Any number of registries can
+// serve a cluster.
 type Registry struct {
 	broker func() Broker
 	logger *slog.Logger
@@ -47,7 +48,8 @@ type Registry struct {
 	large  chan struct{} // the semaphore of the slots
 }
 
-// New makes a registry, which reads nothing before the first request. broker returns one that runs, or nil.
+// New returns a registry, which reads nothing before the first request. broker must return a running broker, or nil if
+// there is none.
 func New(broker func() Broker, logger *slog.Logger) *Registry {
 	return &Registry{
 		broker: broker, logger: logger, view: newView([16]byte{}),
@@ -58,14 +60,14 @@ func New(broker func() Broker, logger *slog.Logger) *Registry {
 const (
 	// maxBody limits a request, in bytes.
 	maxBody = 2 * maxStored
-	// patience is how long a request waits for brokers and for other requests.
-	patience = 20 * time.Second
+	// requestTimeout is how long a request waits for brokers, for other requests, and for its client.
+	requestTimeout = 20 * time.Second
 )
 
 // Media types, the preferred one first. Requests without a type are JSON.
 var mediaTypes = []string{"application/vnd.schemaregistry.v1+json", "application/vnd.schemaregistry+json", "application/json"}
 
-// crossOrigin refuses changes by web pages of other servers. Programs may make them.
+// crossOrigin rejects changes requested by web pages of other origins. It does not affect other programs.
 var crossOrigin = http.NewCrossOriginProtection()
 
 // ServeHTTP implements http.Handler.
@@ -73,37 +75,38 @@ func (g *Registry) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	kind := acceptedType(r.Header.Get("Accept"))
 	w.Header().Set("Content-Type", kind)
 	w.Header().Set("X-Content-Type-Options", "nosniff")
-	place := &slot{semaphore: g.large}
-	defer place.release()
-	answer, err := g.serve(w, r, kind != "", place)
+	largeSlot := &slot{semaphore: g.large}
+	defer largeSlot.release()
+	resp, err := g.serve(w, r, kind != "", largeSlot)
 	if err != nil {
-		told := errorOf(err)
-		if told.status() == http.StatusUnauthorized {
+		apiErr := errorOf(err)
+		if apiErr.status() == http.StatusUnauthorized {
 			w.Header().Set("WWW-Authenticate", `Basic realm="schema registry"`)
 		}
 		if kind == "" {
 			w.Header().Set("Content-Type", mediaTypes[2])
 		}
-		w.WriteHeader(told.status())
-		answer = new(response)
-		answer.body, _ = compact(told) // a number and a text
+		w.WriteHeader(apiErr.status())
+		resp = new(response)
+		resp.body, _ = compact(apiErr) // cannot fail for a number and a string
 	}
-	if answer.body == nil {
+	if resp.body == nil {
 		w.WriteHeader(http.StatusNoContent)
 		return
 	}
-	if err := answer.send(r.Context(), w); err != nil {
+	if err := resp.send(r.Context(), w); err != nil {
 		g.logger.Debug("a response of the schema registry was not sent whole", "error", err)
 	}
 }
 
-// serve reads a request and returns its response. If either is large, it acquires the slot.
-func (g *Registry) serve(w http.ResponseWriter, r *http.Request, acceptable bool, place *slot) (*response, error) {
+// serve routes and authorizes a request, reads its body, and returns its response. If either is large, it acquires the
+// slot. acceptable is false if the client accepts none of the media types.
+func (g *Registry) serve(w http.ResponseWriter, r *http.Request, acceptable bool, largeSlot *slot) (*response, error) {
 	method := r.Method
 	if method == http.MethodHead {
 		method = http.MethodGet
 	}
-	to, asked, err := find(method, r.URL)
+	to, req, err := find(method, r.URL)
 	if err != nil {
 		return nil, err
 	}
@@ -124,23 +127,23 @@ func (g *Registry) serve(w http.ResponseWriter, r *http.Request, acceptable bool
 	if err := broker.AdmitToSchemas(r, to.changes()); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), patience)
+	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
-	if asked.body, err = readBody(ctx, w, r, place); err != nil {
+	if req.body, err = readBody(ctx, w, r, largeSlot); err != nil {
 		return nil, err
 	}
-	asked.cluster = broker.ClusterID()
-	answer, err := g.answer(ctx, broker, to, asked, place)
+	req.cluster = broker.ClusterID()
+	resp, err := g.execute(ctx, broker, to, req, largeSlot)
 	if !errors.Is(err, errNeedsSlot) {
-		return answer, err
+		return resp, err
 	}
-	if err := place.acquire(ctx); err != nil {
+	if err := largeSlot.acquire(ctx); err != nil {
 		return nil, err
 	}
-	return g.answer(ctx, broker, to, asked, place)
+	return g.execute(ctx, broker, to, req, largeSlot)
 }
 
-// acceptedType chooses the type of the answer, "" if the client accepts none.
+// acceptedType returns the media type of the response for an Accept header, or "" if the client accepts no supported type.
 func acceptedType(accept string) string {
 	if accept == "" || strings.Contains(accept, "*/*") || strings.Contains(accept, "application/*") {
 		return mediaTypes[0]
@@ -153,8 +156,9 @@ func acceptedType(accept string) string {
 	return ""
 }
 
-// answer decides an answer, and stores the changes. If another registry has stored something meanwhile, it decides again.
-func (g *Registry) answer(ctx context.Context, broker Broker, to *route, asked *request, place *slot) (*response, error) {
+// execute brings the view up to date, runs the route's handler, and stores its changes. If another registry has stored
+// records meanwhile, it runs the handler again. It returns errNeedsSlot if the response is large and no slot is free.
+func (g *Registry) execute(ctx context.Context, broker Broker, to *route, req *request, largeSlot *slot) (*response, error) {
 	if err := g.viewMu.LockContext(ctx); err != nil {
 		return nil, err
 	}
@@ -163,68 +167,69 @@ func (g *Registry) answer(ctx context.Context, broker Broker, to *route, asked *
 		return nil, err
 	}
 	for {
-		answer, records, err := g.view.decide(ctx, to, asked)
-		if err != nil && len(err.Error()) > maxSmall && !place.try() || err == nil && answer.isLarge() && !place.try() {
+		resp, records, err := g.view.decide(ctx, to, req)
+		if err != nil && len(err.Error()) > maxSmall && !largeSlot.try() || err == nil && resp.isLarge() && !largeSlot.try() {
 			return nil, errNeedsSlot
 		}
 		if err != nil || len(records) == 0 {
-			return &answer, err
+			return &resp, err
 		}
 		if err := g.exchange(ctx, broker, records); !errors.Is(err, errOutdated) {
-			return &answer, err
+			return &resp, err
 		}
 	}
 }
 
 // decide returns the response to a request, and the records to store before it is sent. It stops early if ctx ends.
-func (v *view) decide(ctx context.Context, to *route, asked *request) (answer response, records []store.Record, err error) {
+func (v *view) decide(ctx context.Context, to *route, req *request) (resp response, records []store.Record, err error) {
 	if ctx.Err() != nil {
-		return answer, nil, ctx.Err()
+		return resp, nil, ctx.Err()
 	}
 	v.ended = ctx.Err
-	said, changes, err := to.answer(v, v.withoutAliases(to, *asked))
+	result, changes, err := to.handle(v, v.withoutAliases(to, *req))
 	if ctx.Err() != nil {
-		return answer, nil, ctx.Err() // a search may have stopped before it found its result
+		return resp, nil, ctx.Err() // a search may have stopped before it found its result
 	}
 	if err != nil {
-		return answer, nil, err
+		return resp, nil, err
 	}
 	for _, one := range v.withHighestIDs(changes) {
 		record, err := one.encode()
 		if err != nil {
-			return answer, nil, err
+			return resp, nil, err
 		}
 		records = append(records, record)
 	}
-	answer, err = encodeResponse(said)
-	return answer, records, err
+	resp, err = encodeResponse(result)
+	return resp, records, err
 }
 
-// errOutdated says that the registry had not read all records, and has stored nothing.
+// errOutdated means that nothing was stored, because the registry had not read all records.
 var errOutdated = errors.New("another registry was faster")
 
-// exchange stores records, and reads all that is committed.
+// exchange appends records to the topic, if there are any, and applies all committed records to the view. It returns
+// errOutdated if the append was rejected because the view was stale.
 func (g *Registry) exchange(ctx context.Context, broker Broker, records []store.Record) error {
-	answer, err := broker.ExchangeSchemas(ctx, store.Request{After: g.view.at, Append: records})
-	appended := answer.Appended
+	resp, err := broker.ExchangeSchemas(ctx, store.Request{After: g.view.at, Append: records})
+	appended := resp.Appended
 	resumed := g.view.at.Offset > 0
 	for err == nil {
-		if answer.End.Topic != g.view.at.Topic {
-			g.view = g.view.renewed(answer.End.Topic) // the topic was deleted, and nothing else of it may come back
+		if resp.End.Topic != g.view.at.Topic {
+			g.view = g.view.renewed(resp.End.Topic) // the topic was deleted; keep only its highest ids
 			resumed = false
 		}
 		var gaps bool
-		if gaps, err = g.view.read(answer, g.logger); err != nil {
+		if gaps, err = g.view.read(resp, g.logger); err != nil {
 			break
 		}
-		if gaps && resumed { // compaction has removed records since the last request, perhaps those that delete something
-			g.view = g.view.renewed(answer.End.Topic)
+		if gaps && resumed { // compaction has removed records since the last request, possibly tombstones
+			g.view = g.view.renewed(resp.End.Topic)
 			resumed = false
-		} else if g.view.at.Offset >= answer.End.Offset { // it can be higher if compaction removed the last records
-			g.view.at = answer.End
+		} else if g.view.at.Offset >= resp.End.Offset { // it can be higher if compaction removed the last records
+			g.view.at = resp.End
 			break
 		}
-		answer, err = broker.ExchangeSchemas(ctx, store.Request{After: g.view.at})
+		resp, err = broker.ExchangeSchemas(ctx, store.Request{After: g.view.at})
 	}
 	if err == nil && len(records) > 0 && !appended {
 		return errOutdated
@@ -232,7 +237,7 @@ func (g *Registry) exchange(ctx context.Context, broker Broker, records []store.
 	return err
 }
 
-// withoutAliases returns a copy of a request that names the subject itself in place of its alias.
+// withoutAliases returns a copy of a request in which a subject alias is replaced by the subject that it stands for.
 func (v *view) withoutAliases(to *route, r request) *request {
 	if strings.Contains(to.path, "subjects/{subject}") {
 		r.path = maps.Clone(r.path)
@@ -244,7 +249,7 @@ func (v *view) withoutAliases(to *route, r request) *request {
 	return &r
 }
 
-// withoutAlias is the subject that the config of another one names, if it does. Source: AliasFilter.
+// withoutAlias returns the subject that name is an alias for, or name itself if its config sets no alias. Source: AliasFilter.
 func (v *view) withoutAlias(name string) string {
 	s := parseSubject(name)
 	if c := v.configs[s.String()]; name != "" && c != nil && c.Alias != nil && *c.Alias != "" {

@@ -8,32 +8,32 @@ import (
 	"strings"
 )
 
-// A request is one of a client, as the functions of this package answer it.
+// A request is a parsed HTTP request, as the handlers receive it.
 type request struct {
-	path    map[string]string // the parts of the address that the route names
+	path    map[string]string // the path parameters, by their names in the route
 	query   url.Values
 	body    []byte
-	cluster string // the id of the cluster of brokers
+	cluster string // the id of the Kafka cluster
 }
 
-// An answerer decides an answer, and what to store before it is given. It changes nothing.
-type answerer func(v *view, r *request) (answer any, changes []change, err error)
+// A handler returns the result of a request, and the changes to store before the response is sent. It does not modify the view.
+type handler func(v *view, r *request) (resp any, changes []change, err error)
 
-// A route is an address with names in braces.
+// A route maps a method and a path, with parameter names in braces, to a handler.
 type route struct {
 	method, path string
-	answer       answerer
+	handle       handler
 }
 
-// changes says whether such a request can change something.
+// changes reports whether a request to this route can modify the registry.
 func (to *route) changes() bool {
 	registers := to.method == http.MethodPost && to.path == "subjects/{subject}/versions"
 	return registers || to.method == http.MethodPut || to.method == http.MethodDelete
 }
 
 var routes = []route{
-	{http.MethodGet, "", answerNothing},
-	{http.MethodPost, "", answerNothing},
+	{http.MethodGet, "", emptyResponse},
+	{http.MethodPost, "", emptyResponse},
 	{http.MethodGet, "v1/metadata/id", clusterID},
 	{http.MethodGet, "v1/metadata/version", serverVersion},
 	{http.MethodGet, "v1/metadata/deployment", deployment},
@@ -79,7 +79,8 @@ var (
 	errNotMethod = fail(http.StatusMethodNotAllowed, "HTTP 405 Method Not Allowed")
 )
 
-// find returns the route of an address, and the request without its body.
+// find returns the route for a method and URL, and the parsed request without its body. It returns a 404 or 405 error
+// if no route matches.
 func find(method string, address *url.URL) (*route, *request, error) {
 	r := &request{path: map[string]string{}, query: address.Query()}
 	var parts []string
@@ -104,7 +105,7 @@ func find(method string, address *url.URL) (*route, *request, error) {
 	return nil, nil, err
 }
 
-// matches fills in the names of a path.
+// matches reports whether the path segments in parts match a route's path, and stores the path parameters in r.path.
 func (r *request) matches(path string, parts []string) bool {
 	names := strings.Split(path, "/")
 	if len(names) != len(parts) {
@@ -121,7 +122,8 @@ func (r *request) matches(path string, parts []string) bool {
 	return true
 }
 
-// enterContext reads an address below contexts/NAME: all subjects without a context are in that one. Source: ContextFilter.
+// enterContext strips a leading contexts/NAME from the path segments and returns the rest. It qualifies the request's
+// subject, in the path or the query, with that context, unless it has its own. Source: ContextFilter.
 func (r *request) enterContext(parts []string) []string {
 	if len(parts) < 3 || parts[0] != "contexts" {
 		return parts
@@ -147,18 +149,18 @@ func (r *request) enterContext(parts []string) []string {
 	return parts
 }
 
-// contextNamed reads the name of a context in an address, such as :.staging: or staging.
+// contextNamed parses the name of a context in a URL, such as :.staging: or staging, into a subject without a name.
 func contextNamed(name string) subject {
 	return subject{context: "." + strings.TrimPrefix(strings.Trim(name, ":"), ".")}
 }
 
-// subject is the one in the address, the default context if there is none.
+// subject returns the subject in the request's path, or the default context if there is none.
 func (r *request) subject() subject { return parseSubject(r.path["subject"]) }
 
-// is says whether a parameter is true.
+// is reports whether the named query parameter is "true", ignoring case.
 func (r *request) is(name string) bool { return strings.EqualFold(r.query.Get(name), "true") }
 
-// version reads the one in the address. "latest" is latestVersion.
+// version parses the version in the request's path. It returns latestVersion for "latest".
 func (r *request) version() (int, error) {
 	text := strings.TrimSpace(r.path["version"])
 	if strings.EqualFold(text, "latest") {
@@ -172,7 +174,7 @@ func (r *request) version() (int, error) {
 	return int(n), nil
 }
 
-// decode reads the body.
+// decode unmarshals the request's JSON body into the given value. It returns an API error if the body is empty or invalid.
 func (r *request) decode(into any) error {
 	if len(r.body) == 0 {
 		return fail(http.StatusUnprocessableEntity, "The request has no body")
@@ -183,8 +185,9 @@ func (r *request) decode(into any) error {
 	return nil
 }
 
-// page is the part of a list that the parameters offset and limit ask for. most limits it; 0 does not.
-func page[T any](r *request, all []T, most int) ([]T, error) {
+// page returns a copy of the part of all that the query parameters offset and limit select. If maxItems is positive, it
+// caps the length.
+func page[T any](r *request, all []T, maxItems int) ([]T, error) {
 	numbers := map[string]int{"offset": 0, "limit": -1}
 	for name := range numbers {
 		text := r.query.Get(name)
@@ -193,17 +196,17 @@ func page[T any](r *request, all []T, most int) ([]T, error) {
 		}
 		n, err := strconv.ParseInt(text, 10, 32)
 		if err != nil {
-			return nil, errNotFound // as Confluent's registry answers parameters of a wrong type
+			return nil, errNotFound // Confluent's registry responds like this to parameters of the wrong type
 		}
 		numbers[name] = int(n)
 	}
 	all = all[min(max(numbers["offset"], 0), len(all)):]
 	limit := numbers["limit"]
-	if limit <= 0 || most > 0 && limit > most {
-		limit = most
+	if limit <= 0 || maxItems > 0 && limit > maxItems {
+		limit = maxItems
 	}
 	if limit > 0 {
 		all = all[:min(limit, len(all))]
 	}
-	return append([]T{}, all...), nil // JSON has no null for an empty list
+	return append([]T{}, all...), nil // an empty list must not be encoded as null
 }

@@ -109,8 +109,8 @@ func (w *world) run(command string) string {
 	if method == "store" { // as another registry, with a key and a value
 		return w.store(store.Record{Key: []byte(path), Value: []byte(body)})
 	}
-	status, answer := ask(w.registry, method, path, bodyOf(w.T, body))
-	return fmt.Sprint(status, " ", answer)
+	status, resp := ask(w.registry, method, path, bodyOf(w.T, body))
+	return fmt.Sprint(status, " ", resp)
 }
 
 func (w *world) store(one store.Record) string {
@@ -124,7 +124,7 @@ func (w *world) store(one store.Record) string {
 	return "ok"
 }
 
-func ask(registry http.Handler, method, path, body string) (status int, answer string) {
+func ask(registry http.Handler, method, path, body string) (status int, resp string) {
 	r := httptest.NewRequest(method, path, strings.NewReader(body))
 	recorder := httptest.NewRecorder()
 	registry.ServeHTTP(recorder, r)
@@ -189,20 +189,20 @@ func TestRegistriesShareTheTopic(t *testing.T) {
 		other := New(func() Broker { return w }, slog.New(slog.DiscardHandler))
 		register := func(g *Registry, subject string) string {
 			body := bodyOf(t, `avro {"type":"enum","name":"`+subject+`","symbols":["A"]}`)
-			status, answer := ask(g, http.MethodPost, "/subjects/"+subject+"/versions", body)
-			var told struct{ ID int }
-			if err := json.Unmarshal([]byte(answer), &told); err != nil || status != http.StatusOK {
-				t.Fatalf("%d %s", status, answer)
+			status, resp := ask(g, http.MethodPost, "/subjects/"+subject+"/versions", body)
+			var out struct{ ID int }
+			if err := json.Unmarshal([]byte(resp), &out); err != nil || status != http.StatusOK {
+				t.Fatalf("%d %s", status, resp)
 			}
-			return fmt.Sprint(subject, told.ID)
+			return fmt.Sprint(subject, out.ID)
 		}
 		register(w.registry, "a")
 		w.interfere = func() { register(other, "b") }
 		if got := register(w.registry, "c"); got != "c3" {
 			t.Errorf("%s, want the id 3: another registry has given 2", got)
 		}
-		if status, answer := ask(other, http.MethodGet, "/schemas/ids/3", ""); status != http.StatusOK {
-			t.Errorf("the other registry: %d %s", status, answer)
+		if status, resp := ask(other, http.MethodGet, "/schemas/ids/3", ""); status != http.StatusOK {
+			t.Errorf("the other registry: %d %s", status, resp)
 		}
 	})
 }
@@ -225,7 +225,7 @@ func TestMediaTypes(t *testing.T) {
 	for _, one := range []struct {
 		content, accept string
 		status          int
-		answer          string
+		resp            string
 	}{
 		{"", "", 200, "application/vnd.schemaregistry.v1+json"},
 		{"application/json; charset=utf-8", "application/json", 200, "application/json"},
@@ -239,7 +239,7 @@ func TestMediaTypes(t *testing.T) {
 		r.Header.Set("Accept", one.accept)
 		recorder := httptest.NewRecorder()
 		w.registry.ServeHTTP(recorder, r)
-		if kind := recorder.Header().Get("Content-Type"); recorder.Code != one.status || kind != one.answer {
+		if kind := recorder.Header().Get("Content-Type"); recorder.Code != one.status || kind != one.resp {
 			t.Errorf("%+v: %d %s", one, recorder.Code, kind)
 		}
 	}

@@ -15,10 +15,10 @@ const (
 // A subject is a name with its context.
 type subject struct {
 	context string // such as .staging
-	name    string // empty: the whole context is meant
+	name    string // empty for the whole context
 }
 
-// parseSubject reads a qualified name.
+// parseSubject parses a qualified name, :.context:subject. A name without a context is in the default context.
 func parseSubject(text string) subject {
 	if rest, ok := strings.CutPrefix(text, anyContext); ok {
 		return subject{"*", rest}
@@ -32,7 +32,7 @@ func parseSubject(text string) subject {
 
 func (s subject) String() string { return s.prefix() + s.name }
 
-// prefix begins the names of all subjects in the context.
+// prefix returns the qualifier of the subject's context, such as ":.staging:", or "" for the default context.
 func (s subject) prefix() string {
 	if s.context == defaultContext {
 		return ""
@@ -40,7 +40,7 @@ func (s subject) prefix() string {
 	return ":" + s.context + ":"
 }
 
-// within is the name that a schema of a subject uses for another subject: without a context, it is in the same one.
+// within parses name as a subject relative to s: a name without a context is placed in the context of s.
 func (s subject) within(name string) subject {
 	other := parseSubject(name)
 	if other.context == defaultContext {
@@ -49,13 +49,15 @@ func (s subject) within(name string) subject {
 	return other
 }
 
-// covers says whether a setting for this subject or context is also one for another subject. Those without any name are for all.
+// covers reports whether other is s itself or, if s is a context, a subject in it. The default and global contexts
+// cover all subjects.
 func (s subject) covers(other subject) bool {
 	everywhere := s.context == defaultContext || s.context == globalContext
 	return s == other || s.name == "" && (everywhere || s.context == other.context)
 }
 
-// isValid says whether schemas can be registered under this name, or only settings.
+// isValid reports whether schemas may be registered under this name or, if onlySettings is set, whether settings may
+// be. The global context allows only settings.
 func (s subject) isValid(onlySettings bool) bool {
 	switch {
 	case strings.ContainsFunc(s.String(), unicode.IsControl), s.name == "__GLOBAL", s.name == "__EMPTY":

@@ -11,16 +11,16 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-const avro = schema.Avro // what a schema without a type is
+const avro = schema.Avro // the default schema type
 
-// A view is what the records of _schemas say, up to a position. Only apply changes it. Source: InMemoryCache,
-// KafkaStoreMessageHandler.
+// A view is the state built from the records of _schemas, up to a position. Only apply changes it. Source:
+// InMemoryCache, KafkaStoreMessageHandler.
 type view struct {
 	at       store.Position
-	subjects map[string][]*version // all versions of each subject, also deleted ones, the oldest first
+	subjects map[string][]*version // all versions of each subject, including deleted ones, oldest first
 	ids      map[idIn]map[string]int
 	hashes   map[hashIn]int
-	maxIDs   map[string]int // by context; also of schemas that are gone, even with an earlier topic
+	maxIDs   map[string]int // by context; includes removed schemas, even those of an earlier topic
 	configs  map[string]*config
 	modes    map[string]string
 	contexts map[string]bool // without the default one
@@ -31,7 +31,7 @@ type view struct {
 	ended func() error // returns an error when the request that is being decided has ended; long searches then stop
 }
 
-// Ids are given anew in each context.
+// Ids are assigned separately in each context.
 type (
 	idIn struct {
 		context string
@@ -51,14 +51,15 @@ func newView(topic [16]byte) *view {
 	}
 }
 
-// renewed returns an empty view that knows only the highest ids. Running programs remember them, so no other schema may get them.
+// renewed returns an empty view that keeps only the highest ids. Running programs cache ids, so they must not be reused
+// for other schemas.
 func (v *view) renewed(topic [16]byte) *view {
 	next := newView(topic)
 	next.maxIDs = v.maxIDs
 	return next
 }
 
-// read applies the records of an answer that the view does not have yet. It reports whether records are missing among them.
+// read applies the records in a that the view does not have yet. gaps reports whether offsets were missing among them.
 //
 // Errors: ErrCorrupt of package record.
 func (v *view) read(a store.Answer, logger *slog.Logger) (gaps bool, err error) {
@@ -80,19 +81,19 @@ func (v *view) read(a store.Answer, logger *slog.Logger) (gaps bool, err error) 
 			if batch.IsControl() {
 				continue
 			}
-			if err := v.apply(r); err != nil { // Confluent's registry goes on, too
+			if err := v.apply(r); err != nil { // Confluent's registry also skips it
 				logger.Warn("a record in "+store.Topic+" is not one of a schema registry", "offset", r.Offset, "error", err)
 			}
 		}
 		v.at.Offset = max(v.at.Offset, batch.NextOffset())
 	}
-	if len(a.Batches) == 0 { // compaction has removed what was there
+	if len(a.Batches) == 0 { // compaction has removed the remaining records
 		v.at.Offset = a.End.Offset
 	}
 	return v.at.Offset != expected, nil
 }
 
-// apply takes one record.
+// apply applies one record of _schemas to the view.
 func (v *view) apply(r record.Record) error {
 	var k key
 	if err := json.Unmarshal(r.Key, &k); err != nil {
@@ -133,7 +134,7 @@ func (v *view) apply(r record.Record) error {
 	return nil
 }
 
-// applySetting stores a setting, or deletes it.
+// applySetting unmarshals text into value and stores it in settings under name. If text is nil, it deletes the entry.
 func applySetting[T any](settings map[string]*T, name string, text []byte, value *T) error {
 	if text == nil {
 		delete(settings, name)
@@ -197,7 +198,7 @@ func (v *view) applyVersion(k key, r record.Record) error {
 
 func compareVersion(v *version, number int) int { return v.Version - number }
 
-// remove forgets a version for good.
+// remove permanently removes a version from the view and its indexes.
 func (v *view) remove(name string, number int) {
 	all := v.subjects[name]
 	at, found := slices.BinarySearchFunc(all, number, compareVersion)
@@ -223,7 +224,7 @@ func (v *view) remove(name string, number int) {
 	}
 }
 
-// clear forgets the deleted versions of a subject or a context.
+// clear removes the soft-deleted versions of a subject, or of all subjects in a context.
 func (v *view) clear(of subject) {
 	for _, name := range v.names(of.covers, true) {
 		for _, one := range slices.Clone(v.subjects[name]) {
@@ -234,7 +235,8 @@ func (v *view) clear(of subject) {
 	}
 }
 
-// names lists subjects in order. Those of which all versions are deleted are among them only if the caller wants them.
+// names returns the sorted names of the subjects that wanted accepts. Subjects whose versions are all soft-deleted are
+// included only if deleted is set.
 func (v *view) names(wanted func(subject) bool, deleted bool) []string {
 	all := slices.Sorted(maps.Keys(v.subjects))
 	return slices.DeleteFunc(all, func(name string) bool {
@@ -242,7 +244,8 @@ func (v *view) names(wanted func(subject) bool, deleted bool) []string {
 	})
 }
 
-// has says whether there is a subject, or one in a context.
+// has reports whether the subject s has any version or, if s is a context, whether any subject in it does. Soft-deleted
+// versions count only if deleted is set.
 func (v *view) has(s subject, deleted bool) bool {
 	if s.name != "" {
 		return len(v.subjects[s.String()]) > 0 && (deleted || v.latest(s.String()) != nil)
@@ -250,7 +253,7 @@ func (v *view) has(s subject, deleted bool) bool {
 	return len(v.names(s.covers, deleted)) > 0
 }
 
-// latest is the newest version that is not deleted, nil if there is none.
+// latest returns the newest version of a subject that is not deleted, or nil.
 func (v *view) latest(name string) *version {
 	for _, one := range slices.Backward(v.subjects[name]) {
 		if !one.isDeleted() {
@@ -260,10 +263,11 @@ func (v *view) latest(name string) *version {
 	return nil
 }
 
-// latestVersion is how requests ask for the newest version.
+// latestVersion is the version number that requests the newest version.
 const latestVersion = -1
 
-// version finds one version of a subject, nil if there is none.
+// version returns the version of a subject with the given number, which may be latestVersion, or nil. A soft-deleted
+// version is returned only if deleted is set and the number is explicit.
 func (v *view) version(name string, number int, deleted bool) *version {
 	if number == latestVersion {
 		return v.latest(name)
@@ -276,7 +280,8 @@ func (v *view) version(name string, number int, deleted bool) *version {
 	return all[at]
 }
 
-// byID finds a version with an id, nil if there is none. Of several subjects that have it, the first in alphabetical order counts.
+// byID returns a version with the given id in a context, or nil. If several subjects have the id, it uses the first in
+// alphabetical order.
 func (v *view) byID(context string, id int) *version {
 	with := v.ids[idIn{context, id}]
 	if len(with) == 0 {
@@ -294,7 +299,8 @@ func (v *view) anyWithID(context string, id int) *version {
 	return nil
 }
 
-// everywhere lists the subjects that a name without a context can mean: first that in the default context, then others.
+// everywhere returns the subjects that s can refer to: s itself and, if s is in the default context, the same name in
+// every other context.
 func (v *view) everywhere(s subject) []subject {
 	all := []subject{s}
 	if s.context == defaultContext {
@@ -305,7 +311,7 @@ func (v *view) everywhere(s subject) []subject {
 	return all
 }
 
-// referrers lists the versions that refer to one, in any order.
+// referrers returns the versions that reference to, in any order. Soft-deleted versions are included only if deleted is set.
 func (v *view) referrers(to *version, deleted bool) (all []*version) {
 	for one := range v.referring[place{to.Subject, to.Version}] {
 		if deleted || !one.isDeleted() {
@@ -315,7 +321,7 @@ func (v *view) referrers(to *version, deleted bool) (all []*version) {
 	return all
 }
 
-// referred lists the versions that this one refers to.
+// referred returns the subjects and versions that v references.
 func (v *version) referred() (all []place) {
 	for _, r := range v.References {
 		all = append(all, place{v.in().within(r.Subject).String(), int(r.Version)})

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// A Level says which versions of a schema must be able to read each other's records.
+// A Level is a compatibility level: it specifies which versions of a schema must be able to read each other's records.
 type Level string
 
 // The levels, as the registry's API names them.
@@ -20,7 +20,7 @@ const (
 	FullTransitive     Level = "FULL_TRANSITIVE"
 )
 
-// Levels lists all levels.
+// Levels returns all compatibility levels.
 func Levels() []Level {
 	return []Level{None, BackwardLatest, BackwardTransitive, ForwardLatest, ForwardTransitive, FullLatest, FullTransitive}
 }
@@ -31,14 +31,15 @@ type Version struct {
 	Schema *Schema
 }
 
-// otherKind is the registry's answer if one schema is in Avro, for example, and the other one in Protobuf.
+// otherKind is the registry's message for two schemas of different kinds, such as Avro and Protobuf.
 const otherKind = "Incompatible because of different schema type"
 
 // maxQuoted limits how much of an old schema a message quotes, in characters.
 const maxQuoted = 10 * 1024
 
-// Check says why the next schema of a subject breaks the subject's level. Earlier lists the versions from the oldest
-// to the newest. The messages are those of verbose answers; there are none if the schema is compatible.
+// Check returns the reasons why next, a new schema of a subject, violates the compatibility level, or nil if it is
+// compatible. earlier lists the subject's versions from oldest to newest. The messages are those of the registry's
+// verbose responses.
 func Check(level Level, next *Schema, earlier []Version) []string {
 	if level == None {
 		return nil
@@ -56,7 +57,7 @@ func Check(level Level, next *Schema, earlier []Version) []string {
 	return nil
 }
 
-// compare checks the next schema against one earlier version.
+// compare returns the incompatibility messages for next against one earlier version. direction is BACKWARD, FORWARD or FULL.
 func compare(direction string, next *Schema, old Version) (messages []string) {
 	if next.Kind != old.Schema.Kind {
 		return []string{otherKind}
@@ -80,7 +81,7 @@ func compare(direction string, next *Schema, old Version) (messages []string) {
 	return messages
 }
 
-// quote names the earlier version that a schema is not compatible with.
+// quote returns the messages that identify an incompatible earlier version: its number and its possibly truncated text.
 func quote(old Version) (messages []string) {
 	if old.Number != 0 {
 		messages = append(messages, fmt.Sprintf("{oldSchemaVersion: %d}", old.Number))

@@ -1,7 +1,7 @@
-// Package schema parses Avro schemas, JSON Schemas and Protobuf files, says whether a changed schema is compatible,
-// and converts records to JSON and back. All verdicts and texts are those of Confluent's registry.
+// Package schema parses Avro schemas, JSON Schemas and Protobuf files, checks whether a changed schema is compatible,
+// and converts records to JSON and back. All verdicts and messages are those of Confluent's registry.
 //
-// It reads no network and no file, and does nothing when the program starts. Only the time limit of regular expressions uses a clock.
+// It uses no network and no files, and does no work at program start. Only the time limit of regular expressions uses a clock.
 package schema
 
 import (
@@ -29,45 +29,45 @@ const (
 // has at most 1 MB.
 const MaxText = 2 << 20
 
-// A Reference names a version of another schema that a schema needs.
+// A Reference identifies a version of another schema that a schema depends on.
 type Reference struct {
-	Name    string `json:"name"` // as the schema calls it: a type, a URL or a file
+	Name    string `json:"name"` // the name used in the schema: a type, a URL or a file
 	Subject string `json:"subject"`
 	Version Number `json:"version"`
 }
 
-// A Number is one that clients may also send as text, as scripts do.
+// A Number is an integer that clients may also send as a JSON string, as scripts do.
 type Number int
 
-// UnmarshalJSON reads 1 and "1".
+// UnmarshalJSON accepts an integer with or without quotes, such as 1 or "1".
 func (n *Number) UnmarshalJSON(text []byte) error {
 	return json.Unmarshal(bytes.Trim(text, `"`), (*int)(n))
 }
 
-// Named is the text of a schema that another one needs, and the name in its reference.
+// Named is the text of a referenced schema, with the name under which it is referenced.
 type Named struct {
 	Name string
 	Text string
 }
 
-// A Schema is a parsed schema. It never changes, so any number of goroutines may use it.
+// A Schema is a parsed schema. It is immutable and safe for concurrent use.
 type Schema struct {
 	Kind Kind
 	language
 	references *[]Named // a pointer, so that Schema stays comparable
 }
 
-// language is what the package of each kind provides.
+// language is the interface that the package of each kind implements.
 type language interface {
-	// Canonical is the text that the registry stores and returns.
+	// Canonical returns the text that the registry stores and serves.
 	Canonical() string
 
-	// Normalized is the text that the registry stores when the client asks for normalize=true.
-	// It is the same for two schemas that differ only in what has no meaning.
+	// Normalized returns the text that the registry stores for normalize=true. It is the same for two schemas that differ
+	// only in insignificant details.
 	Normalized() string
 
-	// Formatted is the text that the registry returns for a parameter `format`.
-	// A format that the kind does not have gives the canonical text.
+	// Formatted returns the text that the registry serves for the parameter `format`. For a format that the kind does not
+	// support, it returns the canonical text.
 	Formatted(format string) string
 
 	// Decode converts a record to JSON. The payload is what follows the 5 bytes of magic byte and schema id.
@@ -80,15 +80,15 @@ type language interface {
 // An Incompatibility is one reason why a reader with one schema cannot read what a writer with another schema wrote.
 type Incompatibility = difference.Difference
 
-// Parse reads a new schema. References holds all schemas that it needs, also indirectly,
-// each one after those that it needs itself. The error says what is wrong and where.
+// Parse parses and strictly validates a new schema. references must hold all its direct and indirect dependencies, each
+// after its own dependencies. The error describes what is wrong and where.
 func Parse(kind Kind, text string, references []Named) (*Schema, error) {
 	return parse(kind, text, references, true)
 }
 
-// ParseStored reads a schema that a registry has stored. It can have mistakes that older registries accepted:
-// Avro names with special characters, defaults that do not fit their field, JSON Schema keywords with a wrong value, and unknown
-// Protobuf types.
+// ParseStored parses a schema that a registry has stored. It tolerates mistakes that older registries accepted: Avro
+// names with special characters, defaults that do not fit their field, JSON Schema keywords with a wrong value, and
+// unknown Protobuf types.
 func ParseStored(kind Kind, text string, references []Named) (*Schema, error) {
 	return parse(kind, text, references, false)
 }
@@ -170,7 +170,8 @@ func (s *Schema) WithMessage(name string) (*Schema, error) {
 	return &Schema{Kind: s.Kind, language: chosen, references: s.references}, nil
 }
 
-// WithMessageOf is WithMessage for the message that the payload of a stored record has. The schema can be of any kind.
+// WithMessageOf is like WithMessage, but selects the Protobuf message that the payload of a stored record identifies.
+// For other kinds, it returns s.
 func (s *Schema) WithMessageOf(payload []byte) (*Schema, error) {
 	file, ok := s.language.(*protobuf.Schema)
 	if !ok {
@@ -191,8 +192,8 @@ func parseJSON(text string, references map[string]string, strict bool) (*jsonsch
 	return parsed, err
 }
 
-// Identity is the same for two schemas that the registry takes for one. For Avro, the order of properties does not count, and a
-// reference is the same as the type itself.
+// Identity returns a text that is equal for two schemas that the registry treats as the same. For Avro, the order of
+// properties is ignored, and a reference equals the inlined type.
 func (s *Schema) Identity() string {
 	if one, ok := s.language.(*avro.Schema); ok {
 		return one.Identity()
@@ -200,7 +201,8 @@ func (s *Schema) Identity() string {
 	return s.Canonical()
 }
 
-// Backward lists what stops a reader with one schema from reading what a writer with the other one wrote.
+// Backward returns the reasons why a reader with one schema cannot read data written with the other. It returns none if
+// they are compatible.
 func Backward(reader, writer *Schema) []Incompatibility {
 	if reader.Kind != writer.Kind {
 		return []Incompatibility{{Type: "SCHEMA_TYPE_CHANGED", Text: otherKind}}

@@ -1,6 +1,7 @@
 // Package serde converts records to JSON and back with schemas of any registry that has Confluent's API.
 //
-// Such a key or value begins with a byte 0 and the id of its schema. A Client asks for each schema of a subject once.
+// Such a key or value begins with a zero byte and the id of its schema. A Client fetches each schema of a subject once
+// and caches it.
 package serde
 
 import (
@@ -20,44 +21,46 @@ import (
 )
 
 const (
-	// maxKnown limits how many schemas a Client remembers.
+	// maxKnown limits how many schemas a Client caches.
 	maxKnown = 1000
-	// failureTime is how long a schema that could not be had is not asked for again.
+	// failureTime is how long a failure to fetch a schema is cached.
 	failureTime = 5 * time.Second
 )
 
-// Why a key or value that begins with the id of a schema is not decoded.
+// Errors for a key or value that begins with a schema id but cannot be decoded.
 var (
 	ErrNoRegistry = errors.New("no schema registry was found")
 	ErrNoAnswer   = errors.New("the schema registry does not answer")
 	ErrMismatch   = errors.New("the bytes do not fit the schema")
 )
 
-// A Refusal is an error that the registry answers with.
+// A Refusal is an error response from the registry.
 type Refusal struct {
 	error
-	Status int // of HTTP
+	Status int // the HTTP status code
 }
 
-// A Client is one of a registry. Any goroutine may use it.
+// A Client is a client of a schema registry. It is safe for concurrent use.
 type Client struct {
-	URL  string       // it can have a user and a password
-	HTTP *http.Client // logs in if the URL has none, and the registry asks for it
+	URL  string       // may include a user and a password
+	HTTP *http.Client // must add credentials if the registry requires them and the URL has none
 
 	mu    sync.Mutex // guards the field below
-	known map[question]*answer
+	known map[cacheKey]*cacheEntry
 }
 
-// A Place is where keys or values are. Each context of a registry gives its own ids, so an id alone does not name a schema.
+// A Place identifies the keys or the values of a topic. Each context of a registry assigns its own ids, so an id alone
+// does not identify a schema.
 type Place struct {
 	Topic string
-	Key   bool // false: the values
-	// Life is another one for each topic that has had this name, such as its id. After a reset, an id can mean another schema.
-	// A caller that never sees two such topics can leave it out.
+	Key   bool // false for the values
+	// Life distinguishes topics that have had the same name; the topic id is a suitable value. After a reset, an id can
+	// refer to another schema. A caller that never sees two such topics can leave it zero.
 	Life [16]byte
 }
 
-// Subject is the name under which serializers register the schemas of the place. Source: TopicNameStrategy.
+// Subject returns the name under which serializers register the schemas of the place: the topic with -key or -value
+// appended. Source: TopicNameStrategy.
 func (p Place) Subject() string {
 	if p.Key {
 		return p.Topic + "-key"
@@ -65,30 +68,31 @@ func (p Place) Subject() string {
 	return p.Topic + "-value"
 }
 
-// A question is for a schema. Only the registry can tell in which context a subject is, so places do not share answers.
-type question struct {
+// A cacheKey identifies a cached schema. Only the registry can determine a subject's context, so places do not share entries.
+type cacheKey struct {
 	at Place
 	id int
 }
 
-// An answer is a schema, or why there is none.
-type answer struct {
+// A cacheEntry is a schema, or the error from fetching it.
+type cacheEntry struct {
 	schema *schema.Schema
 	err    error
-	until  time.Time // of an error
+	until  time.Time // when a cached error expires
 }
 
-// A stored schema is one as the registry tells it.
+// A stored is a schema in the JSON form of the registry's API.
 type stored struct {
 	ID         int                `json:"id"`
-	Subject    string             `json:"subject,omitempty"` // with its context; older registries leave it out
+	Subject    string             `json:"subject,omitempty"` // includes its context; older registries omit it
 	Kind       schema.Kind        `json:"schemaType,omitempty"`
 	Text       string             `json:"schema"`
 	References []schema.Reference `json:"references,omitempty"`
 }
 
-// ask sends one request. The path is escaped already.
-func (c *Client) ask(ctx context.Context, method, path string, body, into any) error {
+// do sends one request to the registry, with body as JSON unless it is nil, and decodes the response into into. The
+// path must be escaped. A status other than 200 is returned as a Refusal.
+func (c *Client) do(ctx context.Context, method, path string, body, into any) error {
 	var content io.Reader
 	if body != nil {
 		text, err := json.Marshal(body)
@@ -123,39 +127,40 @@ func (c *Client) ask(ctx context.Context, method, path string, body, into any) e
 
 // Get sends a GET request to the registry and decodes the JSON of the response. The path must be escaped.
 func (c *Client) Get(ctx context.Context, path string, into any) error {
-	return c.ask(ctx, http.MethodGet, path, nil, into)
+	return c.do(ctx, http.MethodGet, path, nil, into)
 }
 
-// Schema returns the schema that an id means at a place. Source: CachedSchemaRegistryClient.getSchemaBySubjectAndId.
+// Schema returns the parsed schema with the given id for the subject of a place. It caches schemas, and errors for a
+// few seconds. Source: CachedSchemaRegistryClient.getSchemaBySubjectAndId.
 func (c *Client) Schema(ctx context.Context, at Place, id int) (*schema.Schema, error) {
 	c.mu.Lock()
-	found := c.known[question{at, id}]
+	found := c.known[cacheKey{at, id}]
 	c.mu.Unlock()
 	if found != nil && (found.err == nil || time.Now().Before(found.until)) {
 		return found.schema, found.err
 	}
 	var one stored
-	err := c.ask(ctx, http.MethodGet, fmt.Sprintf("/schemas/ids/%d?subject=%s", id, url.QueryEscape(at.Subject())), nil, &one)
-	found = &answer{err: err, until: time.Now().Add(failureTime)}
+	err := c.do(ctx, http.MethodGet, fmt.Sprintf("/schemas/ids/%d?subject=%s", id, url.QueryEscape(at.Subject())), nil, &one)
+	found = &cacheEntry{err: err, until: time.Now().Add(failureTime)}
 	if err == nil {
 		found.schema, found.err = c.parse(ctx, &one)
 	}
 	if ctx.Err() == nil || errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		c.remember(question{at, id}, found)
+		c.remember(cacheKey{at, id}, found)
 	}
 	return found.schema, found.err
 }
 
-func (c *Client) remember(asked question, one *answer) {
+func (c *Client) remember(key cacheKey, one *cacheEntry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.known == nil || len(c.known) >= maxKnown {
-		c.known = map[question]*answer{}
+		c.known = map[cacheKey]*cacheEntry{}
 	}
-	c.known[asked] = one
+	c.known[key] = one
 }
 
-// parse reads a schema, and asks for those that it refers to.
+// parse fetches the schemas that one references, and parses it with them.
 func (c *Client) parse(ctx context.Context, one *stored) (*schema.Schema, error) {
 	if one.Kind == "" {
 		one.Kind = schema.Avro
@@ -167,7 +172,7 @@ func (c *Client) parse(ctx context.Context, one *stored) (*schema.Schema, error)
 	return schema.ParseStored(one.Kind, one.Text, needed)
 }
 
-// qualified is the subject of a reference. If it names no context, it is in that of the schema.
+// qualified returns the subject of a reference, qualified with the context of s unless it has its own.
 func (s *stored) qualified(r schema.Reference) string {
 	name := strings.TrimPrefix(r.Subject, ":.:") // the default context counts as none
 	if !strings.HasPrefix(s.Subject, ":.") || strings.HasPrefix(name, ":.") {
@@ -177,7 +182,8 @@ func (s *stored) qualified(r schema.Reference) string {
 	return ":" + within + ":" + name
 }
 
-// collect adds what a schema refers to, each schema after those that it needs itself.
+// collect fetches the schemas that of references, recursively, and appends each to *needed after its own dependencies.
+// known holds the names that were already visited.
 func (c *Client) collect(ctx context.Context, of *stored, known map[string]bool, needed *[]schema.Named) error {
 	for _, r := range of.References {
 		if known[r.Name] {
@@ -188,7 +194,7 @@ func (c *Client) collect(ctx context.Context, of *stored, known map[string]bool,
 		}
 		var one stored
 		path := fmt.Sprintf("/subjects/%s/versions/%d?deleted=true", url.PathEscape(of.qualified(r)), r.Version)
-		if err := c.ask(ctx, http.MethodGet, path, nil, &one); err != nil {
+		if err := c.do(ctx, http.MethodGet, path, nil, &one); err != nil {
 			return err
 		}
 		if err := c.collect(ctx, &one, known, needed); err != nil {
@@ -199,20 +205,20 @@ func (c *Client) collect(ctx context.Context, of *stored, known map[string]bool,
 	return nil
 }
 
-// Register stores a schema in a subject, if it is not there, and returns its id.
+// Register registers a schema under a subject, unless it is already there, and returns its id.
 func (c *Client) Register(ctx context.Context, subject string, kind schema.Kind, text string) (id int, err error) {
 	return c.register(ctx, subject, stored{Kind: kind, Text: text})
 }
 
 func (c *Client) register(ctx context.Context, subject string, request stored) (id int, err error) {
 	var one stored
-	err = c.ask(ctx, http.MethodPost, "/subjects/"+url.PathEscape(subject)+"/versions", request, &one)
+	err = c.do(ctx, http.MethodPost, "/subjects/"+url.PathEscape(subject)+"/versions", request, &one)
 	return one.ID, err
 }
 
 // Latest returns the id of the newest schema of a subject.
 func (c *Client) Latest(ctx context.Context, subject string) (id int, err error) {
 	var one stored
-	err = c.ask(ctx, http.MethodGet, "/subjects/"+url.PathEscape(subject)+"/versions/latest", nil, &one)
+	err = c.do(ctx, http.MethodGet, "/subjects/"+url.PathEscape(subject)+"/versions/latest", nil, &one)
 	return one.ID, err
 }

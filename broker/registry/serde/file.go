@@ -9,15 +9,15 @@ import (
 	"github.com/oncelog/oncelog/broker/registry/schema"
 )
 
-// A File is a Protobuf file with those that it imports. Files must not import each other.
+// A File is a Protobuf file with the files that it imports. Imports must not form a cycle.
 type File struct {
-	Path    string // by which others import it
+	Path    string // the path by which other files import it
 	Text    string
 	Imports []*File
 }
 
-// RegisterFile is Register for a Protobuf file. It first registers each import, with its path as the subject, as Confluent's
-// serializers do. Source: DefaultReferenceSubjectNameStrategy.
+// RegisterFile is like Register, for a Protobuf file. It first registers each import, with its path as the subject, as
+// Confluent's serializers do. Source: DefaultReferenceSubjectNameStrategy.
 func (c *Client) RegisterFile(ctx context.Context, subject string, file *File) (id int, err error) {
 	request, err := c.registerImports(ctx, file, map[*File]schema.Number{})
 	if err != nil {
@@ -37,7 +37,7 @@ func (c *Client) registerImports(ctx context.Context, file *File, versions map[*
 			}
 			var found struct{ Version schema.Number } // older registries respond to the registration with the id alone
 			if _, err = c.register(ctx, imported.Path, inner); err == nil {
-				err = c.ask(ctx, http.MethodPost, "/subjects/"+url.PathEscape(imported.Path), inner, &found)
+				err = c.do(ctx, http.MethodPost, "/subjects/"+url.PathEscape(imported.Path), inner, &found)
 			}
 			if err != nil {
 				return request, fmt.Errorf("register the import %s: %w", imported.Path, err)

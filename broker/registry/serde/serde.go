@@ -12,10 +12,11 @@ import (
 	"github.com/oncelog/oncelog/broker/registry/schema"
 )
 
-// header is how many bytes stand before the payload: a 0, and the id of the schema.
+// header is the size of the prefix before the payload: a zero byte and the schema id.
 const header = 5
 
-// idOf returns the id of the schema that a key or value was written with. Other bytes can look the same.
+// idOf returns the schema id in the header of a key or value. ok is false if b does not start with a zero byte and a
+// positive id. Unrelated bytes can look like such a header.
 func idOf(b []byte) (id int, ok bool) {
 	if len(b) < header || b[0] != 0 {
 		return 0, false
@@ -24,13 +25,13 @@ func idOf(b []byte) (id int, ok bool) {
 	return int(number), number > 0
 }
 
-// lookTime is how long somebody who looks at records waits for a schema.
-const lookTime = 500 * time.Millisecond
+// decodeTimeout is how long Decode waits for a schema.
+const decodeTimeout = 500 * time.Millisecond
 
-// Decode converts a key or value to JSON. It returns nil and no error if the bytes do not begin with the id of a schema.
-// c is nil if there is no registry.
+// Decode converts a key or value to JSON. It returns nil and no error if the bytes do not begin with a schema id. c may
+// be nil if there is no registry.
 //
-// Errors: ErrNoRegistry, ErrNoAnswer, a Refusal, ErrMismatch, or what is wrong with the schema.
+// Errors: ErrNoRegistry, ErrNoAnswer, a Refusal, ErrMismatch, or an error from parsing the schema.
 func (c *Client) Decode(at Place, b []byte) (json []byte, err error) {
 	id, ok := idOf(b)
 	if !ok {
@@ -39,7 +40,7 @@ func (c *Client) Decode(at Place, b []byte) (json []byte, err error) {
 	if c == nil {
 		return nil, fmt.Errorf("schema %d: %w", id, ErrNoRegistry)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), lookTime)
+	ctx, cancel := context.WithTimeout(context.Background(), decodeTimeout)
 	defer cancel()
 	known, err := c.Schema(ctx, at, id)
 	if err != nil {
@@ -51,7 +52,7 @@ func (c *Client) Decode(at Place, b []byte) (json []byte, err error) {
 	return json, nil
 }
 
-// Encode converts JSON to a value with the schema of an id.
+// Encode converts JSON to a key or value, including its header, using the registry's schema with the given id.
 func (c *Client) Encode(ctx context.Context, at Place, id int, json []byte) ([]byte, error) {
 	known, err := c.Schema(ctx, at, id)
 	if err != nil {
@@ -60,7 +61,7 @@ func (c *Client) Encode(ctx context.Context, at Place, id int, json []byte) ([]b
 	return Encode(known, id, json)
 }
 
-// Encode converts JSON to a value with a schema, which has the id.
+// Encode converts JSON to a key or value with the schema known, and prefixes it with a header that contains id.
 func Encode(known *schema.Schema, id int, json []byte) ([]byte, error) {
 	payload, err := known.Encode(json)
 	if err != nil {
@@ -69,7 +70,8 @@ func Encode(known *schema.Schema, id int, json []byte) ([]byte, error) {
 	return append(binary.BigEndian.AppendUint32([]byte{0}, uint32(id)), payload...), nil
 }
 
-// Within makes a Client of a registry in this process. user is "" if the registry asks for no login.
+// Within returns a Client that calls the handler of a registry in this process directly. user is "" if the registry
+// requires no login.
 func Within(registry http.Handler, user, password string) *Client {
 	at := url.URL{Scheme: "http", Host: "localhost"}
 	if user != "" {
@@ -78,7 +80,7 @@ func Within(registry http.Handler, user, password string) *Client {
 	return &Client{URL: at.String(), HTTP: &http.Client{Transport: transport{registry}}}
 }
 
-// A transport hands requests to a handler.
+// A transport is an http.RoundTripper that passes requests to a handler.
 type transport struct{ handler http.Handler }
 
 func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -92,7 +94,7 @@ func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}, nil
 }
 
-// A recorder keeps an answer.
+// A recorder is an http.ResponseWriter that stores the response in memory.
 type recorder struct {
 	header http.Header
 	status int

@@ -14,17 +14,17 @@ import (
 	"github.com/oncelog/oncelog/replication/shard"
 )
 
-// maxRead is about how many bytes an answer has at most.
+// maxRead is the approximate limit on the bytes of batches in one response.
 const maxRead = 1 << 20
 
-// A Leader answers registries whenever this node leads the partition. It follows the partition from the first request on:
-// without a registry, it costs nothing.
+// A Leader serves registries whenever this node leads the partition. It starts following the partition at the first
+// request, so it costs nothing without a registry.
 type Leader struct {
 	Logger *slog.Logger
 
 	mu        sync.Mutex // guards the fields below
 	topic     [16]byte
-	partition shard.Partition    // nil: this node has no replica
+	partition shard.Partition    // nil if this node has no replica
 	shard     *shard.Shard[*end] // nil before the first request
 }
 
@@ -36,7 +36,8 @@ func (e *end) Apply(b shard.Batch) error {
 	return nil
 }
 
-// Lead is called when this node has opened its replica of the partition.
+// Lead sets p as the local replica of the partition, whose topic has the given id. It is called when this node has
+// opened the replica.
 func (l *Leader) Lead(topic [16]byte, p shard.Partition) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -44,7 +45,7 @@ func (l *Leader) Lead(topic [16]byte, p shard.Partition) {
 	l.partition = p
 }
 
-// Resign is called before the replica is closed.
+// Resign stops following the partition. It must be called before the replica is closed.
 func (l *Leader) Resign() {
 	l.mu.Lock()
 	following := l.shard
@@ -56,7 +57,7 @@ func (l *Leader) Resign() {
 	}
 }
 
-// follow returns the partition and what follows it.
+// follow returns the topic id, the local replica, and the shard that tracks its end offset, which it opens on first use.
 //
 // Errors: NOT_COORDINATOR if this node has no replica.
 func (l *Leader) follow() (topic [16]byte, p shard.Partition, s *shard.Shard[*end], err error) {
@@ -71,23 +72,24 @@ func (l *Leader) follow() (topic [16]byte, p shard.Partition, s *shard.Shard[*en
 	return l.topic, l.partition, l.shard, nil
 }
 
-// errOutdated says that records were committed that the registry has not read.
+// errOutdated means that records were committed that the registry has not read.
 var errOutdated = errors.New("the registry has not read all records")
 
-// Do answers a registry.
+// Do appends the records of r, provided that nothing was committed after r.After, and returns the committed batches
+// after that position.
 //
-// Errors: NOT_COORDINATOR and others that pass when a leader is elected. After such an error, it is not known whether the
-// records were stored.
+// Errors: NOT_COORDINATOR and other transient errors during a leader election. After such an error, the records may or
+// may not have been stored.
 func (l *Leader) Do(ctx context.Context, r Request) (Answer, error) {
 	topic, partition, following, err := l.follow()
 	if err != nil {
 		return Answer{}, err
 	}
-	decided := r.After.Topic == topic || r.After.Topic == [16]byte{} // not by the records of a topic that was deleted
+	decided := r.After.Topic == topic || r.After.Topic == [16]byte{} // the decision must not be based on a deleted topic
 	if r.After.Topic != topic {
 		r.After = Position{Topic: topic}
 	}
-	answer := Answer{End: Position{Topic: topic}}
+	resp := Answer{End: Position{Topic: topic}}
 	if len(r.Append) > 0 {
 		_, err := following.Update(ctx, Topic, func(e *end, _ int32) (shard.Write, error) {
 			if !decided || r.After.Offset != e.offset {
@@ -98,18 +100,18 @@ func (l *Leader) Do(ctx context.Context, r Request) (Answer, error) {
 		if err != nil && !errors.Is(err, errOutdated) {
 			return Answer{}, err
 		}
-		answer.Appended = err == nil
+		resp.Appended = err == nil
 	}
-	if err := following.Answer(ctx, func(e *end) { answer.End.Offset = e.offset }); err != nil {
+	if err := following.Answer(ctx, func(e *end) { resp.End.Offset = e.offset }); err != nil {
 		return Answer{}, err
 	}
-	if from := max(r.After.Offset, partition.StartOffset()); from < answer.End.Offset {
-		answer.Batches, err = partition.Read(nil, from, answer.End.Offset, maxRead)
+	if from := max(r.After.Offset, partition.StartOffset()); from < resp.End.Offset {
+		resp.Batches, err = partition.Read(nil, from, resp.End.Offset, maxRead)
 	}
-	return answer, err
+	return resp, err
 }
 
-// records are those to append.
+// records returns r.Append as log records with the timestamp now, in ms.
 func (r *Request) records(now int64) []record.Record {
 	all := make([]record.Record, len(r.Append))
 	for i, one := range r.Append {

@@ -180,7 +180,7 @@ func finite(value *ordered.Value) bool {
 }
 
 // floatDefault converts a string that is the default of a float or double to a number, as Java's Double.parseDouble does.
-// NaN, the infinities and what is not a number remain strings.
+// NaN, the infinities and non-numeric text remain strings.
 func floatDefault(value *ordered.Value) *ordered.Value {
 	text := strings.TrimFunc(value.Content, func(char rune) bool { return char <= ' ' })
 	unsigned := strings.TrimPrefix(strings.TrimPrefix(text, "+"), "-")

@@ -19,14 +19,15 @@ type pair struct {
 // A comparison finds what stops a reader from reading what a writer wrote. The rules are those of
 // Apache Avro's schema resolution, which the registry uses.
 type comparison struct {
-	found    map[pair][]difference.Difference // what pairs were found to differ in; empty while one is being compared
+	found    map[pair][]difference.Difference // the differences of each compared pair; empty while it is being compared
 	steps    int                              // the fields, symbols, branches and aliases that were visited
 	listed   int                              // the size of all lists that compare has returned
 	depth    int
 	exceeded string // the limit that ended the comparison
 }
 
-// Backward lists what stops a reader with this schema from reading what the writer wrote. A very long list is cut short.
+// Backward returns the reasons why a reader with this schema cannot read data written with the schema writer. A very
+// long list is truncated.
 func (s *Schema) Backward(writer *Schema) []difference.Difference {
 	c := &comparison{found: map[pair][]difference.Difference{}}
 	found := c.compare(s.root, writer.root, "")
@@ -63,8 +64,9 @@ func (c *comparison) compare(reader, writer *node, path string) []difference.Dif
 	return c.shorten(found)
 }
 
-// shorten counts a list of differences, and returns only its first one after too many were listed. That is enough for the verdict.
-// Each use of a type repeats its differences, so without this limit the lists could double with each level.
+// shorten adds the size of found to c.listed and returns found, or only its first difference once too many have been
+// listed. That is enough for the verdict. Each use of a type repeats its differences, so without this limit the lists
+// could double with each level.
 func (c *comparison) shorten(found []difference.Difference) []difference.Difference {
 	if c.listed > 32*maxListBytes {
 		return slices.Clone(found[:min(len(found), 1)])
@@ -95,7 +97,7 @@ func (c *comparison) admit(both pair, path string) bool {
 	return c.exceeded == ""
 }
 
-// weigh returns the steps that it takes to compare a type with another one, without the types in it.
+// weigh returns the estimated number of steps to compare a type with another, excluding its nested types.
 func weigh(of *node) int {
 	steps := len(of.branches) + len(of.aliases) + len(of.name.full())/16
 	for _, symbol := range of.symbols {
@@ -143,12 +145,13 @@ func (c *comparison) types(reader, writer *node, path string) (found []differenc
 	return nil
 }
 
-// missing says that a union has no branch for a type of the writer.
+// missing returns the difference for a writer's type that has no matching branch in the reader's union.
 func missing(writer *node, path string) []difference.Difference {
 	return differ("MISSING_UNION_BRANCH", path, "reader union lacking writer type: "+strings.ToUpper(writer.kind))
 }
 
-// promotion allows a reader to have a wider type.
+// promotion returns nil if the writer's primitive type can be promoted to the reader's, such as int to long, and a
+// TYPE_MISMATCH otherwise.
 func promotion(reader, writer *node, path string) []difference.Difference {
 	wider := map[string]string{"long": "int", "float": "int long", "double": "int long float", "bytes": "string", "string": "bytes"}
 	if slices.Contains(strings.Fields(wider[reader.kind]), writer.kind) {
@@ -158,7 +161,8 @@ func promotion(reader, writer *node, path string) []difference.Difference {
 		strings.ToUpper(reader.kind), strings.ToUpper(writer.kind)))
 }
 
-// fields checks that the writer has each field of the reader, or that the field has a default.
+// fields compares the fields of two records and returns their differences. Each field of the reader must have a
+// compatible field in the writer, or a default.
 func (c *comparison) fields(reader, writer *node, path string) (found []difference.Difference) {
 	written := map[string]*field{}
 	for _, one := range writer.fields {
@@ -190,7 +194,8 @@ func (c *comparison) fields(reader, writer *node, path string) (found []differen
 	return found
 }
 
-// names compares the names without namespaces. The reader may have the writer's full name as an alias.
+// names returns a NAME_MISMATCH unless the two types have the same name, ignoring namespaces, or the reader has the
+// writer's full name as an alias.
 func names(reader, writer *node, path string) []difference.Difference {
 	if reader.name.local == writer.name.local || slices.Contains(reader.aliases, writer.name) {
 		return nil
@@ -198,7 +203,7 @@ func names(reader, writer *node, path string) []difference.Difference {
 	return differ("NAME_MISMATCH", path+"/name", "expected: "+writer.name.full())
 }
 
-// symbols checks that the reader's enum has all symbols of the writer's, or a default for the others.
+// symbols returns a MISSING_ENUM_SYMBOLS unless the reader's enum has all symbols of the writer's, or has a default.
 func symbols(reader, writer *node, path string) []difference.Difference {
 	others := map[string]bool{}
 	for _, symbol := range writer.symbols {
@@ -213,7 +218,7 @@ func symbols(reader, writer *node, path string) []difference.Difference {
 	return differ("MISSING_ENUM_SYMBOLS", path+"/symbols", "["+strings.Join(slices.Sorted(maps.Keys(others)), ", ")+"]")
 }
 
-// messages are the registry's answers.
+// messages maps each type of difference to the registry's message.
 var messages = [...][2]string{
 	{"TOO_COMPLEX", "The {reader} schema and the {writer} schema have too many types to compare them"},
 	{"NAME_MISMATCH", "The name of the schema has changed (path '{path}')"},
@@ -227,7 +232,7 @@ var messages = [...][2]string{
 		"The field '{detail}' at path '{path}' in the {reader} schema has no default value and is missing in the {writer} schema"},
 }
 
-// differ makes a difference with the registry's message for it.
+// differ returns a list with one difference of the given kind, with the registry's message for it.
 func differ(kind, path, detail string) []difference.Difference {
 	at := slices.IndexFunc(messages[:], func(one [2]string) bool { return one[0] == kind })
 	text := "{errorType:'{type}', description:'" + messages[at][1] + "', additionalInfo:'{detail}'}"

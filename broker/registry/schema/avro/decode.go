@@ -20,7 +20,7 @@ type decoder struct {
 	out   []byte
 	size  int // of the whole record
 	limit int // of out
-	steps int // that are left for bare
+	steps int // remaining steps for bare
 	depth int
 }
 
@@ -161,7 +161,8 @@ func (d *decoder) float(of *node) error {
 	return nil
 }
 
-// text reads a string, a bytes or a fixed.
+// text decodes a value of type string, bytes or fixed, and appends it to the output as a JSON string, or as a number if
+// it is a decimal.
 func (d *decoder) text(of *node) (err error) {
 	var data []byte
 	if of.kind == "fixed" {
@@ -190,7 +191,8 @@ func (d *decoder) text(of *node) (err error) {
 	return nil
 }
 
-// quote writes a string. A byte that is not UTF-8 becomes an escape from \udc80 to \udcff, which ordered.Record reads as that byte.
+// quote appends text to the output as a JSON string. A byte that is not valid UTF-8 becomes an escape from \udc80 to
+// \udcff, which ordered.Record reads as that byte.
 func (d *decoder) quote(text string) {
 	d.out = append(d.out, '"')
 	for i, char := range text {
@@ -206,7 +208,7 @@ func (d *decoder) quote(text string) {
 	d.out = append(d.out, '"')
 }
 
-// char writes a character of a string, as an escape if JSON or the caller requires it.
+// char appends one character of a JSON string to the output, as an escape if JSON requires it or escaped is set.
 func (d *decoder) char(char rune, escaped bool) {
 	const hex = "0123456789abcdef"
 	if char >= ' ' && char != '"' && char != '\\' && !escaped {
@@ -218,7 +220,8 @@ func (d *decoder) char(char rune, escaped bool) {
 	}
 }
 
-// blocks reads the blocks of an array or a map, and calls item with the index of each item.
+// blocks reads the blocks of an array or a map, and calls item with the index of each item. It writes the two
+// characters of brackets around the items, and commas between them.
 func (d *decoder) blocks(brackets string, item func(int) error) error {
 	d.out = append(d.out, brackets[0])
 	for i := 0; ; {
@@ -301,7 +304,8 @@ func (d *decoder) union(of *node) error {
 	return nil
 }
 
-// bare reports whether the encoder chooses a branch for the JSON of its value alone. If finding out exceeds a limit, it reports false.
+// bare reports whether the JSON text of a union's value needs no branch name, because the encoder would choose the
+// branch at position for it anyway. It returns false if finding out exceeds a limit.
 func (d *decoder) bare(of *node, position int, text []byte) bool {
 	if len(of.byKind[kindOf(text)]) == 1 && !mayNameBranch(of, text) {
 		return true
@@ -319,7 +323,7 @@ func (d *decoder) bare(of *node, position int, text []byte) bool {
 	return chosen.err == nil && !chosen.named && chosen.branch == position
 }
 
-// kindOf returns the kind of a value that the decoder wrote.
+// kindOf returns the kind of the JSON value in text, judging by its first byte.
 func kindOf(text []byte) ordered.Kind {
 	switch text[0] {
 	case 'n':
@@ -336,7 +340,7 @@ func kindOf(text []byte) ordered.Kind {
 	return ordered.Number
 }
 
-// mayNameBranch reports whether a value is an object whose first key can be the name of a branch.
+// mayNameBranch reports whether the JSON text is an object whose first key could be the name of a branch of the union of.
 func mayNameBranch(of *node, text []byte) bool {
 	text, isObject := bytes.CutPrefix(text, []byte(`{"`))
 	if !isObject {

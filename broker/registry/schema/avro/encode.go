@@ -13,7 +13,7 @@ import (
 // An encoder writes JSON values in Avro's binary encoding.
 type encoder struct {
 	out       []byte
-	steps     int // that are left
+	steps     int // remaining steps
 	depth     int
 	trying    bool // the output will be discarded; only the error counts
 	inDefault bool // the value is a default from the schema: it names no branches, and a string for a decimal contains bytes
@@ -117,7 +117,8 @@ func (e *encoder) bytes(of *node, value *ordered.Value, convert func(*node, *ord
 	return err
 }
 
-// plainBytes returns the bytes of a string that has a character for each byte.
+// plainBytes converts a JSON string with one character per byte into the bytes of a bytes or fixed value. It rejects
+// characters above U+00FF and a wrong length for a fixed.
 func plainBytes(of *node, value *ordered.Value) ([]byte, error) {
 	data := make([]byte, 0, len(value.Content))
 	for _, char := range value.Content {

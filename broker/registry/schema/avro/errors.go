@@ -9,12 +9,13 @@ import (
 
 // A pathError is an error in a part of a record.
 type pathError struct {
-	field string // or
+	field string // a field name; otherwise item is set
 	item  string // an index or a key
 	err   error
 }
 
-// inField returns an error for a field of a record. An exceeded limit is about the whole record, and gets no path.
+// inField wraps err with the name of the record field in which it occurred. A limit error concerns the whole record and
+// is returned unchanged.
 func inField(name string, err error) error {
 	if isLimit(err) {
 		return err
@@ -51,7 +52,7 @@ func (e *pathError) Error() string {
 	return fmt.Sprintf("field %s: %v", strings.TrimPrefix(path.String(), "."), cause)
 }
 
-// excerpt describes a value briefly.
+// excerpt returns a short description of a value for an error message.
 func excerpt(value *ordered.Value) string {
 	switch value.Kind {
 	case ordered.Null:

@@ -7,7 +7,7 @@ import (
 	"github.com/oncelog/oncelog/broker/registry/schema/ordered"
 )
 
-// index sets the attributes that are derived from others. All types must be defined.
+// index computes the derived attributes of all nodes: weight, logical type and lookup tables. All types must be defined.
 func index(nodes []*node) {
 	for _, one := range nodes {
 		one.weight = weigh(one)
@@ -52,7 +52,8 @@ func indexUnion(of *node) {
 	}
 }
 
-// addNames adds names of fields or branches to the positions of a node, except those that are taken or that several share.
+// addNames adds the names that namesOf returns for each of count fields or branches to of.positions. It skips names
+// that are already present or that several of them share.
 func addNames(of *node, count int, namesOf func(int) []string) {
 	claims := map[string][]int{}
 	for i := range count {
@@ -125,7 +126,7 @@ func logicalType(of *node) (logical string, precision, scale int) {
 	return logical, precision, scale
 }
 
-// natural returns the value of an int, or -1 if it is negative or not an int.
+// natural returns a JSON number as a non-negative 32-bit integer, or -1 if it is anything else.
 func natural(value *ordered.Value) int {
 	number, err := strconv.ParseInt(value.Content, 10, 32)
 	if value.Kind != ordered.Number || err != nil {

@@ -27,7 +27,7 @@ const (
 	decodeSteps     = 1 << 20 // to find the branches that need no name; the remaining ones are named
 	stepsPerByte    = 64      // more for each byte of the input
 	maxCountedBytes = 1 << 20 // the limits do not grow further with a larger input
-	maxChoices      = 1 << 17 // that the encoder remembers
+	maxChoices      = 1 << 17 // branch choices that the encoder caches
 	maxBareBytes    = 1 << 20 // of the JSON that Decode tries with other branches; the branch of a longer one is named
 )
 

@@ -14,7 +14,7 @@ func primitive(kind string) bool {
 	return slices.Contains([]string{"null", "boolean", "int", "long", "float", "double", "bytes", "string"}, kind)
 }
 
-// A name is that of a record, enum or fixed.
+// A name is the name of a record, enum or fixed.
 type name struct {
 	space string // the namespace, or ""
 	local string
@@ -24,7 +24,7 @@ func (n name) full() string {
 	return strings.TrimPrefix(n.space+"."+n.local, ".")
 }
 
-// newName reads a name. One with dots has its own namespace.
+// newName parses a type name. A name with dots carries its own namespace; any other is in the namespace space.
 func newName(text, space string) name {
 	if dot := strings.LastIndexByte(text, '.'); dot >= 0 {
 		return name{space: text[:dot], local: text[dot+1:]}
@@ -74,7 +74,7 @@ type field struct {
 	source   *ordered.Value
 }
 
-// A builder makes nodes from schemas that refer to each other. It finds the mistakes that no registry has ever accepted.
+// A builder builds nodes from schemas that refer to each other. It detects the mistakes that no registry has ever accepted.
 type builder struct {
 	types     map[string]*node // by their full names
 	nodes     []*node          // all but the primitives without attributes
@@ -89,7 +89,7 @@ func (b *builder) add(n *node) *node {
 	return n
 }
 
-// unique notes a mistake if a name is there twice.
+// unique sets b.err if names contains a duplicate. what describes the names in the error.
 func (b *builder) unique(what string, names []string) {
 	sorted := slices.Sorted(slices.Values(names))
 	for i := 1; i < len(sorted); i++ {
@@ -134,7 +134,8 @@ func (b *builder) build(value *ordered.Value, space string) *node {
 	return b.find(kind, space)
 }
 
-// find returns the type with a name. It can be defined later.
+// find returns the node for a type name, resolved in the namespace space. For a type that is not yet defined, it
+// creates a placeholder.
 func (b *builder) find(text, space string) *node {
 	if primitive(text) {
 		return &node{kind: text, source: &ordered.Value{}}
@@ -151,14 +152,16 @@ func (b *builder) find(text, space string) *node {
 	return b.types[full]
 }
 
-// countName adds the length of a full name to the total. Each use of a name repeats its namespace, which can be long.
+// countName adds the length of a full name to the total, and sets b.err if that exceeds maxNameBytes. Each use of a
+// name repeats its namespace, which can be long.
 func (b *builder) countName(length int) {
 	if b.nameBytes = min(b.nameBytes+length, maxNameBytes+1); b.nameBytes > maxNameBytes && b.err == nil {
 		b.err = fmt.Errorf("with their namespaces, the names in the schema exceed the limit of %d MiB", maxNameBytes>>20)
 	}
 }
 
-// define reads a record, enum or fixed. A type can be defined again if only docs and aliases differ.
+// define builds and returns the node for the definition of a record, enum or fixed. A type may be defined again if only
+// docs and aliases differ.
 func (b *builder) define(kind string, value *ordered.Value, space string) *node {
 	if own := value.At("namespace"); own.Kind == ordered.String {
 		space = own.Content
@@ -233,7 +236,7 @@ func (b *builder) field(value *ordered.Value, space string) *field {
 	return one
 }
 
-// distinct returns the first of each set of equal items, in their order.
+// distinct removes duplicates from items in place, keeping the first occurrences in order.
 func distinct[T comparable](items []T) []T {
 	seen := map[T]bool{}
 	return slices.DeleteFunc(items, func(item T) bool {

@@ -28,7 +28,7 @@ type amount struct {
 	scale    int64
 }
 
-// parseAmount reads a JSON number. It reports false for NaN, the infinities, and exponents of more than 32 bits.
+// parseAmount parses a JSON number exactly. It returns false for NaN, the infinities, and exponents of more than 32 bits.
 func parseAmount(text string) (amount, bool) {
 	text, negative := strings.CutPrefix(text, "-")
 	var exponent int64
@@ -119,7 +119,7 @@ func parseFloat(of *node, value *ordered.Value) (float64, error) {
 	return number, nil
 }
 
-// rounds reports whether a type that accepts a number shows it with other digits afterwards.
+// rounds reports whether of is a float or double that cannot hold the number in value without changing its decimal digits.
 func rounds(of *node, value *ordered.Value) bool {
 	if !of.floating() {
 		return false
@@ -207,7 +207,7 @@ func invert(data []byte) {
 	}
 }
 
-// readDecimal returns the amount in the bytes of a decimal.
+// readDecimal decodes the bytes of a decimal or big-decimal into an exact amount.
 func readDecimal(of *node, data []byte) (amount, error) {
 	scale := int64(of.scale)
 	if of.logical == "big-decimal" {

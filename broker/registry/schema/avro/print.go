@@ -9,12 +9,12 @@ import (
 
 // A printer writes a schema as Apache Avro's own library does: with the attributes in a fixed order.
 type printer struct {
-	known      map[string]bool // the full names of types that were written, or that a reference defines
-	normalized bool            // also sorts what has no order
+	known      map[string]bool // the full names of types that were already written, or that a reference defines
+	normalized bool            // also sorts unordered parts
 	outline    bool            // omits docs and aliases, and writes only the names of other named types
 }
 
-// printed writes a schema. The types with an outside name are not written out.
+// printed returns the JSON text of a schema. Types whose full names are in outside are written only by name.
 func printed(root *node, outside []string, normalized bool) string {
 	return tree(root, outside, normalized).Write(ordered.Double)
 }
@@ -24,7 +24,7 @@ func outline(of *node) string {
 	return printer{normalized: true, outline: true}.definition(of, "").Write(ordered.Double)
 }
 
-// tree returns the JSON that printed writes.
+// tree returns the JSON value that printed serializes.
 func tree(root *node, outside []string, normalized bool) *ordered.Value {
 	p := printer{known: map[string]bool{}, normalized: normalized}
 	for _, one := range outside {
@@ -33,7 +33,8 @@ func tree(root *node, outside []string, normalized bool) *ordered.Value {
 	return p.value(root, "")
 }
 
-// value writes a type that stands in a namespace.
+// value returns the JSON value for a type that appears in the namespace space. A named type is defined at its first use
+// and written by name afterward.
 func (p printer) value(of *node, space string) *ordered.Value {
 	object := &ordered.Value{Kind: ordered.Object}
 	switch of.kind {
@@ -65,7 +66,8 @@ func (p printer) value(of *node, space string) *ordered.Value {
 	return object
 }
 
-// reference is the name of a type in a namespace. It is short in its own one.
+// reference returns the name by which a type is referred to from the namespace space: its short name in its own
+// namespace, unless that is a keyword, and otherwise its full name.
 func reference(to name, space string) string {
 	keyword := primitive(to.local) || slices.Contains([]string{"record", "enum", "array", "map", "union", "fixed"}, to.local)
 	if to.space == space && !keyword {
@@ -74,7 +76,7 @@ func reference(to name, space string) string {
 	return to.full()
 }
 
-// definition writes a record, enum or fixed.
+// definition returns the JSON object that defines a record, enum or fixed within the namespace space.
 func (p printer) definition(of *node, space string) *ordered.Value {
 	object := &ordered.Value{Kind: ordered.Object}
 	object.Add("type", of.source.At("type"))
@@ -132,7 +134,7 @@ func (p printer) field(one *field, space string) *ordered.Value {
 	return object
 }
 
-// doc adds the documentation. Apache Avro drops one that is not a string.
+// doc copies the "doc" attribute from source to object, except in an outline. Like Apache Avro, it drops one that is not a string.
 func (p printer) doc(object, source *ordered.Value) {
 	if doc := source.At("doc"); doc.Kind == ordered.String && !p.outline {
 		object.Add("doc", doc)
@@ -155,8 +157,8 @@ func (p printer) aliases(object *ordered.Value, aliases []string) {
 	}
 }
 
-// rest adds the properties: all attributes that have no meaning for Avro itself. In the normalized text, they are sorted,
-// and the logical type comes first.
+// rest copies the custom properties of source, which are the attributes not listed in special, to object. In the
+// normalized text, they are sorted, and the logical type comes first.
 func (p printer) rest(object, source *ordered.Value, special ...string) {
 	props := &ordered.Value{Kind: ordered.Object}
 	for _, member := range source.Members {
@@ -180,7 +182,7 @@ func copyTo(object, source *ordered.Value, key string) {
 	}
 }
 
-// depthOf returns how deep the values in a value are nested.
+// depthOf returns the nesting depth of a JSON value, which is 0 for a scalar.
 func depthOf(value *ordered.Value) (depth int) {
 	for _, item := range value.Items {
 		depth = max(depth, 1+depthOf(item))

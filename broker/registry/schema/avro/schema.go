@@ -22,8 +22,8 @@ type Schema struct {
 	outside []string // the full names of the types that references define
 }
 
-// Parse reads a schema and the schemas that it refers to, each one after those that it needs itself.
-// If not strict, it can have names, attributes and defaults that are not valid, and any number of fields.
+// Parse parses a schema. references holds the texts of the schemas that it refers to, each after its own dependencies.
+// If strict is false, invalid names, attributes and defaults are tolerated, and so is any number of fields.
 func Parse(text string, references []string, strict bool) (*Schema, error) {
 	s := &Schema{}
 	b := &builder{types: map[string]*node{}, outlines: map[*node]string{}}
@@ -64,17 +64,17 @@ func Parse(text string, references []string, strict bool) (*Schema, error) {
 	return s, nil
 }
 
-// Canonical is the text that the registry stores.
+// Canonical returns the text that the registry stores.
 func (s *Schema) Canonical() string {
 	return printed(s.root, s.outside, false)
 }
 
-// Normalized is the text that the registry stores for normalize=true.
+// Normalized returns the text that the registry stores for normalize=true.
 func (s *Schema) Normalized() string {
 	return printed(s.root, s.outside, true)
 }
 
-// Formatted is the canonical text. The format "resolved" includes the types of references.
+// Formatted returns the canonical text. With the format "resolved", referenced types are inlined.
 func (s *Schema) Formatted(format string) string {
 	if format == "resolved" {
 		return printed(s.root, nil, false)
@@ -82,13 +82,13 @@ func (s *Schema) Formatted(format string) string {
 	return s.Canonical()
 }
 
-// Identity is the normalized text with the types of references.
+// Identity returns the normalized text with referenced types inlined.
 func (s *Schema) Identity() string {
 	return printed(s.root, nil, true)
 }
 
-// Decode converts a record to JSON, from which Encode makes the same value. The branch of a union is named, as in {"long": 5},
-// only if Encode would not choose it for the value alone.
+// Decode converts a binary record to JSON, which Encode converts back to the same value. The branch of a union is
+// named, as in {"long": 5}, only if Encode would not choose it for the value alone.
 func (s *Schema) Decode(payload []byte) ([]byte, error) {
 	d := newDecoder(payload)
 	if err := d.read(s.root); err != nil {

@@ -12,7 +12,7 @@ import (
 type choice struct {
 	branch    int
 	named     bool  // the value is an object whose only key names the branch
-	ambiguous bool  // several branches accept the value; err says so
+	ambiguous bool  // several branches accept the value; err describes them
 	err       error // why there is no branch
 }
 
@@ -30,7 +30,8 @@ func (e *encoder) union(of *node, value *ordered.Value) error {
 	return e.write(of.branches[chosen.branch], value)
 }
 
-// choose returns the branch for a value, and reports whether it has tried the value with it. It does not if there is no other candidate.
+// choose returns the branch of a union for a value. tried reports whether it has test-encoded the value with that
+// branch, which it skips if there is only one candidate.
 func (e *encoder) choose(of *node, value *ordered.Value) (chosen choice, tried bool) {
 	named := -1
 	if len(value.Members) == 1 && !e.inDefault {
@@ -46,7 +47,7 @@ func (e *encoder) choose(of *node, value *ordered.Value) (chosen choice, tried b
 	case len(value.Items)+len(value.Members) == 0:
 		return e.tryAll(of, value, named), true
 	}
-	// Without this memory, the work would double with each level of nested unions.
+	// Without this cache, the work would double with each level of nested unions.
 	key := attempt{of, value}
 	chosen, known := e.choices[key]
 	if !known {
@@ -59,7 +60,7 @@ func (e *encoder) choose(of *node, value *ordered.Value) (chosen choice, tried b
 	return chosen, true
 }
 
-// try returns the error that writing a value would cause.
+// try returns the error that encoding value as the type of would cause, and discards the output.
 func (e *encoder) try(of *node, value *ordered.Value) error {
 	size, trying := len(e.out), e.trying
 	e.trying = true
@@ -69,8 +70,9 @@ func (e *encoder) try(of *node, value *ordered.Value) error {
 	return err
 }
 
-// tryAll tries a value with the branch that it names, if named is not negative, and then with the other candidates.
-// A name takes precedence, so that Avro's own JSON encoding is always read correctly.
+// tryAll chooses the branch of a union by test-encoding the value: first with the branch at index named, unless that is
+// negative, and then with the other candidates. A name takes precedence, so that Avro's own JSON encoding is always
+// read correctly.
 func (e *encoder) tryAll(of *node, value *ordered.Value, named int) choice {
 	var namedErr error
 	if named >= 0 {
@@ -99,8 +101,9 @@ func (e *encoder) tryAll(of *node, value *ordered.Value, named int) choice {
 	return choice{err: failure}
 }
 
-// prefer chooses among the branches that accept a value. If the value means the same in all of them, as 5 does in an int and
-// in a long, that is the first one that keeps all digits. Otherwise the value is ambiguous.
+// prefer chooses among the branches in fitting, which all accept a value. If the value means the same in all of them,
+// as 5 does in an int and in a long, it chooses the first that keeps all digits. Otherwise it returns an ambiguous
+// choice with an error.
 func prefer(of *node, value *ordered.Value, fitting []int) choice {
 	if value.Kind == ordered.Number && len(fitting) > 1 {
 		exact := slices.DeleteFunc(slices.Clone(fitting), func(i int) bool { return rounds(of.branches[i], value) })

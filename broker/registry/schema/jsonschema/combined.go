@@ -2,7 +2,8 @@ package jsonschema
 
 import "fmt"
 
-// combinations compares allOf, anyOf and oneOf. Each part needs a compatible one of its own on the other side.
+// combinations returns the incompatible changes between two allOf, anyOf or oneOf schemas. Each part must be matched
+// with a distinct compatible part on the other side.
 func (c *comparison) combinations(old, next *node) (found []change) {
 	if old.kind != next.kind && next.kind != "anyOf" {
 		single := len(old.parts) == 1 && (len(next.parts) == 1 || next.kind == "oneOf")
@@ -23,7 +24,7 @@ func (c *comparison) combinations(old, next *node) (found []change) {
 	return found
 }
 
-// distinct leaves out parts that are written the same.
+// distinct returns parts without those that duplicate an earlier part's text.
 func (c *comparison) distinct(parts []*node) (found []*node) {
 	seen := map[string]bool{}
 	for _, part := range parts {
@@ -40,9 +41,10 @@ func (c *comparison) distinct(parts []*node) (found []*node) {
 	return found
 }
 
-// matches is how many parts can have a compatible one of their own.
+// matches returns the largest number of parts in before that can each be paired with a distinct compatible part in
+// after (a maximum bipartite matching).
 func (c *comparison) matches(before, after []*node) (count int) {
-	taken := make([]int, len(after)) // which part has each one on the other side, counted from 1
+	taken := make([]int, len(after)) // for each part of after, the 1-based index of its partner in before; 0 if none
 	for i := range before {
 		c.steps += len(after) / 100
 		if c.steps < maxSteps && c.match(before, after, taken, i, make([]bool, len(after))) {
@@ -52,7 +54,8 @@ func (c *comparison) matches(before, after []*node) (count int) {
 	return count
 }
 
-// match finds a part for one, and if needed another one for the part that had it.
+// match tries to pair before[one] with a compatible part of after, moving earlier pairs to other parts if necessary (an
+// augmenting path). It updates taken and reports whether it succeeded.
 func (c *comparison) match(before, after []*node, taken []int, one int, tried []bool) bool {
 	for i, candidate := range after {
 		c.steps++

@@ -18,7 +18,7 @@ const maxSteps = 1 << 19
 // maxFound limits how many differences of a part are kept. A schema can reach the same part in many ways.
 const maxFound = 100
 
-// A change is a difference that makes schemas incompatible. Its path begins at the schemas that were compared.
+// A change is a difference that makes schemas incompatible. Its path is relative to the schemas that were compared.
 type change struct {
 	kind string
 	path string
@@ -33,14 +33,14 @@ type comparison struct {
 	found   map[pair][]change
 	open    map[pair]bool     // pairs that are being compared; a schema can contain itself
 	assumed map[pair][]change // what an earlier round found for pairs that contain themselves
-	guessed bool              // a pair was taken for compatible before that was known
+	guessed bool              // a pair was assumed to be compatible before its result was known
 	steps   int
 
 	patterns     patterns
 	backtracking time.Duration
 }
 
-// Backward lists what stops a reader with this schema from accepting what the writer's schema allows.
+// Backward returns the reasons why a reader with this schema does not accept everything that the writer's schema allows.
 func (s *Schema) Backward(writer *Schema) (found []difference.Difference) {
 	for _, one := range compare(writer.root, s.root) {
 		found = append(found, difference.Difference{Type: one.kind, Path: "#/" + one.path, Text: message(one.kind)})
@@ -48,7 +48,8 @@ func (s *Schema) Backward(writer *Schema) (found []difference.Difference) {
 	return found
 }
 
-// compare repeats the comparison until what it assumed about schemas that contain themselves was true.
+// compare returns the incompatible changes from old to next. For recursive schemas, it repeats the comparison until its
+// assumptions about them hold. If it exceeds maxSteps, it returns TOO_COMPLEX.
 func compare(old, next *node) []change {
 	c := &comparison{}
 	for {
@@ -66,7 +67,8 @@ func compare(old, next *node) []change {
 	}
 }
 
-// schemas compares two schemas, either of which can be missing.
+// schemas returns the incompatible changes from old to next, either of which may be nil. It follows references and
+// caches the result for each pair.
 func (c *comparison) schemas(old, next *node) []change {
 	if next == nil || c.steps >= maxSteps {
 		return nil
@@ -100,12 +102,12 @@ func (c *comparison) schemas(old, next *node) []change {
 	return c.found[both]
 }
 
-// compatible says whether a schema allows all that another one allows.
+// compatible reports whether next accepts everything that old allows.
 func (c *comparison) compatible(old, next *node) bool {
 	return len(c.schemas(old, next)) == 0
 }
 
-// under moves changes below a step of the path. Long paths count as work.
+// under returns a copy of changes with step prepended to their paths. Long paths count toward the step limit.
 func (c *comparison) under(step string, changes []change) []change {
 	moved := make([]change, 0, len(changes))
 	for _, one := range changes {
@@ -154,7 +156,8 @@ func (c *comparison) types(old, next *node) []change {
 	return nil
 }
 
-// branch says whether a schema is compatible with a branch of a combined one. One of the two is combined.
+// branch reports whether old and next, exactly one of which is an allOf, anyOf or oneOf, are compatible through one of
+// that schema's parts.
 func (c *comparison) branch(old, next *node) bool {
 	if next.combined() {
 		any := len(next.parts) == 1 || next.kind != "allOf"
@@ -164,7 +167,7 @@ func (c *comparison) branch(old, next *node) bool {
 	return any && slices.ContainsFunc(old.parts, func(part *node) bool { return c.compatible(part, next) })
 }
 
-// within says whether a set holds all values of another one.
+// within reports whether values is a subset of all.
 func within(values, all map[string]bool) bool {
 	for one := range values {
 		if !all[one] {
@@ -188,7 +191,7 @@ func scalars(old, next *node) []change {
 	return found
 }
 
-// limits compares the keywords whose value is a number.
+// limits returns a change for each numeric constraint, such as maxLength or minimum, that next adds or makes stricter.
 func limits(old, next *node) (found []change) {
 	keywords := map[string]string{
 		"string": "maxLength minLength",
@@ -211,12 +214,13 @@ func limits(old, next *node) (found []change) {
 	return found
 }
 
-// stricter says how a limit allows less than before, or "".
+// stricter returns the suffix of the change name, such as "_DECREASED", if the value after makes a numeric keyword
+// stricter than before. Otherwise it returns "".
 func stricter(keyword, before, after string) string {
 	old, _ := strconv.ParseFloat(before, 64)
 	next, _ := strconv.ParseFloat(after, 64)
 	whole := func(quotient float64) bool { return math.Abs(quotient-math.Round(quotient)) < 1e-9 }
-	most := strings.Contains(strings.ToLower(keyword), "max")
+	isMax := strings.Contains(strings.ToLower(keyword), "max")
 	switch {
 	case keyword == "multipleOf" && whole(old/next):
 		return ""
@@ -224,15 +228,15 @@ func stricter(keyword, before, after string) string {
 		return "_EXPANDED"
 	case keyword == "multipleOf":
 		return "_CHANGED"
-	case most && next < old:
+	case isMax && next < old:
 		return "_DECREASED"
-	case !most && next > old:
+	case !isMax && next > old:
 		return "_INCREASED"
 	}
 	return ""
 }
 
-// constant writes a keyword as in the names of differences: maxLength becomes MAX_LENGTH.
+// constant converts a keyword to the form used in change names: maxLength becomes MAX_LENGTH.
 func constant(keyword string) string {
 	var name strings.Builder
 	for _, char := range keyword {

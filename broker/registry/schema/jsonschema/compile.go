@@ -17,19 +17,20 @@ type compiler struct {
 	position
 	index    *index
 	rules    map[*ordered.Value]*rule
-	patterns *patterns // nil: the rules are not used, so expressions are only parsed
+	patterns *patterns // nil if the rules are not used, so that expressions are only parsed
 	parsed   int       // counts towards maxParsed
 	entered  map[*resource]bool
 }
 
-// compile returns the rule of the top schema, or the first mistake in it.
+// compile returns the rule for the top-level schema, or the first error in it. If expressions is nil, regular
+// expressions are only checked for syntax.
 func compile(x *index, expressions *patterns) (*rule, error) {
 	c := &compiler{index: x, rules: map[*ordered.Value]*rule{}, patterns: expressions, entered: map[*resource]bool{}}
 	top := c.rule(x.top.root)
 	return top, c.err
 }
 
-// at compiles the schema that a keyword or property has. It returns nil if there is none.
+// at compiles a subschema, with step added to the path for error messages. It returns nil if schema is nil.
 func (c *compiler) at(step string, schema *ordered.Value) *rule {
 	if schema == nil {
 		return nil
@@ -40,7 +41,7 @@ func (c *compiler) at(step string, schema *ordered.Value) *rule {
 	return compiled
 }
 
-// list compiles an array of schemas.
+// list compiles the array of schemas under keyword.
 func (c *compiler) list(schema *ordered.Value, keyword string) (rules []*rule) {
 	for i, item := range c.get(schema, keyword, ordered.Array).Items {
 		rules = append(rules, c.at(keyword+"/"+strconv.Itoa(i), item))
@@ -70,7 +71,7 @@ func (c *compiler) rule(schema *ordered.Value) *rule {
 	return r
 }
 
-// enter compiles the dynamic anchors of a resource, which a reference from any other one can lead to.
+// enter compiles the dynamic anchors of a resource, once, because a reference from any other resource can resolve to them.
 func (c *compiler) enter(in *resource) {
 	if in == nil || c.entered[in] {
 		return
@@ -81,7 +82,8 @@ func (c *compiler) enter(in *resource) {
 	}
 }
 
-// keywords adds a check for each keyword of the draft. Those that depend on what the others have evaluated come last.
+// keywords adds to r a check for each keyword of the schema that the draft supports. The checks that depend on what
+// others have evaluated come last.
 func (c *compiler) keywords(r *rule, schema *ordered.Value, draft int) {
 	if draft < 2019 && schema.Get("$ref") != nil {
 		r.checks = []check{c.reference(schema, "$ref")}
@@ -103,7 +105,7 @@ func (c *compiler) keywords(r *rule, schema *ordered.Value, draft int) {
 	r.checks = slices.Clone(slices.DeleteFunc(r.checks, func(one check) bool { return one == nil }))
 }
 
-// hasKeyword reports false for the keywords that only other drafts have.
+// hasKeyword reports whether a draft supports a keyword. It returns false only for keywords known to belong to other drafts.
 func hasKeyword(draft int, keyword string) bool {
 	switch keyword {
 	case "const", "contains", "propertyNames":
@@ -143,7 +145,7 @@ func (c *compiler) forAnyType(schema *ordered.Value, keyword string) check {
 	return nil
 }
 
-// unless returns a violation if a value is not valid.
+// unless returns nil if valid is true, and otherwise a violation with the message.
 func unless(valid bool, message string) *violation {
 	if valid {
 		return nil
@@ -151,7 +153,7 @@ func unless(valid bool, message string) *violation {
 	return violated(message)
 }
 
-// quoted returns the beginning of a value, for a message.
+// quoted returns the JSON text of a value for a message, truncated to 200 bytes.
 func quoted(value *ordered.Value) string {
 	text := value.JSON()
 	if len(text) > 200 {
@@ -160,7 +162,8 @@ func quoted(value *ordered.Value) string {
 	return text
 }
 
-// reference applies another schema. A dynamic reference prefers the outermost schema with the same dynamic anchor.
+// reference compiles $ref, $dynamicRef or $recursiveRef into a check that applies the referenced schema. A dynamic
+// reference prefers the outermost schema with the same dynamic anchor.
 func (c *compiler) reference(schema *ordered.Value, keyword string) check {
 	text := c.get(schema, keyword, ordered.String).Content
 	target := c.index.target(schema, text)
@@ -235,7 +238,7 @@ func allOf(rules []*rule) check {
 	}
 }
 
-// branches checks anyOf or oneOf. If no branch fits, it returns the violation that lies deepest in the value.
+// branches returns the check for anyOf or oneOf. If no branch fits, the check returns the violation that lies deepest in the value.
 func branches(rules []*rule, keyword string) check {
 	return func(v *validation, value *ordered.Value, seen evaluated) *violation {
 		var deepest *violation

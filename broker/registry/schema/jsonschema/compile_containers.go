@@ -45,9 +45,9 @@ func uniqueItems(v *validation, value *ordered.Value, _ evaluated) *violation {
 
 func (c *compiler) contains(schema *ordered.Value, draft int) check {
 	wanted := c.at("contains", schema.Get("contains"))
-	least, most := 1, math.MaxInt32
+	minCount, maxCount := 1, math.MaxInt32
 	if draft >= 2019 {
-		least, most = c.count(schema, "minContains", least), c.count(schema, "maxContains", most)
+		minCount, maxCount = c.count(schema, "minContains", minCount), c.count(schema, "maxContains", maxCount)
 	}
 	return func(v *validation, value *ordered.Value, seen evaluated) *violation {
 		count := 0
@@ -57,11 +57,11 @@ func (c *compiler) contains(schema *ordered.Value, draft int) check {
 				seen.mark(i)
 			}
 		}
-		if count > most {
-			return violated(fmt.Sprintf(`has %d items that fit "contains", but may have at most %d`, count, most))
+		if count > maxCount {
+			return violated(fmt.Sprintf(`has %d items that fit "contains", but may have at most %d`, count, maxCount))
 		}
-		if count < least {
-			return violated(fmt.Sprintf(`has %d items that fit "contains", but must have at least %d`, count, least))
+		if count < minCount {
+			return violated(fmt.Sprintf(`has %d items that fit "contains", but must have at least %d`, count, minCount))
 		}
 		return nil
 	}
@@ -137,7 +137,8 @@ func (c *compiler) required(names *ordered.Value) check {
 	}
 }
 
-// dependencies compiles what must hold if an object has a property.
+// dependencies compiles dependencies, dependentRequired or dependentSchemas: the constraints that apply if an object
+// has a given property.
 func (c *compiler) dependencies(schema *ordered.Value, keyword string) check {
 	implied := map[string]check{}
 	for _, member := range c.get(schema, keyword, ordered.Object).Members {
@@ -177,7 +178,7 @@ type properties struct {
 	named    map[string]*rule
 	patterns []*pattern
 	matching []*rule // for each of the patterns
-	others   *rule   // nil if they are free
+	others   *rule   // nil if other properties are unconstrained
 }
 
 // properties compiles properties, patternProperties and additionalProperties.

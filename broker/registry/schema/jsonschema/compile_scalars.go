@@ -38,7 +38,7 @@ func (c *compiler) forScalars(schema *ordered.Value, keyword string, draft int) 
 	return nil
 }
 
-// only limits a check to values of one kind. It returns nil for nil.
+// only returns a check that applies limited to values of the given kind and accepts all others. It returns nil if limited is nil.
 func only(kind ordered.Kind, limited check) check {
 	if limited == nil {
 		return nil
@@ -51,7 +51,7 @@ func only(kind ordered.Kind, limited check) check {
 	}
 }
 
-// pattern compiles a regular expression.
+// pattern compiles a regular expression. If c.patterns is nil, it only checks the syntax and returns nil.
 func (c *compiler) pattern(text string) *pattern {
 	if c.patterns != nil {
 		return c.patterns.compile(text)
@@ -66,7 +66,7 @@ func (c *compiler) pattern(text string) *pattern {
 	return nil
 }
 
-// number reads a keyword whose value must be a number.
+// number returns the value of a keyword, or zero if it is missing. It records an error if the value is not a number.
 func (c *compiler) number(schema *ordered.Value, keyword string) decimal {
 	given := c.get(schema, keyword, ordered.Number)
 	if given.Kind != ordered.Number {
@@ -82,7 +82,8 @@ func (v *validation) number(value *ordered.Value) decimal {
 	return parseDecimal(value.Content)
 }
 
-// bound compiles a minimum or a maximum. In draft 4, exclusiveMinimum and exclusiveMaximum are true or false, and change the other one.
+// bound compiles a minimum or maximum keyword. In draft 4, exclusiveMinimum and exclusiveMaximum are booleans that
+// modify minimum and maximum, and compile to nil.
 func (c *compiler) bound(schema *ordered.Value, keyword string, draft int) check {
 	exclusive := strings.HasPrefix(keyword, "exclusive")
 	if draft == 4 && exclusive {
@@ -118,7 +119,7 @@ func (c *compiler) multipleOf(schema *ordered.Value) check {
 	}
 }
 
-// count reads a keyword whose value must be an integer, or returns the default if it is missing.
+// count returns the integer value of a keyword, or otherwise if it is missing. It records an error if the value is not an integer.
 func (c *compiler) count(schema *ordered.Value, keyword string, otherwise int) int {
 	if schema.Get(keyword) == nil {
 		return otherwise
@@ -132,11 +133,11 @@ func (c *compiler) count(schema *ordered.Value, keyword string, otherwise int) i
 
 // size compiles a limit on the length of a string, an array or an object.
 func (c *compiler) size(schema *ordered.Value, keyword, unit string) check {
-	limit, most := c.count(schema, keyword, 0), strings.HasPrefix(keyword, "max")
+	limit, isMax := c.count(schema, keyword, 0), strings.HasPrefix(keyword, "max")
 	return func(v *validation, value *ordered.Value, _ evaluated) *violation {
 		v.spend(len(value.Content) / 64)
 		size := utf8.RuneCountInString(value.Content) + len(value.Items) + len(value.Members)
-		if most && size > limit || !most && size < limit {
+		if isMax && size > limit || !isMax && size < limit {
 			return violated(fmt.Sprintf("has %d %s, but %s is %d", size, unit, keyword, limit))
 		}
 		return nil

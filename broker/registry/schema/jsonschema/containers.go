@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// objects compares the properties of objects. What is allowed for a property that one side does not list
-// depends on whether that side allows others: all, some, or none.
+// objects returns the incompatible changes between two object schemas. For a property that one side does not list, the
+// result depends on whether that side's content model is open, partially open or closed.
 func (c *comparison) objects(old, next *node) (found []change) {
 	names := maps.Clone(old.properties)
 	maps.Copy(names, next.properties)
@@ -33,7 +33,8 @@ func (c *comparison) objects(old, next *node) (found []change) {
 	return append(found, c.rest(old.unevaluated, next.unevaluated, "unevaluatedProperties")...)
 }
 
-// extended checks whether the old schema allowed objects without a new property, or with other values for it.
+// extended returns a change if adding the property name is incompatible: the old schema was open and allowed any value
+// for it, or was not open and the property is required without a default.
 func extended(old, next *node, name string) []change {
 	after := next.properties[name]
 	kind := "OPTIONAL_PROPERTY"
@@ -52,7 +53,8 @@ func extended(old, next *node, name string) []change {
 	return nil
 }
 
-// removed checks whether the next schema still accepts a property or item that it no longer lists.
+// removed returns the changes that result if next no longer accepts a property or item that it has stopped listing.
+// before is its old schema, and what is "PROPERTY" or "ITEM".
 func (c *comparison) removed(before, next *node, name, what string) []change {
 	covering := c.covering(next, name)
 	if next.open() || covering == nil && before.kind == "false" {
@@ -64,7 +66,8 @@ func (c *comparison) removed(before, next *node, name, what string) []change {
 	return uncovered(c.schemas(before, covering), what+"_REMOVED")
 }
 
-// added checks whether a new property or item accepts what the old schema allowed in its place.
+// added returns the changes that result if a new property or item, with the schema after, rejects values that the old
+// schema's partially open content model allowed in its place. what is "PROPERTY" or "ITEM".
 func (c *comparison) added(old, after *node, name, what string) []change {
 	covering := c.covering(old, name)
 	if old.open() || covering == nil {
@@ -80,7 +83,8 @@ func uncovered(changes []change, how string) []change {
 	return append(slices.Clone(changes), change{kind: how + "_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL"})
 }
 
-// covering is the schema for a property or item that is not listed, if others are allowed but limited.
+// covering returns the schema that constrains an unlisted property or item of the schema of: a matching pattern
+// property, or the schema for additional ones. It returns nil if they are unconstrained or forbidden.
 func (c *comparison) covering(of *node, property string) *node {
 	for _, pattern := range slices.Sorted(maps.Keys(of.patterns)) {
 		expression := c.patterns.compile(pattern)
@@ -99,7 +103,7 @@ func (c *comparison) covering(of *node, property string) *node {
 	return of.others()
 }
 
-// dependencies compares what must hold if a property is there.
+// dependencies returns the incompatible changes in the property and schema dependencies of two object schemas.
 func (c *comparison) dependencies(old, next *node) (found []change) {
 	for _, name := range slices.Sorted(maps.Keys(next.needs)) {
 		before, after := old.needs[name], next.needs[name]
@@ -123,7 +127,8 @@ func (c *comparison) dependencies(old, next *node) (found []change) {
 	return found
 }
 
-// rest compares what is allowed beside the listed items or properties.
+// rest returns the incompatible changes between the schemas for unlisted items or properties under keyword. A nil
+// schema allows anything.
 func (c *comparison) rest(old, next *node, keyword string) []change {
 	switch {
 	case next == nil || old != nil && old.kind == "false":
@@ -136,7 +141,7 @@ func (c *comparison) rest(old, next *node, keyword string) []change {
 	return c.under(keyword, c.schemas(old, next))
 }
 
-// arrays compares the items of arrays.
+// arrays returns the incompatible changes between the items of two array schemas, including a newly added uniqueItems.
 func (c *comparison) arrays(old, next *node) []change {
 	found := c.under("items", c.schemas(old.item, next.item))
 	for i := range max(len(old.tuple), len(next.tuple)) {

@@ -54,7 +54,7 @@ func isDate(text string) bool {
 	return err == nil
 }
 
-// isTime follows RFC 3339, in which a leap second is the last one of a day in UTC.
+// isTime reports whether text is an RFC 3339 time with an offset. A leap second is valid only as the last second of a day in UTC.
 func isTime(text string) bool {
 	if !timeForm().MatchString(text) {
 		return false

@@ -8,10 +8,10 @@ import (
 	"github.com/oncelog/oncelog/broker/registry/schema/ordered"
 )
 
-// maxDepth limits how many schemas contain or refer to each other, one after the other.
+// maxDepth limits the length of a chain of schemas that contain or refer to each other.
 const maxDepth = 10_000
 
-// A position is where in a schema its reader is, and the first mistake that it has found.
+// A position tracks the current path in a schema that is being read, and the first error found.
 type position struct {
 	path  []string
 	depth int
@@ -23,11 +23,11 @@ type loader struct {
 	position
 	index  *index
 	draft  int                      // 4, 6, 7, 2019 or 2020
-	about  map[string]string        // the type of values that each keyword of the draft limits
+	about  map[string]string        // the value type that each keyword of the draft constrains
 	loaded map[*ordered.Value]*node // a schema that refers to itself has one node
 }
 
-// keywords are those that limit one type of values, and the first and last draft that has them.
+// keywords lists the keywords that constrain one value type, with the first and last draft that has them.
 var keywords = [...]struct {
 	kind        string
 	first, last int
@@ -59,7 +59,7 @@ func newLoader(x *index) *loader {
 	return l
 }
 
-// modern says whether the draft allows other keywords beside $ref, and more of them.
+// modern reports whether the draft is 2019-09 or later, which has more keywords and allows them beside $ref.
 func (l *loader) modern() bool {
 	return l.draft >= 2019
 }
@@ -70,7 +70,7 @@ func (p *position) fail(format string, values ...any) {
 	}
 }
 
-// get reads a keyword. It is null if it is missing.
+// get returns the value of a keyword, or a JSON null if it is missing. It records an error if the value is not of the given kind.
 func (p *position) get(value *ordered.Value, keyword string, kind ordered.Kind) *ordered.Value {
 	given := value.Get(keyword)
 	if given != nil && given.Kind != kind {
@@ -79,7 +79,7 @@ func (p *position) get(value *ordered.Value, keyword string, kind ordered.Kind) 
 	return value.At(keyword)
 }
 
-// at loads the schema that a keyword or property has. It is nil if there is none.
+// at loads a subschema, with step added to the path for error messages. It returns nil if value is nil.
 func (l *loader) at(step string, value *ordered.Value) *node {
 	if value == nil {
 		return nil
@@ -121,7 +121,8 @@ func (l *loader) load(value *ordered.Value) *node {
 	return loaded
 }
 
-// parts loads a node for each type of values that the keywords are about.
+// parts returns one node for each independent constraint of a schema object: its $ref, enum, combinators, not, const,
+// and each value type.
 func (l *loader) parts(value *ordered.Value) (parts []*node) {
 	if value.Get("$ref") != nil {
 		parts = append(parts, l.node("ref", value, l.reference(value)))
@@ -150,7 +151,7 @@ func (l *loader) parts(value *ordered.Value) (parts []*node) {
 	return append(parts, l.types(value)...)
 }
 
-// reference loads the schema that $ref names.
+// reference loads the schema that the $ref of value refers to. It records an error if there is none.
 func (l *loader) reference(value *ordered.Value) *node {
 	text := l.get(value, "$ref", ordered.String).Content
 	found := l.index.target(value, text)
@@ -174,7 +175,7 @@ func (l *loader) combine(kind string, list []*ordered.Value) (parts []*node) {
 	return parts
 }
 
-// types loads the types that the keyword "type" names, then those that only have keywords.
+// types returns nodes for the types listed under "type", followed by nodes for types that are only implied by their keywords.
 func (l *loader) types(value *ordered.Value) (parts []*node) {
 	implied := map[string]bool{}
 	for _, member := range value.Members {
@@ -215,7 +216,7 @@ func (l *loader) types(value *ordered.Value) (parts []*node) {
 	return parts
 }
 
-// typed loads the keywords for one type.
+// typed returns a node of the given type, with the keywords of value that apply to that type.
 func (l *loader) typed(kind string, value *ordered.Value) *node {
 	one := l.node(kind, value)
 	switch kind {
@@ -247,7 +248,7 @@ func (l *loader) array(one *node, value *ordered.Value) {
 	l.others(one, others, "Items")
 }
 
-// others loads what is allowed beside the listed items or properties.
+// others loads the schemas for additional and unevaluated items or properties into one. what is "Items" or "Properties".
 func (l *loader) others(one *node, additional *ordered.Value, what string) {
 	one.additional = l.at("additional"+what, additional)
 	if one.additional != nil && one.additional.kind == "true" {
@@ -277,7 +278,7 @@ func (l *loader) object(one *node, value *ordered.Value) {
 	}
 }
 
-// schemas loads an object whose values are schemas.
+// schemas loads the object under keyword, whose values are schemas, and returns their nodes by key.
 func (l *loader) schemas(value *ordered.Value, keyword string) map[string]*node {
 	found := map[string]*node{}
 	for _, member := range l.get(value, keyword, ordered.Object).Members {
@@ -286,7 +287,7 @@ func (l *loader) schemas(value *ordered.Value, keyword string) map[string]*node 
 	return found
 }
 
-// set holds values as JSON that is the same for equal ones.
+// set returns the set of the values' JSON texts, with object keys sorted so that their order does not matter.
 func set(values []*ordered.Value) map[string]bool {
 	found := map[string]bool{}
 	for _, one := range values {

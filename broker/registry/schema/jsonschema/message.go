@@ -2,7 +2,7 @@ package jsonschema
 
 import "strings"
 
-// messages are the registry's answers. For a kind of change, the first one counts whose key is a part of its name.
+// messages are the registry's messages. A kind of change uses the first entry whose key is a substring of its name.
 var messages = [...][2]string{
 	{"TOO_COMPLEX", "The {reader} schema and the {writer} schema have too many parts to compare them"},
 	{"ADDED_TO_OPEN", "The {reader} schema has an open content model and has a property or item at path '{path}' " +
@@ -31,7 +31,7 @@ var messages = [...][2]string{
 	{"", "A type at path '{path}' is different between the {reader} schema and the {writer} schema"},
 }
 
-// message is the registry's answer for a kind of change.
+// message returns the registry's message template for a kind of change.
 func message(kind string) string {
 	for _, one := range messages {
 		if kind != "SCHEMA_ADDED" && strings.Contains(kind, one[0]) {

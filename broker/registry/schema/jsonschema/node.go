@@ -26,10 +26,10 @@ type node struct {
 	properties map[string]*node
 	patterns   map[string]*node // for properties whose name matches
 	required   map[string]bool
-	needs      map[string]map[string]bool // properties that a property needs
-	implies    map[string]*node           // schemas that hold if a property is there
+	needs      map[string]map[string]bool // the properties that each property requires
+	implies    map[string]*node           // the schemas that apply if a property is present
 
-	additional  *node // for items or properties that are not listed; nil if they are free
+	additional  *node // for unlisted items or properties; nil if they are unconstrained
 	unevaluated *node
 }
 
@@ -37,17 +37,17 @@ func (n *node) combined() bool {
 	return n.kind == "allOf" || n.kind == "anyOf" || n.kind == "oneOf"
 }
 
-// free says whether a schema allows everything.
+// free reports whether the schema accepts every value.
 func (n *node) free() bool {
 	return n.kind == "true" || n.kind == "empty"
 }
 
-// open says whether an array or object may have anything beside what is listed.
+// open reports whether an array or object schema leaves unlisted items or properties unconstrained.
 func (n *node) open() bool {
 	return n.additional == nil && len(n.patterns) == 0 && (n.unevaluated == nil || n.unevaluated.free())
 }
 
-// others is the schema for properties or items that are not listed, if they are allowed but limited.
+// others returns the schema for unlisted properties or items, or nil if they are unconstrained or forbidden.
 func (n *node) others() *node {
 	found := cmp.Or(n.additional, n.unevaluated)
 	if found == nil || found.kind == "false" || found == n.unevaluated && found.free() {
@@ -61,7 +61,7 @@ func (n *node) hasDefault() bool {
 	return given != nil && (given.Kind != ordered.Null || !n.modern)
 }
 
-// limit reads a keyword whose value is a number, or returns "".
+// limit returns the value of a numeric keyword as text, or "" if it is absent or does not apply. minContains defaults to "1".
 func (n *node) limit(keyword string) string {
 	contains := keyword == "minContains" || keyword == "maxContains"
 	given := n.source.At(keyword)

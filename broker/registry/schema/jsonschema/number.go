@@ -19,7 +19,7 @@ type decimal struct {
 	exponent int64
 }
 
-// parseDecimal reads a valid JSON number. Exponents end at the limits of 48 bits.
+// parseDecimal parses a valid JSON number exactly. The exponent is clamped to 48 bits.
 func parseDecimal(text string) decimal {
 	d := decimal{sign: 1}
 	if text[0] == '-' {

@@ -39,7 +39,8 @@ var (
 
 var errLargePatterns = errors.New("the regular expressions of the schema are too large to check records with them")
 
-// A pattern is a regular expression. Go's engine, which takes linear time, runs it if it can. Lookaheads and the like need the other.
+// A pattern is a compiled regular expression. It uses Go's linear-time engine if possible, and a backtracking engine
+// for lookaheads and similar constructs.
 type pattern struct {
 	text         string
 	instructions int
@@ -134,7 +135,8 @@ func (p *pattern) match(text string, spent *time.Duration) (bool, error) {
 	return found, nil
 }
 
-// fromJava rewrites Java's names for classes of characters, such as \p{Alpha} and \p{IsLatin}, and escapes such as \u0020.
+// fromJava translates a Java regular expression for the engines used here. It rewrites character class names such as
+// \p{Alpha} and \p{IsLatin}, escapes such as \u0020, and the dot.
 func fromJava(text string) string {
 	var out strings.Builder
 	inClass, plainDot := false, !dotMatchesAll().MatchString(text) && !strings.Contains(text, `\Q`)
@@ -155,7 +157,8 @@ func fromJava(text string) string {
 	return out.String()
 }
 
-// escapeFromJava rewrites the escape that a text begins with, and returns how many bytes it had.
+// escapeFromJava translates the Java escape at the start of text, and returns the replacement and the escape's length
+// in bytes. inClass is true inside a character class.
 func escapeFromJava(text string, inClass bool) (replacement string, length int) {
 	const posix = " Lower Upper ASCII Alpha Digit Alnum Punct Graph Print Blank Cntrl XDigit Space "
 	const horizontal = ` \t\xa0\x{1680}\x{180e}\x{2000}-\x{200a}\x{202f}\x{205f}\x{3000}`
@@ -186,7 +189,7 @@ func escapeFromJava(text string, inClass bool) (replacement string, length int) 
 	return classOf("[:"+strings.ToLower(name)+":]", inClass), length
 }
 
-// classOf returns the members of a class of characters, in brackets unless they already stand in a class.
+// classOf returns members in brackets as a character class, or unchanged if inClass is true.
 func classOf(members string, inClass bool) string {
 	if inClass {
 		return members
@@ -194,7 +197,8 @@ func classOf(members string, inClass bool) string {
 	return "[" + members + "]"
 }
 
-// unicodeEscape rewrites \uXXXX, or a surrogate pair of two such escapes.
+// unicodeEscape translates a leading \uXXXX, or a surrogate pair of two such escapes, to \x{...}. It also returns the
+// number of bytes consumed.
 func unicodeEscape(text string) (replacement string, length int) {
 	unit := func(at int) rune {
 		if len(text) < at+6 || text[at:at+2] != `\u` {
@@ -215,8 +219,8 @@ func unicodeEscape(text string) (replacement string, length int) {
 	return fmt.Sprintf(`\x{%x}`, unit(0)), 6
 }
 
-// mistakeIn returns an error if a text is a regular expression in no dialect. Java has some constructs that the engines here lack,
-// so other errors of the parser do not count. Expressions that can be slow to parse are not examined.
+// mistakeIn returns an error if text is not a valid regular expression in any dialect. Java has some constructs that
+// the engines here lack, so other parser errors are ignored. Expressions that can be slow to parse are not checked.
 func mistakeIn(text string) error {
 	if len(text) > maxPattern || ignoresCase().MatchString(text) {
 		return nil

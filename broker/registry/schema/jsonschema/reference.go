@@ -11,7 +11,8 @@ import (
 	"github.com/oncelog/oncelog/broker/registry/schema/ordered"
 )
 
-// maxURLBytes limits the URLs that ids and references resolve to, together. Each one repeats the id of the schema around it.
+// maxURLBytes limits the total size of the URLs that ids and references resolve to. Each of them repeats the id of the
+// enclosing schema.
 const maxURLBytes = 32 << 20
 
 // An index finds the schema that a reference names. It contains only the schema and its registered references:
@@ -77,8 +78,9 @@ func (x *index) add(value *ordered.Value, in *resource) {
 	}
 }
 
-// identify records the names of one schema, and returns its resource. As in the registry, each draft has both "id" and "$id",
-// but only its own keyword changes the base URL.
+// identify registers the ids and anchors of one schema, and returns its resource, which is new if the schema changes
+// the base URL. As in the registry, every draft accepts both "id" and "$id", but only its own keyword changes the base
+// URL.
 func (x *index) identify(value *ordered.Value, in *resource) *resource {
 	outer := in
 	for _, keyword := range []string{"id", "$id"} {
@@ -110,7 +112,7 @@ func (x *index) identify(value *ordered.Value, in *resource) *resource {
 	return in
 }
 
-// put adds an entry to a map that can be nil.
+// put stores value under name in *names, allocating the map if it is nil.
 func put(names *map[string]*ordered.Value, name string, value *ordered.Value) {
 	if *names == nil {
 		*names = map[string]*ordered.Value{}
@@ -123,7 +125,7 @@ func (x *index) resourceOf(value *ordered.Value) *resource {
 	return cmp.Or(x.within[value], x.top)
 }
 
-// target returns the schema that a reference in another schema names, or nil.
+// target resolves a reference that appears in the schema from, and returns the referenced schema, or nil.
 func (x *index) target(from *ordered.Value, reference string) *ordered.Value {
 	in := x.resourceOf(from)
 	name, fragment, _ := strings.Cut(reference, "#")
@@ -143,7 +145,8 @@ func (x *index) target(from *ordered.Value, reference string) *ordered.Value {
 	return x.part(root, fragment)
 }
 
-// part returns the schema that an anchor or a JSON pointer names, or nil. The registry also finds "definitions" as "$defs".
+// part returns the subschema of value that fragment, an anchor or a JSON pointer, identifies, or nil. As in the
+// registry, "$defs" also finds "definitions".
 func (x *index) part(value *ordered.Value, fragment string) *ordered.Value {
 	if fragment == "" {
 		return value
@@ -175,7 +178,7 @@ func (x *index) part(value *ordered.Value, fragment string) *ordered.Value {
 	return value
 }
 
-// member returns the value of a key, or nil. It takes constant time also in an object with many definitions.
+// member returns the value of a key in object, or nil. It indexes large objects, so that lookups take constant time.
 func (x *index) member(object *ordered.Value, key string) *ordered.Value {
 	if len(object.Members) < 16 {
 		return object.Get(key)
@@ -194,7 +197,8 @@ func membersOf(object *ordered.Value) map[string]*ordered.Value {
 	return members
 }
 
-// resolve joins a relative URL with its base.
+// resolve resolves a relative URL against base. It returns relative unchanged if base is empty, a URL is invalid, or
+// maxURLBytes is exceeded.
 func (x *index) resolve(base, relative string) string {
 	x.bytes += len(base)
 	if base == "" || x.bytes > maxURLBytes {

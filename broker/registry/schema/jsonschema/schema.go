@@ -22,7 +22,7 @@ type Schema struct {
 	check func() error
 }
 
-// Parse reads a schema. References are the texts of other schemas, under the names that this one uses for them.
+// Parse parses a JSON Schema. references holds the texts of other schemas, under the names that this one uses for them.
 func Parse(text string, references map[string]string) (*Schema, error) {
 	count := countValues(text)
 	for _, text := range references {
@@ -56,7 +56,7 @@ func Parse(text string, references map[string]string) (*Schema, error) {
 	return s, l.err
 }
 
-// countValues returns how many values a JSON text has, without parsing it. Empty arrays and objects count twice.
+// countValues returns the number of values in a JSON text, without parsing it. Empty arrays and objects count twice.
 func countValues(text string) int {
 	count, inString := 1, false
 	for i := 0; i < len(text); i++ {
@@ -72,28 +72,29 @@ func countValues(text string) int {
 	return count
 }
 
-// Check returns the first mistake that a new schema must not have, but a stored one can: a keyword whose value has the wrong type,
-// or a pattern that is not a regular expression.
+// Check returns the first error that is rejected in a new schema but tolerated in a stored one: a keyword whose value
+// has the wrong type, or a pattern that is not a regular expression.
 func (s *Schema) Check() error {
 	return s.check()
 }
 
-// Canonical is the text that the registry stores: the schema without spaces.
+// Canonical returns the text that the registry stores: the schema without white space.
 func (s *Schema) Canonical() string {
 	return s.value.JSON()
 }
 
-// Normalized is the text that the registry stores for normalize=true: its keys are in alphabetical order.
+// Normalized returns the text that the registry stores for normalize=true, with the keys in alphabetical order.
 func (s *Schema) Normalized() string {
 	return s.value.Sorted().JSON()
 }
 
-// Formatted is the canonical text. There are no other formats.
+// Formatted returns the canonical text. JSON Schema has no other formats.
 func (s *Schema) Formatted(string) string {
 	return s.Canonical()
 }
 
-// Decode returns a record, which is JSON. As with Confluent's clients, only writers check it against the schema.
+// Decode returns the payload unchanged if it is valid JSON. As with Confluent's clients, only writers validate it
+// against the schema.
 func (s *Schema) Decode(payload []byte) ([]byte, error) {
 	if !json.Valid(payload) {
 		return nil, errors.New("the record is not valid JSON")
@@ -101,7 +102,7 @@ func (s *Schema) Decode(payload []byte) ([]byte, error) {
 	return payload, nil
 }
 
-// Encode returns JSON as it is, if the schema allows it.
+// Encode validates a JSON value against the schema, and returns it unchanged.
 func (s *Schema) Encode(value []byte) ([]byte, error) {
 	top, err := s.rule()
 	if err != nil {

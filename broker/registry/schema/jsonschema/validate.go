@@ -45,7 +45,7 @@ func violated(message string) *violation {
 	return &violation{message: message}
 }
 
-// below adds the property or item that the value is in. It returns nil for nil.
+// below prepends step, the enclosing property or item, to the violation's location, and returns f. f may be nil.
 func (f *violation) below(step string) *violation {
 	if f != nil {
 		f.path = append(f.path, step)
@@ -65,7 +65,7 @@ func (f *violation) Error() string {
 // A validation is the state of validating one record.
 type validation struct {
 	scope        []*resource // of the rules that are being applied, the outermost first
-	steps        int         // that are left
+	steps        int         // remaining steps
 	backtracking time.Duration
 	err          error // a limit was reached, so there is no verdict
 }
@@ -83,7 +83,7 @@ func (r *rule) validate(record *ordered.Value, size int) error {
 	return nil
 }
 
-// spend counts work, and reports whether the validation may continue.
+// spend subtracts steps from the remaining budget, and reports whether the validation may continue.
 func (v *validation) spend(steps int) bool {
 	v.steps -= steps
 	if v.steps < 0 {
@@ -98,7 +98,8 @@ func (v *validation) stop(err error) {
 	}
 }
 
-// apply validates a value. If it is valid, apply adds to seen what the rule has evaluated.
+// apply validates a value against the rule r, and returns the first violation or nil. If the value is valid, apply
+// marks in seen the properties or items that the rule has evaluated.
 func (v *validation) apply(r *rule, value *ordered.Value, seen evaluated) *violation {
 	if len(v.scope) > maxDepth {
 		v.stop(fmt.Errorf("more than %d schemas refer to each other", maxDepth))
@@ -133,7 +134,7 @@ func (v *validation) matches(p *pattern, text string) bool {
 	return found
 }
 
-// identity returns the same text for equal values, such as 1 and 1.0.
+// identity returns a text that is the same for equal values, such as 1 and 1.0, and charges its size to the step budget.
 func (v *validation) identity(value *ordered.Value) string {
 	if v.err != nil {
 		return ""

@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// Double writes a number as Java writes a double: 1.50 becomes 1.5, and 1e7 becomes 1.0E7. Whole numbers stay as they are.
+// Double reformats a JSON number as Java prints a double: 1.50 becomes 1.5, and 1e7 becomes 1.0E7. An integer literal
+// is returned unchanged.
 func Double(text string) string {
 	if !strings.ContainsAny(text, ".eE") {
 		return text
@@ -13,7 +14,8 @@ func Double(text string) string {
 	return Float(text)
 }
 
-// Float writes any number as Java writes a double. Other texts stay as they are.
+// Float reformats any number, including an integer, as Java prints a double. Text that is not a finite number is
+// returned unchanged.
 func Float(text string) string {
 	number, err := strconv.ParseFloat(text, 64)
 	if err != nil || number-number != 0 {

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// A Kind says what a value is, in words.
+// A Kind is the type of a JSON value, as it is described in error messages.
 type Kind string
 
 // The kinds of values.
@@ -25,7 +25,7 @@ const (
 // A Value is a JSON value.
 type Value struct {
 	Kind    Kind
-	Content string   // of a string, or what JSON has for a number or a bool
+	Content string   // the content of a string, or the JSON text of a number or bool
 	Items   []*Value // of an array
 	Members []Member // of an object, each key once
 }
@@ -36,17 +36,17 @@ type Member struct {
 	Value *Value
 }
 
-// Text is a string.
+// Text returns a JSON string value.
 func Text(text string) *Value {
 	return &Value{Kind: String, Content: text}
 }
 
-// Boolean is true or false.
+// Boolean returns a JSON true or false.
 func Boolean(yes bool) *Value {
 	return &Value{Kind: Bool, Content: strconv.FormatBool(yes)}
 }
 
-// Get finds the value of a key. It is nil if there is none.
+// Get returns the value of a key, or nil if there is none.
 func (v *Value) Get(key string) *Value {
 	for _, member := range v.Members {
 		if member.Key == key {
@@ -56,7 +56,7 @@ func (v *Value) Get(key string) *Value {
 	return nil
 }
 
-// At is the value of a key, or null if there is none.
+// At returns the value of a key, or a JSON null if there is none. It never returns nil.
 func (v *Value) At(key string) *Value {
 	if found := v.Get(key); found != nil {
 		return found
@@ -64,12 +64,12 @@ func (v *Value) At(key string) *Value {
 	return &Value{}
 }
 
-// Add adds a key at the end.
+// Add appends a member to the object.
 func (v *Value) Add(key string, value *Value) {
 	v.Members = append(v.Members, Member{key, value})
 }
 
-// Sorted is the value with the keys of all objects in it in alphabetical order.
+// Sorted returns a deep copy of v with the keys of all objects in alphabetical order.
 func (v *Value) Sorted() *Value {
 	sorted := &Value{Kind: v.Kind, Content: v.Content}
 	for _, item := range v.Items {
@@ -82,12 +82,12 @@ func (v *Value) Sorted() *Value {
 	return sorted
 }
 
-// JSON is the text of the value without spaces.
+// JSON returns the JSON text of v without white space.
 func (v *Value) JSON() string {
 	return v.Write(func(number string) string { return number })
 }
 
-// Write is like JSON, with the form that a function gives to numbers, such as Double.
+// Write is like JSON, but formats each number with the function number, such as Double.
 func (v *Value) Write(number func(string) string) string {
 	var out strings.Builder
 	v.write(&out, number)
@@ -123,12 +123,12 @@ func (v *Value) write(out *strings.Builder, number func(string) string) {
 	}
 }
 
-// comma stands between values, so not before the first one.
+// comma returns the separator before the element at index place: "" for the first, and "," otherwise.
 func comma(place int) string {
 	return ","[:min(place, 1)]
 }
 
-// quote writes a string. Only what JSON requires is escaped.
+// quote writes text to out as a JSON string, escaping only the characters that JSON requires.
 func quote(out *strings.Builder, text string) {
 	const short = "\"\\\b\t\n\f\r"
 	out.WriteByte('"')

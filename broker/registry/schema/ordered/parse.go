@@ -22,17 +22,17 @@ const (
 	// Commented allows /* */ and // comments before the end of the value, as in Avro schemas.
 	Commented
 
-	// Record is for data, of which nothing may be lost: a repeated key and invalid Unicode are errors.
-	// The escapes \udc80 to \udcff stand for bytes that are not UTF-8, and NaN, Infinity and -Infinity are numbers.
+	// Record is for data that must be read without loss: a duplicate key and invalid Unicode are errors. The escapes
+	// \udc80 to \udcff stand for bytes that are not UTF-8, and NaN, Infinity and -Infinity are numbers.
 	Record
 )
 
-// Parse reads a text that holds one value. The last value of a repeated key counts.
+// Parse parses text as exactly one standard JSON value. If a key is repeated, its last value wins.
 func Parse(text string) (*Value, error) {
 	return standard.Parse(text)
 }
 
-// Parse reads a text in this syntax that holds one value.
+// Parse parses text as exactly one JSON value in this syntax. An error includes the line and column.
 func (s Syntax) Parse(text string) (*Value, error) {
 	text = strings.TrimPrefix(text, "\ufeff")
 	p := &parser{syntax: s, rest: text}
@@ -76,7 +76,7 @@ func (p *parser) cut(prefix string) (found bool) {
 	return found
 }
 
-// next is like cut, after white space.
+// next skips white space and comments, then consumes token and reports whether it was there.
 func (p *parser) next(token string) bool {
 	p.skip()
 	return p.cut(token)
@@ -229,7 +229,7 @@ func (p *parser) text() (string, error) {
 	}
 }
 
-// escape reads what follows a backslash, and appends its character.
+// escape parses the escape sequence after a backslash, and appends its character to out.
 func (p *parser) escape(out []byte) ([]byte, error) {
 	if at := strings.IndexAny(`"\/bfnrt`, p.rest[:min(1, len(p.rest))]); at >= 0 {
 		p.rest = p.rest[1:]
@@ -257,7 +257,8 @@ func (p *parser) escape(out []byte) ([]byte, error) {
 	return nil, fmt.Errorf(`\u%04x is only half of a surrogate pair`, char)
 }
 
-// unit consumes a prefix and four hexadecimal digits, and reports whether they were there.
+// unit consumes prefix and four hexadecimal digits, and returns their value as a UTF-16 code unit. It returns false,
+// consuming nothing, if they are not there.
 func (p *parser) unit(prefix string) (rune, bool) {
 	digits, found := strings.CutPrefix(p.rest, prefix)
 	if !found || len(digits) < 4 {

@@ -27,7 +27,8 @@ var (
 	errTooDeep  = fmt.Errorf("the record has messages that are nested more than %d deep", maxDepth)
 )
 
-// costOfJSON returns the cost of encoding a value. Each element can become a message, as in a google.protobuf.ListValue.
+// costOfJSON returns the estimated memory, in bytes, needed to encode a JSON text as a record. Each element can become
+// a message, as in a google.protobuf.ListValue.
 func costOfJSON(text []byte) int64 {
 	cost, quoted := int64(len(text))*textCost, false
 	for i := 0; i < len(text); i++ {
@@ -55,7 +56,8 @@ func newBudget(types *protoregistry.Types) *budget {
 	return &budget{types: types, costs: map[protoreflect.Descriptor]int64{}}
 }
 
-// unmarshal decodes a message if the budget allows it, together with what its fields of the type Any contain.
+// unmarshal decodes a message. It returns an error if the estimated memory for the message, or for the contents of its
+// Any fields, exceeds the budget.
 func (b *budget) unmarshal(of protoreflect.MessageDescriptor, data []byte, depth int) (proto.Message, error) {
 	if err := b.message(of, data, depth); err != nil {
 		return nil, err
@@ -70,7 +72,8 @@ func (b *budget) unmarshal(of protoreflect.MessageDescriptor, data []byte, depth
 	return record, b.packed(record, depth)
 }
 
-// message adds the cost of a message in the wire format.
+// message adds the estimated memory for decoding the wire-format message data to the budget. It returns an error if the
+// budget or the depth limit is exceeded.
 func (b *budget) message(of protoreflect.MessageDescriptor, data []byte, depth int) error {
 	if depth > maxDepth {
 		return errTooDeep
@@ -95,7 +98,7 @@ func (b *budget) message(of protoreflect.MessageDescriptor, data []byte, depth i
 	return nil
 }
 
-// fieldOf returns a field or an extension, or nil.
+// fieldOf returns the field or extension with the given number in the message of, or nil.
 func (b *budget) fieldOf(of protoreflect.MessageDescriptor, number protowire.Number) protoreflect.FieldDescriptor {
 	if field := of.Fields().ByNumber(number); field != nil {
 		return field
@@ -108,7 +111,7 @@ func (b *budget) fieldOf(of protoreflect.MessageDescriptor, number protowire.Num
 	return nil
 }
 
-// field adds the cost of one value in the wire format, which is known to be complete. The field is nil if it is unknown.
+// field adds the estimated memory for one complete wire-format value to the budget. field is nil for an unknown field.
 func (b *budget) field(field protoreflect.FieldDescriptor, number protowire.Number, kind protowire.Type, value []byte, depth int) error {
 	b.spent += valueCost
 	switch kind {
@@ -138,7 +141,7 @@ func (b *budget) field(field protoreflect.FieldDescriptor, number protowire.Numb
 	return nil
 }
 
-// costOf returns the cost of an empty message, or of the longest value of an enum.
+// costOf returns the estimated memory for an empty message, or for the longest value of an enum, and caches it.
 func (b *budget) costOf(d protoreflect.Descriptor) int64 {
 	cost, known := b.costs[d]
 	if known {
@@ -166,7 +169,8 @@ func (b *budget) costOf(d protoreflect.Descriptor) int64 {
 
 const anyName = "google.protobuf.Any"
 
-// packed adds the cost of the messages in each Any of a decoded message. The library unpacks them without a limit.
+// packed adds to the budget the cost of the messages inside each Any of the decoded message m. The library would unpack
+// them without a limit.
 func (b *budget) packed(m protoreflect.Message, depth int) (err error) {
 	if m.Descriptor().FullName() == anyName {
 		return b.unpack(m, depth)

@@ -11,17 +11,17 @@ import (
 	"github.com/oncelog/oncelog/broker/registry/schema/difference"
 )
 
-// maxFound limits how many differences of a message are kept. Others can contain the same message in many ways.
+// maxFound limits how many differences of a message are kept. Other messages can contain the same message in many ways.
 const maxFound = 100
 
-// A message is one in a file of a schema.
+// A message is a message definition, with the file and file set that contain it.
 type message struct {
 	*descriptorpb.DescriptorProto
 	file  *source
 	files *fileSet
 }
 
-// A field is one of a message.
+// A field is a field definition, with the message that contains it.
 type field struct {
 	*descriptorpb.FieldDescriptorProto
 	in message
@@ -32,12 +32,12 @@ type pair struct {
 	old, next *symbol
 }
 
-// A comparison finds what stops a reader with the next schema from reading what a writer with the old one wrote.
+// A comparison finds the changes that keep a reader with the next schema from reading data written with the old one.
 type comparison struct {
 	found map[pair][]difference.Difference // of imported messages; empty while one is being compared
 }
 
-// Backward lists what stops a reader with this schema from reading what the writer wrote.
+// Backward returns the reasons why a reader with this schema cannot read data written with the schema writer.
 func (s *Schema) Backward(writer *Schema) (found []difference.Difference) {
 	if writer.files.root.FileDescriptorProto().GetPackage() != s.files.root.FileDescriptorProto().GetPackage() {
 		found = append(found, changed("PACKAGE_CHANGED", "/"))
@@ -46,12 +46,12 @@ func (s *Schema) Backward(writer *Schema) (found []difference.Difference) {
 	return append(found, c.types(writer.files.outermost(), s.files.outermost(), "")...)
 }
 
-// outermost returns a message that contains those of the root.
+// outermost returns a synthetic message whose nested types are the top-level messages of the root file.
 func (s *fileSet) outermost() message {
 	return message{&descriptorpb.DescriptorProto{NestedType: s.root.FileDescriptorProto().MessageType}, s.root, s}
 }
 
-// types compares the messages that two messages define. Enums can change in any way.
+// types returns the differences between the nested messages of old and next. Enums may change in any way.
 func (c comparison) types(old, next message, path string) (found []difference.Difference) {
 	before, others := old.nested(), next.nested()
 	for _, name := range slices.Sorted(maps.Keys(before)) {
@@ -75,10 +75,10 @@ func (m message) nested() map[string]message {
 	return found
 }
 
-// numbered are the fields of a message by number.
+// numbered holds the fields of a message by number.
 type numbered map[int]*field
 
-// fields returns the fields of a message. The registry ignores groups.
+// fields returns the fields of a message by number, without groups, which the registry ignores.
 func (m message) fields() numbered {
 	found := numbered{}
 	for _, one := range m.Field {
@@ -130,7 +130,7 @@ func (c comparison) messages(old, next message, path string) []difference.Differ
 	return append(found, c.types(old, next, path)...)
 }
 
-// exclusive finds fields that could be set together before, and are in one oneof now.
+// exclusive returns a difference for each oneof of after that contains fields which could be set together in before.
 func exclusive(before, after numbered, path string) (found []difference.Difference) {
 	origins := map[string]map[string]bool{} // for each oneof, the oneofs and single fields that its fields come from
 	moved := map[string]int{}
@@ -161,7 +161,7 @@ func exclusive(before, after numbered, path string) (found []difference.Differen
 	return found
 }
 
-// entry returns the key and the value of a map, or nil for another field.
+// entry returns the key and value fields of a map field, or nil for any other field.
 func (f *field) entry() (key, value *field) {
 	of := f.in.files.types[f.GetTypeName()]
 	if of == nil || !of.message.GetOptions().GetMapEntry() || !isRepeated(f.FieldDescriptorProto) {
@@ -190,7 +190,7 @@ func (c comparison) field(old, next *field, path string) []difference.Difference
 	return nil
 }
 
-// encoding returns how a field is written. Scalars that are written in the same way can replace each other.
+// encoding returns the name of the field's wire encoding class. Scalar types of the same class can replace each other.
 func (f *field) encoding() string {
 	switch kind := strings.ToLower(strings.TrimPrefix(f.GetType().String(), "TYPE_")); kind {
 	case "string", "bytes":
@@ -203,7 +203,7 @@ func (f *field) encoding() string {
 	return "number"
 }
 
-// label returns the word that a field begins with in the text, or "".
+// label returns the field's label, such as "LABEL_REPEATED", or "" if the field has no explicit label in the text.
 func (f *field) label() string {
 	optional := f.GetLabel() == descriptorpb.FieldDescriptorProto_LABEL_OPTIONAL
 	implied := f.OneofIndex != nil || f.in.file.FileDescriptorProto().GetSyntax() == "proto3"
@@ -213,7 +213,8 @@ func (f *field) label() string {
 	return f.GetLabel().String()
 }
 
-// named compares the messages that a field has. Those of the files themselves are compared anyway, and unknown ones by name.
+// named returns the differences between the message types of two fields. Their names must match. Only imported messages
+// are compared in depth: those of the root files are compared anyway, and unknown ones only by name.
 func (c comparison) named(old, next *field, path string) []difference.Difference {
 	both := pair{old.in.files.types[old.GetTypeName()], next.in.files.types[next.GetTypeName()]}
 	unknown := both.old == nil || both.next == nil
@@ -242,7 +243,7 @@ func (s *symbol) localName() string {
 	return strings.TrimPrefix(strings.TrimPrefix(s.name[1:], s.file.FileDescriptorProto().GetPackage()), ".")
 }
 
-// messages are the registry's answers.
+// messages maps each kind of difference to the registry's message.
 var messages = [...][2]string{
 	{"PACKAGE_CHANGED", "The package at '{path}' in the {reader} schema does not match the package in the {writer} schema"},
 	{"MESSAGE_REMOVED", "The {reader} schema is missing a MESSAGE type at path '{path}' in the {writer} schema"},

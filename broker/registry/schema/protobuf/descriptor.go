@@ -21,7 +21,7 @@ type postedDescriptor struct {
 	hasOptions bool                              // custom ones
 }
 
-// decodeDescriptor returns nil and no error if the text is no descriptor.
+// decodeDescriptor decodes text as a base64 FileDescriptorProto. It returns nil and no error if text is not a descriptor.
 func decodeDescriptor(text string) (*postedDescriptor, error) {
 	d := &postedDescriptor{file: &descriptorpb.FileDescriptorProto{}}
 	var err error
@@ -52,7 +52,8 @@ func decodeDescriptor(text string) (*postedDescriptor, error) {
 	return d, nil
 }
 
-// parse parses the text of the descriptor. A descriptor has only the numbers of custom options, so their definitions are needed first.
+// parse converts the descriptor to Protobuf text and parses that. A descriptor has only the numbers of custom options,
+// so it first parses the text without them to find their definitions.
 func (d *postedDescriptor) parse(references map[string]string) (_ *Schema, err error) {
 	if d.plain, err = parseText(d.plainText, references); err != nil {
 		return nil, err
@@ -101,7 +102,7 @@ func (s *fileSet) optionTypes() *protoregistry.Types {
 	return l.types
 }
 
-// serialize returns the descriptor of the root in base64. Custom options are in it if the files compile with them.
+// serialize returns the descriptor of the root file in base64. It includes custom options if the files compile with them.
 func (s *fileSet) serialize() (string, error) {
 	c := s.copyForDescriptor(true)
 	if _, err := s.newLinking(false).linkCopy(s.root, c); err != nil {
@@ -122,7 +123,8 @@ func (s *fileSet) serialize() (string, error) {
 	return base64.StdEncoding.EncodeToString(data), err
 }
 
-// copyForDescriptor copies the root. As in Confluent's descriptors, a field has a json_name only if the text has that option.
+// copyForDescriptor returns a copy of the root file to serialize, with its custom options if customOptions is set. As
+// in Confluent's descriptors, a field has a json_name only if the text has that option.
 func (s *fileSet) copyForDescriptor(customOptions bool) *fileCopy {
 	c := s.copyOf(s.root, customOptions)
 	visit(c.FileDescriptorProto(), func(_ string, element proto.Message) {

@@ -30,7 +30,7 @@ func (s *fileSet) newLinking(forRecords bool) *linking {
 	return &linking{files: s, forRecords: forRecords, linked: map[*source]linker.File{}, types: &protoregistry.Types{}}
 }
 
-// A linkedFile is what the conversion of records requires.
+// A linkedFile is a linked file with the types needed to convert records.
 type linkedFile struct {
 	protoreflect.FileDescriptor
 	types *protoregistry.Types // of the file and all its imports, for extensions and Any
@@ -42,7 +42,7 @@ func (s *fileSet) linkForRecords() (*linkedFile, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the schema does not compile: %w", err)
 	}
-	// A file that only passes on another one has the messages of that one. Source: ProtobufSchema.effectiveFile.
+	// A file that only re-exports another one uses that file's messages. Source: ProtobufSchema.effectiveFile.
 	if imports := file.Imports(); file.Messages().Len()+file.Enums().Len() == 0 && imports.Len() == 1 && imports.Get(0).IsPublic {
 		return &linkedFile{imports.Get(0).FileDescriptor, l.types}, nil
 	}
@@ -82,7 +82,7 @@ func (l *linking) link(file *source) (linked linker.File, err error) {
 type fileCopy struct {
 	parser.Result
 	imports []*source
-	entries []*descriptorpb.DescriptorProto // of maps; they are not marked, because the linker refuses those that are declared
+	entries []*descriptorpb.DescriptorProto // of maps; they are unmarked, because the linker rejects explicitly declared map entries
 }
 
 func (c *fileCopy) markEntries() {
@@ -91,7 +91,8 @@ func (c *fileCopy) markEntries() {
 	}
 }
 
-// copyOf copies a file. The copy imports what it uses, and no missing file. It can keep the custom options that have a definition.
+// copyOf returns a copy of a file for the linker. The copy imports the files that it uses, and no missing file. If
+// customOptions is set, it keeps the custom options that have a definition; all others are removed.
 func (s *fileSet) copyOf(file *source, customOptions bool) *fileCopy {
 	c := &fileCopy{Result: parser.Clone(file.Result)}
 	descriptor := c.FileDescriptorProto()
@@ -181,7 +182,8 @@ func (l *linking) linkCopy(file *source, c *fileCopy) (linker.File, error) {
 	return linked, nil
 }
 
-// separateJSONNames makes a message use the names of its fields in JSON if two fields would have the same key. proto2 allows that.
+// separateJSONNames sets the JSON names of a message's fields to their Protobuf names if two fields would have the same
+// JSON key, which proto2 allows. It also processes nested messages.
 func separateJSONNames(messages []*descriptorpb.DescriptorProto) {
 	for _, m := range messages {
 		separateJSONNames(m.NestedType)

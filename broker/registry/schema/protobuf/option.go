@@ -22,7 +22,7 @@ type setting struct {
 	part  bool // the value is a part of a message, as that of b in (a).b.c = 1
 }
 
-// options writes statements such as option deprecated = true.
+// options returns the lines of the option statements for the options message of, such as "option deprecated = true;".
 func (p printer) options(of proto.Message) (lines []string) {
 	for _, one := range p.settings(of) {
 		lines = append(lines, strings.Split("option "+one+";", "\n")...)
@@ -30,7 +30,7 @@ func (p printer) options(of proto.Message) (lines []string) {
 	return lines
 }
 
-// bracketed writes options behind a field or value, with a space before them. There may be none.
+// bracketed returns the options of a field or value in brackets, with a leading space, or "" if there are none.
 func (p printer) bracketed(of proto.Message) string {
 	return list(p.settings(of))
 }
@@ -45,7 +45,8 @@ func list(settings []string) string {
 	return " [\n" + indented(settings) + "]"
 }
 
-// fieldOptions puts the default and the name in JSON at the end, as the registry does unless it normalizes.
+// fieldOptions returns a field's options in brackets, or "". As in the registry, default and json_name come last unless
+// the text is normalized.
 func (p printer) fieldOptions(f *descriptorpb.FieldDescriptorProto) string {
 	settings := p.settings(f.GetOptions())
 	if p.AST() == nil && f.DefaultValue != nil {
@@ -53,7 +54,7 @@ func (p printer) fieldOptions(f *descriptorpb.FieldDescriptorProto) string {
 		switch f.GetType() {
 		case descriptorpb.FieldDescriptorProto_TYPE_STRING:
 			value = quote(value)
-		case descriptorpb.FieldDescriptorProto_TYPE_BYTES: // which a descriptor has with escapes
+		case descriptorpb.FieldDescriptorProto_TYPE_BYTES: // a descriptor stores this value already escaped
 			value = `"` + value + `"`
 		}
 		settings = append(settings, "default = "+value)
@@ -73,7 +74,7 @@ func (p printer) fieldOptions(f *descriptorpb.FieldDescriptorProto) string {
 
 func (p printer) normalizesOptions() bool { return p.normalized && !p.legacy }
 
-// settings writes names with their values.
+// settings returns each option of the options message of as a "name = value" string.
 func (p printer) settings(of proto.Message) (found []string) {
 	options := of.ProtoReflect()
 	var all []setting
@@ -130,8 +131,8 @@ func (p printer) writtenValue(node ast.ValueNode) any {
 	return p.AST().NodeInfo(node).RawText()
 }
 
-// normalizedSettings sorts options, and writes each custom one that has a definition with its full name and as one value:
-// (a).c = 1, (a).b = 2 becomes (p.a) = {b: 2, c: 1}. Source: FormatContext.filterOptions.
+// normalizedSettings returns the options sorted by name. Each custom option that has a definition gets its full name
+// and a single merged value: (a).c = 1, (a).b = 2 becomes (p.a) = {b: 2, c: 1}. Source: FormatContext.filterOptions.
 func (p printer) normalizedSettings(options []*descriptorpb.UninterpretedOption) (all []setting) {
 	singular := map[*symbol]int{} // the index in all
 	for _, option := range options {
@@ -169,7 +170,7 @@ func (p printer) normalizedSettings(options []*descriptorpb.UninterpretedOption)
 	return all
 }
 
-// merge joins two parts of a message. Of other values, the later one counts.
+// merge concatenates the fields of two option values if both are messages. Otherwise it returns later.
 func merge(earlier, later any) any {
 	first, isMessage := earlier.([]setting)
 	second, isAlsoMessage := later.([]setting)
@@ -179,7 +180,8 @@ func merge(earlier, later any) any {
 	return later
 }
 
-// normalize sorts the fields of messages. A field with several values gets a list, and one with a single value gets none.
+// normalize returns an option value with the fields of its messages sorted by name. A field with several values becomes
+// a list, and a list with one value becomes that value.
 func normalize(value any) any {
 	fields, isMessage := value.([]setting)
 	if !isMessage {
@@ -247,7 +249,7 @@ func (p printer) descriptorSettings(options protoreflect.Message) (all []setting
 	return all
 }
 
-// populated returns the fields and extensions that a message has, by number.
+// populated returns the fields and extensions that are set in m, sorted by number.
 func populated(m protoreflect.Message) (fields []protoreflect.FieldDescriptor) {
 	m.Range(func(field protoreflect.FieldDescriptor, _ protoreflect.Value) bool {
 		fields = append(fields, field)
@@ -257,7 +259,7 @@ func populated(m protoreflect.Message) (fields []protoreflect.FieldDescriptor) {
 	return fields
 }
 
-// fieldValue returns the value of a field as a setting has it. The field is no map: see linking.forRecords.
+// fieldValue returns the value of a field in the form of setting.value. The field must not be a map: see linking.forRecords.
 func fieldValue(m protoreflect.Message, field protoreflect.FieldDescriptor) any {
 	value := m.Get(field)
 	if !field.IsList() {
@@ -322,7 +324,7 @@ func render(value any) string {
 	return value.(string)
 }
 
-// indented writes entries with commas between them.
+// indented returns the entries indented, one per line and separated by commas, or "" if there are none.
 func indented(entries []string) string {
 	if len(entries) == 0 {
 		return ""
@@ -330,7 +332,7 @@ func indented(entries []string) string {
 	return "  " + strings.ReplaceAll(strings.Join(entries, ",\n"), "\n", "\n  ") + "\n"
 }
 
-// quote writes a string literal. Bytes that are no text have octal escapes.
+// quote returns text as a Protobuf string literal. NUL and bytes that are not valid UTF-8 get octal escapes.
 func quote(text string) string {
 	const special, letters = "\a\b\f\n\r\t\v\\'\"", `abfnrtv\'"`
 	quoted := []byte{'"'}

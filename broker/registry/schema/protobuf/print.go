@@ -17,7 +17,7 @@ const maxNumber = 1<<29 - 1
 // A printer writes a file in the form that the registry stores: without comments, and with a fixed order of statements.
 type printer struct {
 	parser.Result
-	normalized bool     // also sorts what has no order
+	normalized bool     // also sorts unordered parts
 	legacy     bool     // writes options as earlier releases did; see Schema.LegacyText
 	files      *fileSet // only if normalized
 }
@@ -75,7 +75,7 @@ func setOf(indexes []int32) map[int32]bool {
 	return set
 }
 
-// block writes a definition in braces. There is an empty line between its sections.
+// block returns the lines of a definition: head, then the indented sections in braces, separated by empty lines.
 func block(head string, sections ...[]string) []string {
 	lines := []string{head + " {"}
 	for _, section := range sections {
@@ -92,7 +92,8 @@ func block(head string, sections ...[]string) []string {
 	return append(lines, "}")
 }
 
-// types writes messages, then enums. Those without a definition of their own are left out: groups, and entries of maps.
+// types returns the lines that define the messages and then the enums. It omits the messages named in hidden, which
+// have no definition of their own: groups and map entries.
 func (p printer) types(
 	messages []*descriptorpb.DescriptorProto, enums []*descriptorpb.EnumDescriptorProto, hidden map[string]bool,
 ) (lines []string) {
@@ -184,8 +185,8 @@ func (p printer) byNumber(fields []*descriptorpb.FieldDescriptorProto) []*descri
 	})
 }
 
-// nested is the message that a group or a map defines in its place, or nil. A descriptor has entries of maps as
-// messages of their own, and the registry keeps them.
+// nested returns the message that the group or map field f defines inline, or nil. It removes a group's message from
+// byName. A descriptor has map entries as separate messages, and the registry keeps them so.
 func (p printer) nested(
 	byName map[string]*descriptorpb.DescriptorProto, f *descriptorpb.FieldDescriptorProto,
 ) *descriptorpb.DescriptorProto {
@@ -227,7 +228,7 @@ func (p printer) field(f *descriptorpb.FieldDescriptorProto, nested *descriptorp
 	return strings.Split(text, "\n")
 }
 
-// A span is the numbers from first to last.
+// A span is an inclusive range of numbers.
 type span struct {
 	first, last int32
 }
@@ -242,7 +243,8 @@ func (s span) text() string {
 	return fmt.Sprintf("%d to %d", s.first, s.last)
 }
 
-// reserved writes numbers and names. The text of a schema can have several in a statement, which the registry keeps.
+// reserved returns the reserved statements for spans and names. Like the registry, it keeps the source's grouping into
+// statements, unless the text is normalized.
 func (p printer) reserved(of ast.Node, spans []span, names []string) (lines []string) {
 	if parent, known := of.(ast.CompositeNode); known && p.AST() != nil && !p.normalized {
 		for _, child := range parent.Children() {
@@ -273,7 +275,8 @@ func (p printer) reserved(of ast.Node, spans []span, names []string) (lines []st
 	return lines
 }
 
-// extends writes extensions. Those of the same message stand together. It adds the messages of groups to hidden.
+// extends returns the lines of the extend blocks for fields, one block per extended message. It adds the messages of
+// groups to hidden.
 func (p printer) extends(
 	fields []*descriptorpb.FieldDescriptorProto, byName map[string]*descriptorpb.DescriptorProto, hidden map[string]bool,
 ) (lines []string) {

@@ -41,8 +41,9 @@ func (s *Schema) Decode(payload []byte) ([]byte, error) {
 	return compact.Bytes(), err
 }
 
-// messageAt returns the message of a record. The payload has the number of indexes, then the index in the file,
-// then the one in that message, and so on. One 0 stands for the first message.
+// messageAt returns the message type that the indexes at the start of payload select, and the rest of the payload. They
+// consist of their count, the message's index in the file, then the index within that message, and so on. A single 0
+// stands for the first message.
 func (f *linkedFile) messageAt(payload []byte) (found protoreflect.MessageDescriptor, rest []byte, err error) {
 	count, rest := number(payload)
 	messages := f.Messages()
@@ -60,7 +61,8 @@ func (f *linkedFile) messageAt(payload []byte) (found protoreflect.MessageDescri
 	return found, rest, nil
 }
 
-// number reads the next number. It is -1 if the payload ends before.
+// number reads a zig-zag varint from payload, and returns it and the remaining bytes. It returns -1 if the varint is
+// truncated or invalid.
 func number(payload []byte) (int64, []byte) {
 	next, size := binary.Varint(payload)
 	if size <= 0 {
@@ -69,7 +71,7 @@ func number(payload []byte) (int64, []byte) {
 	return next, payload[size:]
 }
 
-// indexesOf returns the bytes with which a record names its message.
+// indexesOf returns the encoded message indexes with which a record's payload identifies the message type m.
 func indexesOf(m protoreflect.MessageDescriptor) []byte {
 	var indexes []int64
 	for d := protoreflect.Descriptor(m); d.Parent() != nil; d = d.Parent() {
@@ -85,7 +87,7 @@ func indexesOf(m protoreflect.MessageDescriptor) []byte {
 	return encoded
 }
 
-// declared lists messages, each before those that it contains. The entries of maps are left out.
+// declared returns the messages and all their nested messages, parents first, without map entries.
 func declared(messages protoreflect.MessageDescriptors) (all []protoreflect.MessageDescriptor) {
 	for i := range messages.Len() {
 		if m := messages.Get(i); !m.IsMapEntry() {
@@ -106,8 +108,9 @@ func listNames(messages []protoreflect.MessageDescriptor) string {
 	return strings.Join(names, ", ")
 }
 
-// WithMessage returns a schema whose Encode writes the named message, or the first one for "". The name can omit the package and
-// outer messages if only one message then has it. It is an error if the schema cannot write records.
+// WithMessage returns a schema whose Encode writes the named message, or the first one for "". The name may omit the
+// package and outer messages if it is still unique. It returns an error if no single message matches, or if the schema
+// does not compile.
 func (s *Schema) WithMessage(name string) (*Schema, error) {
 	file, err := s.linked()
 	if err != nil {
@@ -140,7 +143,7 @@ func (s *Schema) WithMessage(name string) (*Schema, error) {
 	return &chosen, nil
 }
 
-// WithMessageOf returns a schema whose Encode writes the same message as a stored record has.
+// WithMessageOf returns a schema whose Encode writes the message type that the payload of a stored record identifies.
 func (s *Schema) WithMessageOf(payload []byte) (*Schema, error) {
 	file, err := s.linked()
 	if err != nil {
@@ -153,10 +156,10 @@ func (s *Schema) WithMessageOf(payload []byte) (*Schema, error) {
 
 var errNoMessage = errors.New("the schema has no message")
 
-// ErrFirstMessage is in the error of Encode if the caller has chosen no message, and the file has several.
+// ErrFirstMessage is wrapped in an error of Encode if the caller has chosen no message and the file has several.
 var ErrFirstMessage = errors.New("the value does not fit the first message of the schema")
 
-// Encode converts JSON to a record with the message of WithMessage, or else with the first message of the file.
+// Encode converts JSON to a record's payload, using the message chosen by WithMessage or else the first message of the file.
 func (s *Schema) Encode(value []byte) ([]byte, error) {
 	file, err := s.linked()
 	switch {

@@ -20,12 +20,12 @@ import (
 // maxName limits the full name of a message, which each of its elements repeats.
 const maxName = 1000
 
-// ErrUnknownType is in the error for a type that neither the file nor a reference defines.
+// ErrUnknownType is wrapped in the error for a type that neither the file nor a reference defines.
 var ErrUnknownType = errors.New("unknown type")
 
 var errLongName = fmt.Errorf("the full name of a message has more than %d characters", maxName)
 
-// builtIn has the files that every schema can use, with their fields only: Google's types and those of Confluent.
+// builtIn contains the files that every schema can use, with their fields only: Google's types and those of Confluent.
 //
 //go:embed imports
 var builtIn embed.FS
@@ -46,7 +46,7 @@ type symbol struct {
 	extension *descriptorpb.FieldDescriptorProto
 }
 
-// A fileSet is a file and all that it can use. It does not change after newFileSet.
+// A fileSet is a root file with all the files that it can use. It does not change after newFileSet.
 type fileSet struct {
 	root       *source
 	references map[string]string
@@ -55,11 +55,12 @@ type fileSet struct {
 	types      map[string]*symbol
 	extensions map[string]*symbol
 	symbols    int                         // of all files
-	linked     func() (*linkedFile, error) // linkForRecords, once
+	linked     func() (*linkedFile, error) // calls linkForRecords once
 	hasBuiltIn bool                        // all built-in files are loaded
 }
 
-// newFileSet loads the other files, and replaces the names of types and options in all of them with full names.
+// newFileSet returns the set of file, its imports and its references. It replaces the names of types and options in all
+// of them with full names.
 func newFileSet(file *source, references map[string]string) (*fileSet, error) {
 	s := &fileSet{
 		root: file, references: references, byPath: map[string]*source{}, types: map[string]*symbol{}, extensions: map[string]*symbol{},
@@ -78,7 +79,8 @@ func newFileSet(file *source, references map[string]string) (*fileSet, error) {
 	return s, nil
 }
 
-// load adds a reference or a built-in file. Other paths are ignored: files often import custom options, which the registry does not need.
+// load parses the reference or built-in file at path and adds it to the set, unless it is already there. Other paths
+// are ignored: files often import custom options, which the registry does not need.
 func (s *fileSet) load(path string) error {
 	text, given := s.references[path]
 	switch {
@@ -120,7 +122,7 @@ func parseImport(path, text string) (*source, error) {
 	return parseSource(path, text)
 }
 
-// add records the symbols of a file, and loads its imports. The first definition of a name counts.
+// add adds a file to the set, records its symbols, and loads its imports. The first definition of a name wins.
 func (s *fileSet) add(file *source) error {
 	if s.symbols += file.symbols; s.symbols > maxSymbols {
 		return errTooManySymbols
@@ -164,7 +166,7 @@ func longestName(messages []*descriptorpb.DescriptorProto) (longest int) {
 	return longest
 }
 
-// loadBuiltIn adds all built-in files, for a type that is used without its import.
+// loadBuiltIn adds all built-in files to the set. It is needed when a built-in type is used without its import.
 func (s *fileSet) loadBuiltIn() error {
 	s.hasBuiltIn = true
 	return fs.WalkDir(builtIn, "imports", func(path string, _ fs.DirEntry, err error) error {
@@ -175,7 +177,8 @@ func (s *fileSet) loadBuiltIn() error {
 	})
 }
 
-// find returns the symbol that a name in a file means, or nil. Imports do not matter. Source: Context.resolveFull.
+// find resolves name in table, searching from scope outward, and returns the symbol or nil. It ignores imports, and
+// records the defining file in file.needs. Source: Context.resolveFull.
 func (s *fileSet) find(table map[string]*symbol, file *source, scope, name string) *symbol {
 	relative, isAbsolute := strings.CutPrefix(name, ".")
 	for outer := scope; ; outer = outer[:strings.LastIndexByte(outer, '.')] {
@@ -201,7 +204,8 @@ func (s *fileSet) find(table map[string]*symbol, file *source, scope, name strin
 	return s.find(table, file, scope, name)
 }
 
-// resolve replaces the names of types and options in a file with full names. An unknown name stays as it is written.
+// resolve replaces the names of types and options in a file with full names. An unknown name is left unchanged, and an
+// unknown type is recorded as an error of the file.
 func (s *fileSet) resolve(file *source) {
 	resolveType := func(scope string, name *string, element proto.Message) *symbol {
 		found := s.find(s.types, file, scope, *name)
@@ -236,7 +240,8 @@ func (s *fileSet) resolve(file *source) {
 	})
 }
 
-// setType sets whether a field has a message or an enum. An unknown type counts as a message.
+// setType sets the type of the field f to enum or message, according to its resolved symbol of. An unknown type counts
+// as a message.
 func setType(file *source, f *descriptorpb.FieldDescriptorProto, of *symbol) {
 	switch {
 	case isGroup(f):

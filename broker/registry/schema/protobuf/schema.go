@@ -23,10 +23,11 @@ type Schema struct {
 	files      *fileSet
 	canonical  string
 	descriptor *postedDescriptor              // nil if the schema was parsed from text
-	message    protoreflect.MessageDescriptor // that Encode writes; nil for the first one
+	message    protoreflect.MessageDescriptor // the message that Encode writes; nil for the first one
 }
 
-// Parse reads a new file, as text or as a descriptor in base64. References are the texts of other files, by their import paths.
+// Parse parses and validates a new file, given as text or as a descriptor in base64. references holds the texts of
+// other files, by their import paths.
 func Parse(text string, references map[string]string) (*Schema, error) {
 	s, err := ParseStored(text, references)
 	if err != nil {
@@ -38,8 +39,8 @@ func Parse(text string, references map[string]string) (*Schema, error) {
 	return s, nil
 }
 
-// ParseStored is Parse for a file that a registry has stored. It also accepts unknown types and other mistakes, which the
-// conversion of records then reports.
+// ParseStored is like Parse, for a file that a registry has stored. It tolerates unknown types and other mistakes,
+// which the conversion of records then reports.
 func ParseStored(text string, references map[string]string) (*Schema, error) {
 	posted, err := decodeDescriptor(text)
 	if err != nil {
@@ -64,12 +65,13 @@ func parseText(text string, references map[string]string) (*Schema, error) {
 	return s, nil
 }
 
-// linked returns the file as the conversion of records requires it. The first call links it.
+// linked returns the linked file, which is needed to convert records. The first call links it.
 func (s *Schema) linked() (*linkedFile, error) {
 	return s.files.linked()
 }
 
-// Imports returns the paths that a file imports, without those of built-in files. Errors begin with the name.
+// Imports parses the Protobuf file text and returns the paths that it imports, except those of built-in files. name is
+// the file name for error messages.
 func Imports(name, text string) (paths []string, err error) {
 	file, err := parseSource(name, text)
 	if err != nil {
@@ -105,7 +107,8 @@ func (s *Schema) LegacyText(normalize bool) string {
 	return s.canonical
 }
 
-// ResemblesLegacy reports whether the file can use custom options, but uses none. The LegacyText of a descriptor with them looks the same.
+// ResemblesLegacy reports whether custom options are defined for the file but it uses none. Such a file looks like the
+// LegacyText of a descriptor that does use them.
 func (s *Schema) ResemblesLegacy() bool {
 	return len(s.files.extensions) > 0 && !s.files.root.usesOptions
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
-// maxMistakes limits the mistakes that a file may have.
+// maxMistakes limits the number of tolerated errors in a file.
 const maxMistakes = 1000
 
 // maxSymbols limits the size of a file with its imports, as measure counts it. A symbol can take a kilobyte of memory.
@@ -29,11 +29,11 @@ var errEdition = errors.New(`editions are not supported; use syntax = "proto3" o
 // A source is one parsed file.
 type source struct {
 	parser.Result
-	mistake     error     // the first reason why a compiler refuses the file
-	refusal     error     // the first reason why the registry refuses it as a new schema
+	mistake     error     // the first reason why a compiler rejects the file
+	refusal     error     // the first reason why the registry rejects it as a new schema
 	needs       []*source // the files that define its types and options
 	symbols     int       // see measure
-	usesOptions bool      // custom ones that have a definition
+	usesOptions bool      // it uses custom options that have a definition
 }
 
 // The parser's errors have no types, so their texts classify them. All others are mistakes that Confluent's registry accepts.
@@ -44,7 +44,8 @@ var (
 	refusedError = lazy.Regexp(`have the same tag|label 'required' is not allowed|field has no label`)
 )
 
-// parseSource parses the text of a file.
+// parseSource parses the text of a Protobuf file without resolving its names. Non-fatal errors are recorded in the
+// result instead of being returned.
 func parseSource(name, text string) (*source, error) {
 	symbols, depth := measure(text)
 	if depth > maxDepth {
@@ -85,7 +86,8 @@ func parseSource(name, text string) (*source, error) {
 	return s, nil
 }
 
-// report records a mistake.
+// report records mistake as the file's first compile error, unless it has one. If refused is set, it also records it as
+// the reason to reject a new schema.
 func (s *source) report(mistake error, refused bool) {
 	s.mistake = cmp.Or(s.mistake, mistake)
 	if refused {
@@ -99,7 +101,7 @@ func (s *source) path() string { return s.FileDescriptorProto().GetName() }
 
 var commentsAndStrings = lazy.Regexp(`(?s)//[^\n]*|/\*.*?\*/|"(\\.|[^"\\])*"|'(\\.|[^'\\])*'`)
 
-// measure returns how many punctuation marks, strings and comments a text has, and how deep its values are nested.
+// measure returns the number of punctuation marks, strings and comments in a text, and its deepest nesting of brackets.
 // The parser limits neither.
 func measure(text string) (symbols, deepest int) {
 	depth := 0
@@ -118,8 +120,9 @@ func measure(text string) (symbols, deepest int) {
 	return symbols, deepest
 }
 
-// arrange marks the entries of maps, and returns the messages of a scope in the order of the indexes by which records name them.
-// Source: ProtobufSchema.toMessageIndexes, which counts only what is declared with the keyword "message".
+// arrange recursively marks map entries, and returns the messages of a scope with the explicitly declared ones first,
+// which is the order of a record's message indexes. fields are the scope's fields, which identify groups. Source:
+// ProtobufSchema.toMessageIndexes, which counts only messages declared with the keyword "message".
 func arrange(messages []*descriptorpb.DescriptorProto, fields []*descriptorpb.FieldDescriptorProto) []*descriptorpb.DescriptorProto {
 	groups := map[string]bool{}
 	for _, f := range fields {
@@ -142,7 +145,7 @@ func arrange(messages []*descriptorpb.DescriptorProto, fields []*descriptorpb.Fi
 	return append(declared, implied...)
 }
 
-// zeroFirst moves the default of a proto3 enum to the beginning, where compilers require it.
+// zeroFirst moves the zero value of a proto3 enum to the front, where compilers require it. It records a mistake if there is none.
 func (s *source) zeroFirst(e *descriptorpb.EnumDescriptorProto) {
 	if s.FileDescriptorProto().GetSyntax() != "proto3" {
 		return
@@ -205,7 +208,7 @@ func optionsOf(element proto.Message) protoreflect.Message {
 	return m.Get(field).Message()
 }
 
-// writtenOptions returns the options that the parser has left as they are written. The argument may be nil.
+// writtenOptions returns the uninterpreted options of an options message, as the parser has left them. options may be nil.
 func writtenOptions(options protoreflect.Message) []*descriptorpb.UninterpretedOption {
 	if options == nil {
 		return nil
@@ -215,7 +218,7 @@ func writtenOptions(options protoreflect.Message) []*descriptorpb.UninterpretedO
 	}).GetUninterpretedOption()
 }
 
-// removeOptions removes written options from an element, and reports whether it has removed any.
+// removeOptions removes the uninterpreted options of an element for which remove returns true, and reports whether it removed any.
 func removeOptions(element proto.Message, remove func(*descriptorpb.UninterpretedOption) bool) bool {
 	options := optionsOf(element)
 	all := writtenOptions(options)

@@ -58,7 +58,8 @@ func serve(in io.Reader, out io.Writer) error {
 	}
 }
 
-// convert uses the text that the registry stores, as the commands do.
+// convert parses a request's schema, and returns its normalized and serialized forms and each record converted in both
+// directions. Like the commands, it converts with the text that the registry would store.
 func convert(r request) (result response, err error) {
 	posted, err := schema.Parse(schema.Protobuf, r.Schema, r.References)
 	if err != nil {
