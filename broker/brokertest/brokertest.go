@@ -1,17 +1,13 @@
-// Package brokertest starts brokers in memory, for tests of programs that use
-// Kafka: a whole broker on a network and a file system of its own, without
-// ports or files.
+// Package brokertest starts brokers in memory, for tests of programs that use Kafka: a whole broker with its own
+// network and file system, without ports or files.
 //
-// It works inside a testing/synctest bubble, where an hour passes in an
-// instant: start the broker and the clients in the bubble. Tests may run in
-// parallel; each broker is alone. When the test ends the broker is closed and
-// no goroutine of it is left.
+// It works inside a testing/synctest bubble, where an hour passes in an instant: start the broker and the clients in
+// the bubble. Tests may run in parallel; each broker is isolated. When the test ends, the broker is closed and leaves
+// no goroutine behind.
 //
-// In a bubble time stands still for ever if one goroutine waits for a mutex while
-// its holder waits for a timer. Clients do that: franz-go asks for its producer id
-// under a mutex, and rests there when it has to ask again. A test that breaks
-// brokers before the client produces has the id asked for first, by
-// kgo.Client.ProducerID.
+// In a bubble, time stops forever if one goroutine waits for a mutex whose holder waits for a timer. Clients do that:
+// franz-go requests its producer id under a mutex, and sleeps there before a retry. A test that breaks brokers before
+// the client produces should therefore call kgo.Client.ProducerID first.
 package brokertest
 
 import (
@@ -32,29 +28,28 @@ import (
 // closeTime bounds how long a broker may take to close.
 const closeTime = 10 * time.Second
 
-// Options of a broker. The zero value is what most tests want.
+// Options configures a broker. The zero value suits most tests.
 type Options struct {
-	// Properties are settings by Kafka's names. Unlike Kafka's, the defaults have
-	// one partition for each internal topic and no delay before a group's first
-	// generation.
+	// Properties are broker settings, by Kafka's names. Unlike Kafka's, the defaults have one partition for each internal
+	// topic and no delay before a group's first generation.
 	Properties map[string]string
 	// Features are finalized levels, such as transaction.version.
 	Features map[string]int16
-	// FS and Network may be given to start a broker again where one was before,
-	// or to put faults between. nil: new ones.
+	// FS and Network may be set to restart a broker on its previous disk and network, or to inject faults. If nil, new
+	// ones are created.
 	FS      vfs.FS
 	Network *memnet.Network
-	// Host is the broker's machine in Network, which can be cut off. "": one that cannot.
+	// Host is the name of the broker's machine in Network, by which a test can disconnect it. If it is empty, the broker
+	// cannot be disconnected.
 	Host string
 	// Racks are the racks of a cluster's brokers 1, 2 and so on. Consumers with a rack
 	// then read from the replica in it. Only StartCluster uses them.
 	Racks []string
-	// Logger is told of changes of state. nil: they are logged to the test when
-	// it runs with -v.
+	// Logger receives the broker's log. If nil, it goes to the test's output when the test runs with -v.
 	Logger *slog.Logger
-	// Events is told what happens. nil: nobody listens.
+	// Events receives the broker's events. It may be nil.
 	Events *event.Ring
-	// HoldTransaction holds markers back, as that of a broker.Config does. nil: nothing waits.
+	// HoldTransaction delays transaction markers, like the field of broker.Config. It may be nil.
 	HoldTransaction func(ctx context.Context, transactionalID, topic string, partition int32)
 }
 
@@ -65,7 +60,7 @@ type Server struct {
 	Network *memnet.Network
 
 	properties map[string]string
-	note       func(text string) // receives what a wait could not confirm
+	note       func(text string) // receives notes on conditions that a wait could not confirm
 }
 
 // properties are the defaults of tests.
@@ -80,8 +75,7 @@ var properties = map[string]string{
 	"share.coordinator.state.topic.num.partitions": "1",
 }
 
-// Start starts a broker and closes it when the test ends. A broker that does
-// not start fails the test.
+// Start starts a broker and closes it when the test ends. It fails the test if the broker does not start.
 func Start(t testing.TB, options Options) *Server {
 	t.Helper()
 	if options.Logger == nil && testing.Verbose() {
@@ -100,7 +94,7 @@ func Start(t testing.TB, options Options) *Server {
 	return s
 }
 
-// Open starts a broker outside of a test. The caller stops it.
+// Open starts a broker outside of a test. The caller must stop it.
 func Open(ctx context.Context, options Options) (*Server, error) {
 	s := &Server{FS: cmp.Or[vfs.FS](options.FS, vfs.NewMem()), Network: cmp.Or(options.Network, memnet.New())}
 	s.note = func(text string) { cmp.Or(options.Logger, slog.Default()).Warn(text) }
@@ -118,25 +112,25 @@ func Open(ctx context.Context, options Options) (*Server, error) {
 	return s, nil
 }
 
-// Address is where clients dial: the bootstrap server.
+// Address returns the broker's address, which clients use as the bootstrap server.
 func (s *Server) Address() string { return s.Addr().String() }
 
-// Dial connects a client, such as franz-go's by kgo.Dialer(s.Dial).
+// Dial connects to an address on the broker's in-memory network. Pass it to a client, for example with franz-go's
+// kgo.Dialer(s.Dial).
 func (s *Server) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	return s.Network.Dial(ctx, network, address)
 }
 
-// Stop closes the broker before the test ends, such as to start it again over
-// the same FS. It may be called again.
+// Stop closes the broker before the test ends, for example to restart it on the same FS. It may be called more than once.
 func (s *Server) Stop() error {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTime)
 	defer cancel()
 	return s.Close(ctx)
 }
 
-// Reset makes the broker, or the cluster that it belongs to, as clean as a new one while
-// clients stay connected, as broker.Broker.Reset does. Before that it ends the faults: cuts
-// and delays of the Network, and the rules of an FS that is a vfs.Err.
+// Reset returns the broker, or the cluster that it belongs to, to the state of a new one while clients stay connected,
+// as broker.Broker.Reset does. It first clears all faults: the cuts and delays of the Network, and the rules of an FS
+// that is a vfs.Err.
 func (s *Server) Reset(ctx context.Context) error {
 	if !s.ResetAllowed() {
 		return broker.ErrResetDisabled

@@ -13,22 +13,22 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// This file has what tests would otherwise sleep for. Each method returns as soon as something is
-// true. When ctx ends, or after 30 s, it fails and says what is missing and why.
+// This file contains waits that replace sleeps in tests. Each method returns as soon as its condition holds. When ctx
+// ends, or after 30 s, it returns an error that describes what is missing and why.
 
 // WaitFor waits until a group has read all committed records that are in the topics now.
 func (s *Server) WaitFor(ctx context.Context, group string, topics ...string) error {
 	return s.await(func(c *await.Cluster) error { return c.Group(ctx, group, topics...) })
 }
 
-// WaitForMembers waits until a group has so many members, all partitions are assigned, and the members fetch them.
-// If a member has not fetched after 5 s, it succeeds, and names the member in the log of the test.
+// WaitForMembers waits until a group has the given number of members, all partitions are assigned, and the members
+// fetch them. If a member has not fetched after 5 s, it succeeds, and names the member in the log of the test.
 func (s *Server) WaitForMembers(ctx context.Context, group string, members int) error {
 	return s.await(func(c *await.Cluster) error { return c.Members(ctx, group, members) })
 }
 
-// WaitForTransaction waits until the newest transaction of a transactional id has ended, and readers
-// can go on. It says whether the transaction was committed.
+// WaitForTransaction waits until the newest transaction of a transactional id has ended and no longer blocks readers.
+// It reports whether the transaction was committed.
 func (s *Server) WaitForTransaction(ctx context.Context, id string) (committed bool, err error) {
 	err = s.await(func(c *await.Cluster) (err error) {
 		committed, err = c.Transaction(ctx, id)
@@ -37,8 +37,8 @@ func (s *Server) WaitForTransaction(ctx context.Context, id string) (committed b
 	return committed, err
 }
 
-// Records waits until a topic has so many committed records, and returns the oldest ones in the order
-// of their partitions and offsets. A count of 0 returns all that are there now.
+// Records waits until a topic has count committed records, and returns the oldest ones, sorted by partition and offset.
+// A count of 0 returns all current records.
 func (s *Server) Records(ctx context.Context, topic string, count int) (records []*kgo.Record, err error) {
 	err = s.await(func(c *await.Cluster) (err error) {
 		records, err = c.Records(ctx, topic, count)
@@ -47,12 +47,11 @@ func (s *Server) Records(ctx context.Context, topic string, count int) (records 
 	return records, err
 }
 
-// Clock lets so much time go by at once: records, offsets and transactions expire, as Broker.PassTime
-// explains.
+// Clock advances the cluster's clock by the given duration, so that records, offsets and transactions expire; see Broker.PassTime.
 func (s *Server) Clock(ctx context.Context, by time.Duration) error { return s.PassTime(ctx, by) }
 
-// ResetTo is a Reset, after which the broker starts from a fixture: a file with topics, records and
-// offsets of groups, such as oncelog save writes it. A file with a mistake changes nothing.
+// ResetTo resets the broker and then loads a fixture: a file with topics, records and group offsets, such as oncelog
+// save writes. If the file is invalid, nothing is changed.
 func (s *Server) ResetTo(ctx context.Context, file string) error {
 	f, err := fixture.ReadFiles(file)
 	if err != nil {

@@ -3,8 +3,8 @@ package planted
 // Bugs lists every bug.
 var Bugs = append(brokerBugs, replicationBugs...)
 
-// brokerBugs begins with the bugs that the simulation finds. The others are left to rules of the conformance suite, as no client
-// of the simulation asks for what they break.
+// brokerBugs starts with the bugs that the simulation finds. The others are left to rules of the conformance suite,
+// because no client of the simulation uses the features that they break.
 var brokerBugs = []Bug{
 	{
 		Name: "ack-before-commit", Does: "acks=all is answered when the leader has stored the batch", Simulated: true,

@@ -1,10 +1,8 @@
-// Package planted holds bugs that can be planted into the broker, so that its
-// checkers can be checked: a checker that finds none of them proves nothing by finding
-// none.
+// Package planted holds bugs that can be planted into the broker to test its checkers. If a checker cannot find these
+// bugs, a clean run of it proves nothing.
 //
-// The broker's own code knows nothing of them. Overlay writes copies of its files in
-// which each bug stands behind a switch, and `go test -overlay` builds a test from
-// these; see `make planted`.
+// The broker's own code does not contain them. Overlay writes copies of its files in which each bug is behind a switch,
+// and `go test -overlay` builds a test from these; see `make planted`.
 package planted
 
 import (
@@ -24,17 +22,15 @@ type Bug struct {
 	Edits     []Edit
 }
 
-// An Edit changes one place of a file. In what the code becomes, BUG is whether the
-// bug is chosen.
+// An Edit changes one place in a file. In the new code, BUG is true if the bug is enabled.
 type Edit struct {
 	File    string
-	Is      string // the code as it is; it stands there once
+	Is      string // the original code, which must occur exactly once
 	Becomes string
 }
 
-// switchFolder is this package's. With the overlay it has one more file, switch.go, and
-// the broker's files import it.
-const switchFolder = "broker/brokertest/planted"
+// switchDir is this package's directory. The overlay adds the file switch.go to it, which the broker's files import.
+const switchDir = "broker/brokertest/planted"
 
 const switchSource = `package planted
 
@@ -58,19 +54,19 @@ func Is(name string) bool { return *chosen.Load() == name }
 func Choose(name string) { chosen.Store(&name) }
 `
 
-// Overlay writes the files with all bugs into dir and returns the path of the list
-// that go's -overlay takes. root is the top folder of the project.
+// Overlay writes copies of the broker's files with all bugs into dir, and returns the path of the JSON file for go's
+// -overlay flag. root is the project's root directory.
 //
-// Errors: an edit that does not fit its file.
+// Errors: an edit that does not match its file.
 func Overlay(root, dir string) (string, error) {
 	files, err := plant(root)
 	if err != nil {
 		return "", err
 	}
-	files[switchFolder+"/switch.go"] = switchSource
+	files[switchDir+"/switch.go"] = switchSource
 	replace := make(map[string]string, len(files))
 	for name, content := range files {
-		written := filepath.Join(dir, strings.ReplaceAll(name, "/", "_")+".txt") // no Go file: it is in the project
+		written := filepath.Join(dir, strings.ReplaceAll(name, "/", "_")+".txt") // not a .go file, because dir is inside the project
 		if err := os.WriteFile(written, []byte(content), 0o600); err != nil {
 			return "", err
 		}
@@ -84,7 +80,7 @@ func Overlay(root, dir string) (string, error) {
 	return name, os.WriteFile(name, list, 0o600)
 }
 
-// plant returns the changed files by name.
+// plant applies the edits of all bugs to the source files under root, in memory, and returns the changed contents by file name.
 func plant(root string) (map[string]string, error) {
 	files := map[string]string{}
 	for _, bug := range Bugs {
@@ -95,7 +91,7 @@ func plant(root string) (map[string]string, error) {
 				if err != nil {
 					return nil, fmt.Errorf("bug %s: %w", bug.Name, err)
 				}
-				code = strings.Replace(string(b), "\nimport ", "\nimport \"github.com/oncelog/oncelog/"+switchFolder+"\"\nimport ", 1)
+				code = strings.Replace(string(b), "\nimport ", "\nimport \"github.com/oncelog/oncelog/"+switchDir+"\"\nimport ", 1)
 			}
 			if n := strings.Count(code, edit.Is); n != 1 {
 				return nil, fmt.Errorf("bug %s: %s has this code %d times instead of once:\n%s", bug.Name, edit.File, n, edit.Is)

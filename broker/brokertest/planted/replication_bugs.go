@@ -1,7 +1,7 @@
 package planted
 
-// replicationBugs each remove one repair that keeps records safe when replicas move or lose their data.
-// replication/planted_test.go says how each is found.
+// replicationBugs each remove one safeguard that protects records when replicas move or lose their data.
+// replication/planted_test.go describes how each is found.
 var replicationBugs = []Bug{
 	{
 		Name: "members-unsynced", Does: "a change of members is synced without the entries before it", Fuzzed: true,

@@ -1,9 +1,8 @@
-// Package released holds data folders that earlier releases wrote, and tests that
-// today's broker serves them as those releases did, and goes on where they ended.
+// Package released holds data directories that earlier releases wrote, and tests that the current broker serves them as
+// those releases did and can continue from them.
 //
-// Each folder is a zip file in testdata/RELEASE. Its entry read.txt is what a client
-// read from the folder then, by that release's own program. To add the folders of a
-// release, give its program:
+// Each directory is a zip file in testdata/RELEASE. Its entry read.txt is the data that a client read from the
+// directory with that release's own program. To add the directories of a release, pass its program:
 //
 //	go test ./broker/brokertest/released -run Record -release v1.2.0 -program /path/to/oncelog
 package released

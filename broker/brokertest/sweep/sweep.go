@@ -1,7 +1,6 @@
-// Package sweep asks for everything that a Table advertises: one minimal valid
-// request for each key and version, and a check that the answer is whole at
-// that version. It is for tests; it knows how messages lie on the wire and
-// nothing of what they mean.
+// Package sweep tests everything that a Table advertises: it builds one minimal valid request for each key and version,
+// and checks that the response is well-formed at that version. It is for tests, and handles only the wire format of
+// messages, not their meaning.
 package sweep
 
 import (
@@ -22,18 +21,17 @@ type Case struct {
 	Frame        []byte // without the length prefix, as Table.Serve takes it
 }
 
-// String is the case's name, such as "Fetch/v12".
+// String returns the case's name, such as "Fetch/v12".
 func (c Case) String() string { return fmt.Sprintf("%s/v%d", kmsg.NameForKey(c.Key), c.Version) }
 
-// NoAnswer says that this request gets none, which no minimal request but a
-// Produce with acks=0 does.
+// NoAnswer reports whether the request gets no response, which is true only of a Produce with acks=0.
 func (c Case) NoAnswer() bool {
 	r, ok := c.Request.(*kmsg.ProduceRequest)
 	return ok && r.Acks == 0
 }
 
-// Cases are all keys and versions of the table. prepare, when not nil, may put
-// content into a request that has defaults and its version set.
+// Cases returns a case for each key and version of the table. If prepare is not nil, it is called to fill in each
+// request after its defaults and version are set.
 func Cases(t *protocol.Table, prepare func(kmsg.Request)) []Case {
 	var cases []Case
 	for _, a := range t.APIs() {
@@ -45,9 +43,9 @@ func Cases(t *protocol.Table, prepare func(kmsg.Request)) []Case {
 	return cases
 }
 
-// Beyond has, for each key of the table, a request one version above what is
-// served. All must close the connection but that for ApiVersions, whose answer
-// is of version 0 with UNSUPPORTED_VERSION (35).
+// Beyond returns, for each key of the table, a request one version above the highest supported one. The broker must
+// close the connection for all of them except ApiVersions, which gets a version 0 response with UNSUPPORTED_VERSION
+// (35).
 func Beyond(t *protocol.Table) []Case {
 	var cases []Case
 	for _, a := range t.APIs() {
@@ -61,7 +59,8 @@ func Beyond(t *protocol.Table) []Case {
 	return cases
 }
 
-// CheckUnsupported is Check for the answer to an ApiVersions request of Beyond.
+// CheckUnsupported verifies that reply is a version 0 response with UNSUPPORTED_VERSION, as the ApiVersions case of
+// Beyond requires.
 func (c Case) CheckUnsupported(reply []byte) error {
 	c.Request = kmsg.NewPtrApiVersionsRequest()
 	if len(reply) < 8 || int32(binary.BigEndian.Uint32(reply[4:])) != Correlation(c.Key, c.Version) {
@@ -80,7 +79,8 @@ func (c Case) CheckUnsupported(reply []byte) error {
 	return nil
 }
 
-// New is one case. The correlation id is Correlation.
+// New returns the case with a minimal request for an API key and version. If prepare is not nil, it may modify the
+// request before it is encoded. The correlation id comes from Correlation.
 func New(key, version int16, prepare func(kmsg.Request)) Case {
 	r := kmsg.RequestForKey(key)
 	if d, ok := r.(interface{ Default() }); ok {
@@ -95,7 +95,7 @@ func New(key, version int16, prepare func(kmsg.Request)) Case {
 	return Case{Key: key, Version: version, Request: r, Frame: frame[4:]}
 }
 
-// minimal fills what must not be empty for the request to be answered at all.
+// minimal sets the fields that a request needs in order to get a response at all.
 func minimal(r kmsg.Request) {
 	switch r := r.(type) {
 	case *kmsg.ProduceRequest:
@@ -109,12 +109,12 @@ func minimal(r kmsg.Request) {
 	}
 }
 
-// Correlation is the correlation id of a case, its key and version.
+// Correlation returns the correlation id of a case, which encodes its key and version.
 func Correlation(key, version int16) int32 { return int32(key)<<16 | int32(version) }
 
-// Check decodes the answer, a frame with its length prefix. It must be of the
-// case's key, version and correlation id, decode without an error, and encode
-// to the same bytes, so that none is left over.
+// Check decodes and returns the response in reply, a frame with its length prefix. The response must match the case's
+// key, version and correlation id, decode without an error, and encode to the same length, so that no bytes are left
+// over.
 func (c Case) Check(reply []byte) (kmsg.Response, error) {
 	if len(reply) < 8 {
 		return nil, fmt.Errorf("answer of %d bytes", len(reply))

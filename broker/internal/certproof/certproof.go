@@ -1,4 +1,4 @@
-// Package certproof lets the client of a TLS connection show a second certificate. It signs keying material of the
+// Package certproof lets the client of a TLS connection present a second certificate. It signs keying material of the
 // connection (RFC 5705) with the certificate's key, so the proof is valid on no other connection.
 package certproof
 
@@ -23,12 +23,12 @@ type proof struct {
 	Signature []byte
 }
 
-// algorithms are those of signatures, by the type of the key.
+// algorithms maps key types to signature algorithms.
 var algorithms = map[x509.PublicKeyAlgorithm]x509.SignatureAlgorithm{
 	x509.RSA: x509.SHA256WithRSA, x509.ECDSA: x509.ECDSAWithSHA256, x509.Ed25519: x509.PureEd25519,
 }
 
-// message returns what the client signs.
+// message returns the bytes that the client signs: the label and keying material exported from the TLS connection.
 func message(state tls.ConnectionState) ([]byte, error) {
 	if !state.HandshakeComplete {
 		return nil, errors.New("a certificate can be shown only with TLS")
@@ -58,7 +58,8 @@ func Make(state tls.ConnectionState, certificate tls.Certificate) ([]byte, error
 	return asn1.Marshal(proof{certificate.Certificate, signature})
 }
 
-// Verify returns the certificates of a proof that was made for this connection. It does not check who has issued them.
+// Verify checks that an encoded proof was signed for this connection with the key of its first certificate, and returns
+// its certificate chain. It does not check the issuer.
 func Verify(state tls.ConnectionState, encoded []byte) (chain []*x509.Certificate, err error) {
 	var p proof
 	if _, err := asn1.Unmarshal(encoded, &p); err != nil || len(p.Chain) == 0 {
@@ -81,7 +82,7 @@ func Verify(state tls.ConnectionState, encoded []byte) (chain []*x509.Certificat
 	return chain, nil
 }
 
-// VerifyClient checks the certificates of a client as a TLS server does that requires them.
+// VerifyClient verifies a client's certificate chain against roots, like a TLS server that requires client certificates.
 func VerifyClient(chain []*x509.Certificate, roots *x509.CertPool) error {
 	if len(chain) == 0 {
 		return errors.New("it showed no certificate, but ssl.client.auth is required")

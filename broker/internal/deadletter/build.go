@@ -10,7 +10,7 @@ import (
 const (
 	// fullBytes is the size at which a batch gets no more records.
 	fullBytes = 512 << 10
-	// fieldBytes is more than the lengths and deltas need that are stored with a record, or with a header.
+	// fieldBytes is an upper bound for the lengths and deltas that are stored with a record, or with a header.
 	fieldBytes = 32
 )
 
@@ -24,7 +24,7 @@ type Span struct {
 // A Part is a range of records whose dead letters are consecutive in a batch.
 type Part struct {
 	Span
-	Index   int32  // of the first dead letter in the batch; -1: the offsets are transaction markers, which get none
+	Index   int32  // of the first dead letter in the batch; -1 for transaction markers, which get none
 	Omitted string // why the dead letters lack the keys and values that they should contain
 }
 
@@ -34,7 +34,7 @@ type Letters struct {
 	Parts []Part
 }
 
-// Options reduce what Build puts into a batch, after a larger one was refused.
+// Options reduce the contents of a batch from Build, after a larger one was rejected.
 type Options struct {
 	Single bool // at most one record
 	Bare   bool // no key and no value
@@ -47,10 +47,11 @@ const (
 	damaged  = "the record is damaged"
 )
 
-// Build returns the dead letters for the first records of due, which is in order and not empty. It takes at least one offset.
-// The batch exceeds t.MaxBytes only if the headers of one dead letter do.
+// Build reads the original records from l and returns one batch of dead letters for the first records of due, which
+// must be sorted and not empty. It covers at least one offset. The batch exceeds t.MaxBytes only if the headers of one
+// dead letter do.
 //
-// Errors: those of log.View.Read that may pass.
+// Errors: the transient errors of log.View.Read.
 func (r *Reader) Build(l Log, s Source, t Target, due []Span, o Options) (Letters, error) {
 	r.log, r.decodes = l, t.Copy
 	r.isStale = true
@@ -80,7 +81,8 @@ type builder struct {
 	parts   []Part
 }
 
-// add adds the dead letter for one offset, and reports whether it fitted.
+// add adds the dead letter for the single offset one, whose original record is o. It returns false, adding nothing, if
+// the batch is full.
 func (b *builder) add(one Span, o original) bool {
 	if o.isMarker {
 		b.addPart(Part{Span: one, Index: -1})
@@ -104,7 +106,7 @@ func (b *builder) add(one Span, o original) bool {
 	return true
 }
 
-// addPart appends a part, or extends the last one.
+// addPart appends next to b.parts, or merges it into the last part if it is adjacent and alike.
 func (b *builder) addPart(next Part) {
 	if n := len(b.parts); n > 0 {
 		last := &b.parts[n-1]

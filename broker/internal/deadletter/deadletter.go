@@ -1,5 +1,5 @@
-// Package deadletter builds the records that a share group writes to its dead-letter topic (KIP-1191), and defines what the
-// leader of a partition needs to write them.
+// Package deadletter builds the records that a share group writes to its dead-letter topic (KIP-1191), and defines the
+// interface through which the leader of a partition writes them.
 package deadletter
 
 import (
@@ -41,20 +41,20 @@ type Target struct {
 	Copy      bool // dead letters contain the key and the value of their records
 }
 
-// A Writer writes to dead-letter topics, wherever their leaders are. Its methods may be called concurrently, and return within
-// a few seconds. After an error that is no *Refusal, the caller should try again.
+// A Writer writes to dead-letter topics, wherever their leaders are. Its methods may be called concurrently, and return
+// within a few seconds. After an error that is not a *Refusal, the caller should retry.
 type Writer interface {
 	// Target checks the dead-letter topic of a group, creates it if the settings allow that, and chooses the partition.
 	// With an error, only Topic is set.
 	Target(ctx context.Context, s Source) (Target, error)
-	// Append stores a batch as a producer with acks=all does, and returns its base offset. After an error that is no *Refusal,
-	// the batch may be stored or not.
+	// Append stores a batch as a producer with acks=all does, and returns its base offset. After an error that is not a
+	// *Refusal, the batch may or may not be stored.
 	Append(ctx context.Context, s Source, t Target, batch record.Batch) (int64, error)
 	// Lost counts records that were archived without a dead letter.
 	Lost(s Source, records int64)
 }
 
-// A Refusal is an error that would occur again until somebody changes a setting.
+// A Refusal is a permanent error: it recurs until a setting is changed.
 type Refusal struct {
 	Reason   string
 	TooLarge bool // a smaller batch may be accepted

@@ -15,15 +15,16 @@ type Log interface {
 	Read(dst []byte, from, upTo int64, maxBytes int, minOne bool) ([]byte, error)
 }
 
-// An original is what the log contains at an offset.
+// An original is the content of the log at an offset.
 type original struct {
 	key, value []byte // valid until the next offset is read
 	isMarker   bool
-	missing    string // why there is no record; "": there is one
+	missing    string // why there is no record; "" if there is one
 }
 
-// A Reader reads records by rising offsets. It holds one batch at a time, and keeps it from one call of Build to the next,
-// because a compressed batch can be the source of many batches of dead letters. The zero value is ready for use.
+// A Reader reads records by increasing offsets. It holds one batch at a time, and keeps it from one call of Build to
+// the next, because a compressed batch can be the source of many batches of dead letters. The zero value is ready for
+// use.
 type Reader struct {
 	log     Log
 	decodes bool // keys and values are needed
@@ -55,7 +56,8 @@ func (r *Reader) at(offset int64) (original, error) {
 	return r.decode(offset), nil
 }
 
-// readBatch reads the first batch that ends at or after an offset, or returns why there is none.
+// readBatch loads the first batch that ends at or after offset into r.batch. If the batch is deleted or damaged, it
+// returns the reason in missing.
 func (r *Reader) readBatch(offset int64) (missing string, err error) {
 	read, err := r.log.Read(r.spare[:0], offset, r.log.HighWatermark(), 1, true)
 	r.isStale = false
@@ -78,7 +80,7 @@ func (r *Reader) readBatch(offset int64) (missing string, err error) {
 	return "", nil
 }
 
-// decode finds an offset in the batch.
+// decode advances through the current batch to offset, and returns that record's key and value, or the reason why it is missing.
 func (r *Reader) decode(offset int64) original {
 	if r.next == nil {
 		r.next, r.stop = iter.Pull2(r.batch.Records(&r.buffers))

@@ -3,8 +3,8 @@
 //
 //	tracker.go  records which connection fetches which partition, on each broker
 //	members.go  records which connections act as members, to recognize them after a reset
-//	states.go   remembers what events have said about each connection and partition
-//	view.go     what a broker reports about connections and members, and how reports are merged
+//	states.go   tracks the state that events last reported for each connection and partition
+//	view.go     a broker's report about connections and members, and how reports are merged
 //	judge.go    attributes connections to members
-//	tag.go      the tagged fields in which package await asks, and the broker responds
+//	tag.go      the tagged fields of package await's requests and the broker's responses
 package fetching

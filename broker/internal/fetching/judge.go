@@ -17,8 +17,8 @@ const (
 )
 
 const (
-	// closeTime is longer than the broker needs to notice that a connection was closed during a long poll. Until then, a client
-	// that has reconnected has two streams.
+	// closeTime is longer than the broker needs to notice that a connection was closed during a long poll. Until then, a
+	// client that has reconnected has two streams.
 	closeTime = 250 * time.Millisecond
 	// pauseTime is longer than the pause between two fetches of a consumer that receives nothing.
 	pauseTime = time.Second
@@ -104,7 +104,8 @@ func (e *Evidence) Judge(member Claim, p Partition) Verdict {
 	return Silent
 }
 
-// matches returns how many members can each have a stream of their own, one that began after they joined. It sorts its arguments.
+// matches returns how many members, given their join times, can each be paired with a distinct stream that began after
+// they joined. It sorts its arguments.
 func matches(joined, began []Stamp) (count int) {
 	slices.SortFunc(joined, Stamp.compare)
 	slices.SortFunc(began, Stamp.compare)
@@ -116,8 +117,9 @@ func matches(joined, began []Stamp) (count int) {
 	return count
 }
 
-// IsNewReader reports whether a fetch cannot continue from a deleted partition: its connection is new, and no other one with its
-// client id has fetched that partition. A client that follows a partition to a new leader keeps its old connection.
+// IsNewReader reports whether a fetch cannot be continuing from a deleted partition: its connection is new since the
+// reset, and no other connection with its client id has fetched that partition. A client that follows a partition to a
+// new leader keeps its old connection.
 func (e *Evidence) IsNewReader(f *Fetch, p Partition) bool {
 	return f.New && !e.former[evidenceKey{f.Client, p}]
 }

@@ -9,12 +9,12 @@ import (
 )
 
 const (
-	// maxMemberships bounds the groups that are remembered of one connection. A consumer has one.
+	// maxMemberships limits the groups that are tracked per connection. A consumer has one.
 	maxMemberships = 100
 	// reconnectTime is how long a member counts without a connection. Clients close the one to their coordinator when another
 	// broker reports the reset, which can be before this broker has noticed it.
 	reconnectTime = 3 * time.Second
-	// maxDisconnected bounds those members.
+	// maxDisconnected limits the number of such members.
 	maxDisconnected = 1000
 )
 
@@ -31,8 +31,8 @@ func memberKey(group, member string) uint64 {
 	return maphash.Comparable(seed, [2]string{group, member})
 }
 
-// NoteMember records that a connection sends a request as a member of a group. joined is when that request arrived if it has
-// joined the group, and else zero.
+// NoteMember records that a connection sends a request as a member of a group. If the request joined the group, joined
+// is its arrival time; otherwise it is zero.
 func (t *Tracker) NoteMember(connection int64, client, group, member string, joined Stamp) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -126,8 +126,9 @@ func (t *Tracker) WasReset() bool {
 	return t.reset != Stamp{}
 }
 
-// Survivors returns those of some client ids that had a member at the last reset, which has not left since. A connection that
-// closes after the reset is no sign of that: Java's client closes it to find the new coordinator.
+// Survivors returns the client ids in clients that had a member at the last reset which has not left since. A
+// connection that closes after the reset does not count as leaving: Java's client closes it to find the new
+// coordinator.
 func (t *Tracker) Survivors(clients map[string]bool) (survivors []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

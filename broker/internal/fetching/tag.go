@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// tag is the number of oncelog's tagged field. Kafka counts its own from 0, and ignores those that it does not know. A response
-// has the field only if the request has it.
+// tag is the number of oncelog's tagged field. Kafka numbers its own from 0, and ignores unknown ones. A response has
+// the field only if the request has it.
 const tag = 20_302
 
 // A Report is the tagged field of a DescribeGroups response.
@@ -24,29 +24,29 @@ type Lagging struct {
 	Partitions []Partition `json:"partitions"` // without those that the caller may not describe
 }
 
-// A Range is offsets that a share group has acknowledged or archived. A list of them, in order, is the tagged field of a partition
-// in a DescribeShareGroupOffsets response.
+// A Range is a range of offsets that a share group has acknowledged or archived. A sorted list of them is the tagged
+// field of a partition in a DescribeShareGroupOffsets response.
 type Range struct {
 	First int64 `json:"first"`
 	Last  int64 `json:"last"`
 }
 
-// Ask adds the tagged field to a request.
+// Ask adds oncelog's empty tagged field to a request, which asks the broker for the extra information in its response.
 func Ask(tags *kmsg.Tags) { tags.Set(tag, nil) }
 
-// IsAsked reports whether a request has the tagged field.
+// IsAsked reports whether a request has oncelog's tagged field.
 func IsAsked(tags *kmsg.Tags) (asked bool) {
 	tags.Each(func(key uint32, _ []byte) { asked = asked || key == tag })
 	return asked
 }
 
-// Respond adds the tagged field to a response.
+// Respond stores value, encoded as JSON, in oncelog's tagged field of a response.
 func Respond[T Report | []Range](tags *kmsg.Tags, value T) {
 	encoded, _ := json.Marshal(value) // these types always encode
 	tags.Set(tag, encoded)
 }
 
-// Response reads the tagged field of a response. ok is false if the broker has not sent it, or means something else by it.
+// Response decodes oncelog's tagged field of a response. ok is false if the broker has not sent it, or if it cannot be decoded.
 func Response[T Report | []Range](tags *kmsg.Tags) (value T, ok bool) {
 	tags.Each(func(key uint32, encoded []byte) {
 		if key == tag {

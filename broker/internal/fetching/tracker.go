@@ -14,15 +14,15 @@ const (
 	// HeldPoll is the longest wait of a fetch with a held partition. Only the next fetch can release it, and KafkaJS sends no
 	// heartbeat in the meantime.
 	HeldPoll = 500 * time.Millisecond
-	// shortestPoll is how long a fetch waits in spite of EndPolls, so that its client does not spin.
+	// shortestPoll is the minimum age of a poll that EndPolls ends, so that its client does not spin.
 	shortestPoll = 200 * time.Millisecond
-	// maxClients bounds the client ids whose last change is remembered.
+	// maxClients limits the client ids whose last change is tracked.
 	maxClients = 10_000
-	// spareStreams is how many partitions a connection remembers that it does not fetch any more.
+	// spareStreams is how many partitions that a connection no longer fetches are still tracked.
 	spareStreams = 1000
 )
 
-// A Tracker records the fetches that one broker serves. The zero value is ready. Its methods may be called concurrently.
+// A Tracker records the fetches that one broker serves. The zero value is ready to use. Its methods may be called concurrently.
 type Tracker struct {
 	mu          sync.Mutex // guards the fields below
 	connections map[int64]*Connection
@@ -38,7 +38,7 @@ type Tracker struct {
 
 var seed = maphash.MakeSeed()
 
-// A Connection is the fetches of one connection.
+// A Connection tracks the fetches of one connection.
 type Connection struct {
 	first Stamp // its first fetch
 
@@ -78,7 +78,8 @@ type Fetch struct {
 	holds      bool // the last reset was less than HoldTime ago
 }
 
-// Begin starts to record a request that waits at most maxWait. Only the first request of a connection allocates memory.
+// Begin starts recording a fetch request that waits at most maxWait, and returns the Fetch to which the caller adds its
+// partitions. Only the first request of a connection allocates memory.
 func (t *Tracker) Begin(connection int64, client string, maxWait time.Duration) Fetch {
 	now := Now()
 	t.mu.Lock()
@@ -95,8 +96,8 @@ func (t *Tracker) Begin(connection int64, client string, maxWait time.Duration) 
 	return Fetch{Client: client, New: c.first.after(t.reset), connection: c, at: now, until: now.shifted(int64(maxWait)), holds: holds}
 }
 
-// Add records one partition of the request; valid is whether its offset lies in the log. Only the first fetch of a partition
-// on a connection allocates memory.
+// Add records one partition of the request; valid is true if its offset lies in the log. Only the first fetch of a
+// partition on a connection allocates memory.
 //
 // It reports whether the partition is held: the offset may stem from a topic that a reset has deleted. A held partition does not
 // count as fetched until the caller calls Release, or HoldTime has passed.
@@ -126,7 +127,8 @@ func (s *stream) record(at Stamp, valid bool) {
 	}
 }
 
-// Release ends the hold of a partition for which Add has returned true.
+// Release ends the hold of a partition for which Add has returned true, and records the fetch. valid is true if its
+// offset lies in the log.
 func (f *Fetch) Release(p Partition, valid bool) {
 	f.connection.mu.Lock()
 	defer f.connection.mu.Unlock()
@@ -135,8 +137,8 @@ func (f *Fetch) Release(p Partition, valid bool) {
 	s.record(f.at, valid)
 }
 
-// Leave records that the client is sent to another broker for a partition. Otherwise one consumer would count as two, here and
-// there. On the zero Fetch, Leave does nothing.
+// Leave records that the client is redirected to another broker for a partition, so that it no longer counts as
+// fetching here. Otherwise one consumer would count as two. On the zero Fetch, Leave does nothing.
 func (f *Fetch) Leave(p Partition) {
 	if c := f.connection; c != nil {
 		c.mu.Lock()
@@ -147,7 +149,8 @@ func (f *Fetch) Leave(p Partition) {
 	}
 }
 
-// End finishes a request with so many partitions. It bounds the memory of a connection that reads ever new topics.
+// End finishes a request with the given number of partitions. If the connection tracks far more partitions than that,
+// it drops those that this request did not fetch, which bounds its memory.
 func (f *Fetch) End(partitions int) {
 	c := f.connection
 	c.mu.Lock()
@@ -166,7 +169,7 @@ func (f *Fetch) Poll(timer *time.Timer) {
 	}
 }
 
-// EndPolls ends the long polls of some client ids. Consumers then fetch again, which shows which of them are still there.
+// EndPolls ends the long polls of the given client ids. Consumers then fetch again, which shows which of them are still alive.
 func (t *Tracker) EndPolls(clients map[string]bool) {
 	now := Now()
 	t.mu.Lock()
@@ -209,7 +212,7 @@ func (t *Tracker) NoteChange(client string) {
 	t.changed[maphash.String(seed, client)] = now
 }
 
-// Streams returns the streams of some client ids.
+// Streams returns the streams of the given client ids, on all connections.
 func (t *Tracker) Streams(clients map[string]bool) (streams []Stream) {
 	t.mu.Lock()
 	connections := maps.Clone(t.connections)
@@ -226,7 +229,7 @@ func (t *Tracker) Streams(clients map[string]bool) (streams []Stream) {
 	return streams
 }
 
-// Changes returns when NoteChange was last called for some client ids, or a later time.
+// Changes returns, for each of the given client ids, when NoteChange was last called for it, or a later time if that was forgotten.
 func (t *Tracker) Changes(clients map[string]bool) map[string]Stamp {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -30,7 +30,7 @@ func (s Stamp) shifted(by int64) Stamp {
 	return s
 }
 
-// A Partition names one partition.
+// A Partition identifies one partition of a topic.
 type Partition struct {
 	Topic string
 	Index int32
@@ -48,7 +48,7 @@ type Claim struct {
 	Partitions            []Partition
 }
 
-// A Stream is the fetches of one partition on one connection.
+// A Stream summarizes the fetches of one partition on one connection.
 type Stream struct {
 	Partition
 	TopicID       [16]byte
@@ -59,7 +59,7 @@ type Stream struct {
 	Deleted       bool   // its topic no longer exists
 }
 
-// A View is what one broker, or the whole cluster, knows about some client ids.
+// A View holds the streams and group members of a set of client ids, on one broker or in the whole cluster.
 type View struct {
 	Now     Stamp
 	Streams []Stream
@@ -69,12 +69,12 @@ type View struct {
 	Survivors []string // the client ids of the members from before the last reset that have not left
 }
 
-// Merge adds the view of a broker that was requested at asked, and received at received. If that broker's clock differs from
-// the local one by more than this round trip, its times are converted.
-func (v *View) Merge(other View, asked, received Stamp) {
+// Merge adds to v the view of another broker, given the local times at which it was requested and received. If that
+// broker's clock differs from the local one by more than this round trip, its times are converted.
+func (v *View) Merge(other View, requested, received Stamp) {
 	by := int64(0)
-	if other.Now.At < asked.At || other.Now.At > received.At {
-		by = asked.At + (received.At-asked.At)/2 - other.Now.At
+	if other.Now.At < requested.At || other.Now.At > received.At {
+		by = requested.At + (received.At-requested.At)/2 - other.Now.At
 	}
 	for _, s := range other.Streams {
 		s.Began, s.Last = s.Began.shifted(by), s.Last.shifted(by)

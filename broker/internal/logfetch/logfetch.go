@@ -1,5 +1,5 @@
-// Package logfetch contains what all readers of raw batches need: Fetch requests without a session, and the rule by which
-// a read_committed response marks batches as aborted.
+// Package logfetch contains code shared by all readers of raw batches: Fetch requests without a session, and the rule
+// by which a read_committed response marks batches as aborted.
 package logfetch
 
 import (

@@ -56,7 +56,7 @@ func (r *Run) takeAhead(p *partition) *fetch {
 	return ahead.fetch
 }
 
-// stopAhead ends the goroutine of startAhead.
+// stopAhead cancels the read-ahead fetch, if there is one, and waits for its goroutine.
 func (r *Run) stopAhead() {
 	if r.ahead != nil {
 		r.ahead.cancel()

@@ -34,7 +34,7 @@ type match struct {
 	upTo  tally // of the chunk, including this record
 }
 
-// A chunk is a range of offsets in one partition, and what was found in it.
+// A chunk is a range of offsets in one partition, and the matches found in it.
 type chunk struct {
 	run       *Run
 	partition *partition
@@ -60,7 +60,8 @@ type chunk struct {
 
 var bufferPool = sync.Pool{New: func() any { return new(record.Buffers) }}
 
-// read reads the chunk, beginning with f.
+// read fetches and searches the chunk's batches, starting with the fetch f, and collects the matches. It may stop early
+// at a size limit; c.reached is then where it stopped.
 func (c *chunk) read(ctx context.Context, f *fetch) error {
 	buffers := bufferPool.Get().(*record.Buffers)
 	defer bufferPool.Put(buffers)
@@ -150,7 +151,8 @@ func (c *chunk) readBatch(ctx context.Context, b record.Batch, state string, buf
 	}
 }
 
-// whyUnread explains an error of a batch's records. Package record also calls a batch corrupt that only exceeds the limit.
+// whyUnread returns the explanation for a batch whose records could not be read because of err. Package record also
+// reports a batch as corrupt if it only exceeds the size limit.
 func (r *Run) whyUnread(b record.Batch, err error) string {
 	if b.Codec() == record.CodecNone {
 		return fmt.Sprintf("it is damaged (%v)", err)
@@ -179,7 +181,7 @@ func (c *chunk) readMarker(b record.Batch) {
 // matchOverhead is about the memory of a match, and headerOverhead that of a header, without their bytes.
 const matchOverhead, headerOverhead = 500, 100
 
-// pass notes the timestamp of a record that does not match.
+// pass folds the timestamp of a non-matching record into the merge order of the preceding match, or into c.oldest if there is none.
 func (c *chunk) pass(one *record.Record) {
 	switch {
 	case len(c.matches) > 0:
@@ -192,7 +194,7 @@ func (c *chunk) pass(one *record.Record) {
 	}
 }
 
-// add adds a record that matches.
+// add adds a matching record of the batch b to the chunk. state is the state of its transaction, if any.
 func (c *chunk) add(b record.Batch, one *record.Record, state string) {
 	size := len(one.Key) + len(one.Value)
 	for _, h := range one.Headers {
@@ -224,7 +226,8 @@ func (c *chunk) keep(m *match) {
 	}
 }
 
-// decide sets the state of the matches whose marker, if there is one, lies after the chunk.
+// decide sets the state of the matches in open transactions to committed or aborted if their marker lies after the
+// chunk. It reads the later batches if necessary.
 func (c *chunk) decide(ctx context.Context) error {
 	if len(c.undecided) == 0 {
 		return nil
@@ -240,7 +243,7 @@ func (c *chunk) decide(ctx context.Context) error {
 	return nil
 }
 
-// event returns the event that reports the match.
+// event returns the event that reports the match. live is true for a record that was written after the run started.
 func (m *match) event(live bool) Event {
 	m.record.State = *m.state
 	return Event{Record: m.record, Live: live}

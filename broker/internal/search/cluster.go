@@ -19,24 +19,24 @@ import (
 type topic struct {
 	name      string
 	id        [16]byte
-	leaders   []int32 // by partition; -1: none
+	leaders   []int32 // by partition; -1 if there is none
 	epochs    []int32 // of the leaders
 	err       error
-	compacted *bool // nil: not requested yet
+	compacted *bool // nil until it is requested
 }
 
 func (t *topic) missing() bool {
 	return errors.Is(t.err, kerr.UnknownTopicOrPartition) || errors.Is(t.err, kerr.InvalidTopicException)
 }
 
-// unknownEnd is the end of a partition whose leader has not told its offsets.
+// unknownEnd is the end of a partition whose leader has not reported its offsets.
 const unknownEnd = math.MaxInt64
 
-// A partition is one that a run reads.
+// A partition is the state of one partition that a run reads.
 type partition struct {
 	topic          *topic
 	number, leader int32
-	epoch          int32 // in which it leads
+	epoch          int32 // the leader epoch
 	err            error // why it cannot be read
 
 	start, stable, end int64 // the log start offset, the last stable offset and the high watermark
@@ -118,7 +118,7 @@ func (r *Run) warnOfHiddenTopics(ctx context.Context) {
 	}
 }
 
-// The timestamps with which ListOffsets asks for the ends of a log.
+// The special timestamps with which ListOffsets requests the ends of a log.
 const (
 	latest   = -1
 	earliest = -2
@@ -131,11 +131,12 @@ func (r *Run) findOffsets(ctx context.Context, partitions []*partition) {
 	r.listOffsets(ctx, partitions, latest, logfetch.ReadUncommitted, func(p *partition, offset int64) { p.end = offset })
 }
 
-// A table that begins at a time reads so many offsets beyond it, in all and at least in each partition.
+// A table that starts at a time reads this many offsets beyond it: in total, and at least in each partition.
 const lookAhead, minLookAhead = 20_000, 100
 
-// seekTime leaves out the records after a time. ListOffsets finds only the first of them, or a marker, and records with earlier
-// timestamps may follow it. So a search reads all records, and a table, which must appear quickly, some more.
+// seekTime restricts the run to records with a timestamp of at most millis. ListOffsets finds only the first later
+// record, or a marker, and records with earlier timestamps may follow it. So a search still reads from the end of the
+// log, while an unfiltered table, which must appear quickly, starts a limited number of offsets after that record.
 func (r *Run) seekTime(ctx context.Context, millis int64) {
 	if r.until = &millis; r.matcher.filters() {
 		return
@@ -163,7 +164,8 @@ func (r *Run) seekTime(ctx context.Context, millis int64) {
 	}
 }
 
-// listOffsets calls set for each partition that has no error, or sets its error.
+// listOffsets requests the offset for timestamp from the leaders of the partitions that have no error, with retries. It
+// calls set with each result, or sets the partition's error.
 func (r *Run) listOffsets(ctx context.Context, partitions []*partition, timestamp int64, isolation int8, set func(*partition, int64)) {
 	left := slices.DeleteFunc(slices.Clone(partitions), func(p *partition) bool { return p.err != nil })
 	for len(left) > 0 {
@@ -194,8 +196,8 @@ func (r *Run) listOffsetsAt(ctx context.Context, leader int32, led []*partition,
 		if n := len(request.Topics); n == 0 || request.Topics[n-1].Topic != p.topic.name {
 			protocol.Append(&request.Topics).Topic = p.topic.name
 		}
-		asked := protocol.Append(&request.Topics[len(request.Topics)-1].Partitions)
-		asked.Partition, asked.Timestamp = p.number, at
+		requested := protocol.Append(&request.Topics[len(request.Topics)-1].Partitions)
+		requested.Partition, requested.Timestamp = p.number, at
 		byName[p.name()] = p
 	}
 	response, err := r.request(ctx, leader, request)

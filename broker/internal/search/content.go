@@ -37,12 +37,13 @@ type content struct {
 	name, header string // one of the names above; the header's key
 	stored       []byte
 	text         []byte // stored, or its JSON
-	format       string // of the schema; "": it was not decoded
+	format       string // of the schema; "" if it was not decoded
 	schemaID     int32
 	err          error // of decoding
 }
 
-// payload returns the binary data from which the text was decoded, or nil. It has the fields of type bytes as they were written.
+// payload returns the Avro or Protobuf data from which the text was decoded, without its schema prefix, or nil for
+// other formats. It contains the fields of type bytes as they were written.
 func (c *content) payload() []byte {
 	if c.format != avroFormat && c.format != protobufFormat {
 		return nil
@@ -66,13 +67,15 @@ var schemaHeaders = map[string][]string{
 	valueName: {"__value_schema_id", "apicurio.value.globalId", "apicurio.value.contentId"},
 }
 
-// mayHaveSchemaHeader is a quick check for schemaHeaders in a record's encoded bytes, which end with the headers.
+// mayHaveSchemaHeader reports whether a record might have one of schemaHeaders. It is a quick check of the record's
+// encoded bytes, which end with the headers.
 func mayHaveSchemaHeader(one *record.Record, encoded []byte) bool {
 	rest := encoded[len(one.Key)+len(one.Value):]
 	return len(rest) > len("__key_schema_id") && (bytes.Contains(rest, []byte("_schema_id")) || bytes.Contains(rest, []byte("apicurio.")))
 }
 
-// contentOf decodes a key or value if it begins with the id of a schema.
+// contentOf returns the content for the key or value b, decoded to JSON if it begins with a schema id. name is keyName
+// or valueName. A decoding failure is stored in the content's err.
 func (r *Run) contentOf(ctx context.Context, t *topic, name string, b []byte, headers []record.Header) content {
 	c := content{name: name, stored: b, text: b}
 	for _, h := range headers {
@@ -191,7 +194,8 @@ type unpacker struct {
 	gzip gzip.Reader // kept because it is large
 }
 
-// unpack removes one such encoding. It returns nil and no error if b has none. With an error, it may return the start of the data.
+// unpack removes one layer of gzip, zlib or UTF-16 encoding from b. It returns nil and no error if b has none, and an
+// error for other compressions. With an error, it may return the start of the data.
 func (u *unpacker) unpack(b []byte) (data []byte, err error) {
 	var reader io.Reader
 	name := compressionOf(b)

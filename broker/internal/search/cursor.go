@@ -33,7 +33,7 @@ func (t *topic) hash() topicHash {
 	return topicHash(sum[:])
 }
 
-// cursor returns the position of the run as text.
+// cursor encodes the current position of the run as the cursor for the next page.
 func (r *Run) cursor() string {
 	out := []byte{0}
 	if r.omitted {
@@ -67,7 +67,7 @@ func (r *Run) cursor() string {
 	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(out, crc32.ChecksumIEEE(out)))
 }
 
-// parseCursor returns nil for an empty text.
+// parseCursor decodes a cursor into a position. It returns nil for an empty text, and ErrQuery for an invalid one.
 func parseCursor(text string) (*position, error) {
 	if text == "" {
 		return nil, nil
@@ -114,7 +114,8 @@ func parseCursor(text string) (*position, error) {
 	return at, nil
 }
 
-// resume moves the partitions to a position. Those that it omits have been read, or are newer than the first page.
+// resume moves the partitions to the position of a cursor. Partitions that it omits have been read completely, or are
+// newer than the first page.
 func (r *Run) resume(at *position) {
 	r.until, r.skipped = at.until, at.skipped
 	if at.omitted {

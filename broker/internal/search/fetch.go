@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// retryTime is how long a run waits for leaders, in all. After that, it reports a partition at its first error.
+	// retryTime is the total time that a run waits for leaders. After that, it reports a partition at its first error.
 	retryTime = 3 * time.Second
 	// retryPause is the time between two attempts.
 	retryPause = 100 * time.Millisecond
@@ -94,7 +94,7 @@ type fetch struct {
 	err       error
 }
 
-// minFetch is the least number of bytes to request of a partition.
+// minFetch is the minimum number of bytes to request from a partition.
 const minFetch = 16 << 10
 
 // newFetch returns a fetch for about the offsets in [from, to). Only a read_committed response lists aborted transactions,
@@ -165,8 +165,8 @@ func (f *fetch) hasBatch() bool {
 	return err == nil
 }
 
-// complete sends f alone until its response has a whole batch. It returns false if the partition has no batch from f's offset
-// up to the offset to. It moves f's offset past records that were deleted meanwhile.
+// complete resends f alone, retrying errors, until its response has a whole batch. It returns false if the partition
+// has no batch from f's offset up to the offset to. It moves f's offset past records that were deleted meanwhile.
 func (r *Run) complete(ctx context.Context, f *fetch, to int64) (found bool, err error) {
 	p := f.partition
 	for empty := 0; !f.hasBatch(); {
@@ -213,8 +213,9 @@ const (
 	open      = "open"
 )
 
-// batches calls each for the batches from f's offset up to the offset to, until each returns false. The state of a batch is
-// empty outside transactions, and open if only a later marker can decide it. f may already have its response.
+// batches fetches the batches from f's offset up to the offset to, and calls each for them until it returns false. The
+// state of a batch is empty outside transactions, and open if only a later marker can decide it. f may already have its
+// response.
 func (r *Run) batches(ctx context.Context, f *fetch, to int64, each func(b record.Batch, state string) bool) error {
 	for f.offset < to {
 		if found, err := r.complete(ctx, f, to); !found {
@@ -263,8 +264,8 @@ func outcomeOf(b record.Batch) string {
 	return aborted
 }
 
-// findOutcomes extends p.outcomes down to an offset. It is only needed beyond the last stable offset, where transactions
-// may have ended although an older one is open.
+// findOutcomes reads the partition from the offset from, and records each producer's first marker in p.outcomes. It is
+// only needed beyond the last stable offset, where transactions may have ended although an older one is open.
 func (r *Run) findOutcomes(ctx context.Context, p *partition, from int64) error {
 	if p.outcomes == nil {
 		p.outcomes, p.outcomesFrom = map[int64]string{}, p.end

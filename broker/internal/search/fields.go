@@ -16,9 +16,9 @@ type field struct {
 	starts  []int  // the index in path of each name, and the length of path
 	value   *needle
 	stem    *needle  // what every form of the value contains: the value, or a number without the zeros that end its fraction
-	number  *float64 // nil: the value is no number
+	number  *float64 // nil if the value is not a number
 	integer *integer
-	bytes   []byte // the value as hexadecimal digits; nil: it has other characters
+	bytes   []byte // the value decoded from hexadecimal; nil if it has other characters
 	name    []byte // scratch memory
 
 	// protobuf is the same field with a path that ignores underscores, because order_id is decoded as orderId.
@@ -70,7 +70,8 @@ func newField(name, value string) *field {
 	return f
 }
 
-// enter returns the depths of the member with a name. The name may itself contain dots.
+// enter returns the depths after descending from at into the JSON member with the given name, that is, which prefixes
+// of the field's path then match. The name may itself contain dots.
 func (f *field) enter(at depths, name []byte) depths {
 	next := depths(1)
 	if len(name) > 4*len(f.path) {
@@ -136,7 +137,7 @@ func (f *field) equalsNumber(literal []byte, decoded bool) bool {
 	return err == nil && number == *f.number
 }
 
-// trimFraction removes the zeros at the end of a number's fraction, and a point that nothing follows.
+// trimFraction removes the trailing zeros of a number's fraction, and then a trailing decimal point.
 func trimFraction(number []byte) []byte {
 	if !bytes.ContainsRune(number, '.') || bytes.ContainsAny(number, "eE") {
 		return number

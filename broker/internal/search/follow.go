@@ -51,7 +51,7 @@ type tail struct {
 	down   bool // its offsets could not be listed since then
 }
 
-// miss marks a partition of which the page has reported nothing.
+// miss marks a partition from which the page could read nothing, so that checkReturn reports when it is available again.
 func (t *tail) miss() {
 	t.next = unknownEnd
 	t.missed, t.down = true, true
@@ -63,7 +63,7 @@ type follower struct {
 	report         func(Event) error
 	tails          []*tail
 	unlisted       map[string]bool // the topics whose partitions the page could not list
-	failures       warnings        // what this poll could not read
+	failures       warnings        // the errors of this poll
 	warned, failed []string        // the warnings and the failures of the last poll, which are not repeated
 }
 
@@ -120,7 +120,7 @@ func (f *follower) warningEvents() (events []Event) {
 	return events
 }
 
-// poll reports what has changed since the last poll.
+// poll checks the cluster once, and reports the new matching records, markers, and deleted topics and records since the last poll.
 func (f *follower) poll(ctx context.Context) error {
 	topics, err := f.listTopics(ctx, f.query.Topics)
 	if err != nil {
@@ -169,7 +169,7 @@ func (f *follower) poll(ctx context.Context) error {
 	return nil
 }
 
-// ahead returns how many new offsets are left to read.
+// ahead returns the number of new offsets that are left to read.
 func (f *follower) ahead() (offsets int64) {
 	for _, t := range f.tails {
 		if t.err == nil {
@@ -220,7 +220,8 @@ func (f *follower) updateTopics(topics []*topic) error {
 	return nil
 }
 
-// checkReturn reports that a partition is back which the page could not read, and follows it from its end.
+// checkReturn reports an Outdated event if a partition that the page could not read is available again, and follows it
+// from its end.
 func (f *follower) checkReturn(t *tail) error {
 	if t.down = t.down || t.err != nil; !t.missed || !t.down || t.err != nil {
 		return nil
@@ -235,7 +236,8 @@ func (f *follower) checkReturn(t *tail) error {
 	return f.report(Event{Outdated: &Outdated{t.topic.name, t.number}})
 }
 
-// checkStart reports records that were deleted, or lost with a leader.
+// checkStart reports a Deleted event if the log start offset has advanced. It warns of records that were deleted before
+// they were searched, or lost in a leader change.
 func (f *follower) checkStart(t *tail) error {
 	start := t.partition.start
 	if t.err != nil {
@@ -256,7 +258,8 @@ func (f *follower) checkStart(t *tail) error {
 	return f.report(Event{Deleted: &Deleted{t.topic.name, &t.number, &start}})
 }
 
-// advance reads and reports one chunk each of the first tails, and returns their number.
+// advance reads one chunk from each of the first tails in behind, and reports the events. It returns the number of
+// tails that it read.
 func (f *follower) advance(ctx context.Context, behind []*tail) (count int, err error) {
 	events, count, err := f.readNew(ctx, behind)
 	for _, e := range events {

@@ -17,14 +17,14 @@ import (
 // A matcher compares records with a query. A text such as a=b matches both as text and as a field, so base64 is found too.
 type matcher struct {
 	key     *string
-	text    *needle  // nil: any
-	bytes   []byte   // the text as hexadecimal digits, which is how binary data is shown; nil: it has other characters
-	integer *integer // nil: the text is none
-	field   *field   // nil: the text names none
+	text    *needle  // nil matches any text
+	bytes   []byte   // the text decoded from hexadecimal, which is how binary data is shown; nil if it has other characters
+	integer *integer // nil if the text is not an integer
+	field   *field   // nil if the text is not a field query
 	unpacker
 }
 
-// minHex is the least number of digits that are also searched as bytes. Fewer would match most binary data.
+// minHex is the minimum number of digits that are also searched as bytes. Fewer would match most binary data.
 const minHex = 8
 
 func newMatcher(text string, key *string) *matcher {
@@ -40,10 +40,11 @@ func newMatcher(text string, key *string) *matcher {
 	return m
 }
 
-// filters reports whether some records may not match.
+// filters reports whether the query has a key or a text, so that some records may not match.
 func (m *matcher) filters() bool { return m.key != nil || m.text != nil }
 
-// mayMatch is a quick check of a record's encoded bytes. If it returns false, the record does not match.
+// mayMatch reports whether a record might match, by a quick check of its encoded bytes. If it returns false, the record
+// does not match.
 func (m *matcher) mayMatch(one *record.Record, encoded []byte) bool {
 	switch {
 	case !m.filters() || isEncoded(one.Key) || mayHaveSchemaHeader(one, encoded):

@@ -87,7 +87,7 @@ func (r *Run) Page(ctx context.Context, report func(Event) error) (End, error) {
 	return end, err
 }
 
-// wanted returns how many more matches the page may have.
+// wanted returns how many more matches the page may have, or math.MaxInt if there is no limit.
 func (r *Run) wanted() int {
 	if r.query.Limit == 0 {
 		return math.MaxInt
@@ -112,7 +112,7 @@ func (r *Run) reportProgress(report func(Event) error, unread func() int64) erro
 	return report(Event{Progress: &progress})
 }
 
-// acquire waits for a slot, and returns the function that releases it.
+// acquire blocks until it gets a slot of the semaphore r.Slots, if there is one, and returns the function that releases it.
 func (r *Run) acquire(ctx context.Context) (release func(), err error) {
 	if r.Slots == nil {
 		return func() {}, ctx.Err()
@@ -176,7 +176,8 @@ func (r *Run) fetchNext(ctx context.Context, q *queue) (fetches []*fetch) {
 	return fetches
 }
 
-// take moves a partition back over a chunk that was read, and chooses the size of the next one.
+// take accepts a chunk that was read: its matches become the partition's pending matches, and the partition's position
+// moves back past it. It also chooses the size of the next chunk; for an abandoned chunk it only reduces that size.
 func (r *Run) take(c *chunk) {
 	p := c.partition
 	fitting := max(int64(float64(r.Limits.Chunk)/p.perOffset), 1)
@@ -184,7 +185,7 @@ func (r *Run) take(c *chunk) {
 		p.span = max(min((c.to-c.from)/2, fitting), 1)
 		return
 	}
-	var before tally // what must be read again
+	var before tally // the records that must be read again
 	p.next, p.exact = c.from, c.dropped != nil
 	if c.dropped != nil {
 		p.next = c.dropped.offset + 1
@@ -209,7 +210,8 @@ func (r *Run) take(c *chunk) {
 	}
 }
 
-// end gives back the pending matches, so that the next page finds them, and describes the page.
+// end rewinds the partitions to their unreported matches, so that the next page finds them, and returns the summary of
+// the page. more is true if records are left, and err is the error that stopped the page.
 func (r *Run) end(more bool, err error) End {
 	failed := false
 	for _, p := range r.partitions {
@@ -241,7 +243,7 @@ func (r *Run) end(more bool, err error) End {
 	return end
 }
 
-// warnOfFailure names all partitions of p's topic that have p's error.
+// warnOfFailure adds one warning to w for p's error, which also counts the later partitions of p's topic that have the same error.
 func (r *Run) warnOfFailure(w *warnings, p *partition) {
 	cause := p.topic.name + p.err.Error()
 	if slices.Contains(w.causes, cause) || w.more {

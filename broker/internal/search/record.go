@@ -80,12 +80,12 @@ func (r *Run) recordOf(ctx context.Context, p *partition, b record.Batch, one *r
 	out.Value = r.partOf(r.contentOf(ctx, p.topic, valueName, one.Value, one.Headers))
 	out.Digest, out.Headers = digestOf(one.Key, one.Value), []Header{}
 	matched := r.matcher.text == nil
-	most := briefHeaders
+	limit := briefHeaders
 	if r.query.Form == Whole {
-		most = wholeHeaders
+		limit = wholeHeaders
 	}
 	for _, h := range one.Headers {
-		if len(out.Headers) >= most {
+		if len(out.Headers) >= limit {
 			if matched || !r.matcher.containsHeader(h) {
 				out.MoreHeaders++
 				continue
@@ -139,22 +139,22 @@ func (r *Run) partOf(c content) *Part {
 	if c.err != nil {
 		part.Error = c.err.Error()
 	}
-	most := briefText
+	limit := briefText
 	if r.query.Form == Whole {
-		most, part.Base64 = wholeText, base64Of(c.stored)
+		limit, part.Base64 = wholeText, base64Of(c.stored)
 	}
 	switch {
 	case c.format != "":
 	case !isText(c.text):
-		part.Format, most = "bytes", most/2
+		part.Format, limit = "bytes", limit/2
 	case startsLikeJSON(c.text) && json.Valid(c.text):
 		part.Format = "json"
 	default:
 		part.Format = "text"
 	}
 	text := c.text
-	if len(text) > most && (r.query.Form != Whole || c.format == "") {
-		part.From, text = excerpt(text, r.matcher.locate(&c), most, part.Format != "bytes")
+	if len(text) > limit && (r.query.Form != Whole || c.format == "") {
+		part.From, text = excerpt(text, r.matcher.locate(&c), limit, part.Format != "bytes")
 		part.Cut = true
 	}
 	if part.Format == "bytes" {
@@ -176,7 +176,8 @@ func base64Of(b []byte) *string {
 	return new(text.String())
 }
 
-// excerpt returns at most size bytes of text that include those before the index end, and the index at which they start.
+// excerpt returns at most size bytes of text that include the bytes just before the index end, and the index at which
+// they start. If isUTF8 is set, it does not split characters.
 func excerpt(text []byte, end, size int, isUTF8 bool) (from int, part []byte) {
 	if end > size*3/4 {
 		from = end - size/2

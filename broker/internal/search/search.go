@@ -31,10 +31,10 @@ var (
 // A Searcher starts runs on one cluster.
 type Searcher struct {
 	Client *kgo.Client
-	Decode Decoder // nil: there is no schema registry
+	Decode Decoder // nil if there is no schema registry
 	Limits Limits
-	// Slots is a semaphore that runs share, to bound their memory together. A run holds a slot for one step, and never
-	// while it reports an event. nil: there is no such bound.
+	// Slots is a semaphore that runs share, to bound their total memory. A run holds a slot for one step, and never while
+	// it reports an event. If it is nil, there is no such bound.
 	Slots chan struct{}
 }
 
@@ -50,11 +50,11 @@ const (
 
 // A Query selects records. Without Text and Key it selects all.
 type Query struct {
-	Topics    []string // empty: all but the internal topics
+	Topics    []string // if empty, all but the internal topics
 	Partition *int32
 	Text      string  // text or field=value
 	Key       *string // the whole key, as stored or as shown
-	Limit     int     // 0: none
+	Limit     int     // 0 means no limit
 	Form      Form
 
 	// At most one of these sets the newest record of the page.
@@ -63,7 +63,7 @@ type Query struct {
 	AtOffset *int64 // requires one topic and a partition
 }
 
-// An Event is what a run reports. It has exactly one of its pointers, or one of its texts.
+// An Event is one report of a run. Exactly one of its pointers or texts is set.
 type Event struct {
 	Record   *Record   `json:"record,omitempty"`
 	Live     bool      `json:"live,omitempty"` // the record was written after the run started
@@ -97,13 +97,13 @@ type End struct {
 	Warnings []string `json:"warnings"`
 }
 
-// The kinds of errors that the caller of Start has caused.
+// The kinds of errors that are caused by the query passed to Start.
 var (
 	ErrQuery    = errors.New("invalid query")
 	ErrNotFound = errors.New("not found")
 )
 
-// A kindError has a kind that its text does not repeat.
+// A kindError wraps an error kind without repeating it in its text.
 type kindError struct {
 	kind error
 	text string
@@ -140,17 +140,18 @@ type Run struct {
 	progress   Progress     // without Total
 	reported   time.Time    // when progress was reported last
 	pending    int          // the size of all pending matches
-	ahead      *readAhead   // nil: none
+	ahead      *readAhead   // nil if there is none
 	warnings   warnings
 	omitted    bool   // an earlier page has left out records that no later page returns
-	until      *int64 // records with a later timestamp are left out; nil: none
+	until      *int64 // records with a later timestamp are left out; nil for no limit
 	skipped    bool   // some records after that time were not read
 
 	retried     time.Duration   // the time spent on retries
 	unreachable map[int32]error // by node id
 }
 
-// Start finds the partitions of a query and their offsets.
+// Start validates a query, looks up its partitions and their offsets, and returns a Run that is positioned for the
+// first call of Page.
 //
 // Errors: ErrQuery, ErrNotFound for a topic or partition, or the error of the Metadata request.
 func (s Searcher) Start(ctx context.Context, q Query) (*Run, error) {
@@ -276,7 +277,7 @@ func (w *warnings) list() []string {
 	return list
 }
 
-// omit warns of records that the run passes over for good.
+// omit adds a warning about records that the run skips permanently, once per cause, and marks the run as incomplete.
 func (r *Run) omit(cause, format string, args ...any) {
 	r.omitted = true
 	r.warnings.add(cause, format, args...)

@@ -40,7 +40,7 @@ const (
 	window = 64 << 10
 )
 
-// in reports whether text contains the needle.
+// in reports whether text contains the needle, ignoring case, either literally or after JSON escapes are resolved.
 func (n *needle) in(text []byte) bool {
 	if n.inPlain(text) {
 		return true
@@ -66,7 +66,7 @@ func (n *needle) in(text []byte) bool {
 	return false
 }
 
-// inPlain reports whether text contains the needle without escapes.
+// inPlain reports whether text contains the needle, ignoring case but without resolving escapes.
 func (n *needle) inPlain(text []byte) bool {
 	if n.ascii && len(n.folded) > 0 {
 		if found, decided := n.inByAnchor(text); decided {
@@ -93,7 +93,7 @@ func runeStart(text []byte, i int) int {
 	return min(i, len(text))
 }
 
-// fold returns text in the case of n.folded. The result is valid until the next call.
+// fold returns text case-folded like n.folded. The result is valid until the next call.
 func (n *needle) fold(text []byte) []byte {
 	if n.ascii {
 		n.lowered = lowerASCII(n.lowered, text)
@@ -108,7 +108,7 @@ func (n *needle) equals(text []byte) bool {
 	return len(text) <= utf8.UTFMax*len(n.folded) && bytes.Equal(n.fold(text), n.folded)
 }
 
-// end returns the length of the shortest start of text that contains the needle, or 0 if text does not contain it.
+// end returns the length of the shortest prefix of text that contains the needle, or 0 if text does not contain it.
 func (n *needle) end(text []byte) int {
 	if !n.in(text) {
 		return 0
@@ -116,8 +116,8 @@ func (n *needle) end(text []byte) int {
 	return sort.Search(len(text), func(i int) bool { return n.in(text[:i]) })
 }
 
-// inByAnchor looks for an ASCII needle only around its rarest byte, because bytes.IndexByte is many times faster than folding.
-// It gives up if that byte is frequent in text.
+// inByAnchor looks for an ASCII needle only around its rarest byte, because bytes.IndexByte is many times faster than
+// folding. If that byte is frequent in text, it gives up and decided is false.
 func (n *needle) inByAnchor(text []byte) (found, decided bool) {
 	size := len(n.folded)
 	if len(text) < size {
@@ -147,11 +147,11 @@ func (n *needle) inByAnchor(text []byte) (found, decided bool) {
 
 // sample counts the bytes of some of the texts, and moves the anchor to the needle's rarest byte.
 func (n *needle) sample(text []byte) {
-	const every, most = 512, 512
+	const every, limit = 512, 512
 	if n.texts++; n.texts%every != 1 {
 		return
 	}
-	for _, c := range n.fold(text[:min(len(text), most)]) {
+	for _, c := range n.fold(text[:min(len(text), limit)]) {
 		n.counts[c]++
 	}
 	for i, c := range n.folded {
@@ -180,7 +180,7 @@ func lowerASCII(scratch, text []byte) []byte {
 	return out
 }
 
-// appendFolded appends text with one case for each letter. It takes bytes that are not UTF-8 as Latin-1.
+// appendFolded appends the case-folded text to out. It interprets bytes that are not UTF-8 as Latin-1.
 func appendFolded(out, text []byte) []byte {
 	for i := 0; i < len(text); {
 		r, size := rune(text[i]), 1
@@ -204,7 +204,7 @@ func appendFolded(out, text []byte) []byte {
 
 const jsonSpace = " \t\r\n"
 
-// trimStart removes a byte-order mark and white space.
+// trimStart removes a leading byte-order mark and white space.
 func trimStart(text []byte) []byte {
 	return bytes.TrimLeft(bytes.TrimPrefix(text, []byte("\uFEFF")), jsonSpace)
 }

@@ -82,7 +82,8 @@ func (w *walker) inString(text []byte, at depths) bool {
 	return w.reached(at) && w.value.equals(text) || w.findInJSON(text, at, "", w.nesting-1) >= 0
 }
 
-// inBytes takes a string as a field of type bytes, which Protobuf shows as base64, and Avro with one character for each byte.
+// inBytes reports whether the JSON string text, interpreted as a field of type bytes, is or contains the field's value.
+// Protobuf shows such a field as base64, and Avro with one character for each byte.
 func (w *walker) inBytes(text []byte, at depths) bool {
 	var data []byte
 	switch w.format {
@@ -102,7 +103,8 @@ func (w *walker) inBytes(text []byte, at depths) bool {
 	return len(data) > 0 && (w.inString(data, at) || w.reached(at) && w.equalsHex(data))
 }
 
-// until consumes the end of an object or array if it is next, and reports whether the walk through it is over.
+// until consumes the closing byte end if it is next. It reports whether the walk through the object or array is over,
+// because it has ended or is malformed.
 func (w *walker) until(end byte) bool {
 	if w.broken || w.next() != end {
 		return w.broken
@@ -138,7 +140,8 @@ func (w *walker) walkArray(at depths) bool {
 	return false
 }
 
-// readString consumes a string, or sets w.broken.
+// readString consumes a JSON string and returns its unescaped content. If there is no complete string, it sets w.broken
+// and returns nil.
 func (w *walker) readString() []byte {
 	if w.broken = w.next() != '"'; w.broken {
 		return nil

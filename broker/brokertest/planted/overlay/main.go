@@ -1,6 +1,5 @@
-// Command overlay writes the broker's files with all planted bugs into a folder, and
-// prints the path of the list that `go test -overlay` takes. It runs in the top folder
-// of the project.
+// Command overlay writes the broker's files with all planted bugs into a directory, and prints the path of the JSON
+// file for `go test -overlay`. It must run in the project's root directory.
 package main
 
 import (
