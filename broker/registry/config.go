@@ -99,7 +99,8 @@ func getConfig(v *view, r *request) (any, []change, error) {
 		c = v.configFor(s)
 	}
 	if c == nil {
-		return nil, nil, fail(40408, "Subject '%s' does not have subject-level compatibility configured", s)
+		return nil, nil, fail(codeSubjectLevelCompatibilityNotConfigured,
+			"Subject '%s' does not have subject-level compatibility configured", s)
 	}
 	return c.forClient(), nil, nil
 }
@@ -171,8 +172,8 @@ func (c *config) changed(sent map[string]json.RawMessage) (*config, error) {
 
 // checkSetting returns an error if the settings of a subject cannot be changed, because its name is invalid or it is read-only.
 func (v *view) checkSetting(s subject) error {
-	if !s.isValid(true) {
-		return fail(42208, "The specified subject '%s' is not a valid.", s)
+	if !s.isValid(forSettings) {
+		return fail(codeInvalidSubject, "The specified subject '%s' is not a valid.", s)
 	}
 	return v.checkWritable(s)
 }

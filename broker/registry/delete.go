@@ -12,14 +12,15 @@ func deleteVersion(v *view, r *request) (any, []change, error) {
 		return nil, nil, err
 	}
 	permanent := r.is("permanent")
-	old := v.version(s.String(), number, true)
+	old := v.version(s.String(), number, withDeleted)
 	switch {
-	case old == nil && !v.has(s, true):
+	case old == nil && !v.has(s, withDeleted):
 		return nil, nil, errNoSubject(s)
 	case old == nil:
 		return nil, nil, errNoVersion(number)
 	case old.isDeleted() && !permanent:
-		return nil, nil, fail(40406, "Subject '%s' Version %d was soft deleted.Set permanent=true to delete permanently", s, old.Version)
+		return nil, nil, fail(codeSchemaVersionSoftDeleted,
+			"Subject '%s' Version %d was soft deleted.Set permanent=true to delete permanently", s, old.Version)
 	}
 	if err := v.checkWritable(s); err != nil {
 		return nil, nil, err
@@ -28,7 +29,8 @@ func deleteVersion(v *view, r *request) (any, []change, error) {
 		return nil, nil, errReferenced(old)
 	}
 	if permanent && !old.isDeleted() {
-		return nil, nil, fail(40407, "Subject '%s' Version %d was not deleted first before being permanently deleted", s, old.Version)
+		return nil, nil, fail(codeSchemaVersionNotSoftDeleted,
+			"Subject '%s' Version %d was not deleted first before being permanently deleted", s, old.Version)
 	}
 	if !permanent {
 		deleted := *old
@@ -57,11 +59,11 @@ func (v *view) dropSettings(s subject) (changes []change) {
 func deleteSubject(v *view, r *request) (any, []change, error) {
 	s := r.subject()
 	permanent := r.is("permanent")
-	if !v.has(s, true) {
+	if !v.has(s, withDeleted) {
 		return nil, nil, errNoSubject(s)
 	}
-	if !permanent && !v.has(s, false) {
-		return nil, nil, fail(40404, "Subject '%s' was soft deleted.Set permanent=true to delete permanently", s)
+	if !permanent && !v.has(s, withoutDeleted) {
+		return nil, nil, fail(codeSubjectSoftDeleted, "Subject '%s' was soft deleted.Set permanent=true to delete permanently", s)
 	}
 	if err := v.checkWritable(s); err != nil {
 		return nil, nil, err
@@ -79,7 +81,7 @@ func deleteSubject(v *view, r *request) (any, []change, error) {
 			return nil, nil, errReferenced(old)
 		}
 		if permanent && !old.isDeleted() {
-			return nil, nil, fail(40405, "Subject '%s' was not deleted first before being permanently deleted", s)
+			return nil, nil, fail(codeSubjectNotSoftDeleted, "Subject '%s' was not deleted first before being permanently deleted", s)
 		}
 		last = old.Version
 		numbers = append(numbers, last)
@@ -95,8 +97,8 @@ func deleteSubject(v *view, r *request) (any, []change, error) {
 
 func deleteContext(v *view, r *request) (any, []change, error) {
 	s := contextNamed(r.path["subject"])
-	if v.has(s, true) {
-		return nil, nil, fail(42211, "The specified context '%s' is not empty.", s)
+	if v.has(s, withDeleted) {
+		return nil, nil, fail(codeContextNotEmpty, "The specified context '%s' is not empty.", s)
 	}
 	return nil, []change{{key: key{Type: contextKey, Tenant: defaultTenant, Context: s.context}}}, nil
 }

@@ -22,7 +22,7 @@ func (v *view) withHighestIDs(changes []change) []change {
 		if stored, ok := one.value.(*version); ok && stored.ID >= highest {
 			delete(raised, context)
 		}
-		old := v.version(one.key.Subject, one.key.Version, true)
+		old := v.version(one.key.Subject, one.key.Version, withDeleted)
 		if one.value != nil || old == nil || old.ID <= v.storedMaxIDs[context] {
 			continue
 		}

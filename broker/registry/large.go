@@ -30,7 +30,7 @@ func (s *slot) acquire(ctx context.Context) error {
 		s.held = true
 		return nil
 	case <-ctx.Done():
-		return fail(50002, "The registry is busy with %d other large requests: %v", slots, ctx.Err())
+		return fail(codeOperationTimeout, "The registry is busy with %d other large requests: %v", slots, ctx.Err())
 	}
 }
 

@@ -47,7 +47,7 @@ func (v *view) imports(s subject) bool {
 
 func (v *view) checkWritable(s subject) error {
 	if mode := v.modeFor(s); mode == readOnly || mode == readOnlyOverride {
-		return fail(42205, "Subject %s in context %s is in read-only mode", s, s.prefix())
+		return fail(codeOperationNotPermitted, "Subject %s in context %s is in read-only mode", s, s.prefix())
 	}
 	return nil
 }
@@ -59,10 +59,10 @@ func (v *view) checkMode(s subject, id int) error {
 		return err
 	}
 	if id > 0 && !v.imports(s) {
-		return fail(42205, "Subject %s in context %s is not in import mode", s, s.prefix())
+		return fail(codeOperationNotPermitted, "Subject %s in context %s is not in import mode", s, s.prefix())
 	}
 	if id == 0 && v.modeFor(s) != readWrite {
-		return fail(42205, "Subject %s in context %s is not in read-write mode", s, s.prefix())
+		return fail(codeOperationNotPermitted, "Subject %s in context %s is not in read-write mode", s, s.prefix())
 	}
 	return nil
 }
@@ -79,7 +79,7 @@ func getMode(v *view, r *request) (any, []change, error) {
 		mode = v.modeFor(s)
 	}
 	if mode == "" {
-		return nil, nil, fail(40409, "Subject '%s' does not have subject-level mode configured", s)
+		return nil, nil, fail(codeSubjectLevelModeNotConfigured, "Subject '%s' does not have subject-level mode configured", s)
 	}
 	return modeBody{mode}, nil, nil
 }
@@ -90,8 +90,8 @@ func putModeOf(v *view, r *request) (any, []change, error) {
 	if err := r.decode(&sent); err != nil {
 		return nil, nil, err
 	}
-	if !s.isValid(true) {
-		return nil, nil, fail(42208, "The specified subject '%s' is not a valid.", s)
+	if !s.isValid(forSettings) {
+		return nil, nil, fail(codeInvalidSubject, "The specified subject '%s' is not a valid.", s)
 	}
 	mode := strings.ToUpper(sent.Mode)
 	switch {
@@ -115,12 +115,12 @@ func putModeOf(v *view, r *request) (any, []change, error) {
 // emptied returns the changes that permanently delete the soft-deleted versions of a subject or context, so that
 // imported schemas can use their ids. It fails if any version is not deleted or is still referenced.
 func (v *view) emptied(s subject) (changes []change, err error) {
-	if v.has(s, false) {
-		return nil, fail(42205, "Cannot import since found existing subjects")
+	if v.has(s, withoutDeleted) {
+		return nil, fail(codeOperationNotPermitted, "Cannot import since found existing subjects")
 	}
-	for _, name := range v.names(s.covers, true) {
+	for _, name := range v.names(s.covers, withDeleted) {
 		for _, one := range v.subjects[name] {
-			if len(v.referrers(one, true)) > 0 {
+			if len(v.referrers(one, withDeleted)) > 0 {
 				return nil, errReferenced(one)
 			}
 			changes = append(changes, dropVersion(one))

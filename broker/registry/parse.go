@@ -10,6 +10,9 @@ import (
 	"github.com/oncelog/oncelog/broker/registry/schema"
 )
 
+// lenient is the value for the parameter isNew that tolerates the mistakes of stored schemas.
+const lenient = false
+
 // parse parses the schema of a version, together with all schemas that it references. If isNew is set, it rejects
 // mistakes that older registries accepted, and references to deleted versions. In a version that is not yet stored, it
 // replaces references to "latest" with the version number. Source: AbstractSchemaProvider.resolveReferences.
@@ -18,12 +21,12 @@ func (v *view) parse(of *version, isNew bool) (*schema.Schema, error) {
 		return nil, err
 	}
 	found := resolver{view: v, deleted: !isNew, known: map[string]bool{}, added: map[*version]bool{}}
-	if v.version(of.Subject, of.Version, true) != of {
+	if v.version(of.Subject, of.Version, withDeleted) != of {
 		found.sent = of
 	}
 	err := found.add(of)
 	if err != nil {
-		return nil, fail(42201, "Invalid schema of type %s, details: %v", of.Kind, err)
+		return nil, fail(codeInvalidSchema, "Invalid schema of type %s, details: %v", of.Kind, err)
 	}
 	read := schema.ParseStored
 	if isNew {
@@ -31,7 +34,7 @@ func (v *view) parse(of *version, isNew bool) (*schema.Schema, error) {
 	}
 	parsed, err := read(of.Kind, of.Text, found.schemas)
 	if err != nil {
-		return nil, fail(42201, "Invalid schema of type %s, details: %v", of.Kind, err)
+		return nil, fail(codeInvalidSchema, "Invalid schema of type %s, details: %v", of.Kind, err)
 	}
 	return parsed, nil
 }
@@ -54,12 +57,12 @@ func (r *resolver) add(of *version) error {
 	for i := range of.References {
 		reference := &of.References[i]
 		if reference.Name == "" || reference.Subject == "" || reference.Version == 0 {
-			return fail(42201, "a reference must have a name, a subject and a version")
+			return fail(codeInvalidSchema, "a reference must have a name, a subject and a version")
 		}
 		from := of.in().within(reference.Subject)
 		found := r.view.version(from.String(), int(reference.Version), r.deleted)
 		if found == nil {
-			return fail(42201, `No schema reference found for subject "%s" and version %d`, from, reference.Version)
+			return fail(codeInvalidSchema, `No schema reference found for subject "%s" and version %d`, from, reference.Version)
 		}
 		if of == r.sent { // a stored version never changes: responses that are being sent share its references
 			reference.Version = schema.Number(found.Version)
@@ -130,7 +133,7 @@ func (c *candidate) is(old *version, v *view) bool {
 func (v *view) identityOf(old *version) hash {
 	if old.identity == nil {
 		text := old.Text
-		if parsed, err := v.parse(old, false); err == nil {
+		if parsed, err := v.parse(old, lenient); err == nil {
 			text = parsed.Identity()
 		} else if v.ended() != nil {
 			return hash{}
@@ -155,7 +158,7 @@ func (v *view) check(c *candidate, with *config, earlier []*version) ([]string, 
 		return nil, nil
 	}
 	for _, one := range slices.Backward(earlier) { // one at a time: parsed, a schema can take fifty times the memory of its text
-		parsed, err := v.parse(one, false)
+		parsed, err := v.parse(one, lenient)
 		if err != nil {
 			return nil, err
 		}

@@ -35,11 +35,11 @@ func (v *view) descriptorIdentityOf(old *version) hash {
 	if old.descriptorIdentity == nil {
 		serialized := *old
 		serialized.References = slices.Clone(old.References)
-		if parsed, err := v.parse(old, false); err == nil {
+		if parsed, err := v.parse(old, lenient); err == nil {
 			serialized.Text = parsed.Formatted("serialized")
 		}
 		text := old.Text // as in identityOf, a version that cannot be parsed is only the same as its text
-		if parsed, err := v.parse(&serialized, false); err == nil {
+		if parsed, err := v.parse(&serialized, lenient); err == nil {
 			text = parsed.Identity()
 		} else if v.ended() != nil {
 			return hash{}

@@ -93,7 +93,7 @@ func listSchemas(v *view, r *request) (any, []change, error) {
 		aliases = v.aliases(hasPrefix)
 	}
 	var all []listedVersion
-	for _, name := range v.names(func(s subject) bool { return hasPrefix(s) || aliases[s.String()] != nil }, true) {
+	for _, name := range v.names(func(s subject) bool { return hasPrefix(s) || aliases[s.String()] != nil }, withDeleted) {
 		some := slices.DeleteFunc(slices.Clone(v.subjects[name]), func(one *version) bool { return one.isDeleted() && !r.is("deleted") })
 		if r.is("latestOnly") && len(some) > 0 {
 			some = some[len(some)-1:]
@@ -168,7 +168,7 @@ func getVersion(v *view, r *request) (any, []change, error) {
 func (r *request) format(v *view, found *version) (any, []change, error) {
 	out := found.described()
 	if format := strings.TrimSpace(r.query.Get("format")); format != "" {
-		parsed, err := v.parse(found, false)
+		parsed, err := v.parse(found, lenient)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -196,7 +196,7 @@ func textOf(resp any, _ []change, err error) (any, []change, error) {
 }
 
 func listReferrers(v *view, r *request) (any, []change, error) {
-	to, err := r.find(v, true)
+	to, err := r.find(v, withDeleted)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -218,7 +218,7 @@ func (r *request) findID(v *view) (*version, error) {
 	s := parseSubject(r.query.Get("subject"))
 	for _, one := range v.everywhere(s) {
 		if number, ok := v.ids[idIn{one.context, int(id)}][one.String()]; ok {
-			return v.version(one.String(), number, true), nil
+			return v.version(one.String(), number, withDeleted), nil
 		}
 	}
 	if s.name == "" || s.context == defaultContext {

@@ -72,15 +72,15 @@ func registerSchema(v *view, r *request) (any, []change, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	if !s.isValid(false) {
-		return nil, nil, fail(42208, "The specified subject '%s' is not a valid.", s)
+	if !s.isValid(forSchemas) {
+		return nil, nil, fail(codeInvalidSubject, "The specified subject '%s' is not a valid.", s)
 	}
 	if !sent.isEmpty() && with.DefaultMetadata == nil && with.OverrideMetadata == nil {
-		c, err := v.newCandidate(sent.version(s), normalize, false)
+		c, err := v.newCandidate(sent.version(s), normalize, lenient)
 		if err != nil {
 			return nil, nil, err
 		}
-		if known := v.find(c, false, sent.Version == latestVersion); known != nil && sent.accepts(known) {
+		if known := v.find(c, withoutDeleted, sent.Version == latestVersion); known != nil && sent.accepts(known) {
 			return r.registered(v, &sent, known, nil)
 		}
 	}
@@ -100,7 +100,8 @@ func registerSchema(v *view, r *request) (any, []change, error) {
 			return nil, nil, err
 		}
 		if len(messages) > 0 {
-			return nil, nil, fail(40901, "Schema being registered is incompatible with an earlier schema for subject \"%s\", details: [%s]",
+			return nil, nil, fail(codeIncompatibleSchema,
+				"Schema being registered is incompatible with an earlier schema for subject \"%s\", details: [%s]",
 				s, strings.Join(messages, ", "))
 		}
 	}
@@ -168,7 +169,7 @@ func (v *view) next(sent *sentSchema, s subject, with *config, normalize bool) (
 		return nil, nil, err
 	}
 	if sent.Version == 0 {
-		if known := v.find(next, false, false); known != nil && sent.accepts(known) {
+		if known := v.find(next, withoutDeleted, anyVersion); known != nil && sent.accepts(known) {
 			return nil, known, nil
 		}
 	}
@@ -177,11 +178,14 @@ func (v *view) next(sent *sentSchema, s subject, with *config, normalize bool) (
 		next.Version = int(sent.Version)
 	}
 	if next.Version != number && !v.imports(s) {
-		return nil, nil, fail(42201, "Version is not one more than previous version")
+		return nil, nil, fail(codeInvalidSchema, "Version is not one more than previous version")
 	}
 	next.ID = sent.id()
 	return next, nil, nil
 }
+
+// anyVersion is the value for the parameter onlyLatest of view.find that searches all versions.
+const anyVersion = false
 
 // find returns the version of the candidate's subject that has the same schema, or nil. deleted includes soft-deleted
 // versions, and onlyLatest considers only the latest version.
@@ -218,14 +222,14 @@ func (v *view) store(next *candidate, s subject) (changes []change, err error) {
 		next.ID = v.maxIDs[s.context] + 1
 	}
 	if other := v.byID(s.context, next.ID); other != nil && other.hash() != next.hash() {
-		return nil, fail(42205, "Overwrite new schema with id %d in context %s is not permitted.", next.ID, s.prefix())
+		return nil, fail(codeOperationNotPermitted, "Overwrite new schema with id %d in context %s is not permitted.", next.ID, s.prefix())
 	}
 	if s.context != defaultContext && !v.contexts[s.context] {
 		named := mark{Tenant: defaultTenant, Context: s.context}
 		changes = append(changes, change{key{Type: contextKey, Tenant: defaultTenant, Context: s.context}, named})
 	}
 	for _, old := range v.subjects[s.String()] { // keep only one version number per id
-		if old.isDeleted() && old.ID == next.ID && old.Version < next.Version && len(v.referrers(old, true)) == 0 {
+		if old.isDeleted() && old.ID == next.ID && old.Version < next.Version && len(v.referrers(old, withDeleted)) == 0 {
 			changes = append(changes, dropVersion(old))
 		}
 	}
@@ -236,7 +240,7 @@ func (v *view) store(next *candidate, s subject) (changes []change, err error) {
 		return nil, cmp.Or[error](err, errTooLarge)
 	}
 	if err := next.parsed.CheckStored(next.Text); err != nil {
-		return nil, fail(42201, "Invalid schema of type %s, details: %v", next.Kind, err)
+		return nil, fail(codeInvalidSchema, "Invalid schema of type %s, details: %v", next.Kind, err)
 	}
 	return append(changes, one), nil
 }
@@ -251,18 +255,18 @@ func lookUpSchema(v *view, r *request) (any, []change, error) {
 		if sent.isEmpty() || v.ended() != nil {
 			break
 		}
-		c, err := v.newCandidate(sent.version(s), normalize, false)
+		c, err := v.newCandidate(sent.version(s), normalize, lenient)
 		if err != nil && s == r.subject() {
 			return nil, nil, err
 		}
 		if err != nil {
 			continue // its references are in another context
 		}
-		found := v.find(c, r.is("deleted"), false)
+		found := v.find(c, r.is("deleted"), anyVersion)
 		if latest := v.latest(s.String()); found == nil && latest != nil {
 			// It may have been registered with metadata that the client does not send.
 			c.Metadata = with.complete(c.Metadata, latest)
-			found = v.find(c, r.is("deleted"), false)
+			found = v.find(c, r.is("deleted"), anyVersion)
 		}
 		if found != nil {
 			return r.format(v, found)
@@ -289,7 +293,7 @@ func checkWithVersion(v *view, r *request) (any, []change, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	old := v.version(r.subject().String(), number, false)
+	old := v.version(r.subject().String(), number, withoutDeleted)
 	if old == nil && number == latestVersion {
 		return r.checkWith(v, nil)
 	}

@@ -168,7 +168,7 @@ func (r *request) version() (int, error) {
 	}
 	n, err := strconv.ParseInt(text, 10, 32)
 	if err != nil || n < 1 && n != latestVersion {
-		return 0, fail(42202, "The specified version '%s' is not a valid version id. "+
+		return 0, fail(codeInvalidVersion, "The specified version '%s' is not a valid version id. "+
 			`Allowed values are between [1, 2^31-1] and the string "latest"`, r.path["version"])
 	}
 	return int(n), nil

@@ -56,6 +56,12 @@ func (s subject) covers(other subject) bool {
 	return s == other || s.name == "" && (everywhere || s.context == other.context)
 }
 
+// Values for the parameter onlySettings of subject.isValid.
+const (
+	forSettings = true
+	forSchemas  = false
+)
+
 // isValid reports whether schemas may be registered under this name or, if onlySettings is set, whether settings may
 // be. The global context allows only settings.
 func (s subject) isValid(onlySettings bool) bool {

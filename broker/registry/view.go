@@ -172,7 +172,7 @@ func (v *view) applyVersion(k key, r record.Record) error {
 	one.Time = r.Timestamp
 	context := one.in().context
 	if other := v.anyWithID(context, one.ID); other != nil && other.Text != one.Text {
-		return fail(50001, "the id %d belongs to another schema", one.ID)
+		return fail(codeStoreError, "the id %d belongs to another schema", one.ID)
 	} else if other != nil {
 		one.Text = other.Text // one copy for all subjects
 	}
@@ -226,7 +226,7 @@ func (v *view) remove(name string, number int) {
 
 // clear removes the soft-deleted versions of a subject, or of all subjects in a context.
 func (v *view) clear(of subject) {
-	for _, name := range v.names(of.covers, true) {
+	for _, name := range v.names(of.covers, withDeleted) {
 		for _, one := range slices.Clone(v.subjects[name]) {
 			if one.isDeleted() {
 				v.remove(name, one.Version)
@@ -234,6 +234,12 @@ func (v *view) clear(of subject) {
 		}
 	}
 }
+
+// Values for the parameter deleted, which selects whether soft-deleted versions count.
+const (
+	withDeleted    = true
+	withoutDeleted = false
+)
 
 // names returns the sorted names of the subjects that wanted accepts. Subjects whose versions are all soft-deleted are
 // included only if deleted is set.
@@ -288,13 +294,13 @@ func (v *view) byID(context string, id int) *version {
 		return nil
 	}
 	name := slices.Min(slices.Collect(maps.Keys(with)))
-	return v.version(name, with[name], true)
+	return v.version(name, with[name], withDeleted)
 }
 
 // anyWithID is like byID, but returns the version of any subject, in constant time.
 func (v *view) anyWithID(context string, id int) *version {
 	for name, number := range v.ids[idIn{context, id}] {
-		return v.version(name, number, true)
+		return v.version(name, number, withDeleted)
 	}
 	return nil
 }
