@@ -19,7 +19,7 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// adminClientID may write to internal topics. Source: AdminUtils of Kafka.
+// adminClientID is the only client id that may write to internal topics. Source: AdminUtils of Kafka.
 const adminClientID = "__admin_client"
 
 // A producePartition is one partition's part of a Produce request.
@@ -34,12 +34,11 @@ type producePartition struct {
 	err       error
 	fromLog   bool // in Kafka, the partition's log would return err
 	done      replication.Appended
-	leader    currentLeader // set if the answer to err names the leader
-	event     *event.Event  // one of the reply's events; nil: it has none
+	leader    currentLeader // set if the error response must name the leader
+	event     *event.Event  // points into the reply's events; nil if the partition has no event
 }
 
-// A produceReply is a Produce with what became of each partition, in the order
-// of the request.
+// A produceReply holds a Produce request and the outcome for each of its partitions, in request order.
 type produceReply struct {
 	b      *Broker
 	req    *kmsg.ProduceRequest
@@ -47,13 +46,13 @@ type produceReply struct {
 	all    []producePartition
 	events []event.Event // one for each batch that is appended, if events are recorded
 
-	throttle time.Duration // how long the client must rest
+	throttle time.Duration // how long the client is throttled
 }
 
-// produceReplies holds those that were encoded, for the room of their lists.
+// produceReplies pools replies after they are encoded, to reuse the capacity of their slices.
 var produceReplies = sync.Pool{New: func() any { return new(produceReply) }}
 
-// newProduceReply makes room for each partition's answer.
+// newProduceReply returns a pooled reply with one entry for each partition of req.
 func (b *Broker) newProduceReply(req *kmsg.ProduceRequest) *produceReply {
 	r := produceReplies.Get().(*produceReply)
 	r.b, r.req = b, req
@@ -71,7 +70,7 @@ func (b *Broker) newProduceReply(req *kmsg.ProduceRequest) *produceReply {
 	return r
 }
 
-// release gives the reply back to its pool after its last use.
+// release returns the reply to its pool, unless it has grown too large. The caller must not use it afterwards.
 func (r *produceReply) release() {
 	if cap(r.all) > maxPooledPartitions {
 		return
@@ -82,18 +81,18 @@ func (r *produceReply) release() {
 	produceReplies.Put(r)
 }
 
-// emptyProduce lets a request be used again.
-func emptyProduce(r *kmsg.ProduceRequest) {
+// resetProduceRequest resets r for reuse and keeps the capacity of its topic list.
+func resetProduceRequest(r *kmsg.ProduceRequest) {
 	clear(r.Topics)
 	*r = kmsg.ProduceRequest{Topics: r.Topics[:0]}
 }
 
 // produce: v3-13
 //
-//   - One batch of magic 2 for each partition; it is stored as sent.
-//   - acks=1 is answered once the leader has stored it, acks=all once it is committed.
+//   - Each partition takes one batch of magic 2, which is stored as sent.
+//   - With acks=1 the broker responds once the leader has stored the batch, with acks=all once the batch is committed.
 //   - If a partition is named twice, only its last batch counts, as in Kafka.
-//   - acks=0 is not answered; an error closes the connection.
+//   - With acks=0 there is no response; an error closes the connection.
 //
 // Versions: v3 transactional id; v7 zstd; v8 record errors (KIP-467); v9 flexible; v10 current leader (KIP-951); v11 TRANSACTION_ABORTABLE, v12 implicit adds (KIP-890); v13 topic ids (KIP-516).
 func (b *Broker) produce(ctx context.Context, req *kmsg.ProduceRequest) (protocol.Reply, error) {
@@ -140,7 +139,8 @@ func (b *Broker) produce(ctx context.Context, req *kmsg.ProduceRequest) (protoco
 	return nil, nil
 }
 
-// mayRepeat reports whether a request may name a partition twice. It spares ordinary requests the map of lastOfEach.
+// mayRepeat reports whether a request might name a partition twice. False positives are possible. The check lets
+// ordinary requests avoid the map that lastOfEach allocates.
 func mayRepeat(topics []kmsg.ProduceRequestTopic) bool {
 	const fewTopics, lowPartitions = 64, 1 << 12
 	if len(topics) > fewTopics {
@@ -164,7 +164,8 @@ func mayRepeat(topics []kmsg.ProduceRequestTopic) bool {
 	return false
 }
 
-// checkProduce resolves the partition and validates the batch.
+// checkProduce resolves the partition of p, validates its batch, and rewrites the batch if the topic's settings require
+// it. It stores any error in p.err.
 func (b *Broker) checkProduce(ctx context.Context, set *topicSet, req *kmsg.ProduceRequest, p *producePartition) {
 	p.topic, p.partition, p.err = set.resolve(p.name, p.id, req.Version >= 13, p.number)
 	if known := p.topic != nil; known && (req.Acks < -1 || req.Acks > 1) {
@@ -196,8 +197,8 @@ func (b *Broker) checkProduce(ctx context.Context, set *topicSet, req *kmsg.Prod
 
 var errNoTransactionalID = fmt.Errorf("the request has transactional records, but no transactional id: %w", kerr.TransactionalIDAuthorizationFailed)
 
-// verifyProduce asks the transaction coordinator about transactional batches
-// (KIP-890). Without a transactional id nothing of the request is taken.
+// verifyProduce verifies the transactional batches with their transaction coordinator (KIP-890), and sets the err and
+// guard of each. If there is a transactional batch but no transactional id, all partitions of the request fail.
 func (b *Broker) verifyProduce(ctx context.Context, req *kmsg.ProduceRequest, all []producePartition) {
 	var batches []txnBatch
 	var which []int
@@ -213,7 +214,7 @@ func (b *Broker) verifyProduce(ctx context.Context, req *kmsg.ProduceRequest, al
 			return
 		}
 		if p.batch.ProducerID() < 0 {
-			continue // of no producer, and so of no transaction
+			continue // without a producer id, it belongs to no transaction
 		}
 		which = append(which, i)
 		batches = append(batches, p.txnBatch(req))
@@ -227,8 +228,8 @@ func (b *Broker) verifyProduce(ctx context.Context, req *kmsg.ProduceRequest, al
 	}
 }
 
-// append stores the batches and waits as the acks demand, all partitions at a
-// time: with one partition, in the connection's own goroutine.
+// append appends the batches that have no error yet, concurrently, and waits for as many replicas as req.Acks requires.
+// A single partition is handled in the connection's own goroutine.
 func (b *Broker) append(ctx context.Context, req *kmsg.ProduceRequest, all []producePartition) {
 	var deadline time.Time
 	if req.Acks == -1 {
@@ -254,18 +255,18 @@ func (b *Broker) append(ctx context.Context, req *kmsg.ProduceRequest, all []pro
 	}
 }
 
-// startAppendOne is appendOne in a goroutine of its own. Apart from append, so
-// that a request for one partition allocates nothing for it.
+// startAppendOne runs appendOne in a new goroutine of others. It is separate from append so that a request for one
+// partition does not allocate the closure.
 func (b *Broker) startAppendOne(ctx context.Context, others *parallelTasks, req *kmsg.ProduceRequest, deadline time.Time, p *producePartition) {
 	others.start(func() { b.appendOne(ctx, req, deadline, p) })
 }
 
-// reverify is how often a batch whose transaction ended between the coordinator's
-// answer and the append asks again.
-const reverify = 3
+// maxVerifyAttempts is the maximum number of append attempts for a batch whose transaction ends between its verification and the
+// append. The batch is verified again before each retry.
+const maxVerifyAttempts = 3
 
-// appendOne stores one batch. A deadline that is not zero ends the wait for other replicas,
-// and as in Kafka nothing else.
+// appendOne appends the batch of p to its partition and stores the outcome in p. A non-zero deadline limits only the
+// wait for other replicas, as in Kafka.
 func (b *Broker) appendOne(ctx context.Context, req *kmsg.ProduceRequest, deadline time.Time, p *producePartition) {
 	since := beginWait(ctx)
 	defer endWait(ctx, since)
@@ -276,7 +277,7 @@ func (b *Broker) appendOne(ctx context.Context, req *kmsg.ProduceRequest, deadli
 			Batch: p.batch, Acks: req.Acks, Guard: p.guard, TV2: transactional && req.Version >= 12, MinInSync: p.topic.minInSync(p.number),
 			Deadline: deadline, Event: p.event, Lease: protocol.LeaseFrom(ctx),
 		})
-		if !errors.Is(p.err, replication.ErrGuardGone) || req.Version < 12 || attempt == reverify {
+		if !errors.Is(p.err, replication.ErrGuardGone) || req.Version < 12 || attempt == maxVerifyAttempts {
 			break
 		}
 		if p.err = b.verifyAgain(ctx, req, p); p.err != nil {
@@ -292,7 +293,7 @@ func (b *Broker) appendOne(ctx context.Context, req *kmsg.ProduceRequest, deadli
 	}
 }
 
-// verifyAgain asks once more for a batch whose guard is gone, under a new one.
+// verifyAgain repeats the transaction verification for a batch whose guard is no longer valid, and stores the new guard in p.
 func (b *Broker) verifyAgain(ctx context.Context, req *kmsg.ProduceRequest, p *producePartition) error {
 	again := []txnBatch{p.txnBatch(req)}
 	err := b.verifyTxns(ctx, again)[0]
@@ -300,7 +301,7 @@ func (b *Broker) verifyAgain(ctx context.Context, req *kmsg.ProduceRequest, p *p
 	return err
 }
 
-// txnBatch is the batch as verifyTxns asks about it.
+// txnBatch returns the description of p's batch that verifyTxns needs.
 func (p *producePartition) txnBatch(req *kmsg.ProduceRequest) txnBatch {
 	return txnBatch{
 		transactionalID: *req.TransactionID, producerID: p.batch.ProducerID(), producerEpoch: p.batch.ProducerEpoch(), firstSequence: p.batch.BaseSequence(),
@@ -308,7 +309,8 @@ func (p *producePartition) txnBatch(req *kmsg.ProduceRequest) txnBatch {
 	}
 }
 
-// findLeaders finds who leads the partitions that this node was asked in vain for.
+// findLeaders looks up the current leader of each partition that failed with a leadership error, so that the response
+// can name it (KIP-951).
 func (r *produceReply) findLeaders(ctx context.Context) {
 	var away []wantedLeader
 	for i := range r.all {
@@ -326,8 +328,8 @@ func (r *produceReply) findLeaders(ctx context.Context) {
 	}
 }
 
-// checkProduce refuses what the client may not write, before anything else is done with it. Kafka
-// does not say whether a topic exists to those who may not write to it.
+// checkProduce sets an authorization error on each partition that the client may not write to. It runs before all other
+// checks, because Kafka does not reveal whether a topic exists to clients that may not write to it.
 func (p *clientPermissions) checkProduce(set *topicSet, req *kmsg.ProduceRequest, all []producePartition) {
 	if p == nil {
 		return

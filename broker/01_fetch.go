@@ -20,39 +20,39 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// A fetchReply is a Fetch that has waited enough. Its records are read when it
-// is encoded, into the buffer that is sent.
+// A fetchReply holds the state of a Fetch request until its response is encoded. The records are read during encoding,
+// directly into the send buffer.
 type fetchReply struct {
 	b          *Broker
 	conn       *protocol.Conn
 	request    *protocol.Request
 	version    int16
 	committed  bool   // read_committed
-	rack       string // of the consumer
+	rack       string // the consumer's rack
 	minBytes   int
 	maxBytes   int
 	plan       fetchPlan
 	items      []fetchItem
-	postponed  bool  // there is no memory for its first batch, so it gets no records
-	failure    error // of the whole request
+	postponed  bool  // there is no memory for the first batch, so the response has no records
+	failure    error // error of the whole request
 	tracked    fetching.Fetch
 	atFollower bool // another broker leads one of the partitions
 
-	chosen  []*fetchItem      // those that are answered
-	moved   []<-chan struct{} // what wait waits for
-	aborted []log.AbortedTxn  // of the records that were read last
+	chosen  []*fetchItem      // the items that the response includes
+	moved   []<-chan struct{} // the channels that wait blocks on
+	aborted []log.AbortedTxn  // aborted transactions of the records that were read last
 
-	// measured is how many bytes the last reading found, -1 before; sizes is how many
-	// bytes of the logs this reader could see then.
+	// measured is the number of bytes that the last countBytes found, or -1 before the first. sizes is the number of log
+	// bytes that were visible to this consumer at that time.
 	measured int
 	sizes    int64
 }
 
-// fetchReplies holds those that were encoded, for the room of their lists.
+// fetchReplies pools replies after they are encoded, to reuse the capacity of their slices.
 var fetchReplies = sync.Pool{New: func() any { return new(fetchReply) }}
 
-// emptyFetch lets a request be used again.
-func emptyFetch(r *kmsg.FetchRequest) {
+// resetFetchRequest resets r for reuse and keeps the capacity of its topic lists.
+func resetFetchRequest(r *kmsg.FetchRequest) {
 	clear(r.Topics)
 	clear(r.ForgottenTopics)
 	*r = kmsg.FetchRequest{Topics: r.Topics[:0], ForgottenTopics: r.ForgottenTopics[:0]}
@@ -60,12 +60,10 @@ func emptyFetch(r *kmsg.FetchRequest) {
 
 // fetch: v4-18
 //
-//   - Stored batches are answered as they are, the first one whole even if it is
-//     larger than the limits.
-//   - Waits for MinBytes below the high watermark, or the last stable offset for
-//     readers of committed data; it is woken by their moves, not by appends.
-//   - Between the high watermark and the log end the answer is empty, not
-//     OFFSET_OUT_OF_RANGE.
+//   - Batches are returned as they are stored. The first one is returned whole even if it is larger than the limits.
+//   - The request waits for MinBytes below the high watermark, or below the last stable offset with read_committed. It
+//     wakes when these offsets advance, not on appends.
+//   - For an offset between the high watermark and the log end, the response is empty, not OFFSET_OUT_OF_RANGE.
 //   - From v11 on, followers serve too (fetch_follower.go), and a leader may send
 //     the consumer to one (fetch_redirect.go).
 //
@@ -76,7 +74,7 @@ func (b *Broker) fetch(ctx context.Context, req *kmsg.FetchRequest) (protocol.Re
 	r.b, r.conn, r.version, r.committed, r.measured = b, r.request.Conn, req.Version, req.IsolationLevel == readCommitted, -1
 	r.maxBytes = int(min(max(req.MaxBytes, 0), b.settings().fetchMaxBytes))
 	r.maxBytes = b.quotas.consumerWindow(r.request, r.maxBytes)
-	r.minBytes = min(int(req.MinBytes), r.maxBytes) // as KafkaApis does: more never comes
+	r.minBytes = min(int(req.MinBytes), r.maxBytes) // as in KafkaApis: the response never exceeds maxBytes
 	r.maxBytes = min(r.maxBytes, max(r.minBytes, replyLimit(b.server.writing.Load())))
 	f, err := b.sessions.useSession(req, b.settings().fetchSessionSlots)
 	if err != nil {
@@ -98,20 +96,18 @@ func (b *Broker) fetch(ctx context.Context, req *kmsg.FetchRequest) (protocol.Re
 }
 
 const (
-	// largestReply bounds the records of one answer, whatever the client would
-	// take: larger ones are no faster and cost memory. It leaves room for the rest
-	// of the answer within a buffer of 8 MiB.
+	// largestReply limits the record bytes in one response, whatever the client's own limit: larger responses are no
+	// faster and cost memory. The rest of the response still fits into a buffer of 8 MiB.
 	largestReply = 8<<20 - 128<<10
-	// smallestReply is what an answer may hold however many wait to be read.
+	// smallestReply is the number of record bytes that a response may always hold, however many other responses are pending.
 	smallestReply = 256 << 10
-	// replyBudget is about what all answers together hold that their peers have
-	// not read yet.
+	// replyBudget is the approximate limit for the total size of all responses that clients have not read yet.
 	replyBudget = 256 << 20
 )
 
-// replyLimit is how many bytes of records an answer may hold, when answers with
-// so many bytes wait for their peers. A first batch goes out whole all the same,
-// and a client that asks for more as the least is given it.
+// replyLimit returns how many bytes of records a Fetch response may hold, given that responses of writing bytes in
+// total are still waiting to be read by clients. The first batch is sent whole regardless, and a larger MinBytes takes
+// precedence.
 func replyLimit(writing int64) int {
 	return int(min(max((replyBudget-writing)/16, smallestReply), largestReply))
 }
@@ -122,7 +118,8 @@ func (r *fetchReply) refuseAll(err error) {
 	}
 }
 
-// wait looks at the partitions until the answer is worth sending.
+// wait checks the partitions and blocks until the response should be sent: MinBytes are available, a partition has an
+// error or a redirect, or maxWait has passed.
 func (r *fetchReply) wait(ctx context.Context, maxWait time.Duration) {
 	began := time.Now()
 	waits := r.checkItems(ctx, began, maxWait)
@@ -148,7 +145,7 @@ func (r *fetchReply) wait(ctx context.Context, maxWait time.Duration) {
 	}
 }
 
-// checkItems looks at all partitions once. It reports whether the fetch may wait.
+// checkItems refreshes the state of every partition of the fetch. It reports whether the fetch may keep waiting for records.
 func (r *fetchReply) checkItems(ctx context.Context, began time.Time, maxWait time.Duration) (waits bool) {
 	set := r.b.topics.load()
 	r.moved = r.moved[:0]
@@ -163,9 +160,9 @@ func (r *fetchReply) checkItems(ctx context.Context, began time.Time, maxWait ti
 		item.topic, item.partition, item.err = part.findReplica(set, r.version >= 13)
 		if item.err != nil {
 			if was || item.topic != nil {
-				waits = false // it went meanwhile, or another broker has it
+				waits = false // the replica was removed meanwhile, or is on another broker
 			}
-			continue // a topic that was not there from the start ends no wait, as in Kafka
+			continue // as in Kafka, a topic that was unknown from the start does not end the wait
 		}
 		if waits {
 			awaitLeader(ctx, item.partition, min(maxWait, awaitLeaderTime)-time.Since(began))
@@ -178,7 +175,7 @@ func (r *fetchReply) checkItems(ctx context.Context, began time.Time, maxWait ti
 	return waits
 }
 
-// checkPermissions notes which topics the client may not read.
+// checkPermissions records an authorization error for each partition whose topic the client may not read.
 func (r *fetchReply) checkPermissions(p *clientPermissions) {
 	if p == nil {
 		return
@@ -190,10 +187,10 @@ func (r *fetchReply) checkPermissions(p *clientPermissions) {
 	}
 }
 
-// findReplica is resolve for a fetch. One by topic id remembers the topic's name, and is told
-// what has become of that, as in Kafka.
+// findReplica returns the topic and local replica of p, like topicSet.resolve. A fetch by topic id remembers the
+// topic's name, and if the id disappears, the error depends on whether the name still exists, as in Kafka.
 //
-// Errors: those of resolve; INCONSISTENT_TOPIC_ID when the topic was made again.
+// Errors: those of resolve; INCONSISTENT_TOPIC_ID if the topic was recreated.
 func (p *fetchPartition) findReplica(set *topicSet, byID bool) (*topic, *replication.Partition, error) {
 	t, partition, err := set.resolve(p.key.name, p.key.id, byID, p.key.partition)
 	switch {
@@ -209,8 +206,8 @@ func (p *fetchPartition) findReplica(set *topicSet, byID bool) (*topic, *replica
 	return t, partition, err
 }
 
-// findLeaders finds who leads the partitions that are not on this node. For a consumer that may have been redirected, it also
-// asks for those whose replica here knows no leader.
+// findLeaders looks up the leaders of the requested partitions that have no replica on this node. For a consumer that
+// may have been redirected, it also queries other nodes about partitions whose local replica knows no leader.
 func (r *fetchReply) findLeaders(ctx context.Context) {
 	var away, lost []wantedLeader
 	for i := range r.items {
@@ -231,7 +228,8 @@ func (r *fetchReply) findLeaders(ctx context.Context) {
 	}
 }
 
-// hasMinBytes says whether MinBytes can be answered.
+// hasMinBytes reports whether the fetch can stop waiting because at least MinBytes of records are available, or because
+// there is no memory to count them.
 func (r *fetchReply) hasMinBytes(ctx context.Context) bool {
 	if r.minBytes <= 0 {
 		return true
@@ -252,23 +250,23 @@ func (r *fetchReply) hasMinBytes(ctx context.Context) bool {
 		return false
 	}
 	if r.measured >= 0 && size >= r.sizes && int64(r.measured)+size-r.sizes < int64(r.minBytes) {
-		return false // not even with all that the reader could not see then
+		return false // too few even with all bytes that have become visible since
 	}
 	if r.largeFirstBatch() > 0 {
-		return true // it is not read twice
+		return true // avoid reading a large batch twice
 	}
 	if r.minBytes > largestReply {
 		defer budget.From(ctx).Release() // the request may go on waiting
 	}
 	if r.b.reserveRecords(ctx, r.minBytes) != nil {
-		return true // there is no memory for so much
+		return true // not enough memory to count
 	}
 	r.sizes = r.visibleSize()
 	r.measured = r.countBytes()
 	return r.measured >= r.minBytes
 }
 
-// visibleSize is how many bytes the logs have that this reader may see, or somewhat less.
+// visibleSize returns the total size in bytes of the parts of the logs that this consumer may read. It may underestimate slightly.
 func (r *fetchReply) visibleSize() (size int64) {
 	for i := range r.items {
 		item := &r.items[i]
@@ -284,7 +282,7 @@ func (r *fetchReply) visibleSize() (size int64) {
 	return size
 }
 
-// countBytes reads what would be answered and counts it, up to MinBytes.
+// countBytes reads the records that the response would contain and returns their size. It stops once it reaches MinBytes.
 func (r *fetchReply) countBytes() int {
 	scratch := r.b.buffers.take(r.minBytes)
 	left, total := r.maxBytes, 0
@@ -301,21 +299,21 @@ func (r *fetchReply) countBytes() int {
 	return total
 }
 
-// read appends an item's records to dst, and lists their aborted transactions in r.aborted. What goes wrong
-// becomes the item's error.
+// read appends at most left bytes of an item's records to dst, and lists their aborted transactions in r.aborted. If
+// first is set, the first batch is read even if it exceeds the limits. A read error is stored in item.err.
 func (r *fetchReply) read(dst []byte, item *fetchItem, left int, first bool) []byte {
-	asked := &item.part.asked
-	most := min(int(max(asked.PartitionMaxBytes, 0)), left)
+	requested := &item.part.requested
+	maxBytes := min(int(max(requested.PartitionMaxBytes, 0)), left)
 	r.aborted = r.aborted[:0]
-	if most == 0 && !first {
+	if maxBytes == 0 && !first {
 		return dst
 	}
 	var read []byte
 	var err error
 	if r.committed {
-		read, r.aborted, err = item.view.ReadCommitted(dst, r.aborted, asked.FetchOffset, item.limit, most, first)
+		read, r.aborted, err = item.view.ReadCommitted(dst, r.aborted, requested.FetchOffset, item.limit, maxBytes, first)
 	} else {
-		read, err = item.view.Read(dst, asked.FetchOffset, item.limit, most, first)
+		read, err = item.view.Read(dst, requested.FetchOffset, item.limit, maxBytes, first)
 	}
 	if err != nil {
 		item.err = r.b.readError(item, err)

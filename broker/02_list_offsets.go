@@ -13,7 +13,7 @@ import (
 	"github.com/oncelog/oncelog/replication"
 )
 
-// Timestamps of ListOffsets that stand for a place in the log. Source:
+// Special timestamps of ListOffsets, each of which selects a position in the log. Source:
 // org.apache.kafka.common.requests.ListOffsetsRequest.
 const (
 	latest          = -1
@@ -24,7 +24,7 @@ const (
 	earliestPending = -6
 )
 
-// specialSince is, for each special timestamp, the version that brought it.
+// specialSince maps each special timestamp to the request version that introduced it.
 var specialSince = map[int64]int16{latest: 0, earliest: 0, maxTimestamp: 7, earliestLocal: 8, latestTiered: 9, earliestPending: 11}
 
 // readCommitted is the isolation level that hides open and aborted transactions.
@@ -32,11 +32,10 @@ const readCommitted = 1
 
 // ListOffsets: v1-11
 //
-//   - The latest offset is the high watermark, or the last stable offset for
-//     readers of committed data.
-//   - Where nobody leads yet it waits up to 500 ms, and then answers
-//     OFFSET_NOT_AVAILABLE, below v5 LEADER_NOT_AVAILABLE.
-//   - A time that no visible record has reached answers offset -1, timestamp -1.
+//   - The latest offset is the high watermark, or the last stable offset with read_committed.
+//   - If the partition has no leader yet, the broker waits up to 500 ms and then returns OFFSET_NOT_AVAILABLE, or
+//     LEADER_NOT_AVAILABLE below v5.
+//   - If no visible record has reached the timestamp, the result is offset -1, timestamp -1.
 //   - There is no tiered storage: the earliest local offset is the earliest, and
 //     nothing is tiered or pending.
 //
@@ -50,10 +49,10 @@ func (b *Broker) listOffsets(ctx context.Context, req *kmsg.ListOffsetsRequest, 
 		topic     string
 		partition int32
 	}
-	asked := make(map[place]int)
+	requested := make(map[place]int)
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
-			asked[place{t.Topic, p.Partition}]++
+			requested[place{t.Topic, p.Partition}]++
 		}
 	}
 	permissions := b.permissionsOf(ctx)
@@ -62,35 +61,35 @@ func (b *Broker) listOffsets(ctx context.Context, req *kmsg.ListOffsetsRequest, 
 		topic.Topic = t.Topic
 		missing := permissions.require(acl.Describe, acl.Topic, t.Topic)
 		for _, p := range t.Partitions {
-			answer := protocol.Append(&topic.Partitions)
-			answer.Partition = p.Partition
+			result := protocol.Append(&topic.Partitions)
+			result.Partition = p.Partition
 			err := error(kerr.InvalidRequest)
 			switch {
 			case missing != nil:
 				err = missing
-			case asked[place{t.Topic, p.Partition}] == 1:
-				err = b.listOffset(ctx, req, t.Topic, p, answer)
+			case requested[place{t.Topic, p.Partition}] == 1:
+				err = b.listOffset(ctx, req, t.Topic, p, result)
 			}
-			answer.ErrorCode = protocol.Code(err)
+			result.ErrorCode = protocol.Code(err)
 		}
 	}
 	return nil
 }
 
-// listOffset answers for one partition.
-func (b *Broker) listOffset(ctx context.Context, req *kmsg.ListOffsetsRequest, topic string, asked kmsg.ListOffsetsRequestTopicPartition, answer *kmsg.ListOffsetsResponseTopicPartition) error {
-	p, err := b.partitionByName(topic, asked.Partition)
+// listOffset looks up the offset for the requested timestamp in one partition and stores it in result.
+func (b *Broker) listOffset(ctx context.Context, req *kmsg.ListOffsetsRequest, topic string, requested kmsg.ListOffsetsRequestTopicPartition, result *kmsg.ListOffsetsResponseTopicPartition) error {
+	p, err := b.partitionByName(topic, requested.Partition)
 	if err != nil {
 		return err
 	}
 	awaitLeader(ctx, p, awaitLeaderTime)
-	if err := b.checkListLeader(p, asked.CurrentLeaderEpoch, req.Version); err != nil {
+	if err := b.checkListLeader(p, requested.CurrentLeaderEpoch, req.Version); err != nil {
 		return err
 	}
-	if asked.Timestamp < 0 {
-		since, special := specialSince[asked.Timestamp]
+	if requested.Timestamp < 0 {
+		since, special := specialSince[requested.Timestamp]
 		if !special || req.Version < since {
-			return fmt.Errorf("timestamp %d is not supported in version %d: %w", asked.Timestamp, req.Version, kerr.UnsupportedVersion)
+			return fmt.Errorf("timestamp %d is not supported in version %d: %w", requested.Timestamp, req.Version, kerr.UnsupportedVersion)
 		}
 	}
 	view := viewOf(p)
@@ -98,13 +97,13 @@ func (b *Broker) listOffset(ctx context.Context, req *kmsg.ListOffsetsRequest, t
 	if req.IsolationLevel == readCommitted {
 		end = view.LastStableOffset()
 	}
-	found, err := offsetAt(p.Log(), &view, asked.Timestamp, end)
-	answer.Offset, answer.Timestamp, answer.LeaderEpoch = found.offset, found.timestamp, found.epoch
+	found, err := offsetAt(p.Log(), &view, requested.Timestamp, end)
+	result.Offset, result.Timestamp, result.LeaderEpoch = found.offset, found.timestamp, found.epoch
 	return err
 }
 
-// checkListLeader is checkLeader, but while no leader is known the client is not sent to
-// another broker (KIP-207).
+// checkListLeader is like checkLeader, but while no leader is known it returns OFFSET_NOT_AVAILABLE
+// (LEADER_NOT_AVAILABLE below v5), so that the client is not sent to another broker (KIP-207).
 func (b *Broker) checkListLeader(p *replication.Partition, epoch int32, version int16) error {
 	l := p.Leadership()
 	err := b.checkLeader(p, epoch)
@@ -117,13 +116,14 @@ func (b *Broker) checkListLeader(p *replication.Partition, epoch int32, version 
 	return kerr.LeaderNotAvailable
 }
 
-// A foundOffset is a place in a log; -1 stands for what there is none of.
+// A foundOffset is a position in a log. A field without a value is -1.
 type foundOffset struct {
 	offset, timestamp int64
 	epoch             int32
 }
 
-// offsetAt finds the place that a timestamp, special or not, stands for below end.
+// offsetAt returns the position for an ordinary or special ListOffsets timestamp, considering only records below the
+// offset end. If nothing matches, all fields are -1.
 func offsetAt(l *log.Log, view *log.View, timestamp, end int64) (foundOffset, error) {
 	none := foundOffset{-1, -1, -1}
 	var found foundOffset

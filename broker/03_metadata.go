@@ -16,37 +16,33 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// autoCreateTime bounds how long one request creates topics and waits for them.
+// autoCreateTime limits how long one request spends creating topics and waiting for them.
 const autoCreateTime = 10 * time.Second
 
 // Metadata: v0-13
 //
-//   - Null topics are all, an empty list is none; in v0 the empty list is all.
-//     Among all, a new topic is listed once it has leaders.
-//   - A name that stands twice is answered once.
-//   - A topic that is created by asking is UNKNOWN_TOPIC_OR_PARTITION, for which
-//     clients ask again, and then its partitions have leaders. The answer is the
-//     same if it cannot be created; why is in the log.
-//   - Topics are created for ten seconds. The client then asks again for the others.
-//   - A leader is named once it serves, and by itself for as long as it
-//     knows of no other.
-//   - When an id is given, names are not looked at: Kafka's AdminClient gives an
-//     empty one beside the id.
-//   - v10 and v11 have ids and null names, but not their meaning: one of them makes
-//     the whole request INVALID_REQUEST.
+//   - A null topic list selects all topics and an empty list selects none, except in v0, where it selects all. A
+//     listing of all topics includes a new topic once its partitions have leaders.
+//   - A name that appears twice gets one result.
+//   - A topic that the request creates automatically is reported as UNKNOWN_TOPIC_OR_PARTITION. Clients retry, and then
+//     its partitions have leaders. The response is the same if the creation fails; the cause is logged.
+//   - A request creates topics for at most ten seconds. The client then retries for the remaining ones.
+//   - A leader is reported once it serves requests. It reports itself as the leader until it learns of another.
+//   - If any topic id is given, names are ignored: Kafka's AdminClient sends an empty name with the id.
+//   - v10 and v11 can encode ids and null names but do not support them: either makes the whole request INVALID_REQUEST.
 //
 // Versions: v1 controller id; v2 cluster id; v4 auto creation may be refused; v7 leader epochs; v8 authorized operations; v10 topic ids (KIP-516); v12 names may be null; v13 top-level error (KIP-1102).
 func (b *Broker) handleMetadata(ctx context.Context, req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) error {
-	if req.Version < 12 && slices.ContainsFunc(req.Topics, func(asked kmsg.MetadataRequestTopic) bool { return asked.Topic == nil || byID(asked) }) {
-		for _, asked := range req.Topics {
-			resp.Topics = append(resp.Topics, undescribed(req, asked, kerr.InvalidRequest))
+	if req.Version < 12 && slices.ContainsFunc(req.Topics, func(requested kmsg.MetadataRequestTopic) bool { return requested.Topic == nil || byID(requested) }) {
+		for _, requested := range req.Topics {
+			resp.Topics = append(resp.Topics, topicMetadataError(req, requested, kerr.InvalidRequest))
 		}
 		return nil
 	}
 	image, permissions := b.image(), b.permissionsOf(ctx)
 	resp.ClusterID = &image.ClusterID
 	controller := b.controllerID()
-	resp.ControllerID = -1 // clients ask again, and not for a broker that they are not told of
+	resp.ControllerID = -1 // makes clients retry, rather than look for a broker that is not listed
 	for _, node := range image.Brokers() {
 		if b.fenced(node.ID) {
 			continue
@@ -74,9 +70,9 @@ func (b *Broker) handleMetadata(ctx context.Context, req *kmsg.MetadataRequest, 
 		}
 		elsewhere := b.remotePartitionStates(ctx, all...)
 		for _, t := range all {
-			answer := b.describeMetadata(req, permissions, t, elsewhere)
-			if t.begin.listed(!slices.ContainsFunc(answer.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader < 0 })) {
-				resp.Topics = append(resp.Topics, answer)
+			result := b.describeMetadata(req, permissions, t, elsewhere)
+			if t.begin.listed(!slices.ContainsFunc(result.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader < 0 })) {
+				resp.Topics = append(resp.Topics, result)
 			}
 		}
 		return nil
@@ -85,62 +81,63 @@ func (b *Broker) handleMetadata(ctx context.Context, req *kmsg.MetadataRequest, 
 	defer cancel()
 	topics := req.Topics
 	if slices.ContainsFunc(topics, byID) {
-		topics = slices.DeleteFunc(slices.Clone(topics), func(asked kmsg.MetadataRequestTopic) bool { return !byID(asked) })
+		topics = slices.DeleteFunc(slices.Clone(topics), func(requested kmsg.MetadataRequestTopic) bool { return !byID(requested) })
 	}
-	answered := make(map[topicKey]bool, len(topics))
+	seen := make(map[topicKey]bool, len(topics))
 	creation := &autoCreation{allowed: b.mayCreate(req)}
-	for _, asked := range topics {
-		key := topicKeyOf(asked.Topic, asked.TopicID)
-		if !answered[key] {
-			answered[key] = true
-			resp.Topics = append(resp.Topics, b.metadataOf(ctx, req, permissions, creation, asked))
+	for _, requested := range topics {
+		key := topicKeyOf(requested.Topic, requested.TopicID)
+		if !seen[key] {
+			seen[key] = true
+			resp.Topics = append(resp.Topics, b.metadataOf(ctx, req, permissions, creation, requested))
 		}
 	}
 	return nil
 }
 
-// byID reports whether a topic is asked by its id.
-func byID(asked kmsg.MetadataRequestTopic) bool { return asked.TopicID != [16]byte{} }
+// byID reports whether a topic is requested by its id.
+func byID(requested kmsg.MetadataRequestTopic) bool { return requested.TopicID != [16]byte{} }
 
-// metadataOf answers for one topic that was asked by name or id.
-func (b *Broker) metadataOf(ctx context.Context, req *kmsg.MetadataRequest, permissions *clientPermissions, creation *autoCreation, asked kmsg.MetadataRequestTopic) kmsg.MetadataResponseTopic {
+// metadataOf returns the Metadata response entry for one topic that was requested by name or id. It may create the
+// topic automatically.
+func (b *Broker) metadataOf(ctx context.Context, req *kmsg.MetadataRequest, permissions *clientPermissions, creation *autoCreation, requested kmsg.MetadataRequestTopic) kmsg.MetadataResponseTopic {
 	var t *topic
 	var err error
-	if asked.Topic != nil && !byID(asked) {
-		if err = permissions.require(acl.Describe, acl.Topic, *asked.Topic); err == nil {
-			t, err = b.topicToDescribe(ctx, *asked.Topic, permissions, creation)
+	if requested.Topic != nil && !byID(requested) {
+		if err = permissions.require(acl.Describe, acl.Topic, *requested.Topic); err == nil {
+			t, err = b.topicToDescribe(ctx, *requested.Topic, permissions, creation)
 		}
 	} else {
 		var ok bool
-		if t, ok = b.topics.load().ids[asked.TopicID]; !ok {
-			err, asked.Topic = kerr.UnknownTopicID, nil
+		if t, ok = b.topics.load().ids[requested.TopicID]; !ok {
+			err, requested.Topic = kerr.UnknownTopicID, nil
 		} else if err = permissions.require(acl.Describe, acl.Topic, t.Name); err != nil {
-			asked.Topic = nil
+			requested.Topic = nil
 		}
 	}
 	if err == nil {
 		return b.describeMetadata(req, permissions, t, b.remotePartitionStates(ctx, t))
 	}
 	b.logUnexpected("metadata failed", err)
-	answer := undescribed(req, asked, err)
-	answer.IsInternal = asked.Topic != nil && cluster.IsInternal(*asked.Topic)
-	if req.IncludeTopicAuthorizedOperations && asked.Topic != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
-		answer.AuthorizedOperations = permissions.operations(acl.Topic, *asked.Topic) // also of a topic that does not exist
+	result := topicMetadataError(req, requested, err)
+	result.IsInternal = requested.Topic != nil && cluster.IsInternal(*requested.Topic)
+	if req.IncludeTopicAuthorizedOperations && requested.Topic != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
+		result.AuthorizedOperations = permissions.operations(acl.Topic, *requested.Topic) // even if the topic does not exist
 	}
-	return answer
+	return result
 }
 
-// undescribed is the answer for a topic of which only an error is told.
-func undescribed(req *kmsg.MetadataRequest, asked kmsg.MetadataRequestTopic, err error) kmsg.MetadataResponseTopic {
-	answer := kmsg.NewMetadataResponseTopic()
-	answer.ErrorCode, answer.Topic, answer.TopicID = protocol.Code(err), asked.Topic, asked.TopicID
-	if answer.Topic == nil && req.Version < 12 {
-		answer.Topic = new(string)
+// topicMetadataError returns a Metadata response entry that holds only the topic's name, its id and the code of err.
+func topicMetadataError(req *kmsg.MetadataRequest, requested kmsg.MetadataRequestTopic, err error) kmsg.MetadataResponseTopic {
+	result := kmsg.NewMetadataResponseTopic()
+	result.ErrorCode, result.Topic, result.TopicID = protocol.Code(err), requested.Topic, requested.TopicID
+	if result.Topic == nil && req.Version < 12 {
+		result.Topic = new(string)
 	}
-	return answer
+	return result
 }
 
-// autoCreation says whether a request may create topics, and which it has tried to.
+// autoCreation records whether a request may create topics, and which topics it has tried to create.
 type autoCreation struct {
 	allowed bool
 	tried   []string
@@ -150,8 +147,8 @@ func (b *Broker) mayCreate(req *kmsg.MetadataRequest) bool {
 	return (req.AllowAutoTopicCreation || req.Version < 4) && b.settings().autoCreateTopics
 }
 
-// topicToDescribe finds a topic by name. If there is none, it may create it for the next
-// request; as in Kafka, this one gets UNKNOWN_TOPIC_OR_PARTITION.
+// topicToDescribe returns the topic with the given name. If it does not exist, topicToDescribe may create it for the
+// next request; as in Kafka, the current request gets UNKNOWN_TOPIC_OR_PARTITION.
 func (b *Broker) topicToDescribe(ctx context.Context, name string, permissions *clientPermissions, creation *autoCreation) (*topic, error) {
 	if t, ok := b.topics.load().names[name]; ok {
 		return t, nil
@@ -173,49 +170,51 @@ func (b *Broker) topicToDescribe(ctx context.Context, name string, permissions *
 	return nil, kerr.UnknownTopicOrPartition
 }
 
-// autoCreate creates a topic beside others of the same request.
+// autoCreate creates a topic with the default settings. beside lists the topics that the same request has already tried
+// to create. It is no error if the topic exists.
 func (b *Broker) autoCreate(ctx context.Context, name string, beside []string) error {
-	if slices.Contains(coordinatorTopics, name) { // as an ordinary topic, that of schema registries would lose schemas with time
+	if slices.Contains(coordinatorTopics, name) { // with default settings, the schema registry's topic would lose schemas to retention
 		return b.ensureInternal(ctx, name)
 	}
 	making, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
-	err := b.makeTopic(making, cluster.TopicSpec{Name: name, Partitions: -1, ReplicationFactor: -1, Beside: beside})
+	err := b.createTopicAndWait(making, cluster.TopicSpec{Name: name, Partitions: -1, ReplicationFactor: -1, Beside: beside})
 	if ignoreExists(err) == nil {
 		return b.topics.awaitNewestMetadata(ctx)
 	}
 	return err
 }
 
-// describeMetadata answers for a topic that exists.
+// describeMetadata returns the Metadata response entry for an existing topic. elsewhere holds the states of partitions
+// without a local replica.
 func (b *Broker) describeMetadata(req *kmsg.MetadataRequest, permissions *clientPermissions, t *topic, elsewhere map[replication.PartitionID]partitionState) kmsg.MetadataResponseTopic {
-	answer := kmsg.NewMetadataResponseTopic()
-	answer.Topic, answer.TopicID, answer.IsInternal = &t.Name, t.ID, t.Internal
+	result := kmsg.NewMetadataResponseTopic()
+	result.Topic, result.TopicID, result.IsInternal = &t.Name, t.ID, t.Internal
 	if req.IncludeTopicAuthorizedOperations {
-		answer.AuthorizedOperations = permissions.operations(acl.Topic, t.Name)
+		result.AuthorizedOperations = permissions.operations(acl.Topic, t.Name)
 	}
-	answer.Partitions = make([]kmsg.MetadataResponseTopicPartition, 0, len(t.partitions))
+	result.Partitions = make([]kmsg.MetadataResponseTopicPartition, 0, len(t.partitions))
 	for i := range t.partitions {
 		state := b.stateOf(t, i, elsewhere)
-		one := protocol.Append(&answer.Partitions)
+		one := protocol.Append(&result.Partitions)
 		one.Partition, one.Leader, one.LeaderEpoch = int32(i), state.leader, state.epoch
 		one.Replicas, one.ISR, one.OfflineReplicas = state.replicas, state.inSync, state.offline
 		if state.leader < 0 {
 			one.ErrorCode = kerr.LeaderNotAvailable.Code
 		}
 	}
-	return answer
+	return result
 }
 
-// A partitionState is what clients are told of a partition. No list is nil;
-// the leader is -1 while none serves.
+// A partitionState is the state of a partition as reported to clients. No slice is nil. leader is -1 while no leader
+// serves requests.
 type partitionState struct {
 	leader, epoch             int32
 	replicas, inSync, offline []int32
 }
 
-// stateOf tells the state of a partition as this node knows it; elsewhere has
-// those of which it holds no replica. A leader that is silent is none.
+// stateOf returns the state of a partition as this node knows it. elsewhere holds the states of partitions without a
+// local replica. An unresponsive leader is reported as no leader.
 func (b *Broker) stateOf(t *topic, partition int, elsewhere map[replication.PartitionID]partitionState) partitionState {
 	if known, ok := elsewhere[t.partitionID(partition)]; ok {
 		return known

@@ -11,9 +11,9 @@ import (
 
 // offsetCommit: v2-10
 //
-//   - Answered once the offsets are committed to __consumer_offsets.
-//   - With generation -1 only while nobody is in the group.
-//   - Refuses negative offsets with INVALID_REQUEST, which Kafka stores.
+//   - The broker responds once the offsets are committed to __consumer_offsets.
+//   - Generation -1 is accepted only while the group has no members.
+//   - Negative offsets, which Kafka stores, are rejected with INVALID_REQUEST.
 //
 // Versions: v2-4 retention time; v6 leader epoch; v7 static members (KIP-345); v8 flexible; v9 GROUP_ID_NOT_FOUND (KIP-848); v10 topic ids (KIP-848).
 func (b *Broker) offsetCommit(ctx context.Context, req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse) error {
@@ -23,9 +23,9 @@ func (b *Broker) offsetCommit(ctx context.Context, req *kmsg.OffsetCommitRequest
 	refuse := func(t *kmsg.OffsetCommitRequestTopic, err error) {
 		topic := protocol.Append(&refused)
 		topic.Topic, topic.TopicID = t.Topic, t.TopicID
-		for _, asked := range t.Partitions {
+		for _, requested := range t.Partitions {
 			one := protocol.Append(&topic.Partitions)
-			one.Partition, one.ErrorCode = asked.Partition, protocol.Code(err)
+			one.Partition, one.ErrorCode = requested.Partition, protocol.Code(err)
 		}
 	}
 	req.Topics = permitted(p, req.Topics, func(t *kmsg.OffsetCommitRequestTopic) error {

@@ -12,9 +12,9 @@ import (
 
 // offsetFetch: v1-10
 //
-//   - Null topics ask for all of a group; an unknown group has none, without an error.
-//   - With RequireStable a partition in an open transaction answers UNSTABLE_OFFSET_COMMIT.
-//   - Of all topics, those that the client may not describe are left out.
+//   - A null topic list selects all offsets of a group. An unknown group has no offsets, which is no error.
+//   - With RequireStable, a partition whose offset is in an open transaction gets UNSTABLE_OFFSET_COMMIT.
+//   - A listing of all topics omits those that the client may not describe.
 //
 // Versions: v2 null topics, error of the whole; v5 leader epoch; v6 flexible; v7 RequireStable (KIP-447); v8 several groups (KIP-709); v9 member id and epoch (KIP-848); v10 topic ids (KIP-848).
 func (b *Broker) offsetFetch(ctx context.Context, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) error {
@@ -50,8 +50,8 @@ func (b *Broker) offsetFetch(ctx context.Context, req *kmsg.OffsetFetchRequest, 
 	return err
 }
 
-// mayDescribe says whether the client may know of a topic, by name or id. An id that is gone
-// tells nobody anything.
+// mayDescribe reports whether the client may describe a topic, given by name or id. An unknown id is allowed, because
+// it reveals nothing.
 func (b *Broker) mayDescribe(p *clientPermissions, name string, id [16]byte) bool {
 	if t, ok := b.image().TopicByID(id); ok && name == "" {
 		name = t.Name
@@ -59,7 +59,7 @@ func (b *Broker) mayDescribe(p *clientPermissions, name string, id [16]byte) boo
 	return name == "" || p.may(acl.Describe, acl.Topic, name)
 }
 
-// offsetFetchOfOne is for the versions before v8, which ask for one group.
+// offsetFetchOfOne handles OffsetFetch before v8, where a request names a single group, and applies the client's permissions p.
 func (b *Broker) offsetFetchOfOne(ctx context.Context, p *clientPermissions, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) error {
 	missing := p.require(acl.Describe, acl.Group, req.Group)
 	if missing != nil && req.Version >= 2 {

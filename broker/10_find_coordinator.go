@@ -25,8 +25,8 @@ const (
 
 // findCoordinator: v0-6
 //
-//   - The first call makes the internal topic and answers when it serves, so no
-//     client sees COORDINATOR_NOT_AVAILABLE on a fresh broker.
+//   - The first request creates the internal topic and waits until it is served, so no client sees
+//     COORDINATOR_NOT_AVAILABLE on a fresh broker.
 //
 // Versions: v1 coordinator type; v3 flexible; v4 several keys (KIP-699); v5 TRANSACTION_ABORTABLE (KIP-890);
 // v6 share coordinators, whose keys are group:topicId:partition (KIP-932).
@@ -36,29 +36,30 @@ func (b *Broker) findCoordinator(ctx context.Context, req *kmsg.FindCoordinatorR
 		keys = []string{req.CoordinatorKey}
 	}
 	for _, key := range keys {
-		answer := kmsg.NewFindCoordinatorResponseCoordinator()
-		answer.Key, answer.NodeID, answer.Port = key, -1, -1
-		err := b.coordinatorOf(ctx, req, key, &answer)
-		answer.ErrorCode, answer.ErrorMessage = protocol.Code(err), protocol.Message(err)
+		result := kmsg.NewFindCoordinatorResponseCoordinator()
+		result.Key, result.NodeID, result.Port = key, -1, -1
+		err := b.coordinatorOf(ctx, req, key, &result)
+		result.ErrorCode, result.ErrorMessage = protocol.Code(err), protocol.Message(err)
 		if err == nil {
-			answer.ErrorMessage = new("")
+			result.ErrorMessage = new("")
 			if req.Version < 4 {
-				answer.ErrorMessage = new("NONE")
+				result.ErrorMessage = new("NONE")
 			}
 		}
 		if req.Version >= 4 {
-			resp.Coordinators = append(resp.Coordinators, answer)
+			resp.Coordinators = append(resp.Coordinators, result)
 			continue
 		}
-		resp.ErrorCode, resp.ErrorMessage = answer.ErrorCode, answer.ErrorMessage
-		resp.NodeID, resp.Host, resp.Port = answer.NodeID, answer.Host, answer.Port
+		resp.ErrorCode, resp.ErrorMessage = result.ErrorCode, result.ErrorMessage
+		resp.NodeID, resp.Host, resp.Port = result.NodeID, result.Host, result.Port
 	}
 	return nil
 }
 
-// coordinatorOf finds the node that leads the key's partition.
+// coordinatorOf stores in result the id and address of the coordinator for key, which is the leader of the key's
+// partition in an internal topic. It checks permissions and creates that topic if necessary.
 func (b *Broker) coordinatorOf(
-	ctx context.Context, req *kmsg.FindCoordinatorRequest, key string, answer *kmsg.FindCoordinatorResponseCoordinator,
+	ctx context.Context, req *kmsg.FindCoordinatorRequest, key string, result *kmsg.FindCoordinatorResponseCoordinator,
 ) error {
 	permissions := b.permissionsOf(ctx)
 	var missing error
@@ -103,12 +104,12 @@ func (b *Broker) coordinatorOf(
 	if !ok {
 		return fmt.Errorf("%s-%d has no leader: %w", name, i, kerr.CoordinatorNotAvailable)
 	}
-	answer.NodeID = leader
-	answer.Host, answer.Port = b.addressFor(ctx, node)
+	result.NodeID = leader
+	result.Host, result.Port = b.addressFor(ctx, node)
 	return nil
 }
 
-// parseShareKey reads the key of a share coordinator. The group may contain colons.
+// parseShareKey parses the key of a share coordinator, group:topicId:partition. The group may contain colons.
 //
 // Errors: INVALID_REQUEST. Source: SharePartitionKey.getInstance.
 func parseShareKey(key string) (delivery.Key, error) {

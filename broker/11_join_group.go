@@ -17,7 +17,7 @@ const maxProtocols = 100
 
 // joinGroup: v0-9
 //
-//   - Answered at the end of the join phase; the leader gets the members.
+//   - The broker responds at the end of the join phase; the group's leader receives the member list.
 //   - From v4 a dynamic member is given its id first (MEMBER_ID_REQUIRED, KIP-394).
 //
 // Versions: v1 rebalance timeout; v5 static members (KIP-345); v6 flexible; v7 protocol type; v8 reason (KIP-800); v9 skip assignment (KIP-814).
@@ -37,7 +37,7 @@ func (b *Broker) joinGroup(ctx context.Context, req *kmsg.JoinGroupRequest, resp
 	return err
 }
 
-// memberClient is what a group remembers of the client.
+// memberClient returns the client id and host of the request in ctx, which a group stores for its member.
 func memberClient(ctx context.Context) group.ClientInfo {
 	r := protocol.RequestFrom(ctx)
 	info := group.ClientInfo{ID: r.ClientName()}

@@ -11,8 +11,8 @@ import (
 
 // heartbeat: v0-4
 //
-//   - Keeps the member's session; REBALANCE_IN_PROGRESS asks it to join again.
-//   - Succeeds while the coordinator loads.
+//   - A heartbeat keeps the member's session alive; REBALANCE_IN_PROGRESS requires the member to rejoin.
+//   - It succeeds while the coordinator is loading.
 //
 // Versions: v3 static members (KIP-345); v4 flexible.
 func (b *Broker) heartbeat(ctx context.Context, req *kmsg.HeartbeatRequest, resp *kmsg.HeartbeatResponse) error {

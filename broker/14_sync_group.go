@@ -10,7 +10,7 @@ import (
 
 // syncGroup: v0-5
 //
-//   - The leader's assignment is committed to __consumer_offsets before anybody gets it.
+//   - The leader's assignment is committed to __consumer_offsets before any member receives it.
 //
 // Versions: v3 static members (KIP-345); v4 flexible; v5 protocol type and name (KIP-559).
 func (b *Broker) syncGroup(ctx context.Context, req *kmsg.SyncGroupRequest, resp *kmsg.SyncGroupResponse) error {

@@ -11,7 +11,7 @@ import (
 
 // describeGroups: v0-6
 //
-//   - An unknown group is Dead without an error; from v6 GROUP_ID_NOT_FOUND says so.
+//   - An unknown group is reported as Dead: without an error before v6, and with GROUP_ID_NOT_FOUND from v6.
 //
 // Versions: v3 authorized operations (KIP-430); v4 static members (KIP-345); v5 flexible; v6 error message (KIP-1043).
 func (b *Broker) describeGroups(ctx context.Context, req *kmsg.DescribeGroupsRequest, resp *kmsg.DescribeGroupsResponse) error {

@@ -11,7 +11,7 @@ import (
 
 // listGroups: v0-5
 //
-//   - The groups that this node coordinates, not those of the cluster.
+//   - The response lists only the groups that this node coordinates, not all groups of the cluster.
 //
 // Versions: v3 flexible; v4 states (KIP-518); v5 types (KIP-848).
 func (b *Broker) listGroups(ctx context.Context, req *kmsg.ListGroupsRequest, resp *kmsg.ListGroupsResponse) error {

@@ -11,15 +11,15 @@ import (
 
 // SaslHandshake: v0-1
 //
-//   - Chooses the mechanism of a login. ILLEGAL_SASL_STATE where nobody logs in, and on a
-//     connection that need not do so again.
+//   - The request selects the mechanism of a login. It fails with ILLEGAL_SASL_STATE on a listener without logins, and
+//     on a connection that has logged in and need not reauthenticate.
 //   - After v0, the client's tokens have no header.
 func (b *Broker) saslHandshake(ctx context.Context, req *kmsg.SASLHandshakeRequest, resp *kmsg.SASLHandshakeResponse) error {
 	l := loginFrom(ctx)
 	if l == nil || l.done {
 		return kerr.IllegalSaslState
 	}
-	resp.SupportedMechanisms = l.endpoint.sasl.Load().Mechanisms // also for one that is refused
+	resp.SupportedMechanisms = l.endpoint.sasl.Load().Mechanisms // also if the requested mechanism is rejected
 	resp.ErrorCode = protocol.Code(l.begin(req.Mechanism, req.Version))
 	return nil
 }

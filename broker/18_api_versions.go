@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// isSoftwareName checks a client's name or version: letters and digits of ASCII, with dots and hyphens between them.
-// Source: ApiVersionsRequest.
+// isSoftwareName reports whether s is valid as a client's software name or version: ASCII letters and digits, with dots
+// and hyphens between them. Source: ApiVersionsRequest.
 func isSoftwareName(s string) bool {
 	const between = ".-"
 	const allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789" + between
@@ -23,10 +23,10 @@ func isSoftwareName(s string) bool {
 
 // apiVersions: v0-5
 //
-//   - The table itself is the answer; an unknown version is answered in v0 with
-//     UNSUPPORTED_VERSION by the table.
-//   - A client that expects another cluster or node is told to bootstrap again.
-//   - oncelog's commands can ask for the broker's pages, by a tagged field (package pages).
+//   - The response lists the table of API keys. For an unknown request version, the table itself responds in v0 with
+//     UNSUPPORTED_VERSION.
+//   - A client that expects another cluster or node gets REBOOTSTRAP_REQUIRED.
+//   - oncelog's commands can request the addresses of the broker's pages with a tagged field (package pages).
 //
 // Versions: v3 client software (KIP-511) and features (KIP-584); v4 features whose lowest level is 0 (KAFKA-17011); v5 cluster and node id (KIP-1242).
 func (b *Broker) apiVersions(ctx context.Context, req *kmsg.ApiVersionsRequest, resp *kmsg.ApiVersionsResponse) error {

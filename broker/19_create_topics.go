@@ -16,12 +16,12 @@ import (
 
 // CreateTopics: v2-7
 //
-//   - Answers once the topic is committed and its partitions have leaders, or
-//     when the timeout ends: then the topic exists, and its leaders come later.
-//   - After the timeout, or 5 s if that is longer, no further topic is begun (REQUEST_TIMED_OUT).
+//   - The broker responds once the topic is committed and its partitions have leaders, or when the timeout expires. In
+//     that case the topic exists, and its leaders are elected later.
+//   - After the timeout, or 5 s if that is longer, no further topic is created (REQUEST_TIMED_OUT).
 //   - With a timeout of 0 nothing is created (REQUEST_TIMED_OUT).
-//   - -1 partitions or replicas are the broker's defaults (KIP-464).
-//   - Configs are never null: clients read them where there is no error.
+//   - A partition count or replication factor of -1 selects the broker's default (KIP-464).
+//   - Configs are never null, because clients read them whenever there is no error.
 //
 // Versions: v4 defaults; v5 partitions and configs in the answer (KIP-525); v7
 // topic id (KIP-516). Source: ReplicationControlManager.createTopics.
@@ -33,10 +33,10 @@ func (b *Broker) createTopics(ctx context.Context, req *kmsg.CreateTopicsRequest
 	var created []string
 	for _, t := range req.Topics {
 		if named[t.Topic] == 0 {
-			continue // a name that stands twice is refused once
+			continue // a duplicate name is rejected only once
 		}
-		answer := protocol.Append(&resp.Topics)
-		answer.Topic, answer.Configs = t.Topic, []kmsg.CreateTopicsResponseTopicConfig{}
+		result := protocol.Append(&resp.Topics)
+		result.Topic, result.Configs = t.Topic, []kmsg.CreateTopicsResponseTopicConfig{}
 		var made cluster.Topic
 		err := cmp.Or(permissions.create(t.Topic), checkTimeout(req.TimeoutMillis), checkChanges(changing, len(req.Topics)))
 		switch {
@@ -44,7 +44,7 @@ func (b *Broker) createTopics(ctx context.Context, req *kmsg.CreateTopicsRequest
 		case named[t.Topic] > 1:
 			err = refuse(kerr.InvalidRequest, "Duplicate topic name.")
 		default:
-			if b.quotas.limitsMutations() { // only what can be created counts, also if it is only validated
+			if b.quotas.limitsMutations() { // only valid topics count against the quota, also with ValidateOnly
 				if made, err = b.createTopic(changing, t, created, true); err == nil {
 					err = b.quotas.mutate(ctx, len(made.Partitions), req.Version >= 6)
 				}
@@ -61,17 +61,18 @@ func (b *Broker) createTopics(ctx context.Context, req *kmsg.CreateTopicsRequest
 		switch {
 		case err != nil:
 		case permissions.may(acl.DescribeConfigs, acl.Topic, t.Topic):
-			b.describeCreated(answer, made)
+			b.describeCreated(result, made)
 		default:
-			answer.TopicID, answer.ConfigErrorCode = made.ID, kerr.TopicAuthorizationFailed.Code
+			result.TopicID, result.ConfigErrorCode = made.ID, kerr.TopicAuthorizationFailed.Code
 		}
 		b.emitRefusedTopic(ctx, t.Topic, err)
-		answer.ErrorCode, answer.ErrorMessage = protocol.Code(err), protocol.Message(err)
+		result.ErrorCode, result.ErrorMessage = protocol.Code(err), protocol.Message(err)
 	}
 	return nil
 }
 
-// createTopic creates one topic beside others of the same request, or checks whether it could be.
+// createTopic creates the topic that t describes, or only validates it if validateOnly is set. beside lists the topics
+// that the same request has already created.
 func (b *Broker) createTopic(ctx context.Context, t kmsg.CreateTopicsRequestTopic, beside []string, validateOnly bool) (cluster.Topic, error) {
 	spec := cluster.TopicSpec{
 		Name: t.Topic, Partitions: t.NumPartitions, ReplicationFactor: t.ReplicationFactor,
@@ -91,7 +92,8 @@ func (b *Broker) createTopic(ctx context.Context, t kmsg.CreateTopicsRequestTopi
 	return b.addTopic(ctx, spec)
 }
 
-// assignmentsOf orders a manual assignment by partition: 0, 1, 2 ...
+// assignmentsOf converts a manual replica assignment to a slice indexed by partition. The partitions must be numbered
+// consecutively from 0. It returns nil if there is no assignment.
 func assignmentsOf(given []kmsg.CreateTopicsRequestTopicReplicaAssignment) ([][]int32, error) {
 	if len(given) == 0 {
 		return nil, nil
@@ -109,8 +111,9 @@ func assignmentsOf(given []kmsg.CreateTopicsRequestTopicReplicaAssignment) ([][]
 	return assignments, nil
 }
 
-// addTopic fills in the defaults and creates the topic, if there are open files for it. What is
-// wrong with the topic itself is reported first.
+// addTopic applies the default partition count and replication factor to spec and creates the topic in the cluster
+// metadata, if the brokers have enough free file descriptors for it. An error in spec itself takes precedence over that
+// limit.
 func (b *Broker) addTopic(ctx context.Context, spec cluster.TopicSpec) (cluster.Topic, error) {
 	if len(spec.Assignments) == 0 {
 		if spec.Partitions == -1 {
@@ -137,11 +140,10 @@ func (b *Broker) addTopic(ctx context.Context, spec cluster.TopicSpec) (cluster.
 	return b.metadata.CreateTopic(ctx, spec)
 }
 
-// makeTopic creates a topic and waits until its partitions can be used, as long as
-// ctx lasts.
+// createTopicAndWait creates a topic and waits until its partitions can be used or ctx is done.
 //
-// Errors: REQUEST_TIMED_OUT, though the topic exists.
-func (b *Broker) makeTopic(ctx context.Context, spec cluster.TopicSpec) error {
+// Errors: REQUEST_TIMED_OUT if the wait times out, although the topic exists.
+func (b *Broker) createTopicAndWait(ctx context.Context, spec cluster.TopicSpec) error {
 	made, err := b.addTopic(ctx, spec)
 	if err != nil {
 		return err
@@ -153,17 +155,17 @@ func (b *Broker) makeTopic(ctx context.Context, spec cluster.TopicSpec) error {
 	return err
 }
 
-// describeCreated fills in what a created topic looks like.
-func (b *Broker) describeCreated(answer *kmsg.CreateTopicsResponseTopic, made cluster.Topic) {
-	answer.TopicID = made.ID
-	answer.NumPartitions = int32(len(made.Partitions))
-	answer.ReplicationFactor = int16(len(made.Partitions[0].Replicas))
+// describeCreated stores the id, partition count, replication factor and configs of a new topic in result.
+func (b *Broker) describeCreated(result *kmsg.CreateTopicsResponseTopic, made cluster.Topic) {
+	result.TopicID = made.ID
+	result.NumPartitions = int32(len(made.Partitions))
+	result.ReplicationFactor = int16(len(made.Partitions[0].Replicas))
 	s := b.settings()
 	for _, c := range describeTopic(made.Configs, s, nil) {
-		one := protocol.Append(&answer.Configs)
+		one := protocol.Append(&result.Configs)
 		one.Name, one.Value, one.ReadOnly, one.Source, one.IsSensitive = c.Name, c.Value, c.ReadOnly, int8(c.Source), c.IsSensitive
-		// As in Kafka, whose controller answers here: own values as they were given,
-		// and the source of what log.retention.hours and the like say. Source: KafkaConfigSchema.
+		// As in Kafka, where the controller builds this response: the topic's own values are returned as they were given, and
+		// defaults have the source of the broker setting behind them, such as log.retention.hours. Source: KafkaConfigSchema.
 		if value, ok := made.Configs[c.Name]; ok {
 			one.Value = &value
 		} else if _, from, ok := s.topicDefault(topicKeys.byName[c.Name]); ok {

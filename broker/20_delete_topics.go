@@ -14,36 +14,35 @@ import (
 
 // DeleteTopics: v1-6
 //
-//   - By name, or from v6 by topic id; an id is never used again.
+//   - Topics are selected by name, or from v6 by topic id; an id is never reused.
 //   - With a timeout of 0 nothing is deleted (REQUEST_TIMED_OUT).
-//   - delete.topic.enable=false refuses all with TOPIC_DELETION_DISABLED, or
-//     INVALID_REQUEST below v3.
+//   - With delete.topic.enable=false, all deletions fail with TOPIC_DELETION_DISABLED, or INVALID_REQUEST below v3.
 //
 // Versions: v5 error message (KIP-599); v6 topic ids (KIP-516). Source:
 // ControllerApis.deleteTopics.
 func (b *Broker) deleteTopics(ctx context.Context, req *kmsg.DeleteTopicsRequest, resp *kmsg.DeleteTopicsResponse) error {
 	changing, waiting, cancel := withTimeout(ctx, req.TimeoutMillis)
 	defer cancel()
-	asked := req.Topics
+	requested := req.Topics
 	for i := range req.TopicNames { // before v6
-		protocol.Append(&asked).Topic = &req.TopicNames[i]
+		protocol.Append(&requested).Topic = &req.TopicNames[i]
 	}
 	permissions := b.permissionsOf(ctx)
 	if permissions.may(acl.Delete, acl.Cluster, acl.ClusterName) {
-		permissions = nil // this is for all topics
+		permissions = nil // the cluster permission covers all topics
 	}
-	named := countNames(asked, func(t *kmsg.DeleteTopicsRequestTopic) topicKey { return topicKeyOf(t.Topic, t.TopicID) })
-	answered := make(map[topicKey]bool, len(asked))
-	for _, t := range asked {
+	named := countNames(requested, func(t *kmsg.DeleteTopicsRequestTopic) topicKey { return topicKeyOf(t.Topic, t.TopicID) })
+	seen := make(map[topicKey]bool, len(requested))
+	for _, t := range requested {
 		key := topicKeyOf(t.Topic, t.TopicID)
 		other, exists := b.otherKey(permissions, t)
 		both := exists && named[other] > 0
-		if answered[key] || both && t.Topic == nil {
-			continue // what stands twice is refused once, by its name if that is there
+		if seen[key] || both && t.Topic == nil {
+			continue // a duplicate is rejected only once, under its name if the request has that
 		}
-		answered[key] = true
-		answer := protocol.Append(&resp.Topics)
-		answer.Topic, answer.TopicID = t.Topic, t.TopicID
+		seen[key] = true
+		result := protocol.Append(&resp.Topics)
+		result.Topic, result.TopicID = t.Topic, t.TopicID
 		err := cmp.Or(b.deletionAllowed(req.Version), checkTimeout(req.TimeoutMillis), ctx.Err())
 		switch {
 		case err != nil:
@@ -52,19 +51,19 @@ func (b *Broker) deleteTopics(ctx context.Context, req *kmsg.DeleteTopicsRequest
 		case named[key] > 1:
 			err = refuse(kerr.InvalidRequest, "Duplicate topic name.")
 		case both:
-			answer.TopicID = other.id
+			result.TopicID = other.id
 			err = refuse(kerr.InvalidRequest, "The provided topic name maps to an ID that was already supplied.")
 		default:
-			if err = b.deleteTopic(changing, permissions, t, req.Version, answer); err == nil {
+			if err = b.deleteTopic(changing, permissions, t, req.Version, result); err == nil {
 				err = ignoreTimeout(b.topics.awaitNewestMetadata(waiting))
 			}
 		}
-		answer.ErrorCode, answer.ErrorMessage = protocol.Code(err), protocol.Message(err)
+		result.ErrorCode, result.ErrorMessage = protocol.Code(err), protocol.Message(err)
 	}
 	return nil
 }
 
-// A topicKey is how a request names a topic.
+// A topicKey identifies a topic in a request, by name or by id.
 type topicKey struct {
 	name string
 	id   [16]byte
@@ -74,8 +73,8 @@ func topicKeyOf(name *string, id [16]byte) topicKey {
 	return topicKey{protocol.ValueOr(name, ""), id}
 }
 
-// otherKey is the other way to name an existing topic: the id of one that is asked
-// for by name, the name of one that is asked for by id. Who may not delete the topic is not told.
+// otherKey returns the alternative key of an existing topic: its id if t gives its name, and its name if t gives its
+// id. exists is false if the topic is unknown or the client may not delete it.
 func (b *Broker) otherKey(permissions *clientPermissions, t kmsg.DeleteTopicsRequestTopic) (key topicKey, exists bool) {
 	found, err := b.topicToDelete(t)
 	switch {
@@ -97,8 +96,8 @@ func (b *Broker) deletionAllowed(version int16) error {
 	return kerr.TopicDeletionDisabled
 }
 
-// deleteTopic deletes one topic and completes its answer with name and id.
-func (b *Broker) deleteTopic(ctx context.Context, permissions *clientPermissions, t kmsg.DeleteTopicsRequestTopic, version int16, answer *kmsg.DeleteTopicsResponseTopic) error {
+// deleteTopic checks permissions and the mutation quota, deletes one topic, and stores its name and id in result.
+func (b *Broker) deleteTopic(ctx context.Context, permissions *clientPermissions, t kmsg.DeleteTopicsRequestTopic, version int16, result *kmsg.DeleteTopicsResponseTopic) error {
 	if t.Topic != nil {
 		if err := permissions.require(acl.Describe, acl.Topic, *t.Topic); err != nil {
 			return err
@@ -111,18 +110,18 @@ func (b *Broker) deleteTopic(ctx context.Context, permissions *clientPermissions
 	if err != nil {
 		return err
 	}
-	answer.Topic = &found.Name
+	result.Topic = &found.Name
 	if err := permissions.require(acl.Delete, acl.Topic, found.Name); err != nil {
 		return err
 	}
-	answer.TopicID = found.ID
+	result.TopicID = found.ID
 	if err := b.quotas.mutate(ctx, len(found.Partitions), version >= 5); err != nil {
 		return err
 	}
 	return b.metadata.DeleteTopic(ctx, found.ID)
 }
 
-// topicToDelete finds the topic that a deletion names.
+// topicToDelete returns the topic that t identifies by name or id, or an error if it is unknown.
 func (b *Broker) topicToDelete(t kmsg.DeleteTopicsRequestTopic) (*cluster.Topic, error) {
 	if t.Topic != nil {
 		if found, ok := b.image().Topic(*t.Topic); ok {

@@ -12,10 +12,10 @@ import (
 
 // DeleteRecords: v0-2
 //
-//   - Moves the log start offset up to the asked offset; -1 is the high watermark.
-//   - Answers once a majority holds the new start, which is never taken back.
-//   - The timeout does not cut that off, not even one of 0: Kafka, too, deletes first.
-//   - A topic that is only compacted refuses with POLICY_VIOLATION.
+//   - The log start offset advances to the requested offset; -1 means the high watermark.
+//   - The broker responds once a majority has the new start offset, which is never rolled back.
+//   - The timeout does not interrupt that, even if it is 0: Kafka, too, deletes first.
+//   - A topic that is only compacted fails with POLICY_VIOLATION.
 //
 // Versions: v2 flexible. Source: KIP-107, ReplicaManager.deleteRecordsOnLocalLog.
 func (b *Broker) deleteRecords(ctx context.Context, req *kmsg.DeleteRecordsRequest, resp *kmsg.DeleteRecordsResponse) error {
@@ -29,20 +29,21 @@ func (b *Broker) deleteRecords(ctx context.Context, req *kmsg.DeleteRecordsReque
 		topic := protocol.Append(&resp.Topics)
 		topic.Topic = t.Topic
 		missing := permissions.require(acl.Delete, acl.Topic, t.Topic)
-		for _, asked := range t.Partitions {
-			answer := protocol.Append(&topic.Partitions)
-			answer.Partition = asked.Partition
+		for _, requested := range t.Partitions {
+			result := protocol.Append(&topic.Partitions)
+			result.Partition = requested.Partition
 			low, err := int64(-1), missing
 			if err == nil {
-				low, err = b.deleteBefore(ctx, t.Topic, asked.Partition, asked.Offset)
+				low, err = b.deleteBefore(ctx, t.Topic, requested.Partition, requested.Offset)
 			}
-			answer.LowWatermark, answer.ErrorCode = low, protocol.Code(err)
+			result.LowWatermark, result.ErrorCode = low, protocol.Code(err)
 		}
 	}
 	return nil
 }
 
-// deleteBefore moves one log start; the low watermark is -1 on any error.
+// deleteBefore deletes the records before offset in a partition that this node leads. It returns the new low watermark,
+// or -1 on any error.
 func (b *Broker) deleteBefore(ctx context.Context, topic string, partition int32, offset int64) (int64, error) {
 	p, err := b.ledByName(topic, partition, -1)
 	if err != nil {

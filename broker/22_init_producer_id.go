@@ -12,9 +12,9 @@ import (
 
 // InitProducerId: v0-5
 //
-//   - Without a transactional id: a new producer id, from any broker.
-//   - With one: its coordinator gives the next epoch and fences the producers
-//     before; an open transaction is aborted, meanwhile CONCURRENT_TRANSACTIONS.
+//   - Without a transactional id, any broker returns a new producer id.
+//   - With a transactional id, its coordinator assigns the next epoch and fences earlier producers. An open transaction
+//     is aborted, and until then the response is CONCURRENT_TRANSACTIONS.
 //
 // Versions: v2 flexible; v3 the producer's own id and epoch (KIP-360); v4
 // PRODUCER_FENCED (KIP-588); v5 TRANSACTION_ABORTABLE (KIP-890).
@@ -36,8 +36,8 @@ func (b *Broker) initProducerID(ctx context.Context, req *kmsg.InitProducerIDReq
 	return err
 }
 
-// producerID requires what it takes to have a producer id: the transactional id or, without
-// one, to be allowed to write to some topic (KIP-679).
+// producerID returns an error unless the client may obtain a producer id. That requires Write on the transactional id
+// or, without one, IdempotentWrite on the cluster or Write on any topic (KIP-679).
 func (p *clientPermissions) producerID(transactionalID *string) error {
 	if transactionalID != nil {
 		return p.require(acl.Write, acl.TransactionalID, *transactionalID)

@@ -14,8 +14,7 @@ import (
 
 // OffsetForLeaderEpoch: v2-4
 //
-//   - Answers the largest epoch at or below the asked one and where it ends;
-//     (-1, -1) if there is none.
+//   - The response has the largest epoch at or below the requested one, and its end offset; (-1, -1) if there is none.
 //   - The current epoch ends at the log end.
 //
 // Versions: v2 current leader epoch (KIP-320); v3 replica id; v4 flexible.
@@ -28,17 +27,17 @@ func (b *Broker) offsetForLeaderEpoch(ctx context.Context, req *kmsg.OffsetForLe
 		missing := permissions.require(acl.Describe, acl.Topic, t.Topic)
 		topic := protocol.Append(&resp.Topics)
 		topic.Topic = t.Topic
-		for _, asked := range t.Partitions {
-			answer := protocol.Append(&topic.Partitions)
-			answer.Partition, answer.LeaderEpoch, answer.EndOffset = asked.Partition, -1, -1
-			p, err := b.ledByName(t.Topic, asked.Partition, asked.CurrentLeaderEpoch)
+		for _, requested := range t.Partitions {
+			result := protocol.Append(&topic.Partitions)
+			result.Partition, result.LeaderEpoch, result.EndOffset = requested.Partition, -1, -1
+			p, err := b.ledByName(t.Topic, requested.Partition, requested.CurrentLeaderEpoch)
 			if err = cmp.Or(missing, err); err == nil && p.Fenced() {
 				err = fmt.Errorf("this leader cannot reach a majority, so it may not know the newest epochs: %w", kerr.NotLeaderForPartition)
 			}
 			if err == nil {
-				answer.LeaderEpoch, answer.EndOffset = p.Log().EpochEnd(asked.LeaderEpoch)
+				result.LeaderEpoch, result.EndOffset = p.Log().EpochEnd(requested.LeaderEpoch)
 			}
-			answer.ErrorCode = protocol.Code(err)
+			result.ErrorCode = protocol.Code(err)
 		}
 	}
 	return nil

@@ -17,8 +17,8 @@ import (
 //
 //   - All partitions join the transaction, or none: if one is unknown, the others
 //     get OPERATION_NOT_ATTEMPTED.
-//   - Nobody may add an internal topic: TOPIC_AUTHORIZATION_FAILED.
-//   - Waits, bounded, for markers of the transaction before.
+//   - No client may add an internal topic: TOPIC_AUTHORIZATION_FAILED.
+//   - The request waits a limited time for the markers of the previous transaction.
 //
 // Versions: v2 PRODUCER_FENCED (KIP-588); v3 flexible. From v4 on brokers ask
 // each other (KIP-890), which is not done over this listener.
@@ -26,13 +26,13 @@ func (b *Broker) addPartitionsToTxn(ctx context.Context, req *kmsg.AddPartitions
 	set, permissions := b.topics.load(), b.permissionsOf(ctx).within(req.TransactionalID)
 	whole := permissions.require(acl.Write, acl.TransactionalID, req.TransactionalID)
 	var all []txn.Participant
-	refused := whole != nil // one of the partitions, and so all of them
+	refused := whole != nil // if one partition is rejected, all are
 	req.Topics = lastOfEach(req.Topics, func(t *kmsg.AddPartitionsToTxnRequestTopic) (topicKey, *[]int32) {
 		return topicKey{name: t.Topic}, &t.Partitions
 	}, itself)
 	for _, t := range req.Topics {
-		answer := protocol.Append(&resp.Topics)
-		answer.Topic = t.Topic
+		result := protocol.Append(&resp.Topics)
+		result.Topic = t.Topic
 		missing := whole
 		switch {
 		case whole != nil:
@@ -43,7 +43,7 @@ func (b *Broker) addPartitionsToTxn(ctx context.Context, req *kmsg.AddPartitions
 		}
 		one, ok := set.names[t.Topic]
 		for _, partition := range t.Partitions {
-			p := protocol.Append(&answer.Partitions)
+			p := protocol.Append(&result.Partitions)
 			p.Partition, p.ErrorCode = partition, protocol.Code(missing)
 			switch {
 			case missing != nil:

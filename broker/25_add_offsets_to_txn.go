@@ -32,8 +32,7 @@ func (b *Broker) addOffsetsToTxn(ctx context.Context, req *kmsg.AddOffsetsToTxnR
 	})
 }
 
-// offsetsParticipant is a partition of __consumer_offsets as part of a
-// transaction.
+// offsetsParticipant returns the transaction participant for the given partition of __consumer_offsets.
 func (b *Broker) offsetsParticipant(partition int32) txn.Participant {
 	p := txn.Participant{Topic: offsetsTopic, Partition: partition}
 	if t, ok := b.image().Topic(offsetsTopic); ok {

@@ -11,10 +11,10 @@ import (
 
 // EndTxn: v0-5
 //
-//   - Replies once the prepare record is committed; markers follow.
-//   - The same id asked meanwhile gets CONCURRENT_TRANSACTIONS.
-//   - From v5 on each end bumps the epoch, also the abort of an empty transaction;
-//     a repeat is answered like the first.
+//   - The broker responds once the prepare record is committed; the markers are written afterwards.
+//   - Until they are, other requests for the same transactional id get CONCURRENT_TRANSACTIONS.
+//   - From v5 on, every EndTxn bumps the epoch, even the abort of an empty transaction. A retry gets the same response
+//     as the first request.
 //
 // Versions: v2 PRODUCER_FENCED (KIP-588); v3 flexible; v4 TRANSACTION_ABORTABLE
 // (KIP-890); v5 returns what the next transaction is stamped with (KIP-890).

@@ -16,11 +16,11 @@ import (
 
 // WriteTxnMarkers: v1-2
 //
-//   - It is for a transaction that its coordinator has forgotten and that hangs
-//     on a partition (KIP-664): an abort is written by the partition's leader.
-//   - Coordinators write theirs through the connections of the nodes. What
-//     commits is refused here: only the coordinator knows that a transaction is complete.
-//   - Partitions are answered each for itself, once the marker is committed.
+//   - Clients use it to abort a hanging transaction, which is open on a partition but unknown to its coordinator
+//     (KIP-664). The partition's leader writes the abort marker.
+//   - Coordinators send their markers over the connections between nodes instead. Commit markers are rejected here:
+//     only the coordinator knows that a transaction is complete.
+//   - Each partition has its own result, which is set once its marker is committed.
 //
 // Versions: v1 flexible; v2 transaction version (KIP-1228), which an abort does not depend on.
 func (b *Broker) writeTxnMarkers(ctx context.Context, req *kmsg.WriteTxnMarkersRequest, resp *kmsg.WriteTxnMarkersResponse) error {
@@ -44,15 +44,15 @@ func (b *Broker) writeTxnMarkers(ctx context.Context, req *kmsg.WriteTxnMarkersR
 					err = b.abortHanging(ctx, t.Topic, id, &m)
 				}
 				b.logUnexpected("marker was not written", err, "topic", t.Topic, "partition", id, "producer_id", m.ProducerID)
-				answer := protocol.Append(&topic.Partitions)
-				answer.Partition, answer.ErrorCode = id, protocol.Code(err)
+				result := protocol.Append(&topic.Partitions)
+				result.Partition, result.ErrorCode = id, protocol.Code(err)
 			}
 		}
 	}
 	return nil
 }
 
-// abortHanging ends the transaction of a producer on one partition.
+// abortHanging appends an abort marker for the producer of m to a partition that this node leads. It rejects commit markers.
 //
 // Errors: CLUSTER_AUTHORIZATION_FAILED, those of Partition.AppendMarker.
 func (b *Broker) abortHanging(ctx context.Context, topic string, partition int32, m *kmsg.WriteTxnMarkersRequestMarker) error {

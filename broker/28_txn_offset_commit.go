@@ -31,9 +31,9 @@ func (b *Broker) txnOffsetCommit(ctx context.Context, req *kmsg.TxnOffsetCommitR
 	}, func(t *kmsg.TxnOffsetCommitRequestTopic, err error) {
 		topic := protocol.Append(&refused)
 		topic.Topic, topic.TopicID = t.Topic, t.TopicID
-		for _, asked := range t.Partitions {
+		for _, requested := range t.Partitions {
 			one := protocol.Append(&topic.Partitions)
-			one.Partition, one.ErrorCode = asked.Partition, protocol.Code(err)
+			one.Partition, one.ErrorCode = requested.Partition, protocol.Code(err)
 		}
 	})
 	var err error

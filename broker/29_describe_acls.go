@@ -10,14 +10,13 @@ import (
 	"github.com/oncelog/oncelog/protocol/acl"
 )
 
-// errNoAuthorizer is what a Kafka without authorizer.class.name answers: there
-// are no access rules, and everyone may do everything.
+// errNoAuthorizer is the error that Kafka returns without authorizer.class.name: there are no ACLs, and every client
+// may do everything.
 var errNoAuthorizer = refuse(kerr.SecurityDisabled, "No Authorizer is configured on the broker")
 
 // DescribeACLs: v1-3
 //
-//   - Answers the rules that a filter selects, those of one resource together. An unknown
-//     code selects none.
+//   - The response lists the ACLs that match the filter, grouped by resource. A filter with an unknown code matches none.
 //
 // Errors: SECURITY_DISABLED. Versions: v1 prefixed patterns (KIP-290); v2 flexible. Source: AclApis.
 func (b *Broker) describeACLs(ctx context.Context, req *kmsg.DescribeACLsRequest, resp *kmsg.DescribeACLsResponse) error {
@@ -46,7 +45,7 @@ func (b *Broker) describeACLs(ctx context.Context, req *kmsg.DescribeACLsRequest
 	return nil
 }
 
-// administersACLs requires an authorizer, and a permission on the cluster.
+// administersACLs returns an error unless an authorizer is configured and the client may perform op on the cluster.
 func (b *Broker) administersACLs(ctx context.Context, op acl.Operation) error {
 	if b.authorizer == nil {
 		return errNoAuthorizer

@@ -13,8 +13,8 @@ import (
 
 // CreateACLs: v1-3
 //
-//   - Each rule is checked for itself; the others are in force on this broker when it answers.
-//   - A rule that is there already is no error.
+//   - Each ACL is validated separately. The valid ones are in effect on this broker when it responds.
+//   - An ACL that already exists is no error.
 //
 // Versions: v1 prefixed patterns (KIP-290); v2 flexible. Source: AclControlManager.
 func (b *Broker) createACLs(ctx context.Context, req *kmsg.CreateACLsRequest, resp *kmsg.CreateACLsResponse) error {
@@ -38,8 +38,8 @@ func (b *Broker) createACLs(ctx context.Context, req *kmsg.CreateACLsRequest, re
 	}
 	for _, err := range errs {
 		err = cmp.Or(err, whole)
-		answer := protocol.Append(&resp.Results)
-		answer.ErrorCode, answer.ErrorMessage = protocol.Code(err), protocol.Message(err)
+		result := protocol.Append(&resp.Results)
+		result.ErrorCode, result.ErrorMessage = protocol.Code(err), protocol.Message(err)
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 
 // DeleteACLs: v1-3
 //
-//   - Deletes what each filter selects, and answers it.
+//   - The broker deletes the ACLs that each filter matches, and returns them.
 //
 // Versions: v1 prefixed patterns (KIP-290); v2 flexible. Source: AclControlManager.
 func (b *Broker) deleteACLs(ctx context.Context, req *kmsg.DeleteACLsRequest, resp *kmsg.DeleteACLsResponse) error {
@@ -34,14 +34,14 @@ func (b *Broker) deleteACLs(ctx context.Context, req *kmsg.DeleteACLsRequest, re
 		b.logUnexpected("ACLs were not deleted", whole)
 	}
 	for _, err := range errs {
-		answer := protocol.Append(&resp.Results)
+		result := protocol.Append(&resp.Results)
 		switch {
 		case err != nil:
 		case whole != nil:
 			err = whole
 		default:
 			for _, r := range removed[0] {
-				one := protocol.Append(&answer.MatchingACLs)
+				one := protocol.Append(&result.MatchingACLs)
 				one.ResourceType, one.ResourceName = kmsg.ACLResourceType(r.Resource), r.Name
 				one.ResourcePatternType = kmsg.ACLResourcePatternType(r.Pattern)
 				one.Principal, one.Host = r.Principal, r.Host
@@ -49,7 +49,7 @@ func (b *Broker) deleteACLs(ctx context.Context, req *kmsg.DeleteACLsRequest, re
 			}
 			removed = removed[1:]
 		}
-		answer.ErrorCode, answer.ErrorMessage = protocol.Code(err), protocol.Message(err)
+		result.ErrorCode, result.ErrorMessage = protocol.Code(err), protocol.Message(err)
 	}
 	return nil
 }

@@ -18,29 +18,29 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// What is answered of one setting, and of one place where its value may come from.
+// Short names for the DescribeConfigs entry of one setting, and for one possible source of its value.
 type (
-	configAnswer  = kmsg.DescribeConfigsResponseResourceConfig
+	configEntry   = kmsg.DescribeConfigsResponseResourceConfig
 	configSynonym = kmsg.DescribeConfigsResponseResourceConfigConfigSynonym
 )
 
 // DescribeConfigs: v1-4
 //
-//   - Topics, brokers and groups; each value with its source and, if asked for, the
-//     places it may come from, strongest first.
-//   - The broker "" stands for what AlterConfigs set for all brokers.
+//   - Topics, brokers and groups can be described. Each value comes with its source and, on request, its synonyms in
+//     order of precedence.
+//   - The broker name "" selects the cluster-wide defaults that AlterConfigs has set.
 //   - Sensitive values are null.
 //
 // Versions: v1 source and synonyms (KIP-226); v3 type and documentation
 // (KIP-569); v4 flexible. Source: ConfigHelper.
 func (b *Broker) describeConfigs(ctx context.Context, req *kmsg.DescribeConfigsRequest, resp *kmsg.DescribeConfigsResponse) error {
 	permissions := b.permissionsOf(ctx)
-	resp.Resources = budget.Map(ctx, req.Resources, func(asked kmsg.DescribeConfigsRequestResource) kmsg.DescribeConfigsResponseResource {
-		if err := permissions.configs(acl.DescribeConfigs, asked.ResourceType, asked.ResourceName); err != nil {
-			return resourceResult(asked, err)
+	resp.Resources = budget.Map(ctx, req.Resources, func(requested kmsg.DescribeConfigsRequestResource) kmsg.DescribeConfigsResponseResource {
+		if err := permissions.configs(acl.DescribeConfigs, requested.ResourceType, requested.ResourceName); err != nil {
+			return resourceResult(requested, err)
 		}
-		configs, err := b.describeResource(asked)
-		result := resourceResult(asked, err)
+		configs, err := b.describeResource(requested)
+		result := resourceResult(requested, err)
 		result.Configs = slices.Clone(configs) // without spare capacity
 		for i := range result.Configs {
 			if !req.IncludeSynonyms {
@@ -56,59 +56,59 @@ func (b *Broker) describeConfigs(ctx context.Context, req *kmsg.DescribeConfigsR
 }
 
 // resourceResult returns the result for a resource, without its configs.
-func resourceResult(asked kmsg.DescribeConfigsRequestResource, err error) kmsg.DescribeConfigsResponseResource {
+func resourceResult(requested kmsg.DescribeConfigsRequestResource, err error) kmsg.DescribeConfigsResponseResource {
 	result := kmsg.NewDescribeConfigsResponseResource()
-	result.ResourceType, result.ResourceName = asked.ResourceType, asked.ResourceName
+	result.ResourceType, result.ResourceName = requested.ResourceType, requested.ResourceName
 	result.ErrorCode, result.ErrorMessage = protocol.Code(err), protocol.Message(err)
 	return result
 }
 
-// A configFilter is the set of configs that a client asks for. An empty one selects all.
+// A configFilter is the set of config names that a client has requested. An empty filter selects all.
 type configFilter map[string]bool
 
 func (f configFilter) selects(name string) bool { return len(f) == 0 || f[name] }
 
-// describeResource lists the settings of a topic, a broker or a group that the client asks for.
-func (b *Broker) describeResource(asked kmsg.DescribeConfigsRequestResource) ([]configAnswer, error) {
+// describeResource returns the requested configs of a topic, a broker or a group.
+func (b *Broker) describeResource(requested kmsg.DescribeConfigsRequestResource) ([]configEntry, error) {
 	only := configFilter{}
-	for _, name := range asked.ConfigNames {
+	for _, name := range requested.ConfigNames {
 		only[name] = true
 	}
-	switch asked.ResourceType {
+	switch requested.ResourceType {
 	case kmsg.ConfigResourceTypeTopic:
-		if err := cluster.CheckTopicName(asked.ResourceName); err != nil {
+		if err := cluster.CheckTopicName(requested.ResourceName); err != nil {
 			return nil, err
 		}
-		t, ok := b.image().Topic(asked.ResourceName)
+		t, ok := b.image().Topic(requested.ResourceName)
 		if !ok {
 			return nil, errUnknownTopic
 		}
 		all := describeTopic(t.Configs, b.settings(), only)
-		slices.SortFunc(all, func(a, b configAnswer) int {
+		slices.SortFunc(all, func(a, b configEntry) int {
 			return cmp.Compare(topicRanks()[a.Name], topicRanks()[b.Name])
 		})
 		return all, nil
 	case kmsg.ConfigResourceTypeBroker:
-		if asked.ResourceName == "" {
-			return slices.DeleteFunc(describeAllBrokers(b.settings()), func(c configAnswer) bool { return !only.selects(c.Name) }), nil
+		if requested.ResourceName == "" {
+			return slices.DeleteFunc(describeAllBrokers(b.settings()), func(c configEntry) bool { return !only.selects(c.Name) }), nil
 		}
-		if err := b.thisNode(asked.ResourceName, "Broker", " or empty string"); err != nil {
+		if err := b.checkThisNode(requested.ResourceName, "Broker", " or empty string"); err != nil {
 			return nil, err
 		}
 		return describeBroker(b.settings(), only), nil
 	case kmsg.ConfigResourceTypeGroupConfig:
-		if asked.ResourceName == "" {
+		if requested.ResourceName == "" {
 			return nil, refuse(kerr.InvalidRequest, "Group name must not be empty")
 		}
-		configs, _ := b.image().Configs(cluster.Resource{Type: cluster.GroupResource, Name: asked.ResourceName})
+		configs, _ := b.image().Configs(cluster.Resource{Type: cluster.GroupResource, Name: requested.ResourceName})
 		return groupKeys.describe(configs, kmsg.ConfigSourceGroupConfig, b.settings(), only), nil
 	}
-	return nil, refuse(kerr.InvalidRequest, "Unsupported resource type: %v", asked.ResourceType)
+	return nil, refuse(kerr.InvalidRequest, "Unsupported resource type: %v", requested.ResourceType)
 }
 
-// thisNode checks that a broker resource is named by this node's id. Kafka's words
-// differ between describing and altering.
-func (b *Broker) thisNode(name, what, otherwise string) error {
+// checkThisNode returns INVALID_REQUEST unless name, the name of a broker resource, is this node's id. what and
+// otherwise are inserted into the message, because Kafka's wording differs between describing and altering.
+func (b *Broker) checkThisNode(name, what, otherwise string) error {
 	if _, err := strconv.ParseInt(name, 10, 32); err != nil {
 		return refuse(kerr.InvalidRequest, "%s id must be an integer, but it is: %s", what, name)
 	}
@@ -118,9 +118,8 @@ func (b *Broker) thisNode(name, what, otherwise string) error {
 	return nil
 }
 
-// topicOrder is the order in which Kafka 4.4 describes the settings of a topic,
-// that of a hash table; CreateTopics tells them by name. Tools keep parts of the
-// order: kafka-topics --describe.
+// topicOrder is the order in which Kafka 4.4 describes the configs of a topic, which is that of a hash table.
+// CreateTopics sorts them by name instead. Tools such as kafka-topics --describe show parts of this order.
 var topicOrder = []string{
 	"compression.type", deadLetterEnable,
 	"remote.log.delete.on.disable", "leader.replication.throttled.replicas", "remote.storage.enable", "min.insync.replicas",
@@ -140,9 +139,10 @@ var topicRanks = sync.OnceValue(func() map[string]int {
 	return ranks
 })
 
-// describe lists the settings of a topic or a group: its own configs, what the broker's
-// settings give, the defaults.
-func (t keyTable[S]) describe(configs map[string]string, own kmsg.ConfigSource, s *settings, only configFilter) (all []configAnswer) {
+// describe returns the DescribeConfigs entries for the keys of t that only selects. Each value comes from configs, the
+// topic's or group's own configs, which are reported with the source own; else from the broker's settings; else from
+// the default.
+func (t keyTable[S]) describe(configs map[string]string, own kmsg.ConfigSource, s *settings, only configFilter) (all []configEntry) {
 	for i := range t.keys {
 		k := &t.keys[i]
 		if k.internal || !only.selects(k.name) {
@@ -153,16 +153,16 @@ func (t keyTable[S]) describe(configs map[string]string, own kmsg.ConfigSource, 
 			found = []configSynonym{source(k.name, k.def, kmsg.ConfigSourceDefaultConfig)}
 		}
 		if value, ok := configs[k.name]; ok {
-			found = slices.Insert(found, 0, source(k.name, k.plain(value), own))
+			found = slices.Insert(found, 0, source(k.name, k.normalize(value), own))
 		}
 		all = append(all, describeKey(k, found, false))
 	}
 	return all
 }
 
-// describeTopic describes the configs of a topic. A config that the topic does not set has the value that the broker's
-// settings give it.
-func describeTopic(configs map[string]string, s *settings, only configFilter) []configAnswer {
+// describeTopic returns the DescribeConfigs entries of a topic with the given configs, restricted to only. A config
+// that the topic does not set gets its value from the broker's settings.
+func describeTopic(configs map[string]string, s *settings, only configFilter) []configEntry {
 	all := topicKeys.describe(configs, kmsg.ConfigSourceDynamicTopicConfig, s, only)
 	for i := range all {
 		c := &all[i]
@@ -176,10 +176,10 @@ func describeTopic(configs map[string]string, s *settings, only configFilter) []
 	return all
 }
 
-// fallbacks lists where a setting's synonyms have values, strongest first, each
-// in its own unit. As in Kafka nothing is told of those that come before
-// the first synonym: log.retention.hours alone is in force, but
-// retention.ms is told without it and as a default. Source: ConfigHelper.configSynonyms.
+// fallbacks returns the values that the broker's settings and defaults have for the given synonyms, in order of
+// precedence and each in its own unit. As in Kafka, entries that precede the first value of synonyms[0] are omitted: if
+// only log.retention.hours is set, it takes effect, but retention.ms is reported without it and as a default. Source:
+// ConfigHelper.configSynonyms.
 func fallbacks(synonyms []synonym, s *settings) []configSynonym {
 	var found []configSynonym
 	for _, layer := range s.layers() {
@@ -200,9 +200,9 @@ func fallbacks(synonyms []synonym, s *settings) []configSynonym {
 	return found
 }
 
-// describeBroker lists this broker's settings.
-func describeBroker(s *settings, only configFilter) []configAnswer {
-	var all []configAnswer
+// describeBroker returns the DescribeConfigs entries for those of this broker's settings that only selects.
+func describeBroker(s *settings, only configFilter) []configEntry {
+	var all []configEntry
 	for i := range brokerKeys.keys {
 		k := &brokerKeys.keys[i]
 		if k.internal || !only.selects(k.name) {
@@ -212,7 +212,7 @@ func describeBroker(s *settings, only configFilter) []configAnswer {
 	}
 	for _, layer := range s.layers() {
 		for _, name := range otherNames(layer.values) {
-			if only.selects(name) && !slices.ContainsFunc(all, func(c configAnswer) bool { return c.Name == name }) {
+			if only.selects(name) && !slices.ContainsFunc(all, func(c configEntry) bool { return c.Name == name }) {
 				all = append(all, describeOther(name, layer.values[name], layer.source))
 			}
 		}
@@ -220,8 +220,8 @@ func describeBroker(s *settings, only configFilter) []configAnswer {
 	return all
 }
 
-// inUnits lists a broker setting and those that say the same in a larger unit,
-// from this one on. Source: DynamicBrokerConfig.brokerConfigSynonyms.
+// inUnits returns the broker setting name, followed by the settings that express the same value in larger units.
+// Source: DynamicBrokerConfig.brokerConfigSynonyms.
 func inUnits(name string) []synonym {
 	for i := range topicKeys.keys {
 		units := topicKeys.keys[i].synonyms
@@ -232,15 +232,14 @@ func inUnits(name string) []synonym {
 	return same(name)
 }
 
-// otherNames lists, in order, the settings without a row of their own: those of one
-// listener, and those that this broker does not know.
+// otherNames returns the sorted names in values that have no entry in brokerKeys: listener-specific settings and unknown ones.
 func otherNames(values map[string]string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(values)), func(name string) bool { return brokerKeys.byName[name] != nil })
 }
 
-// describeOther tells a setting of one listener. Of others it tells that they were set: they
-// may be secrets of a plug-in, as in Kafka.
-func describeOther(name, value string, from kmsg.ConfigSource) configAnswer {
+// describeOther returns the DescribeConfigs entry for a setting that is not in brokerKeys. A listener-specific setting
+// is described normally. For an unknown setting the value is hidden, as in Kafka, because it may be a plug-in's secret.
+func describeOther(name, value string, from kmsg.ConfigSource) configEntry {
 	if k := brokerKey(name); k != nil {
 		own := *k
 		own.name, own.null = name, true
@@ -248,15 +247,15 @@ func describeOther(name, value string, from kmsg.ConfigSource) configAnswer {
 	}
 	c := kmsg.NewDescribeConfigsResponseResourceConfig()
 	c.Name, c.Source, c.ReadOnly, c.IsSensitive = name, from, true, true
-	told := source(name, "", from)
-	told.Value = nil
-	c.ConfigSynonyms = append(c.ConfigSynonyms, told)
+	hidden := source(name, "", from)
+	hidden.Value = nil
+	c.ConfigSynonyms = append(c.ConfigSynonyms, hidden)
 	return c
 }
 
-// describeAllBrokers lists what was set for all brokers together.
-func describeAllBrokers(s *settings) []configAnswer {
-	var all []configAnswer
+// describeAllBrokers returns the DescribeConfigs entries for the dynamic settings that were set as cluster-wide defaults.
+func describeAllBrokers(s *settings) []configEntry {
+	var all []configEntry
 	for i := range brokerKeys.keys {
 		k := &brokerKeys.keys[i]
 		if value, ok := s.dynamicDefault[k.name]; ok {
@@ -270,8 +269,8 @@ func describeAllBrokers(s *settings) []configAnswer {
 	return all
 }
 
-// source says where a value comes from. An earlier release stored values that are
-// longer than an answer can hold: of these it tells the beginning.
+// source returns a synonym entry with a setting's name, value and source. It truncates values that are too long for a
+// response, which an earlier release could store.
 func source(name, value string, from kmsg.ConfigSource) configSynonym {
 	s := kmsg.NewDescribeConfigsResponseResourceConfigConfigSynonym()
 	value = protocol.Shorten(value, math.MaxInt16-64)
@@ -279,9 +278,9 @@ func source(name, value string, from kmsg.ConfigSource) configSynonym {
 	return s
 }
 
-// describeKey describes a setting by the places it may come from, of which the
-// first is in force.
-func describeKey[S any](k *key[S], found []configSynonym, readOnly bool) configAnswer {
+// describeKey returns the DescribeConfigs entry for k. found lists the sources of its value in order of precedence; if
+// it is empty, the default applies. Sensitive values are hidden.
+func describeKey[S any](k *key[S], found []configSynonym, readOnly bool) configEntry {
 	c := kmsg.NewDescribeConfigsResponseResourceConfig()
 	c.Name, c.ReadOnly, c.IsSensitive = k.name, readOnly, k.sensitive
 	c.ConfigType, c.Documentation = k.typ, &k.doc

@@ -13,10 +13,9 @@ import (
 
 // AlterConfigs: v0-2
 //
-//   - A topic or a broker has the settings given and no others afterwards: what
-//     is not named falls back to its default. IncrementalAlterConfigs took its
-//     place; older clients and tools know only this one.
-//   - What changed is in force before the answer.
+//   - The given configs replace all configs of a topic or broker: any that are not named revert to their defaults.
+//     IncrementalAlterConfigs supersedes this request, but older clients and tools know only this one.
+//   - The changes are in effect before the broker responds.
 //
 // Versions: v2 flexible. Source: ConfigAdminManager, ConfigurationControlManager.legacyAlterConfigs.
 func (b *Broker) alterConfigs(ctx context.Context, req *kmsg.AlterConfigsRequest, resp *kmsg.AlterConfigsResponse) error {
@@ -25,18 +24,19 @@ func (b *Broker) alterConfigs(ctx context.Context, req *kmsg.AlterConfigsRequest
 		return configResource(r.ResourceType, r.ResourceName)
 	})
 	for _, r := range req.Resources {
-		answer := protocol.Append(&resp.Resources)
-		answer.ResourceType, answer.ResourceName = r.ResourceType, r.ResourceName
+		result := protocol.Append(&resp.Resources)
+		result.ResourceType, result.ResourceName = r.ResourceType, r.ResourceName
 		target, err := b.alterableResource(permissions, r.ResourceType, r.ResourceName, named)
 		if err = cmp.Or(err, checkChanges(ctx, len(req.Resources))); err == nil {
 			err = b.replaceConfigs(ctx, target, r, req.ValidateOnly)
 		}
-		answer.ErrorCode, answer.ErrorMessage = protocol.Code(err), protocol.Message(err)
+		result.ErrorCode, result.ErrorMessage = protocol.Code(err), protocol.Message(err)
 	}
 	return nil
 }
 
-// replaceConfigs gives one topic or broker these settings and no others.
+// replaceConfigs replaces all dynamic configs of target with those in r, and waits until this node has applied the
+// change. If validateOnly is set, nothing is changed.
 func (b *Broker) replaceConfigs(ctx context.Context, target cluster.Resource, r kmsg.AlterConfigsRequestResource, validateOnly bool) error {
 	values, change := make(map[string]string, len(r.Configs)), make(map[string]*string, len(r.Configs))
 	for _, c := range r.Configs {

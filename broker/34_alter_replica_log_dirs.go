@@ -14,16 +14,16 @@ import (
 
 // AlterReplicaLogDirs: v1-2
 //
-//   - There is one folder: a replica stays where it is.
+//   - A broker has one log directory, so a replica stays where it is.
 //
-// Errors: LOG_DIR_NOT_FOUND for any other folder; REPLICA_NOT_AVAILABLE for a
-// partition of which this broker holds no replica. Source: ReplicaManager.alterReplicaLogDirs.
+// Errors: LOG_DIR_NOT_FOUND for any other directory; REPLICA_NOT_AVAILABLE for a partition without a replica on this
+// broker. Source: ReplicaManager.alterReplicaLogDirs.
 func (b *Broker) alterReplicaLogDirs(ctx context.Context, req *kmsg.AlterReplicaLogDirsRequest, resp *kmsg.AlterReplicaLogDirsResponse) error {
 	set := b.topics.load()
 	missing := b.permissionsOf(ctx).cluster(acl.Alter)
 	own, err := filepath.Abs(set.settings.logDirs[0])
 	if err != nil {
-		own = set.settings.logDirs[0] // the working folder is gone
+		own = set.settings.logDirs[0] // the working directory no longer exists
 	}
 	type move struct {
 		dir string
@@ -43,14 +43,15 @@ func (b *Broker) alterReplicaLogDirs(ctx context.Context, req *kmsg.AlterReplica
 		}
 		for _, i := range m.Partitions {
 			one := protocol.Append(&resp.Topics[at[m.Topic]].Partitions)
-			one.Partition, one.ErrorCode = i, protocol.Code(cmp.Or(missing, staysIn(set, own, m.dir, m.Topic, i)))
+			one.Partition, one.ErrorCode = i, protocol.Code(cmp.Or(missing, checkReplicaDir(set, own, m.dir, m.Topic, i)))
 		}
 	}
 	return nil
 }
 
-// staysIn checks that a replica can be in the requested directory. own is the broker's directory.
-func staysIn(set *topicSet, own, dir, name string, partition int32) error {
+// checkReplicaDir returns an error unless dir is own, the broker's only log directory, and the partition of the named
+// topic has a replica on this broker.
+func checkReplicaDir(set *topicSet, own, dir, name string, partition int32) error {
 	if dir != own {
 		return refuse(kerr.LogDirNotFound, "Log dir %s is not found in the config.", dir)
 	}

@@ -9,9 +9,9 @@ import (
 
 // SaslAuthenticate: v0-2
 //
-//   - Carries one token of the client, and the answer to it. The last answer says when the
-//     client must log in again.
-//   - A refused login is answered late, and ends the connection.
+//   - The request carries one token of the client, and the response the broker's token. The last response states when
+//     the client must reauthenticate.
+//   - After a failed login, the response is delayed and the connection is closed.
 //
 // Versions: v1 session lifetime (KIP-368); v2 flexible.
 func (b *Broker) saslAuthenticate(ctx context.Context, req *kmsg.SASLAuthenticateRequest, resp *kmsg.SASLAuthenticateResponse) error {
@@ -19,8 +19,8 @@ func (b *Broker) saslAuthenticate(ctx context.Context, req *kmsg.SASLAuthenticat
 	if l == nil || l.exchange == nil {
 		return refuse(kerr.IllegalSaslState, "SaslAuthenticate request received after successful authentication")
 	}
-	answer, lifetime, err := l.step(ctx, req.SASLAuthBytes)
+	token, lifetime, err := l.step(ctx, req.SASLAuthBytes)
 	resp.ErrorMessage = new(string)
-	resp.SASLAuthBytes, resp.SessionLifetimeMillis = answer, lifetime.Milliseconds()
+	resp.SASLAuthBytes, resp.SessionLifetimeMillis = token, lifetime.Milliseconds()
 	return err
 }

@@ -13,8 +13,8 @@ import (
 
 // CreatePartitions: v0-3
 //
-//   - Raises the number of a topic's partitions to Count; it never falls.
-//   - Answers once the new partitions have leaders, or when the timeout ends.
+//   - The number of a topic's partitions is raised to Count; it cannot be lowered.
+//   - The broker responds once the new partitions have leaders, or when the timeout expires.
 //   - With a timeout of 0 nothing is changed (REQUEST_TIMED_OUT).
 //
 // Versions: v2 flexible; v3 quota error (KIP-599). Source:
@@ -26,10 +26,10 @@ func (b *Broker) createPartitions(ctx context.Context, req *kmsg.CreatePartition
 	permissions := b.permissionsOf(ctx)
 	for _, t := range req.Topics {
 		if named[t.Topic] == 0 {
-			continue // a name that stands twice is refused once
+			continue // a duplicate name is rejected only once
 		}
-		answer := protocol.Append(&resp.Topics)
-		answer.Topic = t.Topic
+		result := protocol.Append(&resp.Topics)
+		result.Topic = t.Topic
 		err := cmp.Or(permissions.require(acl.Alter, acl.Topic, t.Topic), checkTimeout(req.TimeoutMillis), checkChanges(ctx, len(req.Topics)))
 		switch {
 		case err != nil:
@@ -39,18 +39,19 @@ func (b *Broker) createPartitions(ctx context.Context, req *kmsg.CreatePartition
 			err = b.growTopic(changing, waiting, t, req.Version, req.ValidateOnly)
 		}
 		named[t.Topic] = 0
-		answer.ErrorCode, answer.ErrorMessage = protocol.Code(err), protocol.Message(err)
+		result.ErrorCode, result.ErrorMessage = protocol.Code(err), protocol.Message(err)
 	}
 	return nil
 }
 
-// growTopic adds partitions to one topic and waits for their leaders.
+// growTopic adds partitions to one topic and waits for their leaders. The context changing limits the metadata change,
+// and waiting limits the wait, whose timeout is no error.
 func (b *Broker) growTopic(changing, waiting context.Context, t kmsg.CreatePartitionsRequestTopic, version int16, validateOnly bool) error {
 	topic, ok := b.image().Topic(t.Topic)
 	if !ok {
 		return errUnknownTopic
 	}
-	var assignments [][]int32 // null: the broker places them; an empty list assigns too few
+	var assignments [][]int32 // nil lets the broker place the replicas; an empty list assigns too few
 	if t.Assignment != nil {
 		assignments = make([][]int32, len(t.Assignment))
 		for i, a := range t.Assignment {

@@ -15,10 +15,10 @@ import (
 // Versions: v2 flexible; v3 error message.
 func (b *Broker) deleteGroups(ctx context.Context, req *kmsg.DeleteGroupsRequest, resp *kmsg.DeleteGroupsResponse) error {
 	p := b.permissionsOf(ctx)
-	answered := map[string]bool{}
+	seen := map[string]bool{}
 	req.Groups = slices.DeleteFunc(req.Groups, func(name string) bool {
-		again := answered[name]
-		answered[name] = true
+		again := seen[name]
+		seen[name] = true
 		return again
 	})
 	var refused []kmsg.DeleteGroupsResponseGroup

@@ -21,10 +21,10 @@ const (
 
 // ElectLeaders: v0-2
 //
-//   - A preferred election has the first replica lead; it must be in sync.
-//   - An unclean election gives up a majority that is gone (see unclean.go).
-//   - Null topics are all; then partitions that need no election are left out.
-//   - Answers when the preferred replicas serve, or nearly.
+//   - A preferred election makes the first replica the leader; it must be in sync.
+//   - An unclean election abandons a majority that is lost (see unclean.go).
+//   - A null topic list selects all partitions; those that need no election are then omitted.
+//   - The broker responds when the preferred replicas serve requests, or are about to.
 //
 // Versions: v1 type of the election, top-level error (KIP-460). Source:
 // ReplicationControlManager.electLeaders.
@@ -41,7 +41,7 @@ func (b *Broker) electLeaders(ctx context.Context, req *kmsg.ElectLeadersRequest
 	}
 	if err = cmp.Or(err, checkTimeout(req.TimeoutMillis)); err != nil {
 		resp.ErrorCode = protocol.Code(err)
-		answerElections(resp, req.Topics, false, func(string, int32) error { return err })
+		addElectionResults(resp, req.Topics, false, func(string, int32) error { return err })
 		return nil
 	}
 	all, image := req.Topics == nil, b.image()
@@ -62,7 +62,7 @@ func (b *Broker) electLeaders(ctx context.Context, req *kmsg.ElectLeadersRequest
 		elect = b.electPreferred
 	}
 	elected := elect(ctx, known)
-	answerElections(resp, topics, all, func(topic string, partition int32) error {
+	addElectionResults(resp, topics, all, func(topic string, partition int32) error {
 		_, err := findPlaced(image, topic, partition)
 		if err == nil {
 			err, elected = elected[0], elected[1:]
@@ -72,7 +72,7 @@ func (b *Broker) electLeaders(ctx context.Context, req *kmsg.ElectLeadersRequest
 	return nil
 }
 
-// everyPartition names all partitions, as a request does.
+// everyPartition returns all partitions of image in the form of an ElectLeaders request.
 func everyPartition(image *cluster.Image) (topics []kmsg.ElectLeadersRequestTopic) {
 	for _, t := range image.Topics() {
 		one := protocol.Append(&topics)
@@ -84,24 +84,24 @@ func everyPartition(image *cluster.Image) (topics []kmsg.ElectLeadersRequestTopi
 	return topics
 }
 
-// answerElections asks what came of each partition, in their order. If all were asked for, it
-// leaves out those that need no election.
-func answerElections(resp *kmsg.ElectLeadersResponse, topics []kmsg.ElectLeadersRequestTopic, all bool, outcome func(topic string, partition int32) error) {
+// addElectionResults adds a result to resp for each partition of topics, calling outcome for each in order. If all is
+// set, it omits the partitions that need no election.
+func addElectionResults(resp *kmsg.ElectLeadersResponse, topics []kmsg.ElectLeadersRequestTopic, all bool, outcome func(topic string, partition int32) error) {
 	for _, t := range topics {
-		answer := protocol.Append(&resp.Topics)
-		answer.Topic = t.Topic
+		result := protocol.Append(&resp.Topics)
+		result.Topic = t.Topic
 		for _, i := range t.Partitions {
 			err := outcome(t.Topic, i)
 			if all && errors.Is(err, kerr.ElectionNotNeeded) {
 				continue
 			}
-			one := protocol.Append(&answer.Partitions)
+			one := protocol.Append(&result.Partitions)
 			one.Partition, one.ErrorCode, one.ErrorMessage = i, protocol.Code(err), protocol.Message(err)
 		}
 	}
 }
 
-// findPlaced finds a partition of the metadata.
+// findPlaced looks up a partition in the cluster metadata. It returns UNKNOWN_TOPIC_OR_PARTITION if there is none.
 func findPlaced(image *cluster.Image, topic string, partition int32) (placedPartition, error) {
 	t, ok := image.Topic(topic)
 	switch {

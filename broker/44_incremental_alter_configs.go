@@ -14,9 +14,9 @@ import (
 
 // IncrementalAlterConfigs: v0-1
 //
-//   - Sets, deletes, appends to or subtracts from single settings of topics,
-//     brokers and groups (KIP-339); each resource changes wholly or not at all.
-//   - What changed is in force before the answer.
+//   - The request sets, deletes, appends to or subtracts from single configs of topics, brokers and groups (KIP-339).
+//     Each resource changes atomically.
+//   - The changes are in effect before the broker responds.
 //
 // Versions: v1 flexible. Source: ConfigAdminManager, ConfigurationControlManager.
 func (b *Broker) incrementalAlterConfigs(ctx context.Context, req *kmsg.IncrementalAlterConfigsRequest, resp *kmsg.IncrementalAlterConfigsResponse) error {
@@ -25,24 +25,25 @@ func (b *Broker) incrementalAlterConfigs(ctx context.Context, req *kmsg.Incremen
 		return configResource(r.ResourceType, r.ResourceName)
 	})
 	for _, r := range req.Resources {
-		answer := protocol.Append(&resp.Resources)
-		answer.ResourceType, answer.ResourceName = r.ResourceType, r.ResourceName
+		result := protocol.Append(&resp.Resources)
+		result.ResourceType, result.ResourceName = r.ResourceType, r.ResourceName
 		target, err := b.alterableResource(permissions, r.ResourceType, r.ResourceName, named)
 		if err = cmp.Or(err, checkChanges(ctx, len(req.Resources))); err == nil {
 			err = b.alterResource(ctx, target, r.Configs, req.ValidateOnly)
 		}
-		answer.ErrorCode, answer.ErrorMessage = protocol.Code(err), protocol.Message(err)
+		result.ErrorCode, result.ErrorMessage = protocol.Code(err), protocol.Message(err)
 	}
 	return nil
 }
 
-// alterResource changes the settings of one topic or broker.
+// alterResource applies incremental config operations to one topic, broker or group, and waits until this node has
+// applied the change. If validateOnly is set, nothing is changed.
 func (b *Broker) alterResource(
 	ctx context.Context, target cluster.Resource, configs []kmsg.IncrementalAlterConfigsRequestResourceConfig, validateOnly bool,
 ) error {
 	ops, change := make([]cluster.ConfigOp, len(configs)), make(map[string]*string, len(configs))
 	for i, c := range configs {
-		switch c.Op { // of lists that grow or shrink, the controller judges the outcome
+		switch c.Op { // the controller validates the result of appending and subtracting
 		case kmsg.IncrementalAlterConfigOpSet:
 			change[c.Name] = c.Value
 		case kmsg.IncrementalAlterConfigOpDelete:
@@ -63,8 +64,8 @@ func configResource(kind kmsg.ConfigResourceType, name string) cluster.Resource 
 	return cluster.Resource{Type: cluster.ResourceType(kind), Name: name}
 }
 
-// alterableResource checks that a resource has configs that the client may alter here. named
-// counts the resources of the request.
+// alterableResource returns the resource with the given kind and name, and an error unless the client may alter its
+// configs on this broker. named holds how often each resource occurs in the request; duplicates are rejected.
 func (b *Broker) alterableResource(
 	p *clientPermissions, kind kmsg.ConfigResourceType, name string, named map[cluster.Resource]int,
 ) (cluster.Resource, error) {
@@ -80,7 +81,7 @@ func (b *Broker) alterableResource(
 	case kind == kmsg.ConfigResourceTypeTopic:
 		return r, cluster.CheckTopicName(name)
 	case kind == kmsg.ConfigResourceTypeBroker && name != "":
-		return r, b.thisNode(name, "Node", "")
+		return r, b.checkThisNode(name, "Node", "")
 	case kind == kmsg.ConfigResourceTypeBroker:
 		return r, nil
 	case kind == kmsg.ConfigResourceTypeGroupConfig && name == "":

@@ -14,11 +14,10 @@ import (
 
 // AlterPartitionReassignments: v0-1
 //
-//   - Answers when the wish is written; the controller goes on with it (KIP-455).
-//   - Null replicas cancel. That is answered when the replicas there were before
-//     have the partition again, or when the timeout ends: in Kafka, which has no
-//     voters to change, it takes no time.
-//   - Each partition is decided for itself.
+//   - The broker responds once the reassignment is stored in the metadata; the controller then carries it out (KIP-455).
+//   - A null replica list cancels a reassignment. The broker then responds when the original replicas hold the
+//     partition again, or when the timeout expires. In Kafka, which has no voters to change, canceling is immediate.
+//   - Each partition succeeds or fails separately.
 //
 // Versions: v1 may refuse another replication factor (KIP-860). Source:
 // ReplicationControlManager.alterPartitionReassignments.
@@ -46,10 +45,10 @@ func (b *Broker) alterPartitionReassignments(ctx context.Context, req *kmsg.Alte
 		each = slices.Repeat([]error{err}, len(moves))
 	}
 	for _, t := range req.Topics {
-		answer := protocol.Append(&resp.Topics)
-		answer.Topic = t.Topic
+		result := protocol.Append(&resp.Topics)
+		result.Topic = t.Topic
 		for _, p := range t.Partitions {
-			one := protocol.Append(&answer.Partitions)
+			one := protocol.Append(&result.Partitions)
 			one.Partition, one.ErrorCode, one.ErrorMessage = p.Partition, protocol.Code(each[0]), protocol.Message(each[0])
 			each = each[1:]
 		}
@@ -57,15 +56,15 @@ func (b *Broker) alterPartitionReassignments(ctx context.Context, req *kmsg.Alte
 	if err != nil {
 		return nil
 	}
-	b.awaitStill(waiting, cancelled)
+	b.awaitReassignments(waiting, cancelled)
 	if err := b.topics.awaitNewestMetadata(waiting); err != nil {
 		b.logger.Debug("the reassigned partitions are not ready yet", "error", err)
 	}
 	return nil
 }
 
-// awaitStill waits, as long as ctx lasts, until no partition of these is moving.
-func (b *Broker) awaitStill(ctx context.Context, partitions []cluster.Move) {
+// awaitReassignments blocks until none of the given partitions is being reassigned, or ctx is done.
+func (b *Broker) awaitReassignments(ctx context.Context, partitions []cluster.Move) {
 	for {
 		changed := b.metadata.Changed()
 		image := b.image()

@@ -12,15 +12,15 @@ import (
 
 // ListPartitionReassignments: v0
 //
-//   - Null topics are all; only what is being reassigned is named, and of what does
-//     not exist nothing is said.
+//   - A null topic list selects all topics. Only partitions that are being reassigned are listed; unknown ones are
+//     silently omitted.
 //
 // Source: KIP-455, ReplicationControlManager.listPartitionReassignments.
 func (b *Broker) listPartitionReassignments(ctx context.Context, req *kmsg.ListPartitionReassignmentsRequest, resp *kmsg.ListPartitionReassignmentsResponse) error {
 	resp.Topics = []kmsg.ListPartitionReassignmentsResponseTopic{}
 	if err := b.permissionsOf(ctx).cluster(acl.Describe); err != nil {
 		resp.ErrorCode, resp.ErrorMessage = protocol.Code(err), protocol.Message(err)
-		repeatAsked(resp, req.Topics)
+		echoRequested(resp, req.Topics)
 		return nil
 	}
 	image := b.image()
@@ -30,45 +30,44 @@ func (b *Broker) listPartitionReassignments(ctx context.Context, req *kmsg.ListP
 		}
 		return nil
 	}
-	for _, asked := range req.Topics {
-		if t, ok := image.Topic(asked.Topic); ok {
-			addMoving(resp, t, append([]int32{}, asked.Partitions...))
+	for _, requested := range req.Topics {
+		if t, ok := image.Topic(requested.Topic); ok {
+			addMoving(resp, t, append([]int32{}, requested.Partitions...))
 		}
 	}
 	return nil
 }
 
-// repeatAsked names what was asked for, which says nothing about it.
-func repeatAsked(resp *kmsg.ListPartitionReassignmentsResponse, topics []kmsg.ListPartitionReassignmentsRequestTopic) {
-	for _, asked := range topics {
-		answer := protocol.Append(&resp.Topics)
-		answer.Topic = asked.Topic
-		for _, i := range asked.Partitions {
-			one := protocol.Append(&answer.Partitions)
+// echoRequested copies the requested topics and partitions to resp without any information about them.
+func echoRequested(resp *kmsg.ListPartitionReassignmentsResponse, topics []kmsg.ListPartitionReassignmentsRequestTopic) {
+	for _, requested := range topics {
+		result := protocol.Append(&resp.Topics)
+		result.Topic = requested.Topic
+		for _, i := range requested.Partitions {
+			one := protocol.Append(&result.Partitions)
 			one.Partition = i
 		}
 	}
 }
 
-// addMoving names those partitions of a topic that are being reassigned; nil: all
-// of them.
+// addMoving adds to resp those of the given partitions of t that are being reassigned. If partitions is nil, it considers all.
 func addMoving(resp *kmsg.ListPartitionReassignmentsResponse, t *cluster.Topic, partitions []int32) {
 	if partitions == nil {
 		for i := range t.Partitions {
 			partitions = append(partitions, int32(i))
 		}
 	}
-	answer := kmsg.NewListPartitionReassignmentsResponseTopic()
-	answer.Topic = t.Name
+	result := kmsg.NewListPartitionReassignmentsResponseTopic()
+	result.Topic = t.Name
 	for _, i := range partitions {
 		if i < 0 || int(i) >= len(t.Partitions) || !t.Partitions[i].Moving() {
 			continue
 		}
 		p := &t.Partitions[i]
-		one := protocol.Append(&answer.Partitions)
+		one := protocol.Append(&result.Partitions)
 		one.Partition, one.Replicas, one.AddingReplicas, one.RemovingReplicas = i, p.Replicas, p.Adding, p.Removing
 	}
-	if len(answer.Partitions) > 0 {
-		resp.Topics = append(resp.Topics, answer)
+	if len(result.Partitions) > 0 {
+		resp.Topics = append(resp.Topics, result)
 	}
 }

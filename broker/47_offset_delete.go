@@ -11,7 +11,7 @@ import (
 
 // offsetDelete: v0
 //
-//   - Only of topics that no member subscribes to: GROUP_SUBSCRIBED_TO_TOPIC (KIP-496).
+//   - Offsets can be deleted only for topics that no member subscribes to; others get GROUP_SUBSCRIBED_TO_TOPIC (KIP-496).
 func (b *Broker) offsetDelete(ctx context.Context, req *kmsg.OffsetDeleteRequest, resp *kmsg.OffsetDeleteResponse) error {
 	p := b.permissionsOf(ctx)
 	if err := p.require(acl.Delete, acl.Group, req.Group); err != nil {
@@ -21,9 +21,9 @@ func (b *Broker) offsetDelete(ctx context.Context, req *kmsg.OffsetDeleteRequest
 	req.Topics = permitted(p, req.Topics, func(t *kmsg.OffsetDeleteRequestTopic) error { return p.require(acl.Read, acl.Topic, t.Topic) }, func(t *kmsg.OffsetDeleteRequestTopic, err error) {
 		topic := protocol.Append(&refused)
 		topic.Topic = t.Topic
-		for _, asked := range t.Partitions {
+		for _, requested := range t.Partitions {
 			one := protocol.Append(&topic.Partitions)
-			one.Partition, one.ErrorCode = asked.Partition, protocol.Code(err)
+			one.Partition, one.ErrorCode = requested.Partition, protocol.Code(err)
 		}
 	})
 	err := b.groups.OffsetDelete(ctx, req, resp)

@@ -15,9 +15,9 @@ import (
 
 // DescribeClientQuotas: v0-1
 //
-//   - Answers the quotas of the entities that all components of the filter match;
-//     a strict filter also wants that they have no other types.
-//   - No component and not strict: all there are.
+//   - The response lists the quotas of the entities that match all components of the filter. A strict filter also
+//     requires that they have no other entity types.
+//   - A filter without components that is not strict matches all entities.
 //
 // Versions: v1 flexible. Source: org.apache.kafka.image.ClientQuotasImage.describe.
 func (b *Broker) describeClientQuotas(ctx context.Context, req *kmsg.DescribeClientQuotasRequest, resp *kmsg.DescribeClientQuotasResponse) error {
@@ -27,7 +27,7 @@ func (b *Broker) describeClientQuotas(ctx context.Context, req *kmsg.DescribeCli
 	if err := checkQuotaFilter(req.Components); err != nil {
 		return err
 	}
-	resp.Entries = []kmsg.DescribeClientQuotasResponseEntry{} // not null, which says that there was an error
+	resp.Entries = []kmsg.DescribeClientQuotasResponseEntry{} // not null, which would indicate an error
 	for _, q := range b.image().Quotas() {
 		if !quotaMatches(q.Entity, req.Components, req.Strict) {
 			continue
@@ -45,9 +45,9 @@ func (b *Broker) describeClientQuotas(ctx context.Context, req *kmsg.DescribeCli
 	return nil
 }
 
-// checkQuotaFilter checks the components of a filter.
+// checkQuotaFilter validates the components of a DescribeClientQuotas filter.
 //
-// Errors: INVALID_REQUEST, UNSUPPORTED_VERSION for a type that there is not.
+// Errors: INVALID_REQUEST; UNSUPPORTED_VERSION for an unknown entity type.
 func checkQuotaFilter(components []kmsg.DescribeClientQuotasRequestComponent) error {
 	seen := map[string]bool{}
 	for _, c := range components {
@@ -80,7 +80,7 @@ func checkQuotaFilter(components []kmsg.DescribeClientQuotasRequestComponent) er
 	return nil
 }
 
-// quotaMatches says whether an entity has all that the components ask for.
+// quotaMatches reports whether entity matches all components of a filter. If strict is set, the entity must have no other types.
 func quotaMatches(entity cluster.QuotaEntity, components []kmsg.DescribeClientQuotasRequestComponent, strict bool) bool {
 	if strict && len(entity) != len(components) {
 		return false

@@ -12,14 +12,13 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// scramTypes are the numbers of the SCRAM mechanisms on the wire. Source:
+// scramTypes maps the protocol's numbers for SCRAM mechanisms to their names. Source:
 // org.apache.kafka.clients.admin.ScramMechanism.
 var scramTypes = map[int8]string{1: auth.ScramSHA256, 2: auth.ScramSHA512}
 
 // DescribeUserScramCredentials: v0
 //
-//   - Tells the mechanisms and iterations of the users that are asked for, or of all: no
-//     salt and no key.
+//   - The response has the mechanisms and iteration counts of the requested users, or of all users, but no salts or keys.
 //
 // Source: org.apache.kafka.image.ScramImage.describe.
 func (b *Broker) describeUserScramCredentials(ctx context.Context, req *kmsg.DescribeUserSCRAMCredentialsRequest, resp *kmsg.DescribeUserSCRAMCredentialsResponse) error {
@@ -39,23 +38,23 @@ func (b *Broker) describeUserScramCredentials(ctx context.Context, req *kmsg.Des
 		return nil
 	}
 	times := countNames(req.Users, func(user *kmsg.DescribeUserSCRAMCredentialsRequestUser) string { return user.Name })
-	for _, asked := range req.Users {
-		user, ok := image.ScramUser(asked.Name)
+	for _, requested := range req.Users {
+		user, ok := image.ScramUser(requested.Name)
 		var err error
 		switch {
-		case times[asked.Name] == 0: // was answered
+		case times[requested.Name] == 0: // a duplicate that already has its result
 			continue
-		case times[asked.Name] > 1:
-			err = refuse(kerr.DuplicateResource, "Cannot describe SCRAM credentials for the same user twice in a single request: %s", asked.Name)
+		case times[requested.Name] > 1:
+			err = refuse(kerr.DuplicateResource, "Cannot describe SCRAM credentials for the same user twice in a single request: %s", requested.Name)
 		case !ok:
-			err = refuse(kerr.ResourceNotFound, "Attempt to describe a user credential that does not exist: %s", asked.Name)
+			err = refuse(kerr.ResourceNotFound, "Attempt to describe a user credential that does not exist: %s", requested.Name)
 		}
-		times[asked.Name] = 0
+		times[requested.Name] = 0
 		result := protocol.Append(&resp.Results)
 		if err == nil {
 			describeScramUser(result, user)
 		}
-		result.User, result.ErrorCode, result.ErrorMessage = asked.Name, protocol.Code(err), protocol.Message(err)
+		result.User, result.ErrorCode, result.ErrorMessage = requested.Name, protocol.Code(err), protocol.Message(err)
 	}
 	return nil
 }

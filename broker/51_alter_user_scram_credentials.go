@@ -15,9 +15,8 @@ import (
 
 // AlterUserScramCredentials: v0
 //
-//   - Sets and removes credentials. Each user is answered once; one that is named twice is
-//     not changed.
-//   - A client can log in with them as soon as this is answered.
+//   - The request sets and removes credentials. Each user gets one result; a user that is named twice is not changed.
+//   - A client can log in with the new credentials as soon as the broker has responded.
 //
 // Source: org.apache.kafka.controller.ScramControlManager.
 func (b *Broker) alterUserScramCredentials(ctx context.Context, req *kmsg.AlterUserSCRAMCredentialsRequest, resp *kmsg.AlterUserSCRAMCredentialsResponse) error {
@@ -45,8 +44,8 @@ func (b *Broker) alterUserScramCredentials(ctx context.Context, req *kmsg.AlterU
 	return nil
 }
 
-// scramAlterations is what is asked for, as the metadata takes it: the users that are named,
-// what changes, and why others do not.
+// scramAlterations validates req and converts it to changes of the cluster metadata. It returns the distinct users that
+// req names, the valid changes, and the error for each user that is rejected.
 func scramAlterations(req *kmsg.AlterUserSCRAMCredentialsRequest) (users []string, alterations []cluster.ScramAlteration, refused map[string]error) {
 	refused = map[string]error{}
 	times := map[string]int{}
@@ -94,8 +93,7 @@ func scramAlterations(req *kmsg.AlterUserSCRAMCredentialsRequest) (users []strin
 	return users, kept, refused
 }
 
-// SetPassword lets a user log in with SCRAM-SHA-256 and SCRAM-SHA-512, or changes the
-// password.
+// SetPassword sets a user's password for SCRAM-SHA-256 and SCRAM-SHA-512, creating the user if necessary.
 func (b *Broker) SetPassword(ctx context.Context, user, password string) error {
 	var change []cluster.ScramAlteration
 	for number := int8(1); number <= int8(len(scramTypes)); number++ {
@@ -105,12 +103,12 @@ func (b *Broker) SetPassword(ctx context.Context, user, password string) error {
 		}
 		change = append(change, one)
 	}
-	_, err := b.metadata.AlterScram(ctx, change) // setting one is not refused
+	_, err := b.metadata.AlterScram(ctx, change) // setting a credential has no error of its own
 	return err
 }
 
-// AddUser lets a user log in with one SCRAM mechanism, unless the cluster has the user
-// already.
+// AddUser creates a user's credential for one SCRAM mechanism. It does nothing if the user already has a credential for
+// that mechanism.
 func (b *Broker) AddUser(ctx context.Context, mechanism, user, password string, iterations int32) error {
 	if _, exists := b.scramUser(mechanism, user); exists {
 		return nil
@@ -122,7 +120,7 @@ func (b *Broker) AddUser(ctx context.Context, mechanism, user, password string, 
 	return err
 }
 
-// AddHashedUser is AddUser for a password that was hashed with this salt.
+// AddHashedUser is like AddUser, but takes the salted password and its salt instead of the plain password.
 func (b *Broker) AddHashedUser(ctx context.Context, mechanism, user string, salt, salted []byte, iterations int32) error {
 	if _, exists := b.scramUser(mechanism, user); exists {
 		return nil

@@ -12,24 +12,24 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// A quorumState is what the metadata's leader says of its group.
+// A quorumState is the state of the metadata's Raft group, as reported by its leader.
 type quorumState struct {
-	Leader        int32         `json:"leader"` // -1: the one that was asked does not lead
-	Epoch         int32         `json:"epoch"`
-	HighWatermark int64         `json:"highWatermark"`
-	Members       []quorumShare `json:"members"`
+	Leader        int32          `json:"leader"` // -1 if the queried node is not the leader
+	Epoch         int32          `json:"epoch"`
+	HighWatermark int64          `json:"highWatermark"`
+	Members       []quorumMember `json:"members"`
 }
 
-// A quorumShare is one node's part; times are ms of the Unix epoch, -1 for never.
-type quorumShare struct {
+// A quorumMember is the replication state of one node. Times are Unix milliseconds, or -1 for never.
+type quorumMember struct {
 	Node      int32 `json:"node"`
 	Voter     bool  `json:"voter"`
-	EndOffset int64 `json:"endOffset"` // -1: the leader has not heard of it
+	EndOffset int64 `json:"endOffset"` // -1 if the leader has had no contact with the node
 	Contact   int64 `json:"contact"`
 	CaughtUp  int64 `json:"caughtUp"`
 }
 
-// localQuorum is the state of the metadata's group if this node leads it.
+// localQuorum returns the state of the metadata's Raft group. Leader is -1 unless this node leads the group.
 func (b *Broker) localQuorum() quorumState {
 	group := b.metadata.Group()
 	l := group.Leadership()
@@ -38,9 +38,9 @@ func (b *Broker) localQuorum() quorumState {
 	}
 	state := quorumState{Leader: l.Leader, Epoch: l.Epoch, HighWatermark: group.HighWatermark()}
 	for _, m := range group.Members() {
-		share := quorumShare{
+		share := quorumMember{
 			Node: m.Node, Voter: m.Voter, EndOffset: m.EndOffset,
-			Contact: max(m.Contact.UnixMilli(), -1), CaughtUp: max(m.CaughtUp.UnixMilli(), -1), // zero times are long before 1970
+			Contact: max(m.Contact.UnixMilli(), -1), CaughtUp: max(m.CaughtUp.UnixMilli(), -1), // the zero time is long before 1970
 		}
 		if share.Contact < 0 {
 			share.EndOffset = -1
@@ -50,9 +50,9 @@ func (b *Broker) localQuorum() quorumState {
 	return state
 }
 
-// quorum asks the metadata's leader, wherever it is.
+// quorum returns the state of the metadata's Raft group from its leader, which may be another node.
 //
-// Errors: NOT_LEADER_OR_FOLLOWER while there is none that answers.
+// Errors: NOT_LEADER_OR_FOLLOWER if there is no leader or it does not respond.
 func (b *Broker) quorum(ctx context.Context) (quorumState, error) {
 	leader := b.metadata.Leader()
 	state := quorumState{Leader: -1}
@@ -74,7 +74,7 @@ func (b *Broker) quorum(ctx context.Context) (quorumState, error) {
 //
 //   - There is one quorum, that of the metadata: partition 0 of __cluster_metadata.
 //   - Observers are the brokers that follow it without a vote.
-//   - A node has no directory id: a node that lost its disk is known by its node id alone.
+//   - Nodes have no directory id: a node that lost its disk is identified by its node id alone.
 //
 // Versions: v1 times of each replica (KIP-836); v2 directory ids, nodes and messages (KIP-853).
 func (b *Broker) describeQuorum(ctx context.Context, req *kmsg.DescribeQuorumRequest, resp *kmsg.DescribeQuorumResponse) error {
@@ -90,9 +90,9 @@ func (b *Broker) describeQuorum(ctx context.Context, req *kmsg.DescribeQuorumReq
 	for _, t := range req.Topics {
 		topic := protocol.Append(&resp.Topics)
 		topic.Topic = t.Topic
-		for _, asked := range t.Partitions {
+		for _, requested := range t.Partitions {
 			p := protocol.Append(&topic.Partitions)
-			p.Partition, p.ErrorCode, p.ErrorMessage = asked.Partition, protocol.Code(err), protocol.Message(err)
+			p.Partition, p.ErrorCode, p.ErrorMessage = requested.Partition, protocol.Code(err), protocol.Message(err)
 			if err == nil {
 				state.describe(p)
 				resp.Nodes = b.quorumNodes(state)
@@ -115,7 +115,7 @@ func (s quorumState) describe(p *kmsg.DescribeQuorumResponseTopicPartition) {
 	}
 }
 
-// quorumNodes says where the voters are; a broker that is alone listens for none.
+// quorumNodes returns the voters of s with their controller listeners. A single broker has no such listener.
 func (b *Broker) quorumNodes(s quorumState) []kmsg.DescribeQuorumResponseNode {
 	var nodes []kmsg.DescribeQuorumResponseNode
 	image := b.image()

@@ -12,8 +12,7 @@ import (
 
 // UpdateFeatures: v0-2
 //
-//   - All changes are made, or none; a change of transaction.version counts for
-//     what coordinators decide from then on.
+//   - All changes are applied, or none. A change of transaction.version affects the coordinators' decisions from then on.
 //   - share.version is raised to 2 only if all brokers run and support it.
 //
 // Versions: v1 upgrade type and validate only; v2 no result of each (KIP-1022).

@@ -10,26 +10,25 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// Types of endpoints that a client can ask for (KIP-919).
+// Endpoint types that a client can request (KIP-919).
 const (
 	brokerEndpoints     = 1
 	controllerEndpoints = 2
 )
 
-// operationsUnasked stands for authorized operations that were not asked for.
-const operationsUnasked = math.MinInt32
+// operationsOmitted is the value for authorized operations that the client did not request.
+const operationsOmitted = math.MinInt32
 
 // DescribeCluster: v0-2
 //
-//   - Answers the brokers at the addresses that this client can use.
-//   - A broker that is silent is fenced, and left out unless it is asked for.
-//   - There is no controller listener: asking a broker for one is refused, as
-//     Kafka's brokers do.
+//   - The response lists the brokers with the addresses that this client can use.
+//   - An unresponsive broker is fenced, and is omitted unless the client requests fenced brokers.
+//   - Requests for controller endpoints are rejected, as Kafka's brokers do.
 //
 // Versions: v1 endpoint type (KIP-919); v2 fenced brokers (KIP-1073).
 func (b *Broker) describeCluster(ctx context.Context, req *kmsg.DescribeClusterRequest, resp *kmsg.DescribeClusterResponse) error {
 	resp.EndpointType = req.EndpointType
-	resp.ClusterAuthorizedOperations = operationsUnasked
+	resp.ClusterAuthorizedOperations = operationsOmitted
 	if req.IncludeClusterAuthorizedOperations {
 		resp.ClusterAuthorizedOperations = b.permissionsOf(ctx).clusterOperations()
 	}

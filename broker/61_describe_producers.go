@@ -15,8 +15,8 @@ import (
 
 // DescribeProducers: v0
 //
-//   - Answers what a partition's leader remembers of each producer: epoch, last
-//     sequence and, where one is open, its transaction's first offset (KIP-664).
+//   - The response has the state that the partition's leader keeps for each producer: epoch, last sequence and the
+//     first offset of its open transaction, if any (KIP-664).
 func (b *Broker) describeProducers(ctx context.Context, req *kmsg.DescribeProducersRequest, resp *kmsg.DescribeProducersResponse) error {
 	permissions := b.permissionsOf(ctx)
 	resp.Topics = budget.Map(ctx, req.Topics, func(t kmsg.DescribeProducersRequestTopic) kmsg.DescribeProducersResponseTopic {

@@ -10,10 +10,10 @@ import (
 
 // UnregisterBroker: v0
 //
-//   - The broker is forgotten by Metadata and DescribeCluster, and follows the
-//     cluster's metadata no more. One that is started again joins as a new broker.
-//   - A broker that holds replicas is refused with INVALID_REQUEST: Kafka forgets
-//     it and leaves the partitions short of a replica.
+//   - The broker disappears from Metadata and DescribeCluster, and no longer replicates the cluster metadata. If it is
+//     restarted, it joins as a new broker.
+//   - A broker that holds replicas is rejected with INVALID_REQUEST. Kafka would remove it and leave the partitions
+//     short of a replica.
 func (b *Broker) unregisterBroker(ctx context.Context, req *kmsg.UnregisterBrokerRequest, _ *kmsg.UnregisterBrokerResponse) error {
 	if err := b.permissionsOf(ctx).cluster(acl.Alter); err != nil {
 		return err
@@ -21,7 +21,7 @@ func (b *Broker) unregisterBroker(ctx context.Context, req *kmsg.UnregisterBroke
 	return b.Unregister(ctx, req.BrokerID)
 }
 
-// Unregister takes a broker off the cluster. It must hold no replicas.
+// Unregister removes the broker with the given node id from the cluster. That broker must hold no replicas.
 //
 // Errors: BROKER_ID_NOT_REGISTERED, INVALID_REQUEST, NOT_CONTROLLER.
 func (b *Broker) Unregister(ctx context.Context, node int32) error {

@@ -14,7 +14,7 @@ import (
 
 // DescribeTransactions: v0
 //
-//   - Answers what the coordinator knows of each transactional id (KIP-664).
+//   - The response has the coordinator's state for each transactional id (KIP-664).
 //   - A transaction whose markers are being written still shows its partitions.
 func (b *Broker) describeTransactions(ctx context.Context, req *kmsg.DescribeTransactionsRequest, resp *kmsg.DescribeTransactionsResponse) error {
 	permissions := b.permissionsOf(ctx)
@@ -46,7 +46,7 @@ func (b *Broker) describeTransaction(ctx context.Context, permissions *clientPer
 	}
 	result.State = t.State.String()
 	result.TimeoutMillis = int32(t.Timeout.Milliseconds())
-	if result.StartTimestamp = t.StartTime; t.StartTime > 0 { // clients compare it with clocks that nobody moves
+	if result.StartTimestamp = t.StartTime; t.StartTime > 0 { // clients compare it with their own clocks, which tests do not move
 		result.StartTimestamp -= b.ClockAhead().Milliseconds()
 	}
 	result.ProducerID, result.ProducerEpoch = t.ProducerID, t.ProducerEpoch

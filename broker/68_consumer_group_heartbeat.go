@@ -14,7 +14,7 @@ import (
 
 // consumerGroupHeartbeat: v0-1
 //
-//   - Epoch 0 joins, -1 leaves, -2 leaves as a static member that comes back.
+//   - Epoch 0 joins, -1 leaves, and -2 leaves as a static member that will return.
 //   - UNSUPPORTED_VERSION until group.version 1 is finalized.
 //
 // Versions: v1 regular expressions, and member ids made by the client (KIP-848, KIP-1082).

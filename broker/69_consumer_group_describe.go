@@ -47,7 +47,8 @@ func refusedDescription(group string, err error) kmsg.ConsumerGroupDescribeRespo
 	return one
 }
 
-// describeAssigned requires that the client may describe all topics that members have or will have.
+// describeAssigned returns an error unless the client may describe every topic in the current and target assignments of
+// g's members.
 func (p *clientPermissions) describeAssigned(g *kmsg.ConsumerGroupDescribeResponseGroup) error {
 	if p == nil {
 		return nil

@@ -21,9 +21,9 @@ var listedResources = []int8{
 
 // ListConfigResources: v0-1
 //
-//   - Topics and brokers are all listed, groups only if they have configs of their own.
-//   - Client metrics have none here, so none are listed.
-//   - v0 asks for client metrics; an empty list asks for all types.
+//   - All topics and brokers are listed, but groups only if they have configs of their own.
+//   - There are no client metrics resources, so none are listed.
+//   - v0 requests client metrics; an empty list requests all types.
 //
 // Errors: UNSUPPORTED_VERSION for an unknown type. Versions: v1 types
 // (KIP-1142). Source: KafkaApis.handleListConfigResources.
@@ -38,24 +38,24 @@ func (b *Broker) listConfigResources(ctx context.Context, req *kmsg.ListConfigRe
 	case len(types) == 0:
 		types = listedResources
 	}
-	for _, asked := range types {
-		if !slices.Contains(listedResources, asked) {
+	for _, requested := range types {
+		if !slices.Contains(listedResources, requested) {
 			return kerr.UnsupportedVersion
 		}
 	}
-	for _, asked := range listedResources {
-		if !slices.Contains(types, asked) {
+	for _, requested := range listedResources {
+		if !slices.Contains(types, requested) {
 			continue
 		}
-		for _, name := range b.configResources(kmsg.ConfigResourceType(asked)) {
+		for _, name := range b.configResources(kmsg.ConfigResourceType(requested)) {
 			one := protocol.Append(&resp.ConfigResources)
-			one.Name, one.Type = name, asked
+			one.Name, one.Type = name, requested
 		}
 	}
 	return nil
 }
 
-// configResources names all resources of one type.
+// configResources returns the names of all config resources of one type.
 func (b *Broker) configResources(of kmsg.ConfigResourceType) (names []string) {
 	switch of {
 	case kmsg.ConfigResourceTypeTopic:

@@ -16,22 +16,21 @@ import (
 
 // DescribeTopicPartitions: v0
 //
-//   - Topics in the order of their names, a page at a time: the cursor of one
-//     answer, sent with the next request, goes on where it ended (KIP-966).
-//   - No list of topics means all; then topics that are not there are none.
-//   - Nothing is created by asking.
-//   - The lists of eligible leader replicas are empty and never null, which
-//     Java's AdminClient does not bear.
+//   - Topics are sorted by name and paginated: a request with the cursor of the previous response continues where that
+//     ended (KIP-966).
+//   - An empty topic list selects all topics; a topic that disappears meanwhile is then omitted.
+//   - The request never creates topics.
+//   - The lists of eligible leader replicas are empty, never null, which Java's AdminClient cannot handle.
 //
-// Errors: INVALID_REQUEST, at each topic asked for, where the cursor names no
-// partition or none of these topics. Source: DescribeTopicPartitionsRequestHandler.
+// Errors: INVALID_REQUEST for each requested topic, if the cursor has a negative partition or names none of these
+// topics. Source: DescribeTopicPartitionsRequestHandler.
 func (b *Broker) describeTopicPartitions(ctx context.Context, req *kmsg.DescribeTopicPartitionsRequest, resp *kmsg.DescribeTopicPartitionsResponse) error {
 	set := b.topics.load()
 	names, first, err := topicsFrom(req, set)
-	if err != nil { // the answer has no error code of its own
+	if err != nil { // the response has no top-level error code
 		for _, t := range req.Topics {
-			answer := protocol.Append(&resp.Topics)
-			answer.Topic, answer.ErrorCode = &t.Topic, protocol.Code(err)
+			result := protocol.Append(&resp.Topics)
+			result.Topic, result.ErrorCode = &t.Topic, protocol.Code(err)
 		}
 		return nil
 	}
@@ -42,14 +41,14 @@ func (b *Broker) describeTopicPartitions(ctx context.Context, req *kmsg.Describe
 		}
 		missing := permissions.require(acl.Describe, acl.Topic, name)
 		if missing != nil {
-			answer := protocol.Append(&resp.Topics)
-			answer.Topic, answer.ErrorCode = &name, protocol.Code(missing)
+			result := protocol.Append(&resp.Topics)
+			result.Topic, result.ErrorCode = &name, protocol.Code(missing)
 		}
 		return missing != nil
 	})
-	room := max(min(int(set.settings.maxPartitionsPerPage), int(req.ResponsePartitionLimit)), 1)
+	remaining := max(min(int(set.settings.maxPartitionsPerPage), int(req.ResponsePartitionLimit)), 1)
 	for _, name := range names {
-		if room == 0 {
+		if remaining == 0 {
 			resp.NextCursor = &kmsg.DescribeTopicPartitionsResponseNextCursor{Topic: name}
 			return nil
 		}
@@ -60,19 +59,19 @@ func (b *Broker) describeTopicPartitions(ctx context.Context, req *kmsg.Describe
 			}
 			continue
 		}
-		answer, next := b.describePartitions(ctx, permissions, t, first(name), room)
-		resp.Topics = append(resp.Topics, answer)
+		result, next := b.describePartitions(ctx, permissions, t, first(name), remaining)
+		resp.Topics = append(resp.Topics, result)
 		if next < len(t.partitions) {
 			resp.NextCursor = &kmsg.DescribeTopicPartitionsResponseNextCursor{Topic: name, Partition: int32(next)}
 			return nil
 		}
-		room -= len(answer.Partitions)
+		remaining -= len(result.Partitions)
 	}
 	return nil
 }
 
-// topicsFrom lists the topics that remain to be described, in order, and the
-// first partition that remains of each.
+// topicsFrom returns the sorted names of the requested topics from the request's cursor on, and a function that returns
+// the first partition to describe for each. It rejects an invalid cursor.
 func topicsFrom(req *kmsg.DescribeTopicPartitionsRequest, set *topicSet) (names []string, first func(name string) int, err error) {
 	from, at := "", 0
 	if c := req.Cursor; c != nil {
@@ -101,35 +100,35 @@ func topicsFrom(req *kmsg.DescribeTopicPartitionsRequest, set *topicSet) (names 
 }
 
 func noSuchTopic(permissions *clientPermissions, name string) kmsg.DescribeTopicPartitionsResponseTopic {
-	answer := kmsg.NewDescribeTopicPartitionsResponseTopic()
-	answer.Topic, answer.IsInternal, answer.AuthorizedOperations = &name, cluster.IsInternal(name), permissions.operations(acl.Topic, name)
-	answer.ErrorCode = kerr.UnknownTopicOrPartition.Code
+	result := kmsg.NewDescribeTopicPartitionsResponseTopic()
+	result.Topic, result.IsInternal, result.AuthorizedOperations = &name, cluster.IsInternal(name), permissions.operations(acl.Topic, name)
+	result.ErrorCode = kerr.UnknownTopicOrPartition.Code
 	if err := cluster.CheckTopicName(name); err != nil {
-		answer.ErrorCode = protocol.Code(err)
+		result.ErrorCode = protocol.Code(err)
 	}
-	return answer
+	return result
 }
 
-// describePartitions describes up to count partitions of a topic; next is the
-// first that it left out.
-func (b *Broker) describePartitions(ctx context.Context, permissions *clientPermissions, t *topic, first, count int) (answer kmsg.DescribeTopicPartitionsResponseTopic, next int) {
-	answer = kmsg.NewDescribeTopicPartitionsResponseTopic()
-	answer.Topic, answer.TopicID, answer.IsInternal, answer.AuthorizedOperations = &t.Name, t.ID, t.Internal, permissions.operations(acl.Topic, t.Name)
+// describePartitions returns the response entry for up to count partitions of t, starting at first. next is the first
+// partition that it did not include.
+func (b *Broker) describePartitions(ctx context.Context, permissions *clientPermissions, t *topic, first, count int) (result kmsg.DescribeTopicPartitionsResponseTopic, next int) {
+	result = kmsg.NewDescribeTopicPartitionsResponseTopic()
+	result.Topic, result.TopicID, result.IsInternal, result.AuthorizedOperations = &t.Name, t.ID, t.Internal, permissions.operations(acl.Topic, t.Name)
 	elsewhere := b.remotePartitionStates(ctx, t)
 	var described []placedPartition
 	for i := first; i < min(len(t.partitions), first+count); i++ {
 		described = append(described, placedPartition{t.Topic, int32(i)})
 	}
-	leaders := b.leadersOf(ctx, described) // only they know which replicas are in sync
+	leaders := b.leadersOf(ctx, described) // only the leaders know which replicas are in sync
 	for next = first; next < first+len(described); next++ {
 		state := b.stateOf(t, next, elsewhere)
 		if led, ok := leaders[t.partitionID(next)]; ok && led.Leader == state.leader {
 			state.inSync = led.InSync
 		}
-		one := protocol.Append(&answer.Partitions)
+		one := protocol.Append(&result.Partitions)
 		one.Partition, one.LeaderID, one.LeaderEpoch = int32(next), state.leader, state.epoch
 		one.Replicas, one.ISR, one.OfflineReplicas = state.replicas, state.inSync, state.offline
 		one.EligibleLeaderReplicas, one.LastKnownELR = []int32{}, []int32{}
 	}
-	return answer, next
+	return result, next
 }

@@ -11,7 +11,7 @@ import (
 // shareGroupHeartbeat: v1
 //
 //   - Epoch 0 joins, -1 leaves.
-//   - A member that joins gets its partitions at once; in Kafka, with its second heartbeat.
+//   - A member that joins gets its partitions immediately; in Kafka, with its second heartbeat.
 //   - UNSUPPORTED_VERSION until share.version 1 is finalized.
 //
 // Versions: v1 is the first stable one (KIP-932).

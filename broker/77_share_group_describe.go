@@ -39,7 +39,7 @@ func (b *Broker) shareGroupDescribe(ctx context.Context, req *kmsg.ShareGroupDes
 	return err
 }
 
-// errHiddenTopics is the refusal to describe a group, in Kafka's words.
+// errHiddenTopics is Kafka's error for describing a group whose topics the client may not describe.
 var errHiddenTopics = refuse(kerr.TopicAuthorizationFailed,
 	"The group has described topic(s) that the client is not authorized to describe.")
 
@@ -50,7 +50,7 @@ func refusedShareDescription(group string, err error) kmsg.ShareGroupDescribeRes
 	return one
 }
 
-// describeShared requires that the client may describe all topics that members have.
+// describeShared returns an error unless the client may describe every topic that is assigned to g's members.
 func (p *clientPermissions) describeShared(g *kmsg.ShareGroupDescribeResponseGroup) error {
 	if p == nil {
 		return nil

@@ -21,17 +21,17 @@ import (
 	"github.com/oncelog/oncelog/replication"
 )
 
-// A shareItem is one partition of a ShareFetch as it was last looked at.
+// A shareItem is the state of one partition of a ShareFetch as of its last check.
 type shareItem struct {
 	part      share.SessionPartition
-	topic     *topic // nil: unknown here
+	topic     *topic // nil if unknown on this node
 	partition *replication.Partition
-	shared    *share.Partition // what the group has of it, once it was looked at
-	missing   error            // the client may not read the topic
+	shared    *share.Partition // the group's state for the partition; nil until it is first needed
+	missing   error            // set if the client may not read the topic
 	err       error
-	leader    currentLeader // where err may tell of it
+	leader    currentLeader // set if err is a leadership error
 
-	ack      *shareAck        // the request's acknowledgements for the partition; nil: none
+	ack      *shareAck        // the request's acknowledgements for the partition; nil if none
 	acquired []delivery.Batch // the records that the member gets
 	start    int              // where their batches start in shareFetchReply.batches
 	sent     int              // the size of these batches in bytes
@@ -43,21 +43,21 @@ type shareFetchReply struct {
 	request  *protocol.Request
 	version  int16
 	fetch    share.Fetch
-	records  int64 // that the member takes
+	records  int64 // maximum number of records that the member accepts
 	maxBytes int
 	minBytes int64
 
 	items   []shareItem // the partitions of the session; after finish, those of the response
 	acks    []shareAck
-	moved   []<-chan struct{} // what wait waits for
+	moved   []<-chan struct{} // the channels that wait blocks on
 	batches []byte            // the record batches of all items, in a buffer of the pool
 }
 
-// shareFetchReplies holds those that were sent, for the room of their lists.
+// shareFetchReplies pools replies after they are sent, to reuse the capacity of their slices.
 var shareFetchReplies = sync.Pool{New: func() any { return new(shareFetchReply) }}
 
-// emptyShareFetch lets a request be used again.
-func emptyShareFetch(r *kmsg.ShareFetchRequest) {
+// resetShareFetchRequest resets r for reuse and keeps the capacity of its topic lists.
+func resetShareFetchRequest(r *kmsg.ShareFetchRequest) {
 	clear(r.Topics)
 	clear(r.ForgottenTopicsData)
 	*r = kmsg.ShareFetchRequest{Topics: r.Topics[:0], ForgottenTopicsData: r.ForgottenTopicsData[:0]}
@@ -65,11 +65,13 @@ func emptyShareFetch(r *kmsg.ShareFetchRequest) {
 
 // shareFetch: v1-2
 //
-//   - The member gets the batches with its records as they are stored, and a list of the records that it has.
-//   - What the request acknowledges is stored meanwhile. A record that it releases comes back in a later answer, unless there is no other.
-//   - Waits for MinBytes; it is woken when records are committed, or come back from other members.
-//   - A session remembers the partitions. It ends with epoch -1 or the connection: others get the member's records.
-//   - First come records of the partition that gave none for the longest time.
+//   - The member gets the batches that contain its records, as they are stored, and a list of the records that it has acquired.
+//   - The request's acknowledgements are stored concurrently. A record that it releases is redelivered in a later
+//     response, unless no other record is available.
+//   - The request waits for MinBytes. It wakes when records are committed, or are released by other members.
+//   - A session remembers the partitions. It ends with epoch -1 or with the connection, which releases the member's
+//     records to other members.
+//   - Records come first from the partition that has delivered none for the longest time.
 //
 // Versions: v2 acquires by record (KIP-1206) and renews locks (KIP-1222). v0 was that of a preview.
 func (b *Broker) shareFetch(ctx context.Context, req *kmsg.ShareFetchRequest) (protocol.Reply, error) {
@@ -85,9 +87,9 @@ func (b *Broker) shareFetch(ctx context.Context, req *kmsg.ShareFetchRequest) (p
 	maxWait := time.Duration(req.MaxWaitMillis) * time.Millisecond
 	waiting, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	session, err := b.shares.UseSession(ctx, group, member, req.ShareSessionEpoch, shareCaller(ctx), func() { stop(errSessionGoesOn) })
+	session, err := b.shares.UseSession(ctx, group, member, req.ShareSessionEpoch, shareCaller(ctx), func() { stop(errSessionSuperseded) })
 	if errors.Is(err, kerr.ShareSessionLimitReached) {
-		sleep.For(ctx, maxWait) // else the client asks again at once
+		sleep.For(ctx, maxWait) // otherwise the client would retry immediately
 	}
 	if err != nil {
 		return nil, err
@@ -100,19 +102,19 @@ func (b *Broker) shareFetch(ctx context.Context, req *kmsg.ShareFetchRequest) (p
 		}
 	}
 	r := shareFetchReplies.Get().(*shareFetchReply)
-	r.begin(ctx, b, req, member, b.shareSettings(group))
+	r.init(ctx, b, req, member, b.shareSettings(group))
 	r.acks = acks
 	b.acknowledge(ctx, permissions, group, member, acks, req.IsRenewAck)
 	if share.IsFinal(req.ShareSessionEpoch) {
 		awaitStored(ctx, acks)
 		b.shares.CloseSession(group, member)
-	} else if !req.IsRenewAck { // renewed locks must not end while the client waits for records
+	} else if !req.IsRenewAck { // renewed locks must not expire while the client waits for records
 		r.list(session, permissions)
 		r.track(group, member)
 	}
 	err = r.wait(waiting, group, maxWait)
 	awaitStored(ctx, acks)
-	if errors.Is(err, errSessionGoesOn) {
+	if errors.Is(err, errSessionSuperseded) {
 		r.release()
 		return nil, err
 	}
@@ -120,10 +122,11 @@ func (b *Broker) shareFetch(ctx context.Context, req *kmsg.ShareFetchRequest) (p
 	return r, nil
 }
 
-// errSessionGoesOn ends a ShareFetch that waits while the member sends the next request on another connection.
-var errSessionGoesOn = fmt.Errorf("another request of the share session came meanwhile: %w", kerr.InvalidShareSessionEpoch)
+// errSessionSuperseded ends a waiting ShareFetch when the member sends its next request on another connection.
+var errSessionSuperseded = fmt.Errorf("another request of the share session came meanwhile: %w", kerr.InvalidShareSessionEpoch)
 
-// checkShareFetch checks what a request asks for at the same time.
+// checkShareFetch rejects an unknown acquire mode and invalid combinations of fields. acknowledges is whether the
+// request contains acknowledgements.
 //
 // Errors: INVALID_REQUEST. Source: KafkaApis.handleShareFetchRequest.
 func checkShareFetch(req *kmsg.ShareFetchRequest, acknowledges bool) error {
@@ -138,7 +141,7 @@ func checkShareFetch(req *kmsg.ShareFetchRequest, acknowledges bool) error {
 	return nil
 }
 
-// shareAcksOf lists what a request says of records.
+// shareAcksOf returns the acknowledgements of a ShareFetch request, one entry for each partition that has any.
 func shareAcksOf(req *kmsg.ShareFetchRequest) (all []shareAck) {
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
@@ -159,7 +162,7 @@ func shareAcksOf(req *kmsg.ShareFetchRequest) (all []shareAck) {
 // were deleted, or that this broker does not know yet.
 const spareSessionPartitions = 1000
 
-// updateSession adds and removes the partitions that a request names.
+// updateSession adds the request's partitions to the share session and removes its forgotten ones.
 //
 // Errors: INVALID_REQUEST if the session grows past its limit.
 func (b *Broker) updateSession(s *share.Session, req *kmsg.ShareFetchRequest) error {
@@ -188,8 +191,8 @@ func (b *Broker) updateSession(s *share.Session, req *kmsg.ShareFetchRequest) er
 	return nil
 }
 
-// begin notes what the request asks for.
-func (r *shareFetchReply) begin(ctx context.Context, b *Broker, req *kmsg.ShareFetchRequest, member string, s share.Settings) {
+// init initializes the reply with the request's limits and acquire mode, the member, and the group's settings s.
+func (r *shareFetchReply) init(ctx context.Context, b *Broker, req *kmsg.ShareFetchRequest, member string, s share.Settings) {
 	r.b, r.request = b, protocol.RequestFrom(ctx)
 	r.version = req.Version
 	r.maxBytes = b.quotas.consumerWindow(r.request, int(min(max(req.MaxBytes, 0), b.settings().fetchMaxBytes)))
@@ -204,7 +207,8 @@ func (r *shareFetchReply) begin(ctx context.Context, b *Broker, req *kmsg.ShareF
 	r.fetch.Grow, r.fetch.Cause = r.grow, b.deliveryCause(ctx)
 }
 
-// list adds an item for each partition of the session, in the order in which they get to deliver records.
+// list adds an item for each partition of the session, in the round-robin order in which they deliver records. Topics
+// that the client may not read get an authorization error.
 func (r *shareFetchReply) list(s *share.Session, p *clientPermissions) {
 	for _, part := range s.Turns() {
 		r.items = append(r.items, shareItem{part: part, missing: p.requireTopic(acl.Read, "", part.Topic, true)})
@@ -226,7 +230,7 @@ func (r *shareFetchReply) finish(s *share.Session) {
 	})
 }
 
-// attachAcks gives each of r.acks an item: that of its partition, or a new one.
+// attachAcks attaches each of r.acks to the item of its partition, and adds an item if there is none.
 func (r *shareFetchReply) attachAcks() {
 	compare := func(a, b shareAck) int {
 		return cmp.Or(bytes.Compare(a.id[:], b.id[:]), cmp.Compare(a.partition, b.partition))
@@ -245,10 +249,10 @@ func (r *shareFetchReply) attachAcks() {
 	}
 }
 
-// wait looks at the partitions until the answer is worth sending. If ctx ends meanwhile, the member gets no records, and the error
-// says why.
+// wait acquires records for the member, and blocks until there are enough to respond, a partition's error ends the
+// wait, or maxWait has passed. If ctx is done first, the member gets no records, and wait returns the context's cause.
 func (r *shareFetchReply) wait(ctx context.Context, group string, maxWait time.Duration) error {
-	if !r.look(ctx, group, false) || r.records <= 0 || r.maxBytes <= 0 || maxWait <= 0 {
+	if !r.checkItems(ctx, group, false) || r.records <= 0 || r.maxBytes <= 0 || maxWait <= 0 {
 		r.minBytes = 0
 		r.acquire(ctx)
 		return nil
@@ -259,8 +263,8 @@ func (r *shareFetchReply) wait(ctx context.Context, group string, maxWait time.D
 	timer := time.NewTimer(maxWait)
 	defer timer.Stop()
 	for {
-		// What to wait for is asked first: nothing can come unseen between the look and the wait.
-		waits := r.look(ctx, group, true)
+		// Collect the channels before acquiring, so that no change between the attempt and the wait is missed.
+		waits := r.checkItems(ctx, group, true)
 		if r.acquire(ctx) || !waits {
 			return nil
 		}
@@ -270,7 +274,7 @@ func (r *shareFetchReply) wait(ctx context.Context, group string, maxWait time.D
 		if !woken {
 			gone := context.Cause(ctx)
 			if gone != nil {
-				r.records = 0 // nobody is there to get them
+				r.records = 0 // no client is left to receive them
 			}
 			r.minBytes = 0
 			r.acquire(ctx)
@@ -279,8 +283,9 @@ func (r *shareFetchReply) wait(ctx context.Context, group string, maxWait time.D
 	}
 }
 
-// look finds the partitions. It says whether it is worth to wait for records.
-func (r *shareFetchReply) look(ctx context.Context, group string, watch bool) (waits bool) {
+// checkItems resolves each item's partition and checks its leadership. If watch is set, it collects the channels that
+// signal changes in r.moved. It reports whether the request may wait for records.
+func (r *shareFetchReply) checkItems(ctx context.Context, group string, watch bool) (waits bool) {
 	set := r.b.topics.load()
 	r.moved = r.moved[:0]
 	var away []wantedLeader
@@ -304,7 +309,7 @@ func (r *shareFetchReply) look(ctx context.Context, group string, watch bool) (w
 		}
 		if l := item.partition.Leadership(); l.Leader < 0 || l.Leader == r.b.nodeID() && !l.Ready && !l.Stranded {
 			select {
-			case <-item.partition.Moved(): // the replica is closed, so waiting would return at once, again and again
+			case <-item.partition.Moved(): // the replica is closed, so waiting would spin
 			default:
 				healthy = true // a leader is being elected
 				continue
@@ -329,7 +334,8 @@ func (r *shareFetchReply) look(ctx context.Context, group string, watch bool) (w
 	return waits && healthy
 }
 
-// Outcome is the first error of a partition.
+// Outcome returns the first error of an acknowledgement or a partition. Without one, it reports whether the request was
+// idle: it neither acknowledged nor delivered records.
 func (r *shareFetchReply) Outcome() protocol.Outcome {
 	o := protocol.Outcome{Idle: len(r.acks) == 0}
 	for i := range r.acks {

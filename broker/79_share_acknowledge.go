@@ -13,9 +13,10 @@ import (
 
 // ShareAcknowledge: v1-2
 //
-//   - Says what became of records that the member has from this broker. All of a partition counts, or nothing.
-//   - Answers once that is stored.
-//   - Epoch -1 ends the share session: others get the member's records.
+//   - The request acknowledges records that the member has acquired from this broker. The acknowledgements of one
+//     partition are applied atomically.
+//   - The broker responds once they are stored.
+//   - Epoch -1 ends the share session, which releases the member's records to other members.
 //
 // Versions: v2 renews locks (KIP-1222). v0 was that of a preview.
 func (b *Broker) shareAcknowledge(ctx context.Context, req *kmsg.ShareAcknowledgeRequest, resp *kmsg.ShareAcknowledgeResponse) error {
@@ -43,30 +44,31 @@ func (b *Broker) shareAcknowledge(ctx context.Context, req *kmsg.ShareAcknowledg
 	}
 	b.acknowledge(ctx, permissions, group, member, all, req.IsRenewAck)
 	awaitStored(ctx, all)
-	if !acknowledges { // Kafka names partitions without acknowledgements only beside others (KafkaApis.handleAcknowledgements)
+	if !acknowledges { // Kafka lists partitions without acknowledgements only if others have some (KafkaApis.handleAcknowledgements)
 		all = slices.DeleteFunc(all, func(a shareAck) bool { return a.err == nil })
 	}
 	if share.IsFinal(req.ShareSessionEpoch) {
 		b.shares.CloseSession(group, member)
 	}
 	resp.AcquisitionLockTimeoutMillis = int32(b.shareSettings(group).LockDuration.Milliseconds())
-	b.answerAcknowledged(ctx, resp, all)
+	b.addAcknowledgeResults(ctx, resp, all)
 	return nil
 }
 
-// answerAcknowledged fills in what became of each partition.
-func (b *Broker) answerAcknowledged(ctx context.Context, resp *kmsg.ShareAcknowledgeResponse, all []shareAck) {
+// addAcknowledgeResults adds each partition's result to resp. For leadership errors it also adds the current leader and
+// its endpoint.
+func (b *Broker) addAcknowledgeResults(ctx context.Context, resp *kmsg.ShareAcknowledgeResponse, all []shareAck) {
 	hints := encoder{}
 	for i := range all {
 		a := &all[i]
 		if len(resp.Topics) == 0 || resp.Topics[len(resp.Topics)-1].TopicID != a.id {
 			protocol.Append(&resp.Topics).TopicID = a.id
 		}
-		answer := protocol.Append(&resp.Topics[len(resp.Topics)-1].Partitions)
-		answer.Partition, answer.ErrorCode = a.partition, protocol.Code(a.err)
-		answer.ErrorMessage = protocol.Message(a.err)
+		result := protocol.Append(&resp.Topics[len(resp.Topics)-1].Partitions)
+		result.Partition, result.ErrorCode = a.partition, protocol.Code(a.err)
+		result.ErrorMessage = protocol.Message(a.err)
 		if isLeaderError(a.err) {
-			answer.CurrentLeader.LeaderID, answer.CurrentLeader.LeaderEpoch = a.leader.id, a.leader.epoch
+			result.CurrentLeader.LeaderID, result.CurrentLeader.LeaderEpoch = a.leader.id, a.leader.epoch
 			hints.hint(a.leader)
 		}
 		b.logUnexpected("records of a share group could not be acknowledged", a.err, "partition", a.partition)
@@ -82,7 +84,7 @@ func (b *Broker) answerAcknowledged(ctx context.Context, resp *kmsg.ShareAcknowl
 	}
 }
 
-// shareCaller is the client of a request, and the connection that it came on.
+// shareCaller returns the client id and the connection id of the request in ctx.
 func shareCaller(ctx context.Context) share.Caller {
 	r := protocol.RequestFrom(ctx)
 	caller := share.Caller{Client: r.ClientName()}

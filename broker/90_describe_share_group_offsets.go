@@ -18,7 +18,7 @@ import (
 	"github.com/oncelog/oncelog/replication"
 )
 
-// What is answered of one group, and of one partition.
+// Short names for the response entries of one group and of one partition.
 type (
 	shareOffsetsOfGroup     = kmsg.DescribeShareGroupOffsetsResponseGroup
 	shareOffsetsOfPartition = kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition
@@ -26,33 +26,34 @@ type (
 
 // describeShareGroupOffsets: v0-1
 //
-//   - The start offset of each partition: all records before it are done with. -1: delivery has not begun.
-//   - Null topics ask for all of a group; an unknown group has none, without an error.
-//   - Of all topics, those that the client may not describe are left out.
+//   - The response has each partition's start offset: all records before it are finished. It is -1 if delivery has not started.
+//   - A null topic list selects all topics of a group. An unknown group has none, which is no error.
+//   - A listing of all topics omits those that the client may not describe.
 //
 // Versions: v1 lag (KIP-1226).
 func (b *Broker) describeShareGroupOffsets(
 	ctx context.Context, req *kmsg.DescribeShareGroupOffsetsRequest, resp *kmsg.DescribeShareGroupOffsetsResponse,
 ) error {
 	p := b.permissionsOf(ctx)
-	resp.Groups = budget.Map(ctx, req.Groups, func(asked kmsg.DescribeShareGroupOffsetsRequestGroup) shareOffsetsOfGroup {
-		answer := shareOffsetsResult(asked, nil)
+	resp.Groups = budget.Map(ctx, req.Groups, func(requested kmsg.DescribeShareGroupOffsetsRequestGroup) shareOffsetsOfGroup {
+		result := shareOffsetsResult(requested, nil)
 		err := b.requireShareGroups()
 		if err == nil {
-			err = p.require(acl.Describe, acl.Group, asked.GroupID)
+			err = p.require(acl.Describe, acl.Group, requested.GroupID)
 		}
 		if err == nil {
-			err = b.listSharePartitions(ctx, p, &asked, &answer)
+			err = b.listSharePartitions(ctx, p, &requested, &result)
 		}
 		if err != nil {
-			return shareOffsetsResult(asked, err)
+			return shareOffsetsResult(requested, err)
 		}
-		return answer
+		return result
 	}, shareOffsetsResult)
 	return b.fillShareOffsets(ctx, req, resp)
 }
 
-// fillShareOffsets asks for the offsets of all partitions of a response. That is slow, so the budget must have accepted the list first.
+// fillShareOffsets looks up the start offset and lag of every partition listed in resp. That is slow, so the memory
+// budget must have accepted the list first.
 func (b *Broker) fillShareOffsets(
 	ctx context.Context, req *kmsg.DescribeShareGroupOffsetsRequest, resp *kmsg.DescribeShareGroupOffsetsResponse,
 ) error {
@@ -78,19 +79,19 @@ func (b *Broker) fillShareOffsets(
 }
 
 // shareOffsetsResult returns the result for a group, without its offsets.
-func shareOffsetsResult(asked kmsg.DescribeShareGroupOffsetsRequestGroup, err error) shareOffsetsOfGroup {
-	return shareOffsetsOfGroup{GroupID: asked.GroupID, ErrorCode: protocol.Code(err), ErrorMessage: protocol.Message(err)}
+func shareOffsetsResult(requested kmsg.DescribeShareGroupOffsetsRequestGroup, err error) shareOffsetsOfGroup {
+	return shareOffsetsOfGroup{GroupID: requested.GroupID, ErrorCode: protocol.Code(err), ErrorMessage: protocol.Message(err)}
 }
 
 // listSharePartitions lists the partitions of one group, without their offsets. It sets the ids of the topics that the client may describe.
 //
 // Errors: those of SharePartitions.
 func (b *Broker) listSharePartitions(
-	ctx context.Context, p *clientPermissions, asked *kmsg.DescribeShareGroupOffsetsRequestGroup, answer *shareOffsetsOfGroup,
+	ctx context.Context, p *clientPermissions, requested *kmsg.DescribeShareGroupOffsetsRequestGroup, result *shareOffsetsOfGroup,
 ) error {
-	topics := asked.Topics
+	topics := requested.Topics
 	if topics == nil {
-		all, err := b.groups.SharePartitions(ctx, asked.GroupID)
+		all, err := b.groups.SharePartitions(ctx, requested.GroupID)
 		if err != nil {
 			return err
 		}
@@ -98,7 +99,7 @@ func (b *Broker) listSharePartitions(
 	}
 	set := b.topics.load()
 	for _, t := range topics {
-		topic := protocol.Append(&answer.Topics)
+		topic := protocol.Append(&result.Topics)
 		topic.Topic = t.Topic
 		refused := p.require(acl.Describe, acl.Topic, t.Topic)
 		for _, index := range t.Partitions {
@@ -113,7 +114,8 @@ func (b *Broker) listSharePartitions(
 	return nil
 }
 
-// describableTopics names the topics of partitions that the client may describe.
+// describableTopics groups partitions by topic in the form of a request, omitting topics that do not exist or that the
+// client may not describe.
 func (b *Broker) describableTopics(
 	p *clientPermissions, partitions []consumer.Partition,
 ) (topics []kmsg.DescribeShareGroupOffsetsRequestGroupTopic) {
@@ -131,15 +133,16 @@ func (b *Broker) describableTopics(
 	return topics
 }
 
-// findShareOffsets fills in the start offset and the lag of partitions. If the share coordinator does not answer, the start offset
-// stays -1, as in Kafka. withDone adds the offsets behind the start that are done, for package await.
+// findShareOffsets fills in the group's start offset and lag for the given partitions of t. If the share coordinator
+// does not respond, the start offset stays -1, as in Kafka. withDone adds the ranges of finished records after the
+// start offset, for package await.
 func (b *Broker) findShareOffsets(ctx context.Context, group string, t *topic, partitions []shareOffsetsOfPartition, withDone bool) {
 	indexes := make([]int, len(partitions))
 	for i := range partitions {
 		indexes[i] = i
 	}
 	store := shareStore{b}
-	errs := someAtATime(indexes, func(i int) error {
+	errs := forEachLimited(indexes, func(i int) error {
 		one := &partitions[i]
 		key := shareKey(group, consumer.Partition{Topic: t.ID, Index: one.Partition})
 		s, err := store.ask(ctx, sharestore.Request{Kind: sharestore.Summary, Key: key, WithBatches: withDone})
@@ -176,7 +179,7 @@ func doneRanges(batches []delivery.Batch) (done []fetching.Range) {
 	return done
 }
 
-// endOffset asks the leader of a partition for the high watermark.
+// endOffset returns the high watermark of a partition from its leader, which may be another node.
 //
 // Errors: UNKNOWN_TOPIC_OR_PARTITION, LEADER_NOT_AVAILABLE, NETWORK_EXCEPTION.
 func (b *Broker) endOffset(ctx context.Context, t *topic, partition int32) (int64, error) {
@@ -189,7 +192,7 @@ func (b *Broker) endOffset(ctx context.Context, t *topic, partition int32) (int6
 	case b.nodeID():
 		return t.partitions[partition].HighWatermark(), nil
 	default:
-		info, err := askPeer[replication.PartitionID, replication.ReplicaLogInfo](ctx, b, leader, peerStanding, t.partitionID(int(partition)))
+		info, err := askPeer[replication.PartitionID, replication.ReplicaLogInfo](ctx, b, leader, peerLogInfo, t.partitionID(int(partition)))
 		return info.HighWatermark, err
 	}
 }

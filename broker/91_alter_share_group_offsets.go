@@ -11,7 +11,7 @@ import (
 
 // alterShareGroupOffsets: v0
 //
-//   - Only of a group that nobody is in. A group that does not exist is made.
+//   - The group must have no members. If it does not exist, it is created.
 func (b *Broker) alterShareGroupOffsets(
 	ctx context.Context, req *kmsg.AlterShareGroupOffsetsRequest, resp *kmsg.AlterShareGroupOffsetsResponse,
 ) error {
@@ -27,9 +27,9 @@ func (b *Broker) alterShareGroupOffsets(
 	req.Topics = permitted(p, req.Topics, mayRead, func(t *kmsg.AlterShareGroupOffsetsRequestTopic, err error) {
 		topic := protocol.Append(&refused)
 		topic.Topic = t.Topic
-		for _, asked := range t.Partitions {
+		for _, requested := range t.Partitions {
 			one := protocol.Append(&topic.Partitions)
-			one.Partition = asked.Partition
+			one.Partition = requested.Partition
 			one.ErrorCode, one.ErrorMessage = protocol.Code(err), protocol.Message(err)
 		}
 	})

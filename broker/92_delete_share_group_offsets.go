@@ -11,7 +11,7 @@ import (
 
 // deleteShareGroupOffsets: v0
 //
-//   - Only of a group that nobody is in, and of whole topics.
+//   - The group must have no members, and offsets are deleted for whole topics.
 func (b *Broker) deleteShareGroupOffsets(
 	ctx context.Context, req *kmsg.DeleteShareGroupOffsetsRequest, resp *kmsg.DeleteShareGroupOffsetsResponse,
 ) error {

@@ -11,18 +11,16 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// localhost is what a client on this machine is told when the broker listens
-// on every interface.
+// localhost is the host that is advertised to a local client when the broker listens on all interfaces.
 const localhost = "localhost"
 
-// addressFor is the address of a node as the client of this request should
-// dial it: what advertised.listeners says of the listener it came by, else the
-// address that it dialled itself.
+// addressFor returns the address at which the client of the request in ctx should dial node. That is the entry of
+// advertised.listeners for the client's listener or, by default, the address that the client itself dialed.
 func (b *Broker) addressFor(ctx context.Context, node *cluster.Broker) (host string, port int32) {
 	return b.addressOn(protocol.RequestFrom(ctx).Conn, node)
 }
 
-// addressOn is addressFor the client of a connection; conn may be nil.
+// addressOn is like addressFor, for the client of conn. conn may be nil.
 func (b *Broker) addressOn(conn *protocol.Conn, node *cluster.Broker) (host string, port int32) {
 	if conn != nil && node.ID == b.nodeID() {
 		return b.ownAddress(conn)
@@ -32,7 +30,7 @@ func (b *Broker) addressOn(conn *protocol.Conn, node *cluster.Broker) (host stri
 			host, port = l.Host, l.Port
 		}
 	}
-	if host == localhost && conn != nil && conn.Local != nil { // both are on one machine, which the client has reached
+	if host == localhost && conn != nil && conn.Local != nil { // both brokers are on one machine, which the client can reach
 		if b.plan.advertised[conn.Listener].host == "" {
 			host, _ = b.ownAddress(conn)
 		}
@@ -40,38 +38,39 @@ func (b *Broker) addressOn(conn *protocol.Conn, node *cluster.Broker) (host stri
 	return host, port
 }
 
-// ownAddress is the address of this broker for one of its connections.
+// ownAddress returns the address that this broker advertises for itself to the client of conn.
 func (b *Broker) ownAddress(conn *protocol.Conn) (host string, port int32) {
-	told := b.plan.advertised[conn.Listener]
-	if told.host != "" {
-		return told.host, int32(told.port)
+	advertised := b.plan.advertised[conn.Listener]
+	if advertised.host != "" {
+		return advertised.host, int32(advertised.port)
 	}
 	host, port = splitAddress(conn.Local)
-	port = cmp.Or(int32(told.port), port)
+	port = cmp.Or(int32(advertised.port), port)
 	if ip := net.ParseIP(host); ip != nil && ip.IsLoopback() && b.isWildcardListener(conn.Listener) || b.cfg.Forwarded != nil && b.cfg.Forwarded(conn.Local, conn.Remote) {
 		host = localhost
 	}
 	return b.override(host, port)
 }
 
-// override applies Config.AdvertisedHost and AdvertisedPort.
+// override returns host and port, replaced by Config.AdvertisedHost and AdvertisedPort where those are set.
 func (b *Broker) override(host string, port int32) (string, int32) {
 	return cmp.Or(b.cfg.AdvertisedHost, host), cmp.Or(b.cfg.AdvertisedPort, port)
 }
 
-// isWildcardListener says that a listener is on every interface, of both families.
+// isWildcardListener reports whether the named listener is bound to all interfaces, of both IPv4 and IPv6.
 func (b *Broker) isWildcardListener(name string) bool {
 	return slices.ContainsFunc(b.plan.listen, func(l listener) bool { return l.name == name && (l.host == "" || l.host == "::") })
 }
 
-// registered is the address that other nodes and their clients get for this broker.
-func (b *Broker) registered(on listener, bound net.Addr) (host string, port int32) {
-	told := b.plan.advertised[on.name]
-	if told.host != "" {
-		return told.host, int32(told.port)
+// registeredAddress returns the address that this broker registers in the cluster metadata for the listener on, which
+// is bound to bound. Other nodes advertise it to their clients.
+func (b *Broker) registeredAddress(on listener, bound net.Addr) (host string, port int32) {
+	advertised := b.plan.advertised[on.name]
+	if advertised.host != "" {
+		return advertised.host, int32(advertised.port)
 	}
 	host, port = splitAddress(bound)
-	port = cmp.Or(int32(told.port), port)
+	port = cmp.Or(int32(advertised.port), port)
 	if ip := net.ParseIP(host); on.host == localhost || ip == nil || ip.IsUnspecified() {
 		host = localhost
 	}
@@ -80,7 +79,7 @@ func (b *Broker) registered(on listener, bound net.Addr) (host string, port int3
 
 func splitAddress(a net.Addr) (host string, port int32) { return splitHostPort(a.String()) }
 
-// splitHostPort takes what is not of that form for a host.
+// splitHostPort splits "host:port". Any other text is returned as the host, and an invalid port as 0.
 func splitHostPort(address string) (host string, port int32) {
 	host, text, err := net.SplitHostPort(address)
 	if err != nil {

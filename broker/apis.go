@@ -7,15 +7,15 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// maxKey is above every API key.
+// maxKey is greater than every API key.
 const maxKey = 128
 
-// apis is THE TABLE: every API that is served, with the lowest and the highest
-// version. ApiVersions, the dispatcher, docs/apis.md and the sweep test follow.
+// apis returns the table of all supported APIs with their lowest and highest versions. ApiVersions, the dispatcher,
+// docs/apis.md and the sweep test all derive from it.
 func (b *Broker) apis() []protocol.API {
 	return []protocol.API{
-		protocol.OnReply(0, 13, emptyProduce, b.produce), // v0-2 are offered and not served (KAFKA-18659)
-		protocol.OnReply(4, 18, emptyFetch, b.fetch),
+		protocol.OnReply(0, 13, resetProduceRequest, b.produce), // v0-2 are advertised but not served (KAFKA-18659)
+		protocol.OnReply(4, 18, resetFetchRequest, b.fetch),
 		protocol.On(1, 11, b.listOffsets),
 		protocol.On(0, 13, b.handleMetadata),
 		protocol.On(2, 10, b.offsetCommit),
@@ -71,7 +71,7 @@ func (b *Broker) apis() []protocol.API {
 		protocol.On(0, 0, b.describeTopicPartitions),
 		protocol.On(1, 1, b.shareGroupHeartbeat),
 		protocol.On(1, 1, b.shareGroupDescribe),
-		protocol.OnReply(1, 2, emptyShareFetch, b.shareFetch),
+		protocol.OnReply(1, 2, resetShareFetchRequest, b.shareFetch),
 		protocol.On(1, 2, b.shareAcknowledge),
 		protocol.On(0, 1, b.describeShareGroupOffsets),
 		protocol.On(0, 0, b.alterShareGroupOffsets),
@@ -79,7 +79,7 @@ func (b *Broker) apis() []protocol.API {
 	}
 }
 
-// newTable builds the table and caps it as Config.APIMax says.
+// newTable builds the dispatch table of API handlers, with versions capped by Config.APIMax.
 func (b *Broker) newTable() (*protocol.Table, error) {
 	table, err := protocol.NewTable(b.apis()...)
 	if err != nil {

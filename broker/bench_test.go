@@ -64,7 +64,7 @@ func (w *wire) ask(tb testing.TB, frame []byte) {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	if err := w.conn.answer(got); err != nil {
+	if err := w.conn.handleRequest(got); err != nil {
 		tb.Fatal(err)
 	}
 	w.conn.server.buffers.put(got)

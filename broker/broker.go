@@ -38,19 +38,22 @@ const (
 	txnTopic     = "__transaction_state"
 	shareTopic   = "__share_group_state"
 
-	// lockName keeps two processes off one folder.
+	// lockName is the lock file that prevents two processes from using one data directory.
 	lockName = ".lock"
-	// decompressBudget bounds what all requests together hold decompressed.
+	// decompressBudget limits the total memory that all requests use for decompressed batches.
 	decompressBudget = 256 << 20
-	// decodeBudget bounds what all requests together hold decoded.
+	// decodeBudget limits the total memory of all decoded requests.
 	decodeBudget = 256 << 20
 )
 
 // A Broker is one running Kafka broker.
 //
-// Requests run in the goroutines of their connections. topics.run follows the
-// metadata. Everything below keeps goroutines of its own, which Close ends. The
-// fields do not change after Open.
+// Requests run in the goroutines of their connections, and topics.run applies changes of the metadata. The components
+// have goroutines of their own, which Close stops.
+//
+// Open sets the fields, and most of them are not assigned again. The exceptions are met and clock, which their mutexes
+// guard, and the atomic flags. Fields that hold a component by value (schemas, clientGate, fetchers, pausedReplicas,
+// readerEvents and fileCounter) also change, and synchronize their own state.
 type Broker struct {
 	cfg    Config
 	logger *slog.Logger
@@ -60,57 +63,56 @@ type Broker struct {
 
 	node     *replication.Node
 	metadata *cluster.Metadata
-	caughtUp bool // the metadata was as new as the controller's at the start
+	caughtUp bool // at startup, the metadata was as recent as the controller's
 	topics   *topics
 	txns     *txn.Coordinator
 	groups   *group.Coordinator
 	shares   *share.Leader
-	// shareStates is the share coordinator. It needs nothing before the first share group.
+	// shareStates is the share coordinator. It uses no resources until there is a share group.
 	shareStates *sharestore.Coordinator
 	schemas     registrystore.Leader
 
 	table         *protocol.Table
 	server        *server
-	turns         turns
+	clientGate    clientGate
 	buffers       *bufferPool
 	sessions      *sessionCache
 	fetchers      fetching.Tracker
-	authorizer    *authorizer // nil: everybody may do everything
+	authorizer    *authorizer // nil if every client may do everything
 	quotas        *quotas
 	decompressing *record.Budget
 	metrics       *metrics
 	listening     []net.Addr
-	endpoints     []*endpoint // those of plan.listen, then that of the nodes if there is one
+	endpoints     []*endpoint // those of plan.listen, then the one for other nodes, if any
 	dir           string
-	address       string         // where other nodes reach this one; empty when it is alone
-	gate          *nodeGate      // nil: every node may connect
-	guard         *foundingGuard // nil: this broker is alone
+	address       string         // where other nodes reach this one; empty for a single broker
+	gate          *nodeGate      // nil if every node may connect
+	guard         *foundingGuard // nil for a single broker
 
 	pausedReplicas replicaPauses
 	readerEvents   readerEventLimit
 
-	meeting   sync.Mutex // guards met, and what the folder remembers of it
+	metMu     sync.Mutex // guards met and its copy in the data directory
 	met       map[int32]string
-	dismissed atomic.Bool // it was said that this broker was taken off the cluster
+	dismissed atomic.Bool // this broker's removal from the cluster has been logged
 
 	openFiles      func() (open, limit int, err error)
 	fileCounter    fileCounter
 	markerSessions *txn.Sessions
-	serving        chan struct{}      // closed when other nodes may ask
-	following      atomic.Bool        // new topics are opened as the metadata brings them
+	serving        chan struct{}      // closed once the broker can serve calls of other nodes
+	following      atomic.Bool        // new topics are opened as they appear in the metadata
 	clockMu        iomutex.Mutex      // held while the broker applies a change of the clock; guards clock
-	clock          time.Duration      // how far the clock was ahead when this broker last followed it
-	cancel         context.CancelFunc // of the background work
+	clock          time.Duration      // how far ahead the clock was when this broker last applied it
+	cancel         context.CancelFunc // stops the background tasks
 	tasks          sync.WaitGroup
 	closed         chan struct{} // closed by the first Close
 	once           sync.Once
 }
 
-// Open starts a broker and returns once it listens. The context bounds the
-// start only.
+// Open starts a broker and returns once it is listening. ctx limits only the startup.
 //
-// Errors: of the settings, all of them together; of the folder, when another
-// process has it or a newer program wrote it; of the listeners.
+// Errors: ErrConfig for invalid settings, which are reported together; a data directory that another process has locked
+// or that a newer release wrote; a listener that cannot be opened.
 func Open(ctx context.Context, cfg Config) (*Broker, error) {
 	b := &Broker{cfg: cfg.WithDefaults(), closed: make(chan struct{}), serving: make(chan struct{}), clockMu: iomutex.New(), markerSessions: new(txn.Sessions), buffers: new(bufferPool), sessions: newSessionCache()}
 	b.openFiles = b.fileCounter.count
@@ -143,7 +145,7 @@ func Open(ctx context.Context, cfg Config) (*Broker, error) {
 		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
 	}
 	if unknown := unknownNames(b.cfg.Properties); len(unknown) > 0 {
-		b.logger.Warn("these settings have no effect", "names", explained(unknown))
+		b.logger.Warn("these settings have no effect", "names", withSuggestions(unknown))
 	}
 	b.warnOfTextPlaceholders(b.cfg.Properties)
 	b.warnOfZooKeeper(s)
@@ -167,7 +169,7 @@ func Open(ctx context.Context, cfg Config) (*Broker, error) {
 	return b, nil
 }
 
-// WithDefaults fills in the doors to the system that are not set.
+// WithDefaults returns a copy of c with defaults for FS, Logger, Listen and Dial where they are nil.
 func (c Config) WithDefaults() Config {
 	c.FS = cmp.Or(c.FS, vfs.OS)
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
@@ -180,8 +182,8 @@ func (c Config) WithDefaults() Config {
 	return c
 }
 
-// start brings up the layers from the disk to the sockets. What it leaves when
-// it fails, Close ends.
+// start starts all layers in order, from storage to listeners. If it fails, the caller must call Close to stop the
+// parts that have started.
 func (b *Broker) start(ctx context.Context, s *settings) error {
 	if err := b.openStorage(ctx, s); err != nil {
 		return err
@@ -200,7 +202,7 @@ func (b *Broker) start(ctx context.Context, s *settings) error {
 	}
 	background, cancel := context.WithCancel(context.Background())
 	b.cancel = cancel
-	b.clock = b.ClockAhead() // who was not open yet has nothing to catch up on
+	b.clock = b.ClockAhead() // a broker that has just started has no clock changes to apply
 	if err := b.removeStalePartitions(ctx, s.logDirs[0]); err != nil {
 		return fmt.Errorf("log.dirs: %w", err)
 	}
@@ -229,20 +231,21 @@ func (b *Broker) start(ctx context.Context, s *settings) error {
 	return nil
 }
 
-// listen opens the listeners, makes their addresses known and serves.
+// listen opens the client listeners, registers their addresses in the cluster metadata, waits for partition leaders,
+// and starts accepting connections.
 func (b *Broker) listen(ctx context.Context, s *settings) error {
 	b.server = newServer(b.table, b.settings, b.logger, b.buffers)
 	b.server.observe = b.metrics.request
 	b.server.quotas = b.quotas
-	b.server.turns = &b.turns
+	b.server.clientGate = &b.clientGate
 	if b.cfg.ClientsWait {
-		b.turns.follow(turnRequest{Client: rand.Text()}, nil)
+		b.clientGate.apply(gateRequest{Client: rand.Text()}, nil)
 	}
 	b.server.ended, b.server.silent = b.shares.EndConnection, b.forgetFetcher
 	var opened []net.Listener
 	closeAll := func() {
 		for _, l := range opened {
-			_ = l.Close() // nothing was accepted on it
+			_ = l.Close() // it has accepted no connection
 		}
 	}
 	node := cluster.Broker{ID: s.nodeID, Rack: s.rack, Address: b.address}
@@ -254,7 +257,7 @@ func (b *Broker) listen(ctx context.Context, s *settings) error {
 		}
 		opened = append(opened, listener)
 		b.listening = append(b.listening, listener.Addr())
-		host, port := b.registered(l, listener.Addr())
+		host, port := b.registeredAddress(l, listener.Addr())
 		node.Listeners = append(node.Listeners, cluster.Listener{Name: l.name, Protocol: s.protocolOf(l.name), Host: host, Port: port})
 	}
 	if err := b.register(ctx, node); err != nil {
@@ -276,7 +279,7 @@ func (b *Broker) listen(ctx context.Context, s *settings) error {
 	return nil
 }
 
-// register makes the broker and its features known to the cluster.
+// register records this broker in the cluster metadata, checks the cluster id, and sets the feature levels of Config.Features.
 func (b *Broker) register(ctx context.Context, node cluster.Broker) error {
 	if _, err := b.metadata.RegisterBroker(ctx, node); err != nil {
 		return err
@@ -295,13 +298,13 @@ func (b *Broker) register(ctx context.Context, node cluster.Broker) error {
 	return b.topics.awaitNewestMetadata(ctx)
 }
 
-// Close stops the broker: it accepts no more, ends waiting requests and lets
-// those in progress be answered, until ctx ends. It may be called again.
+// Close stops the broker. It stops accepting connections, ends waiting requests, and lets requests in progress finish
+// until ctx is done. Further calls do nothing.
 func (b *Broker) Close(ctx context.Context) error {
 	var all []error
 	b.once.Do(func() {
 		close(b.closed)
-		if b.server != nil && ctx.Err() == nil { // else it is killed
+		if b.server != nil && ctx.Err() == nil { // a done context means that the broker is killed
 			b.emitBrokerState("stopped")
 		}
 		b.handOver(ctx)
@@ -323,13 +326,13 @@ func (b *Broker) Close(ctx context.Context) error {
 	return errors.Join(all...)
 }
 
-// stopBackgroundWork ends the broker's own tasks, and fails what waits for the logs of the
-// metadata and the coordinators: without a majority that might take for ever. It may be called again.
+// stopBackgroundWork stops the broker's background tasks and coordinators. Operations that wait for the metadata log or
+// a coordinator's log fail, because without a majority they could wait forever. It is safe to call more than once.
 func (b *Broker) stopBackgroundWork() {
 	if b.cancel != nil {
 		b.cancel()
 	}
-	// Only its coordinator's Close ends an append. So each coordinator closes before the tasks that call it are waited for.
+	// Only a coordinator's Close interrupts its appends, so close the coordinators before waiting for the tasks that call them.
 	if b.metadata != nil {
 		b.metadata.Stop()
 	}
@@ -349,31 +352,32 @@ func (b *Broker) stopBackgroundWork() {
 	b.schemas.Resign()
 }
 
-// Addr is the address of the first listener, with its real port.
+// Addr returns the address of the first listener, with the port that it is actually bound to.
 func (b *Broker) Addr() net.Addr { return b.listening[0] }
 
-// Events is the ring that records this broker's events, nil when it records none.
+// Events returns the ring buffer that records this broker's events, or nil if it records none.
 func (b *Broker) Events() *event.Ring { return b.cfg.Events }
 
-// NodeID is the broker's own id (node.id).
+// NodeID returns the broker's id (node.id).
 func (b *Broker) NodeID() int32 { return b.nodeID() }
 
-// ClusterID is the id of the cluster.
+// ClusterID returns the id of the cluster.
 func (b *Broker) ClusterID() string { return b.image().ClusterID }
 
-// settings are those in force now.
+// settings returns the settings that are currently in effect.
 func (b *Broker) settings() *settings { return b.topics.load().settings }
 
-// image is the newest metadata.
+// image returns this node's latest snapshot of the cluster metadata.
 func (b *Broker) image() *cluster.Image { return b.metadata.Image() }
 
 func (b *Broker) nodeID() int32 { return b.settings().nodeID }
 
 func nodeName(id int32) string { return strconv.Itoa(int(id)) }
 
-// logUnexpected logs an error whose text the client does not get.
+// logUnexpected logs err with the message what if it is an unexpected error, whose text the client does not receive. It
+// ignores nil and ordinary Kafka errors.
 func (b *Broker) logUnexpected(what string, err error, attributes ...any) {
-	var batch *record.Invalid // its text is in the answer, also where Kafka's code is UNKNOWN_SERVER_ERROR
+	var batch *record.Invalid // its text is in the response, even if the code is UNKNOWN_SERVER_ERROR
 	if protocol.Unexpected(err) && !errors.As(err, &batch) {
 		b.logger.Error(what, append(attributes, "error", err)...)
 	}

@@ -13,16 +13,17 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// This file moves the clock of the cluster, for tests. How far it is ahead is in the metadata, with the offsets at which each
-// partition was when it was moved. So all brokers agree on it, and on the age of records. A reset sets the clock back.
+// This file moves the cluster's clock forward, for tests. The metadata stores how far the clock is ahead, and each
+// partition's end offset at the time of each move. So all brokers agree on the time and on the age of records. A reset
+// sets the clock back.
 
-// How long a move of the clock waits for the coordinators of a broker, and for all that another broker does.
+// How long a clock move waits for a broker's coordinators, and for another broker to apply the move.
 const (
 	clockSettleTime = 5 * time.Second
 	clockPeerTime   = 20 * time.Second
 )
 
-// ClockAhead is how far PassTime has moved the clock of the cluster ahead.
+// ClockAhead returns how far PassTime has moved the cluster's clock ahead of real time.
 func (b *Broker) ClockAhead() time.Duration { return b.image().Ahead() }
 
 // warnOfMovedClock logs at the start that the data directory has a clock that a test has moved.
@@ -32,11 +33,12 @@ func (b *Broker) warnOfMovedClock() {
 	}
 }
 
-// PassTime lets so much time go by at once for the whole cluster, and returns when all brokers that run have done what is due
-// then: records, offsets, transactions, transactional ids and producer ids expire as if the time had passed. Members of
-// groups that are alive stay. Records that clients write afterwards are new. Reset sets the clock back.
+// PassTime moves the clock of the whole cluster forward by d, and returns when all running brokers have done the work
+// that is then due: records, offsets, transactions, transactional ids and producer ids expire as if the time had
+// passed. Live members of groups do not expire. Records that clients write afterwards count as new. Reset sets the
+// clock back.
 //
-// Errors: ErrClosed, INVALID_REQUEST for a time that is too long, NOT_CONTROLLER when no majority of the brokers runs.
+// Errors: ErrClosed; INVALID_REQUEST if d is too long; NOT_CONTROLLER if no majority of the brokers is running.
 func (b *Broker) PassTime(ctx context.Context, d time.Duration) error {
 	select {
 	case <-b.closed:
@@ -49,7 +51,7 @@ func (b *Broker) PassTime(ctx context.Context, d time.Duration) error {
 	if err := b.image().CheckClockMove(d); err != nil {
 		return fmt.Errorf("move the clock: %w", err)
 	}
-	// The clock stops where open transactions have timed out, so that their markers and producers age for the rest of the time.
+	// First move the clock to where the open transactions time out, so that their markers and producers age for the rest of d.
 	if last := b.lastTimeout(ctx, d); last > 0 {
 		first := min(last.Truncate(time.Millisecond)+time.Millisecond, d) // the clock counts whole ms
 		if err := b.moveClock(ctx, first); err != nil || first == d {
@@ -60,22 +62,24 @@ func (b *Broker) PassTime(ctx context.Context, d time.Duration) error {
 	return b.moveClock(ctx, d)
 }
 
-// lastTimeout is txn.Coordinator.LastTimeout for the whole cluster. A broker that does not answer, such as one of an earlier
-// release, aborts its transactions at the end of the move.
+// lastTimeout returns the time until the last open transaction in the cluster times out, among those that do so within
+// limit (see txn.Coordinator.LastTimeout). A broker that does not respond, such as one of an earlier release, is
+// skipped and aborts its transactions at the end of the move.
 func (b *Broker) lastTimeout(ctx context.Context, limit time.Duration) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
 	last := b.txns.LastTimeout(ctx, limit)
 	for _, one := range gather(slices.Values(b.peers()), func(node int32) (time.Duration, bool) {
-		answer, err := askPeer[time.Duration, time.Duration](ctx, b, node, peerTimeout, limit)
-		return answer, err == nil
+		result, err := askPeer[time.Duration, time.Duration](ctx, b, node, peerTimeout, limit)
+		return result, err == nil
 	}) {
 		last = max(last, one)
 	}
 	return last
 }
 
-// moveClock moves the clock in one step, and waits until the brokers have done what is due.
+// moveClock moves the cluster's clock forward by d in one step, and waits until all running brokers have done the work
+// that is then due.
 func (b *Broker) moveClock(ctx context.Context, d time.Duration) error {
 	ends, err := b.allLogEnds(ctx)
 	if err == nil {
@@ -97,18 +101,19 @@ func (b *Broker) moveClock(ctx context.Context, d time.Duration) error {
 			err := b.followClock(ctx)
 			return err, err != nil
 		}
-		asking, cancel := context.WithTimeout(ctx, clockPeerTime)
+		callCtx, cancel := context.WithTimeout(ctx, clockPeerTime)
 		defer cancel()
-		answer, err := askPeer[servedRequest, peerError](asking, b, node, peerClock, servedRequest{offset})
+		result, err := askPeer[servedRequest, peerError](callCtx, b, node, peerClock, servedRequest{offset})
 		if err == nil {
-			err = answer.err(node)
+			err = result.err(node)
 		}
 		return err, err != nil && b.node.Hears(node)
 	})
 	return errors.Join(slices.Collect(maps.Values(failed))...)
 }
 
-// followClock does at once what is due since the clock was moved, and returns when that is done.
+// followClock applies a move of the cluster's clock on this broker: it immediately runs the expirations and log
+// maintenance that have become due, and returns when they are done.
 func (b *Broker) followClock(ctx context.Context) error {
 	if err := b.clockMu.LockContext(ctx); err != nil {
 		return err
@@ -129,7 +134,7 @@ func (b *Broker) followClock(ctx context.Context) error {
 	return err
 }
 
-// clockOf is what a partition needs to know of the clock.
+// clockOf returns the history of clock moves for the log of one partition of t.
 func clockOf(t *cluster.Topic, partition int) (c log.Clock) {
 	for _, m := range t.Clock {
 		c.Ahead = time.Duration(m.Ahead) * time.Millisecond
@@ -138,8 +143,8 @@ func clockOf(t *cluster.Topic, partition int) (c log.Clock) {
 	return c
 }
 
-// logEnds says of the partitions of each topic up to where a broker holds them: behind what is committed if it leads the partition.
-// -1: it has no replica.
+// logEnds holds one broker's end offset for each partition, by topic id. For a partition that the broker leads, it is
+// the end of the committed records. It is -1 if the broker has no replica.
 type logEnds map[cluster.UUID][]logEnd
 
 type logEnd struct {
@@ -168,29 +173,29 @@ func (b *Broker) localLogEnds(ctx context.Context) logEnds {
 	return all
 }
 
-// allLogEnds asks all brokers that run where their logs end. What a leader says counts.
+// allLogEnds collects the end offsets of all partitions from all running brokers, by topic id. A leader's offset takes precedence.
 //
-// Errors: that of a broker that runs and cannot answer, such as one of an earlier release.
+// Errors: that of a running broker that cannot respond, such as one of an earlier release.
 func (b *Broker) allLogEnds(ctx context.Context) (map[cluster.UUID][]int64, error) {
-	type answer struct {
+	type nodeEnds struct {
 		ends logEnds
 		err  error
 	}
-	answers := gather(slices.Values(append(b.peers(), b.nodeID())), func(node int32) (answer, bool) {
+	results := gather(slices.Values(append(b.peers(), b.nodeID())), func(node int32) (nodeEnds, bool) {
 		if node == b.nodeID() {
-			return answer{ends: b.localLogEnds(ctx)}, true
+			return nodeEnds{ends: b.localLogEnds(ctx)}, true
 		}
-		asking, cancel := context.WithTimeout(ctx, peerWaitTime)
+		callCtx, cancel := context.WithTimeout(ctx, peerWaitTime)
 		defer cancel()
-		ends, err := askPeer[struct{}, logEnds](asking, b, node, peerLogEnds, struct{}{})
+		ends, err := askPeer[struct{}, logEnds](callCtx, b, node, peerLogEnds, struct{}{})
 		if err != nil {
 			err = fmt.Errorf("broker %d does not follow; upgrade it if it runs an earlier release: %w", node, err)
 		}
-		return answer{ends, err}, err == nil || b.node.Hears(node)
+		return nodeEnds{ends, err}, err == nil || b.node.Hears(node)
 	})
 	var failed error
 	best := logEnds{}
-	for _, one := range answers {
+	for _, one := range results {
 		failed = errors.Join(failed, one.err)
 		for id, ends := range one.ends {
 			best[id] = betterEnds(best[id], ends)
@@ -205,7 +210,8 @@ func (b *Broker) allLogEnds(ctx context.Context) (map[cluster.UUID][]int64, erro
 	return all, failed
 }
 
-// betterEnds takes each end from the leader or, without one, from the broker that has most.
+// betterEnds merges two brokers' end offsets of one topic. For each partition it takes the leader's offset or, if
+// neither leads, the larger one.
 func betterEnds(a, b []logEnd) []logEnd {
 	if len(a) < len(b) {
 		a, b = b, a

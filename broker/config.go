@@ -21,71 +21,69 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A Config is all that Open needs. Its zero value is a durable broker with
-// Kafka's defaults, on localhost:9092, over the operating system's files.
+// A Config configures the broker that Open starts. Its zero value is a durable broker with Kafka's defaults that
+// listens on localhost:9092 and uses the operating system's file system.
 type Config struct {
-	// Properties are settings by Kafka's names, as in server.properties. What is
-	// absent has its default; names the broker does not know are warned of.
+	// Properties holds settings under Kafka's names, as in server.properties. Missing settings have their defaults, and
+	// unknown names are logged as a warning.
 	Properties map[string]string
 
-	// Providers are those by which ResolveProperties has replaced the placeholders in
-	// Properties. Requests can set others. nil: Open replaces them, and environment
-	// variables have no value.
+	// Providers are the config providers with which ResolveProperties has already replaced the placeholders in Properties.
+	// Requests can set further placeholders. If nil, Open replaces the placeholders itself, and environment variables have
+	// no value.
 	Providers *ConfigProviders
 
-	// Features are the finalized levels of features that differ from the
-	// newest: transaction.version 0, 1 or 2, group.version 0 or 1, or share.version 0, 1 or 2.
+	// Features sets the finalized levels of features that should differ from the newest: transaction.version 0, 1 or 2,
+	// group.version 0 or 1, or share.version 0, 1 or 2.
 	Features map[string]int16
 
-	// APIMax caps the highest version offered of an API key.
+	// APIMax caps the highest version that the broker advertises, by API key.
 	APIMax map[int16]int16
 
-	// FS holds everything on disk. nil: vfs.OS.
+	// FS is the file system for all data. If nil, vfs.OS is used.
 	FS vfs.FS
 
-	// Listen opens a listener and Dial a connection. nil: those of package net.
+	// Listen opens a listener, and Dial opens a connection. If nil, those of package net are used.
 	Listen func(network, address string) (net.Listener, error)
 	Dial   func(ctx context.Context, network, address string) (net.Conn, error)
 
-	// HoldTransaction is asked before a transaction whose end is decided gets its marker on
-	// a partition and, with topic "", before it is complete. That waits until it returns,
-	// which it does when ctx ends. nil: nothing waits.
+	// HoldTransaction, if not nil, is called before the marker of a decided transaction is written to a partition and,
+	// with topic "", before the transaction is completed. The step waits until it returns. It must return when ctx is
+	// done.
 	HoldTransaction func(ctx context.Context, transactionalID, topic string, partition int32)
 
-	// ClientsWait has the broker serve no client before WhileClientsWait was called and has returned, at most for 30 s.
+	// ClientsWait makes the broker hold all client requests until WhileClientsWait has been called and has returned, for at most 30 s.
 	ClientsWait bool
 
-	// Logger logs changes of state. nil: nothing is logged.
+	// Logger logs changes of state. If nil, nothing is logged.
 	Logger *slog.Logger
 
-	// Events is told what happens. Several brokers may share one. nil: one of their
-	// own if oncelog.events says so, else nobody listens.
+	// Events records the broker's events. Several brokers may share one ring. If nil, the broker creates its own if
+	// oncelog.events is set, and otherwise records none.
 	Events *event.Ring
 
-	// Forwarded says whether a connection came in through a mapped port of the
-	// container that the broker runs in. Its client is told localhost, unless
-	// advertised.listeners says otherwise. nil: none did.
+	// Forwarded reports whether a connection arrived through a mapped port of the container that the broker runs in. The
+	// broker advertises localhost to such a client, unless advertised.listeners has another host. If nil, no connection is
+	// forwarded.
 	Forwarded func(local, remote net.Addr) bool
 
-	// AdvertisedHost and AdvertisedPort, where not zero, replace the host and
-	// the port that advertised.listeners=auto would tell.
+	// AdvertisedHost and AdvertisedPort, if not zero, replace the host and the port that advertised.listeners=auto would advertise.
 	AdvertisedHost string
 	AdvertisedPort int32
 
-	// Pages is set by the oncelog program, whose commands ask the broker where its page is.
-	// nil: they look at the default port.
+	// Pages is set by the oncelog program, whose commands ask the broker for the address of its page. If nil, they try the
+	// default port.
 	Pages *pages.List
 }
 
-// notSettings are variables of Kafka's start scripts, which are no settings.
+// notSettings lists the variables of Kafka's start scripts, which are not broker settings.
 var notSettings = []string{
 	"KAFKA_VERSION", "KAFKA_OPTS", "KAFKA_HEAP_OPTS", "KAFKA_JVM_PERFORMANCE_OPTS", "KAFKA_GC_LOG_OPTS", "KAFKA_JMX_OPTS", "KAFKA_JMX_PORT",
 	"KAFKA_JMX_HOSTNAME", "KAFKA_LOG4J_OPTS", "KAFKA_LOG4J_ROOT_LOGLEVEL", "KAFKA_LOG4J_LOGGERS", "KAFKA_TOOLS_LOG4J_LOGLEVEL", "KAFKA_DEBUG", "KAFKA_HOME",
 }
 
-// EnvProperties picks settings out of environment variables (NAME=value), by
-// the rule of Kafka's container image: KAFKA_ is cut off, _ is a dot, __ an
-// underscore, ___ a dash.
+// EnvProperties extracts settings from environment variables (NAME=value) by the rule of Kafka's container image: the
+// prefix KAFKA_ is removed, _ becomes a dot, __ an underscore and ___ a dash.
 func EnvProperties(environ []string) map[string]string {
 	found := map[string]string{}
 	unescape := strings.NewReplacer("___", "-", "__", "_", "_", ".")
@@ -100,8 +98,9 @@ func EnvProperties(environ []string) map[string]string {
 	return found
 }
 
-// newSettings parses what was set: statically, then by AlterConfigs for all
-// brokers and for this one. Names without a row in the table are ignored.
+// newSettings parses and validates the broker's settings. In rising precedence, they come from static, from
+// dynamicDefault (set by AlterConfigs for all brokers) and from dynamicNode (set for this broker). providers resolves
+// the placeholders in dynamic values. Names that are not in brokerKeys are ignored.
 func newSettings(static, dynamicDefault, dynamicNode map[string]string, providers *ConfigProviders) (*settings, error) {
 	static = withBothIDs(static)
 	s := &settings{static: static, dynamicDefault: dynamicDefault, dynamicNode: dynamicNode, values: map[string]string{}, nodeID: -1}
@@ -132,8 +131,8 @@ func newSettings(static, dynamicDefault, dynamicNode map[string]string, provider
 	return s, s.groupDefaults().check(s, "group.")
 }
 
-// withBothIDs gives node.id the value of broker.id, its older name, and the other
-// way round, where only one is set. Source: AbstractKafkaConfig.populateSynonyms.
+// withBothIDs returns the settings with both node.id and its older name broker.id set, if static has only one of them.
+// Source: AbstractKafkaConfig.populateSynonyms.
 func withBothIDs(static map[string]string) map[string]string {
 	const older, newer = "broker.id", "node.id"
 	was, hasOlder := static[older]
@@ -150,7 +149,7 @@ func withBothIDs(static map[string]string) map[string]string {
 	return both
 }
 
-// unknownNames lists the settings that have no row, in order.
+// unknownNames returns the sorted names in static that are not known broker settings.
 func unknownNames(static map[string]string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(static)), func(name string) bool { return brokerKey(name) != nil })
 }
@@ -168,7 +167,7 @@ func (b *Broker) warnOfZooKeeper(s *settings) {
 		"zookeeper.connect", address, "node.id", s.nodeID)
 }
 
-// brokerKey finds the row of a setting, also of one that is set for a listener alone.
+// brokerKey returns the definition of a broker setting, whose name may have a listener prefix, or nil if the setting is unknown.
 func brokerKey(name string) *key[settings] {
 	if k := brokerKeys.byName[name]; k != nil {
 		return k
@@ -179,15 +178,16 @@ func brokerKey(name string) *key[settings] {
 	return nil
 }
 
-// IsSecret says whether the value of a broker's setting is never shown: it is a password or a
-// key, or this release does not know the setting.
+// IsSecret reports whether the value of a broker setting must never be shown, because it is a password or a key, or
+// because this release does not know the setting.
 func IsSecret(name string) bool {
 	k := brokerKey(name)
 	return k == nil || k.sensitive
 }
 
-// explained adds to unknown names the ones that were probably meant.
-func explained(unknown []string) []string {
+// withSuggestions returns a copy of the unknown setting names, with "(did you mean ...?)" appended to each that
+// resembles a known name.
+func withSuggestions(unknown []string) []string {
 	explained, known := slices.Clone(unknown), slices.Sorted(maps.Keys(brokerKeys.byName))
 	for i, name := range explained {
 		if meant := spelling.Nearest(name, slices.Values(known)); meant != "" {
@@ -197,8 +197,8 @@ func explained(unknown []string) []string {
 	return explained
 }
 
-// set finds the value in force of a broker setting that was set, and by whom.
-func (s *settings) set(name string) (value string, source kmsg.ConfigSource, ok bool) {
+// lookup returns the effective value of a broker setting and its source. ok is false if the setting has not been set explicitly.
+func (s *settings) lookup(name string) (value string, source kmsg.ConfigSource, ok bool) {
 	for _, layer := range s.layers() {
 		if value, ok := layer.values[name]; ok {
 			return value, layer.source, true
@@ -212,7 +212,7 @@ type configLayer struct {
 	source kmsg.ConfigSource
 }
 
-// layers lists where a broker setting may be set, strongest first.
+// layers returns the sources of explicit broker settings, in order of precedence.
 func (s *settings) layers() []configLayer {
 	return []configLayer{
 		{s.dynamicNode, kmsg.ConfigSourceDynamicBrokerConfig},
@@ -221,18 +221,18 @@ func (s *settings) layers() []configLayer {
 	}
 }
 
-// topicDefault finds what a topic without a config of its own takes from the
-// broker's settings; false means the key's default.
+// topicDefault returns the value that topic config k inherits from the broker's settings, and its source. ok is false
+// if none of its synonyms is set, so that the key's own default applies.
 func (s *settings) topicDefault(k *key[topicSettings]) (value string, source kmsg.ConfigSource, ok bool) {
 	for _, synonym := range k.synonyms {
-		if value, source, ok := s.set(synonym.name); ok {
+		if value, source, ok := s.lookup(synonym.name); ok {
 			return synonym.convert(value), source, true
 		}
 	}
 	return "", kmsg.ConfigSourceDefaultConfig, false
 }
 
-// convert brings a value into the unit of the topic setting.
+// convert converts a value of the broker setting to the unit of the topic setting, such as hours to milliseconds.
 func (s synonym) convert(value string) string {
 	n, err := strconv.ParseInt(strings.TrimSpace(value), 10, 64)
 	if s.scale == 0 || err != nil {
@@ -247,13 +247,13 @@ func (s synonym) convert(value string) string {
 // A listener is one entry of listeners or advertised.listeners.
 type listener struct {
 	name string
-	host string // empty: every interface
+	host string // empty for all interfaces
 	port int
 }
 
 func (l listener) address() string { return net.JoinHostPort(l.host, strconv.Itoa(l.port)) }
 
-// parseListener reads NAME://host:port, where an IPv6 host is in brackets.
+// parseListener parses NAME://host:port, where an IPv6 host is in brackets.
 func parseListener(text string) (listener, error) {
 	name, address, ok := strings.Cut(text, "://")
 	if !ok || name == "" {
@@ -270,17 +270,17 @@ func parseListener(text string) (listener, error) {
 	return listener{name: strings.ToUpper(name), host: host, port: int(port)}, nil
 }
 
-// listenerPlan is where to listen and what to tell clients of it.
+// A listenerPlan describes where the broker listens, which addresses it advertises, and how it finds other nodes.
 type listenerPlan struct {
 	listen     []listener
-	controller *listener           // where other nodes connect; nil: nowhere
-	voters     []voter             // the nodes that the cluster begins with
-	bootstrap  []string            // nodes that make this one known to the cluster
-	joins      bool                // there are other nodes, or may be
-	advertised map[string]listener // by name; absent: auto; without a host: only the port is told
+	controller *listener           // where other nodes connect; nil if none do
+	voters     []voter             // the initial voters of the cluster
+	bootstrap  []string            // nodes through which this one joins the cluster
+	joins      bool                // the cluster has other nodes, or may get some
+	advertised map[string]listener // by listener name; auto if absent; without a host, only the port is fixed
 }
 
-// plan checks listeners, advertised.listeners and the protocol map together.
+// plan validates listeners, advertised.listeners and the protocol map together, and returns the resulting listenerPlan.
 func (s *settings) plan() (listenerPlan, error) {
 	p := listenerPlan{advertised: map[string]listener{}}
 	for _, text := range s.listeners {
@@ -314,7 +314,7 @@ func (s *settings) plan() (listenerPlan, error) {
 		if l.host == "0.0.0.0" || l.host == "::" {
 			return p, fmt.Errorf("advertised.listeners: clients cannot connect to %s; set a host name or an IP address", text)
 		}
-		// Kafka refuses it, too: clients would be told another address than the one that was meant.
+		// Kafka rejects this too: clients would get a different address than the one intended.
 		served := slices.ContainsFunc(p.listen, func(own listener) bool { return own.name == l.name })
 		if !served && !slices.Contains(s.controllerListeners, l.name) {
 			return p, fmt.Errorf("advertised.listeners: %s has the name of no listener; add %s to listeners", text, l.name)
@@ -324,7 +324,7 @@ func (s *settings) plan() (listenerPlan, error) {
 	return p, nil
 }
 
-// protocolOf gives the security protocol of a listener name, or "".
+// protocolOf returns the security protocol of the named listener, or "" if the protocol map has none.
 func (s *settings) protocolOf(name string) string {
 	for _, entry := range auth.SplitList(s.securityProtocols) {
 		if n, protocol, ok := strings.Cut(entry, ":"); ok && strings.EqualFold(strings.TrimSpace(n), name) {
@@ -334,7 +334,7 @@ func (s *settings) protocolOf(name string) string {
 	return ""
 }
 
-// fsyncPolicy checks never, always or interval=DURATION.
+// fsyncPolicy validates a value of oncelog.fsync: never, always or interval=DURATION.
 func fsyncPolicy(v any) error {
 	text, ok := strings.CutPrefix(v.(string), "interval=")
 	if !ok {

@@ -12,13 +12,12 @@ import (
 	"github.com/oncelog/oncelog/protocol/budget"
 )
 
-// settings are the broker's settings in force, parsed. A negative duration or
-// size means "no limit".
+// settings holds the broker's effective settings in parsed form. A negative duration or size means "no limit".
 type settings struct {
-	// What was set, by name; see source.
+	// The explicitly set values of each source, by name; see layers.
 	static, dynamicDefault, dynamicNode map[string]string
-	values                              map[string]string // in force, of all three
-	unresolved                          error             // of placeholders without a value; their dynamic settings are not in force
+	values                              map[string]string // the effective values, merged from all three sources
+	unresolved                          error             // error for placeholders without a value; those dynamic settings are not in effect
 
 	nodeID, brokerID     int32
 	rack                 string
@@ -69,7 +68,7 @@ type settings struct {
 	consumerMaxSize                        int32
 	consumerAssignors                      []string
 	consumerPolicy                         string
-	share, shareLeast, shareMost           shareLimits // of a share group without configs, and what its configs can be
+	share, shareMin, shareMax              shareLimits // a share group's defaults, and the bounds for its configs
 	shareMaxSize, shareMaxSessions         int32
 	deadLetterCreate                       bool
 	deadLetterPrefix                       string
@@ -106,8 +105,8 @@ type settings struct {
 	resetEnabled bool
 }
 
-// brokerKeys are the broker settings that are honoured, or accepted and
-// described, with the defaults of Kafka 4.3.1. In the order of names.
+// brokerKeys defines the broker settings, sorted by name, with the defaults of Kafka 4.3.1. Some are only accepted and
+// described, and have no effect.
 var brokerKeys = newKeyTable(slices.Concat(securityKeys, shareKeys, shareCoordinatorKeys, []key[settings]{
 	{name: "add.partitions.to.txn.retry.backoff.ms", typ: typeInt, def: "20", check: atLeast(1), doc: "Has no effect: the broker does not poll for the end of the previous transaction."},
 	{name: "advertised.listeners", typ: typeList, def: "auto", bind: func(s *settings) any { return &s.advertisedListeners },
@@ -276,7 +275,7 @@ var brokerKeys = newKeyTable(slices.Concat(securityKeys, shareKeys, shareCoordin
 	{name: "unclean.leader.election.enable", typ: typeBoolean, def: "false", dynamic: true, doc: "The default of unclean.leader.election.enable for topics."},
 }))
 
-// perIPLimits checks a list of address:limit.
+// perIPLimits validates a comma-separated list of address:limit entries.
 func perIPLimits(v any) error {
 	for _, entry := range auth.SplitList(v.(string)) {
 		address, limit, ok := cutLast(entry, ":")
@@ -287,10 +286,10 @@ func perIPLimits(v any) error {
 	return nil
 }
 
-// checkBrokerConfigs checks the values that AlterConfigs would set for this
-// broker (one) or for all.
+// checkBrokerConfigs validates the dynamic settings that AlterConfigs would set: for this broker if one is true,
+// otherwise for all brokers. s holds the current settings.
 //
-// Errors: INVALID_REQUEST, as Kafka answers for brokers. Source: DynamicBrokerConfig.
+// Errors: INVALID_REQUEST, which Kafka returns for broker configs. Source: DynamicBrokerConfig.
 func checkBrokerConfigs(values map[string]string, s *settings, one bool) error {
 	if err := auth.CheckClasses(values); err != nil {
 		return refuse(kerr.InvalidRequest, "%v", err)
@@ -301,7 +300,7 @@ func checkBrokerConfigs(values map[string]string, s *settings, one bool) error {
 		}
 		k := brokerKey(name)
 		if k == nil {
-			continue // Kafka keeps settings of plug-ins that it does not know
+			continue // Kafka keeps unknown settings, which may belong to plug-ins
 		}
 		if !k.dynamic {
 			return refuse(kerr.InvalidRequest, "Cannot update these configs dynamically: [%s]", name)
@@ -316,7 +315,7 @@ func checkBrokerConfigs(values map[string]string, s *settings, one bool) error {
 	} else {
 		all = values
 	}
-	if _, err := newSettings(s.static, all, node, nil); err != nil { // files with values are on other machines
+	if _, err := newSettings(s.static, all, node, nil); err != nil { // no providers: their files may be on other machines
 		return refuse(kerr.InvalidRequest, "%v", err)
 	}
 	return nil

@@ -12,16 +12,16 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// dynamicSettings are what AlterConfigs has set for all brokers, and for this one.
+// dynamicSettings returns the settings that AlterConfigs has set for all brokers, and those for the broker nodeID.
 func dynamicSettings(image *cluster.Image, nodeID int32) (all, node map[string]string) {
 	all, _ = image.Configs(cluster.Resource{Type: cluster.BrokerResource})
 	node, _ = image.Configs(cluster.Resource{Type: cluster.BrokerResource, Name: nodeName(nodeID)})
 	return all, node
 }
 
-// nearestValid returns dynamic settings as they can be in force. All were valid when they were set. Since then, the limits in
-// server.properties may have changed: then the nearest value counts. Or this program is an older one: then what it does not accept is
-// left out. The error names these settings.
+// nearestValid returns a copy of the dynamic settings that is valid on this broker. All of them were valid when they
+// were set. If the limits in server.properties have changed since, a value is clamped to them. A value that this
+// release does not accept, because it is an older one, is dropped. The error lists the changed settings.
 //
 // Source: GroupCoordinatorConfig.clampDynamicConfigs, DynamicBrokerConfig.fromPersistentProps.
 func (s *settings) nearestValid(dynamic map[string]string) (map[string]string, error) {
@@ -36,14 +36,14 @@ func (s *settings) nearestValid(dynamic map[string]string) (map[string]string, e
 		}
 	}
 	for _, bounded := range []struct {
-		name        string
-		least, most time.Duration
+		name         string
+		lower, upper time.Duration
 	}{
 		{"group.consumer.assignment.interval.ms", s.consumerMinAssignment, s.consumerMaxAssignment},
-		{"group.share.assignment.interval.ms", s.shareLeast.assignment, s.shareMost.assignment},
+		{"group.share.assignment.interval.ms", s.shareMin.assignment, s.shareMax.assignment},
 	} {
 		set, err := strconv.ParseInt(strings.TrimSpace(valid[bounded.name]), 10, 32)
-		nearest := max(bounded.least.Milliseconds(), min(set, bounded.most.Milliseconds()))
+		nearest := max(bounded.lower.Milliseconds(), min(set, bounded.upper.Milliseconds()))
 		if err == nil && nearest != set {
 			valid[bounded.name] = strconv.FormatInt(nearest, 10)
 			changed = append(changed, fmt.Errorf("%s is %d, not %d, because of its limits", bounded.name, nearest, set))

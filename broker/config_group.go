@@ -13,7 +13,7 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// groupSettings are the settings of one group: of a consumer group of the new protocol, and those of a share group.
+// groupSettings holds the settings of one group: a consumer group of the new protocol, or a share group.
 type groupSettings struct {
 	session, heartbeat, assignment time.Duration
 	share                          shareLimits
@@ -24,7 +24,7 @@ type groupSettings struct {
 	deadLetterCopy                 bool
 }
 
-// groupKeys are the settings that Kafka 4.4 has for groups (GroupConfig), but those for streams groups.
+// groupKeys defines the group configs of Kafka 4.4 (GroupConfig), except those for streams groups.
 var groupKeys = newKeyTable(append(shareGroupKeys, []key[groupSettings]{
 	{name: "consumer.assignment.interval.ms", typ: typeInt, def: "1000", synonyms: same("group.consumer.assignment.interval.ms"), check: atLeast(0),
 		bind: func(s *groupSettings) any { return &s.assignment },
@@ -38,52 +38,53 @@ var groupKeys = newKeyTable(append(shareGroupKeys, []key[groupSettings]{
 		doc:  "A member is removed if the broker gets no heartbeat for this time."},
 }...))
 
-// A groupLimit bounds a setting of a group by settings of the broker.
+// A groupLimit bounds a group config by a minimum and a maximum from the broker's settings.
 type groupLimit interface {
-	// check says whether the value fits. prefix comes before the name of the setting.
+	// check returns an error if the value is out of bounds. prefix precedes the setting's name in the message.
 	check(prefix string) error
-	// clamp takes the nearest value that fits.
+	// clamp sets the value to the nearest one within bounds.
 	clamp()
 }
 
-// A limit is a groupLimit. The broker's settings are named like that of the group: consumer.session.timeout.ms is
-// bounded by group.consumer.min.session.timeout.ms.
+// A limit implements groupLimit. The names of the bounds derive from the group config's name:
+// consumer.session.timeout.ms is bounded by group.consumer.min.session.timeout.ms.
 type limit[T cmp.Ordered] struct {
-	name        string
-	value       *T
-	least, most T
+	name         string
+	value        *T
+	lower, upper T
 }
 
 func (l limit[T]) check(prefix string) error {
 	kind, rest, _ := strings.Cut(l.name, ".")
-	if *l.value < l.least {
+	if *l.value < l.lower {
 		return refuse(kerr.InvalidConfig, "%s%s must be greater than or equal to group.%s.min.%s", prefix, l.name, kind, rest)
 	}
-	if *l.value > l.most {
+	if *l.value > l.upper {
 		return refuse(kerr.InvalidConfig, "%s%s must be less than or equal to group.%s.max.%s", prefix, l.name, kind, rest)
 	}
 	return nil
 }
 
-func (l limit[T]) clamp() { *l.value = max(l.least, min(*l.value, l.most)) }
+func (l limit[T]) clamp() { *l.value = max(l.lower, min(*l.value, l.upper)) }
 
 func (g *groupSettings) limits(s *settings) []groupLimit {
 	own := &g.share
-	least, most := &s.shareLeast, &s.shareMost
+	lower, upper := &s.shareMin, &s.shareMax
 	return []groupLimit{
 		limit[time.Duration]{"consumer.heartbeat.interval.ms", &g.heartbeat, s.consumerMinHeartbeat, s.consumerMaxHeartbeat},
 		limit[time.Duration]{"consumer.session.timeout.ms", &g.session, s.consumerMinSession, s.consumerMaxSession},
 		limit[time.Duration]{"consumer.assignment.interval.ms", &g.assignment, s.consumerMinAssignment, s.consumerMaxAssignment},
-		limit[time.Duration]{"share.heartbeat.interval.ms", &own.heartbeat, least.heartbeat, most.heartbeat},
-		limit[time.Duration]{"share.session.timeout.ms", &own.session, least.session, most.session},
-		limit[time.Duration]{"share.record.lock.duration.ms", &own.lock, least.lock, most.lock},
-		limit[int16]{"share.delivery.count.limit", &own.deliveries, least.deliveries, most.deliveries},
-		limit[int32]{"share.partition.max.record.locks", &own.locks, least.locks, most.locks},
-		limit[time.Duration]{"share.assignment.interval.ms", &own.assignment, least.assignment, most.assignment},
+		limit[time.Duration]{"share.heartbeat.interval.ms", &own.heartbeat, lower.heartbeat, upper.heartbeat},
+		limit[time.Duration]{"share.session.timeout.ms", &own.session, lower.session, upper.session},
+		limit[time.Duration]{"share.record.lock.duration.ms", &own.lock, lower.lock, upper.lock},
+		limit[int16]{"share.delivery.count.limit", &own.deliveries, lower.deliveries, upper.deliveries},
+		limit[int32]{"share.partition.max.record.locks", &own.locks, lower.locks, upper.locks},
+		limit[time.Duration]{"share.assignment.interval.ms", &own.assignment, lower.assignment, upper.assignment},
 	}
 }
 
-// check says whether the settings fit the limits of the broker. prefix comes before their names.
+// check returns an error if the group's settings are inconsistent or exceed the limits in the broker's settings s.
+// prefix precedes the settings' names in the message.
 //
 // Errors: INVALID_CONFIG. Source: GroupConfig.validateValues, GroupCoordinatorConfig, ShareGroupConfig.
 func (g groupSettings) check(s *settings, prefix string) error {
@@ -103,7 +104,7 @@ func (g groupSettings) check(s *settings, prefix string) error {
 	return nil
 }
 
-// groupDefaults are the settings of a group without configs of its own.
+// groupDefaults returns the settings of a group that has no configs of its own.
 func (s *settings) groupDefaults() groupSettings {
 	return groupSettings{
 		session: s.consumerSession, heartbeat: s.consumerHeartbeat, assignment: s.consumerAssignment,
@@ -111,7 +112,8 @@ func (s *settings) groupDefaults() groupSettings {
 	}
 }
 
-// checkGroupConfigs checks the settings given for a group.
+// checkGroupConfigs validates a group's configs against the broker's settings s. It returns INVALID_CONFIG for an
+// unknown name or an invalid value.
 func checkGroupConfigs(configs map[string]string, s *settings) error {
 	g := s.groupDefaults()
 	for _, name := range slices.Sorted(maps.Keys(configs)) {
@@ -130,8 +132,8 @@ func checkGroupConfigs(configs map[string]string, s *settings) error {
 	return g.check(s, "")
 }
 
-// resolveGroup gives the settings in force for a group with these configs. The limits of the broker may
-// have changed since they were set: then the nearest value counts. Source: GroupConfig.evaluateValues.
+// resolveGroup returns the effective settings of a group with the given configs. Values are clamped to the broker's
+// limits, which may have changed since they were set. Source: GroupConfig.evaluateValues.
 func resolveGroup(configs map[string]string, s *settings) groupSettings {
 	g := s.groupDefaults()
 	for name, value := range configs {
@@ -147,7 +149,7 @@ func resolveGroup(configs map[string]string, s *settings) groupSettings {
 	return g
 }
 
-// settingsOfGroup are the settings in force for a group.
+// settingsOfGroup returns the effective settings of a group.
 func (b *Broker) settingsOfGroup(group string) groupSettings {
 	s := b.settings()
 	if configs, _ := b.image().Configs(cluster.Resource{Type: cluster.GroupResource, Name: group}); len(configs) > 0 {
@@ -156,7 +158,7 @@ func (b *Broker) settingsOfGroup(group string) groupSettings {
 	return s.groupDefaults()
 }
 
-// consumerSettings are the settings in force for a group of the new protocol.
+// consumerSettings returns the effective configuration of a consumer group of the new protocol (KIP-848).
 func (b *Broker) consumerSettings(group string) consumer.Config {
 	s, g := b.settings(), b.settingsOfGroup(group)
 	return consumer.Config{
@@ -165,13 +167,13 @@ func (b *Broker) consumerSettings(group string) consumer.Config {
 	}
 }
 
-// assignorClasses are Kafka's classes of assignors, which group.consumer.assignors may name too.
+// assignorClasses maps Kafka's assignor classes, which group.consumer.assignors also accepts, to assignor names.
 var assignorClasses = map[string]string{
 	"org.apache.kafka.coordinator.group.assignor.UniformAssignor": consumer.UniformAssignor,
 	"org.apache.kafka.coordinator.group.assignor.RangeAssignor":   consumer.RangeAssignor,
 }
 
-// assignorNames replaces classes by the names of their assignors.
+// assignorNames returns a copy of list in which Kafka's assignor class names are replaced by the assignors' short names.
 func assignorNames(list []string) []string {
 	names := slices.Clone(list)
 	for i, class := range list {
@@ -186,7 +188,7 @@ func knownAssignors(v any) error {
 	return someOf(consumer.UniformAssignor, consumer.RangeAssignor)(assignorNames(v.([]string)))
 }
 
-// consumerMigration reads group.consumer.migration.policy.
+// consumerMigration returns the directions of migration that group.consumer.migration.policy allows.
 func (s *settings) consumerMigration() consumer.Migration {
 	policy := strings.ToLower(s.consumerPolicy)
 	return consumer.Migration{Upgrade: policy == "bidirectional" || policy == "upgrade", Downgrade: policy == "bidirectional" || policy == "downgrade"}

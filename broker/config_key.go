@@ -16,38 +16,37 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// A key is one setting: the row from which parsing, validation, defaults and
-// DescribeConfigs all follow. S is the struct its value is kept in.
+// A key defines one setting. Parsing, validation, defaults and DescribeConfigs all derive from it. S is the struct that
+// holds the parsed value.
 type key[S any] struct {
 	name string
 	typ  kmsg.ConfigType
-	// def is the default as Kafka 4.3 writes it; null is Kafka's null default.
+	// def is the default as Kafka 4.3 formats it. null is set if Kafka's default is null.
 	def  string
 	null bool
 	doc  string
-	// check checks a value that parsed; nil accepts all.
+	// check validates a parsed value. If nil, all values are valid.
 	check func(any) error
-	// bind says where the value is kept; nil for a setting that is accepted and
-	// described, and that changes nothing here.
+	// bind returns a pointer to the field that holds the value. It is nil for a setting that is accepted and described,
+	// but not stored in S.
 	bind func(*S) any
 
 	// dynamic settings may be changed while the broker runs.
 	dynamic bool
 	// sensitive values are never shown.
 	sensitive bool
-	// wholeList says that a list is judged as a whole and shown as one.
+	// wholeList is set if an error message shows the whole list, in brackets.
 	wholeList bool
-	// internal settings are accepted and not described (Kafka's defineInternal).
+	// internal settings are accepted but not described (Kafka's defineInternal).
 	internal bool
-	// synonyms are, for a topic setting, the broker settings it falls back on,
-	// strongest first.
+	// synonyms lists the broker settings that a topic or group config falls back to, in order of precedence.
 	synonyms []synonym
 }
 
-// A synonym is a broker setting that gives a topic setting its value.
+// A synonym is a broker setting that provides the default of a topic or group config.
 type synonym struct {
 	name string
-	// scale converts: log.retention.hours is 3,600,000 of retention.ms. 0 is 1.
+	// scale is the factor to the config's unit: 3,600,000 from log.retention.hours to retention.ms. Zero means 1.
 	scale int64
 }
 
@@ -66,8 +65,8 @@ func newKeyTable[S any](keys []key[S]) keyTable[S] {
 	return t
 }
 
-// fill sets every bound field of s: the value of values where there is one,
-// the default elsewhere. All problems are reported together.
+// fill parses values and sets every bound field of s, using the default for keys that are not in values. It returns all
+// errors joined.
 func (t keyTable[S]) fill(s *S, values map[string]string) error {
 	var all []error
 	for i := range t.keys {
@@ -91,17 +90,17 @@ func (t keyTable[S]) fill(s *S, values map[string]string) error {
 	return errors.Join(all...)
 }
 
-// maxShown is how many bytes of a wrong value its error quotes.
+// maxShown is the maximum number of bytes of an invalid value that an error quotes.
 const maxShown = 1000
 
-// parse turns the text of a setting into int64, float64, bool, string or
-// []string and checks it.
+// parse converts the text of a setting to an int64, float64, bool, string or []string, according to the key's type, and
+// validates it.
 //
 // Errors: INVALID_CONFIG with the messages of Kafka's ConfigDef.
 func (k *key[S]) parse(value string) (any, error) {
 	v, err := parseValue(k.typ, value)
 	if err == nil && len(value) > math.MaxInt16 {
-		err = refuse(kerr.InvalidConfig, "Value must have no more than %d bytes", math.MaxInt16) // or no answer could tell it
+		err = refuse(kerr.InvalidConfig, "Value must have no more than %d bytes", math.MaxInt16) // a longer one would not fit into a response
 	}
 	if err == nil && k.check != nil {
 		err = k.check(v)
@@ -119,12 +118,12 @@ func (k *key[S]) parse(value string) (any, error) {
 	return nil, refuse(kerr.InvalidConfig, "Invalid value %s for configuration %s: %v", protocol.Shorten(strings.TrimSpace(shown), maxShown), k.name, err)
 }
 
-// plain writes a value as Kafka tells it: "TRUE" is true, "007" is 7, and a list
-// names nothing twice.
-func (k *key[S]) plain(value string) string {
+// normalize returns value in the canonical form in which Kafka reports it: "TRUE" becomes "true", "007" becomes "7",
+// and a list loses its duplicates.
+func (k *key[S]) normalize(value string) string {
 	v, err := parseValue(k.typ, value)
 	if err != nil {
-		return value // was judged when it was set, so this program is an older one
+		return value // it was valid when it was set, so this must be an older release
 	}
 	switch v := v.(type) {
 	case float64:
@@ -180,9 +179,8 @@ func parseInt(value string, bits int, name string) (any, error) {
 	return v, nil
 }
 
-// store puts a parsed value where the key keeps it. What that cannot hold becomes
-// the largest value that it can. A time.Duration holds milliseconds of the setting:
-// negative ones mean "never" and stay negative.
+// store assigns the parsed value v to the field that to points to. A value that is too large becomes the field's
+// maximum. For a time.Duration, v is in milliseconds; negative values mean "never" and stay negative.
 func store(to, v any) {
 	switch to := to.(type) {
 	case *bool:
@@ -206,7 +204,7 @@ func store(to, v any) {
 	}
 }
 
-// milliseconds converts without overflow.
+// milliseconds converts ms to a Duration. It saturates instead of overflowing, and maps every negative value to -1 ms.
 func milliseconds(ms int64) time.Duration {
 	if ms > math.MaxInt64/int64(time.Millisecond) {
 		return math.MaxInt64
@@ -217,25 +215,25 @@ func milliseconds(ms int64) time.Duration {
 	return time.Duration(ms) * time.Millisecond
 }
 
-func atLeast(least int64) func(any) error {
+func atLeast(lower int64) func(any) error {
 	return func(v any) error {
-		if v.(int64) < least {
-			return refuse(kerr.InvalidConfig, "Value must be at least %d", least)
+		if v.(int64) < lower {
+			return refuse(kerr.InvalidConfig, "Value must be at least %d", lower)
 		}
 		return nil
 	}
 }
 
-func between(least, most int64) func(any) error {
+func between(lower, upper int64) func(any) error {
 	return func(v any) error {
-		if v.(int64) > most {
-			return refuse(kerr.InvalidConfig, "Value must be no more than %d", most)
+		if v.(int64) > upper {
+			return refuse(kerr.InvalidConfig, "Value must be no more than %d", upper)
 		}
-		return atLeast(least)(v)
+		return atLeast(lower)(v)
 	}
 }
 
-// gzipLevel accepts -1, the library's own choice, and 1 to 9.
+// gzipLevel validates a gzip compression level: 1 to 9, or -1 for the library's default.
 func gzipLevel(v any) error {
 	if n := v.(int64); n != -1 && (n < 1 || n > 9) {
 		return refuse(kerr.InvalidConfig, "Value must be between 1 and 9 or equal to -1")
@@ -262,12 +260,12 @@ func oneOf(words ...string) func(any) error {
 	}
 }
 
-// anyCase lets check see a string in lower case.
+// anyCase returns a validator that converts a string to lower case and passes it to check.
 func anyCase(check func(any) error) func(any) error {
 	return func(v any) error { return check(strings.ToLower(v.(string))) }
 }
 
-// someOf accepts a list of at least one of the words, none of them twice.
+// someOf returns a validator for a non-empty list of the given words without duplicates.
 func someOf(words ...string) func(any) error {
 	all := listOf(words...)
 	return func(v any) error {

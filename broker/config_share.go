@@ -10,15 +10,15 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// shareLimits are those settings of share groups that the broker bounds.
+// shareLimits holds those settings of share groups for which the broker has bounds.
 type shareLimits struct {
 	session, heartbeat, assignment time.Duration
-	lock                           time.Duration // of a record that a member has
-	deliveries                     int16         // of a record
-	locks                          int32         // of a partition
+	lock                           time.Duration // how long a member holds an acquired record
+	deliveries                     int16         // maximum deliveries of a record
+	locks                          int32         // maximum locked records of a partition
 }
 
-// The defaults of those settings of a share group that the broker has no setting for.
+// Defaults of the share group configs that have no corresponding broker setting.
 const (
 	defaultOffsetReset = "latest"
 	defaultIsolation   = "read_uncommitted"
@@ -28,10 +28,10 @@ const (
 // deadLetterEnable is the setting that allows share groups to write dead letters to a topic.
 const deadLetterEnable = "errors.deadletterqueue.group.enable"
 
-// noOffload describes the settings with which Kafka computes assignments in the background.
+// noOffload is the documentation of the settings with which Kafka computes assignments in the background.
 const noOffload = "Has no effect: the coordinator computes an assignment during the heartbeat that needs it."
 
-// simpleAssignor is Kafka's class of the assignor of share groups. Its name is simple.
+// simpleAssignor is the class name of Kafka's assignor for share groups, whose short name is "simple".
 const simpleAssignor = "org.apache.kafka.coordinator.group.assignor.SimpleAssignor"
 
 // shareKeys are the broker's settings for share groups. Source: GroupCoordinatorConfig, ShareGroupConfig.
@@ -55,22 +55,22 @@ var shareKeys = []key[settings]{
 		bind: func(s *settings) any { return &s.share.heartbeat },
 		doc:  "How often members of share groups send a heartbeat."},
 	{name: "group.share.max.assignment.interval.ms", typ: typeInt, def: "15000", check: atLeast(0),
-		bind: func(s *settings) any { return &s.shareMost.assignment },
+		bind: func(s *settings) any { return &s.shareMax.assignment },
 		doc:  "The longest assignment interval that a share group can have."},
 	{name: "group.share.max.delivery.count.limit", typ: typeInt, def: "10", check: between(5, 25),
-		bind: func(s *settings) any { return &s.shareMost.deliveries },
+		bind: func(s *settings) any { return &s.shareMax.deliveries },
 		doc:  "The highest delivery count limit that a share group can have."},
 	{name: "group.share.max.heartbeat.interval.ms", typ: typeInt, def: "15000", check: atLeast(1),
-		bind: func(s *settings) any { return &s.shareMost.heartbeat },
+		bind: func(s *settings) any { return &s.shareMax.heartbeat },
 		doc:  "The longest heartbeat interval that a share group can have."},
 	{name: "group.share.max.partition.max.record.locks", typ: typeInt, def: "4000", check: between(2000, 10000),
-		bind: func(s *settings) any { return &s.shareMost.locks },
+		bind: func(s *settings) any { return &s.shareMax.locks },
 		doc:  "The highest number of locked records of a partition that a share group can allow."},
 	{name: "group.share.max.record.lock.duration.ms", typ: typeInt, def: "60000", check: between(30000, 3600000),
-		bind: func(s *settings) any { return &s.shareMost.lock },
+		bind: func(s *settings) any { return &s.shareMax.lock },
 		doc:  "The longest record lock that a share group can have."},
 	{name: "group.share.max.session.timeout.ms", typ: typeInt, def: "60000", check: atLeast(1),
-		bind: func(s *settings) any { return &s.shareMost.session },
+		bind: func(s *settings) any { return &s.shareMax.session },
 		doc:  "The longest session timeout that a share group can have."},
 	{name: "group.share.max.share.sessions", typ: typeInt, def: "2000", check: atLeast(1),
 		bind: func(s *settings) any { return &s.shareMaxSessions },
@@ -79,22 +79,22 @@ var shareKeys = []key[settings]{
 		bind: func(s *settings) any { return &s.shareMaxSize },
 		doc:  "The maximum number of members in a share group."},
 	{name: "group.share.min.assignment.interval.ms", typ: typeInt, def: "0", check: atLeast(0),
-		bind: func(s *settings) any { return &s.shareLeast.assignment },
+		bind: func(s *settings) any { return &s.shareMin.assignment },
 		doc:  "The shortest assignment interval that a share group can have."},
 	{name: "group.share.min.delivery.count.limit", typ: typeInt, def: "2", check: between(2, 5),
-		bind: func(s *settings) any { return &s.shareLeast.deliveries },
+		bind: func(s *settings) any { return &s.shareMin.deliveries },
 		doc:  "The lowest delivery count limit that a share group can have."},
 	{name: "group.share.min.heartbeat.interval.ms", typ: typeInt, def: "5000", check: atLeast(1),
-		bind: func(s *settings) any { return &s.shareLeast.heartbeat },
+		bind: func(s *settings) any { return &s.shareMin.heartbeat },
 		doc:  "The shortest heartbeat interval that a share group can have."},
 	{name: "group.share.min.partition.max.record.locks", typ: typeInt, def: "100", check: between(100, 2000),
-		bind: func(s *settings) any { return &s.shareLeast.locks },
+		bind: func(s *settings) any { return &s.shareMin.locks },
 		doc:  "The lowest number of locked records of a partition that a share group can allow."},
 	{name: "group.share.min.record.lock.duration.ms", typ: typeInt, def: "15000", check: between(1000, 30000),
-		bind: func(s *settings) any { return &s.shareLeast.lock },
+		bind: func(s *settings) any { return &s.shareMin.lock },
 		doc:  "The shortest record lock that a share group can have."},
 	{name: "group.share.min.session.timeout.ms", typ: typeInt, def: "45000", check: atLeast(1),
-		bind: func(s *settings) any { return &s.shareLeast.session },
+		bind: func(s *settings) any { return &s.shareMin.session },
 		doc:  "The shortest session timeout that a share group can have."},
 	{name: "group.share.partition.max.record.locks", typ: typeInt, def: "2000", check: between(100, 10000),
 		bind: func(s *settings) any { return &s.share.locks },
@@ -147,7 +147,7 @@ var shareGroupKeys = []key[groupSettings]{
 		doc:  "A member is removed if the broker gets no heartbeat for this time."},
 }
 
-// knownOffsetReset refuses an unknown share.auto.offset.reset in the words of Kafka's validator.
+// knownOffsetReset validates a value of share.auto.offset.reset. Its error has the wording of Kafka's validator.
 func knownOffsetReset(v any) error {
 	if _, err := share.ParseOffsetReset(v.(string)); err != nil {
 		return refuse(kerr.InvalidConfig, "Invalid value `%s` for configuration share.auto.offset.reset. "+
@@ -156,7 +156,8 @@ func knownOffsetReset(v any) error {
 	return nil
 }
 
-// shareMemberSettings are the settings in force for the members of a share group.
+// shareMemberSettings returns the effective membership settings of a share group: heartbeat interval, session timeout,
+// assignment interval and maximum size.
 func (b *Broker) shareMemberSettings(group string) consumer.Config {
 	g := b.settingsOfGroup(group)
 	return consumer.Config{
@@ -167,7 +168,7 @@ func (b *Broker) shareMemberSettings(group string) consumer.Config {
 	}
 }
 
-// shareSettings are what delivery in a share group asks of its settings.
+// shareSettings returns the effective settings for delivering records to a share group.
 func (b *Broker) shareSettings(group string) share.Settings {
 	g := b.settingsOfGroup(group)
 	return share.Settings{

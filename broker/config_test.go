@@ -46,7 +46,7 @@ func TestEnvPropertiesFollowTheContainerImageRule(t *testing.T) {
 }
 
 func TestUnknownNamesAreExplained(t *testing.T) {
-	got := explained([]string{"num.partitons", "rest.bootstrap.servers"})
+	got := withSuggestions([]string{"num.partitons", "rest.bootstrap.servers"})
 	if want := []string{"num.partitons (did you mean num.partitions?)", "rest.bootstrap.servers"}; !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}

@@ -12,10 +12,10 @@ import (
 	"github.com/oncelog/oncelog/log"
 )
 
-// topicSettings are the settings of one topic, every fallback resolved.
-// A negative duration or size means "no limit".
+// topicSettings holds the effective settings of one topic, with all defaults resolved. A negative duration or size
+// means "no limit".
 type topicSettings struct {
-	log                log.Config // as they are set; logConfig makes them what the log takes
+	log                log.Config // as configured; logConfig converts them for the log
 	cleanupPolicy      []string
 	compressionType    string
 	timestampAfterMax  time.Duration
@@ -44,6 +44,7 @@ const (
 	maxLong = "9223372036854775807"
 )
 
+// same returns synonyms for the named broker settings, which have the same unit as the config that falls back to them.
 func same(names ...string) []synonym {
 	list := make([]synonym, len(names))
 	for i, name := range names {
@@ -52,8 +53,8 @@ func same(names ...string) []synonym {
 	return list
 }
 
-// topicKeys are the topic settings of Kafka 4.4 with its defaults
-// (org.apache.kafka.storage.internals.log.LogConfig). In the order of names.
+// topicKeys defines the topic configs of Kafka 4.4 with its defaults
+// (org.apache.kafka.storage.internals.log.LogConfig), sorted by name.
 var topicKeys = newKeyTable([]key[topicSettings]{
 	{name: "cleanup.policy", typ: typeList, def: "delete", synonyms: same("log.cleanup.policy"), check: listOf("compact", "delete"),
 		bind: func(s *topicSettings) any { return &s.cleanupPolicy },
@@ -150,7 +151,7 @@ var topicKeys = newKeyTable([]key[topicSettings]{
 		doc:  "Whether a partition without a majority of its replicas for nine seconds continues with one of the remaining replicas. Records that this replica does not have are lost."},
 })
 
-// throttled checks a list of partition:replica pairs, or '*'.
+// throttled returns a validator for the throttled-replicas config name, whose value is a list of partition:replica pairs, or '*'.
 func throttled(name string) func(any) error {
 	return func(v any) error {
 		list := v.([]string)
@@ -167,8 +168,7 @@ func throttled(name string) func(any) error {
 	}
 }
 
-// checkTopicConfigs checks the settings given for a topic, before anything is
-// made of them. Null values are the caller's to refuse.
+// checkTopicConfigs validates a topic's configs before they are applied. The caller must reject null values.
 //
 // Errors: INVALID_CONFIG with the message of Kafka's ConfigDef and LogConfig.
 func checkTopicConfigs(configs map[string]string, broker *settings) error {
@@ -197,7 +197,8 @@ func checkTopicConfigs(configs map[string]string, broker *settings) error {
 	return nil
 }
 
-// resolveTopic gives the settings in force for a topic with these configs.
+// resolveTopic returns the effective settings of a topic with the given configs. Missing ones come from the broker's
+// settings or the defaults.
 func resolveTopic(configs map[string]string, broker *settings) (topicSettings, error) {
 	values := make(map[string]string, len(topicKeys.keys))
 	for i := range topicKeys.keys {

@@ -20,50 +20,47 @@ import (
 )
 
 const (
-	// watchAfter is how long a request may take before its connection is read
-	// ahead to see whether the peer is still there.
+	// watchAfter is how long a request may run before the broker reads ahead on its connection to detect a disconnect.
 	watchAfter = 100 * time.Millisecond
-	// readGrace is how long a request that only reads goes on after its client has stopped sending.
+	// readGrace is how long a read-only request continues after its client has stopped sending.
 	readGrace = time.Second
 	// lastWriteTime is how long a client may take to read its response when the broker stops.
 	lastWriteTime = 5 * time.Second
-	// replySize is the first size of a reply buffer.
+	// replySize is the initial size of a response buffer.
 	replySize = 4 << 10
 )
 
 var errPeerGone = errors.New("the peer closed the connection")
 
-// A conn serves one connection in one goroutine: a request is answered before
-// the next is read, so that answers are in order and a peer that does not read
-// them is not read from.
+// A conn serves one connection in one goroutine. It writes each response before it reads the next request, so responses
+// are in order, and a client that does not read them is not read from.
 //
-// While a request waits for longer than watchAfter, a second goroutine reads
-// ahead; the two never use the reader at a time. A connection that is quiet
-// gives its reader back, so that thousands of them cost little memory.
+// While a request runs for longer than watchAfter, a second goroutine reads ahead; the two never use the reader
+// concurrently. An idle connection returns its reader to a pool, so that thousands of connections cost little memory.
 type conn struct {
 	server   *server
 	socket   net.Conn
 	net      net.Conn      // socket, or TLS over it
-	whole    io.Reader     // reads net
-	reader   *bufio.Reader // nil while the connection is quiet
-	head     []byte        // bytes that ended the quiet, not yet read
+	whole    io.Reader     // reads from net
+	reader   *bufio.Reader // nil while the connection is idle
+	head     []byte        // bytes that arrived while idle and that reader has not consumed
 	info     *protocol.Conn
 	endpoint *endpoint
-	login    *login // nil: the listener has no SASL
+	login    *login // nil if the listener has no SASL
 
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
-	account *budget.Account // counts the response
+	account *budget.Account // accounts for the response's memory
 
-	began   time.Time // the first byte of this request was there
-	served  time.Time // when the broker began to work on it
-	size    int       // its bytes
+	began   time.Time // when the first byte of the current request arrived
+	served  time.Time // when the broker started to handle it
+	size    int       // its size in bytes
 	key     kmsg.Key  // its API key
-	largest int       // bytes of the largest frame that came, 0 before the first
-	holds   bool      // bytes of server.held
+	largest int       // size of the largest frame so far; 0 before the first
+	holds   bool      // the request has reserved memory in server.held
 	watch   *time.Timer
-	watched chan struct{} // one message when the watcher ends
-	ended   *time.Timer   // since the peer sends no more; nil before
+	watched chan struct{} // receives one value when the watcher exits
+	ended   *time.Timer   // started when the client stops sending; nil before
 }
 
 func newConn(s *server, socket net.Conn, info *protocol.Conn, e *endpoint) *conn {
@@ -93,17 +90,18 @@ func (c *conn) dropUnread() {
 	_ = c.socket.Close() // its goroutine reports how it ended
 }
 
-// admit decides about each request before it is decoded.
+// admit is called for each request before it is decoded. It blocks while another client has exclusive access, and
+// returns an error if the connection's login state does not allow the request.
 func (c *conn) admit(r *protocol.Request) error {
-	if err := c.server.turns.await(c.ctx, r); err != nil || c.login == nil {
+	if err := c.server.clientGate.await(c.ctx, r); err != nil || c.login == nil {
 		return err
 	}
 	return c.login.admit(r)
 }
 
-// run serves until the peer leaves, breaks the protocol or is idle for too
-// long, or the server closes. It returns why, nil for an ordinary end. A panic
-// is a bug of ours; it ends this connection and no other.
+// run serves requests until the client disconnects, violates the protocol or is idle for too long, or the server
+// closes. It returns the cause, or nil for an ordinary end. A panic, which is a bug in the broker, ends only this
+// connection.
 func (c *conn) run() (err error) {
 	defer c.cancel(errPeerGone)
 	defer c.releaseReader()
@@ -120,14 +118,14 @@ func (c *conn) run() (err error) {
 		}
 	}()
 	if err := c.identify(); err != nil {
-		return ordinary(err)
+		return ignoreDisconnect(err)
 	}
 	for !c.server.closing.Load() {
 		frame, err := c.nextRequest()
 		if err != nil {
-			return ordinary(err)
+			return ignoreDisconnect(err)
 		}
-		err = c.answer(frame)
+		err = c.handleRequest(frame)
 		c.release()
 		c.releaseResponse()
 		c.pause()
@@ -141,8 +139,8 @@ func (c *conn) run() (err error) {
 	return nil
 }
 
-// releaseResponse returns the memory of the last response to the budget. Go lets the heap grow to twice what was in use
-// at its last collection, so after a very large response it must collect again.
+// releaseResponse returns the memory of the last response to the budget. After a very large response it also triggers a
+// garbage collection, because Go lets the heap grow to twice its live size at the last collection.
 func (c *conn) releaseResponse() {
 	if size := c.account.Reserved(); size >= largeBurst {
 		collect(int(size))
@@ -150,16 +148,18 @@ func (c *conn) releaseResponse() {
 	c.account.Release()
 }
 
-// ordinary turns the ways in which a connection may well end into nil.
-func ordinary(err error) error {
+// ignoreDisconnect returns nil if err is an ordinary end of a connection (EOF, a closed connection or a deadline), and
+// err otherwise.
+func ignoreDisconnect(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || errors.Is(err, os.ErrDeadlineExceeded) {
 		return nil
 	}
 	return err
 }
 
-// answer serves one request and writes its reply with one Write.
-func (c *conn) answer(frame []byte) error {
+// handleRequest serves the request in frame and writes its response, if it has one, with a single Write. An error ends
+// the connection.
+func (c *conn) handleRequest(frame []byte) error {
 	began, key := time.Now(), binary.BigEndian.Uint16(frame)
 	c.beginRequest(began, len(frame))
 	c.key = kmsg.Key(key)
@@ -173,7 +173,7 @@ func (c *conn) answer(frame []byte) error {
 		return fmt.Errorf("request: %w", err)
 	}
 	c.server.observe(key, time.Since(began))
-	if refused := c.account.Err(); refused != nil { // some responses have no place for a message
+	if refused := c.account.Err(); refused != nil { // some responses have no field for an error message
 		c.server.logLimited(slog.LevelWarn, "request refused", "request", c.key.Name(), "peer", c.info.Remote.String(), "error", refused)
 	}
 	if reply == nil || cap(reply) != cap(dst) {
@@ -190,7 +190,7 @@ func (c *conn) answer(frame []byte) error {
 	return cmp.Or(c.write(reply), failed)
 }
 
-// limitLastWrite keeps a client that does not read its response from delaying the stop of the broker.
+// limitLastWrite sets a short write deadline, so that a client that does not read its response cannot delay the broker's shutdown.
 func (c *conn) limitLastWrite() {
 	_ = c.net.SetWriteDeadline(time.Now().Add(lastWriteTime)) // it fails only if the connection is closed
 }
@@ -200,7 +200,7 @@ func (c *conn) write(reply []byte) error {
 	c.account.Encoded(len(reply))
 	if idle := c.server.settings().connectionsMaxIdle; idle >= 0 {
 		if err := c.net.SetWriteDeadline(time.Now().Add(idle)); err != nil {
-			return ordinary(err)
+			return ignoreDisconnect(err)
 		}
 	}
 	if c.server.closing.Load() {
@@ -218,16 +218,16 @@ func (c *conn) write(reply []byte) error {
 	return nil
 }
 
-// serve has the table answer, while the peer is watched. A panic ends the watch
-// too.
+// serve dispatches frame to its handler and returns the response, appended to dst. Meanwhile it watches the connection
+// for a disconnect. A panic also ends the watch.
 func (c *conn) serve(frame, dst []byte) ([]byte, error) {
 	c.watch.Reset(watchAfter)
 	defer c.endWatch()
 	return c.server.table.Serve(c.ctx, frame, dst)
 }
 
-// watchPeer reads ahead while a request waits, to end it when the connection
-// breaks. It gives up when the reader is full of further requests.
+// watchPeer reads ahead while a request is running, and cancels the request if the connection breaks. It stops when the
+// reader's buffer is full of further requests.
 func (c *conn) watchPeer() {
 	defer func() { c.watched <- struct{}{} }()
 	for c.reader.Buffered() < c.reader.Size() {
@@ -246,9 +246,9 @@ func (c *conn) watchPeer() {
 	}
 }
 
-// endOfRequests lets a request go on whose peer sends no more: it may have closed
-// its side only, and wait for the answer. A peer that left altogether looks the
-// same, so connections.max.idle.ms bounds the wait, or readGrace if the last request only reads.
+// endOfRequests handles EOF from the client while a request is running. The request continues, because the client may
+// have closed only its sending side and still await the response. A full disconnect looks the same, so the request is
+// canceled after connections.max.idle.ms, or after readGrace if it is the last one and read-only.
 func (c *conn) endOfRequests() {
 	c.server.silent(c.info.ID)
 	wait := c.server.settings().connectionsMaxIdle
@@ -263,7 +263,7 @@ func (c *conn) endOfRequests() {
 	c.ended = time.AfterFunc(wait, func() { c.cancel(errPeerGone) })
 }
 
-// onlyReads reports whether a request is of no use once its client has gone.
+// onlyReads reports whether requests with this API key have no side effects, and so can be canceled once their client is gone.
 func onlyReads(key kmsg.Key) bool {
 	switch key {
 	case kmsg.Fetch:
@@ -279,7 +279,7 @@ func (c *conn) endWatch() {
 	if c.watch.Stop() {
 		return
 	}
-	// An error here is one that the next read reports.
+	// If this fails, the next read reports the error.
 	_ = c.net.SetReadDeadline(time.Unix(1, 0))
 	<-c.watched
 }

@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	// readerSize lets a request header and body arrive in one read. A connection
-	// has so much once it has sent a request that does not fit into smallReader:
-	// a thousand that only said hello must not hold 64 MiB.
+	// readerSize lets a request's header and body arrive in one read. A connection gets a buffer of this size only after a
+	// request that does not fit into smallReader, so that a thousand connections that sent only a handshake do not hold 64
+	// MiB.
 	readerSize  = 64 << 10
 	smallReader = 1 << 10
-	// quietAfter is how long nothing is asked before a connection is quiet.
+	// quietAfter is how long a connection must be without requests before it counts as idle and releases its reader.
 	quietAfter = 5 * time.Second
 )
 
@@ -51,7 +51,7 @@ func (c *conn) nextRequest() ([]byte, error) {
 		}
 	}
 	if c.reader.Buffered() < int(size)+len(prefix) {
-		if err := c.deadline(end); err != nil {
+		if err := c.setReadDeadline(end); err != nil {
 			return nil, err
 		}
 	}
@@ -65,7 +65,7 @@ func (c *conn) nextRequest() ([]byte, error) {
 	return frame, c.explainLateRequest(err, len(prefix))
 }
 
-// maxFrame is the size that a request may have.
+// maxFrame returns the maximum size of the next request, which is lower until a SASL login has completed.
 func (c *conn) maxFrame() int32 {
 	s := c.server.settings()
 	if c.login != nil && !c.login.done {
@@ -74,14 +74,14 @@ func (c *conn) maxFrame() int32 {
 	return s.requestMaxBytes
 }
 
-// reserveMemory counts the bytes of a large request before memory is allocated for them.
+// reserveMemory reserves size bytes for a large request in the server's budget, before its buffer is allocated.
 func (c *conn) reserveMemory(size int) error {
 	c.holds = true
 	return c.server.held.reserve(c, size, c.server.settings().queuedMaxBytes)
 }
 
-// grow is a pooled buffer for a request that turns out larger: many that arrive at a
-// time pass the smaller ones on to each other.
+// grow returns a pooled buffer of size bytes with the contents of old, and returns old to the pool, where other
+// arriving requests can reuse it. It fails if the memory cannot be reserved.
 func (c *conn) grow(old []byte, size int) ([]byte, error) {
 	if err := c.reserveMemory(size); err != nil {
 		return nil, err
@@ -99,7 +99,8 @@ func (c *conn) release() {
 	}
 }
 
-// explainLateRequest says why a request that had begun to arrive ended its connection.
+// explainLateRequest turns a read timeout into an error that describes the incomplete request, of which at least came
+// bytes arrived. Other errors, and timeouts during shutdown, are returned unchanged.
 func (c *conn) explainLateRequest(err error, came int) error {
 	if !errors.Is(err, os.ErrDeadlineExceeded) || c.server.closing.Load() {
 		return err
@@ -107,18 +108,18 @@ func (c *conn) explainLateRequest(err error, came int) error {
 	return fmt.Errorf("the request was not complete %v after its first byte (%d bytes or more were received): %w", time.Since(c.began), came, protocol.ErrClose)
 }
 
-// prefix returns the length of the next frame, which it leaves in the reader.
+// prefix returns the four-byte length prefix of the next frame without consuming it. It waits until the deadline end.
 func (c *conn) prefix(end time.Time) ([]byte, error) {
 	if c.reader.Buffered() < 4 {
-		if err := c.deadline(end); err != nil {
+		if err := c.setReadDeadline(end); err != nil {
 			return nil, err
 		}
 	}
 	return c.reader.Peek(4)
 }
 
-// awaitRequest returns once the next request has begun to arrive; its first bytes are then
-// in the reader. Quiet connections wait without a reader.
+// awaitRequest blocks until the first bytes of the next request are in the reader, or until the deadline end, unless
+// that is zero. After quietAfter it releases the reader and waits without one.
 func (c *conn) awaitRequest(end time.Time) error {
 	quiet := time.Now().Add(quietAfter)
 	if !end.IsZero() && end.Before(quiet) {
@@ -130,14 +131,14 @@ func (c *conn) awaitRequest(end time.Time) error {
 	if c.reader == nil {
 		c.takeReader()
 	}
-	if err := c.deadline(quiet); err != nil {
+	if err := c.setReadDeadline(quiet); err != nil {
 		return err
 	}
 	_, err := c.reader.Peek(1)
 	if !errors.Is(err, os.ErrDeadlineExceeded) || quiet.Equal(end) || c.server.closing.Load() {
 		return err
 	}
-	if err := c.deadline(end); err != nil {
+	if err := c.setReadDeadline(end); err != nil {
 		return err
 	}
 	c.releaseReader()
@@ -151,8 +152,9 @@ func (c *conn) awaitRequest(end time.Time) error {
 	return nil
 }
 
-// deadline bounds reading. While the server stops, nothing is read any more.
-func (c *conn) deadline(at time.Time) error {
+// setReadDeadline sets the connection's read deadline. It returns net.ErrClosed if the server is stopping, so that
+// nothing more is read.
+func (c *conn) setReadDeadline(at time.Time) error {
 	if err := c.net.SetReadDeadline(at); err != nil {
 		return err
 	}
@@ -162,13 +164,13 @@ func (c *conn) deadline(at time.Time) error {
 	return nil
 }
 
-// readers hold the *bufio.Readers of connections that are not quiet, by their size.
+// readers pools the *bufio.Readers of connections, by buffer size.
 var readers = map[int]*sync.Pool{
 	readerSize:  {New: func() any { return bufio.NewReaderSize(nil, readerSize) }},
 	smallReader: {New: func() any { return bufio.NewReaderSize(nil, smallReader) }},
 }
 
-// readerFor is the size that fits the requests that came so far.
+// readerFor returns the reader size that suits the largest request of this connection so far.
 func (c *conn) readerFor() int {
 	if c.largest+4 > smallReader {
 		return readerSize
@@ -190,7 +192,7 @@ func (c *conn) releaseReader() {
 	c.reader = nil
 }
 
-// Read is what the buffered reader reads.
+// Read is the source of the buffered reader. It returns the bytes in c.head first, and then reads from the connection.
 func (c *conn) Read(b []byte) (int, error) {
 	if len(c.head) > 0 {
 		n := copy(b, c.head)
@@ -200,8 +202,9 @@ func (c *conn) Read(b []byte) (int, error) {
 	return c.whole.Read(b)
 }
 
-// frameBuffer is a pooled buffer for a frame. Only a peer that has sent half as
-// much at a time is given a new one of that size: a length alone takes no memory.
+// frameBuffer returns a pooled buffer for a frame of size bytes, and reserves memory if it is large. It allocates a
+// large buffer only if the client has sent a frame of at least half that size before, so a length prefix alone costs no
+// memory. Otherwise it returns nil if the pool has none.
 func (c *conn) frameBuffer(size int) ([]byte, error) {
 	if size <= readerSize {
 		return c.server.buffers.take(size), nil

@@ -15,29 +15,29 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// A controller brings partitions where the metadata wants them, while this node
-// leads the metadata: reassignments to their end, and leaderships to the preferred
-// replicas. Nothing of it is kept: the next controller finds all in the metadata and
-// at the partitions' leaders.
+// A controller runs while this node leads the metadata. It completes reassignments and moves leaderships to the
+// preferred replicas. It has no durable state: the next controller finds everything in the metadata and at the
+// partitions' leaders.
 //
-// One goroutine (run) is all there is.
+// Only the goroutine of run uses it.
 type controller struct {
 	b        *Broker
-	balanced time.Time // when leaders were last looked at
-	// silent says since when partitions lack a majority that might be given up.
-	silent   map[replication.PartitionID]time.Time
-	looked   time.Time // when those were last looked for
-	forgetAt time.Time // when forgetTopics asks all brokers; zero: there is nothing to ask
+	balanced time.Time // when leaders were last balanced
+	// silent holds the time since which each partition that may get an unclean election has lacked a majority.
+	silent        map[replication.PartitionID]time.Time
+	lastLostCheck time.Time // when lost majorities were last checked
+	forgetAt      time.Time // when forgetTopics next queries all brokers; zero if nothing is pending
 }
 
-// moveRest is the rest between two looks at reassignments under way, controllerRest
-// how soon a new controller goes on with those of the one before.
+// moveInterval is the pause between two checks of running reassignments. takeoverInterval is how soon a new controller
+// continues those of its predecessor.
 const (
-	moveRest       = 50 * time.Millisecond
-	controllerRest = time.Second
+	moveInterval     = 50 * time.Millisecond
+	takeoverInterval = time.Second
 )
 
-// run works until ctx ends.
+// run is the controller's main loop. Until ctx is done, it continues reassignments, balances leaders, recovers lost
+// majorities and forgets deleted topics.
 func (c *controller) run(ctx context.Context) {
 	c.balanced = time.Now()
 	for {
@@ -48,15 +48,15 @@ func (c *controller) run(ctx context.Context) {
 		case len(moving) == 0:
 		case c.isController():
 			c.continueReassignments(ctx, moving)
-			rest = min(rest, moveRest)
-			changed = nil // what was written itself is no news; the rest is short
+			rest = min(rest, moveInterval)
+			changed = nil // ignore the controller's own changes; the pause is short
 		default:
-			rest = min(rest, controllerRest)
+			rest = min(rest, takeoverInterval)
 		}
 		if c.nextBalance() <= 0 {
 			c.balanceLeaders(ctx)
 		}
-		rest = min(rest, c.lookForLost(ctx), c.forgetTopics(ctx))
+		rest = min(rest, c.checkLostMajorities(ctx), c.forgetTopics(ctx))
 		select {
 		case <-changed:
 		case <-time.After(max(rest, 0)):
@@ -66,23 +66,22 @@ func (c *controller) run(ctx context.Context) {
 	}
 }
 
-// lookForLost looks for majorities that are to be given up, at most once in a
-// while, and says when next.
-func (c *controller) lookForLost(ctx context.Context) time.Duration {
+// checkLostMajorities runs recoverLostMajorities if its interval has passed, and returns the time until the next check.
+func (c *controller) checkLostMajorities(ctx context.Context) time.Duration {
 	if !c.b.plan.joins {
 		return time.Hour
 	}
-	if wait := time.Until(c.looked.Add(uncleanLook)); wait > 0 {
+	if wait := time.Until(c.lastLostCheck.Add(uncleanCheckInterval)); wait > 0 {
 		return wait
 	}
 	c.recoverLostMajorities(ctx)
-	c.looked = time.Now()
-	return uncleanLook
+	c.lastLostCheck = time.Now()
+	return uncleanCheckInterval
 }
 
 func (c *controller) isController() bool { return c.b.metadata.Leader() == c.b.nodeID() }
 
-// reassigningPartitions lists the partitions with a reassignment under way.
+// reassigningPartitions returns the partitions that have a reassignment in progress.
 func reassigningPartitions(image *cluster.Image) []placedPartition {
 	var moving []placedPartition
 	for _, t := range image.Topics() {
@@ -95,40 +94,40 @@ func reassigningPartitions(image *cluster.Image) []placedPartition {
 	return moving
 }
 
-// A partitionMove asks the leader of a partition to bring it to other voters.
+// A partitionMove is a request to the leader of a partition to change its voters.
 type partitionMove struct {
 	ID     replication.PartitionID `json:"id"`
 	Voters []int32                 `json:"voters"`
 }
 
-// continueReassignments continues the reassignments. The partitions' leaders do the work
-// for a while, and are then asked again. The order differs each time, so that no
-// reassignment waits for others that are stuck.
+// continueReassignments asks the leaders of the moving partitions to change their voters, for a limited time, and
+// records finished reassignments in the metadata. The caller repeats it until all are done. The order is shuffled each
+// time, so that no reassignment waits behind stuck ones.
 func (c *controller) continueReassignments(ctx context.Context, moving []placedPartition) {
 	rand.Shuffle(len(moving), func(i, j int) { moving[i], moving[j] = moving[j], moving[i] })
 	states := c.b.leadersOf(ctx, moving)
 	served := c.metadataOffsets(ctx, moving, states)
 	var found []cluster.GroupFound
-	moves, asked := map[int32][]partitionMove{}, map[int32][]placedPartition{}
+	moves, requested := map[int32][]partitionMove{}, map[int32][]placedPartition{}
 	for _, p := range moving {
 		state, led := states[p.id()]
 		switch {
 		case !led:
-		case p.record().Recovery != nil && p.record().Recovery.Survivor >= 0: // recoverLostMajorities records first that it leads
+		case p.record().Recovery != nil && p.record().Recovery.Survivor >= 0: // recoverLostMajorities must first record that the survivor leads
 		case !p.record().Founded && served[state.Leader] <= p.record().Since: // it may not have founded the group yet
 		case !p.record().Founded:
 			found = append(found, cluster.GroupFound{Topic: p.topic.ID, Partition: p.partition})
 		case slices.ContainsFunc(c.awaitedNodes(p.record()), func(node int32) bool { return served[node] <= p.record().Since }):
 		default:
 			moves[state.Leader] = append(moves[state.Leader], partitionMove{p.id(), p.record().Target()})
-			asked[state.Leader] = append(asked[state.Leader], p)
+			requested[state.Leader] = append(requested[state.Leader], p)
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*moveTime)
 	defer cancel()
-	for node, answers := range askLeaders(ctx, c.b, peerMoves, moves, c.b.changeLocalVoters) {
-		for i, err := range answers {
-			p := asked[node][i]
+	for node, results := range askLeaders(ctx, c.b, peerMoves, moves, c.b.changeLocalVoters) {
+		for i, err := range results {
+			p := requested[node][i]
 			if err == nil {
 				found = append(found, cluster.GroupFound{Topic: p.topic.ID, Partition: p.partition, Voters: p.record().Target()})
 				continue
@@ -153,10 +152,10 @@ func (c *controller) awaitedNodes(p *cluster.Partition) []int32 {
 	return p.Adding
 }
 
-// metadataOffsets asks the nodes that are to get replicas up to which offset they have
-// applied the metadata. A node that has not yet applied the reassignment may still be
-// removing its old replica, and that one must not get a vote. The leaders of groups that
-// are not known to be founded are asked as well: applying the reassignment founds them.
+// metadataOffsets returns the metadata offset that each node with a new replica has applied, or -1 if the node does not
+// respond. A node that has not yet applied the reassignment may still be removing its old replica, which must not get a
+// vote. The leaders of groups that are not known to be founded are queried too, because applying the reassignment
+// founds them.
 func (c *controller) metadataOffsets(ctx context.Context, moving []placedPartition, leaders map[replication.PartitionID]peerState) map[int32]int64 {
 	nodes := map[int32]int64{}
 	for _, p := range moving {
@@ -176,8 +175,8 @@ func (c *controller) metadataOffsets(ctx context.Context, moving []placedPartiti
 	return nodes
 }
 
-// changeLocalVoters changes the voters of partitions that this node leads, as far as it
-// gets within moveTime.
+// changeLocalVoters changes the voters of partitions that this node leads, as far as it gets within moveTime. It
+// returns one result for each move.
 func (b *Broker) changeLocalVoters(ctx context.Context, all []partitionMove) []peerError {
 	return runForEach(ctx, all, func(ctx context.Context, m partitionMove) error {
 		p := b.node.Partition(m.ID)
@@ -197,8 +196,8 @@ func (b *Broker) changeLocalVoters(ctx context.Context, all []partitionMove) []p
 	})
 }
 
-// currentMove returns the partition's record if a reassignment is still wanted, as far as this
-// node knows, and otherwise nil. A node that is no longer the controller may ask for an outdated one.
+// currentMove returns the partition's metadata record if m matches its current reassignment, as far as this node knows,
+// and otherwise nil. A node that is no longer the controller may send an outdated move.
 func (b *Broker) currentMove(m partitionMove) *cluster.Partition {
 	t, ok := b.image().TopicByID(m.ID.TopicID)
 	if !ok || int(m.ID.Partition) >= len(t.Partitions) {
@@ -211,13 +210,13 @@ func (b *Broker) currentMove(m partitionMove) *cluster.Partition {
 	return p
 }
 
-// moveLag is how long ago a voter may last have had its leader's whole log, to count as in sync for a move.
-// The ISR would not do: it keeps a dead broker for replica.lag.time.max.ms, where Kafka fences it much sooner.
+// moveLag is how recently a voter must have had its leader's whole log to count as in sync for a move. The ISR is not
+// suitable: it keeps a dead broker for replica.lag.time.max.ms, whereas Kafka fences it much sooner.
 const moveLag = 2 * time.Second
 
-// awaitedVoter returns a voter that is not in sync and that a move must wait for: one that it
-// adds, or any that stays if it lowers the number of replicas.
-// Source: PartitionReassignmentReplicas.maybeCompleteReassignment.
+// awaitedVoter returns a lagging voter that the reassignment of p must wait for: one that is being added or, if the
+// number of replicas shrinks, any that stays. waits is false if there is none. Source:
+// PartitionReassignmentReplicas.maybeCompleteReassignment.
 func awaitedVoter(p *cluster.Partition, members []replication.Member) (node int32, waits bool) {
 	target, before := p.Target(), 0
 	for _, m := range members {
@@ -234,8 +233,7 @@ func awaitedVoter(p *cluster.Partition, members []replication.Member) (node int3
 	return -1, false
 }
 
-// nextBalance is the time until leaders are balanced next; hours when that is switched
-// off.
+// nextBalance returns the time until leaders are next balanced, or an hour if balancing is off or the broker is alone.
 func (c *controller) nextBalance() time.Duration {
 	s := c.b.settings()
 	if !s.leaderRebalance || !c.b.plan.joins {
@@ -244,8 +242,8 @@ func (c *controller) nextBalance() time.Duration {
 	return time.Until(c.balanced.Add(time.Duration(s.imbalanceSeconds) * time.Second))
 }
 
-// balanceLeaders gives the leadership to the preferred replicas where it can
-// (auto.leader.rebalance.enable).
+// balanceLeaders moves leaderships back to the preferred replicas where possible (auto.leader.rebalance.enable). It
+// does nothing unless this node is the controller.
 func (c *controller) balanceLeaders(ctx context.Context) {
 	c.balanced = time.Now()
 	if !c.isController() {

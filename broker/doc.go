@@ -1,48 +1,102 @@
-// Package broker is the Kafka server: it puts together the log, replication, the transaction
-// coordinator and the group coordinator, and answers Kafka's protocol. It is also the Go API for
-// embedding: Open a Config, Close the Broker.
+// Package broker is the Kafka server. It combines the log, replication, the transaction
+// coordinator and the group coordinator, and serves Kafka's protocol. It is also the Go API for
+// embedding a broker: call Open with a Config, and Close the Broker when done.
 //
-// It promises that the requests of one connection are answered in order, that it serves every
-// version that it advertises, and that Close ends every goroutine that Open started.
+// The broker responds to the requests of one connection in order and serves every version that it
+// advertises. Close stops every goroutine that Open started.
 //
-// A request passes these files in order:
+// A request passes through these files in order:
 //
-//	server.go             accepts connections
-//	endpoint.go           what the listener demands: TLS (identify.go) and a login (login.go)
-//	conn.go               serves requests and writes answers, in one goroutine for each connection
-//	conn_read.go          waits for a request and reads it, within the limits of time and memory
-//	apis.go               the table of all API keys that are served
-//	NN_name.go            answers the requests of API key NN
-//	permissions.go        whether the client may do it; quotas.go, whether it must wait
-//	produce_encode.go     encodes the answers to Produce, and fetch_encode.go those to Fetch
+//	server.go               accepts connections
+//	endpoint.go             holds a listener's TLS and SASL configuration; keyfiles.go reads its files
+//	identify.go             performs the TLS handshake; login.go runs the SASL login
+//	conn.go                 serves requests and writes responses, in one goroutine per connection
+//	conn_read.go            reads a request, within the limits of time and memory
+//	client_gate.go          holds other clients while one has exclusive access
+//	apis.go                 lists all supported API keys
+//	NN_name.go              handles the requests of API key NN
+//	permissions.go          checks ACLs; refusal_log.go logs denials
+//	quotas.go               throttles clients
+//	encoder.go              encodes protocol types; produce_encode.go encodes Produce responses
+//
+// Helpers for handlers:
+//
+//	address.go              chooses the addresses that the broker advertises
+//	errors.go               defines the package's errors, and errors with Kafka's wording
+//	events.go               emits the events of requests
+//	parallel_tasks.go       runs the parts of a request concurrently
+//	repeats.go              limits the entries of a request and removes duplicates
+//	timeout.go              applies the timeouts of admin requests
+//	wait.go                 waits for any of several partitions to change
+//
+// Fetch:
+//
+//	fetch_session.go        caches incremental fetch sessions
+//	fetch_item.go           determines what a consumer can read from one partition
+//	fetch_redirect.go       redirects consumers to followers; fetch_follower.go serves them there
+//	fetch_memory.go         reserves memory for large responses
+//	fetch_encode.go         reads the records into the response
+//	fetch_events.go         emits events about where consumers read
+//	fetchers.go             tracks whether the members of a group fetch
 //
 // Topics and partitions:
 //
-//	topics.go             the topics as this node serves them; topics_replicas.go opens replicas
-//	leader.go             whether this replica may answer; leader_hint.go names the leader to clients
-//	leaders.go            asks other nodes for the leaders of their partitions
-//	remote_partitions.go  finds the state of partitions that have no replica here
-//	controller.go         carries out the reassignments that are in the metadata
-//	unclean.go            elects a leader when a majority is lost for good
-//	internal.go           creates __consumer_offsets, __transaction_state and __share_group_state
-//	txn_adapter.go        connects package txn to this broker's partitions; group_adapter.go, package group
-//	txn_verify.go         asks the transaction coordinator before a batch is appended
-//	share_store.go        asks the share coordinators, for the leaders of partitions
+//	topics.go               publishes the topics that this node serves
+//	topics_replicas.go      opens and removes replicas; stale_partitions.go cleans up at startup
+//	forget_topics.go        drops the ids of deleted topics from the metadata
+//	leader.go               checks that this replica is the leader; leader_hint.go names the leader to clients
+//	leaders.go              queries other nodes for leaders, and transfers leaderships
+//	remote_partitions.go    looks up the state of partitions without a local replica
+//	controller.go           carries out reassignments and balances leaders
+//	unclean.go              elects a leader when a majority is permanently lost
+//
+// Coordinators:
+//
+//	internal.go             creates __consumer_offsets, __transaction_state, __share_group_state and _schemas
+//	group_adapter.go        connects package group to this broker
+//	txn_adapter.go          connects package txn; txn_verify.go verifies transactions before an append
+//	share_adapter.go        connects package share; share_store.go calls the share coordinators
+//	share_fetch_acquire.go  acquires the records of a ShareFetch; share_fetch_encode.go encodes the response
+//	share_deadletters.go    writes to dead-letter topics
+//	schemas.go              stores the schema registry's records; schemas_access.go authorizes its clients
 //
 // The node and its cluster:
 //
-//	broker.go             Open and Close; storage.go opens the folder, which format.go describes
-//	membership.go         how nodes find each other, join and leave
-//	peer.go               calls between brokers
-//	nodes_security.go     encrypts connections between brokers; nodes_permission.go checks who may connect as a broker
-//	health.go             whether the broker is ready; metrics.go has the numbers
-//	reset.go              deletes everything between two tests
-//	embedding.go          what programs in the same process can do beyond Kafka's protocol
+//	broker.go               has Open and Close
+//	storage.go              opens the data directory; format.go records its version and owner
+//	membership.go           lets nodes find each other, join and leave
+//	first_broker.go         decides whether an empty broker founds a cluster or joins one
+//	founding.go             identifies a cluster's history; founding_guard.go rejects brokers with another
+//	peer.go                 sends and handles calls between brokers
+//	features.go             checks that all brokers support a feature level
+//	nodes_security.go       secures connections between brokers
+//	nodes_permission.go     decides which nodes may connect; nodes_second.go checks the second listener's requirements
+//	nodes_requirement.go    phases in requirements that earlier releases did not have
+//	health.go               reports whether the broker is ready
+//	metrics.go              exports metrics, with metrics_deadletters.go; metrics_js.go is the stub for browsers
 //
-// Settings: config.go reads them, config_key.go explains the tables in config_broker.go,
-// config_topic.go, config_group.go, config_share_coordinator.go and config_security.go. properties.go reads Kafka's files, and
-// placeholders.go what they refer to.
+// For tests and for programs in the same process:
 //
-// Memory and files: pool.go and request_memory.go bound what requests take, openfiles.go the open
-// files, and room.go keeps space for a start on a full disk.
+//	embedding.go            has the API beyond Kafka's protocol
+//	reset.go                deletes everything between two tests; reset_check.go checks what can be loaded afterwards
+//	clock.go                moves the cluster's clock forward
+//	topic_rules.go          validates topics and groups without a running broker
+//
+// Settings:
+//
+//	config.go               has Config, and parses settings and listeners
+//	config_key.go           defines the key type of the tables below, and their validators
+//	config_broker.go        lists the broker's settings; config_security.go lists those for TLS and SASL
+//	config_topic.go         lists the topic configs; topic_settings.go converts them for the log
+//	config_group.go         lists the group configs
+//	config_share.go         lists the settings of share groups, and config_share_coordinator.go those of their coordinator
+//	config_dynamic.go       reads the dynamic broker settings from the metadata
+//	properties.go           parses Kafka's properties files; placeholders.go resolves ${...} in them
+//
+// Memory and files:
+//
+//	pool.go                 pools buffers
+//	request_memory.go       limits the memory of large requests
+//	openfiles.go            limits partitions by free file descriptors, with openfiles_unix.go and openfiles_other.go
+//	disk_reserve.go         reserves disk space for a start on a full disk
 package broker

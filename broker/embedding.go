@@ -16,23 +16,23 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// This file has what programs in the same process can do with a broker beyond Kafka's protocol.
+// This file has the API that programs in the same process can use beyond Kafka's protocol.
 
-// An Access is what a program in the same process needs to stand before the first listener
-// of a broker, and to connect to it.
+// An Access holds what a program in the same process needs to act as a proxy for a broker's first listener, and to
+// connect to that listener.
 type Access struct {
-	Server *tls.Config // accepts clients as the listener does; nil: without TLS
-	// Client connects and logs in as the broker itself would: with username= and password= of
-	// the listener's login module for PLAIN or SCRAM. User is empty if no module has them.
+	Server *tls.Config // accepts clients as the listener does; nil without TLS
+	// Client connects and logs in as the broker itself would: with username= and password= of the listener's login module
+	// for PLAIN or SCRAM. Its User is empty if no module has them.
 	Client auth.Client
 }
 
-// AsksLogin says whether a listener asks clients who they are, by a login or a certificate.
+// AsksLogin reports whether any listener authenticates its clients, with SASL or a client certificate.
 func (b *Broker) AsksLogin() bool {
 	return slices.ContainsFunc(b.endpoints, (*endpoint).identifies)
 }
 
-// Access is how clients reach the first listener.
+// Access returns the TLS configuration and the credentials for the broker's first listener.
 func (b *Broker) Access() Access {
 	e, s := b.endpoints[0], b.settings()
 	var a Access
@@ -46,8 +46,9 @@ func (b *Broker) Access() Access {
 	return a
 }
 
-// ownLogin finds the first offered mechanism whose login module has a user and a password. If there is none, it returns only the
-// mechanism for which they should be set.
+// ownLogin returns the first of PLAIN, SCRAM-SHA-512 and SCRAM-SHA-256 that is offered and whose login module has a
+// user and a password, with these credentials. If there is none, it returns only the mechanism for which they should be
+// set.
 func ownLogin(s auth.Settings, offered []string) (mechanism, user, password string) {
 	for _, name := range []string{auth.Plain, auth.ScramSHA512, auth.ScramSHA256} {
 		if !slices.Contains(offered, name) {
@@ -61,40 +62,39 @@ func ownLogin(s auth.Settings, offered []string) (mechanism, user, password stri
 	return cmp.Or(mechanism, offered[0]), "", ""
 }
 
-// A NewTopic is a topic to create.
+// A NewTopic describes a topic to create.
 type NewTopic struct {
 	Name       string
-	Partitions int32             // 0: num.partitions
-	Replicas   int16             // 0: default.replication.factor
-	Configs    map[string]string // by the names of topic configs, such as cleanup.policy
+	Partitions int32             // 0 means num.partitions
+	Replicas   int16             // 0 means default.replication.factor
+	Configs    map[string]string // topic configs by name, such as cleanup.policy
 }
 
-// EnsureTopic creates a topic unless it exists, and waits as long as ctx lasts
-// until its partitions have leaders. partitions 0 is num.partitions.
+// EnsureTopic creates a topic unless it exists, and waits until the new partitions have leaders or ctx is done. If
+// partitions is 0, num.partitions applies.
 func (b *Broker) EnsureTopic(ctx context.Context, name string, partitions int32) error {
 	return b.EnsureNewTopic(ctx, NewTopic{Name: name, Partitions: partitions})
 }
 
-// EnsureNewTopic does what EnsureTopic does, for a topic with replicas and configs of its own.
-// A topic that exists stays as it is.
+// EnsureNewTopic is like EnsureTopic, but also sets the replication factor and the configs. An existing topic is not changed.
 func (b *Broker) EnsureNewTopic(ctx context.Context, t NewTopic) error {
 	if _, ok := b.image().Topic(t.Name); ok {
 		return nil
 	}
-	return ignoreExists(b.makeTopic(ctx, cluster.TopicSpec{
+	return ignoreExists(b.createTopicAndWait(ctx, cluster.TopicSpec{
 		Name: t.Name, Partitions: cmp.Or(t.Partitions, -1), ReplicationFactor: cmp.Or(t.Replicas, -1), Configs: t.Configs,
 	}))
 }
 
-// ExpireTransaction aborts the open transaction of a transactional id that this broker
-// coordinates, as its timeout does.
+// ExpireTransaction aborts the open transaction of a transactional id as if it had timed out. This broker must be the
+// id's coordinator.
 //
-// Errors: TransactionalIDNotFound, InvalidTxnState when none is open; NotCoordinator.
+// Errors: TransactionalIDNotFound; InvalidTxnState if no transaction is open; NotCoordinator.
 func (b *Broker) ExpireTransaction(ctx context.Context, transactionalID string) error {
 	return b.txns.Expire(ctx, transactionalID)
 }
 
-// Leader is the broker that leads a partition, as far as this one knows; -1 for none.
+// Leader returns the id of the broker that leads a partition, as far as this broker knows, or -1 if there is none.
 func (b *Broker) Leader(ctx context.Context, topic string, partition int32) int32 {
 	t, ok := b.topics.load().names[topic]
 	if !ok || !t.has(partition) {
@@ -103,39 +103,39 @@ func (b *Broker) Leader(ctx context.Context, topic string, partition int32) int3
 	return b.leaderOf(ctx, t, partition)
 }
 
-// A Replica is this broker's copy of a partition, for those who look into the
-// broker. What it tells is as of the moment of the call, and no lock is held for it.
+// A Replica gives read access to this broker's copy of a partition, for tools that inspect the broker. Its methods
+// return the state at the time of the call, and it holds no lock.
 type Replica struct {
 	p      *replication.Partition
 	shares *share.Leader
 }
 
-// Replica finds what this broker holds of a partition. false: nothing.
+// Replica returns this broker's replica of a partition, and reports whether it has one.
 func (b *Broker) Replica(topic string, partition int32) (Replica, bool) {
 	p, err := b.partitionByName(topic, partition)
 	return Replica{p, b.shares}, err == nil
 }
 
-// Leadership is the leader, as far as this replica knows, -1 for none, and since
-// which epoch.
+// Leadership returns the partition's leader as this replica knows it, or -1 if there is none, and the leader epoch.
 func (r Replica) Leadership() (leader, epoch int32) {
 	l := r.p.Leadership()
 	return l.Serving(), l.Epoch
 }
 
-// Ends are up to where the log is stable, committed and written.
+// Ends returns the replica's last stable offset, high watermark and log end offset.
 func (r Replica) Ends() (lastStable, highWatermark, end int64) {
 	view := viewOf(r.p)
 	return view.LastStableOffset(), view.HighWatermark(), view.EndOffset()
 }
 
-// Read returns the stored batches from an offset on, also those that are not
-// committed and may vanish: whole batches, of at most maxBytes together unless one alone is larger.
+// Read returns the stored batches from offset from on, including uncommitted ones that may still be truncated. It
+// returns whole batches of at most maxBytes in total, unless the first alone is larger. An offset out of range yields
+// nil and no error.
 func (r Replica) Read(from int64, maxBytes int) ([]byte, error) {
 	l := r.p.Log()
 	raw, err := l.Read(nil, from, l.EndOffset(), maxBytes, true)
 	if errors.Is(err, log.ErrOutOfRange) {
-		return nil, nil // the log was cut since the caller knew it
+		return nil, nil // the log was truncated since the caller got the offset
 	}
 	return raw, err
 }
@@ -148,13 +148,12 @@ func (r Replica) Window(producerID int64, each func(sequence, lastSequence int32
 	}
 }
 
-// Shared tells what has become of the records in a share group. The group is done with those before start, and has not delivered
-// those behind the last range yet. known is false if this broker does not deliver the partition to the group now: nobody is in the
-// group, or another broker leads.
+// Shared reports the delivery state of the partition's records in a share group. The group has finished all records
+// before start, and has not yet delivered those after the last range. known is false if this broker does not currently
+// deliver the partition to the group, because the group has no members or another broker is the leader.
 //
-// It calls each for the ranges between, in order. state is "available", "acquired", "acknowledged", "archiving" or "archived".
-// member has the
-// records until the given time, if they are acquired.
+// It calls each for every range of records from start on, in order. state is "available", "acquired", "acknowledged",
+// "archiving" or "archived". For acquired records, member holds the lock, which expires at until.
 func (r Replica) Shared(
 	group string, each func(first, last int64, state string, deliveries int16, member string, until time.Time),
 ) (start int64, known bool) {

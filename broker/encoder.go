@@ -7,15 +7,15 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// An encoder appends Kafka's types, compact ones where flexible (KIP-482).
+// An encoder appends the types of Kafka's protocol to a buffer, in their compact form if flexible is set (KIP-482).
 type encoder struct {
 	b             []byte
 	flexible      bool
 	hintedLeaders []int32 // brokers that were named as leaders
-	tooLong       bool    // a string did not fit: done says so
+	tooLong       bool    // a string was too long; done returns the error
 }
 
-// done returns what was appended.
+// done returns the encoded bytes.
 //
 // Errors: protocol.ErrTooLong.
 func (e *encoder) done() ([]byte, error) {
@@ -31,7 +31,7 @@ func (e *encoder) int64(v int64) { e.b = binary.BigEndian.AppendUint64(e.b, uint
 
 func (e *encoder) uvarint(v uint64) { e.b = binary.AppendUvarint(e.b, v) }
 
-// count begins an array; -1 is null.
+// count appends the length of an array; -1 means null.
 func (e *encoder) count(n int) {
 	if e.flexible {
 		e.uvarint(uint64(n + 1))
@@ -53,14 +53,14 @@ func (e *encoder) string(s string) {
 	e.b = append(e.b, s...)
 }
 
-// tags appends an empty tag section.
+// tags appends an empty tag section, if the encoding is flexible.
 func (e *encoder) tags() {
 	if e.flexible {
 		e.b = append(e.b, 0)
 	}
 }
 
-// pairTag appends a tag section with one struct of fixed size in it.
+// pairTag appends a tag section with a single tagged field: a small struct of fixed size, whose fields body appends.
 func (e *encoder) pairTag(tag byte, body func()) {
 	e.b = append(e.b, 1, tag, 0)
 	at := len(e.b)

@@ -26,7 +26,8 @@ const (
 
 var securityProtocols = []string{plaintext, ssl, saslPlaintext, saslSSL}
 
-// knownProtocols refuses a misspelled security protocol, without which brokers would let everybody in.
+// knownProtocols validates listener.security.protocol.map. It rejects a misspelled security protocol, which would
+// otherwise let every client in.
 func knownProtocols(v any) error {
 	for _, entry := range auth.SplitList(v.(string)) {
 		name, protocol, _ := strings.Cut(entry, ":")
@@ -40,24 +41,25 @@ func knownProtocols(v any) error {
 func usesTLS(protocol string) bool  { return protocol == ssl || protocol == saslSSL }
 func usesSASL(protocol string) bool { return protocol == saslPlaintext || protocol == saslSSL }
 
-// An endpoint is what a connection of one listener passes before its requests are
-// served. What is loaded anew applies to the connections that come from then on.
+// An endpoint holds the TLS and SASL configuration of one listener, which a connection must pass before its requests
+// are served. A reloaded configuration applies only to new connections.
 type endpoint struct {
 	name, protocol string
 	tls            auth.TLS                  // empty without TLS
-	sasl           atomic.Pointer[auth.SASL] // nil: nobody logs in
+	sasl           atomic.Pointer[auth.SASL] // nil without SASL
 }
 
-// newEndpoint reads the settings of a listener.
+// newEndpoint returns the endpoint of the named listener, with its certificates and SASL mechanisms loaded from s.
 //
-// Errors: of the settings, and of the files that they name.
+// Errors: invalid settings, and those of the files that they name.
 func (b *Broker) newEndpoint(name string, s *settings) (*endpoint, error) {
 	e := &endpoint{name: name, protocol: s.protocolOf(name)}
 	return e, errors.Join(b.loadCertificates(e, s), b.loadLogins(e, s))
 }
 
-// checkEndpoints checks that the listeners could use other settings: the files of key stores
-// are on this machine, so the controller cannot.
+// checkEndpoints returns an error if this broker's listeners could not use their TLS and SASL settings after a change
+// to the configs of target. A nil value in change deletes a setting. The controller cannot check this, because the key
+// stores are files on this machine.
 //
 // Errors: INVALID_REQUEST. Source: DynamicListenerConfig.validateReconfiguration.
 func (b *Broker) checkEndpoints(target cluster.Resource, change map[string]*string) error {
@@ -82,7 +84,7 @@ func (b *Broker) checkEndpoints(target cluster.Resource, change map[string]*stri
 	}
 	next, err := newSettings(s.static, all, node, b.cfg.Providers)
 	if err != nil {
-		return nil // the controller says what is wrong
+		return nil // the controller reports this error
 	}
 	if next.unresolved != nil {
 		return refuse(kerr.InvalidRequest, "%v", next.unresolved)
@@ -94,7 +96,7 @@ func (b *Broker) checkEndpoints(target cluster.Resource, change map[string]*stri
 			err = e.tls.Check(auth.ForListener(next.values, e.name), usesSASL(e.protocol), b.readFile)
 		}
 		if err := errors.Join(err, b.loadLogins(trial, next)); err != nil {
-			if b.cfg.Providers != nil && (hasPlaceholder(all) || hasPlaceholder(node)) { // whose values the error may quote
+			if b.cfg.Providers != nil && (hasPlaceholder(all) || hasPlaceholder(node)) { // the error could quote their values
 				return refuse(kerr.InvalidRequest, "listener %s cannot use these settings. The cause is not shown, because they have placeholders", e.name)
 			}
 			return refuse(kerr.InvalidRequest, "listener %s cannot use these settings: %v", e.name, err)
@@ -112,7 +114,7 @@ func isSecurityKey(name string) bool {
 	return slices.ContainsFunc(securityKeys, func(k key[settings]) bool { return k.name == base })
 }
 
-// loadCertificates reads the key stores of a listener again. After an error the earlier
+// loadCertificates loads or reloads the key stores of a listener that uses TLS. After an error, the previous
 // certificates stay in use.
 func (b *Broker) loadCertificates(e *endpoint, s *settings) error {
 	if !usesTLS(e.protocol) {
@@ -130,7 +132,8 @@ func (b *Broker) loadCertificates(e *endpoint, s *settings) error {
 	return nil
 }
 
-// loadLogins reads how clients of a listener log in. After an error they do so as before.
+// loadLogins loads or reloads the SASL configuration of a listener that uses SASL. After an error, the previous
+// configuration stays in use.
 func (b *Broker) loadLogins(e *endpoint, s *settings) error {
 	if !usesSASL(e.protocol) {
 		return nil
@@ -150,7 +153,8 @@ func (b *Broker) loadLogins(e *endpoint, s *settings) error {
 	return nil
 }
 
-// scramUser finds the SCRAM credentials of a user, or makes some up. Both take the same time.
+// scramUser returns a user's SCRAM credential for mechanism, and reports whether it exists. For an unknown user it
+// returns a fake credential in the same time, so that clients cannot probe for user names.
 func (b *Broker) scramUser(mechanism, user string) (auth.Credential, bool) {
 	image := b.image()
 	other, some := image.FirstScram(mechanism)
@@ -166,8 +170,8 @@ func (b *Broker) scramUser(mechanism, user string) (auth.Credential, bool) {
 	return madeUp, false
 }
 
-// applySecurity has new settings apply to the connections that come from now on. They were
-// checked when they were altered, but a file may have changed since.
+// applySecurity reloads the TLS and SASL configuration of all listeners from s, for new connections. It logs failures:
+// the settings were validated when they were altered, but a file may have changed since.
 func (b *Broker) applySecurity(s *settings) {
 	for _, e := range b.endpoints {
 		if err := errors.Join(b.loadCertificates(e, s), b.loadLogins(e, s)); err != nil {
@@ -176,10 +180,10 @@ func (b *Broker) applySecurity(s *settings) {
 	}
 }
 
-// certificateChecks is how often the files of key stores are looked at.
+// certificateChecks is the interval at which key store files are checked for changes.
 const certificateChecks = 5 * time.Second
 
-// watchCertificates has listeners use the key stores that are on the disk.
+// watchCertificates periodically reloads the listeners' key stores from disk, until ctx is done.
 func (b *Broker) watchCertificates(ctx context.Context) {
 	failed := map[string]string{}
 	for sleep.For(ctx, certificateChecks) {

@@ -7,19 +7,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// The package's own errors.
+// Errors that this package returns.
 var (
-	// ErrClosed says that the broker is closed.
+	// ErrClosed is returned after the broker has been closed.
 	ErrClosed = errors.New("broker: closed")
-	// ErrConfig says that the settings cannot be used.
+	// ErrConfig is wrapped by errors about invalid settings.
 	ErrConfig = errors.New("settings")
-	// ErrNewerFormat says that the folder was written by a newer program.
+	// ErrNewerFormat is returned if the data directory was written by a newer release.
 	ErrNewerFormat = errors.New("broker: folder written by a newer version of oncelog")
-	// ErrResetDisabled says that oncelog.reset.enable is off.
+	// ErrResetDisabled is returned by a reset while oncelog.reset.enable is off.
 	ErrResetDisabled = errors.New("this broker does not allow a reset, which deletes all topics: to allow it, start the broker with oncelog.reset.enable=true")
 )
 
-// A refusal is a wire error whose message is exactly text, as Kafka words it.
+// A refusal is an error with a Kafka error code whose message is exactly text, so that it can match Kafka's wording.
 type refusal struct {
 	code *kerr.Error
 	text string
@@ -28,7 +28,7 @@ type refusal struct {
 func (r *refusal) Error() string { return r.text }
 func (r *refusal) Unwrap() error { return r.code }
 
-// refuse makes a wire error with a message for the client.
+// refuse returns an error that wraps the Kafka error code, with the formatted text as its whole message for the client.
 func refuse(code *kerr.Error, format string, args ...any) error {
 	return &refusal{code: code, text: fmt.Sprintf(format, args...)}
 }

@@ -16,14 +16,14 @@ import (
 	"github.com/oncelog/oncelog/txn"
 )
 
-// emitBrokerState reports a change of the broker itself.
+// emitBrokerState emits an event for a change of the broker's state, such as "started".
 func (b *Broker) emitBrokerState(state string) {
 	e := event.Of(event.Broker)
 	e.State = state
 	b.events.Add(&e)
 }
 
-// emitShareStart reports that a share group was moved to another offset.
+// emitShareStart emits an event that the start offset of share group id in a partition was changed.
 func (b *Broker) emitShareStart(id string, s group.ShareStart) {
 	if t, exists := b.image().TopicByID(s.Partition.Topic); exists {
 		e := share.StartEvent(id, t.Name, s.Partition.Index, s.Offset)
@@ -31,8 +31,8 @@ func (b *Broker) emitShareStart(id string, s group.ShareStart) {
 	}
 }
 
-// changesState lists the requests that change something. Their success is reported too,
-// not only their errors. A Fetch counts if it returned records.
+// changesState marks the API keys of requests that change state. These emit an event on success too, not only on
+// errors. A Fetch counts if it returned records.
 var changesState = func() (keys [maxKey]bool) {
 	for _, key := range []kmsg.Key{
 		kmsg.Produce, kmsg.Fetch, kmsg.OffsetCommit, kmsg.JoinGroup, kmsg.LeaveGroup, kmsg.SyncGroup, kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.DeleteRecords,
@@ -47,7 +47,7 @@ var changesState = func() (keys [maxKey]bool) {
 	return keys
 }()
 
-// emitRequest reports a request that changed something or was refused.
+// emitRequest emits an event for a request that changed state or failed.
 func (b *Broker) emitRequest(r *protocol.Request, o protocol.Outcome, took time.Duration) {
 	if o.Code == 0 && (o.Idle || !changesState[r.Key]) {
 		return
@@ -58,7 +58,7 @@ func (b *Broker) emitRequest(r *protocol.Request, o protocol.Outcome, took time.
 	b.events.Add(&e)
 }
 
-// Outcome is the first refusal of a partition.
+// Outcome returns the error of the first partition that failed, or the zero Outcome if none did.
 func (r *produceReply) Outcome() protocol.Outcome {
 	for i := range r.all {
 		if err := r.all[i].err; err != nil {
@@ -68,7 +68,8 @@ func (r *produceReply) Outcome() protocol.Outcome {
 	return protocol.Outcome{}
 }
 
-// Outcome is the first error of a partition. Reading may still fail.
+// Outcome returns the error of the whole fetch or of its first failed partition. Without one, it reports whether the
+// fetch was idle, with no records to return. Reading the records may still fail later.
 func (r *fetchReply) Outcome() protocol.Outcome {
 	if r.failure != nil {
 		return protocol.OutcomeOf(r.failure)
@@ -109,8 +110,8 @@ func (r *produceReply) prepareEvents(ctx context.Context) {
 	}
 }
 
-// emitRefused reports why batches were refused. A batch that was stored although its acks
-// are missing has its offsets.
+// emitRefused emits an event for each batch that failed, with the cause. The event of a batch that was stored but not
+// acknowledged by enough replicas has its offsets.
 func (r *produceReply) emitRefused(ctx context.Context) {
 	if !r.b.events.On() {
 		return
@@ -139,7 +140,8 @@ func (r *produceReply) emitRefused(ctx context.Context) {
 	}
 }
 
-// emitRefusedTopic reports why a topic was not created. A missing permission was reported when it was found.
+// emitRefusedTopic emits an event if err prevented the creation of a topic. It skips a missing permission, whose event
+// was emitted when it was detected.
 func (b *Broker) emitRefusedTopic(ctx context.Context, topic string, err error) {
 	if err == nil || !b.events.On() || errors.As(err, new(*missingPermission)) {
 		return
@@ -149,7 +151,7 @@ func (b *Broker) emitRefusedTopic(ctx context.Context, topic string, err error) 
 	b.emitRefused(&e, err)
 }
 
-// emitRefused reports that what the event names was refused.
+// emitRefused turns e into a Refused event with the code and reason of err, and emits it.
 func (b *Broker) emitRefused(e *event.Event, err error) {
 	o := protocol.OutcomeOf(err)
 	e.Kind = event.Refused

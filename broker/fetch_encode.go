@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// AppendTo encodes the answer. Records are read from the log to their place in
-// the frame: a Fetch copies them once from the disk's cache and once to the socket.
+// AppendTo appends the encoded Fetch response to dst, and releases r. Records are read from the log directly into the
+// frame, so a Fetch copies them once from the page cache and once to the socket.
 func (r *fetchReply) AppendTo(dst []byte) ([]byte, error) {
 	defer r.release()
 	start := len(dst)
@@ -67,11 +67,12 @@ func (r *fetchReply) AppendTo(dst []byte) ([]byte, error) {
 	return e.done()
 }
 
-// encodeThrottled answers without records to a client that is over its quota. It asks for the
-// same again later. A new session would begin with what was not sent, so there is none (KIP-219).
+// encodeThrottled encodes an empty response with the throttle time rest, for a client that is over its quota and will
+// repeat the request later. A fetch session that this request created is removed, because its initial state was never
+// sent (KIP-219).
 func (r *fetchReply) encodeThrottled(e encoder, rest time.Duration) ([]byte, error) {
 	for _, item := range r.chosen {
-		item.sent, item.part.answered = 0, false
+		item.sent, item.part.reported = 0, false
 	}
 	session := r.plan.id
 	if !r.plan.incremental && session != 0 {
@@ -88,7 +89,7 @@ func (r *fetchReply) encodeThrottled(e encoder, rest time.Duration) ([]byte, err
 	return e.done()
 }
 
-// release gives the session and the reply back.
+// release returns the fetch session to its cache and the reply to its pool.
 func (r *fetchReply) release() {
 	r.b.sessions.returnSession(r.plan, func(i int) bool { return r.items[i].sent > 0 })
 	if cap(r.items) > maxPooledPartitions {
@@ -101,22 +102,22 @@ func (r *fetchReply) release() {
 	fetchReplies.Put(r)
 }
 
-// chooseItems lists the partitions to answer: all, or in an incremental session those with
-// something new.
+// chooseItems collects in r.chosen the partitions that the response includes: all of them or, in an incremental
+// session, those that have changed.
 func (r *fetchReply) chooseItems() {
 	for i := range r.items {
 		item := &r.items[i]
 		part := item.part
-		news := item.err != nil || item.diverging || item.redirected || item.available() || !part.answered ||
-			part.highWatermark != item.highWatermark || part.answeredStart != item.start
+		news := item.err != nil || item.diverging || item.redirected || item.available() || !part.reported ||
+			part.highWatermark != item.highWatermark || part.reportedStart != item.start
 		if news || !r.plan.incremental {
 			r.chosen = append(r.chosen, item)
 		}
 	}
 }
 
-// sameTopic counts the items at the front that are of one topic. The order stays
-// as it is, so a topic may come twice, as in Kafka.
+// sameTopic returns the number of leading items that belong to the same topic. Items are not reordered, so a response
+// may list a topic twice, as in Kafka.
 func sameTopic(items []*fetchItem) int {
 	n := 1
 	for n < len(items) && items[n].part.key.name == items[0].part.key.name && items[n].part.key.id == items[0].part.key.id {
@@ -125,7 +126,8 @@ func sameTopic(items []*fetchItem) int {
 	return n
 }
 
-// grow exchanges dst for a pooled buffer that probably holds the whole answer.
+// grow returns a buffer with the contents of dst and enough capacity for the estimated response: dst itself, or a
+// larger one from the pool.
 func (r *fetchReply) grow(dst []byte) []byte {
 	size := r.estimate()
 	if size <= cap(dst) {
@@ -145,12 +147,13 @@ func (r *fetchReply) estimate() int {
 		}
 		l := item.partition.Log()
 		perOffset := l.Size()/max(1, l.EndOffset()-l.StartOffset()) + 1
-		size += int(min(int64(item.part.asked.PartitionMaxBytes), perOffset*(item.limit-item.part.asked.FetchOffset)*5/4+1<<10))
+		size += int(min(int64(item.part.requested.PartitionMaxBytes), perOffset*(item.limit-item.part.requested.FetchOffset)*5/4+1<<10))
 	}
 	return min(size, r.maxBytes+max(64<<10, 64*len(r.items)))
 }
 
-// encodePart appends one partition's answer and notes what was told.
+// encodePart appends one partition's part of the response, with at most left bytes of records unless first is set, and
+// records in the session which offsets were sent.
 func (r *fetchReply) encodePart(e *encoder, item *fetchItem, left int, first bool) {
 	at := len(e.b)
 	ok := item.err == nil
@@ -172,10 +175,11 @@ func (r *fetchReply) encodePart(e *encoder, item *fetchItem, left int, first boo
 	}
 	r.encodeTags(e, item)
 	part := item.part
-	part.answered, part.highWatermark, part.answeredStart = item.err == nil, item.highWatermark, item.start
+	part.reported, part.highWatermark, part.reportedStart = item.err == nil, item.highWatermark, item.start
 }
 
-// encodeHead appends what comes before the aborted transactions.
+// encodeHead appends the fields that precede a partition's aborted transactions: index, error code, high watermark,
+// last stable offset and log start offset.
 func (r *fetchReply) encodeHead(e *encoder, item *fetchItem) {
 	e.int32(item.part.key.partition)
 	e.int16(protocol.Code(item.err))
@@ -190,16 +194,15 @@ func (r *fetchReply) encodeHead(e *encoder, item *fetchItem) {
 	}
 }
 
-// encodeRecords appends the aborted transactions and the records. The records
-// are read first, since they decide how far the list must reach; a list that is
-// not empty then moves them up.
+// encodeRecords appends an item's aborted transactions and records. It reads the records first, because they determine
+// which aborted transactions are needed; a non-empty list is then inserted before them. left and first are as for read.
 func (r *fetchReply) encodeRecords(e *encoder, item *fetchItem, left int, first bool) {
 	at := len(e.b)
 	e.aborted(nil, r.committed)
 	if r.version >= followerFetch {
 		e.int32(-1) // preferred read replica
 	}
-	guess := min(int(item.part.asked.PartitionMaxBytes), left)
+	guess := min(int(item.part.requested.PartitionMaxBytes), left)
 	prefix := e.lengthSize(guess)
 	begin := len(e.b) + prefix
 	e.b = r.read(slices.Grow(e.b, prefix)[:begin], item, left, first)
@@ -226,8 +229,8 @@ func (r *fetchReply) encodeTags(e *encoder, item *fetchItem) {
 	}
 }
 
-// isUnreadable says whether a partition was refused before its log was looked at. Kafka then lists no
-// aborted transactions instead of answering null, whatever the reader's isolation level is.
+// isUnreadable reports whether err rejected a partition before its log was accessed: it is unknown or not authorized.
+// Kafka then returns an empty list of aborted transactions instead of null, at any isolation level.
 func isUnreadable(err error) bool {
 	switch protocol.Code(err) {
 	case kerr.UnknownTopicOrPartition.Code, kerr.UnknownTopicID.Code, kerr.TopicAuthorizationFailed.Code:
@@ -236,7 +239,7 @@ func isUnreadable(err error) bool {
 	return false
 }
 
-// readError turns an error of the log into one for the reader.
+// readError converts an error from reading the log of item to the error that the consumer gets.
 func (b *Broker) readError(item *fetchItem, err error) error {
 	err = b.withErrorCode(item, err)
 	if item.atFollower {
@@ -253,15 +256,15 @@ func (b *Broker) withErrorCode(item *fetchItem, err error) error {
 	case errors.Is(err, log.ErrClosed):
 		return fmt.Errorf("%w: %w", err, kerr.NotLeaderForPartition)
 	case errors.Is(err, log.ErrCorrupt), errors.Is(err, record.ErrCorrupt):
-		b.logger.Error("stored records are corrupt", "topic", item.topic.Name, "partition", item.part.key.partition, "offset", item.part.asked.FetchOffset, "error", err)
+		b.logger.Error("stored records are corrupt", "topic", item.topic.Name, "partition", item.part.key.partition, "offset", item.part.requested.FetchOffset, "error", err)
 		return fmt.Errorf("%w: %w", err, kerr.CorruptMessage)
 	}
-	b.logger.Error("records cannot be read", "topic", item.topic.Name, "partition", item.part.key.partition, "offset", item.part.asked.FetchOffset, "error", err)
+	b.logger.Error("records cannot be read", "topic", item.topic.Name, "partition", item.part.key.partition, "offset", item.part.requested.FetchOffset, "error", err)
 	return fmt.Errorf("%w: %w", err, kerr.KafkaStorageError)
 }
 
-// aborted appends the list of aborted transactions: null for readers of
-// uncommitted data, who need none.
+// aborted appends the list of aborted transactions if committed is set, and otherwise null, because read_uncommitted
+// consumers need none.
 func (e *encoder) aborted(list []log.AbortedTxn, committed bool) {
 	if !committed {
 		e.count(-1)
@@ -275,7 +278,7 @@ func (e *encoder) aborted(list []log.AbortedTxn, committed bool) {
 	}
 }
 
-// insertAborted puts a list in the place of the empty one at at.
+// insertAborted replaces the empty list of aborted transactions that was encoded at position at with list.
 func (e *encoder) insertAborted(at int, list []log.AbortedTxn) {
 	if len(list) == 0 {
 		return
@@ -285,7 +288,8 @@ func (e *encoder) insertAborted(at int, list []log.AbortedTxn) {
 	e.b = slices.Replace(e.b, at, at+e.lengthSize(0), filled.b...)
 }
 
-// emptyRecords appends what follows the head when there are no records.
+// emptyRecords appends the rest of a partition that has no records: the aborted transactions (empty if committed is
+// set, else null), the preferred read replica and an empty record set.
 func (e *encoder) emptyRecords(version int16, committed bool, preferredReplica int32) {
 	e.aborted(nil, committed)
 	if version >= followerFetch {
@@ -294,7 +298,7 @@ func (e *encoder) emptyRecords(version int16, committed bool, preferredReplica i
 	e.count(0)
 }
 
-// lengthSize is how many bytes the length of a list, or of so many bytes of records, takes.
+// lengthSize returns how many bytes it takes to encode guess as the length of an array or of a record set.
 func (e *encoder) lengthSize(guess int) int {
 	if !e.flexible {
 		return 4
@@ -302,8 +306,8 @@ func (e *encoder) lengthSize(guess int) int {
 	return kbin.UvarintLen(uint32(max(guess, 0) + 1))
 }
 
-// putLength writes the length of the records that begin at begin into the
-// prefix bytes before them; if it needs another number of bytes, they move.
+// putLength writes length into the prefix bytes that were reserved before the records at position begin. If the length
+// needs a different number of bytes, it moves the records.
 func (e *encoder) putLength(begin, prefix, length int) {
 	if !e.flexible {
 		binary.BigEndian.PutUint32(e.b[begin-4:], uint32(length))

@@ -9,8 +9,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// A broker reports at most readerEventBurst events of the kind Reader at once, and then one per readerEventInterval. So consumers
-// with thousands of partitions, or ever new connections, do not push other events out of the ring.
+// A broker emits at most readerEventBurst Reader events in a burst, and then one per readerEventInterval. So consumers
+// with thousands of partitions, or that keep reconnecting, do not push other events out of the ring.
 const (
 	readerEventBurst    = 1000
 	readerEventInterval = 100 * time.Millisecond
@@ -22,7 +22,7 @@ type readerEventLimit struct {
 	fullAt time.Time
 }
 
-// take reports whether one more event may be reported now.
+// take consumes a token and returns true if one more event may be emitted now.
 func (l *readerEventLimit) take() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -37,8 +37,8 @@ func (l *readerEventLimit) take() bool {
 	return true
 }
 
-// emitReaders reports from which broker the consumer reads each partition, where that has changed for its connection.
-// A fetch calls it before it waits, and again after it has read the records, which may fail.
+// emitReaders emits an event for each partition whose read location (leader or follower) has changed for this
+// connection. A fetch calls it before it waits, and again after it has read the records, which may fail.
 func (r *fetchReply) emitReaders() {
 	if !r.b.events.On() || r.tracked == (fetching.Fetch{}) {
 		return
@@ -53,7 +53,7 @@ func (r *fetchReply) emitReaders() {
 			continue
 		}
 		state, replica, reason := r.readerState(item, selects)
-		// The end of a reading is always reported, because its beginning was.
+		// The end of reading is always emitted if its start was.
 		allow := func(old string) bool { return isReading(old) || state != event.Left && r.b.readerEvents.take() }
 		if !r.tracked.SetState(item.name(), state, allow) {
 			continue
@@ -61,7 +61,7 @@ func (r *fetchReply) emitReaders() {
 		e := r.request.Event(event.Reader)
 		e.Topic = item.topic.Name
 		e.Partition = item.part.key.partition
-		e.Offset = item.part.asked.FetchOffset
+		e.Offset = item.part.requested.FetchOffset
 		e.Leader, e.LeaderEpoch = item.leader.id, item.leader.epoch
 		e.Rack = r.rack
 		e.Replica = replica
@@ -72,12 +72,13 @@ func (r *fetchReply) emitReaders() {
 	r.b.emitLeft(r.conn.ID, r.tracked.Abandoned())
 }
 
-// forgetFetcher forgets a connection that sends no more requests.
+// forgetFetcher stops tracking the fetches of a connection that sends no more requests, and emits events for the
+// partitions that it was reading.
 func (b *Broker) forgetFetcher(connection int64) {
 	b.emitLeft(connection, b.fetchers.Forget(connection))
 }
 
-// emitLeft reports that a connection has stopped reading some partitions.
+// emitLeft emits an event for each of the given partitions that a connection has stopped reading.
 func (b *Broker) emitLeft(connection int64, readings []fetching.Reading) {
 	for _, one := range readings {
 		if isReading(one.State) {
@@ -92,7 +93,8 @@ func (b *Broker) emitLeft(connection int64, readings []fetching.Reading) {
 
 func isReading(state string) bool { return state == event.AtFollower || state == event.AtLeader }
 
-// readerState returns the fields of a Reader event. Consumers at a leader are reported only if it selects replicas by their rack.
+// readerState returns the State, Replica and Reason of the Reader event for item. A consumer that reads at the leader
+// is reported only if selects is set, which means that the leader selects replicas by rack.
 func (r *fetchReply) readerState(item *fetchItem, selects bool) (state string, replica int32, reason string) {
 	if refusal, refused := errors.AsType[followerRefusal](item.err); refused {
 		return event.Returned, item.leader.id, refusal.cause.Error()

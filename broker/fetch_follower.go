@@ -20,14 +20,14 @@ const followerFetch = 11
 // unreadablePause is how long a follower that could not read its log sends all consumers to the leader.
 const unreadablePause = 30 * time.Second
 
-// A followerRefusal is why a follower sends a consumer to the leader.
+// A followerRefusal is the error with which a follower sends a consumer back to the leader.
 type followerRefusal struct{ cause error }
 
 func (f followerRefusal) Error() string {
 	return "this follower does not serve the partition, because " + f.cause.Error()
 }
 
-// Unwrap hides the cause, whose error code could make a consumer reset its offset.
+// Unwrap returns NOT_LEADER_OR_FOLLOWER instead of the cause, whose error code could make a consumer reset its offset.
 func (f followerRefusal) Unwrap() error { return kerr.NotLeaderForPartition }
 
 var errUnreadableReplica = errors.New("it could not read its log")
@@ -57,10 +57,12 @@ func (r *fetchReply) renewLeases() {
 	}
 }
 
-// checkAtFollower finds out what a follower has for a consumer. Its lease must last for another margin.
+// checkAtFollower determines which records of item this follower can serve, and stores the offsets or an error in item.
+// The follower's read lease must remain valid for at least margin. committed selects read_committed.
 //
-// A follower never judges an offset: its log may be short, or end with records that the leader does not have. It waits if the
-// offset lies between its high watermark and its log end, and sends the consumer to the leader in all doubtful cases.
+// A follower never reports an offset as out of range or diverging, because its log may be short, or end with records
+// that the leader does not have. It waits if the offset lies between its high watermark and its log end, and sends the
+// consumer to the leader in all doubtful cases.
 func (b *Broker) checkAtFollower(ctx context.Context, item *fetchItem, committed bool, margin time.Duration) {
 	item.atFollower = true
 	if b.pausedReplicas.has(replicaKey{item.partition.ID(), b.nodeID()}) {
@@ -79,21 +81,23 @@ func (b *Broker) checkAtFollower(ctx context.Context, item *fetchItem, committed
 	item.checkOffset()
 	if item.err != nil || item.diverging {
 		item.diverging = false
-		item.err = followerRefusal{fmt.Errorf("offset %d does not match its log", item.part.asked.FetchOffset)}
+		item.err = followerRefusal{fmt.Errorf("offset %d does not match its log", item.part.requested.FetchOffset)}
 	}
 }
 
-// followerReadError returns the error for a consumer whose records a follower could not read. The leader has a copy of its own.
+// followerReadError converts a read error on a follower to an error that sends the consumer to the leader, which has
+// its own copy. After corruption or a storage error, it also pauses follower reads of this replica.
 func (b *Broker) followerReadError(item *fetchItem, err error) error {
 	if errors.Is(err, kerr.CorruptMessage) || errors.Is(err, kerr.KafkaStorageError) {
 		b.pausedReplicas.pause(replicaKey{item.partition.ID(), b.nodeID()}, unreadablePause, unreadablePause)
 		return followerRefusal{errUnreadableReplica}
 	}
-	return followerRefusal{fmt.Errorf("its log no longer has offset %d", item.part.asked.FetchOffset)}
+	return followerRefusal{fmt.Errorf("its log no longer has offset %d", item.part.requested.FetchOffset)}
 }
 
-// waitForMove waits until a partition of the fetch has changed, and reports whether the fetch must look at them again. A fetch at
-// a follower looks twice a second, which renews the lease or notices its end.
+// waitForMove blocks until a partition of the fetch has changed, and then returns true. It returns false if timer fires
+// or ctx is done first. At a follower it also returns true twice a second, so that the fetch renews the read lease or
+// notices its expiry.
 func (r *fetchReply) waitForMove(ctx context.Context, timer *time.Timer) bool {
 	defer endWait(ctx, beginWait(ctx))
 	if !r.atFollower {
@@ -119,8 +123,8 @@ func (r *fetchReply) isLeaderNeeded(err error) bool {
 
 // preferredReplica returns the broker from which the consumer should read a partition instead of this one, or -1.
 //
-// A follower that refuses a consumer names the leader here. franz-go needs that: after an error alone, it stays with the
-// follower until the leader changes.
+// A follower that rejects a consumer names the leader here. franz-go needs that: after an error alone, it stays with
+// the follower until the leader changes.
 func (r *fetchReply) preferredReplica(item *fetchItem) int32 {
 	switch {
 	case item.redirected:

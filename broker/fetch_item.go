@@ -11,22 +11,23 @@ import (
 	"github.com/oncelog/oncelog/replication"
 )
 
-// A fetchItem is one partition of a fetch as it was last looked at.
+// A fetchItem is the state of one partition of a fetch as of its last check.
 type fetchItem struct {
 	part      *fetchPartition
-	topic     *topic // nil: unknown here
+	topic     *topic // nil if unknown on this node
 	partition *replication.Partition
-	missing   error // the client may not read the topic
+	missing   error // set if the client may not read the topic
 	held      bool  // the client receives nothing yet; see track
 	err       error
 
-	leader               currentLeader // where err may tell of it
+	leader               currentLeader // reported together with a leadership error
 	view                 log.View      // the source of the offsets below, the records and the aborted transactions
 	highWatermark, start int64
 	lastStable           int64
-	// limit is the offset below which this reader may read.
+	// limit is the offset below which this consumer may read.
 	limit int64
-	// diverging says that the reader's log left ours at epochEnd (KIP-595).
+	// diverging is set if the consumer's log diverges from this one; endEpoch and endOffset then hold the point of
+	// divergence (KIP-595).
 	diverging bool
 	endEpoch  int32
 	endOffset int64
@@ -35,12 +36,12 @@ type fetchItem struct {
 	redirected bool // the consumer should read from replica, and gets no records here
 	replica    int32
 
-	sent int // bytes of records in the answer
+	sent int // bytes of records in the response
 }
 
-// available says that there are records to read.
+// available reports whether the consumer can read records at its fetch offset.
 func (i *fetchItem) available() bool {
-	return i.err == nil && !i.diverging && i.part.asked.FetchOffset < i.limit
+	return i.err == nil && !i.diverging && i.part.requested.FetchOffset < i.limit
 }
 
 // takeOffsets copies the offsets of the response from the view.
@@ -50,7 +51,8 @@ func (i *fetchItem) takeOffsets() {
 	i.highWatermark = i.view.HighWatermark()
 }
 
-// takeView takes the log as it is now, and sets how far a reader may read.
+// takeView takes a snapshot of the log, copies its offsets, and sets the read limit: the last stable offset if
+// committed is set, otherwise the high watermark.
 func (i *fetchItem) takeView(committed bool) {
 	i.view = viewOf(i.partition)
 	i.takeOffsets()
@@ -60,18 +62,19 @@ func (i *fetchItem) takeView(committed bool) {
 	}
 }
 
-// viewOf returns the log of a partition as it is now.
+// viewOf returns a snapshot of the partition's log at its current high watermark.
 func viewOf(p *replication.Partition) log.View {
-	highWatermark := p.HighWatermark() // first, so that the log reaches it
+	highWatermark := p.HighWatermark() // read first, so that the view's log extends at least this far
 	return p.Log().View(highWatermark)
 }
 
-// checkItem finds out what a partition has for this reader.
+// checkItem determines which records of one partition this consumer can read, and stores the offsets or an error in
+// item. It checks the leader epoch and the fetch offset, and handles reads from a follower.
 func (r *fetchReply) checkItem(ctx context.Context, item *fetchItem) {
-	p, asked := item.partition, &item.part.asked
+	p, requested := item.partition, &item.part.requested
 	l := p.Leadership()
 	item.leader = localLeader(l)
-	if item.err = checkEpoch(l, r.b.nodeID(), asked.CurrentLeaderEpoch); item.err != nil {
+	if item.err = checkEpoch(l, r.b.nodeID(), requested.CurrentLeaderEpoch); item.err != nil {
 		if r.version >= followerFetch && r.b.isFollower(l) && errors.Is(item.err, kerr.NotLeaderForPartition) {
 			item.err = nil
 			r.b.checkAtFollower(ctx, item, r.committed, 0)
@@ -80,34 +83,34 @@ func (r *fetchReply) checkItem(ctx context.Context, item *fetchItem) {
 	}
 	item.takeView(r.committed)
 	if item.held || !l.Ready && !l.Stranded {
-		item.limit = -1 // nothing yet
+		item.limit = -1 // nothing to read yet
 		return
 	}
 	item.checkOffset()
 	if (item.diverging || item.err != nil) && p.Fenced() {
-		// Another may lead and know more: only the reader's own leader says so.
+		// Another replica may be the leader by now and have more records. Only a current leader may reject the consumer's offset.
 		item.diverging, item.err = false, fmt.Errorf("this leader cannot reach a majority of the replicas: %w", kerr.NotLeaderForPartition)
 	}
 }
 
-// checkOffset finds out whether the reader's offset, and the epoch of what it read before,
-// belong to this log.
+// checkOffset validates the consumer's fetch offset and last fetched epoch against the log. It sets i.err to
+// OFFSET_OUT_OF_RANGE, or marks the item as diverging, if they do not match.
 func (i *fetchItem) checkOffset() {
-	asked := &i.part.asked
-	if asked.LastFetchedEpoch >= 0 {
-		epoch, end := i.view.EpochEnd(asked.LastFetchedEpoch)
+	requested := &i.part.requested
+	if requested.LastFetchedEpoch >= 0 {
+		epoch, end := i.view.EpochEnd(requested.LastFetchedEpoch)
 		switch {
 		case end < 0:
 			i.err = kerr.OffsetOutOfRange
 			return
-		case epoch < asked.LastFetchedEpoch || end < asked.FetchOffset:
+		case epoch < requested.LastFetchedEpoch || end < requested.FetchOffset:
 			i.diverging = true
 			i.endEpoch = epoch
 			i.endOffset = end
 			return
 		}
 	}
-	if end := i.view.EndOffset(); asked.FetchOffset < i.start || asked.FetchOffset > end {
-		i.err = fmt.Errorf("offset %d is out of range (%d to %d): %w", asked.FetchOffset, i.start, end, kerr.OffsetOutOfRange)
+	if end := i.view.EndOffset(); requested.FetchOffset < i.start || requested.FetchOffset > end {
+		i.err = fmt.Errorf("offset %d is out of range (%d to %d): %w", requested.FetchOffset, i.start, end, kerr.OffsetOutOfRange)
 	}
 }

@@ -6,8 +6,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/budget"
 )
 
-// reserveRecords counts a buffer for records against the budget of responses, and may wait for it. Buffers up to largestReply are
-// left to replyLimit. One that exceeds the whole budget takes all of it, because a stored batch must stay readable.
+// reserveRecords reserves size bytes for records in the response budget, and may block until they are available. Sizes
+// up to largestReply need no reservation, because replyLimit bounds them. A size above the whole budget reserves all of
+// it, because a stored batch must stay readable.
 func (b *Broker) reserveRecords(ctx context.Context, size int) error {
 	if size <= largestReply {
 		return nil
@@ -15,8 +16,8 @@ func (b *Broker) reserveRecords(ctx context.Context, size int) error {
 	return budget.From(ctx).Reserve(min(int64(size), b.settings().responseMaxBytes))
 }
 
-// reserveResponse counts a large response against the budget. If that has no space, the response gets fewer records or none, and the
-// client fetches the rest next time.
+// reserveResponse reserves memory for a large response in the budget. If that fails, the response gets fewer records or
+// none, and the client fetches the rest next time.
 func (r *fetchReply) reserveResponse(ctx context.Context) {
 	size, first := 0, r.largeFirstBatch()
 	if r.maxBytes > largestReply {
@@ -45,7 +46,7 @@ func (r *fetchReply) largeFirstBatch() int {
 		if !item.topic.takesLargeBatches() {
 			return 0
 		}
-		size, err := item.view.BatchSize(item.part.asked.FetchOffset)
+		size, err := item.view.BatchSize(item.part.requested.FetchOffset)
 		if err != nil || size <= largestReply { // the read reports the error
 			return 0
 		}

@@ -15,8 +15,9 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// This file has the leader's part of KIP-392: it sends a consumer to a follower in the consumer's rack. It first asks the follower
-// whether it would serve that fetch. So no consumer is sent to a follower that would send it back, or that runs an earlier release.
+// This file has the leader's part of KIP-392: it redirects a consumer to a follower in the consumer's rack. The leader
+// first asks the follower whether it would serve that fetch. So no consumer is sent to a follower that would send it
+// back, or that runs an earlier release.
 
 // rackAwareSelector is the one value of replica.selector.class that has an effect.
 const rackAwareSelector = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
@@ -24,11 +25,12 @@ const rackAwareSelector = "org.apache.kafka.common.replica.RackAwareReplicaSelec
 const (
 	// offerTimeout is how long a fetch waits for followers to respond. A follower may itself wait 500 ms for its lease.
 	offerTimeout = 750 * time.Millisecond
-	// offerMargin is how long the lease of a follower must still last, so that one near the limit gets no consumers.
+	// offerMargin is how long a follower's read lease must remain valid, so that a follower whose lease is about to expire
+	// gets no consumers.
 	offerMargin = 1500 * time.Millisecond
-	// maxOffers bounds the partitions of one call. The next fetch redirects the others.
+	// maxOffers limits the partitions in one call to a follower. The next fetch redirects the rest.
 	maxOffers = 10_000
-	// A follower that declines is not asked again for a pause, which doubles each time.
+	// A follower that declines is not asked again until a pause has passed, which doubles each time.
 	minOfferPause = 250 * time.Millisecond
 	maxOfferPause = 10 * time.Second
 )
@@ -38,7 +40,8 @@ func (s *settings) selectsByRack() bool {
 	return strings.TrimSpace(s.replicaSelector) == rackAwareSelector
 }
 
-// warnOfSelector logs a replica.selector.class that has no effect. Earlier releases ignored the setting, so it is no error.
+// warnOfSelector logs a warning if replica.selector.class has an unsupported value. Earlier releases ignored the
+// setting, so it is no error.
 func (b *Broker) warnOfSelector(s *settings) {
 	if strings.TrimSpace(s.replicaSelector) != "" && !s.selectsByRack() {
 		b.logger.Warn("replica.selector.class is not supported, so consumers read from leaders; oncelog cannot load Java classes",
@@ -46,7 +49,7 @@ func (b *Broker) warnOfSelector(s *settings) {
 	}
 }
 
-// A readOffer asks a follower whether it would serve a consumer.
+// A readOffer is a leader's request to a follower to confirm that it would serve a consumer.
 type readOffer struct {
 	Topic            cluster.UUID `json:"topic"`
 	Partition        int32        `json:"partition"`
@@ -55,7 +58,8 @@ type readOffer struct {
 	LastFetchedEpoch int32        `json:"lastFetchedEpoch"`
 }
 
-// redirect chooses followers for the partitions that this broker leads. It reports whether it chose any.
+// redirect marks partitions that this broker leads for redirection to a follower in the consumer's rack, after that
+// follower has agreed. It reports whether it redirected any.
 func (r *fetchReply) redirect(ctx context.Context) (redirected bool) {
 	if s := r.b.settings(); !r.mayBeRedirected() || !s.selectsByRack() || r.rack == s.rack {
 		return false
@@ -89,8 +93,8 @@ func (r *fetchReply) redirect(ctx context.Context) (redirected bool) {
 	return redirected
 }
 
-// chooseFollower returns the most complete follower in the consumer's rack that holds its offset. Source: RackAwareReplicaSelector
-// and ReplicaManager.findPreferredReadReplica.
+// chooseFollower returns the most up-to-date follower in the consumer's rack that has the fetch offset. Source:
+// RackAwareReplicaSelector and ReplicaManager.findPreferredReadReplica.
 func (r *fetchReply) chooseFollower(item *fetchItem) (node int32, found bool) {
 	if !item.isValid() || item.atFollower || item.limit < 0 {
 		return -1, false
@@ -102,7 +106,7 @@ func (r *fetchReply) chooseFollower(item *fetchItem) (node int32, found bool) {
 	if !slices.ContainsFunc(placed.Replicas, eligible) {
 		return -1, false
 	}
-	for _, node := range item.partition.FollowersHolding(item.part.asked.FetchOffset) {
+	for _, node := range item.partition.FollowersHolding(item.part.requested.FetchOffset) {
 		if slices.Contains(placed.Replicas, node) && eligible(node) {
 			return node, true
 		}
@@ -117,12 +121,13 @@ func (r *fetchReply) isInRack(node int32) bool {
 		slices.ContainsFunc(known.Listeners, func(l cluster.Listener) bool { return r.conn == nil || l.Name == r.conn.Listener })
 }
 
-// offerReads reports for each partition whether a follower would serve it. One that does not respond serves none.
+// offerReads asks the follower node whether it would serve each item, and returns its decisions. If the follower does
+// not respond, all are false.
 func (b *Broker) offerReads(ctx context.Context, node int32, items []*fetchItem) []bool {
 	offers := make([]readOffer, len(items))
 	for i, item := range items {
-		asked := &item.part.asked
-		offers[i] = readOffer{item.topic.ID, asked.Partition, item.leader.epoch, asked.FetchOffset, asked.LastFetchedEpoch}
+		requested := &item.part.requested
+		offers[i] = readOffer{item.topic.ID, requested.Partition, item.leader.epoch, requested.FetchOffset, requested.LastFetchedEpoch}
 	}
 	ctx, cancel := context.WithTimeout(ctx, offerTimeout)
 	defer cancel()
@@ -134,13 +139,14 @@ func (b *Broker) offerReads(ctx context.Context, node int32, items []*fetchItem)
 	return accepted
 }
 
-// acceptReads responds to offerReads. It checks each partition as a fetch would.
+// acceptReads is the follower's side of offerReads. It checks each offer as a fetch would, and reports for each whether
+// this broker can serve it.
 func (b *Broker) acceptReads(ctx context.Context, offers []readOffer) []bool {
 	set, items := b.topics.load(), make([]fetchItem, len(offers))
 	for i, offer := range offers {
 		item := &items[i]
-		asked := kmsg.FetchRequestTopicPartition{FetchOffset: offer.Offset, LastFetchedEpoch: offer.LastFetchedEpoch}
-		item.part = &fetchPartition{asked: asked}
+		requested := kmsg.FetchRequestTopicPartition{FetchOffset: offer.Offset, LastFetchedEpoch: offer.LastFetchedEpoch}
+		item.part = &fetchPartition{requested: requested}
 		if item.topic, item.partition, item.err = set.resolve("", offer.Topic, true, offer.Partition); item.err != nil {
 			continue
 		}
@@ -160,13 +166,13 @@ func (b *Broker) acceptReads(ctx context.Context, offers []readOffer) []bool {
 	return accepted
 }
 
-// A replicaKey names the replica of a partition on one broker.
+// A replicaKey identifies the replica of a partition on one broker.
 type replicaKey struct {
 	partition replication.PartitionID
 	node      int32
 }
 
-// replicaPauses holds the followers that get no consumers for now. The zero value is ready.
+// replicaPauses holds the followers that temporarily get no consumers. The zero value is ready to use.
 type replicaPauses struct {
 	mu     sync.Mutex // guards the fields below
 	pauses map[replicaKey]replicaPause
@@ -189,7 +195,8 @@ func (p *replicaPauses) has(key replicaKey) bool {
 	return known && time.Now().Before(pause.until)
 }
 
-// pause pauses a replica for twice as long as last time, within the given bounds.
+// pause excludes a replica from follower reads for twice as long as last time, within the given bounds. It does nothing
+// if the replica is already paused.
 func (p *replicaPauses) pause(key replicaKey, shortest, longest time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -207,7 +214,7 @@ func (p *replicaPauses) pause(key replicaKey, shortest, longest time.Duration) {
 	}
 }
 
-// forget removes what is known of a replica's pauses.
+// forget ends a replica's pause and resets its backoff.
 func (p *replicaPauses) forget(key replicaKey) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -14,42 +14,39 @@ import (
 // take its place (min.incremental.fetch.session.eviction.ms).
 const minSessionEvictionIdle = 2 * time.Minute
 
-// Sessions also remember partitions that do not exist, so their memory needs limits. A client without a session names all its
-// partitions in each Fetch.
+// Sessions also remember partitions that do not exist, so their memory needs limits. A client that gets no session
+// lists all its partitions in each Fetch.
 const (
-	sessionPartitionBytes = 256 // besides the name of its topic
+	sessionPartitionBytes = 256 // plus the length of the topic's name
 	maxSessionBytes       = 8 << 20
 	maxAllSessionsBytes   = 64 << 20
 )
 
-// A fetchKey names a partition within a session: by topic name up to v12, by
-// topic id from v13 on.
+// A fetchKey identifies a partition within a session: by topic name up to v12, by topic id from v13 on.
 type fetchKey struct {
 	name      string
 	id        cluster.UUID
 	partition int32
 }
 
-// A fetchPartition is one partition of a fetch: what the client asked for and, in a
-// session, what it was last answered.
+// A fetchPartition is one partition of a fetch: the client's request for it and, in a session, the offsets in the last response.
 type fetchPartition struct {
 	key       fetchKey
-	topicName string // that the key's topic id stood for when it was last found
-	asked     kmsg.FetchRequestTopicPartition
+	topicName string // the name that the key's topic id had when it was last resolved
+	requested kmsg.FetchRequestTopicPartition
 
-	answered                     bool
-	highWatermark, answeredStart int64
+	reported                     bool
+	highWatermark, reportedStart int64
 }
 
-// A fetchSession remembers the partitions of a consumer, so that a request names
-// only what changed and an answer only what is new (KIP-227).
+// A fetchSession remembers the partitions of a consumer, so that requests and responses need to list only what has
+// changed (KIP-227).
 //
-// The cache's mutex guards it; while a request uses it, busy is set and parts
-// belong to that request.
+// The cache's mutex guards it. While a request uses it, busy is set and that request owns parts.
 type fetchSession struct {
 	id    int32
-	epoch int32 // that the next request must have
-	byID  bool  // v13+: the parts are named by topic id
+	epoch int32 // the epoch that the next request must have
+	byID  bool  // v13+: partitions are identified by topic id
 	used  time.Time
 	busy  bool
 	bytes int               // the estimated memory of parts
@@ -57,27 +54,27 @@ type fetchSession struct {
 	index map[fetchKey]*fetchPartition
 }
 
-// A sessionCache holds the fetch sessions of a broker, a bounded number.
+// A sessionCache holds a bounded number of fetch sessions.
 type sessionCache struct {
 	mu       sync.Mutex // guards the fields below
 	sessions map[int32]*fetchSession
-	bytes    int // of all sessions
+	bytes    int // estimated memory of all sessions
 }
 
 func newSessionCache() *sessionCache { return &sessionCache{sessions: map[int32]*fetchSession{}} }
 
 // A fetchPlan lists the partitions that one Fetch serves.
 type fetchPlan struct {
-	session *fetchSession // nil: none
-	// session id in the answer; 0 is no session.
+	session *fetchSession // nil without a session
+	// id is the session id in the response; 0 means no session.
 	id int32
-	// incremental: only what is new is answered.
+	// incremental is set if the response lists only partitions that have changed.
 	incremental bool
 	parts       []*fetchPartition
 }
 
-// useSession finds out what a request fetches, and updates its session. Call returnSession
-// after the answer.
+// useSession returns the partitions that req fetches, and creates, updates or removes its fetch session. slots is the
+// maximum number of sessions. The caller must call returnSession after encoding the response.
 //
 // Errors: FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH,
 // FETCH_SESSION_TOPIC_ID_ERROR. Source: KIP-227, FetchManager.
@@ -122,7 +119,7 @@ func (c *sessionCache) useSession(req *kmsg.FetchRequest, slots int32) (fetchPla
 	return fetchPlan{session: s, id: s.id, incremental: true, parts: s.parts}, nil
 }
 
-// nextEpoch counts up from 1 and wraps to 1.
+// nextEpoch returns the session epoch after epoch. It wraps from the largest int32 to 1.
 func nextEpoch(epoch int32) int32 {
 	if epoch == 1<<31-1 {
 		return 1
@@ -130,18 +127,18 @@ func nextEpoch(epoch int32) int32 {
 	return epoch + 1
 }
 
-// addPartitions adds the partitions of a request, in its order, each once.
+// addPartitions adds the partitions of req to the session in request order, and updates those that it already has.
 func (s *fetchSession) addPartitions(req *kmsg.FetchRequest) {
 	for i := range req.Topics {
 		t := &req.Topics[i]
-		for _, asked := range t.Partitions {
-			key := fetchKey{t.Topic, t.TopicID, asked.Partition}
-			asked.UnknownTags = kmsg.Tags{} // they would hold the frame
+		for _, requested := range t.Partitions {
+			key := fetchKey{t.Topic, t.TopicID, requested.Partition}
+			requested.UnknownTags = kmsg.Tags{} // they would keep the request's frame alive
 			if known := s.index[key]; known != nil {
-				known.asked = asked
+				known.requested = requested
 				continue
 			}
-			part := &fetchPartition{key: key, asked: asked}
+			part := &fetchPartition{key: key, requested: requested}
 			s.index[key] = part
 			s.parts = append(s.parts, part)
 			s.bytes += sessionPartitionBytes + len(key.name)
@@ -149,7 +146,7 @@ func (s *fetchSession) addPartitions(req *kmsg.FetchRequest) {
 	}
 }
 
-// removePartitions removes the partitions that the request no longer wants.
+// removePartitions removes the partitions in req.ForgottenTopics from the session.
 func (s *fetchSession) removePartitions(req *kmsg.FetchRequest) {
 	gone := false
 	for i := range req.ForgottenTopics {
@@ -173,7 +170,8 @@ func (s *fetchSession) removePartitions(req *kmsg.FetchRequest) {
 	s.parts = kept
 }
 
-// addSession keeps a new session, unless it is too large, or all slots or all memory are in use.
+// addSession assigns an id to s and stores it, evicting idle sessions if necessary. It returns false if s is too large,
+// or if all slots or all memory are in use.
 func (c *sessionCache) addSession(s *fetchSession, slots int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -195,7 +193,8 @@ func (c *sessionCache) addSession(s *fetchSession, slots int) bool {
 	return true
 }
 
-// evictLocked removes the session unused for longest, if that is long enough.
+// evictLocked removes the least recently used session if it has been idle for minSessionEvictionIdle, and reports
+// whether it did. The caller must hold c.mu.
 func (c *sessionCache) evictLocked() bool {
 	var oldest *fetchSession
 	for _, s := range c.sessions {
@@ -223,9 +222,8 @@ func (c *sessionCache) removeLocked(id int32) {
 	}
 }
 
-// returnSession makes the session available to the next request. Partitions that sent
-// records go to the end of its list, so that the next answer begins with the others. sent
-// is asked for each partition by its place.
+// returnSession makes the session of f available to the next request. Partitions that delivered records move to the end
+// of its list, so that the next response starts with the others. sent reports whether f.parts[i] delivered records.
 func (c *sessionCache) returnSession(f fetchPlan, sent func(i int) bool) {
 	if f.session == nil {
 		return
@@ -252,7 +250,7 @@ func (c *sessionCache) returnSession(f fetchPlan, sent func(i int) bool) {
 	s.parts = append(first, last...)
 }
 
-// count is the number of sessions.
+// count returns the number of sessions.
 func (c *sessionCache) count() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -20,8 +20,9 @@ import (
 
 // This file connects requests to package fetching, which finds out whether the members of a group fetch.
 
-// track records the partitions of a Fetch once they have been checked. It reports whether it holds some of them: after a reset,
-// a former member would otherwise read the new topic from its old offset, and then again once it has rejoined.
+// track records the partitions of a Fetch in the broker's fetch tracker, once they have been checked. It reports
+// whether records are withheld for any of them: after a reset, a former group member would otherwise read the new topic
+// from its old offset, and then again once it has rejoined.
 func (r *fetchReply) track(ctx context.Context, maxWait time.Duration) (holds bool) {
 	if r.conn == nil {
 		return false
@@ -40,13 +41,14 @@ func (r *fetchReply) track(ctx context.Context, maxWait time.Duration) (holds bo
 	return holds && r.releaseRejoined(ctx, f)
 }
 
-// releaseRejoined ends the holds of partitions whose consumer has joined again, and reports whether others remain.
+// releaseRejoined stops withholding the partitions whose consumer has rejoined its group since a reset, and reports
+// whether any are still withheld.
 func (r *fetchReply) releaseRejoined(ctx context.Context, f *fetching.Fetch) (holds bool) {
 	evidence, err := new(fetching.Evidence), error(nil)
 	if !f.New || len(r.b.peers()) > 0 { // with a single broker, a consumer keeps its connection
 		evidence, err = r.b.fetchEvidence(ctx, map[string]bool{f.Client: true})
 	}
-	if err != nil { // usually the coordinators are still loading; the next fetch asks again
+	if err != nil { // usually the coordinators are still loading; the next fetch retries
 		r.b.logger.Debug("cannot find out whether a consumer has rejoined since the reset", "client", f.Client, "error", err)
 	}
 	for i := range r.items {
@@ -64,10 +66,10 @@ func (i *fetchItem) name() fetching.Partition {
 	return fetching.Partition{Topic: i.topic.Name, Index: i.part.key.partition}
 }
 
-// isValid reports whether the client can keep its position.
+// isValid reports whether the item has no error and does not diverge, so that the client can keep its position.
 func (i *fetchItem) isValid() bool { return i.err == nil && !i.diverging }
 
-// track records the partitions of a ShareFetch.
+// track records in the broker's fetch tracker that this member of a share group fetches the request's partitions.
 func (r *shareFetchReply) track(group, member string) {
 	if r.request.Conn == nil {
 		return
@@ -89,16 +91,17 @@ func (b *Broker) noteMemberChange(ctx context.Context) {
 	b.fetchers.NoteChange(protocol.RequestFrom(ctx).ClientName())
 }
 
-// noteMember records that the connection of a request acts as a member of a consumer group. joined is when the request arrived if
-// it has joined the group, and else zero.
+// noteMember records that the connection of the request in ctx acts as a member of a consumer group. If the request
+// joined the group, joined is its arrival time, and otherwise zero. It does nothing unless resets are allowed.
 func (b *Broker) noteMember(ctx context.Context, group, member string, joined fetching.Stamp) {
 	if r := protocol.RequestFrom(ctx); r.Conn != nil && b.ResetAllowed() {
 		b.fetchers.NoteMember(r.Conn.ID, r.ClientName(), group, member, joined)
 	}
 }
 
-// checkCommitter refuses a commit without a generation from a member that has not joined again since a reset. Its positions
-// stem from deleted topics, and the coordinator would take it for a consumer with assign().
+// checkCommitter returns UNKNOWN_MEMBER_ID for an offset commit without a generation from a former member that has not
+// rejoined since a reset. Its positions belong to deleted topics, and the coordinator would mistake it for a consumer
+// that uses assign(). A commit with a generation is recorded as a member's request.
 func (b *Broker) checkCommitter(ctx context.Context, req *kmsg.OffsetCommitRequest) error {
 	if req.Generation >= 0 {
 		b.noteMember(ctx, req.Group, req.MemberID, fetching.Stamp{})
@@ -108,8 +111,8 @@ func (b *Broker) checkCommitter(ctx context.Context, req *kmsg.OffsetCommitReque
 	return nil
 }
 
-// noteReset records a reset, which is the one change that deletes __consumer_offsets while clients are connected. It is called
-// before requests see the new image.
+// noteReset notifies the fetch tracker if the change from old to image was a reset, which is the only change that
+// deletes __consumer_offsets while clients are connected. It is called before requests see the new image.
 func (b *Broker) noteReset(old *topicSet, image *cluster.Image) {
 	if !old.settings.resetEnabled {
 		return
@@ -126,7 +129,8 @@ func (b *Broker) noteReset(old *topicSet, image *cluster.Image) {
 	}
 }
 
-// reportFetchers adds to a DescribeGroups response which members do not fetch, if the request asks for that.
+// reportFetchers adds the members that do not fetch their partitions to a DescribeGroups response, if a tagged field of
+// the request asks for them.
 func (b *Broker) reportFetchers(ctx context.Context, req *kmsg.DescribeGroupsRequest, resp *kmsg.DescribeGroupsResponse) {
 	if len(req.Groups) != 1 || !fetching.IsAsked(&req.UnknownTags) {
 		return
@@ -174,7 +178,8 @@ func (b *Broker) laggingMembers(ctx context.Context, group string) (lagging []fe
 	return lagging, b.endPolls(ctx, lagging)
 }
 
-// endPolls ends the long polls that delay a verdict, on all running brokers.
+// endPolls ends, on all running brokers, the long polls of those lagging members whose verdict is Polling, so that
+// their next fetch decides it.
 func (b *Broker) endPolls(ctx context.Context, lagging []fetching.Lagging) error {
 	request := fetchersRequest{Clients: map[string]bool{}, EndPolls: true}
 	for _, m := range lagging {
@@ -194,7 +199,8 @@ func (b *Broker) endPolls(ctx context.Context, lagging []fetching.Lagging) error
 	return errors.Join(slices.Collect(maps.Values(errs))...)
 }
 
-// A fetchersRequest asks a broker to end the long polls of some client ids, or for their streams, or else for their claims and changes.
+// A fetchersRequest is a call between brokers about some client ids. With EndPolls it ends their long polls, with
+// Streams it returns their fetch streams, and otherwise it returns their claims and changes.
 type fetchersRequest struct {
 	Clients  map[string]bool `json:"clients"`
 	Streams  bool            `json:"streams,omitempty"`
@@ -206,29 +212,30 @@ type fetchersResponse struct {
 	Error peerError     `json:"error"`
 }
 
-// fetchEvidence collects what all running brokers know about some client ids. It asks for the streams first, so that the member
-// behind each stream is among the claims, or its departure among the changes. With an error, it returns what it has collected.
+// fetchEvidence collects from all running brokers which partitions the given client ids fetch and which they are
+// assigned. It requests the streams first, so that the member behind each stream is among the claims, or its departure
+// among the changes. On error, it also returns the partial result.
 func (b *Broker) fetchEvidence(ctx context.Context, clients map[string]bool) (*fetching.Evidence, error) {
 	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
 	type result struct {
-		view            fetching.View
-		asked, received fetching.Stamp
-		err             error
+		view           fetching.View
+		sent, received fetching.Stamp
+		err            error
 	}
 	all := fetching.View{Now: fetching.Now()}
 	for _, request := range []fetchersRequest{{Clients: clients, Streams: true}, {Clients: clients}} {
 		results := gather(slices.Values(append(b.heardPeers(), b.nodeID())), func(node int32) (result, bool) {
-			asked := fetching.Now()
+			sent := fetching.Now()
 			view, err := b.fetchersOf(ctx, node, request)
-			return result{view, asked, fetching.Now(), err}, true
+			return result{view, sent, fetching.Now(), err}, true
 		})
 		for _, node := range slices.Sorted(maps.Keys(results)) {
 			r := results[node]
 			if r.err != nil {
 				return fetching.NewEvidence(all), fmt.Errorf("broker %d: %w", node, r.err)
 			}
-			all.Merge(r.view, r.asked, r.received)
+			all.Merge(r.view, r.sent, r.received)
 		}
 	}
 	return fetching.NewEvidence(all), nil

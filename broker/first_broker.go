@@ -11,13 +11,13 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// The configuration of a cluster's first broker names no other broker, even after the cluster has
-// grown. With an empty disk, it cannot tell from that whether it must found a cluster or join one.
+// The configuration of a cluster's first broker names no other broker, even after the cluster has grown. So with an
+// empty disk, its configuration does not show whether it must found a cluster or join one.
 
-// joinsExisting reports whether this broker takes the metadata from others, instead of founding it
-// if its log is empty.
+// joinsExisting reports whether this broker must copy the metadata from other brokers, rather than found a new cluster
+// if its log is empty. A first broker with an empty disk waits briefly for an existing cluster to connect.
 //
-// Errors: ctx's; those of the file system.
+// Errors: that of ctx; those of the file system.
 func (b *Broker) joinsExisting(ctx context.Context, s *settings) (bool, error) {
 	switch {
 	case !b.plan.founds(s.nodeID):
@@ -44,8 +44,8 @@ func ignoreNotExist(err error) error {
 	return err
 }
 
-// awaitExistingCluster reports whether a broker of an existing cluster dials this one in time.
-// Brokers dial a member that is down about once a second.
+// awaitExistingCluster reports whether a broker of an existing cluster dials this one within wait, and if so, stores
+// that broker's address. Brokers dial a member that is down about once a second.
 func (b *Broker) awaitExistingCluster(ctx context.Context, wait time.Duration) (bool, error) {
 	b.logger.Info("this broker has no metadata; it founds a new cluster unless an existing one connects to it first",
 		"oncelog.founding.wait.ms", wait.Milliseconds())

@@ -12,19 +12,19 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// forgetRest is how long the controller leaves the brokers to remove the files of deleted topics before it asks them.
-const forgetRest = time.Second
+// forgetDelay is how long the controller gives the brokers to remove the files of deleted topics before it queries them.
+const forgetDelay = time.Second
 
-// forgetTopics has the metadata forget the ids of deleted topics once no broker has files of them. As long as a broker is
-// down, all are kept: it may have some. It returns when to look again.
+// forgetTopics removes the ids of deleted topics from the metadata once no broker has files of them. While a broker is
+// down, all ids are kept, because it may have some. It returns the time until it should be called again.
 func (c *controller) forgetTopics(ctx context.Context) time.Duration {
 	unneeded := c.b.image().Unneeded(time.Now())
 	if len(unneeded) == 0 || !c.isController() {
 		c.forgetAt = time.Time{}
-		return time.Hour // the metadata changes before there is more
+		return time.Hour // new work always comes with a change of the metadata
 	}
 	if c.forgetAt.IsZero() {
-		c.forgetAt = time.Now().Add(forgetRest)
+		c.forgetAt = time.Now().Add(forgetDelay)
 	}
 	if wait := time.Until(c.forgetAt); wait > 0 {
 		return wait
@@ -34,17 +34,17 @@ func (c *controller) forgetTopics(ctx context.Context) time.Duration {
 		used, err := c.b.usedTopics(ctx, node.ID, unneeded)
 		if err != nil {
 			c.b.logger.Debug("ids of deleted topics are kept, because a broker may have files of them", "peer", node.ID, "error", err)
-			return forgetRest
+			return forgetDelay
 		}
 		unneeded = slices.DeleteFunc(unneeded, func(id cluster.UUID) bool { return slices.Contains(used, id) })
 	}
 	if err := c.b.metadata.ForgetTopics(ctx, unneeded); err != nil && !errors.Is(err, kerr.NotController) {
 		c.b.logger.Warn("could not forget deleted topics, trying again", "topics", len(unneeded), "error", err)
 	}
-	return forgetRest
+	return forgetDelay
 }
 
-// usedTopics asks a broker of which topics it has files.
+// usedTopics returns those of the topic ids for which the broker node still has files.
 func (b *Broker) usedTopics(ctx context.Context, node int32, ids []cluster.UUID) ([]cluster.UUID, error) {
 	if node == b.nodeID() {
 		return b.topicsWithFiles(ids)
@@ -54,8 +54,8 @@ func (b *Broker) usedTopics(ctx context.Context, node int32, ids []cluster.UUID)
 	}
 	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
-	answer, err := askPeer[[]cluster.UUID, usedTopics](ctx, b, node, peerUsedTopics, ids)
-	return answer.IDs, errors.Join(err, answer.Error.err(node))
+	result, err := askPeer[[]cluster.UUID, usedTopics](ctx, b, node, peerUsedTopics, ids)
+	return result.IDs, errors.Join(err, result.Error.err(node))
 }
 
 type usedTopics struct {
@@ -63,7 +63,8 @@ type usedTopics struct {
 	Error peerError      `json:"error"`
 }
 
-// topicsWithFiles says which of some topics have files here. Those of others do not come back after a power failure.
+// topicsWithFiles returns those of the topic ids that have files on this broker. It syncs the data directory, so that
+// the files of the others cannot reappear after a power failure.
 func (b *Broker) topicsWithFiles(ids []cluster.UUID) (used []cluster.UUID, err error) {
 	entries, err := b.cfg.FS.ReadDir(b.settings().logDirs[0])
 	if err != nil {

@@ -13,38 +13,37 @@ import (
 )
 
 const (
-	// formatName is the file that says what wrote the folder.
+	// formatName is the file that records the version and the owner of a data directory.
 	formatName = "oncelog.json"
-	// formatVersion is the newest layout of a folder that this program knows. Since
-	// 2 rows of .raft hold small payloads, which a program of before would not find.
+	// formatVersion is the newest layout of a data directory that this release supports. Since version 2, rows of .raft
+	// hold small payloads, which earlier releases would not find.
 	formatVersion = 2
 )
 
-// A format says whose folder it is. The file is described in docs/format/folder.md.
+// A format is the content of the format file, which identifies the owner of a data directory. The file is described in
+// docs/format/folder.md.
 type format struct {
 	Version   int    `json:"version"`
 	NodeID    int32  `json:"node.id"`
-	ClusterID string `json:"cluster.id,omitempty"` // of several nodes; empty: this one is alone
-	// Nodes are where this node last knew the others.
+	ClusterID string `json:"cluster.id,omitempty"` // empty for a single broker
+	// Nodes holds the last known addresses of the cluster's nodes.
 	Nodes map[int32]string `json:"nodes,omitempty"`
-	// PermissionRequired says that other nodes need the permission ClusterAction. It is absent
-	// in folders that a release up to 2a4c054 made or used last; see nodeGate.
+	// PermissionRequired is set if other nodes need the permission ClusterAction. It is absent in directories that a
+	// release up to 2a4c054 created or used last; see nodeGate.
 	PermissionRequired bool `json:"permission.required,omitempty"`
-	// BothListenersRequired says that other nodes must meet the requirements of the controller listener and of the
-	// listener between brokers. It is absent in folders that a release up to 4ee7413 made or used last.
+	// BothListenersRequired is set if other nodes must meet the requirements of both the controller listener and the
+	// inter-broker listener. It is absent in directories that a release up to 4ee7413 created or used last.
 	BothListenersRequired bool `json:"both.listeners.required,omitempty"`
-	// SecondPermissionRequired is PermissionRequired for the less safe of these listeners. It is absent in the same folders.
+	// SecondPermissionRequired is PermissionRequired for the less secure of these listeners. It is absent in the same directories.
 	SecondPermissionRequired bool `json:"second.permission.required,omitempty"`
 
-	// grown says that a broker that was alone, and founded the cluster so, takes
-	// others from now on.
+	// grown is set if a single broker, which founded the cluster alone, accepts other brokers from now on.
 	grown bool
 }
 
-// checkFormat refuses a folder of a newer program, of another node or of another cluster.
-// It returns what the folder says, and mark, which brings the format file of the
-// folder up to date. The caller must call mark before it writes any record to the folder, as
-// older programs may not be able to read it.
+// checkFormat rejects a data directory that belongs to a newer release, or to another node or cluster than want. It
+// returns the directory's format, and a function mark that creates or updates the format file. The caller must call
+// mark before it writes any record to the directory, because older releases may not be able to read it.
 //
 // Errors: ErrNewerFormat.
 func checkFormat(files vfs.FS, dir string, want format) (f format, mark func() error, err error) {
@@ -60,15 +59,15 @@ func checkFormat(files vfs.FS, dir string, want format) (f format, mark func() e
 		want.BothListenersRequired, want.SecondPermissionRequired = joins, joins
 		return want, func() error { return writeFormat(files, dir, want) }, nil
 	case f.NodeID == want.NodeID && f.ClusterID == want.ClusterID && f.Version < formatVersion:
-		f.Version = formatVersion // what is written from now on older programs do not know
+		f.Version = formatVersion // older releases cannot read what is written from now on
 		return f, func() error { return writeFormat(files, dir, f) }, nil
 	case f.NodeID == want.NodeID && f.ClusterID == want.ClusterID:
 		return f, func() error { return nil }, nil
 	}
-	return f, nil, f.notOf(dir, want)
+	return f, nil, f.mismatch(dir, want)
 }
 
-// hasOtherNodes reports whether this node last knew another one.
+// hasOtherNodes reports whether the format file lists any node besides its owner.
 func (f format) hasOtherNodes() bool {
 	for node := range f.Nodes {
 		if node != f.NodeID {
@@ -78,8 +77,8 @@ func (f format) hasOtherNodes() bool {
 	return false
 }
 
-// notOf says why a folder is not the one that is wanted.
-func (f format) notOf(dir string, want format) error {
+// mismatch returns an error that explains why dir, whose format is f, does not belong to the node and cluster of want.
+func (f format) mismatch(dir string, want format) error {
 	switch {
 	case f.NodeID != want.NodeID:
 		return fmt.Errorf("%s belongs to node.id %d, not %d", dir, f.NodeID, want.NodeID)
@@ -91,7 +90,7 @@ func (f format) notOf(dir string, want format) error {
 	return fmt.Errorf("%s belongs to cluster.id %q, not %q: set that cluster.id, or name another folder", dir, f.ClusterID, want.ClusterID)
 }
 
-// rememberNodes writes down where the other nodes are.
+// rememberNodes stores the addresses of the cluster's nodes in the format file of dir, if that exists.
 func rememberNodes(files vfs.FS, dir string, nodes map[int32]string) error {
 	f, found, err := readFormat(files, dir)
 	if err != nil || !found || maps.Equal(f.Nodes, nodes) {
@@ -101,7 +100,8 @@ func rememberNodes(files vfs.FS, dir string, nodes map[int32]string) error {
 	return writeFormat(files, dir, f)
 }
 
-// rememberRequirement writes down a requirement for other nodes, which store sets.
+// rememberRequirement persists a security requirement for other nodes: it reads the format file of dir, lets store
+// modify it, and writes it back. It does nothing if there is no such file.
 func rememberRequirement(files vfs.FS, dir string, store func(*format)) error {
 	f, found, err := readFormat(files, dir)
 	if err != nil || !found {
@@ -111,7 +111,8 @@ func rememberRequirement(files vfs.FS, dir string, store func(*format)) error {
 	return writeFormat(files, dir, f)
 }
 
-// readFormat reads what checkFormat has written.
+// readFormat reads the format file of dir. found is false if there is none. It returns ErrNewerFormat if the file's
+// version is not supported.
 func readFormat(files vfs.FS, dir string) (f format, found bool, err error) {
 	name := filepath.Join(dir, formatName)
 	text, err := readFile(files, name)
@@ -130,22 +131,22 @@ func readFormat(files vfs.FS, dir string) (f format, found bool, err error) {
 	return f, true, nil
 }
 
-// A Folder says whose a folder is.
+// A Folder identifies the broker that owns a data directory.
 type Folder struct {
 	NodeID    int32
-	ClusterID string // empty: of a broker that is alone
+	ClusterID string // empty for a single broker
 }
 
-// ReadFolder says whose the folder dir of the operating system's file system
-// is; found is false when it is no broker's.
+// ReadFolder returns the owner of the data directory dir in the operating system's file system. found is false if dir
+// is not a broker's data directory.
 //
 // Errors: ErrNewerFormat.
-func ReadFolder(dir string) (folder Folder, found bool, err error) {
+func ReadFolder(dir string) (owner Folder, found bool, err error) {
 	f, found, err := readFormat(vfs.OS, dir)
 	return Folder{f.NodeID, f.ClusterID}, found, err
 }
 
-// writeFormat writes the file whole or not at all.
+// writeFormat atomically and durably replaces the format file of dir with content.
 func writeFormat(files vfs.FS, dir string, content format) error {
 	text, err := json.Marshal(content)
 	if err != nil {
@@ -163,5 +164,6 @@ func writeFormat(files vfs.FS, dir string, content format) error {
 	if err := files.Rename(part, filepath.Join(dir, formatName)); err != nil {
 		return err
 	}
-	return vfs.SyncTogether(func() error { return files.SyncDir(dir) }, func() error { return files.SyncDir(filepath.Dir(dir)) }) // the folder itself is new
+	// the directory itself may be new
+	return vfs.SyncTogether(func() error { return files.SyncDir(dir) }, func() error { return files.SyncDir(filepath.Dir(dir)) })
 }

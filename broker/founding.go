@@ -11,21 +11,21 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// Brokers with empty disks can found a second cluster under a cluster.id that is in use. Both
-// metadata logs then have different entries under the same indexes and terms, which Raft cannot
-// detect. The first batch of the log tells them apart: it has the time of the founding and a
-// random key, is the same on all replicas, and is never deleted.
+// Brokers with empty disks can found a second cluster under a cluster.id that is in use. The two metadata logs then
+// have different entries with the same indexes and terms, which Raft cannot detect. The first batch of the log
+// distinguishes them: it contains the founding time and a random key, is the same on all replicas, and is never
+// deleted.
 
 // A founding identifies the history that a broker's metadata log belongs to. Brokers exchange
 // it when they connect (docs/format/peer.md).
 type founding struct {
 	ID        cluster.UUID `json:"id,omitzero"`    // a hash of the first batch; zero if the log has none
-	Time      int64        `json:"time,omitempty"` // of that batch, in ms
-	Term      uint64       `json:"term,omitempty"` // of that batch
+	Time      int64        `json:"time,omitempty"` // that batch's timestamp, in ms
+	Term      uint64       `json:"term,omitempty"` // that batch's Raft term
 	Committed bool         `json:"committed,omitempty"`
 
 	// These fields are set until the first batch is known to be committed.
-	LastTerm uint64 `json:"lastTerm,omitempty"` // of the last entry
+	LastTerm uint64 `json:"lastTerm,omitempty"` // the term of the last entry
 	Leads    bool   `json:"leads,omitempty"`
 }
 
@@ -56,7 +56,8 @@ func readFounding(p *replication.Partition, self int32, applied bool) (founding,
 	return f, nil
 }
 
-// conflicts reports whether two brokers must not exchange Raft requests. It is symmetric.
+// conflicts reports whether two brokers with these foundings have incompatible metadata histories, and so must not
+// exchange Raft requests. It is symmetric.
 func (f founding) conflicts(other founding) bool {
 	switch {
 	case f.ID == other.ID || !f.Committed && !other.Committed:
@@ -70,9 +71,9 @@ func (f founding) conflicts(other founding) bool {
 	}
 }
 
-// canFollow reports whether Raft turns a log without a committed batch into a copy of a
-// committed history. It replaces entries of older terms, such as the batch of a first leader
-// that crashed. It would keep another batch of the same term, and a leader would append one.
+// canFollow reports whether Raft would safely turn the log of f, which has no committed batch, into a copy of the
+// committed history. Raft replaces entries of older terms, such as the batch of a first leader that crashed. It would
+// keep a different batch of the same term, and a leader would append one.
 func (f founding) canFollow(committed founding) bool {
 	return f.LastTerm < committed.Term || f.LastTerm == committed.Term && f.ID == cluster.UUID{} && !f.Leads
 }

@@ -19,21 +19,21 @@ var errOtherFounding = errors.New("two clusters were founded with the same clust
 	"Stop the brokers of the cluster that you give up, and start them with empty data directories: they then join the other one")
 
 const (
-	// conflictLogInterval is how often the refusal of the same broker is logged.
+	// conflictLogInterval is the minimum time between two log lines about rejecting the same broker.
 	conflictLogInterval = time.Minute
-	// followFor is how long a broker without a founding refuses others after it has accepted
-	// one, unless it still hears the broker that has it.
+	// followFor is how long a broker without a founding rejects other foundings after it has accepted one. It continues to
+	// reject them while it is in contact with the broker of the accepted one.
 	followFor = 5 * time.Second
 )
 
-// An introduction is what a broker says about itself when it connects to another one.
+// An introduction is the information that a broker sends about itself when it connects to another one.
 type introduction struct {
 	Founding founding `json:"founding"`
 	// Claims reports whether the sender's cluster has a controller, and has a broker with the receiver's node id.
 	Claims bool `json:"claims,omitempty"`
 }
 
-// A foundingGuard keeps apart brokers of different foundings. It implements transport.Introducer.
+// A foundingGuard prevents connections between brokers of different foundings. It implements transport.Introducer.
 type foundingGuard struct {
 	b         *Broker
 	opened    chan struct{}            // closed when the metadata is open
@@ -42,7 +42,7 @@ type foundingGuard struct {
 	committed atomic.Pointer[founding] // this broker's founding, once it is committed
 
 	mu       sync.Mutex // guards the fields below
-	conflict error      // why displaced was closed
+	conflict error      // the reason for closing displaced
 	logged   map[int32]time.Time
 	followed followedFounding
 }
@@ -60,7 +60,7 @@ func newFoundingGuard(b *Broker) *foundingGuard {
 	}
 }
 
-// own returns this broker's introduction to another one. It waits until the metadata is open.
+// own returns the introduction that this broker sends to the node to. It blocks until the metadata is open.
 func (g *foundingGuard) own(ctx context.Context, to int32) (introduction, error) {
 	select {
 	case <-g.opened:
@@ -81,7 +81,7 @@ func (g *foundingGuard) own(ctx context.Context, to int32) (introduction, error)
 	return introduction{f, claims && f.Committed}, err
 }
 
-// Introduce implements transport.Introducer.
+// Introduce returns this broker's introduction to the node to, encoded as JSON. It implements transport.Introducer.
 func (g *foundingGuard) Introduce(ctx context.Context, to int32) ([]byte, error) {
 	own, err := g.own(ctx, to)
 	if err != nil {
@@ -90,7 +90,9 @@ func (g *foundingGuard) Introduce(ctx context.Context, to int32) ([]byte, error)
 	return json.Marshal(own)
 }
 
-// Check implements transport.Introducer.
+// Check validates another broker's introduction and returns an error if the two must not connect, because their
+// clusters were founded separately. If the other cluster has the better claim to this broker, this one also stops
+// serving clients. It implements transport.Introducer.
 //
 // Errors: errOtherFounding; others if the brokers may accept each other later.
 func (g *foundingGuard) Check(ctx context.Context, other transport.Introduction) error {
@@ -129,8 +131,8 @@ func (own introduction) yieldsTo(dialer introduction) bool {
 	return dialer.Claims && (!own.Claims || dialer.Founding.Time < own.Founding.Time)
 }
 
-// checkEarlierRelease decides about a broker that does not name its founding. The only voter
-// of a cluster knows all of its brokers, so it can at least refuse the others.
+// checkEarlierRelease decides whether to accept a broker of an earlier release, which sends no founding. The only voter
+// of a cluster knows all of its brokers, so it rejects connections from unknown ones. All other cases are accepted.
 func (g *foundingGuard) checkEarlierRelease(other transport.Introduction) error {
 	if !other.Inbound {
 		return nil
@@ -144,12 +146,12 @@ func (g *foundingGuard) checkEarlierRelease(other transport.Introduction) error 
 	return err
 }
 
-// isOnlyVoter reports whether this broker decides alone on its metadata.
+// isOnlyVoter reports whether this broker is the only voter of the metadata's Raft group.
 func (b *Broker) isOnlyVoter() bool {
 	return slices.Equal(b.metadata.Group().Voters(), []int32{b.nodeID()})
 }
 
-// noteCaller ends the wait of awaitExistingCluster.
+// noteCaller passes a broker that has dialed this one to awaitExistingCluster, which ends its wait. It does not block.
 func (g *foundingGuard) noteCaller(other transport.Introduction) {
 	select {
 	case g.callers <- voter{other.Node, other.Address}:
@@ -157,7 +159,8 @@ func (g *foundingGuard) noteCaller(other transport.Introduction) {
 	}
 }
 
-// follow lets a broker without a founding talk to the brokers of one founding at a time.
+// follow records that this broker, which has no committed founding, copies the founding f from node. It returns an
+// error while the broker is still copying a different one.
 func (g *foundingGuard) follow(node int32, f founding) error {
 	g.mu.Lock()
 	before := g.followed
@@ -193,7 +196,8 @@ func (g *foundingGuard) displace(conflict error) {
 	}
 }
 
-// checkDisplaced returns why this broker must not serve clients, or nil. g may be nil.
+// checkDisplaced returns the conflict with another cluster that keeps this broker from serving clients, or nil if there
+// is none. g may be nil.
 func (g *foundingGuard) checkDisplaced() error {
 	if g == nil {
 		return nil
@@ -218,8 +222,8 @@ func (g *foundingGuard) disconnectWhenDisplaced(ctx context.Context) {
 	}
 }
 
-// announce introduces this broker again when its founding is committed, because the peers
-// that accepted it without one may have another one by now.
+// announce waits until this broker's founding is committed and then introduces the broker to its peers again, because
+// peers that accepted it without a founding may have a different one by now.
 func (g *foundingGuard) announce(ctx context.Context) {
 	for {
 		changed := g.b.metadata.Changed()

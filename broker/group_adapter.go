@@ -14,9 +14,9 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// newGroups makes the group coordinator over this broker's partitions.
+// newGroups creates the group coordinator and connects it to this broker's metadata and settings.
 func (b *Broker) newGroups(s *settings) (*group.Coordinator, error) {
-	delay := cmp.Or(s.groupInitialRebalanceDelay, -1) // none; zero would be the default
+	delay := cmp.Or(s.groupInitialRebalanceDelay, -1) // -1 means no delay; zero would select the default
 	return group.New(group.Config{
 		Consumer: group.ConsumerConfig{
 			Topics: func() consumer.Topics { return topicImage{b.image()} }, TopicNames: b.topicNames, Settings: b.consumerSettings,
@@ -31,7 +31,7 @@ func (b *Broker) newGroups(s *settings) (*group.Coordinator, error) {
 	})
 }
 
-// groupTopics is the metadata as the group coordinator asks it.
+// groupTopics adapts the cluster metadata to the group coordinator's topic lookups.
 type groupTopics struct{ b *Broker }
 
 func (t groupTopics) ByName(name string) (id [16]byte, partitions int32, ok bool) {
@@ -49,7 +49,7 @@ func (t groupTopics) Deleted(id [16]byte) bool {
 	return dead
 }
 
-// topicNames lists the topics that a client may find by a regular expression.
+// topicNames returns the topics that the client in ctx may describe, and thus match with a regular expression.
 func (b *Broker) topicNames(ctx context.Context) []string {
 	permissions := b.permissionsOf(ctx)
 	var names []string
@@ -61,20 +61,20 @@ func (b *Broker) topicNames(ctx context.Context) []string {
 	return names
 }
 
-// groupStates is the share coordinators as the group coordinator asks them.
+// groupStates adapts the share coordinators to the interface that the group coordinator uses.
 type groupStates struct {
 	b     *Broker
 	store share.Store
 }
 
 func (g groupStates) Initialize(ctx context.Context, id string, epoch int32, starts []group.ShareStart) []error {
-	return someAtATime(starts, func(s group.ShareStart) error {
+	return forEachLimited(starts, func(s group.ShareStart) error {
 		begin := g.store.Initialize
 		if s.Anew {
 			begin = g.store.Reset
 		}
 		err := begin(ctx, shareKey(id, s.Partition), epoch, s.Offset)
-		if err == nil && s.Offset >= 0 && g.b.events.On() { // else the leader of the partition decides where to begin
+		if err == nil && s.Offset >= 0 && g.b.events.On() { // otherwise the partition's leader chooses the start offset
 			g.b.emitShareStart(id, s)
 		}
 		return err
@@ -82,14 +82,14 @@ func (g groupStates) Initialize(ctx context.Context, id string, epoch int32, sta
 }
 
 func (g groupStates) Delete(ctx context.Context, id string, partitions []consumer.Partition) []error {
-	return someAtATime(partitions, func(p consumer.Partition) error { return g.store.Delete(ctx, shareKey(id, p)) })
+	return forEachLimited(partitions, func(p consumer.Partition) error { return g.store.Delete(ctx, shareKey(id, p)) })
 }
 
 func shareKey(group string, p consumer.Partition) delivery.Key {
 	return delivery.Key{Group: group, Topic: p.Topic, Partition: p.Index}
 }
 
-// topicImage is the metadata of one moment as groups of the new protocol ask it.
+// topicImage adapts one snapshot of the metadata to consumer.Topics, for groups of the new protocol.
 type topicImage struct{ *cluster.Image }
 
 func (i topicImage) Version() int64 { return i.Offset }

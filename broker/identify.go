@@ -17,33 +17,33 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// secure puts TLS over a connection that was accepted.
+// secure wraps an accepted connection in a TLS server if the listener uses TLS, and otherwise returns c.
 func (e *endpoint) secure(c net.Conn) net.Conn {
 	if !usesTLS(e.protocol) {
 		return c
 	}
-	return tls.Server(&greeted{Conn: c}, e.tls.Server())
+	return tls.Server(&peekConn{Conn: c}, e.tls.Server())
 }
 
-// A greeted connection has its first byte before TLS begins, which may be long after the client
-// has connected.
-type greeted struct {
+// A peekConn reads a connection's first byte before the TLS handshake starts, which may be long after the client has connected.
+type peekConn struct {
 	net.Conn
-	first []byte         // that TLS has not read yet
-	alert tls.AlertError // of a client that does not go on; 0 if it was encrypted
+	first []byte         // bytes that TLS has not read yet
+	alert tls.AlertError // the alert of a client that aborted; 0 if it was encrypted
 }
 
-// await returns once the client has sent something.
-func (g *greeted) await() error {
+// await blocks until the client has sent its first byte, and keeps that byte for Read.
+func (g *peekConn) await() error {
 	first := make([]byte, 1)
 	n, err := g.Conn.Read(first)
 	g.first = first[:n]
 	return err
 }
 
-// Read also keeps an alert that is not encrypted. OpenSSL sends such alerts when TLS 1.3 is
-// encrypted already, so that the handshake fails with "bad record MAC", whatever the client says.
-func (g *greeted) Read(b []byte) (int, error) {
+// Read returns the byte that await has read, and then reads from the connection. It also records an unencrypted fatal
+// alert. OpenSSL sends such alerts when TLS 1.3 is already encrypted, so the handshake fails with "bad record MAC"
+// whatever the actual alert is.
+func (g *peekConn) Read(b []byte) (int, error) {
 	if len(g.first) == 0 {
 		n, err := g.Conn.Read(b)
 		if last := len(fatalAlert); n == last+1 && bytes.HasPrefix(b, fatalAlert) {
@@ -56,17 +56,17 @@ func (g *greeted) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// tlsHandshake begins what a client sends that uses TLS.
+// tlsHandshake is the first bytes that a TLS client sends.
 var tlsHandshake = []byte{0x16, 0x03}
 
-// fatalAlert begins a fatal alert that is not encrypted. Its number follows.
+// fatalAlert is the start of an unencrypted fatal TLS alert. The alert's number follows.
 var fatalAlert = []byte{0x15, 0x03, 0x03, 0, 2, 2}
 
-// internalError is the number of an alert.
+// internalError is the number of the TLS alert internal_error.
 const internalError = 80
 
-// identify finds out who the client is, as far as TLS tells. Without a login or a
-// certificate, clients are anonymous.
+// identify performs the TLS handshake, if the listener uses TLS, and sets the connection's principal from the client's
+// certificate unless the listener has SASL. Without a login or a certificate, the client is anonymous.
 func (c *conn) identify() error {
 	if c.login == nil {
 		c.info.SetPrincipal(protocol.Anonymous)
@@ -76,14 +76,14 @@ func (c *conn) identify() error {
 		return nil
 	}
 	settings := c.server.settings()
-	if err := c.deadline(after(settings.connectionsMaxIdle)); err != nil {
+	if err := c.setReadDeadline(after(settings.connectionsMaxIdle)); err != nil {
 		return err
 	}
-	raw := secure.NetConn().(*greeted)
+	raw := secure.NetConn().(*peekConn)
 	if err := raw.await(); err != nil {
 		return err
 	}
-	if err := c.deadline(after(settings.firstRequestMax)); err != nil {
+	if err := c.setReadDeadline(after(settings.firstRequestMax)); err != nil {
 		return err
 	}
 	err := secure.HandshakeContext(c.ctx)
@@ -109,8 +109,9 @@ func (c *conn) identify() error {
 	return nil
 }
 
-// explainHandshake says why a TLS handshake failed. A peer that leaves at once, as a health
-// check does, has not failed.
+// explainHandshake converts a TLS handshake error to a loginError with a readable cause. security is the listener's
+// protocol. It returns net.ErrClosed for a client that just disconnects, as a health check does. A client that does not
+// use TLS is sent an alert.
 func explainHandshake(err error, security string) error {
 	var noTLS tls.RecordHeaderError
 	var invalid x509.CertificateInvalidError
@@ -132,7 +133,7 @@ func explainHandshake(err error, security string) error {
 	return &loginError{mechanism: "TLS", cause: err}
 }
 
-// identifies says whether only clients are served that have shown who they are.
+// identifies reports whether the listener requires clients to authenticate, with SASL or a certificate.
 func (e *endpoint) identifies() bool {
 	return usesSASL(e.protocol) || usesTLS(e.protocol) && e.tls.NeedsCertificate()
 }

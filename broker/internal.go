@@ -12,11 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// coordinatorTopics are those whose leaders are coordinators: the internal topics, and that of schema registries.
+// coordinatorTopics lists the topics whose leaders are coordinators: the internal topics, and that of the schema registry.
 var coordinatorTopics = []string{offsetsTopic, txnTopic, shareTopic, registrystore.Topic}
 
-// ensureInternal makes an internal topic unless it exists, and waits, bounded,
-// until this node serves its partitions.
+// ensureInternal creates an internal topic unless it exists, and waits a limited time until this node serves its partitions.
 //
 // Errors: COORDINATOR_NOT_AVAILABLE.
 func (b *Broker) ensureInternal(ctx context.Context, name string) error {
@@ -30,7 +29,7 @@ func (b *Broker) ensureInternal(ctx context.Context, name string) error {
 		err = b.awaitServed(ctx, made.ID, len(made.Partitions))
 	}
 	if errors.Is(err, kerr.KafkaStorageError) {
-		return nil // the partitions that can be opened serve
+		return nil // the partitions that could be opened are served
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w: %w", name, kerr.CoordinatorNotAvailable, err)
@@ -38,7 +37,8 @@ func (b *Broker) ensureInternal(ctx context.Context, name string) error {
 	return nil
 }
 
-// makeInternal creates the topic, or returns it when somebody was faster.
+// makeInternal creates the named internal topic in the metadata and returns it. If it already exists, or is created
+// concurrently, it returns the existing topic.
 func (b *Broker) makeInternal(ctx context.Context, name string) (cluster.Topic, error) {
 	if t, ok := b.image().Topic(name); ok {
 		return *t, nil
@@ -47,7 +47,7 @@ func (b *Broker) makeInternal(ctx context.Context, name string) (cluster.Topic, 
 	if err != nil {
 		return cluster.Topic{}, err
 	}
-	// A voter that is still to register counts: the topic waits for it rather than be short of a replica for ever.
+	// Voters that have not registered yet count too: it is better that the topic waits for them than that it lacks a replica forever.
 	spec.ReplicationFactor = min(spec.ReplicationFactor, int16(max(len(b.image().Brokers()), len(b.plan.voters))))
 	made, err := b.addTopic(ctx, spec)
 	if protocol.Code(err) == kerr.TopicAlreadyExists.Code {
@@ -58,8 +58,8 @@ func (b *Broker) makeInternal(ctx context.Context, name string) (cluster.Topic, 
 	return made, err
 }
 
-// checkInternal warns of settings with which an internal topic cannot be created. Kafka
-// starts with them too, and they do no harm if the topic exists.
+// checkInternal logs a warning for each internal topic that cannot be created with the settings s. Kafka starts with
+// such settings too, and they do no harm if the topic exists.
 func (b *Broker) checkInternal(s *settings) {
 	for _, name := range coordinatorTopics {
 		spec, err := internalSpec(name, s)
@@ -72,7 +72,7 @@ func (b *Broker) checkInternal(s *settings) {
 	}
 }
 
-// internalSpec is how an internal topic is created.
+// internalSpec returns the partition count, replication factor and configs with which the named internal topic is created.
 func internalSpec(name string, s *settings) (cluster.TopicSpec, error) {
 	spec := cluster.TopicSpec{Name: name, Configs: map[string]string{"cleanup.policy": "compact"}}
 	switch name {
@@ -88,7 +88,7 @@ func internalSpec(name string, s *settings) (cluster.TopicSpec, error) {
 		spec.Configs["segment.bytes"] = strconv.Itoa(int(s.txnSegmentBytes))
 	case shareTopic:
 		spec.Partitions, spec.ReplicationFactor = s.sharePartitions, s.shareReplication
-		spec.Configs["cleanup.policy"] = "delete" // the coordinator itself deletes what is no longer needed, and nothing else may
+		spec.Configs["cleanup.policy"] = "delete" // only the coordinator may delete records, once they are no longer needed
 		spec.Configs["retention.ms"] = "-1"
 		spec.Configs["retention.bytes"] = "-1"
 		spec.Configs["compression.type"] = "producer"
@@ -103,7 +103,7 @@ func internalSpec(name string, s *settings) (cluster.TopicSpec, error) {
 	return spec, nil
 }
 
-// ignoreExists turns "the topic exists" into nil.
+// ignoreExists returns nil if err is TOPIC_ALREADY_EXISTS, and err otherwise.
 func ignoreExists(err error) error {
 	if errors.Is(err, kerr.TopicAlreadyExists) {
 		return nil
@@ -111,10 +111,10 @@ func ignoreExists(err error) error {
 	return err
 }
 
-// configRules is what the metadata asks about configurations.
+// configRules provides the cluster metadata with this broker's validation rules and defaults for configs.
 type configRules struct{ b *Broker }
 
-// Validate checks all dynamic values that a resource would have.
+// Validate returns an error unless values, the complete dynamic configs of a topic, group or broker, are valid.
 func (r configRules) Validate(resource cluster.Resource, values map[string]string) error {
 	switch resource.Type {
 	case cluster.TopicResource:
@@ -125,8 +125,8 @@ func (r configRules) Validate(resource cluster.Resource, values map[string]strin
 	return checkBrokerConfigs(values, r.b.settings(), resource.Name != "")
 }
 
-// List says whether a configuration is a list, and the one in force where the
-// resource sets none.
+// List reports whether the named config of a resource is a list, and if so returns the value that applies if the
+// resource does not set it.
 func (r configRules) List(resource cluster.Resource, name string) (string, bool) {
 	s := r.b.settings()
 	if resource.Type == cluster.TopicResource {
@@ -143,7 +143,7 @@ func (r configRules) List(resource cluster.Resource, name string) (string, bool)
 	if k == nil || k.typ != typeList || resource.Type == cluster.GroupResource {
 		return "", false
 	}
-	if value, _, ok := s.set(name); ok {
+	if value, _, ok := s.lookup(name); ok {
 		return value, true
 	}
 	return k.def, true

@@ -13,13 +13,13 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// maxFile bounds the files that the broker reads as a whole, in bytes.
+// maxFile is the maximum size in bytes of a file that the broker reads as a whole.
 const maxFile = 8 << 20
 
-// readFile reads a small file from the broker's file system.
+// readFile returns the contents of a file of at most maxFile bytes from the broker's file system.
 func (b *Broker) readFile(name string) ([]byte, error) { return readFile(b.cfg.FS, name) }
 
-// readFile reads a small file.
+// readFile returns the contents of the named file. It fails if the file is larger than maxFile.
 func readFile(files vfs.FS, name string) (content []byte, err error) {
 	f, err := files.OpenFile(name, os.O_RDONLY, 0)
 	if err != nil {
@@ -40,7 +40,8 @@ func readFile(files vfs.FS, name string) (content []byte, err error) {
 	return content, nil
 }
 
-// fetchKeys gets the keys that sign OAuth tokens.
+// fetchKeys returns the key set (JWKS) for verifying OAuth tokens from a file, http or https URL. secure is the TLS
+// configuration for https.
 func (b *Broker) fetchKeys(ctx context.Context, from *url.URL, secure *tls.Config) (_ []byte, err error) {
 	if from.Scheme == "file" {
 		return b.readFile(from.Path)
@@ -50,22 +51,23 @@ func (b *Broker) fetchKeys(ctx context.Context, from *url.URL, secure *tls.Confi
 		return nil, err
 	}
 	transport := &http.Transport{DialContext: b.cfg.Dial, TLSClientConfig: secure, DisableKeepAlives: true}
-	answer, err := (&http.Client{Transport: transport, CheckRedirect: checkKeyRedirect}).Do(request)
+	response, err := (&http.Client{Transport: transport, CheckRedirect: checkKeyRedirect}).Do(request)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, answer.Body.Close()) }()
-	if answer.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("the server answers %s", answer.Status)
+	defer func() { err = errors.Join(err, response.Body.Close()) }()
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("the server answers %s", response.Status)
 	}
-	return io.ReadAll(io.LimitReader(answer.Body, maxFile))
+	return io.ReadAll(io.LimitReader(response.Body, maxFile))
 }
 
-// checkKeyRedirect allows a few redirects, but none from https to http, where anybody on the way could replace the keys.
+// checkKeyRedirect is the redirect policy of fetchKeys. It allows up to ten redirects, but none from https to http,
+// where an attacker on the path could replace the keys.
 func checkKeyRedirect(next *http.Request, earlier []*http.Request) error {
-	const most = 10
-	if len(earlier) > most {
-		return fmt.Errorf("the server redirects more than %d times", most)
+	const maxRedirects = 10
+	if len(earlier) > maxRedirects {
+		return fmt.Errorf("the server redirects more than %d times", maxRedirects)
 	}
 	if earlier[len(earlier)-1].URL.Scheme == "https" && next.URL.Scheme != "https" {
 		return errors.New("the server redirects from https to an address without TLS")

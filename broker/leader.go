@@ -11,10 +11,9 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// checkLeader returns why a client must not be served from this replica: this node does
-// not lead, or the client's leader epoch differs (KIP-320). A leader without its majority
-// still serves what is committed, as a Kafka leader that is alone in its ISR would.
-// currentEpoch is the leader epoch that the client knows, -1 for none.
+// checkLeader returns an error if a client must not be served from this replica, because this node is not the leader or
+// the client's leader epoch differs (KIP-320). A leader without its majority still serves committed records, as a Kafka
+// leader that is alone in its ISR would. currentEpoch is the leader epoch that the client knows, or -1.
 //
 // Errors: NOT_LEADER_OR_FOLLOWER, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH.
 func (b *Broker) checkLeader(p *replication.Partition, currentEpoch int32) error {
@@ -30,22 +29,22 @@ func (b *Broker) checkLeader(p *replication.Partition, currentEpoch int32) error
 	return nil
 }
 
-// awaitLeaderTime bounds how long a request waits for a partition without a known leader.
-// A leader may be elected already, but not have committed its first entry.
+// awaitLeaderTime limits how long a request waits for a partition without a known leader. A leader may already be
+// elected, but not have committed its first entry.
 const awaitLeaderTime = 500 * time.Millisecond
 
-// awaitLeader waits while no leader of the partition is known, awaitLeaderTime at most.
-// The caller then checks again.
+// awaitLeader blocks while the partition has no known leader, for at most timeout or awaitLeaderTime, whichever is
+// shorter. The caller must check the leadership afterwards.
 func awaitLeader(ctx context.Context, p *replication.Partition, timeout time.Duration) {
 	if p.Leadership().Leader >= 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, min(timeout, awaitLeaderTime))
 	defer cancel()
-	_ = p.WaitReady(ctx) // its error says that it does not lead, which the caller sees
+	_ = p.WaitReady(ctx) // an error means that this node does not lead, which the caller detects
 }
 
-// partitionByName finds a partition that requests name by its topic's name.
+// partitionByName returns the local replica of a partition of the named topic.
 //
 // Errors: UNKNOWN_TOPIC_OR_PARTITION, KAFKA_STORAGE_ERROR.
 func (b *Broker) partitionByName(name string, partition int32) (*replication.Partition, error) {
@@ -53,7 +52,8 @@ func (b *Broker) partitionByName(name string, partition int32) (*replication.Par
 	return p, err
 }
 
-// ledByName is partitionByName for what only the leader may answer.
+// ledByName is like partitionByName, but also returns an error unless this node leads the partition in currentEpoch (-1
+// for any epoch).
 //
 // Errors: also those of checkLeader.
 func (b *Broker) ledByName(name string, partition, currentEpoch int32) (*replication.Partition, error) {
@@ -64,10 +64,11 @@ func (b *Broker) ledByName(name string, partition, currentEpoch int32) (*replica
 	return p, b.checkLeader(p, currentEpoch)
 }
 
-// errUnknownTopic is the refusal of a topic that does not exist, in Kafka's words.
+// errUnknownTopic is the error for a topic that does not exist, with Kafka's wording.
 var errUnknownTopic = refuse(kerr.UnknownTopicOrPartition, "This server does not host this topic-partition.")
 
-// countNames counts how often a request names each thing. Most requests may name each once.
+// countNames returns how often each key occurs in all, where name extracts an element's key. Handlers use it to detect
+// duplicates, which most requests do not allow.
 func countNames[T any, K comparable](all []T, name func(*T) K) map[K]int {
 	count := make(map[K]int, len(all))
 	for i := range all {

@@ -11,21 +11,20 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// If a client asks the wrong node, the answer names the partition's leader and its
-// address. So the client can go there without asking for metadata first (KIP-951).
+// If a client sends a request to the wrong node, the response names the partition's leader and its address. The client
+// can then go there without refreshing its metadata first (KIP-951).
 
-// From these versions on, an answer names the leader. Source:
-// KafkaApis.handleProduceRequest, handleFetchRequest.
+// The first versions whose responses name the leader. Source: KafkaApis.handleProduceRequest, handleFetchRequest.
 const (
 	leaderHintProduce = 10
 	leaderHintFetch   = 16
 )
 
-// A currentLeader is a partition's leader, -1 if none is known.
+// A currentLeader is the id and epoch of a partition's leader. The id is -1 if no leader is known.
 type currentLeader struct{ id, epoch int32 }
 
-// isLeaderError says whether an error is one beside which the answer names the partition's
-// leader.
+// isLeaderError reports whether err is NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH, the errors for which a response
+// names the partition's leader.
 func isLeaderError(err error) bool {
 	if err == nil {
 		return false
@@ -34,17 +33,18 @@ func isLeaderError(err error) bool {
 	return code == kerr.NotLeaderForPartition.Code || code == kerr.FencedLeaderEpoch.Code
 }
 
-// localLeader is the leader of a partition of which this node has a replica.
+// localLeader returns the leader id and epoch from the leadership state of a local replica.
 func localLeader(l replication.Leadership) currentLeader { return currentLeader{l.Leader, l.Epoch} }
 
-// A wantedLeader is a partition whose leader this node does not know. findLeaders or askForLeaders fills it in.
+// A wantedLeader is a partition whose leader this node does not know. findLeaders or askForLeaders stores the result in *leader.
 type wantedLeader struct {
 	topic     *topic
 	partition int32
 	leader    *currentLeader
 }
 
-// findLeaders asks other nodes for the leaders. It is called once for an answer.
+// findLeaders queries other nodes for the leaders of partitions that have no local replica, and stores each in its
+// entry, or -1 if none is known. It is called once per response.
 func (b *Broker) findLeaders(ctx context.Context, all []wantedLeader) {
 	var topics []*topic
 	for _, one := range all {
@@ -61,19 +61,20 @@ func (b *Broker) findLeaders(ctx context.Context, all []wantedLeader) {
 	}
 }
 
-// askForLeaders asks the other replicas for the leaders of partitions whose replica on this node knows none, for example because
-// its disk has failed. Only a node that leads itself counts.
+// askForLeaders queries the other replicas for the leaders of partitions whose local replica knows none, for example
+// because its disk has failed, and stores the results in the entries. Only a node that reports itself as the leader
+// counts.
 func (b *Broker) askForLeaders(ctx context.Context, all []wantedLeader) {
-	asked, wanted := map[int32][]replication.PartitionID{}, map[int32][]*currentLeader{}
+	queries, wanted := map[int32][]replication.PartitionID{}, map[int32][]*currentLeader{}
 	for _, one := range all {
 		for _, node := range b.heard(one.topic.Partitions[one.partition].Replicas) {
 			if node != b.nodeID() {
-				asked[node] = append(asked[node], one.topic.partitionID(int(one.partition)))
+				queries[node] = append(queries[node], one.topic.partitionID(int(one.partition)))
 				wanted[node] = append(wanted[node], one.leader)
 			}
 		}
 	}
-	for node, states := range b.askStates(ctx, asked) {
+	for node, states := range b.askStates(ctx, queries) {
 		for i, state := range states {
 			if l := wanted[node][i]; state.Leader == node && state.Epoch >= l.epoch {
 				*l = currentLeader{node, state.Epoch}
@@ -82,8 +83,8 @@ func (b *Broker) askForLeaders(ctx context.Context, all []wantedLeader) {
 	}
 }
 
-// leaderHint appends the tag section that names a partition's leader. The answer then also
-// has the leader's address.
+// leaderHint appends a tag section that names the leader l under the given tag, or an empty one if no leader is known.
+// The response will also include the leader's address.
 func (e *encoder) leaderHint(tag byte, l currentLeader) {
 	if l.id < 0 {
 		e.tags()
@@ -93,15 +94,15 @@ func (e *encoder) leaderHint(tag byte, l currentLeader) {
 	e.pairTag(tag, func() { e.int32(l.id); e.int32(l.epoch) })
 }
 
-// hint has the answer tell the address of a leader.
+// hint records that the response must include the address of the leader l.
 func (e *encoder) hint(l currentLeader) {
 	if l.id >= 0 && !slices.Contains(e.hintedLeaders, l.id) {
 		e.hintedLeaders = append(e.hintedLeaders, l.id)
 	}
 }
 
-// encodeNodeEndpoints appends an answer's last tag section: the addresses of the brokers
-// that it named as leaders (NodeEndpoints).
+// encodeNodeEndpoints appends the last tag section of a response: the addresses of the brokers that it named as leaders
+// (NodeEndpoints).
 func (b *Broker) encodeNodeEndpoints(e *encoder, conn *protocol.Conn) {
 	found := b.hintedNodes(e)
 	if len(found) == 0 {
@@ -116,7 +117,7 @@ func (b *Broker) encodeNodeEndpoints(e *encoder, conn *protocol.Conn) {
 	e.b = append(e.b, body.b...)
 }
 
-// hintedNodes are the brokers that an answer named as leaders.
+// hintedNodes returns the brokers that the response in e has named as leaders, except unknown and fenced ones.
 func (b *Broker) hintedNodes(e *encoder) (found []*cluster.Broker) {
 	for _, id := range e.hintedLeaders {
 		if node, ok := b.image().Broker(id); ok && !b.fenced(id) {
@@ -126,7 +127,8 @@ func (b *Broker) hintedNodes(e *encoder) (found []*cluster.Broker) {
 	return found
 }
 
-// appendEndpoints appends the list of the addresses of brokers, as the client of this connection reaches them.
+// appendEndpoints appends an array with the id, address and rack of each node, using the addresses that the client of
+// conn can reach.
 func (b *Broker) appendEndpoints(e *encoder, nodes []*cluster.Broker, conn *protocol.Conn) {
 	e.count(len(nodes))
 	for _, node := range nodes {

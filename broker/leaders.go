@@ -14,7 +14,7 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// A placedPartition partition is one of the metadata, by its topic.
+// A placedPartition identifies a partition in the cluster metadata by its topic and index.
 type placedPartition struct {
 	topic     *cluster.Topic
 	partition int32
@@ -26,19 +26,19 @@ func (p placedPartition) id() replication.PartitionID {
 
 func (p placedPartition) record() *cluster.Partition { return &p.topic.Partitions[p.partition] }
 
-// leadersOf asks all nodes that hold partitions who leads them, and believes who
-// knows the newest epoch, the leader itself before the others. What nobody knows
-// of is left out.
+// leadersOf queries all reachable replicas of the given partitions and returns each partition's leader state. The
+// report with the newest epoch wins, and for equal epochs that of the leader itself. Partitions without a known leader
+// are omitted.
 func (b *Broker) leadersOf(ctx context.Context, partitions []placedPartition) map[replication.PartitionID]peerState {
-	asked := map[int32][]replication.PartitionID{}
+	queries := map[int32][]replication.PartitionID{}
 	for _, p := range partitions {
 		for _, node := range b.heard(p.record().Replicas) {
-			asked[node] = append(asked[node], p.id())
+			queries[node] = append(queries[node], p.id())
 		}
 	}
 	found := map[replication.PartitionID]peerState{}
-	for node, states := range b.askStates(ctx, asked) {
-		for i, id := range asked[node] {
+	for node, states := range b.askStates(ctx, queries) {
+		for i, id := range queries[node] {
 			known, ok := found[id]
 			if s := states[i]; s.Leader >= 0 && (!ok || s.Epoch > known.Epoch || s.Epoch == known.Epoch && s.Leader == node) {
 				found[id] = s
@@ -48,35 +48,36 @@ func (b *Broker) leadersOf(ctx context.Context, partitions []placedPartition) ma
 	return found
 }
 
-// askStates asks nodes for the state of some partitions. This node can be among them.
-func (b *Broker) askStates(ctx context.Context, asked map[int32][]replication.PartitionID) map[int32][]peerState {
-	return askNodes(ctx, b, maps.Keys(asked), "the leaders of its partitions", func(ctx context.Context, node int32) ([]peerState, error) {
-		ids := asked[node]
+// askStates queries each node in queries for the state of the listed partitions, and returns the responses by node.
+// This node may be among them. Nodes that do not respond are omitted.
+func (b *Broker) askStates(ctx context.Context, queries map[int32][]replication.PartitionID) map[int32][]peerState {
+	return askNodes(ctx, b, maps.Keys(queries), "the leaders of its partitions", func(ctx context.Context, node int32) ([]peerState, error) {
+		ids := queries[node]
 		if node == b.nodeID() {
 			return b.localPeerStates(ids), nil
 		}
-		answers, err := askPeer[[]replication.PartitionID, []peerState](ctx, b, node, peerStates, ids)
-		if err == nil && len(answers) != len(ids) {
-			err = fmt.Errorf("%d answers for %d partitions", len(answers), len(ids))
+		results, err := askPeer[[]replication.PartitionID, []peerState](ctx, b, node, peerStates, ids)
+		if err == nil && len(results) != len(ids) {
+			err = fmt.Errorf("%d answers for %d partitions", len(results), len(ids))
 		}
-		return answers, err
+		return results, err
 	})
 }
 
-// A handoverRequest asks the leader of a partition to hand over.
+// A handoverRequest asks the leader of a partition to transfer its leadership to another node.
 type handoverRequest struct {
 	ID replication.PartitionID `json:"id"`
 	To int32                   `json:"to"`
 }
 
-// How many leaderships and members of partitions a node changes at a time, and
-// how long one request goes on with it.
+// The number of leadership transfers or voter changes that a node runs concurrently, and the time limit for one request.
 const (
-	movesAtOnce = 32
-	moveTime    = 2 * time.Second
+	maxConcurrentMoves = 32
+	moveTime           = 2 * time.Second
 )
 
-// handOverLocal hands over leaderships of this node.
+// handOverLocal transfers the leadership of partitions that this node leads to the requested voters. It returns one
+// result for each request.
 func (b *Broker) handOverLocal(ctx context.Context, all []handoverRequest) []peerError {
 	return runForEach(ctx, all, func(ctx context.Context, y handoverRequest) error {
 		p := b.node.Partition(y.ID)
@@ -90,31 +91,33 @@ func (b *Broker) handOverLocal(ctx context.Context, all []handoverRequest) []pee
 	})
 }
 
-// runForEach calls do for each element, some at a time.
+// runForEach calls do for each element with limited concurrency and a total time limit of moveTime. It returns the
+// errors in order, in the form that is sent between brokers.
 func runForEach[T any](ctx context.Context, all []T, do func(context.Context, T) error) []peerError {
 	ctx, cancel := context.WithTimeout(ctx, moveTime)
 	defer cancel()
-	answers := make([]peerError, len(all))
-	for i, err := range someAtATime(all, func(one T) error {
+	results := make([]peerError, len(all))
+	for i, err := range forEachLimited(all, func(one T) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
 		return do(ctx, one)
 	}) {
-		answers[i] = peerErrorOf(err)
+		results[i] = peerErrorOf(err)
 	}
-	return answers
+	return results
 }
 
-// someAtATime calls do for each element, movesAtOnce at a time, and returns the errors in their order.
-func someAtATime[T any](all []T, do func(T) error) []error {
+// forEachLimited calls do for each element, with at most maxConcurrentMoves calls running concurrently, and returns the
+// errors in order.
+func forEachLimited[T any](all []T, do func(T) error) []error {
 	errs := make([]error, len(all))
-	room := make(chan struct{}, movesAtOnce)
+	semaphore := make(chan struct{}, maxConcurrentMoves)
 	var tasks parallelTasks
 	for i, one := range all {
-		room <- struct{}{}
+		semaphore <- struct{}{}
 		tasks.start(func() {
-			defer func() { <-room }()
+			defer func() { <-semaphore }()
 			errs[i] = do(one)
 		})
 	}
@@ -122,15 +125,15 @@ func someAtATime[T any](all []T, do func(T) error) []error {
 	return errs
 }
 
-// askLeaders asks the leaders of partitions something, one call to a node, and
-// returns what each said. Of whom nothing was heard the answer is NETWORK_EXCEPTION.
-func askLeaders[Q any](ctx context.Context, b *Broker, what byte, questions map[int32][]Q, here func(context.Context, []Q) []peerError) map[int32][]error {
-	return gather(maps.Keys(questions), func(node int32) ([]error, bool) {
-		all := questions[node]
+// askLeaders sends each node its list of requests in one peer call of type what, and returns one error per request, by
+// node. For this node it calls local instead. All requests to a node that does not respond fail with NETWORK_EXCEPTION.
+func askLeaders[Q any](ctx context.Context, b *Broker, what byte, requests map[int32][]Q, local func(context.Context, []Q) []peerError) map[int32][]error {
+	return gather(maps.Keys(requests), func(node int32) ([]error, bool) {
+		all := requests[node]
 		var out []peerError
 		var err error
 		if node == b.nodeID() {
-			out = here(ctx, all)
+			out = local(ctx, all)
 		} else if out, err = askPeer[[]Q, []peerError](ctx, b, node, what, all); err == nil && len(out) != len(all) {
 			err = fmt.Errorf("%d answers to %d questions: %w", len(out), len(all), kerr.NetworkException)
 		}
@@ -144,15 +147,15 @@ func askLeaders[Q any](ctx context.Context, b *Broker, what byte, questions map[
 	})
 }
 
-// electPreferred has the preferred replica of each partition lead it, and returns
-// why not, in their order; nil where it leads now.
+// electPreferred transfers the leadership of each partition to its preferred replica. It returns one error per
+// partition, in order, which is nil if the transfer succeeded.
 //
 // Errors: ELECTION_NOT_NEEDED, PREFERRED_LEADER_NOT_AVAILABLE. Source:
 // ReplicationControlManager.electLeader.
 func (b *Broker) electPreferred(ctx context.Context, partitions []placedPartition) []error {
 	states := b.leadersOf(ctx, partitions)
 	each := make([]error, len(partitions))
-	yields, asked := map[int32][]handoverRequest{}, map[int32][]int{}
+	yields, requested := map[int32][]handoverRequest{}, map[int32][]int{}
 	for i, p := range partitions {
 		preferred := p.record().Replicas[0]
 		state, led := states[p.id()]
@@ -163,13 +166,13 @@ func (b *Broker) electPreferred(ctx context.Context, partitions []placedPartitio
 			each[i] = kerr.PreferredLeaderNotAvailable
 		default:
 			yields[state.Leader] = append(yields[state.Leader], handoverRequest{p.id(), preferred})
-			asked[state.Leader] = append(asked[state.Leader], i)
+			requested[state.Leader] = append(requested[state.Leader], i)
 		}
 	}
 	var moved []placedPartition
-	for node, answers := range askLeaders(ctx, b, peerYields, yields, b.handOverLocal) {
-		for i, err := range answers {
-			at := asked[node][i]
+	for node, results := range askLeaders(ctx, b, peerHandover, yields, b.handOverLocal) {
+		for i, err := range results {
+			at := requested[node][i]
 			if err != nil {
 				b.logger.Info("could not make the preferred replica the leader", "topic", partitions[at].topic.Name, "partition", partitions[at].partition, "error", err)
 				each[at] = refuse(kerr.PreferredLeaderNotAvailable, "%v", err)
@@ -182,11 +185,11 @@ func (b *Broker) electPreferred(ctx context.Context, partitions []placedPartitio
 	return each
 }
 
-// settleElected bounds the wait for leaders that were just elected to serve.
+// settleElected limits the wait for newly elected leaders to start serving.
 const settleElected = time.Second
 
-// awaitPreferred waits, bounded, until the preferred replicas serve, so that who
-// asks next hears of them.
+// awaitPreferred waits for at most settleElected until the preferred replicas lead the partitions, so that the next
+// Metadata request reports them.
 func (b *Broker) awaitPreferred(ctx context.Context, partitions []placedPartition) {
 	ctx, cancel := context.WithTimeout(ctx, settleElected)
 	defer cancel()
@@ -196,17 +199,16 @@ func (b *Broker) awaitPreferred(ctx context.Context, partitions []placedPartitio
 			state, led := states[p.id()]
 			return led && state.Leader == p.record().Replicas[0]
 		})
-		if !sleep.For(ctx, moveRest) {
+		if !sleep.For(ctx, moveInterval) {
 			return
 		}
 	}
 }
 
-// handoverTime bounds how long a broker that stops hands its leaderships over.
+// handoverTime limits how long a stopping broker spends transferring its leaderships.
 const handoverTime = 5 * time.Second
 
-// handOver gives this node's leaderships away before it stops (Kafka's controlled
-// shutdown).
+// handOver transfers this node's leaderships to other nodes before it stops (Kafka's controlled shutdown).
 func (b *Broker) handOver(ctx context.Context) {
 	if b.node == nil || ctx.Err() != nil {
 		return

@@ -16,24 +16,23 @@ import (
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
-// A login follows the client of one connection through SASL, from the choice of a mechanism to
-// the end of the session. Only the goroutine of the connection uses it. Source:
-// SaslServerAuthenticator.
+// A login holds the SASL state of one connection, from the choice of a mechanism to the end of the session. Only the
+// connection's goroutine uses it. Source: SaslServerAuthenticator.
 type login struct {
 	endpoint  *endpoint
 	conn      *protocol.Conn
 	mechanism string        // the mechanism of the newest SaslHandshake
 	first     string        // the mechanism of the first login
 	versions  bool          // the client has sent ApiVersions, which it may do once before it logs in
-	exchange  auth.Exchange // nil: the broker expects no token
+	exchange  auth.Exchange // nil unless the broker expects a token
 	bare      bool          // tokens come without a header, as after SaslHandshake v0
 	done      bool          // the client is logged in, and its requests are served
-	failed    *loginError   // not nil: the connection ends after the next answer
-	again     time.Time     // when the last login after the first began
-	expires   time.Time     // when the session ends; zero: never
+	failed    *loginError   // if set, the connection is closed after the next response
+	again     time.Time     // when the last reauthentication started
+	expires   time.Time     // when the session ends; zero for never
 }
 
-// A loginError is why a client may not log in, for the log.
+// A loginError is the cause of a failed login, for the log.
 type loginError struct {
 	mechanism, user string
 	cause           error
@@ -41,23 +40,23 @@ type loginError struct {
 
 func (e *loginError) Error() string { return e.cause.Error() }
 
-// Unwrap says as well that the connection ends.
+// Unwrap returns the cause and protocol.ErrClose, which closes the connection.
 func (e *loginError) Unwrap() []error { return []error{e.cause, protocol.ErrClose} }
 
 type loginKey struct{}
 
-// loginFrom is that of the connection, nil if its listener has no SASL.
+// loginFrom returns the SASL state of the connection in ctx, or nil if its listener has no SASL.
 func loginFrom(ctx context.Context) *login {
 	l, _ := ctx.Value(loginKey{}).(*login)
 	return l
 }
 
-// minReauthentication is the least time between two logins on a connection. Source:
-// KafkaChannel.
+// minReauthentication is the minimum time between two reauthentications on a connection. Source: KafkaChannel.
 const minReauthentication = time.Second
 
-// admit decides about a request before it is decoded. During a login, only requests that
-// belong to it are served; after it, all of them until the session expires (KIP-368).
+// admit returns an error if the login state does not allow the request, which is not decoded yet. During a login, only
+// the login's own requests are allowed; afterwards all are, until the session expires (KIP-368). A new SaslHandshake
+// starts a reauthentication.
 func (l *login) admit(r *protocol.Request) error {
 	const handshake, versions, authenticate = 17, 18, 36
 	now := time.Now()
@@ -81,7 +80,7 @@ func (l *login) admit(r *protocol.Request) error {
 	return nil
 }
 
-// fail ends the connection after the next answer. The log shows err as the reason.
+// fail marks the login as failed, which closes the connection after the next response. err is logged as the reason.
 func (l *login) fail(err error) {
 	l.failed = &loginError{mechanism: l.mechanism, cause: err}
 	if l.exchange != nil {
@@ -89,10 +88,10 @@ func (l *login) fail(err error) {
 	}
 }
 
-// maxShownName is how many bytes of a name the log and an answer quote.
+// maxShownName is the maximum number of bytes of a name that the log or a response quotes.
 const maxShownName = 255
 
-// begin chooses a mechanism.
+// begin starts a SASL exchange with the mechanism that the client chose in a SaslHandshake of the given version.
 //
 // Errors: UNSUPPORTED_SASL_MECHANISM.
 func (l *login) begin(mechanism string, version int16) error {
@@ -109,13 +108,14 @@ func (l *login) begin(mechanism string, version int16) error {
 	return nil
 }
 
-// step answers one token, and says how long the session lasts once the login is over.
+// step processes one SASL token from the client and returns the broker's token. When the login completes, it also
+// returns the session's lifetime.
 //
-// Errors: SASL_AUTHENTICATION_FAILED, with a text that does not say whether the user exists.
-func (l *login) step(ctx context.Context, token []byte) (answer []byte, lifetime time.Duration, err error) {
+// Errors: SASL_AUTHENTICATION_FAILED, with a message that does not reveal whether the user exists.
+func (l *login) step(ctx context.Context, token []byte) (response []byte, lifetime time.Duration, err error) {
 	var who *auth.Identity
 	if l.first == "" || l.mechanism == l.first {
-		answer, who, err = l.exchange.Step(ctx, token)
+		response, who, err = l.exchange.Step(ctx, token)
 	} else {
 		err = fmt.Errorf("the client logged in with %s before, and must use it again", l.first)
 	}
@@ -123,22 +123,23 @@ func (l *login) step(ctx context.Context, token []byte) (answer []byte, lifetime
 		lifetime, err = l.finish(who)
 	}
 	if err == nil {
-		return answer, lifetime, nil
+		return response, lifetime, nil
 	}
 	during := "authentication"
 	if l.first != "" {
 		during = "re-authentication"
 	}
-	told := fmt.Sprintf("Authentication failed during %s due to invalid credentials with SASL mechanism %s", during, l.mechanism)
+	message := fmt.Sprintf("Authentication failed during %s due to invalid credentials with SASL mechanism %s", during, l.mechanism)
 	var refusal *auth.Refusal
 	if errors.As(err, &refusal) {
-		told = refusal.Text
+		message = refusal.Text
 	}
 	l.fail(err)
-	return nil, 0, refuse(kerr.SaslAuthenticationFailed, "%s", told)
+	return nil, 0, refuse(kerr.SaslAuthenticationFailed, "%s", message)
 }
 
-// finish lets the client in. Nobody becomes another principal by a later login.
+// finish completes the login: it sets the connection's principal and returns the session's lifetime. It rejects a
+// reauthentication as a different principal.
 func (l *login) finish(who *auth.Identity) (time.Duration, error) {
 	principal, now := "User:"+who.Name, time.Now()
 	if was := l.conn.Principal(); l.first != "" && was != principal {
@@ -155,10 +156,11 @@ func (l *login) finish(who *auth.Identity) (time.Duration, error) {
 	return lifetime, nil
 }
 
-// readBareTokens carries a login whose tokens have no header (before KIP-152).
+// readBareTokens runs the SASL exchange after SaslHandshake v0, whose tokens have a length prefix but no request header
+// (before KIP-152).
 func (c *conn) readBareTokens() error {
 	for c.login.exchange != nil {
-		if err := c.deadline(after(c.server.settings().firstRequestMax)); err != nil {
+		if err := c.setReadDeadline(after(c.server.settings().firstRequestMax)); err != nil {
 			return err
 		}
 		prefix, err := c.reader.Peek(4)
@@ -176,19 +178,19 @@ func (c *conn) readBareTokens() error {
 		if err != nil {
 			return err
 		}
-		answer, _, err := c.login.step(c.ctx, token)
+		response, _, err := c.login.step(c.ctx, token)
 		if err != nil {
 			c.delayFailure()
-			return c.login.failed // without an answer: there is no form for one
+			return c.login.failed // this format cannot carry an error, so there is no response
 		}
-		if _, err := c.net.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(answer))), answer...)); err != nil {
+		if _, err := c.net.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(response))), response...)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// delayFailure makes guessing passwords slow. Only this connection waits.
+// delayFailure sleeps for connection.failed.authentication.delay.ms, to slow down password guessing. Only this connection waits.
 func (c *conn) delayFailure() {
 	sleep.For(c.ctx, c.server.settings().failedLoginDelay)
 }

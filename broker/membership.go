@@ -17,14 +17,13 @@ import (
 	"github.com/oncelog/oncelog/replication/transport"
 )
 
-// A voter is one entry of controller.quorum.voters: a node and where the others
-// reach it.
+// A voter is one entry of controller.quorum.voters: a node id and the address at which other nodes reach it.
 type voter struct {
 	id      int32
 	address string
 }
 
-// parseVoters reads entries of the form id@host:port.
+// parseVoters parses the entries of controller.quorum.voters, of the form id@host:port, and rejects duplicate ids.
 func parseVoters(entries []string) ([]voter, error) {
 	var all []voter
 	for _, text := range entries {
@@ -41,8 +40,8 @@ func parseVoters(entries []string) ([]voter, error) {
 	return all, nil
 }
 
-// parseBootstrap reads controller.quorum.bootstrap.servers, without this node's
-// own address: Kafka's first configuration names nothing else.
+// parseBootstrap validates the entries of controller.quorum.bootstrap.servers and returns them without this node's own
+// address, which is the only entry in Kafka's sample configuration.
 func (p listenerPlan) parseBootstrap(entries []string) ([]string, error) {
 	var others []string
 	for _, address := range entries {
@@ -58,20 +57,21 @@ func (p listenerPlan) parseBootstrap(entries []string) ([]string, error) {
 	return others, nil
 }
 
-// loopback says that a host is this machine, as far as its name tells; an empty
-// one is every interface of it.
+// loopback reports whether host refers to this machine, judging only by its text: localhost, a loopback or unspecified
+// address, or the empty host, which means all interfaces.
 func loopback(host string) bool {
 	ip := net.ParseIP(host)
 	return host == "" || host == localhost || ip != nil && (ip.IsLoopback() || ip.IsUnspecified())
 }
 
-// founds says whether this node is among those that the cluster begins with.
+// founds reports whether the node self is one of the cluster's initial voters. That includes a node with no voters or
+// bootstrap servers configured.
 func (p listenerPlan) founds(self int32) bool {
 	return len(p.voters) == 0 && len(p.bootstrap) == 0 || slices.ContainsFunc(p.voters, func(v voter) bool { return v.id == self })
 }
 
-// joinNodes finds out whether this node is one of several, and says what such a
-// node needs: a listener that the others reach, and the cluster's id.
+// joinNodes parses the voters and bootstrap servers into p and sets p.joins if this node is part of a cluster with
+// other nodes, or may become so. It returns an error if such a node lacks a controller listener or a cluster id.
 func (p *listenerPlan) joinNodes(s *settings) (err error) {
 	if p.voters, err = parseVoters(s.voters); err != nil {
 		return err
@@ -95,7 +95,7 @@ func (p *listenerPlan) joinNodes(s *settings) (err error) {
 	return nil
 }
 
-// format is what this node's folder has to say.
+// format returns the owner that the format file of this node's data directory must have.
 func (p listenerPlan) format(s *settings) format {
 	if !p.joins {
 		return format{NodeID: s.nodeID}
@@ -103,7 +103,7 @@ func (p listenerPlan) format(s *settings) format {
 	return format{NodeID: s.nodeID, ClusterID: s.clusterID, grown: len(p.voters) <= 1 && p.founds(s.nodeID)}
 }
 
-// voterIDs lists the nodes that the cluster begins with.
+// voterIDs returns the ids of the cluster's initial voters.
 func (p listenerPlan) voterIDs() []int32 {
 	var ids []int32
 	for _, v := range p.voters {
@@ -120,13 +120,14 @@ func (p listenerPlan) voterAddresses() map[int32]string {
 	return addresses
 }
 
-// openMesh opens the listener of the nodes and says how to reach the others.
-// It returns nil when this node is alone for ever. folder says what other nodes must meet.
-func (b *Broker) openMesh(s *settings, folder format) (*transport.Config, error) {
+// openMesh opens the controller listener and returns the transport configuration for connections to other nodes. It
+// returns nil for a single broker that cannot be joined. stored is the data directory's format file, which has the
+// requirements for other nodes.
+func (b *Broker) openMesh(s *settings, stored format) (*transport.Config, error) {
 	if !b.plan.joins {
 		return nil, nil
 	}
-	gate, err := b.newNodeGate(s, folder)
+	gate, err := b.newNodeGate(s, stored)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
 	}
@@ -154,7 +155,8 @@ func (b *Broker) openMesh(s *settings, folder format) (*transport.Config, error)
 	return config, nil
 }
 
-// nodeAddress is where the other nodes are told to reach this one.
+// nodeAddress returns the address that this node advertises to other nodes: its entry among the voters, else its
+// advertised controller listener, else the address bound.
 func (p listenerPlan) nodeAddress(self int32, bound net.Addr) string {
 	if at := slices.IndexFunc(p.voters, func(v voter) bool { return v.id == self }); at >= 0 {
 		return p.voters[at].address
@@ -169,26 +171,26 @@ func (p listenerPlan) nodeAddress(self int32, bound net.Addr) string {
 	return net.JoinHostPort(host, strconv.Itoa(int(port)))
 }
 
-// How a start waits for the others.
+// Timeouts for joining the cluster at startup.
 const (
-	ledPatience      = time.Second     // for a leader of the metadata, before this node makes itself known
-	visitPatience    = time.Second     // for one node's answer to that
-	majorityPatience = 5 * time.Second // before the start says that it waits
+	metadataLeaderWait   = time.Second     // wait for a metadata leader before the next join request
+	joinTimeout          = time.Second     // wait for one node's response to a join request
+	majorityWarnInterval = 5 * time.Second // between two warnings that the broker is still waiting
 )
 
-// awaitMajority waits until the metadata has a leader, which takes a majority of
-// its voters and, of a node that is none of them, that the leader knows it.
+// awaitMajority blocks until the metadata has a leader, and meanwhile sends join requests as needed. A leader requires
+// a majority of the voters and, if this node is not a voter, must know this node.
 //
-// Errors: what the others have against this node; ctx's.
+// Errors: transport.ErrRefused if other nodes reject this one; that of ctx.
 func (b *Broker) awaitMajority(ctx context.Context, s *settings) error {
 	if !b.plan.joins {
 		return b.metadata.WaitLed(ctx)
 	}
-	said := time.Now()
+	lastWarning := time.Now()
 	// An empty replica must hear from the voters before it accepts the log, and only the response to requestJoin has their addresses.
 	lacksAddresses := len(b.metadata.Group().Voters()) == 0
-	for knock := !b.plan.founds(s.nodeID) || lacksAddresses; ; knock = true {
-		if knock {
+	for mustJoin := !b.plan.founds(s.nodeID) || lacksAddresses; ; mustJoin = true {
+		if mustJoin {
 			if err := b.requestJoin(ctx, s); errors.Is(err, transport.ErrRefused) {
 				return err
 			} else if err != nil {
@@ -197,9 +199,10 @@ func (b *Broker) awaitMajority(ctx context.Context, s *settings) error {
 				lacksAddresses = false
 			}
 		}
-		wait, cancel := context.WithTimeout(ctx, ledPatience)
+		wait, cancel := context.WithTimeout(ctx, metadataLeaderWait)
 		err := b.metadata.WaitLed(wait)
-		// The leader may have heard of this node from one that could not respond any more: the next can.
+		// The leader may have learned of this node from a node that failed before it could respond. The next join request
+		// will get a response.
 		if err == nil && (lacksAddresses || !b.isKnownNode(b.metadata.Leader())) {
 			<-wait.Done()
 			err = wait.Err()
@@ -208,34 +211,34 @@ func (b *Broker) awaitMajority(ctx context.Context, s *settings) error {
 		if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
 			return err
 		}
-		if time.Since(said) < majorityPatience {
+		if time.Since(lastWarning) < majorityWarnInterval {
 			continue
 		}
-		said = time.Now()
+		lastWarning = time.Now()
 		heard := b.heard(slices.Sorted(maps.Keys(b.knownNodes())))
 		b.logger.Warn("no controller has accepted this broker yet; waiting for a majority of the voters",
 			"voters", b.plan.voterAddresses(), "bootstrap_servers", b.plan.bootstrap, "heard", heard)
 	}
 }
 
-// A joinRequest is what a node says of itself to be made known, and a joinAnswer
-// whom it may talk to then.
+// A joinRequest holds the details with which a node asks to join the cluster. The joinResponse has the addresses of the
+// cluster's nodes.
 type joinRequest struct {
 	ID      int32  `json:"id"`
 	Address string `json:"address"`
 	Rack    string `json:"rack,omitempty"`
 }
 
-type joinAnswer struct {
+type joinResponse struct {
 	Error peerError        `json:"error"`
 	Nodes map[int32]string `json:"nodes,omitempty"`
 }
 
-// requestJoin asks one node after the other to make this one known, until one does. It
-// changes nothing where this one is known already.
+// requestJoin sends a join request to each bootstrap server and known node in turn, until one accepts it. The request
+// changes nothing if this node is already a member.
 //
-// Errors: transport.ErrRefused when nobody answers who does not refuse this node. Brokers of
-// another founding count as down, unless all are of one, or this node has founded its cluster alone.
+// Errors: transport.ErrRefused if no node accepts and at least one rejects this node. Brokers of another founding count
+// as down, unless all of them are, or this node has founded its cluster alone.
 func (b *Broker) requestJoin(ctx context.Context, s *settings) error {
 	request, err := json.Marshal(joinRequest{s.nodeID, b.address, s.rack})
 	if err != nil {
@@ -272,21 +275,21 @@ func (b *Broker) requestJoin(ctx context.Context, s *settings) error {
 }
 
 func (b *Broker) requestJoinAt(ctx context.Context, address string, request []byte) error {
-	ctx, cancel := context.WithTimeout(ctx, visitPatience)
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	body, err := b.node.CallAddress(ctx, address, append([]byte{peerJoin}, request...))
 	if err != nil {
 		return err
 	}
-	var answer joinAnswer
-	if err := json.Unmarshal(body, &answer); err != nil {
+	var response joinResponse
+	if err := json.Unmarshal(body, &response); err != nil {
 		return fmt.Errorf("answer of %s: %w", address, err)
 	}
-	if err := answer.Error.err(-1); err != nil {
+	if err := response.Error.err(-1); err != nil {
 		return fmt.Errorf("%s: %w", address, err)
 	}
 	nodes := b.plan.voterAddresses()
-	for id, address := range answer.Nodes {
+	for id, address := range response.Nodes {
 		if _, configured := nodes[id]; !configured {
 			nodes[id] = address
 		}
@@ -295,19 +298,20 @@ func (b *Broker) requestJoinAt(ctx context.Context, address string, request []by
 	return nil
 }
 
-// acceptJoin adds a node that asks to join to the metadata.
-func (b *Broker) acceptJoin(ctx context.Context, from int32, q joinRequest) joinAnswer {
+// acceptJoin handles the join request of the node from: it adds the node to the metadata and returns the addresses of
+// the cluster's nodes.
+func (b *Broker) acceptJoin(ctx context.Context, from int32, q joinRequest) joinResponse {
 	if q.ID != from || q.Address == "" {
-		return joinAnswer{Error: peerErrorOf(fmt.Errorf("node %d asks to make node %d at %q known", from, q.ID, q.Address))}
+		return joinResponse{Error: peerErrorOf(fmt.Errorf("node %d asks to make node %d at %q known", from, q.ID, q.Address))}
 	}
 	if err := b.metadata.JoinBroker(ctx, q.ID, q.Address, q.Rack); err != nil {
-		return joinAnswer{Error: peerErrorOf(err)}
+		return joinResponse{Error: peerErrorOf(err)}
 	}
-	return joinAnswer{Nodes: b.addressesIn(b.image())}
+	return joinResponse{Nodes: b.addressesIn(b.image())}
 }
 
-// addressesIn is where the nodes of an image are. What this node was configured
-// with wins: the way to a node may be another one from here.
+// addressesIn returns the addresses of the nodes in image, by id. Addresses from this node's controller.quorum.voters
+// take precedence, because the route to a node may be different from here.
 func (b *Broker) addressesIn(image *cluster.Image) map[int32]string {
 	all := map[int32]string{}
 	for _, node := range image.Nodes() {
@@ -323,27 +327,27 @@ func (b *Broker) addressesIn(image *cluster.Image) map[int32]string {
 	return all
 }
 
-// knownNodes are the addresses of the nodes that this one talks to.
+// knownNodes returns the addresses of the nodes that this one connects to, by id. The caller must not modify the map.
 func (b *Broker) knownNodes() map[int32]string {
-	b.meeting.Lock()
-	defer b.meeting.Unlock()
+	b.metMu.Lock()
+	defer b.metMu.Unlock()
 	return b.met
 }
 
-// isKnownNode says whether this node can call another, or is it.
+// isKnownNode reports whether node is this node or one whose address it knows.
 func (b *Broker) isKnownNode(node int32) bool {
 	_, met := b.knownNodes()[node]
 	return met || node == b.nodeID()
 }
 
-// setKnownNodes sets the nodes to which this one talks, and saves them in the data
-// directory. A voter that restarts must find the others before it can read the metadata.
+// setKnownNodes sets the nodes that this one connects to, and saves them in the data directory, because a restarting
+// voter must find the others before it can read the metadata.
 func (b *Broker) setKnownNodes(nodes map[int32]string) {
 	if !b.plan.joins {
 		return
 	}
-	b.meeting.Lock()
-	defer b.meeting.Unlock()
+	b.metMu.Lock()
+	defer b.metMu.Unlock()
 	if maps.Equal(b.met, nodes) {
 		return
 	}
@@ -362,9 +366,8 @@ func (b *Broker) followBrokers(image *cluster.Image) {
 	if self := b.nodeID(); image.Left(self) && !b.dismissed.Swap(true) {
 		b.logger.Warn("this broker was removed from the cluster: stop it, or start it again to join as a new one", "node.id", self)
 	}
-	// An image that is being replayed may lack brokers that this node talks to
-	// already. One that left is heard until it has lost its vote: the others must
-	// see that it is gone.
+	// An image that is being replayed may lack brokers that this node already connects to. A broker that has left stays
+	// connected until it has lost its vote, because the others must see that it is gone.
 	nodes, voters := b.addressesIn(image), b.metadata.Group().Voters()
 	for id, address := range b.knownNodes() {
 		if _, ok := nodes[id]; !ok && (!image.Left(id) || slices.Contains(voters, id)) {

@@ -21,11 +21,10 @@ import (
 // topicCounters count the records of one topic.
 type topicCounters struct{ messagesIn, bytesIn, bytesOut prometheus.Counter }
 
-// metrics counts what the broker does, under the names that the usual exporters
-// give to Kafka's own; what Kafka has not begins with oncelog_.
+// metrics holds the broker's Prometheus metrics. They have the names that the usual exporters give to Kafka's metrics;
+// those that Kafka lacks start with oncelog_.
 //
-// Counting takes no lock. What can be read from the broker's state is read when
-// somebody asks (Collect).
+// Counting takes no lock. Values that derive from the broker's state are read at scrape time (Collect).
 type metrics struct {
 	b *Broker
 
@@ -54,8 +53,8 @@ func newMetrics(b *Broker) *metrics {
 	}
 }
 
-// topic are the counters of a topic; a topic made again under an old name goes
-// on counting.
+// topic returns the counters of the named topic. A topic that is recreated under the same name continues them, unless
+// forget was called.
 func (m *metrics) topic(name string) topicCounters {
 	return topicCounters{m.messagesIn.WithLabelValues(name), m.bytesIn.WithLabelValues(name), m.bytesOut.WithLabelValues(name)}
 }
@@ -73,21 +72,20 @@ func (c *topicCounters) produced(batch record.Batch) {
 	c.bytesIn.Add(float64(batch.Size()))
 }
 
-// request counts a request that was answered.
+// request records the duration of a completed request with the given API key.
 func (m *metrics) request(key uint16, took time.Duration) {
 	if key < maxKey {
 		m.times[key].observe(took)
 	}
 }
 
-// requestTimes is a histogram of the times of one API: four buckets for each
-// doubling, from a microsecond on.
+// requestTimes is a histogram of the request durations of one API, with four buckets per power of two, starting at a microsecond.
 type requestTimes struct {
 	sum     atomic.Int64 // in nanoseconds
 	buckets [timeBuckets]atomic.Uint64
 }
 
-// timeBuckets reaches 2^30 us, 18 minutes.
+// timeBuckets covers durations up to 2^30 us, about 18 minutes.
 const timeBuckets = 4 * 31
 
 func (t *requestTimes) observe(took time.Duration) {
@@ -102,12 +100,12 @@ func timeBucket(took time.Duration) int {
 	return min(exponent<<2|int(quarter), timeBuckets-1)
 }
 
-// bucketTime is the upper end of a bucket, in milliseconds.
+// bucketTime returns the upper bound of a histogram bucket, in milliseconds.
 func bucketTime(bucket int) float64 {
 	return math.Ldexp(1+float64(bucket&3+1)/4, bucket>>2) / 1000
 }
 
-// summary counts what was observed and finds quantiles of it, in milliseconds.
+// summary returns the number of observations, and their sum and quantiles in milliseconds.
 func (t *requestTimes) summary() (count uint64, sum float64, quantiles map[float64]float64) {
 	var counts [timeBuckets]uint64
 	for i := range counts {
@@ -128,7 +126,7 @@ func (t *requestTimes) summary() (count uint64, sum float64, quantiles map[float
 	return count, float64(t.sum.Load()) / float64(time.Millisecond), quantiles
 }
 
-// A gauge is a value that is read from the broker's state when asked for.
+// A gauge is a value that is read from the broker's state at scrape time.
 type gauge struct {
 	desc *prometheus.Desc
 	read func(*Broker) float64
@@ -163,15 +161,15 @@ var (
 	sizeDesc          = prometheus.NewDesc("kafka_log_log_size", "Bytes of a partition's log on this broker.", []string{"topic", "partition"}, nil)
 )
 
-// processMetrics are the process_* and go_* series. Brokers of one process share them:
-// each shows those of the whole process. They are made when somebody first asks.
+// processMetrics returns the process_* and go_* series, which are created on first use. All brokers of a process share
+// them, so each reports the values of the whole process.
 var processMetrics = sync.OnceValue(func() prometheus.Gatherer {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return registry
 })
 
-// handler serves the metrics of the broker and its process.
+// handler returns an HTTP handler that serves the metrics of the broker and its process in Prometheus format.
 func (m *metrics) handler() http.Handler {
 	all := sync.OnceValue(func() http.Handler {
 		registry := prometheus.NewRegistry()
@@ -182,10 +180,11 @@ func (m *metrics) handler() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { all().ServeHTTP(w, r) })
 }
 
-// Describe says that the metrics are not known beforehand.
+// Describe implements prometheus.Collector. It sends no descriptors, which makes m an unchecked collector whose metrics
+// are not known in advance.
 func (m *metrics) Describe(chan<- *prometheus.Desc) {}
 
-// Collect reads the broker's state.
+// Collect implements prometheus.Collector. It sends the gauges, the request durations and the per-partition metrics to out.
 func (m *metrics) Collect(out chan<- prometheus.Metric) {
 	if m.b.server == nil {
 		return // still starting
@@ -218,7 +217,7 @@ func (m *metrics) collectPartitions(out chan<- prometheus.Metric) {
 	}
 }
 
-// replicaCounts are the replicas of this broker by how they are.
+// replicaCounts counts this broker's replicas: all, led, offline and under-replicated.
 type replicaCounts struct{ all, led, offline, under int }
 
 func (b *Broker) replicas() replicaCounts {

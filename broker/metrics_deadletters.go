@@ -34,7 +34,8 @@ func newDeadLetterMetrics() *deadLetterMetrics {
 	}
 }
 
-// label returns the label under which a group is counted.
+// label returns the label under which a group is counted: its name, or "" if there are too many groups or the name is
+// not valid UTF-8.
 func (m *deadLetterMetrics) label(group string) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -7,8 +7,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// Nobody can read the metrics of a broker in a browser tab, and their library would take a
-// tenth of the program. So nothing is counted there.
+// metrics is a stub that counts nothing. The metrics of a broker in a browser tab cannot be scraped, and the Prometheus
+// library would make up a tenth of the program.
 type metrics struct{ unclean, followerBytesOut counter }
 
 type counter struct{}

@@ -14,29 +14,31 @@ import (
 
 // A nodeGate decides which nodes may connect as brokers, beyond TLS and the password of their connection. It has two requirements:
 //
-//   - As in Kafka, a node needs the permission ClusterAction on the cluster, or is a super user. Releases up to 2a4c054 did not
-//     ask for it.
-//   - A node meets the requirements of the second listener between brokers. Releases up to 4ee7413 did not ask for that.
-//     Its password and certificate are one requirement, and its permission is another.
+//   - As in Kafka, a node needs the permission ClusterAction on the cluster, or must be a super user. Releases up to
+//     2a4c054 did not require this.
+//   - A node must meet the requirements of the second listener between brokers. Releases up to 4ee7413 did not require
+//     this. That listener's password and certificate are one requirement, and its permission is another.
 //
-// In a folder that such a release created, nodes are let in without if they are brokers beyond doubt, until all brokers meet the
-// requirement. An ACL does not count for that: after a power failure, brokers must connect before they know it.
+// In a data directory that such a release created, nodes that are certainly brokers are admitted without a requirement,
+// until all brokers meet it. An ACL does not count as meeting it, because after a power failure brokers must connect
+// before they know the ACLs.
 type nodeGate struct {
 	b        *Broker
 	endpoint *endpoint
 	login    nodeLogin
-	second   *secondListener // nil: it requires nothing more
-	settings *acl.Authorizer // knows super.users alone; nil without an authorizer
-	opened   chan struct{}   // closed when the metadata is open, which has the ACLs
+	second   *secondListener // nil if it adds no requirement
+	settings *acl.Authorizer // has only super.users; nil without an authorizer
+	opened   chan struct{}   // closed when the metadata, which holds the ACLs, is open
 	closed   bool            // no node is admitted, because the second listener's settings cannot be used
 
-	permission       *nodeRequirement // nil without an authorizer, or if connections do not say who they are from
+	permission       *nodeRequirement // nil without an authorizer, or if connections are not authenticated
 	both             *nodeRequirement // nil if second is
 	secondPermission *nodeRequirement // nil if second is, or without an authorizer
 }
 
-// newNodeGate reads how the nodes of a cluster protect their connections.
-func (b *Broker) newNodeGate(s *settings, folder format) (*nodeGate, error) {
+// newNodeGate builds the nodeGate from the settings of the listeners between brokers. stored is the data directory's
+// format file, which records the requirements that are already enforced.
+func (b *Broker) newNodeGate(s *settings, stored format) (*nodeGate, error) {
 	first, second, err := b.nodeListeners(s)
 	if err != nil {
 		return nil, err
@@ -55,36 +57,39 @@ func (b *Broker) newNodeGate(s *settings, folder format) (*nodeGate, error) {
 		g.settings = acl.New(nil, b.authorizer.superUsers, false)
 	}
 	if b.authorizer != nil && first.protocol != plaintext && first.protocol != "" {
-		g.permission = b.newNodeRequirement("permission", folder.PermissionRequired, func(f *format) { f.PermissionRequired = true })
+		g.permission = b.newNodeRequirement("permission", stored.PermissionRequired, func(f *format) { f.PermissionRequired = true })
 	}
-	return g, g.readSecond(s, second, folder)
+	return g, g.readSecond(s, second, stored)
 }
 
-// readSecond sets the requirements of the second listener.
-func (g *nodeGate) readSecond(s *settings, l nodeListenerSettings, folder format) (err error) {
+// readSecond sets up the requirements of l, the second listener between brokers. If its settings are unusable,
+// readSecond closes the gate of a broker that is still alone, returns the error if stored requires both listeners, and
+// otherwise logs a warning.
+func (g *nodeGate) readSecond(s *settings, l nodeListenerSettings, stored format) (err error) {
 	b := g.b
 	switch g.second, err = b.newSecondListener(s, l, g.login); {
-	case err != nil && b.plan.format(s).grown && !folder.hasOtherNodes():
+	case err != nil && b.plan.format(s).grown && !stored.hasOtherNodes():
 		g.closed = true
 		b.logger.Warn("this broker admits no other broker, because the settings of a listener between brokers cannot be used", "error", err)
-	case err != nil && folder.BothListenersRequired:
+	case err != nil && stored.BothListenersRequired:
 		return err
 	case err != nil:
 		b.logger.Warn("the requirements of a listener do not apply between brokers, because its settings cannot be used. "+
 			"This broker starts only because an earlier release created the cluster", "error", err)
 	case g.second != nil:
-		g.both = b.newNodeRequirement("both listeners", folder.BothListenersRequired, func(f *format) { f.BothListenersRequired = true })
+		g.both = b.newNodeRequirement("both listeners", stored.BothListenersRequired, func(f *format) { f.BothListenersRequired = true })
 		if b.authorizer != nil {
 			store := func(f *format) { f.SecondPermissionRequired = true }
-			g.secondPermission = b.newNodeRequirement("permission on the listener "+l.name, folder.SecondPermissionRequired, store)
+			g.secondPermission = b.newNodeRequirement("permission on the listener "+l.name, stored.SecondPermissionRequired, store)
 		}
 	}
 	return nil
 }
 
-// admit returns why a node may not connect: the gate is closed, or the node does not have the permission of brokers.
+// admit returns an error if the node from may not connect over c, because the gate is closed or the node lacks the
+// permission that brokers need.
 //
-// Errors: transport.ErrUnreachable if it may be allowed to later.
+// Errors: transport.ErrUnreachable if the node may be admitted later.
 func (g *nodeGate) admit(ctx context.Context, from int32, c net.Conn) error {
 	if g.closed {
 		return fmt.Errorf("broker %d admits no other broker; the warning at its start names the setting to correct", g.b.nodeID())
@@ -100,7 +105,8 @@ func (g *nodeGate) admit(ctx context.Context, from int32, c net.Conn) error {
 	return nil
 }
 
-// permit decides about a node that is no super user. It returns nil if the ACLs allow it, or admitEarlier does.
+// permit decides whether to admit a node that is not a super user. It returns nil if the ACLs or admitEarlier allow it;
+// otherwise it returns refusal, or the error that prevented the check.
 func (g *nodeGate) permit(ctx context.Context, r *nodeRequirement, from int32, c net.Conn, who acl.Subject, refusal error) error {
 	if permitted, err := g.hasACL(ctx, who); permitted || err != nil {
 		return err
@@ -108,7 +114,8 @@ func (g *nodeGate) permit(ctx context.Context, r *nodeRequirement, from int32, c
 	return g.admitEarlier(ctx, r, from, c, refusal)
 }
 
-// notePermission records that a node was admitted. refusal is nil if it is a super user.
+// notePermission records for the requirement r that the node from was admitted. refusal is nil if the node is a super
+// user; otherwise a warning is logged, once, while r is lenient.
 func (g *nodeGate) notePermission(r *nodeRequirement, from int32, refusal error) {
 	if r.note(from, refusal == nil) && refusal != nil {
 		g.b.logger.Warn("a broker is let in that is not in super.users, because an earlier release created this cluster. "+
@@ -130,7 +137,7 @@ func (g *nodeGate) awaitMetadata(ctx context.Context) error {
 	}
 }
 
-// hasACL reports whether the ACLs give somebody the permission of brokers.
+// hasACL reports whether the ACLs give the subject who the permission that brokers need. It blocks until the metadata is open.
 func (g *nodeGate) hasACL(ctx context.Context, who acl.Subject) (bool, error) {
 	if err := g.awaitMetadata(ctx); err != nil {
 		return false, err
@@ -138,8 +145,8 @@ func (g *nodeGate) hasACL(ctx context.Context, who acl.Subject) (bool, error) {
 	return g.b.ClusterID() != "" && isNode(g.b.aclIndex(), who), nil
 }
 
-// admitEarlier decides about a node that does not meet a requirement; refusal says why not. It returns nil
-// only while the requirement is lenient, and the node is a broker beyond doubt.
+// admitEarlier decides whether to admit a node that does not meet the requirement r, for the reason refusal. It returns
+// nil only if r is still lenient and the node is certainly a broker, by its password or certificate.
 func (g *nodeGate) admitEarlier(ctx context.Context, r *nodeRequirement, from int32, c net.Conn, refusal error) error {
 	if !r.isLenient() {
 		return refusal
@@ -161,19 +168,19 @@ func (g *nodeGate) admitEarlier(ctx context.Context, r *nodeRequirement, from in
 	return err
 }
 
-// isNode says whether somebody has the permission that brokers need.
+// isNode reports whether rules give the subject who the permission that brokers need, ClusterAction on the cluster.
 func isNode(rules *acl.Authorizer, who acl.Subject) bool {
 	return who.Principal != "" && rules.Allowed(who, acl.ClusterAction, acl.Cluster, acl.ClusterName)
 }
 
-// subjectAt returns a principal at the remote address of a connection.
+// subjectAt returns the ACL subject with the given principal and the remote host of c.
 func subjectAt(c net.Conn, principal string) acl.Subject {
 	host, _ := splitHostPort(c.RemoteAddr().String())
 	return acl.Subject{Principal: principal, Host: acl.PlainHost(host)}
 }
 
-// identify finds out who a node is: the user that all nodes log in as, or the subject of its
-// certificate. After an error it is nobody.
+// identify returns the ACL subject of the node at c: the user that all nodes log in as, or else the principal of its
+// certificate. On error, the subject is empty.
 func (g *nodeGate) identify(c net.Conn) (acl.Subject, error) {
 	if g.login.user != "" {
 		return subjectAt(c, "User:"+g.login.user), nil
@@ -185,9 +192,9 @@ func (g *nodeGate) identify(c net.Conn) (acl.Subject, error) {
 	return subjectAt(c, cmp.Or(principal, protocol.Anonymous)), nil
 }
 
-// isCertificateOf says whether a registered broker has this certificate: it shows the same one
-// to those who connect to it. So a certificate of a client never passes, whatever it is valid
-// for, and neither does that of a broker under another node id.
+// isCertificateOf reports whether certificate belongs to the known broker node, by dialing that broker and comparing
+// the certificate that it presents. So a client's certificate never passes, whatever it is valid for, and neither does
+// that of a broker with another node id.
 func (g *nodeGate) isCertificateOf(ctx context.Context, node int32, certificate []byte) (bool, error) {
 	address, known := g.b.knownNodes()[node]
 	if !known {
@@ -201,7 +208,8 @@ func (g *nodeGate) isCertificateOf(ctx context.Context, node int32, certificate 
 	return bytes.Equal(c.(nodeConn).ConnectionState().PeerCertificates[0].Raw, certificate), nil
 }
 
-// run checks the connections of other nodes again when ACLs have changed, until ctx ends.
+// run rechecks the connections of other nodes whenever the ACLs change, and enforces lenient requirements once all
+// brokers meet them, until ctx is done.
 func (g *nodeGate) run(ctx context.Context) {
 	for checked := int64(0); ; {
 		changed := g.b.metadata.Changed()

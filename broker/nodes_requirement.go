@@ -2,13 +2,13 @@ package broker
 
 import "sync"
 
-// A nodeRequirement is something that brokers must meet to connect, and that earlier releases did not require. In a
-// data directory of such a release it is lenient, until all other brokers have connected and met it. Then it is stored
-// in the directory, and applies for good.
+// A nodeRequirement is a condition that brokers must meet to connect, and that earlier releases did not have. In a data
+// directory of such a release it is lenient, until all other brokers have connected and met it. Then it is stored in
+// the directory and enforced permanently.
 type nodeRequirement struct {
 	b     *Broker
 	name  string        // for the log
-	store func(*format) // marks it as required
+	store func(*format) // marks it as required in the format file
 
 	mu      sync.Mutex // guards the fields below
 	lenient bool
@@ -36,7 +36,8 @@ func (r *nodeRequirement) note(node int32, met bool) (changed bool) {
 	return changed
 }
 
-// requireIfAllMeet ends the lenience when all other brokers have met the requirement. r may be nil.
+// requireIfAllMeet starts to enforce a lenient requirement, and stores that in the data directory, once all other
+// brokers have met it. r may be nil.
 func (r *nodeRequirement) requireIfAllMeet() {
 	if r == nil || !r.b.following.Load() { // it may not know all brokers yet
 		return
@@ -54,8 +55,8 @@ func (r *nodeRequirement) requireIfAllMeet() {
 		return
 	}
 	b.logger.Info("all brokers meet a requirement between brokers; others are refused from now on", "requirement", r.name)
-	b.meeting.Lock()
-	defer b.meeting.Unlock()
+	b.metMu.Lock()
+	defer b.metMu.Unlock()
 	if err := rememberRequirement(b.cfg.FS, b.dir, r.store); err != nil {
 		b.logger.Warn("could not store a requirement between brokers; it applies until the next start only", "requirement", r.name, "error", err)
 	}

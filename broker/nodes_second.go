@@ -15,16 +15,17 @@ import (
 	"github.com/oncelog/oncelog/replication/transport"
 )
 
-// A secondListener holds what the less safe of the two listeners between brokers requires. The connection has the
-// protocol of the other one, and a nodeGate checks these requirements on it.
+// A secondListener holds the requirements of the less secure of the two listeners between brokers. Connections use the
+// protocol of the other listener, and a nodeGate checks these requirements on them.
 type secondListener struct {
 	name        string
 	login       nodeLogin // empty without SASL, or if both listeners have the same login
 	certificate *endpoint // nil if the listener needs no certificate
-	byName      bool      // the subject of the certificate needs the permission of brokers
+	byName      bool      // the certificate's subject needs the permission that brokers need
 }
 
-// newSecondListener reads the requirements of a listener. It returns nil if the first listener's login covers them.
+// newSecondListener returns the login and certificate requirements of the listener l, or nil if it has none beyond
+// first, the login of the first listener.
 func (b *Broker) newSecondListener(s *settings, l nodeListenerSettings, first nodeLogin) (*secondListener, error) {
 	login, err := l.login(s)
 	if err != nil {
@@ -62,19 +63,23 @@ func (g *nodeGate) secondConfig() *transport.Second {
 	}
 }
 
-// greetings implements transport.Second. Once the second password is required, the acceptor must prove it too.
+// greetings implements transport.Second. It reports whether this broker may dial with the greeting that carries the
+// second listener's proofs, and whether it may dial without it. Once the second password is required, the acceptor must
+// prove it too.
 func (g *nodeGate) greetings() (with, without bool) {
 	password := g.second.login.secret != nil
 	return password || g.hasTwoCertificates(), !password || g.both.isLenient()
 }
 
-// hasTwoCertificates reports whether this broker must show another certificate than the one that it shows in TLS.
+// hasTwoCertificates reports whether the second listener needs a different certificate from the one that this broker
+// presents in the TLS handshake.
 func (g *nodeGate) hasTwoCertificates() bool {
 	e := g.second.certificate
 	return e != nil && !e.tls.Client().Certificates[0].Leaf.Equal(g.endpoint.tls.Client().Certificates[0].Leaf)
 }
 
-// credential implements transport.Second.
+// credential implements transport.Second. It returns a proof, bound to the TLS session of c, that this broker holds the
+// second listener's certificate, or nil if it needs no second certificate.
 func (g *nodeGate) credential(c net.Conn) ([]byte, error) {
 	if !g.hasTwoCertificates() {
 		return nil, nil
@@ -82,7 +87,9 @@ func (g *nodeGate) credential(c net.Conn) ([]byte, error) {
 	return certproof.Make(tlsState(c), g.second.certificate.tls.Client().Certificates[0])
 }
 
-// admitSecond implements transport.Second.
+// admitSecond implements transport.Second. It returns an error if the dialing node from does not meet the second
+// listener's requirements, unless these are still lenient. proved is whether the node proved the second password, and
+// credential is its proof of a second certificate.
 func (g *nodeGate) admitSecond(ctx context.Context, from int32, c net.Conn, proved bool, credential []byte) error {
 	needed, refusal := g.checkSecond(c, proved, credential)
 	if refusal != nil {
@@ -100,8 +107,8 @@ func (g *nodeGate) admitSecond(ctx context.Context, from int32, c net.Conn, prov
 	return nil
 }
 
-// permitSecond returns why a dialer does not have the permission of brokers on the second listener. needed are its
-// principals there that are no super users.
+// permitSecond returns an error if a dialer lacks the permission that brokers need on the second listener. needed lists
+// its principals there that are not super users.
 func (g *nodeGate) permitSecond(ctx context.Context, from int32, c net.Conn, needed []acl.Subject) error {
 	if g.secondPermission == nil {
 		return nil
@@ -117,13 +124,13 @@ func (g *nodeGate) permitSecond(ctx context.Context, from int32, c net.Conn, nee
 	return nil
 }
 
-// refusal adds the name of the listener to the reason why a dialer does not meet its requirements.
+// refusal wraps the reason why a dialer does not meet the listener's requirements in an error that names the listener.
 func (l *secondListener) refusal(reason error) error {
 	return fmt.Errorf("the requirements of the listener %s apply between brokers too: %w", l.name, reason)
 }
 
-// checkSecond returns why a dialer does not meet the requirements of the second listener, or else those of its
-// principals that are no super users and need an ACL.
+// checkSecond returns an error if a dialer does not meet the second listener's password and certificate requirements.
+// Otherwise it returns those of the dialer's principals that are not super users and so need an ACL.
 func (g *nodeGate) checkSecond(c net.Conn, proved bool, credential []byte) (needed []acl.Subject, err error) {
 	var principals []string
 	if g.second.login.secret != nil {
@@ -149,8 +156,9 @@ func (g *nodeGate) checkSecond(c net.Conn, proved bool, credential []byte) (need
 	return needed, nil
 }
 
-// secondPrincipal verifies a dialer's certificate for the second listener: the one in its credential, or else the one that
-// it has shown in TLS. Where the listener requires none and anonymous users may be brokers, any dialer is one, as in Kafka.
+// secondPrincipal verifies a dialer's certificate for the second listener and returns its principal. It uses the
+// certificate in credential, or else the one from the TLS handshake. If the listener requires none and anonymous users
+// may be brokers, every dialer is anonymous, as in Kafka.
 func (g *nodeGate) secondPrincipal(c net.Conn, credential []byte) (principal string, err error) {
 	settings, state := &g.second.certificate.tls, tlsState(c)
 	required := settings.NeedsCertificate()

@@ -14,21 +14,21 @@ import (
 	"github.com/oncelog/oncelog/protocol/acl"
 )
 
-// A nodeLogin is what all nodes of a cluster log in with. It is empty without SASL.
+// A nodeLogin holds the credentials with which all nodes of a cluster log in. It is empty without SASL.
 type nodeLogin struct {
 	user    string
 	secret  []byte
-	setting string // the most specific one that can contain it
+	setting string // the most specific setting that can hold the credentials
 }
 
-// nodeListenerSettings name one of the two listeners that Kafka's brokers use among themselves.
+// A nodeListenerSettings describes one of the two listeners that Kafka's brokers use among themselves.
 type nodeListenerSettings struct {
 	name, protocol string
-	mechanism      string // "": that of sasl.mechanism.inter.broker.protocol
+	mechanism      string // if empty, sasl.mechanism.inter.broker.protocol applies
 }
 
-// nodeListeners returns the controller listener and the listener between brokers, the safer one first. Here brokers have one
-// connection, which has the protocol of the first.
+// nodeListeners returns the controller listener and the inter-broker listener, the more secure one first. second is
+// empty if they are the same. oncelog's brokers have a single connection, which uses the protocol of first.
 func (b *Broker) nodeListeners(s *settings) (first, second nodeListenerSettings, err error) {
 	name, other := b.plan.controller.name, cmp.Or(s.interBrokerListener, s.interBrokerProtocol)
 	first = nodeListenerSettings{name, s.protocolOf(name), s.values["sasl.mechanism.controller.protocol"]}
@@ -45,7 +45,7 @@ func (b *Broker) nodeListeners(s *settings) (first, second nodeListenerSettings,
 	return first, second, err
 }
 
-// login returns what brokers log in with at the listener.
+// login returns the credentials with which brokers log in at the listener. They are empty if it has no SASL.
 func (l nodeListenerSettings) login(s *settings) (login nodeLogin, err error) {
 	if !usesSASL(l.protocol) {
 		return login, nil
@@ -70,8 +70,8 @@ func (l nodeListenerSettings) requiresCertificate(s *settings) bool {
 	return strings.EqualFold(value, "required")
 }
 
-// warnIfOpen warns if everybody who reaches the nodes' listener can be a broker, although
-// it is open to the network, or clients must say who they are.
+// warnIfOpen logs a warning if the listener between brokers, bound to at, has no authentication although it is open to
+// the network or clients need logins or permissions.
 func (g *nodeGate) warnIfOpen(at net.Addr) {
 	b, e := g.b, g.endpoint
 	refusesAnonymous := b.authorizer != nil && !b.authorizer.ifNone && !isNode(g.settings, acl.Subject{Principal: protocol.Anonymous})
@@ -89,7 +89,7 @@ func (g *nodeGate) warnIfOpen(at net.Addr) {
 		"listener", b.plan.controller.name, "address", at.String())
 }
 
-// safety orders the security protocols.
+// safety returns a rank for a security protocol that is higher for more secure ones: PLAINTEXT, SASL_PLAINTEXT, SSL, SASL_SSL.
 func safety(protocol string) (order int) {
 	if usesTLS(protocol) {
 		order += 2
@@ -100,8 +100,8 @@ func safety(protocol string) (order int) {
 	return order
 }
 
-// A nodeConn is a connection with TLS between nodes. Its frames tell where they end, so it
-// closes without a last message, which could have to wait.
+// A nodeConn is a TLS connection between nodes. Its frames carry their own lengths, so it closes without TLS's
+// close_notify, which could block.
 type nodeConn struct{ *tls.Conn }
 
 func (c nodeConn) Close() error { return c.NetConn().Close() }
@@ -110,7 +110,7 @@ func (c nodeConn) Close() error { return c.NetConn().Close() }
 type nodeListener struct {
 	net.Listener
 	endpoint   *endpoint
-	identifies bool // nodes are asked for a certificate, whatever ssl.client.auth is
+	identifies bool // request a certificate from nodes, regardless of ssl.client.auth
 }
 
 func (l nodeListener) Accept() (net.Conn, error) {
@@ -125,7 +125,7 @@ func (l nodeListener) Accept() (net.Conn, error) {
 	return nodeConn{tls.Server(c, config)}, nil
 }
 
-// dialNode connects to another node.
+// dialNode connects to another node at address, and performs the TLS handshake if e uses TLS.
 func (b *Broker) dialNode(ctx context.Context, e *endpoint, address string) (net.Conn, error) {
 	c, err := b.cfg.Dial(ctx, "tcp", address)
 	if err != nil || !usesTLS(e.protocol) {
@@ -135,7 +135,7 @@ func (b *Broker) dialNode(ctx context.Context, e *endpoint, address string) (net
 	config.ServerName, _ = splitHostPort(address)
 	secure := nodeConn{tls.Client(c, config)}
 	if err := secure.HandshakeContext(ctx); err != nil {
-		_ = c.Close() // nothing was said on it
+		_ = c.Close() // no data was sent on it
 		return nil, fmt.Errorf("TLS with %s: %w", address, err)
 	}
 	return secure, nil

@@ -13,23 +13,22 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// filesPerReplica is how many files a replica keeps open: its newest segment and
-// the entries of it.
+// filesPerReplica is the number of files that a replica keeps open: its newest segment and that segment's .raft file.
 const filesPerReplica = 2
 
-// keptFiles are open files that new partitions leave to connections and to reading
-// older segments: an eighth of all, within these bounds.
+// New partitions must leave an eighth of the file descriptor limit free, within these bounds, for connections and for
+// reading older segments.
 const (
-	leastKeptFiles = 32
-	mostKeptFiles  = 10_000
+	minKeptFiles = 32
+	maxKeptFiles = 10_000
 )
 
-// thisProcess tells brokers of one process, which share its open files, from others.
+// thisProcess identifies this process, so that brokers that share its file descriptors can be distinguished from others.
 var thisProcess = rand.Text()
 
-// A fileCounter remembers what openFiles said. With 10,000 open files that takes
-// 30 ms, so what it said is good for countAgain times as long as it took. What is
-// opened meanwhile is little beside the files that are kept free.
+// A fileCounter caches the result of openFiles. Counting 10,000 open files takes 30 ms, so a result stays valid for
+// countAgain times as long as it took. The files that are opened meanwhile are few compared to those that are kept
+// free.
 type fileCounter struct {
 	mu          sync.Mutex // guards the fields below
 	until       time.Time
@@ -51,43 +50,42 @@ func (c *fileCounter) count() (open, limit int, err error) {
 	return c.open, c.limit, err
 }
 
-// forget makes the next call of count count again.
+// forget invalidates the cached count.
 func (c *fileCounter) forget() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.until = time.Time{}
 }
 
-// A fileRoom says how many open files a broker's process has left for partitions.
-type fileRoom struct {
+// A fileCapacity holds the number of file descriptors that a broker's process has left for partitions.
+type fileCapacity struct {
 	Process string `json:"process"`
 	Free    int    `json:"free"`
 	Limit   int    `json:"limit"`
-	Wanted  int    `json:"wanted"`           // by replicas that this broker is about to open
-	Excess  int    `json:"excess,omitempty"` // how many of the files that are kept free are open; Free is 0 then
+	Wanted  int    `json:"wanted"`           // needed by replicas that this broker is about to open
+	Excess  int    `json:"excess,omitempty"` // reserved descriptors that are in use; Free is then 0
 }
 
-// localFileRoom is how many more files this broker can open. If that is unknown, or the
-// files are in memory, there is no limit.
-func (b *Broker) localFileRoom() fileRoom {
-	room := fileRoom{Process: thisProcess, Free: math.MaxInt32, Limit: math.MaxInt32}
+// localFileCapacity returns how many more files this broker can open for partitions. If that is unknown, or the files
+// are in memory, the result is unlimited (math.MaxInt32).
+func (b *Broker) localFileCapacity() fileCapacity {
+	capacity := fileCapacity{Process: thisProcess, Free: math.MaxInt32, Limit: math.MaxInt32}
 	if _, inMemory := b.cfg.FS.(*vfs.Mem); inMemory {
-		return room
+		return capacity
 	}
 	open, limit, err := b.openFiles()
 	if err != nil {
 		b.logger.Debug("could not count open files", "error", err)
-		return room
+		return capacity
 	}
-	room.Limit = limit
-	free := limit - open - min(max(limit/8, leastKeptFiles), mostKeptFiles)
-	room.Free, room.Excess = max(0, free), max(0, -free)
-	room.Wanted = b.unopened() * filesPerReplica
-	return room
+	capacity.Limit = limit
+	free := limit - open - min(max(limit/8, minKeptFiles), maxKeptFiles)
+	capacity.Free, capacity.Excess = max(0, free), max(0, -free)
+	capacity.Wanted = b.unopened() * filesPerReplica
+	return capacity
 }
 
-// unopened counts the replicas that the metadata gives to this node and that it has
-// not come to yet.
+// unopened returns the number of replicas that the metadata assigns to this node and that it has not opened yet.
 func (b *Broker) unopened() (count int) {
 	image, set := b.image(), b.topics.load()
 	if image == set.image {
@@ -108,59 +106,61 @@ func (b *Broker) unopened() (count int) {
 	return count
 }
 
-// checkFiles refuses new partitions with so many replicas, all together, where a
-// process would have too few open files for them. Replicas are spread evenly, and a
-// broker that does not answer has room.
+// checkFiles returns an error if new partitions, with the given total number of replicas, would exceed the free file
+// descriptors of any broker's process. It assumes that replicas are spread evenly, and that a broker that does not
+// respond has enough.
 //
 // Errors: POLICY_VIOLATION.
 func (b *Broker) checkFiles(ctx context.Context, partitions, replicas int) error {
-	return checkFileRooms(b.fileRooms(ctx), partitions, replicas)
+	return checkFileCapacities(b.fileCapacities(ctx), partitions, replicas)
 }
 
-// fileRooms returns those of all brokers that run, or nil if there is no limit.
-func (b *Broker) fileRooms(ctx context.Context) []fileRoom {
-	here := b.localFileRoom()
+// fileCapacities returns the free file descriptors of all running brokers, or nil if this broker has no limit.
+func (b *Broker) fileCapacities(ctx context.Context) []fileCapacity {
+	here := b.localFileCapacity()
 	if here.Free == math.MaxInt32 {
 		return nil
 	}
-	return append(b.remoteFileRooms(ctx), here)
+	return append(b.remoteFileCapacities(ctx), here)
 }
 
-// checkFileRooms is checkFiles for the given rooms.
-func checkFileRooms(rooms []fileRoom, partitions, replicas int) error {
-	if len(rooms) == 0 {
+// checkFileCapacities is like checkFiles, but uses the given capacities instead of querying the brokers.
+func checkFileCapacities(capacities []fileCapacity, partitions, replicas int) error {
+	if len(capacities) == 0 {
 		return nil
 	}
-	share := (replicas + len(rooms) - 1) / len(rooms) * filesPerReplica
+	share := (replicas + len(capacities) - 1) / len(capacities) * filesPerReplica
 	need, wanted := map[string]int{}, map[string]int{}
-	for _, room := range rooms {
-		need[room.Process] += share
-		wanted[room.Process] += room.Wanted
+	for _, capacity := range capacities {
+		need[capacity.Process] += share
+		wanted[capacity.Process] += capacity.Wanted
 	}
-	for _, room := range rooms {
-		if need, free := need[room.Process], max(0, room.Free-wanted[room.Process]); need > free {
+	for _, capacity := range capacities {
+		if need, free := need[capacity.Process], max(0, capacity.Free-wanted[capacity.Process]); need > free {
 			return refuse(kerr.PolicyViolation, "%d partitions need %d open files, but only %d of %d are left for partitions: raise the limit (ulimit -n) or create fewer partitions",
-				partitions, need, free, room.Limit)
+				partitions, need, free, capacity.Limit)
 		}
 	}
 	return nil
 }
 
-// remoteFileRooms asks the other brokers.
-func (b *Broker) remoteFileRooms(ctx context.Context) (rooms []fileRoom) {
+// remoteFileCapacities queries the other running brokers for their free file descriptors. A broker that does not
+// respond counts as unlimited.
+func (b *Broker) remoteFileCapacities(ctx context.Context) (capacities []fileCapacity) {
 	if !b.plan.joins {
 		return nil
 	}
 	heard := b.heardPeers()
-	answers := askNodes(ctx, b, slices.Values(heard), "the files that it can open", func(ctx context.Context, node int32) (fileRoom, error) {
-		return askPeer[struct{}, fileRoom](ctx, b, node, peerFiles, struct{}{})
-	})
-	for _, node := range heard {
-		room, answered := answers[node]
-		if !answered {
-			room = fileRoom{Process: nodeName(node), Free: math.MaxInt32}
-		}
-		rooms = append(rooms, room)
+	ask := func(ctx context.Context, node int32) (fileCapacity, error) {
+		return askPeer[struct{}, fileCapacity](ctx, b, node, peerFiles, struct{}{})
 	}
-	return rooms
+	results := askNodes(ctx, b, slices.Values(heard), "the files that it can open", ask)
+	for _, node := range heard {
+		capacity, ok := results[node]
+		if !ok {
+			capacity = fileCapacity{Process: nodeName(node), Free: math.MaxInt32}
+		}
+		capacities = append(capacities, capacity)
+	}
+	return capacities
 }

@@ -4,5 +4,5 @@ package broker
 
 import "math"
 
-// openFiles: other systems have no such limit.
+// openFiles reports no open files and no limit, because systems other than Unix have no such limit.
 func openFiles() (open, limit int, err error) { return 0, math.MaxInt32, nil }

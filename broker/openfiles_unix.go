@@ -9,8 +9,7 @@ import (
 	"syscall"
 )
 
-// openFiles counts the files that this process has open, and says how many it may
-// have (ulimit -n).
+// openFiles returns the number of files that this process has open, and its limit (ulimit -n).
 func openFiles() (open, limit int, err error) {
 	var l syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &l); err != nil {

@@ -8,17 +8,17 @@ import (
 	"sync"
 )
 
-// errPanic says that a request caused a panic, which is a bug of ours. It ends the
-// request's connection, and the process goes on.
+// errPanic reports that a request caused a panic, which is a bug in the broker. It closes the request's connection, and
+// the process continues.
 var errPanic = errors.New("panic in a request")
 
-// panicError makes an error with the stack of what recover returned; nil of nil.
+// panicError converts the result of recover to an error that wraps errPanic and includes the stack. It returns nil if r is nil.
 func panicError(r any) error {
 	if r == nil {
 		return nil
 	}
 	if err, ok := r.(error); ok && errors.Is(err, errPanic) {
-		return err // from a helper, whose stack it has
+		return err // from parallelTasks; it already has that goroutine's stack
 	}
 	return fmt.Errorf("%w: %v\n%s", errPanic, r, debug.Stack())
 }
@@ -32,7 +32,7 @@ type parallelTasks struct {
 	err   error      // the first panic
 }
 
-// start starts one part.
+// start runs part in a new goroutine. If part panics, wait raises the panic again.
 func (c *parallelTasks) start(part func()) {
 	c.tasks.Go(func() {
 		defer func() {

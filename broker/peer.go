@@ -19,36 +19,36 @@ import (
 	"github.com/oncelog/oncelog/txn"
 )
 
-// Calls between brokers begin with a byte that says what is asked.
+// The types of calls between brokers, sent as the first byte of a call. Each comment names the recipient and the purpose.
 const (
-	peerChange        byte = iota // a change of the metadata, of its leader
-	peerMarker                    // a transaction marker, of the partition's leader
-	peerEnsure                    // whether partitions are in a transaction, of its coordinator
-	peerStates                    // the leaders of partitions, of a node that holds replicas
-	peerJoin                      // to be made known, of anyone
-	peerMoves                     // to bring partitions to other voters, of the node that leads them
-	peerYields                    // to hand leaderships over, of the node that has them
-	peerServed                    // up to where it acts on the metadata, of anyone
-	peerStanding                  // how a replica stands, of the node that holds it
-	peerQuorum                    // how far the members of the metadata's group are, of its leader
-	peerOpened                    // to answer when a new topic is served
-	peerFiles                     // how many files it may open, of anyone
-	peerShareState                // for the state of a partition in a share group, of its coordinator
-	peerLogEnds                   // where the logs of its replicas end, of anyone
-	peerClock                     // to answer when it has done what became due because the clock was moved
-	peerUsedTopics                // of which topics it has files, of anyone
-	peerSchemas                   // for what schema registries have stored, of the partition's leader
-	peerTurn                      // to let clients wait while one goes first, of anyone
-	peerTimeout                   // when the last of its open transactions times out, of anyone
-	peerGoesFirst                 // whether a client still goes first, of the broker that began its turn
-	peerFetchers                  // which connections and members have some client ids, of anyone
-	peerReadOffers                // whether it would serve a consumer, of a follower
-	peerDeadLetters               // to append a batch of dead letters, of the partition's leader
-	peerResumeLetters             // to write the dead letters that stored states require, of the partitions' leader
-	peerFeatures                  // which levels of features it supports, of anyone
+	peerChange        byte = iota // metadata leader: apply a change of the metadata
+	peerMarker                    // partition leader: write a transaction marker
+	peerEnsure                    // transaction coordinator: add or verify partitions
+	peerStates                    // replica: report the leaders of partitions
+	peerJoin                      // any node: add the caller to the cluster
+	peerMoves                     // partition leader: change the voters
+	peerHandover                  // partition leader: transfer leaderships
+	peerServed                    // any node: report the applied metadata offset
+	peerLogInfo                   // replica: report the state of its log
+	peerQuorum                    // metadata leader: report the state of the quorum
+	peerOpened                    // any node: respond once a new topic is served
+	peerFiles                     // any node: report the free file descriptors
+	peerShareState                // share coordinator: read or write a partition's state
+	peerLogEnds                   // any node: report the end offsets of its replicas
+	peerClock                     // any node: respond once a clock move is applied
+	peerUsedTopics                // any node: report the topics of which it has files
+	peerSchemas                   // partition leader: access the schema registry's log
+	peerClientGate                // any node: start or end a client's exclusive access
+	peerTimeout                   // any node: report when its last open transaction times out
+	peerIsExclusive               // granting broker: report whether a client's exclusive access lasts
+	peerFetchers                  // any node: report the connections and members of some client ids
+	peerReadOffers                // follower: confirm that it would serve a consumer
+	peerDeadLetters               // partition leader: append a batch of dead letters
+	peerResumeLetters             // partition leader: write the dead letters that stored states require
+	peerFeatures                  // any node: report the supported feature levels
 )
 
-// A peerError is an error as it travels between brokers.
+// A peerError is an error in the form in which it is sent between brokers.
 type peerError struct {
 	Code    int16  `json:"code"`
 	Message string `json:"message,omitempty"`
@@ -68,7 +68,8 @@ func (p peerError) err(node int32) error {
 	return fmt.Errorf("node %d: %s: %w", node, p.Message, kerr.ErrorForCode(p.Code))
 }
 
-// servePeer answers another broker.
+// servePeer handles a call from the broker from and returns the encoded response. The first byte of body selects the
+// type of call. It blocks until this broker has started far enough to serve calls.
 func (b *Broker) servePeer(ctx context.Context, from int32, body []byte) ([]byte, error) {
 	if len(body) > 0 && body[0] == peerOpened && !b.following.Load() {
 		return nil, fmt.Errorf("node %d is starting", b.nodeID())
@@ -87,11 +88,11 @@ func (b *Broker) servePeer(ctx context.Context, from int32, body []byte) ([]byte
 	case peerChange:
 		return b.metadata.Serve(ctx, body)
 	case peerMarker:
-		return answerPeer(body, func(m txn.Marker) peerError {
+		return handlePeerCall(body, func(m txn.Marker) peerError {
 			return peerErrorOf(markers{b}.writeLocalMarker(ctx, m))
 		})
 	case peerEnsure:
-		return answerPeer(body, func(q addOrVerifyQuestion) []peerError {
+		return handlePeerCall(body, func(q addOrVerifyCall) []peerError {
 			var out []peerError
 			for _, err := range b.txns.AddOrVerify(q.withClientRequest(ctx), q.AddOrVerifyRequest) {
 				out = append(out, peerErrorOf(err))
@@ -99,61 +100,61 @@ func (b *Broker) servePeer(ctx context.Context, from int32, body []byte) ([]byte
 			return out
 		})
 	case peerStates:
-		return answerPeer(body, b.localPeerStates)
+		return handlePeerCall(body, b.localPeerStates)
 	case peerJoin:
-		return answerPeer(body, func(q joinRequest) joinAnswer { return b.acceptJoin(ctx, from, q) })
+		return handlePeerCall(body, func(q joinRequest) joinResponse { return b.acceptJoin(ctx, from, q) })
 	case peerMoves:
-		return answerPeer(body, func(all []partitionMove) []peerError { return b.changeLocalVoters(ctx, all) })
-	case peerStanding:
-		return answerPeer(body, b.localLogInfo)
-	case peerYields:
-		return answerPeer(body, func(all []handoverRequest) []peerError { return b.handOverLocal(ctx, all) })
+		return handlePeerCall(body, func(all []partitionMove) []peerError { return b.changeLocalVoters(ctx, all) })
+	case peerLogInfo:
+		return handlePeerCall(body, b.localLogInfo)
+	case peerHandover:
+		return handlePeerCall(body, func(all []handoverRequest) []peerError { return b.handOverLocal(ctx, all) })
 	case peerServed:
-		return answerPeer(body, func(q servedRequest) int64 { return b.awaitOffset(ctx, q.AtLeast) })
+		return handlePeerCall(body, func(q servedRequest) int64 { return b.awaitOffset(ctx, q.AtLeast) })
 	case peerQuorum:
-		return answerPeer(body, func(struct{}) quorumState { return b.localQuorum() })
+		return handlePeerCall(body, func(struct{}) quorumState { return b.localQuorum() })
 	case peerOpened:
-		return answerPeer(body, func(q awaitServedRequest) peerError {
+		return handlePeerCall(body, func(q awaitServedRequest) peerError {
 			return peerErrorOf(b.topics.waitReady(ctx, q.Topic, q.Partitions))
 		})
 	case peerFiles:
-		return answerPeer(body, func(struct{}) fileRoom { return b.localFileRoom() })
+		return handlePeerCall(body, func(struct{}) fileCapacity { return b.localFileCapacity() })
 	case peerShareState:
-		return answerPeer(body, func(r sharestore.Request) shareAnswer { return b.answerShareState(ctx, r) })
+		return handlePeerCall(body, func(r sharestore.Request) shareStateResponse { return b.serveShareState(ctx, r) })
 	case peerLogEnds:
-		return answerPeer(body, func(struct{}) logEnds { return b.localLogEnds(ctx) })
+		return handlePeerCall(body, func(struct{}) logEnds { return b.localLogEnds(ctx) })
 	case peerUsedTopics:
-		return answerPeer(body, func(ids []cluster.UUID) usedTopics {
+		return handlePeerCall(body, func(ids []cluster.UUID) usedTopics {
 			used, err := b.topicsWithFiles(ids)
 			return usedTopics{used, peerErrorOf(err)}
 		})
 	case peerClock:
-		return answerPeer(body, func(q servedRequest) peerError {
+		return handlePeerCall(body, func(q servedRequest) peerError {
 			b.awaitOffset(ctx, q.AtLeast)
 			return peerErrorOf(b.followClock(ctx))
 		})
 	case peerTimeout:
-		return answerPeer(body, func(limit time.Duration) time.Duration { return b.txns.LastTimeout(ctx, limit) })
+		return handlePeerCall(body, func(limit time.Duration) time.Duration { return b.txns.LastTimeout(ctx, limit) })
 	case peerSchemas:
-		return answerPeer(body, func(r registrystore.Request) schemasAnswer { return b.answerSchemas(ctx, r) })
-	case peerTurn:
-		return answerPeer(body, func(r turnRequest) struct{} {
-			b.turns.follow(r, func(ctx context.Context) bool { return b.turnAbandoned(ctx, from, r.Client) })
+		return handlePeerCall(body, func(r registrystore.Request) schemasResponse { return b.serveSchemas(ctx, r) })
+	case peerClientGate:
+		return handlePeerCall(body, func(r gateRequest) struct{} {
+			b.clientGate.apply(r, func(ctx context.Context) bool { return b.isAccessAbandoned(ctx, from, r.Client) })
 			return struct{}{}
 		})
-	case peerGoesFirst:
-		return answerPeer(body, b.turns.goesFirst)
+	case peerIsExclusive:
+		return handlePeerCall(body, b.clientGate.isExclusive)
 	case peerFetchers:
-		return answerPeer(body, func(r fetchersRequest) fetchersResponse {
+		return handlePeerCall(body, func(r fetchersRequest) fetchersResponse {
 			view, err := b.localFetchers(ctx, r)
 			return fetchersResponse{view, peerErrorOf(err)}
 		})
 	case peerReadOffers:
-		return answerPeer(body, func(offers []readOffer) []bool { return b.acceptReads(ctx, offers) })
+		return handlePeerCall(body, func(offers []readOffer) []bool { return b.acceptReads(ctx, offers) })
 	case peerDeadLetters:
 		return deadLetters{b}.serve(ctx, body)
 	case peerResumeLetters:
-		return answerPeer(body, b.resumeLocal)
+		return handlePeerCall(body, b.resumeLocal)
 	case peerFeatures:
 		return json.Marshal(cluster.SupportedFeatures())
 	default:
@@ -161,82 +162,82 @@ func (b *Broker) servePeer(ctx context.Context, from int32, body []byte) ([]byte
 	}
 }
 
-func answerPeer[Q, A any](body []byte, answer func(Q) A) ([]byte, error) {
+func handlePeerCall[Q, A any](body []byte, handle func(Q) A) ([]byte, error) {
 	var q Q
 	if err := json.Unmarshal(body, &q); err != nil {
 		return nil, err
 	}
-	return json.Marshal(answer(q))
+	return json.Marshal(handle(q))
 }
 
-// askPeer asks another broker.
+// askPeer sends request as JSON to another broker, in a call of type what, and returns the decoded response.
 //
-// Errors: NETWORK_EXCEPTION when it does not answer.
-func askPeer[Q, A any](ctx context.Context, b *Broker, node int32, what byte, question Q) (answer A, err error) {
-	body, err := json.Marshal(question)
+// Errors: NETWORK_EXCEPTION if the call fails.
+func askPeer[Q, A any](ctx context.Context, b *Broker, node int32, what byte, request Q) (response A, err error) {
+	body, err := json.Marshal(request)
 	if err != nil {
-		return answer, err
+		return response, err
 	}
 	out, err := b.node.Call(ctx, node, append([]byte{what}, body...))
 	if err != nil {
-		return answer, fmt.Errorf("%w: %w", err, kerr.NetworkException)
+		return response, fmt.Errorf("%w: %w", err, kerr.NetworkException)
 	}
-	err = json.Unmarshal(out, &answer)
-	return answer, err
+	err = json.Unmarshal(out, &response)
+	return response, err
 }
 
-// askNodes asks several nodes at the same time. This node can be among them. It waits at most remoteStateTimeout, and
-// returns the answers that came.
+// askNodes calls ask concurrently for each node, which may include this one, with a timeout of remoteStateTimeout. It
+// returns the successful results by node. Failures are logged, with about as the subject.
 func askNodes[A any](
 	ctx context.Context, b *Broker, nodes iter.Seq[int32], about string, ask func(context.Context, int32) (A, error),
 ) map[int32]A {
 	ctx, cancel := context.WithTimeout(ctx, remoteStateTimeout)
 	defer cancel()
 	return gather(nodes, func(node int32) (A, bool) {
-		answer, err := ask(ctx, node)
+		result, err := ask(ctx, node)
 		if err != nil {
 			b.logger.Debug("a broker did not answer", "peer", node, "about", about, "error", err)
 		}
-		return answer, err == nil
+		return result, err == nil
 	})
 }
 
-// gather asks about several nodes at the same time, and returns the answers that are ok.
-func gather[A any](nodes iter.Seq[int32], ask func(node int32) (answer A, ok bool)) map[int32]A {
-	answers := map[int32]A{}
-	var mu sync.Mutex // guards answers
+// gather calls ask concurrently for each node, waits for all calls, and returns by node the results for which ok is true.
+func gather[A any](nodes iter.Seq[int32], ask func(node int32) (result A, ok bool)) map[int32]A {
+	results := map[int32]A{}
+	var mu sync.Mutex // guards results
 	var tasks parallelTasks
 	for node := range nodes {
 		tasks.start(func() {
-			answer, ok := ask(node)
+			result, ok := ask(node)
 			mu.Lock()
 			defer mu.Unlock()
 			if ok {
-				answers[node] = answer
+				results[node] = result
 			}
 		})
 	}
 	tasks.wait()
-	return answers
+	return results
 }
 
-// forwardChange asks the metadata's leader.
+// forwardChange sends an encoded metadata change to node, the metadata's leader, and returns its response.
 func (b *Broker) forwardChange(ctx context.Context, node int32, request []byte) ([]byte, error) {
 	return b.node.Call(ctx, node, append([]byte{peerChange}, request...))
 }
 
-// isHere says whether this node holds a replica of a partition.
+// isHere reports whether the metadata assigns a replica of the partition to the node self.
 func (t *topic) isHere(partition int, self int32) bool {
 	return slices.Contains(t.Partitions[partition].Replicas, self)
 }
 
-// getToKnow is how long a node that starts takes the others for alive before it
-// has heard them: a client that it told of itself alone would ask nobody else.
-const getToKnow = time.Second
+// contactGrace is how long a starting node assumes that other nodes are alive before its first contact with them. A
+// client whose metadata listed only this node would never try another.
+const contactGrace = time.Second
 
-// fenced says that a broker is silent, so that clients are not sent there. A node
-// that hears no majority fences nobody: a client that it told of itself alone
-// would ask it for ever, while the others go on without it.
+// fenced reports whether the broker node is out of contact, so that clients must not be sent to it. A node that is not
+// in contact with a majority fences no broker: a client whose metadata listed only this node would retry it forever,
+// while the others continue without it.
 func (b *Broker) fenced(node int32) bool {
 	if b.node.Hears(node) {
 		return false
@@ -260,11 +261,11 @@ func (b *Broker) fenced(node int32) bool {
 		return true
 	}
 	age, ever := peer.LastContact()
-	return ever || age > getToKnow
+	return ever || age > contactGrace
 }
 
-// inSync is what this node knows of a partition's in-sync replicas: on another
-// node than the leader's, those whose nodes answer.
+// inSync returns the in-sync replicas of a partition as this node knows them. A node that is not the leader
+// approximates them by the replicas whose nodes it is in contact with.
 func (b *Broker) inSync(t *topic, partition int) []int32 {
 	p := t.partitions[partition]
 	if p != nil && p.Leadership().Ready {
@@ -276,12 +277,12 @@ func (b *Broker) inSync(t *topic, partition int) []int32 {
 	return b.heard(t.Partitions[partition].Replicas)
 }
 
-// heard are those of some nodes that this one hears.
+// heard returns those of the given nodes that this node is in contact with.
 func (b *Broker) heard(nodes []int32) []int32 {
 	return slices.DeleteFunc(slices.Clone(nodes), func(node int32) bool { return !b.node.Hears(node) })
 }
 
-// controllerID is the node that leads the metadata; this one while none is known.
+// controllerID returns the id of the node that leads the metadata, or this node's id while no leader is known.
 func (b *Broker) controllerID() int32 {
 	if leader := b.metadata.Leader(); leader >= 0 {
 		return leader

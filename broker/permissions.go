@@ -17,10 +17,10 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// authorizerClasses are the classes of Kafka whose rules this broker applies.
+// authorizerClasses lists the Kafka authorizer classes whose rules this broker implements.
 var authorizerClasses = []string{"org.apache.kafka.metadata.authorizer.StandardAuthorizer", "kafka.security.authorizer.AclAuthorizer"}
 
-// An authorizer keeps an index of the cluster's ACLs, and makes a new one when they changed.
+// An authorizer caches an index of the cluster's ACLs, which is rebuilt when they change.
 type authorizer struct {
 	superUsers []string
 	ifNone     bool // allow.everyone.if.no.acl.found
@@ -32,9 +32,10 @@ type aclIndex struct {
 	rules   *acl.Authorizer
 }
 
-// newAuthorizer is nil where authorizer.class.name is not set: then everybody may do everything.
+// newAuthorizer returns the authorizer for the settings s, or nil if authorizer.class.name is not set, in which case
+// every client may do everything.
 //
-// Errors: of super.users, as in StandardAuthorizer.getConfiguredSuperUsers.
+// Errors: a malformed entry in super.users, as in StandardAuthorizer.getConfiguredSuperUsers.
 func newAuthorizer(s *settings) (*authorizer, error) {
 	if s.authorizerClass == "" {
 		return nil, nil
@@ -63,15 +64,15 @@ func (b *Broker) aclIndex() *acl.Authorizer {
 	return index.rules
 }
 
-// A clientPermissions is what the client of one request may do. A nil one may do everything: the
-// broker has no authorizer.
+// A clientPermissions checks the permissions of the client of one request. A nil *clientPermissions allows everything:
+// the broker has no authorizer.
 type clientPermissions struct {
 	b       *Broker
 	request *protocol.Request
 	rules   *acl.Authorizer
 	who     acl.Subject
 
-	transactionalID string // of the request, for its events
+	transactionalID string // the request's transactional id, for events
 }
 
 func (b *Broker) permissionsOf(ctx context.Context) *clientPermissions {
@@ -86,7 +87,7 @@ func (b *Broker) permissionsOf(ctx context.Context) *clientPermissions {
 	return p
 }
 
-// within notes the transaction that a request belongs to.
+// within records the request's transactional id, for the events of denied permissions, and returns p.
 func (p *clientPermissions) within(transactionalID string) *clientPermissions {
 	if p != nil {
 		p.transactionalID = transactionalID
@@ -94,15 +95,15 @@ func (p *clientPermissions) within(transactionalID string) *clientPermissions {
 	return p
 }
 
-// may says whether the client may do something. What it may not is not told to anybody, so
-// this is for what is left out of an answer.
+// may reports whether the client may perform op on the named resource. Unlike require, it neither logs a denial nor
+// emits an event, so it suits filtering a response.
 func (p *clientPermissions) may(op acl.Operation, of acl.ResourceType, name string) bool {
 	return p == nil || p.rules.Allowed(p.who, op, of, name)
 }
 
-// require is nil if the client may do something. A refusal is recorded as an event.
+// require returns an error unless the client may perform op on the named resource. A denial is logged and emitted as an event.
 //
-// Errors: the authorization error of the type of resource, as a *missingPermission.
+// Errors: the authorization error for the resource type, as a *missingPermission.
 func (p *clientPermissions) require(op acl.Operation, of acl.ResourceType, name string) error {
 	if p.may(op, of, name) {
 		return nil
@@ -120,19 +121,19 @@ func (p *clientPermissions) refuse(op acl.Operation, of acl.ResourceType, name s
 	return missing
 }
 
-// missing is the refusal, which is logged like those of Kafka's authorizer.
+// missing logs that the client lacks a permission, as Kafka's authorizer does, and returns the corresponding error.
 func (p *clientPermissions) missing(op acl.Operation, of acl.ResourceType, name string) *missingPermission {
 	p.b.server.refused.note(p.b.server, p.who.Principal, "principal", p.who.Principal, "host", p.who.Host,
 		"operation", op.String(), "resource", of.String()+":"+protocol.Shorten(name, maxShownName), "request", kmsg.NameForKey(p.request.Key))
 	return &missingPermission{code: authorizationErrors[of], principal: p.who.Principal, op: op, of: of, name: name, denied: p.rules.Denied(p.who, op, of, name)}
 }
 
-// cluster requires a permission on the cluster.
+// cluster returns an error unless the client may perform op on the cluster resource.
 func (p *clientPermissions) cluster(op acl.Operation) error {
 	return p.require(op, acl.Cluster, acl.ClusterName)
 }
 
-// operations are the bits of what the client may do with a resource (KIP-430).
+// operations returns the operations that the client may perform on a resource, as a bit set (KIP-430).
 func (p *clientPermissions) operations(of acl.ResourceType, name string) (bits int32) {
 	for _, op := range acl.Supported(of) {
 		if p.may(op, of, name) {
@@ -142,26 +143,26 @@ func (p *clientPermissions) operations(of acl.ResourceType, name string) (bits i
 	return bits
 }
 
-// authorizationErrors are what a client is answered that lacks a permission.
+// authorizationErrors maps each resource type to the error for a client that lacks a permission on it.
 var authorizationErrors = map[acl.ResourceType]*kerr.Error{
 	acl.Topic: kerr.TopicAuthorizationFailed, acl.Group: kerr.GroupAuthorizationFailed, acl.Cluster: kerr.ClusterAuthorizationFailed,
 	acl.TransactionalID: kerr.TransactionalIDAuthorizationFailed,
 }
 
-// A missingPermission is why a request was refused. The client is told the code alone.
+// A missingPermission is the error for a request that is not authorized. The client receives only the code.
 type missingPermission struct {
 	code      *kerr.Error
 	principal string
 	op        acl.Operation
 	of        acl.ResourceType
 	name      string
-	denied    bool // by an ACL
+	denied    bool // an ACL explicitly denies the operation
 }
 
 func (m *missingPermission) Error() string { return m.code.Error() }
 func (m *missingPermission) Unwrap() error { return m.code }
 
-// describePermission fills in what an event says of a missing permission.
+// describePermission fills in the principal, operation, resource and reason of e if err is a *missingPermission.
 func describePermission(e *event.Event, err error) {
 	var missing *missingPermission
 	if !errors.As(err, &missing) {
@@ -183,9 +184,9 @@ func describePermission(e *event.Event, err error) {
 	}
 }
 
-// requireTopic is require for a topic that a request names or, from some version on, identifies.
+// requireTopic is like require for a topic, which is identified by id if byID is set and otherwise by name.
 //
-// Errors: TOPIC_AUTHORIZATION_FAILED; UNKNOWN_TOPIC_ID where there is no such topic.
+// Errors: TOPIC_AUTHORIZATION_FAILED; UNKNOWN_TOPIC_ID if no topic has the id.
 func (p *clientPermissions) requireTopic(op acl.Operation, name string, id cluster.UUID, byID bool) error {
 	if p == nil {
 		return nil
@@ -200,8 +201,8 @@ func (p *clientPermissions) requireTopic(op acl.Operation, name string, id clust
 	return p.require(op, acl.Topic, name)
 }
 
-// permitted are the parts of a request that the client may send. The others are handed to
-// refused. A nil list, which often means all there are, stays nil.
+// permitted returns the elements of all for which check returns nil, and calls refused with the error for each of the
+// others. If p is nil, it returns all unchecked. A nil list, which often means "everything", stays nil.
 func permitted[T any](p *clientPermissions, all []T, check func(*T) error, refused func(*T, error)) []T {
 	if p == nil || all == nil {
 		return all
@@ -217,7 +218,8 @@ func permitted[T any](p *clientPermissions, all []T, check func(*T) error, refus
 	return kept
 }
 
-// configs requires a permission on what a configuration belongs to.
+// configs returns an error unless the client may perform op on the owner of a config resource: the topic, the group, or
+// the cluster for broker configs.
 func (p *clientPermissions) configs(op acl.Operation, of kmsg.ConfigResourceType, name string) error {
 	switch of {
 	case kmsg.ConfigResourceTypeTopic:
@@ -230,7 +232,8 @@ func (p *clientPermissions) configs(op acl.Operation, of kmsg.ConfigResourceType
 	return refuse(kerr.InvalidRequest, "Unknown resource type %d", of)
 }
 
-// clusterOperations are none for a client that may not describe the cluster.
+// clusterOperations returns the bit set of operations that the client may perform on the cluster, or 0 if it may not
+// describe the cluster.
 func (p *clientPermissions) clusterOperations() int32 {
 	if !p.may(acl.Describe, acl.Cluster, acl.ClusterName) {
 		return 0
@@ -238,7 +241,7 @@ func (p *clientPermissions) clusterOperations() int32 {
 	return p.operations(acl.Cluster, acl.ClusterName)
 }
 
-// knownAuthorizer accepts the classes whose rules this broker applies.
+// knownAuthorizer validates authorizer.class.name, which must be empty or one of authorizerClasses.
 func knownAuthorizer(v any) error {
 	if class := v.(string); class != "" && !slices.Contains(authorizerClasses, class) {
 		return refuse(kerr.InvalidConfig, "the only supported authorizer is %s", authorizerClasses[0])
@@ -246,7 +249,7 @@ func knownAuthorizer(v any) error {
 	return nil
 }
 
-// create requires the permission to create a topic, which may be one for all topics.
+// create returns an error unless the client has the Create permission on the topic or on the cluster.
 func (p *clientPermissions) create(topic string) error {
 	if p.may(acl.Create, acl.Cluster, acl.ClusterName) {
 		return nil

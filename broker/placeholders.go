@@ -17,8 +17,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
-// placeholderForm is ${PROVIDER:KEY} or ${PROVIDER:PATH:KEY}. Source: ConfigTransformer.
-// anyPlaceholder also finds those that Kafka takes as text, such as ${KEY}.
+// placeholderForm matches ${PROVIDER:KEY} and ${PROVIDER:PATH:KEY}. Source: ConfigTransformer. anyPlaceholder also
+// matches forms that Kafka treats as plain text, such as ${KEY}.
 var (
 	placeholderForm = lazy.Regexp(`\$\{([^}]*?):(?:([^}]*?):)?([^}]*?)\}`)
 	anyPlaceholder  = lazy.Regexp(`\$\{[^}]*\}`)
@@ -29,19 +29,18 @@ const (
 	providerPackage  = "org.apache.kafka.common.config.provider."
 )
 
-// ConfigProviders give placeholders in settings their values. nil: there are none, so
-// ${...} is text.
+// ConfigProviders supply the values of placeholders in settings. A nil *ConfigProviders has no providers, so ${...} is plain text.
 type ConfigProviders struct{ byName map[string]configProvider }
 
-// A configProvider finds one value.
+// A configProvider returns the value of one placeholder.
 type configProvider func(path, key string) (string, error)
 
-// ResolveProperties replaces the placeholders in settings, such as ${file:/run/kafka:password},
-// by the values of the providers that config.providers names. Values are not searched for
-// further placeholders. The settings of the providers are not in the result.
+// ResolveProperties returns properties with placeholders, such as ${file:/run/kafka:password}, replaced by values from
+// the providers that config.providers names. It also returns these providers, which read from files and environ. Values
+// are not searched for further placeholders. The providers' own settings are omitted from the result.
 //
-// A placeholder without a value is an error, unless there are no providers. Errors quote no
-// value. Source: AbstractConfig.resolveConfigVariables.
+// A placeholder without a value is an error, unless there are no providers. Errors never quote a value. Source:
+// AbstractConfig.resolveConfigVariables.
 func ResolveProperties(properties map[string]string, files vfs.FS, environ []string) (map[string]string, *ConfigProviders, error) {
 	names := auth.SplitList(properties[providersSetting])
 	if len(names) == 0 {
@@ -70,8 +69,8 @@ func isProviderSetting(name string) bool {
 	return name == providersSetting || strings.HasPrefix(name, providersSetting+".")
 }
 
-// resolve replaces the placeholders in these settings. Those with one that has no value are
-// taken out, and are part of the error.
+// resolve replaces the placeholders in properties, in place. A setting with a placeholder that has no value is deleted
+// from the map and reported in the error. A nil p changes nothing.
 func (p *ConfigProviders) resolve(properties map[string]string) error {
 	if p == nil {
 		return nil
@@ -109,7 +108,7 @@ func (p *ConfigProviders) value(placeholder string) (string, error) {
 	return provider(parts[2], parts[3])
 }
 
-// providerSettings are those of one provider.
+// providerSettings gives access to the settings of one config provider.
 type providerSettings struct {
 	values map[string]string
 	prefix string // config.providers.NAME.
@@ -134,8 +133,8 @@ func (s providerSettings) open(files vfs.FS, environ []string) (configProvider, 
 	}
 }
 
-// A pathFilter says which files and folders a provider may read.
-type pathFilter []string // nil: all
+// A pathFilter lists the files and directories that a provider may read.
+type pathFilter []string // nil allows all
 
 func (s providerSettings) allowedPaths() (pathFilter, error) {
 	const param = "param.allowed.paths"
@@ -153,7 +152,7 @@ func (s providerSettings) allowedPaths() (pathFilter, error) {
 	return allowed, nil
 }
 
-// check refuses a path outside of the allowed ones, and gives the path to read. Source: AllowedPaths.
+// check returns the path to read, or an error if path is empty or outside the allowed paths. Source: AllowedPaths.
 func (f pathFilter) check(path string) (string, error) {
 	if path == "" {
 		return "", errors.New("it names no path; write it as ${PROVIDER:PATH:KEY}")
@@ -161,7 +160,7 @@ func (f pathFilter) check(path string) (string, error) {
 	if f == nil {
 		return path, nil
 	}
-	path = filepath.Clean(path) // what is read is what was checked, also if .. follows a link
+	path = filepath.Clean(path) // read the same path that is checked, even if .. follows a symlink
 	within := func(allowed string) bool {
 		rest, err := filepath.Rel(allowed, path)
 		return err == nil && filepath.IsLocal(rest)
@@ -172,7 +171,7 @@ func (f pathFilter) check(path string) (string, error) {
 	return path, nil
 }
 
-// fileValue finds a value in a properties file. Source: FileConfigProvider.
+// fileValue returns the value of key in the properties file at path, which allowed must permit. Source: FileConfigProvider.
 func fileValue(files vfs.FS, allowed pathFilter, path, key string) (string, error) {
 	path, err := allowed.check(path)
 	if err != nil {
@@ -187,7 +186,7 @@ func fileValue(files vfs.FS, allowed pathFilter, path, key string) (string, erro
 	if errors.As(err, &wrong) {
 		cause := wrong.Err
 		for inner := errors.Unwrap(cause); inner != nil; inner = errors.Unwrap(cause) {
-			cause = inner // outer ones quote the line, which may have a secret
+			cause = inner // the outer errors quote the line, which may contain a secret
 		}
 		return "", fmt.Errorf("line %d of %s: %w", wrong.Line, path, cause)
 	}
@@ -201,7 +200,8 @@ func fileValue(files vfs.FS, allowed pathFilter, path, key string) (string, erro
 	return value, nil
 }
 
-// directoryValue is the content of the file with the name of the key. Source: DirectoryConfigProvider.
+// directoryValue returns the contents of the file named key in the directory path, which allowed must permit. Source:
+// DirectoryConfigProvider.
 func directoryValue(files vfs.FS, allowed pathFilter, path, key string) (string, error) {
 	path, err := allowed.check(path)
 	if err != nil {
@@ -214,7 +214,8 @@ func directoryValue(files vfs.FS, allowed pathFilter, path, key string) (string,
 	return string(content), err
 }
 
-// variables is the provider of environment variables. Source: EnvVarConfigProvider.
+// variables returns a provider that looks up variables in environ, limited to those that match the provider's
+// allowlist.pattern. Source: EnvVarConfigProvider.
 func (s providerSettings) variables(environ []string) (configProvider, error) {
 	const param = "param.allowlist.pattern"
 	pattern, ok := s.values[s.prefix+param]
@@ -241,8 +242,8 @@ func (s providerSettings) variables(environ []string) (configProvider, error) {
 	}, nil
 }
 
-// warnOfTextPlaceholders names the secrets that contain ${...} as text, because nobody configured
-// a provider. As in Kafka, whoever knows this text then has the password.
+// warnOfTextPlaceholders logs a warning that names the secret settings that contain ${...} while no provider is
+// configured. As in Kafka, the placeholder's text then is the password.
 func (b *Broker) warnOfTextPlaceholders(values map[string]string) {
 	var names []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {

@@ -12,25 +12,25 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// A bufferPool keeps byte slices by the power of two of their capacity. A
-// buffer taken from it may hold old bytes. Any number of goroutines may use it.
+// A bufferPool pools byte slices in size classes, which are powers of two. A buffer from the pool may contain old data.
+// It is safe for concurrent use.
 type bufferPool struct {
 	classes [largeClass]sync.Pool // of *[]byte
-	holders sync.Pool             // of *[]byte that hold nothing, so that put makes none
+	holders sync.Pool             // of empty *[]byte, so that put does not allocate
 	large   largeBuffers
 }
 
 const (
-	// smallestClass is that of 4 KiB: smaller ones are not worth keeping.
+	// smallestClass is the base-2 logarithm of the smallest class, 4 KiB. Smaller buffers are not worth pooling.
 	smallestClass = 12
-	// bufferClasses covers 4 KiB to 16 MiB: a larger frame is rare.
+	// bufferClasses is the number of classes, from 4 KiB to 16 MiB. Larger frames are rare.
 	bufferClasses = 13
-	// largeClass is the first of those that largeBuffers keeps, that of 256 KiB.
+	// largeClass is the first class that largeBuffers holds, 256 KiB.
 	largeClass = 6
 )
 
-// get returns a buffer of length 0 with room for size bytes, or nil when none
-// is kept: the caller then decides how to grow.
+// get returns a pooled buffer with length 0 and a capacity of at least size, or nil if the pool has none. The caller
+// then decides how much to allocate.
 func (p *bufferPool) get(size int) []byte {
 	class := classOf(size)
 	if class >= bufferClasses {
@@ -49,23 +49,23 @@ func (p *bufferPool) get(size int) []byte {
 	return b
 }
 
-// take is get that makes a new buffer when none is kept.
+// take returns a buffer with length 0 and a capacity of at least size, from the pool if possible and otherwise newly allocated.
 func (p *bufferPool) take(size int) []byte {
 	if b := p.get(size); b != nil {
 		return b
 	}
 	if class := classOf(size); class < bufferClasses {
-		size = 1 << (class + smallestClass) // so that put finds it the same class
+		size = 1 << (class + smallestClass) // so that put assigns it to the same class
 	}
 	return protocol.NewBuffer(size)[:0]
 }
 
-// classOf is the smallest class whose buffers all have room for size bytes.
+// classOf returns the smallest size class whose buffers can all hold size bytes.
 func classOf(size int) int {
 	return max(0, bits.Len(uint(max(size, 1)-1))-smallestClass)
 }
 
-// put keeps b for later. The caller must not use it any more.
+// put returns b to the pool. The caller must not use it afterwards.
 func (p *bufferPool) put(b []byte) {
 	class := bits.Len(uint(cap(b))) - 1 - smallestClass
 	if class < 0 || class >= bufferClasses {
@@ -83,21 +83,20 @@ func (p *bufferPool) put(b []byte) {
 	p.classes[class].Put(holder)
 }
 
-// close gives up what is kept, and keeps nothing large from now on.
+// close drops the pooled large buffers, and stops pooling them.
 func (p *bufferPool) close() { p.large.close() }
 
-// keepLarge is how long an unused large buffer is kept, up to twice that.
+// keepLarge is the minimum time for which an unused large buffer is kept. The maximum is twice that.
 const keepLarge = 10 * time.Second
 
-// largeBuffers keeps buffers that a burst of large frames needs by the hundred. A
-// sync.Pool would lose them while they are in use, at each garbage collection, and
-// hold their memory for minutes when they are not.
+// largeBuffers pools large buffers, which a burst of large frames needs by the hundred. A sync.Pool would lose them at
+// each garbage collection during the burst, and would hold their memory for minutes after it.
 type largeBuffers struct {
 	mu     sync.Mutex                               // guards the fields below
 	idle   [bufferClasses - largeClass][]idleBuffer // longest idle first
-	wanted [bufferClasses - largeClass]int          // calls of get that no put has followed
-	trim   *time.Timer                              // nil while none is kept
-	freed  int                                      // bytes of this burst
+	wanted [bufferClasses - largeClass]int          // calls of get without a matching put
+	trim   *time.Timer                              // nil while the pool is empty
+	freed  int                                      // bytes freed since this burst started
 	closed bool
 }
 
@@ -123,7 +122,7 @@ func (l *largeBuffers) get(class int) []byte {
 func (l *largeBuffers) put(class int, b []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	// A response that outgrows its buffer brings a new one each time. If nobody asks for that size, they would pile up.
+	// A response that outgrows its buffer allocates a new one each time. If no caller requests that size, these would pile up.
 	if l.closed || l.wanted[class] == 0 {
 		return
 	}
@@ -134,7 +133,8 @@ func (l *largeBuffers) put(class int, b []byte) {
 	}
 }
 
-// free gives the memory of buffers back that were idle for keepLarge.
+// free returns the memory of buffers that have been idle for keepLarge to the operating system. After a large burst it
+// also triggers a garbage collection.
 func (l *largeBuffers) free() {
 	gone, burst := l.expired(time.Now().Add(-keepLarge))
 	for _, b := range gone {
@@ -145,25 +145,24 @@ func (l *largeBuffers) free() {
 	}
 }
 
-// largeBurst is how many bytes of buffers are a burst worth collecting the rest for.
+// largeBurst is the size in bytes from which a burst justifies a forced garbage collection.
 const largeBurst = 64 << 20
 
-// collect has the runtime give back what else a burst has left: readers, buffers that
-// were too small. By itself it takes three collections, which are two minutes apart when
-// there is little to do, and keeps some. A program whose own heap is larger than the
-// burst is spared the work.
+// collect forces a garbage collection and returns free memory to the operating system after a burst of the given number
+// of bytes, which leaves readers and outgrown buffers behind. On its own, the runtime needs three collections, two
+// minutes apart when idle, and still keeps some. collect does nothing if the live heap is more than twice the burst.
 func collect(burst int) {
 	live := []sizes.Sample{{Name: "/gc/heap/live:bytes"}}
 	sizes.Read(live)
 	if live[0].Value.Kind() != sizes.KindUint64 || live[0].Value.Uint64() > 2*uint64(burst) {
 		return
 	}
-	runtime.GC() // a sync.Pool lets go with the second
+	runtime.GC() // a sync.Pool drops its items only at the second collection
 	debug.FreeOSMemory()
 }
 
-// expired takes out what is idle since a time, and sees to it that the rest is looked
-// at again. If there is no rest it says how many bytes the burst took that is over.
+// expired removes and returns the buffers that have been idle since the given time, and schedules another check if any
+// remain. If none remain, the burst is over, and burst is the total number of bytes freed during it.
 func (l *largeBuffers) expired(since time.Time) (gone []idleBuffer, burst int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

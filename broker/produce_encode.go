@@ -10,7 +10,7 @@ import (
 	"github.com/oncelog/oncelog/replication"
 )
 
-// AppendTo encodes the answer, at the version of the request.
+// AppendTo appends the Produce response to dst, encoded in the request's version, and releases r.
 func (r *produceReply) AppendTo(dst []byte) ([]byte, error) {
 	defer r.release()
 	version := r.req.Version
@@ -36,7 +36,7 @@ func (r *produceReply) AppendTo(dst []byte) ([]byte, error) {
 	return e.done()
 }
 
-// encode appends the answer of one partition.
+// encode appends the result of one partition to the Produce response.
 func (r *produceReply) encode(e *encoder, p *producePartition) {
 	version := r.req.Version
 	done := p.done
@@ -63,9 +63,9 @@ func (r *produceReply) encode(e *encoder, p *producePartition) {
 	e.tags()
 }
 
-// refused is the answer for a batch that is not stored. If the log refused it, the answer has
-// the log start offset, unless Kafka expects the error there.
-// Source: ReplicaManager.appendToLocalLog.
+// refused returns the offsets to report for a batch that was not stored. They are -1, except for the log start offset
+// if the log rejected the batch with an error that Kafka does not expect there. Source:
+// ReplicaManager.appendToLocalLog.
 func (p *producePartition) refused() replication.Appended {
 	none := replication.Appended{BaseOffset: -1, LogAppendTime: -1, LogStartOffset: -1}
 	switch protocol.Code(p.err) {
@@ -78,7 +78,8 @@ func (p *producePartition) refused() replication.Appended {
 	return none
 }
 
-// rejected names the records for which a batch was refused (KIP-467).
+// rejected appends the array of record errors, which names the records that made a batch invalid (KIP-467). It is empty
+// for other errors.
 func (e *encoder) rejected(err error) {
 	var invalid *record.Invalid
 	if err == nil || !errors.As(err, &invalid) || invalid.Record < 0 {

@@ -16,13 +16,12 @@ const (
 	propertySpace   = " \t\f"
 )
 
-// ReadProperties reads a server.properties file as java.util.Properties.load does, but
-// in UTF-8: a setting in another encoding is refused, a comment is not. ResolveProperties
-// replaces the placeholders in values.
+// ReadProperties parses a server.properties file as java.util.Properties.load does, but in UTF-8. A setting in another
+// encoding is an error; a comment is not. Placeholders in values are left for ResolveProperties.
 func ReadProperties(r io.Reader) (map[string]string, error) {
 	found := make(map[string]string)
 	lines := textfile.NewScanner(r, maxPropertyLine)
-	lines.TakeBytes() // for comments
+	lines.TakeBytes() // comments may be in any encoding
 	setting, first := "", 0
 	for lines.Scan() {
 		line := strings.TrimLeft(lines.Text(), propertySpace)
@@ -34,7 +33,7 @@ func ReadProperties(r io.Reader) (map[string]string, error) {
 		}
 		switch {
 		case strings.Contains(line, "\x00"):
-			return nil, textfile.ErrUTF16 // without a byte-order mark
+			return nil, textfile.ErrUTF16 // UTF-16 without a byte-order mark
 		case !utf8.ValidString(line):
 			return nil, &textfile.LineError{Line: lines.Line(), Err: textfile.ErrNotUTF8}
 		}
@@ -51,23 +50,23 @@ func ReadProperties(r io.Reader) (map[string]string, error) {
 	if err := lines.Err(); err != nil {
 		return nil, err
 	}
-	if err := addProperty(found, setting); err != nil { // the last line continued on none
+	if err := addProperty(found, setting); err != nil { // the last line ended with a continuation
 		return nil, &textfile.LineError{Line: first, Err: err}
 	}
 	return found, nil
 }
 
-// FormatProperty is a line that ReadProperties and Java read as this setting. It is ASCII, as
-// Java takes a file for Latin-1.
+// FormatProperty returns a name=value line, without a line break, that ReadProperties and Java parse as this setting.
+// The line is ASCII, because Java reads such files as Latin-1.
 func FormatProperty(name, value string) string {
 	text := escapeProperty(value, "")
 	if strings.HasPrefix(text, " ") {
-		text = `\` + text // or it would be skipped
+		text = `\` + text // otherwise the parser would skip the space
 	}
 	return escapeProperty(name, "=: #!") + "=" + text
 }
 
-// escapeProperty escapes backslashes, the characters in special, and all that are not ASCII.
+// escapeProperty escapes backslashes, the characters in special, and all characters other than printable ASCII.
 func escapeProperty(text, special string) string {
 	var b strings.Builder
 	for _, unit := range utf16.Encode([]rune(text)) {
@@ -84,13 +83,12 @@ func escapeProperty(text, special string) string {
 	return b.String()
 }
 
-// continues says that the end of the line is escaped: it ends with an odd number of
-// backslashes.
+// continues reports whether line continues on the next one, because it ends with an odd number of backslashes.
 func continues(line string) bool {
 	return (len(line)-len(strings.TrimRight(line, `\`)))%2 == 1
 }
 
-// addProperty splits a setting at its first =, : or white space that is not escaped.
+// addProperty splits setting at its first unescaped =, : or white space, unescapes the name and the value, and adds them to found.
 func addProperty(found map[string]string, setting string) error {
 	end := 0
 	for escaped := false; end < len(setting); end++ {
@@ -119,8 +117,8 @@ func addProperty(found map[string]string, setting string) error {
 
 var propertyEscapes = map[rune]rune{'t': '\t', 'n': '\n', 'r': '\r', 'f': '\f'}
 
-// unescapeProperty takes the backslashes out. Characters beyond \uffff are written as
-// two \u, as in UTF-16.
+// unescapeProperty decodes the backslash escapes of a properties file. Characters above \uffff are written as two \u
+// escapes, as in UTF-16.
 func unescapeProperty(s string) (string, error) {
 	if !strings.Contains(s, `\`) {
 		return s, nil

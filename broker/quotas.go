@@ -17,7 +17,7 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// A quotas has the cluster's limits for clients, and what clients of this broker have used of them.
+// A quotas holds the cluster's client quotas, and measures how much of them this broker's clients have used.
 type quotas struct {
 	b     *Broker
 	index atomic.Pointer[quotaIndex]
@@ -29,7 +29,7 @@ type quotaIndex struct {
 	limits  quota.Limits
 }
 
-// limits are empty where nothing is limited.
+// limits returns the cluster's current quotas, which are empty if none are set. q may be nil.
 func (q *quotas) limits() quota.Limits {
 	if q == nil {
 		return nil
@@ -81,10 +81,10 @@ func quotaClient(r *protocol.Request) quota.Client {
 	return c
 }
 
-// throttle counts a request that was served, and its answer of so many bytes if it is a Fetch. It
-// returns how long the client must rest. Source: KafkaApis, ClientQuotaManager.
+// throttle charges a served request to the client's quotas, and returns how long the client must be throttled. sent is
+// the size of the response to a Fetch or ShareFetch. Source: KafkaApis, ClientQuotaManager.
 func (c *conn) throttle(r *protocol.Request, sent int) time.Duration {
-	rest := c.info.Rest // of what the request changed
+	rest := c.info.Rest // from the mutation quota
 	q := c.server.quotas
 	if limits := q.limits(); len(limits) > 0 && c.info.Principal() != "" {
 		client, window, now := quotaClient(r), c.server.settings().quotaWindow(), time.Now()
@@ -106,23 +106,23 @@ func (c *conn) throttle(r *protocol.Request, sent int) time.Duration {
 	return rest
 }
 
-// worked is how long the broker has worked on the request, without the time for which it waited
-// for records, other brokers or members of a group.
+// worked returns the time that the broker has spent on the current request, excluding waits for records, other brokers
+// or group members. It is 0 for most requests that change state.
 func (c *conn) worked(key int16, now time.Time) time.Duration {
 	if changesState[key] && !slices.Contains([]kmsg.Key{kmsg.Fetch, kmsg.ShareFetch, kmsg.ShareAcknowledge, kmsg.Produce}, kmsg.Key(key)) {
-		return 0 // mostly waits
+		return 0 // such requests mostly wait
 	}
 	return now.Sub(c.served) - time.Duration(c.info.Waited.Load())
 }
 
-// beginRequest notes what quotas ask about the request that is served next.
+// beginRequest records the start time and size of the next request, and resets its wait time, for quota accounting.
 func (c *conn) beginRequest(now time.Time, size int) {
 	c.served, c.size = now, size
 	c.info.Timed = len(c.server.quotas.limits()[quota.RequestPercentage]) > 0
 	c.info.Waited.Store(0)
 }
 
-// pause reads nothing from a client for as long as it was told to rest.
+// pause sleeps for the client's pending throttle time, so that its next request is not read earlier.
 func (c *conn) pause() {
 	rest := c.info.Rest
 	c.info.Rest = 0
@@ -131,22 +131,22 @@ func (c *conn) pause() {
 	}
 }
 
-// consumerWindow is how many bytes a client may read in one window, at most most.
-func (q *quotas) consumerWindow(r *protocol.Request, most int) int {
+// consumerWindow returns maxBytes, or the number of bytes that the client's fetch quota allows in one quota window if that is less.
+func (q *quotas) consumerWindow(r *protocol.Request, maxBytes int) int {
 	limits := q.limits()
 	if len(limits) == 0 {
-		return most
+		return maxBytes
 	}
 	limit, _, ok := limits.Find(quota.ConsumerBytes, quotaClient(r))
 	if !ok {
-		return most
+		return maxBytes
 	}
 	w := q.b.settings().quotaWindow()
-	return int(min(float64(most), limit*float64(w.Samples-1)*w.Size.Seconds()))
+	return int(min(float64(maxBytes), limit*float64(w.Samples-1)*w.Size.Seconds()))
 }
 
-// mutate counts partitions that a client creates or deletes. If strict, it refuses them while
-// the client is over its limit; older clients do not know the error.
+// mutate charges created or deleted partitions to the client's mutation quota, and sets the connection's throttle time.
+// If strict is set, it returns an error while the client is over its quota; older clients do not know that error.
 //
 // Errors: THROTTLING_QUOTA_EXCEEDED.
 func (q *quotas) mutate(ctx context.Context, partitions int, strict bool) error {
@@ -166,8 +166,8 @@ func (q *quotas) mutate(ctx context.Context, partitions int, strict bool) error 
 
 func (q *quotas) limitsMutations() bool { return len(q.limits()[quota.MutationRate]) > 0 }
 
-// connection counts a new connection, and returns how long to wait before it is closed; 0: it may
-// stay.
+// connection charges a new connection to the connection rate quota of ip. It returns 0 if the connection is allowed,
+// and otherwise how long to wait before closing it.
 func (q *quotas) connection(ip string) time.Duration {
 	limits := q.limits()
 	if len(limits[quota.ConnectionRate]) == 0 {
@@ -181,7 +181,8 @@ func (q *quotas) connection(ip string) time.Duration {
 	return rest
 }
 
-// beginWait is now if it matters how long the request waits, else zero.
+// beginWait returns the current time if the request's waiting time matters for quotas, and otherwise the zero time. The
+// caller passes the result to endWait.
 func beginWait(ctx context.Context) (since time.Time) {
 	if conn := protocol.RequestFrom(ctx).Conn; conn != nil && conn.Timed {
 		since = time.Now()

@@ -8,22 +8,20 @@ import (
 )
 
 const (
-	// refusalsLogged is how many missing permissions of one user are logged in a refusalPeriod. The
-	// others are counted.
+	// refusalsLogged is the number of denials that are logged for one user in each refusalPeriod. Further ones are only counted.
 	refusalsLogged = 10
 	refusalPeriod  = time.Minute
-	// usersLogged bounds of how many users this is known. The others are logged as one.
+	// usersLogged limits the number of users that are tracked separately. Further users share one counter.
 	usersLogged = 1000
 )
 
-// A refusalLog logs which permissions users lack, without letting a client that tries again and
-// again fill the log.
+// A refusalLog logs the permissions that users lack, with a rate limit so that a client that keeps retrying cannot flood the log.
 type refusalLog struct {
 	mu    sync.Mutex     // guards the fields below
-	users map[string]int // refusals of this period, by principal
+	users map[string]int // denials in the current period, by principal
 }
 
-// note logs a refusal, or counts it.
+// note logs a denied permission of principal, or only counts it once the principal has reached its limit for the period.
 func (l *refusalLog) note(s *server, principal string, attributes ...any) {
 	l.mu.Lock()
 	if _, known := l.users[principal]; !known && len(l.users) >= usersLogged {
@@ -40,7 +38,7 @@ func (l *refusalLog) note(s *server, principal string, attributes ...any) {
 	}
 }
 
-// end ends a user's period, and logs how many refusals were left out.
+// end waits until a principal's period is over, resets its counter, and logs how many denials were suppressed.
 func (l *refusalLog) end(s *server, principal string) {
 	sleep.For(s.ctx, refusalPeriod)
 	l.mu.Lock()

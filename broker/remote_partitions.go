@@ -12,12 +12,12 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// remoteStateTimeout bounds how long a request waits for what another node knows.
+// remoteStateTimeout limits how long a request waits for information from another node.
 const remoteStateTimeout = 500 * time.Millisecond
 
-// A peerState is what a node knows of a partition of which it has a replica.
+// A peerState is the state of a partition as reported by a node that has a replica of it.
 type peerState struct {
-	Leader int32   `json:"leader"` // -1: none that it is in contact with
+	Leader int32   `json:"leader"` // -1 if the node is not in contact with a leader
 	Epoch  int32   `json:"epoch"`
 	InSync []int32 `json:"inSync"`
 }
@@ -26,11 +26,11 @@ func (t *topic) partitionID(i int) replication.PartitionID {
 	return replication.PartitionID{TopicID: t.ID, Partition: int32(i)}
 }
 
-// remotePartitionStates asks other nodes about the partitions of which this node has no
-// replica, with one call to each node. If no node answers, the partition has no known
+// remotePartitionStates returns the states of those partitions of topics that have no usable replica on this node. It
+// queries one other replica of each, with one call per node. If that node does not respond, the partition has no known
 // leader.
 func (b *Broker) remotePartitionStates(ctx context.Context, topics ...*topic) map[replication.PartitionID]partitionState {
-	asked := map[int32][]replication.PartitionID{}
+	queries := map[int32][]replication.PartitionID{}
 	found := map[replication.PartitionID]partitionState{}
 	for _, t := range topics {
 		for i := range t.partitions {
@@ -40,17 +40,17 @@ func (b *Broker) remotePartitionStates(ctx context.Context, topics ...*topic) ma
 			found[t.partitionID(i)] = partitionState{leader: -1, epoch: -1, replicas: t.Partitions[i].Replicas, inSync: []int32{}, offline: []int32{}}
 			for _, node := range replicaHolders(&t.Partitions[i]) {
 				if node != b.nodeID() && b.node.Hears(node) {
-					asked[node] = append(asked[node], t.partitionID(i))
+					queries[node] = append(queries[node], t.partitionID(i))
 					break
 				}
 			}
 		}
 	}
-	if len(asked) == 0 {
+	if len(queries) == 0 {
 		return found
 	}
-	for node, states := range b.askStates(ctx, asked) {
-		for i, id := range asked[node] {
+	for node, states := range b.askStates(ctx, queries) {
+		for i, id := range queries[node] {
 			state := found[id]
 			if state.leader, state.epoch = states[i].Leader, states[i].Epoch; states[i].InSync != nil {
 				state.inSync = states[i].InSync
@@ -68,52 +68,53 @@ func (t *topic) isOutsideGroup(partition int) bool {
 	return p != nil && t.Partitions[partition].Moving() && p.Leadership().Leader < 0
 }
 
-// replicaHolders lists the replicas. Those that are being added, or return after an
-// unclean recovery, come last: they may know no leader yet.
+// replicaHolders returns the replicas of p in the order in which to query them. Replicas that are being added, or are
+// returning after an unclean recovery, come last, because they may know no leader yet.
 func replicaHolders(p *cluster.Partition) []int32 {
 	coming := slices.Concat(p.Returning, p.Adding)
 	return slices.Concat(slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return slices.Contains(coming, id) }), coming)
 }
 
-// localPeerStates answers another node's remotePartitionStates.
+// localPeerStates returns this node's view of the leader, epoch and in-sync replicas of each partition, for another
+// node's remotePartitionStates.
 func (b *Broker) localPeerStates(ids []replication.PartitionID) []peerState {
 	set := b.topics.load()
-	answers := make([]peerState, len(ids))
+	results := make([]peerState, len(ids))
 	for i, id := range ids {
-		answers[i] = peerState{Leader: -1, Epoch: -1}
+		results[i] = peerState{Leader: -1, Epoch: -1}
 		t, ok := set.ids[cluster.UUID(id.TopicID)]
 		if ok && t.has(id.Partition) {
 			if p := t.partitions[id.Partition]; p != nil && p.Leadership().Stranded {
-				continue // another may lead, and the node that asks may hear it
+				continue // another node may lead, and the caller may be in contact with it
 			}
 			state := b.stateOf(t, int(id.Partition), nil)
-			answers[i] = peerState{state.leader, state.epoch, state.inSync}
+			results[i] = peerState{state.leader, state.epoch, state.inSync}
 		}
 	}
-	return answers
+	return results
 }
 
-// An awaitServedRequest asks a node to answer once it serves a topic.
+// An awaitServedRequest asks a node to respond once it serves a topic.
 type awaitServedRequest struct {
 	Topic      cluster.UUID `json:"topic"`
 	Partitions int          `json:"partitions"`
 }
 
-// awaitServed waits until this node serves so many partitions of a topic and knows their
-// leaders, as long as ctx lasts. Then it waits, peerWaitTime at most, for the other nodes:
-// a client that was told that its topic exists may ask any of them.
+// awaitServed blocks until this node serves the given number of partitions of a topic and knows their leaders, or ctx
+// is done. It then waits at most peerWaitTime for the other nodes to do so, because a client that has learned that its
+// topic exists may contact any of them.
 //
-// Errors: KAFKA_STORAGE_ERROR, when a node cannot open a partition.
+// Errors: KAFKA_STORAGE_ERROR if a node cannot open a partition.
 func (b *Broker) awaitServed(ctx context.Context, id cluster.UUID, partitions int) error {
 	if err := b.topics.waitReady(ctx, id, partitions); err != nil || !b.plan.joins {
 		return err
 	}
-	asking, cancel := context.WithTimeout(ctx, peerWaitTime)
+	callCtx, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
 	broken := gather(slices.Values(b.heardPeers()), func(node int32) (error, bool) {
-		answer, err := askPeer[awaitServedRequest, peerError](asking, b, node, peerOpened, awaitServedRequest{id, partitions})
+		result, err := askPeer[awaitServedRequest, peerError](callCtx, b, node, peerOpened, awaitServedRequest{id, partitions})
 		if err == nil {
-			err = answer.err(node)
+			err = result.err(node)
 		}
 		if err != nil {
 			b.logger.Debug("a broker has not opened a new topic yet", "peer", node, "topic_id", id, "error", err)
@@ -126,7 +127,7 @@ func (b *Broker) awaitServed(ctx context.Context, id cluster.UUID, partitions in
 	return nil
 }
 
-// peers are the other brokers.
+// peers returns the ids of the other registered brokers.
 func (b *Broker) peers() (nodes []int32) {
 	for _, node := range b.image().Brokers() {
 		if node.ID != b.nodeID() {
@@ -136,13 +137,12 @@ func (b *Broker) peers() (nodes []int32) {
 	return nodes
 }
 
-// heardPeers are the other brokers that this one hears.
+// heardPeers returns the ids of the other brokers that this one is in contact with.
 func (b *Broker) heardPeers() []int32 {
 	return b.heard(b.peers())
 }
 
-// leaderOf is the leader of a partition, wherever its replicas are; -1 if this node knows
-// none.
+// leaderOf returns the id of a partition's leader, or -1 if none is known. It queries another node if there is no local replica.
 func (b *Broker) leaderOf(ctx context.Context, t *topic, partition int32) int32 {
 	if p := t.partitions[partition]; p != nil {
 		return p.Leadership().Serving()

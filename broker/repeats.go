@@ -7,17 +7,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// This file has what handlers need for requests with many, or repeated, elements.
+// This file has helpers for requests with many or duplicate elements.
 
 // maxPooledPartitions is the longest list of partitions that a pool keeps for the next request.
 const maxPooledPartitions = 16 << 10
 
-// maxChanges is how many entries a request may have that changes the cluster's metadata. Source: QuorumController.MAX_RECORDS_PER_USER_OP.
+// maxChanges is the maximum number of entries in a request that changes the cluster metadata. Source:
+// QuorumController.MAX_RECORDS_PER_USER_OP.
 const maxChanges = 10_000
 
 var errTooManyChanges = refuse(kerr.PolicyViolation, "A request may have at most %d changes. Send them in several requests.", maxChanges)
 
-// checkChanges returns why no further change of a request with so many entries may begin.
+// checkChanges returns an error if a request with the given number of entries must not start another change, because it
+// has more than maxChanges or ctx is done.
 //
 // Errors: POLICY_VIOLATION; that of ctx if the broker stops or the connection broke.
 func checkChanges(ctx context.Context, entries int) error {
@@ -27,8 +29,9 @@ func checkChanges(ctx context.Context, entries int) error {
 	return ctx.Err()
 }
 
-// lastOfEach removes the partitions that a request names again later, and the topics that become empty by that. Where Kafka puts the
-// partitions of a request into a map, the last one counts and the response has it once. It changes topics in place.
+// lastOfEach removes duplicate partitions from the topics of a request, keeping the last of each, and removes the
+// topics that this leaves empty. That matches Kafka where it puts a request's partitions into a map. open returns a
+// topic's key and partition list, and number a partition's index. topics is modified in place.
 func lastOfEach[T, P any](topics []T, open func(*T) (topicKey, *[]P), number func(*P) int32) []T {
 	type place struct {
 		topic     topicKey
@@ -55,5 +58,5 @@ func lastOfEach[T, P any](topics []T, open func(*T) (topicKey, *[]P), number fun
 	return slices.Delete(topics, 0, first)
 }
 
-// itself is the number of a partition in a list of numbers.
+// itself returns *partition. It is the number function of lastOfEach for plain lists of partition numbers.
 func itself(partition *int32) int32 { return *partition }

@@ -9,12 +9,11 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// requestMemory bounds the bytes of large requests that are in memory, while they arrive
-// and while they are served (queued.max.request.bytes).
+// requestMemory limits the total size of the large requests in memory, while they arrive and while they are served
+// (queued.max.request.bytes).
 //
-// When there is no room, the request that has been arriving for longest loses its
-// connection, so a peer that sends slowly on purpose goes first. Kafka stops reading
-// instead, and such peers could make that last.
+// When the limit is reached, the request that has been arriving for the longest time loses its connection, so a client
+// that sends slowly on purpose is dropped first. Kafka stops reading instead, which such clients could prolong.
 type requestMemory struct {
 	mu       sync.Mutex // guards the fields below
 	bytes    int64
@@ -30,19 +29,19 @@ type requestShare struct {
 	refused  error // why the connection was closed
 }
 
-// reserve counts size bytes for the request that arrives on c, in place of what it had. A
-// limit below 0 means none.
+// reserve sets the reservation of the request arriving on c to size bytes. If the total would exceed limit, it closes
+// the connections whose requests have been arriving longest. A negative limit means no limit.
 //
-// Errors: ErrClose, if this is the request that must go.
+// Errors: ErrClose if the request on c is itself dropped.
 func (h *requestMemory) reserve(c *conn, size int, limit int64) error {
-	victims, err := h.makeRoom(c, int64(size), limit)
+	victims, err := h.reserveOrEvict(c, int64(size), limit)
 	for _, victim := range victims {
-		_ = victim.Close() // its own goroutine tells why
+		_ = victim.Close() // its own goroutine logs the reason
 	}
 	return err
 }
 
-func (h *requestMemory) makeRoom(c *conn, size, limit int64) (victims []net.Conn, err error) {
+func (h *requestMemory) reserveOrEvict(c *conn, size, limit int64) (victims []net.Conn, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	own := h.requests[c]
@@ -68,8 +67,8 @@ func (h *requestMemory) makeRoom(c *conn, size, limit int64) (victims []net.Conn
 	return victims, own.refused
 }
 
-// slowestLocked is the connection whose request has been arriving for longest. There is always
-// one: the request that asks.
+// slowestLocked returns the connection whose request has been arriving for the longest time. There always is one: the
+// caller's own request. The caller must hold h.mu.
 func (h *requestMemory) slowestLocked() (slowest *conn) {
 	for c, r := range h.requests {
 		if r.arriving && (slowest == nil || r.began.Before(h.requests[slowest].began)) {
@@ -79,7 +78,8 @@ func (h *requestMemory) slowestLocked() (slowest *conn) {
 	return slowest
 }
 
-// markArrived records that the request has arrived, or returns why it lost its connection.
+// markArrived records that the request on c has arrived completely, so that it can no longer be dropped. It returns an
+// error if it was dropped already.
 func (h *requestMemory) markArrived(c *conn) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -91,7 +91,7 @@ func (h *requestMemory) markArrived(c *conn) error {
 	return own.refused
 }
 
-// release gives back the memory of c's request.
+// release releases the memory that is reserved for the request on c.
 func (h *requestMemory) release(c *conn) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

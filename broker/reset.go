@@ -8,20 +8,19 @@ import (
 	"slices"
 )
 
-// ResetAllowed says whether Reset does anything (oncelog.reset.enable).
+// ResetAllowed reports whether Reset is enabled (oncelog.reset.enable).
 func (b *Broker) ResetAllowed() bool { return b.settings().resetEnabled }
 
-// Reset makes the cluster as clean as a new one while clients stay connected: for the
-// time between two tests. All topics are deleted, with the internal ones, so that no
-// group, transaction or producer state is left. Dynamic configurations of brokers, quotas,
-// transaction.version and share.version are as they were at the first start.
+// Reset returns the cluster to the state of a new one while clients stay connected, for use between two tests. It
+// deletes all topics, including the internal ones, so no group, transaction or producer state remains. Dynamic broker
+// configs, quotas, transaction.version and share.version return to their values at the first start.
 //
-// Producer ids are not given out again, so no old producer is taken for a new one. Clients
-// get the errors that Kafka gives when a topic is gone, and members of groups get UNKNOWN_MEMBER_ID.
+// Producer ids are not reused, so an old producer cannot be mistaken for a new one. Clients get the errors that Kafka
+// returns for a deleted topic, and members of groups get UNKNOWN_MEMBER_ID.
 //
-// It returns once no broker that runs serves what was there. Files are removed afterwards.
+// Reset returns once no running broker serves the old data. Files are removed afterwards.
 //
-// Errors: ErrResetDisabled, ErrClosed, NOT_CONTROLLER when no majority of the brokers runs.
+// Errors: ErrResetDisabled; ErrClosed; NOT_CONTROLLER if no majority of the brokers is running.
 func (b *Broker) Reset(ctx context.Context) error {
 	if !b.ResetAllowed() {
 		return ErrResetDisabled
@@ -42,33 +41,35 @@ func (b *Broker) Reset(ctx context.Context) error {
 	return b.awaitPeersAt(ctx, offset)
 }
 
-// awaitPeersAt waits until the other brokers act on the metadata up to an offset. One that
-// is silent may just be coming back, and gets a moment; one that is down follows later.
+// awaitPeersAt waits until the other brokers have applied the metadata up to offset, and returns an error for each
+// reachable one that has not. A broker that is out of contact gets a short wait, because it may be returning; one that
+// is down catches up later.
 func (b *Broker) awaitPeersAt(ctx context.Context, offset int64) error {
 	behind := gather(slices.Values(b.peers()), func(node int32) (error, bool) {
-		heard, patience := b.node.Hears(node), peerWaitTime
+		heard, timeout := b.node.Hears(node), peerWaitTime
 		if !heard {
-			patience = remoteStateTimeout
+			timeout = remoteStateTimeout
 		}
-		asking, cancel := context.WithTimeout(ctx, patience)
+		callCtx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		at, err := askPeer[servedRequest, int64](asking, b, node, peerServed, servedRequest{offset})
+		at, err := askPeer[servedRequest, int64](callCtx, b, node, peerServed, servedRequest{offset})
 		reached := err == nil && at >= offset || !heard || !b.node.Hears(node)
 		return errors.Join(fmt.Errorf("reset: broker %d is behind and may still serve deleted topics: try again", node), err), !reached
 	})
 	return errors.Join(slices.Collect(maps.Values(behind))...)
 }
 
-// A servedRequest asks a node up to which offset it acts on the metadata. It answers once
-// that is AtLeast, or after peerWaitTime.
+// A servedRequest asks a node for the metadata offset that it has applied. The node responds once that is at least
+// AtLeast, or after peerWaitTime.
 type servedRequest struct {
 	AtLeast int64 `json:"atLeast,omitempty"`
 }
 
-// awaitOffset waits, bounded, and returns the offset that this node has reached.
+// awaitOffset waits at most peerWaitTime until this node has applied the metadata up to atLeast, and returns the offset
+// that it has reached.
 func (b *Broker) awaitOffset(ctx context.Context, atLeast int64) int64 {
 	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
-	_ = b.topics.wait(ctx, func(s *topicSet) bool { return s.image.Offset >= atLeast }) // the answer tells how far it came
+	_ = b.topics.wait(ctx, func(s *topicSet) bool { return s.image.Offset >= atLeast }) // the result shows whether it was reached
 	return b.topics.load().image.Offset
 }

@@ -14,11 +14,12 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// loadFiles is how many open files are set aside for the connections that write the topics after a reset.
+// loadFiles is the number of file descriptors that are reserved for the connections that write the topics after a reset.
 const loadFiles = 8
 
-// CheckAfterReset returns an error if the broker's own client (see Access) could not create these topics after a Reset, or could not
-// write to them. Topics of coordinators are given by their names alone. index is that of the topic that the error is about, or -1.
+// CheckAfterReset returns an error if the broker's own client (see Access) could not create these topics after a Reset,
+// or could not write to them. For the coordinators' topics, only the name is used. index is the position in topics that
+// the error is about, or -1.
 func (b *Broker) CheckAfterReset(ctx context.Context, rules TopicRules, topics []NewTopic) (index int, err error) {
 	if !b.ResetAllowed() {
 		return -1, ErrResetDisabled
@@ -26,7 +27,7 @@ func (b *Broker) CheckAfterReset(ctx context.Context, rules TopicRules, topics [
 	if err := b.checkOwnPermissions(); err != nil {
 		return -1, err
 	}
-	brokers, rooms := len(b.image().Brokers()), b.fileRoomsAfterReset(ctx)
+	brokers, capacities := len(b.image().Brokers()), b.fileCapacitiesAfterReset(ctx)
 	partitions, replicas := 0, 0
 	for i, t := range topics {
 		spec, err := b.specAfterReset(rules.settings, t, brokers)
@@ -36,7 +37,7 @@ func (b *Broker) CheckAfterReset(ctx context.Context, rules TopicRules, topics [
 		if err == nil {
 			partitions += int(spec.Partitions)
 			replicas += int(spec.Partitions) * int(spec.ReplicationFactor)
-			err = checkFileRooms(rooms, partitions, replicas)
+			err = checkFileCapacities(capacities, partitions, replicas)
 		}
 		if err != nil {
 			return i, err
@@ -45,7 +46,8 @@ func (b *Broker) CheckAfterReset(ctx context.Context, rules TopicRules, topics [
 	return -1, nil
 }
 
-// checkOwnPermissions checks that the broker's own client needs no ACLs, because a reset deletes them.
+// checkOwnPermissions returns an error if the broker's own client depends on ACLs, which a reset deletes. That is the
+// case if an authorizer denies by default and the client is not a super user.
 func (b *Broker) checkOwnPermissions() error {
 	if b.authorizer == nil || b.authorizer.ifNone {
 		return nil
@@ -69,7 +71,8 @@ func (b *Broker) checkOwnPermissions() error {
 	return nil
 }
 
-// specAfterReset returns how a topic would be created with these settings.
+// specAfterReset returns the spec with which t would be created under the settings s, in a cluster with the given
+// number of brokers.
 func (b *Broker) specAfterReset(s *settings, t NewTopic, brokers int) (cluster.TopicSpec, error) {
 	if !cluster.IsInternal(t.Name) {
 		return cluster.TopicSpec{
@@ -91,7 +94,8 @@ func (b *Broker) specAfterReset(s *settings, t NewTopic, brokers int) (cluster.T
 	return spec, nil
 }
 
-// checkReplicas checks that enough brokers exist for a topic, and that enough of them run to write to it.
+// checkReplicas returns an error unless the cluster has enough brokers for the topic's replication factor, and enough
+// of them are running for its min.insync.replicas. It waits briefly for missing brokers.
 func (b *Broker) checkReplicas(ctx context.Context, s *settings, spec cluster.TopicSpec, brokers int) error {
 	if spec.ReplicationFactor < 1 || int(spec.ReplicationFactor) > brokers {
 		return fmt.Errorf("topic %s would have %d replicas (default.replication.factor), but the cluster has %s",
@@ -111,11 +115,12 @@ func (b *Broker) checkReplicas(ctx context.Context, s *settings, spec cluster.To
 	return nil
 }
 
-// fileRoomsAfterReset is fileRooms with the files that the present topics give back.
-func (b *Broker) fileRoomsAfterReset(ctx context.Context) []fileRoom {
-	b.fileCounter.forget() // a count from before the present topics were opened does not have their files
+// fileCapacitiesAfterReset is like fileCapacities, but estimates the state after a reset, which frees the descriptors
+// of the current topics.
+func (b *Broker) fileCapacitiesAfterReset(ctx context.Context) []fileCapacity {
+	b.fileCounter.forget() // a cached count may predate the opening of the current topics
 	defer b.fileCounter.forget()
-	rooms, replicas := b.fileRooms(ctx), 0
+	capacities, replicas := b.fileCapacities(ctx), 0
 	for _, t := range b.topics.load().names {
 		for i, p := range t.Partitions {
 			// A partition with one replica has no files before its first record.
@@ -124,12 +129,13 @@ func (b *Broker) fileRoomsAfterReset(ctx context.Context) []fileRoom {
 			}
 		}
 	}
-	sharing := map[string]int{} // brokers by process
-	for _, room := range rooms {
-		sharing[room.Process]++
+	sharing := map[string]int{} // number of brokers in each process
+	for _, capacity := range capacities {
+		sharing[capacity.Process]++
 	}
-	for i, room := range rooms { // checkFileRooms adds up Wanted for each process, and takes it from Free
-		rooms[i].Wanted += loadFiles + (room.Excess+sharing[room.Process]-1)/sharing[room.Process] - replicas/len(rooms)*filesPerReplica
+	for i, capacity := range capacities { // checkFileCapacities sums Wanted for each process and subtracts it from Free
+		brokers := sharing[capacity.Process]
+		capacities[i].Wanted += loadFiles + (capacity.Excess+brokers-1)/brokers - replicas/len(capacities)*filesPerReplica
 	}
-	return rooms
+	return capacities
 }

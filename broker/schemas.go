@@ -13,10 +13,10 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// ExchangeSchemas gives a schema registry in this process the records of the topic _schemas, and stores its own. It finds the
-// leader, wherever it is. The first record creates the topic.
+// ExchangeSchemas lets a schema registry in this process read records of the topic _schemas and append its own. It
+// forwards the request to the topic's leader, which may be another broker. The first append creates the topic.
 //
-// Errors: COORDINATOR_NOT_AVAILABLE if no leader answered in time. The records may be stored all the same.
+// Errors: COORDINATOR_NOT_AVAILABLE if no leader responded in time. The records may have been stored nevertheless.
 func (b *Broker) ExchangeSchemas(ctx context.Context, r registrystore.Request) (registrystore.Answer, error) {
 	if _, exists := b.image().Topic(registrystore.Topic); !exists && len(r.Append) == 0 {
 		return registrystore.Answer{}, nil
@@ -24,23 +24,24 @@ func (b *Broker) ExchangeSchemas(ctx context.Context, r registrystore.Request) (
 	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
 	for {
-		answer, err := b.exchangeSchemasOnce(ctx, r)
+		result, err := b.exchangeSchemasOnce(ctx, r)
 		if err == nil {
-			return answer, nil
+			return result, nil
 		}
 		if !sleep.For(ctx, coordinatorRetry) {
-			return answer, fmt.Errorf("the leader of %s gave no answer in time (%v): %w", registrystore.Topic, err, kerr.CoordinatorNotAvailable)
+			return result, fmt.Errorf("the leader of %s gave no answer in time (%v): %w", registrystore.Topic, err, kerr.CoordinatorNotAvailable)
 		}
 	}
 }
 
-// A schemasAnswer is a leader's answer to another broker.
-type schemasAnswer struct {
+// A schemasResponse is the response of the leader of _schemas to another broker.
+type schemasResponse struct {
 	registrystore.Answer
 	Error peerError `json:"error"`
 }
 
-// exchangeSchemasOnce asks the leader as far as this node knows it.
+// exchangeSchemasOnce makes one attempt of ExchangeSchemas: it creates _schemas if necessary, and sends r to the leader
+// that this node knows.
 func (b *Broker) exchangeSchemasOnce(ctx context.Context, r registrystore.Request) (registrystore.Answer, error) {
 	if err := b.ensureInternal(ctx, registrystore.Topic); err != nil {
 		return registrystore.Answer{}, err
@@ -49,17 +50,17 @@ func (b *Broker) exchangeSchemasOnce(ctx context.Context, r registrystore.Reques
 	if leader < 0 || leader == b.nodeID() {
 		return b.schemas.Do(ctx, r)
 	}
-	answer, err := askPeer[registrystore.Request, schemasAnswer](ctx, b, leader, peerSchemas, r)
+	result, err := askPeer[registrystore.Request, schemasResponse](ctx, b, leader, peerSchemas, r)
 	if err == nil {
-		err = answer.Error.err(leader)
+		err = result.Error.err(leader)
 	}
-	return answer.Answer, err
+	return result.Answer, err
 }
 
-// answerSchemas answers another broker, for which this one is the leader.
-func (b *Broker) answerSchemas(ctx context.Context, r registrystore.Request) schemasAnswer {
-	answer, err := b.schemas.Do(ctx, r)
-	return schemasAnswer{answer, peerErrorOf(err)}
+// serveSchemas handles a schema registry request that another broker has forwarded to this one, the leader of _schemas.
+func (b *Broker) serveSchemas(ctx context.Context, r registrystore.Request) schemasResponse {
+	result, err := b.schemas.Do(ctx, r)
+	return schemasResponse{result, peerErrorOf(err)}
 }
 
 // canExpire reports whether a log deletes records because of their age or its size.
@@ -67,8 +68,8 @@ func canExpire(c log.Config) bool {
 	return c.CleanupDelete && (c.Retention != log.Unlimited || c.RetentionBytes != log.Unlimited)
 }
 
-// keepSchemas sets cleanup.policy=compact whenever the settings of _schemas would let schemas expire, until ctx ends. Every broker
-// does so, because a registry can be in any process, and does nothing between requests.
+// keepSchemas sets cleanup.policy=compact on _schemas whenever that topic's settings would let schemas expire, until
+// ctx is done. Every broker does this, because a registry can run in any process and is inactive between requests.
 func (b *Broker) keepSchemas(ctx context.Context) {
 	expires := func(set *topicSet) bool {
 		t, ok := set.names[registrystore.Topic]
@@ -82,7 +83,7 @@ func (b *Broker) keepSchemas(ctx context.Context) {
 		} else {
 			b.logger.Warn("set cleanup.policy=compact, because the topic's settings would let schemas expire", "topic", topic.Name)
 		}
-		if !sleep.For(ctx, time.Second) { // the set of topics shows the change a little later
+		if !sleep.For(ctx, time.Second) { // the topic set reflects the change a little later
 			return
 		}
 	}

@@ -16,9 +16,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
-// AdmitToSchemas decides whether an HTTP request may read or change the schemas. The sender shows who it is as clients of
-// the first listener do: with a user name and a password (Basic), a token (Bearer) or a certificate. It needs the permission
-// to read or write the topic _schemas.
+// AdmitToSchemas returns an error unless the HTTP request r may read the schemas or, if change is set, modify them. The
+// sender authenticates as clients of the first listener do: with a user name and a password (Basic), a token (Bearer)
+// or a certificate. It needs the permission to read or write the topic _schemas.
 //
 // Errors: SASL_AUTHENTICATION_FAILED, TOPIC_AUTHORIZATION_FAILED.
 func (b *Broker) AdmitToSchemas(r *http.Request, change bool) error {
@@ -52,7 +52,8 @@ func (b *Broker) AdmitToSchemas(r *http.Request, change bool) error {
 
 var errNoCredentials = errors.New("the request needs a user name and a password, as clients of the broker do")
 
-// identifySender returns the principal who sent an HTTP request, "" if the listener asks nobody.
+// identifySender authenticates an HTTP request with the listener's SASL or TLS configuration and returns the sender's
+// principal, or "" if the listener does not authenticate it.
 func (e *endpoint) identifySender(r *http.Request) (principal string, err error) {
 	if !usesSASL(e.protocol) {
 		if r.TLS == nil {

@@ -21,25 +21,25 @@ import (
 
 // A server accepts connections on its listeners and runs a conn for each.
 //
-// mu guards what stands below it. Every goroutine is counted in wg; stop waits for
-// it. ctx ends when stop wants waiting requests to return.
+// mu guards the fields below it. wg counts every goroutine, and stop waits for it. ctx is canceled when stop needs
+// waiting requests to return.
 type server struct {
-	table    *protocol.Table
-	settings func() *settings
-	logger   *slog.Logger
-	observe  func(key uint16, took time.Duration)
-	buffers  *bufferPool
-	quotas   *quotas // nil: nothing is limited
-	turns    *turns
-	ended    func(conn int64)
-	silent   func(conn int64) // called, possibly twice, once the peer sends no more requests
+	table      *protocol.Table
+	settings   func() *settings
+	logger     *slog.Logger
+	observe    func(key uint16, took time.Duration)
+	buffers    *bufferPool
+	quotas     *quotas // nil if nothing is limited
+	clientGate *clientGate
+	ended      func(conn int64)
+	silent     func(conn int64) // called, possibly twice, once the peer sends no more requests
 
 	ctx       context.Context
 	cancel    context.CancelFunc
 	closing   atomic.Bool
 	wg        sync.WaitGroup
 	nextID    atomic.Int64
-	writing   atomic.Int64 // bytes of answers on their way to peers
+	writing   atomic.Int64 // bytes of responses that are being written
 	held      requestMemory
 	responses *budget.Pool
 	refused   refusalLog
@@ -48,8 +48,8 @@ type server struct {
 	conns     map[*conn]struct{}
 	perIP     map[string]int
 	listeners []net.Listener
-	second    time.Time // when lines began to count
-	lines     int       // logged by tell since then
+	second    time.Time // start of the second that lines counts
+	lines     int       // calls of logLimited in that second
 }
 
 func newServer(table *protocol.Table, current func() *settings, logger *slog.Logger, buffers *bufferPool) *server {
@@ -57,13 +57,13 @@ func newServer(table *protocol.Table, current func() *settings, logger *slog.Log
 	return &server{
 		table: table, settings: current, logger: logger, ctx: ctx, cancel: cancel,
 		observe: func(uint16, time.Duration) {}, ended: func(int64) {}, silent: func(int64) {},
-		turns: new(turns), responses: budget.NewPool(current().responseMaxBytes),
+		clientGate: new(clientGate), responses: budget.NewPool(current().responseMaxBytes),
 		buffers: buffers, conns: map[*conn]struct{}{}, perIP: map[string]int{}, held: requestMemory{requests: map[*conn]*requestShare{}},
 		refused: refusalLog{users: map[string]int{}},
 	}
 }
 
-// serve accepts on l until stop.
+// serve starts a goroutine that accepts connections on l, with the security of e, until the server stops.
 func (s *server) serve(l net.Listener, e *endpoint) {
 	s.mu.Lock()
 	s.listeners = append(s.listeners, l)
@@ -71,8 +71,7 @@ func (s *server) serve(l net.Listener, e *endpoint) {
 	s.wg.Go(func() { s.accept(l, e) })
 }
 
-// acceptPause is how long to wait after a failed accept, such as too many open
-// files, before the next.
+// acceptPause is the wait before retrying after a failed accept, such as one with too many open files.
 const acceptPause = 50 * time.Millisecond
 
 func (s *server) accept(l net.Listener, e *endpoint) {
@@ -95,15 +94,15 @@ func (s *server) accept(l net.Listener, e *endpoint) {
 	}
 }
 
-// acceptConn starts a connection, or closes it when there are too many.
+// acceptConn starts a goroutine that serves c, or closes c if a limit on the number or rate of connections is exceeded.
 func (s *server) acceptConn(c net.Conn, e *endpoint) {
 	ip := hostOf(c.RemoteAddr())
 	info := &protocol.Conn{ID: s.nextID.Add(1), Local: c.LocalAddr(), Remote: c.RemoteAddr(), Host: "/" + ip, Listener: e.name, Protocol: e.protocol, Free: s.buffers.put}
 	if rest := s.quotas.connection(ip); rest > 0 {
 		s.logLimited(slog.LevelWarn, "connection refused", "listener", e.name, "peer", c.RemoteAddr().String(), "error", "the address is over its connection_creation_rate")
-		s.wg.Go(func() { // a client that connects too often has to wait
+		s.wg.Go(func() { // delay the close, to slow down a client that connects too often
 			sleep.For(s.ctx, rest)
-			_ = c.Close() // nothing was said on it
+			_ = c.Close() // no data was sent on it
 		})
 		return
 	}
@@ -111,7 +110,7 @@ func (s *server) acceptConn(c net.Conn, e *endpoint) {
 	if err := s.countConn(k, ip); err != nil {
 		s.logLimited(slog.LevelWarn, "connection refused", "listener", e.name, "peer", c.RemoteAddr().String(), "error", err)
 		k.cancel(err)
-		_ = c.Close() // nothing was said on it
+		_ = c.Close() // no data was sent on it
 		return
 	}
 	s.wg.Go(func() {
@@ -120,14 +119,14 @@ func (s *server) acceptConn(c net.Conn, e *endpoint) {
 		s.ended(k.info.ID)
 		s.uncountConn(k, ip)
 		if half, ok := k.net.(interface{ CloseWrite() error }); ok && err != nil {
-			_ = half.CloseWrite() // else the client may see a reset, because of bytes that were not read
+			_ = half.CloseWrite() // otherwise unread bytes may cause a TCP reset
 		}
-		_ = k.net.Close() // run has told what went wrong
+		_ = k.net.Close() // run has already returned the relevant error
 		s.logEnd(k, err)
 	})
 }
 
-// logEnd tells why a connection ended, if that is not ordinary.
+// logEnd logs the error that ended a connection, unless the end was ordinary.
 func (s *server) logEnd(k *conn, err error) {
 	peer := []any{"listener", k.info.Listener, "peer", k.info.Remote.String()}
 	var login *loginError
@@ -142,10 +141,10 @@ func (s *server) logEnd(k *conn, err error) {
 	}
 }
 
-// linesPerSecond bounds what hostile peers can make the server log.
+// linesPerSecond limits the log lines that hostile clients can cause.
 const linesPerSecond = 10
 
-// logLimited logs what a peer caused, but only so many messages a second.
+// logLimited logs a message that a client caused, unless linesPerSecond such messages have been logged in the current second.
 func (s *server) logLimited(level slog.Level, message string, attributes ...any) {
 	s.mu.Lock()
 	if now := time.Now(); now.Sub(s.second) >= time.Second {
@@ -162,7 +161,7 @@ func (s *server) logLimited(level slog.Level, message string, attributes ...any)
 	}
 }
 
-// countConn counts k, unless a limit is reached.
+// countConn registers the connection k from ip, or returns an error if max.connections or the limit for that address is reached.
 func (s *server) countConn(k *conn, ip string) error {
 	limits := s.settings()
 	s.mu.Lock()
@@ -170,8 +169,8 @@ func (s *server) countConn(k *conn, ip string) error {
 	if len(s.conns) >= int(limits.maxConnections) {
 		return fmt.Errorf("the limit is reached: max.connections=%d", limits.maxConnections)
 	}
-	if most := limits.connectionsFor(ip); s.perIP[ip] >= most {
-		return fmt.Errorf("the limit is reached: max.connections.per.ip=%d", most)
+	if maxPerIP := limits.connectionsFor(ip); s.perIP[ip] >= maxPerIP {
+		return fmt.Errorf("the limit is reached: max.connections.per.ip=%d", maxPerIP)
 	}
 	s.conns[k] = struct{}{}
 	s.perIP[ip]++
@@ -187,14 +186,14 @@ func (s *server) uncountConn(k *conn, ip string) {
 	}
 }
 
-// connections is how many are open.
+// connections returns the number of open connections.
 func (s *server) connections() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.conns)
 }
 
-// connectionsFor is the limit of one address.
+// connectionsFor returns the maximum number of connections from ip: its override, or else max.connections.per.ip.
 func (s *settings) connectionsFor(ip string) int {
 	for _, entry := range auth.SplitList(s.maxPerIPOverrides) {
 		address, limit, ok := cutLast(entry, ":")
@@ -217,7 +216,7 @@ func hostOf(a net.Addr) string {
 	return host
 }
 
-// stopAccepting closes the listeners and ends waiting requests. It may be called again.
+// stopAccepting closes the listeners and cancels waiting requests. It is safe to call more than once.
 func (s *server) stopAccepting() error {
 	s.closing.Store(true)
 	s.mu.Lock()
@@ -240,12 +239,12 @@ func (s *server) disconnect() error {
 	return err
 }
 
-// stop ends the server: it accepts no more, lets each request in progress
-// return, and closes every connection. Requests that still run when ctx ends
-// lose their connection first, and then what they wait for: abandon fails it.
+// stop shuts the server down: it stops accepting, lets requests in progress finish, and closes every connection. If ctx
+// is done first, it closes the remaining connections and calls abandon, which must fail the operations that their
+// requests wait for. It returns when all goroutines have exited.
 func (s *server) stop(ctx context.Context, abandon func()) error {
 	err := s.stopAccepting()
-	s.each(func(k *conn) { _ = k.net.SetReadDeadline(time.Unix(1, 0)) }) // a conn that reads now is idle
+	s.each(func(k *conn) { _ = k.net.SetReadDeadline(time.Unix(1, 0)) }) // a conn that is reading now is idle
 	s.each((*conn).limitLastWrite)
 	done := make(chan struct{})
 	go func() {

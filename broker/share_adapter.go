@@ -16,7 +16,7 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// newShareLeader makes what delivers this broker's records to share groups.
+// newShareLeader creates the component that delivers records of this broker's partitions to share groups.
 func (b *Broker) newShareLeader() *share.Leader {
 	return share.NewLeader(share.Config{
 		Store: shareStore{b}, Settings: b.shareSettings, MaxSessions: func() int { return int(b.settings().shareMaxSessions) },
@@ -24,7 +24,8 @@ func (b *Broker) newShareLeader() *share.Leader {
 	})
 }
 
-// deliveryCause describes a request for the events of share groups; nil if nobody listens.
+// deliveryCause returns an event that describes the request in ctx, as the template for the events of share groups. It
+// returns nil if events are not recorded.
 func (b *Broker) deliveryCause(ctx context.Context) *event.Event {
 	if !b.events.On() {
 		return nil
@@ -32,10 +33,11 @@ func (b *Broker) deliveryCause(ctx context.Context) *event.Event {
 	return new(protocol.RequestFrom(ctx).Event(event.Delivery))
 }
 
-// longestMemberID is that of a UUID as text.
+// longestMemberID is the maximum length of a member id: that of a UUID as text.
 const longestMemberID = 36
 
-// requireShareGroups refuses requests about share groups in a cluster that an older version created, until it is upgraded.
+// requireShareGroups returns an error unless the feature share.version is at least 1. A cluster that an older release
+// created lacks it until it is upgraded.
 //
 // Errors: UNSUPPORTED_VERSION.
 func (b *Broker) requireShareGroups() error {
@@ -45,7 +47,8 @@ func (b *Broker) requireShareGroups() error {
 	return nil
 }
 
-// shareMember checks who sends a ShareGroupHeartbeat, ShareFetch or ShareAcknowledge.
+// shareMember validates the group id and member id of a ShareGroupHeartbeat, ShareFetch or ShareAcknowledge, checks the
+// Read permission on the group, and returns both ids.
 //
 // Errors: UNSUPPORTED_VERSION until share.version 1 is finalized, INVALID_REQUEST, GROUP_AUTHORIZATION_FAILED.
 func (b *Broker) shareMember(p *clientPermissions, groupID, memberID *string) (group, member string, err error) {
@@ -64,8 +67,8 @@ func (b *Broker) shareMember(p *clientPermissions, groupID, memberID *string) (g
 	return *groupID, *memberID, nil
 }
 
-// shareLeader says whether this replica may deliver records to share groups, and who else could be asked. Only the one leader
-// may: if two did, two members would have the same record.
+// shareLeader returns the partition's current leader, and an error unless this replica may deliver records to share
+// groups. Only a leader that can reach its majority may: with two leaders, two members could acquire the same record.
 //
 // Errors: NOT_LEADER_OR_FOLLOWER.
 func (b *Broker) shareLeader(p *replication.Partition) (currentLeader, error) {
@@ -79,20 +82,21 @@ func (b *Broker) shareLeader(p *replication.Partition) (currentLeader, error) {
 	return localLeader(l), fmt.Errorf("broker %d is the leader: %w", l.Leader, kerr.NotLeaderForPartition)
 }
 
-// A shareAck is what a member says of its records of one partition, and what became of it.
+// A shareAck holds a member's acknowledgements for one partition, and their outcome.
 type shareAck struct {
 	id        cluster.UUID
 	partition int32
 	acks      []delivery.Ack
 
-	stored <-chan error // gets the outcome; nil: err has it
+	stored <-chan error // receives the outcome; nil if err already has it
 	err    error
-	leader currentLeader // where err may tell of it
+	leader currentLeader // reported together with a leadership error
 
 	attached bool // an item of the ShareFetch response reports the outcome
 }
 
-// acknowledge begins what a member says of its records. Until it is stored, nobody gets them: see awaitStored.
+// acknowledge starts to apply and store a member's acknowledgements, and sets err or stored in each element of all.
+// renews is the request's IsRenewAck. The records are not redelivered until the change is stored; see awaitStored.
 func (b *Broker) acknowledge(ctx context.Context, p *clientPermissions, group, member string, all []shareAck, renews bool) {
 	var away []wantedLeader
 	set, cause := b.topics.load(), b.deliveryCause(ctx)
@@ -121,7 +125,7 @@ func (b *Broker) acknowledge(ctx context.Context, p *clientPermissions, group, m
 	}
 }
 
-// awaitStored waits until all acknowledgements are stored, or have failed.
+// awaitStored blocks until all acknowledgements are stored or have failed, or ctx is done, and sets the err of each.
 func awaitStored(ctx context.Context, all []shareAck) {
 	since := beginWait(ctx)
 	defer endWait(ctx, since)

@@ -23,9 +23,9 @@ import (
 )
 
 const (
-	// deadLetterVersion is the share.version from which on share groups write dead letters.
+	// deadLetterVersion is the lowest share.version at which share groups write dead letters.
 	deadLetterVersion = 2
-	// largestPeerLetter bounds a batch of dead letters in a cluster: a call between brokers has at most 8 MiB.
+	// largestPeerLetter limits a batch of dead letters in a cluster, because a call between brokers can have at most 8 MiB.
 	largestPeerLetter = 8_000_000
 	// deadLetterHead is the size of the topic id and the partition, which precede the batch in such a call.
 	deadLetterHead = 16 + 4
@@ -36,7 +36,8 @@ type deadLetters struct{ b *Broker }
 
 var _ deadletter.Writer = deadLetters{}
 
-// Target implements deadletter.Writer.
+// Target implements deadletter.Writer. It returns the dead-letter partition for the source s, and creates the topic if
+// that is allowed. Before it returns a deadletter.Refusal, it checks again with the controller's newest metadata.
 func (d deadLetters) Target(ctx context.Context, s deadletter.Source) (deadletter.Target, error) {
 	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
@@ -44,7 +45,7 @@ func (d deadLetters) Target(ctx context.Context, s deadletter.Source) (deadlette
 	if deadletter.AsRefusal(err) == nil {
 		return target, err
 	}
-	// This broker may not have heard of a new topic or setting yet, so only the controller's metadata justifies a loss.
+	// This broker may not know a new topic or setting yet, so only the controller's metadata justifies dropping dead letters.
 	if err := d.b.metadata.CatchUp(ctx); err != nil {
 		return target, fmt.Errorf("the controller cannot confirm the settings of the topic: %w", err)
 	}
@@ -54,7 +55,9 @@ func (d deadLetters) Target(ctx context.Context, s deadletter.Source) (deadlette
 	return d.target(ctx, s)
 }
 
-// target is Target by the metadata that this broker has. Source: ShareGroupDLQStateManager.validateDlqTopic.
+// target returns the dead-letter partition for the source s according to this broker's current metadata, and creates
+// the topic if that is allowed. It returns a deadletter.Refusal if the settings forbid the write. Source:
+// ShareGroupDLQStateManager.validateDlqTopic.
 func (d deadLetters) target(ctx context.Context, s deadletter.Source) (deadletter.Target, error) {
 	set := d.b.topics.load()
 	configs, _ := set.image.Configs(cluster.Resource{Type: cluster.GroupResource, Name: s.Group})
@@ -99,20 +102,21 @@ func refuseLetters(format string, args ...any) error {
 
 // create creates a dead-letter topic with the default numbers of partitions and replicas.
 func (d deadLetters) create(ctx context.Context, name string) error {
-	err := d.b.makeTopic(ctx, cluster.TopicSpec{
+	err := d.b.createTopicAndWait(ctx, cluster.TopicSpec{
 		Name: name, Partitions: -1, ReplicationFactor: -1,
 		Configs: map[string]string{deadLetterEnable: "true", "message.timestamp.type": "CreateTime"},
 	})
 	switch {
 	case errors.Is(err, kerr.InvalidTopicException), errors.Is(err, kerr.InvalidConfig):
 		return refuseLetters("topic %s cannot be created: %v", name, err)
-	case ignoreExists(err) != nil: // also too few brokers, which may return
+	case ignoreExists(err) != nil: // includes too few brokers, which may be temporary
 		return fmt.Errorf("create topic %s: %w", name, err)
 	}
 	return d.b.topics.awaitNewestMetadata(ctx)
 }
 
-// Append implements deadletter.Writer.
+// Append implements deadletter.Writer. It appends batch to the dead-letter partition t through its leader, waits for
+// the commit, and returns the base offset. A batch that is too large or invalid yields a deadletter.Refusal.
 func (d deadLetters) Append(ctx context.Context, s deadletter.Source, t deadletter.Target, batch record.Batch) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
@@ -126,7 +130,8 @@ func (d deadLetters) Append(ctx context.Context, s deadletter.Source, t deadlett
 	return offset, err
 }
 
-// Lost implements deadletter.Writer.
+// Lost implements deadletter.Writer. It counts, in the metrics of the source's group, records that were given up
+// without a dead letter.
 func (d deadLetters) Lost(s deadletter.Source, records int64) {
 	d.b.metrics.deadLettersLost(s.Group, records)
 }
@@ -137,7 +142,8 @@ type deadLetterResponse struct {
 	Error  peerError `json:"error"`
 }
 
-// appendAtLeader sends a batch to the leader of its partition, as far as this broker knows it.
+// appendAtLeader appends a batch of dead letters to the target partition, locally or on its leader as this broker knows
+// it, and returns the base offset.
 func (d deadLetters) appendAtLeader(ctx context.Context, target deadletter.Target, batch record.Batch) (int64, error) {
 	t, _, err := d.b.topics.load().resolve("", target.TopicID, true, target.Partition)
 	if t == nil {
@@ -160,7 +166,7 @@ func (d deadLetters) appendAtLeader(ctx context.Context, target deadletter.Targe
 	return response.Offset, response.Error.err(leader)
 }
 
-// serve appends the batch that another broker has sent.
+// serve handles a peerDeadLetters call: it appends the batch of dead letters in body and returns an encoded deadLetterResponse.
 func (d deadLetters) serve(ctx context.Context, body []byte) ([]byte, error) {
 	if len(body) < deadLetterHead {
 		return nil, fmt.Errorf("a request with dead letters has only %d bytes", len(body))
@@ -170,19 +176,20 @@ func (d deadLetters) serve(ctx context.Context, body []byte) ([]byte, error) {
 	return json.Marshal(deadLetterResponse{offset, peerErrorOf(err)})
 }
 
-// appendLocal validates a batch, appends it and waits for its commit.
+// appendLocal validates a batch of dead letters, appends it to the local replica of the partition, waits for its
+// commit, and returns its base offset.
 func (d deadLetters) appendLocal(ctx context.Context, id cluster.UUID, partition int32, batch record.Batch) (int64, error) {
 	set := d.b.topics.load()
 	t, p, err := set.resolve("", id, true, partition)
 	if err != nil {
 		return -1, err
 	}
-	if !t.settings.takesDeadLetters { // the sender finds out in its next attempt whose metadata is older
+	if !t.settings.takesDeadLetters { // the sender's next attempt finds out whose metadata is stale
 		return -1, fmt.Errorf("topic %s is no dead-letter topic: %w", t.Name, kerr.InvalidTopicException)
 	}
 	now := time.Now().UnixMilli()
 	limits := t.settings.recordLimits(now)
-	limits.TimestampBefore, limits.TimestampAfter = 0, 0 // the timestamps are those of a broker
+	limits.TimestampBefore, limits.TimestampAfter = 0, 0 // a broker has set the timestamps
 	batch, info, err := record.Validate(batch, limits)
 	if err == nil {
 		batch, err = record.Rewrite(batch, info, t.settings.recordTarget(now+set.image.Ahead().Milliseconds()))
@@ -224,7 +231,8 @@ func (b *Broker) resumeDeadLetters(ctx context.Context, keys []delivery.Key) {
 	})
 }
 
-// resumeLocal resumes the dead letters of those partitions that this broker leads.
+// resumeLocal resumes writing the pending dead letters for those keys whose partitions this broker leads. The empty
+// result serves as the response to a peer call.
 func (b *Broker) resumeLocal(keys []delivery.Key) struct{} {
 	set := b.topics.load()
 	for _, key := range keys {

@@ -21,7 +21,8 @@ func lettersTo(t *testing.T, b *Broker, name string, configs map[string]string) 
 	if configs != nil {
 		all := map[string]string{deadLetterEnable: "true"}
 		maps.Copy(all, configs)
-		if err := b.makeTopic(t.Context(), cluster.TopicSpec{Name: name, Partitions: 1, ReplicationFactor: 1, Configs: all}); err != nil {
+		spec := cluster.TopicSpec{Name: name, Partitions: 1, ReplicationFactor: 1, Configs: all}
+		if err := b.createTopicAndWait(t.Context(), spec); err != nil {
 			t.Fatal(err)
 		}
 	}

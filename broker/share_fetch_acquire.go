@@ -25,7 +25,7 @@ func (r *shareFetchReply) acquire(ctx context.Context) (ready bool) {
 		if item.err == nil && item.shared != nil && r.fetch.Records > 0 {
 			r.acquireFrom(ctx, item)
 		}
-		// A lasting error is reported when the wait is over. Otherwise the client would ask again without a pause.
+		// A persistent error is reported only after the wait. Otherwise the client would retry without a pause.
 		ready = ready || item.sent > 0 || item.err != nil && item.shared != nil && !errors.Is(item.err, kerr.UnknownServerError)
 	}
 	if !ready {
@@ -34,11 +34,11 @@ func (r *shareFetchReply) acquire(ctx context.Context) (ready bool) {
 	return ready
 }
 
-// acquireFrom acquires records of one partition.
+// acquireFrom acquires records of one partition for the member, appends their batches to r.batches, and stores the outcome in item.
 func (r *shareFetchReply) acquireFrom(ctx context.Context, item *shareItem) {
 	if r.fetch.First && item.topic.takesLargeBatches() { // the first batch is sent whole, and is held twice while it is encoded
-		most := min(item.partition.Log().Size(), int64(item.topic.settings.log.MaxMessageBytes))
-		if most > largestReply && r.b.reserveRecords(ctx, 2*int(most)) != nil {
+		largest := min(item.partition.Log().Size(), int64(item.topic.settings.log.MaxMessageBytes))
+		if largest > largestReply && r.b.reserveRecords(ctx, 2*int(largest)) != nil {
 			budget.From(ctx).Release()
 			return
 		}
@@ -51,7 +51,7 @@ func (r *shareFetchReply) acquireFrom(ctx context.Context, item *shareItem) {
 	}
 }
 
-// available is about how many bytes could be read now.
+// available returns approximately how many bytes of records the member could acquire now.
 func (r *shareFetchReply) available() (size int64) {
 	for i := range r.items {
 		if item := &r.items[i]; item.err == nil && item.shared != nil {
@@ -71,7 +71,8 @@ func (r *shareFetchReply) grow(b []byte, size int) []byte {
 	return larger
 }
 
-// shareReadError turns an error of reading for a share group into one for its member.
+// shareReadError converts item.err, an error from reading for a share group, to a Kafka error for the member. It logs
+// storage errors and corruption.
 func (b *Broker) shareReadError(item *shareItem) error {
 	err := item.err
 	switch {

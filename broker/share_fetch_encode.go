@@ -7,7 +7,8 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// AppendTo encodes the response. It changes no delivery state: the records are already acquired, and the acknowledgements stored.
+// AppendTo appends the encoded ShareFetch response to dst, and releases r. It changes no delivery state: the records
+// are already acquired, and the acknowledgements stored.
 func (r *shareFetchReply) AppendTo(dst []byte) ([]byte, error) {
 	defer r.release()
 	start := len(dst)
@@ -23,14 +24,15 @@ func (r *shareFetchReply) AppendTo(dst []byte) ([]byte, error) {
 	r.b.appendEndpoints(&e, r.b.hintedNodes(&e), r.request.Conn)
 	e.tags()
 	if conn := r.request.Conn; conn != nil && conn.Throttle != nil {
-		// The records are sent all the same: the member has them already. The connection rests afterwards.
+		// The records are sent even if the client is throttled, because the member has already acquired them. The connection
+		// pauses afterwards.
 		rest := min(conn.Throttle(r.request, len(e.b)-start).Milliseconds(), math.MaxInt32)
 		binary.BigEndian.PutUint32(e.b[start:], uint32(rest))
 	}
 	return e.done()
 }
 
-// encodeTopics appends r.items. Neighbors of the same topic share an entry.
+// encodeTopics appends the topics array of the response from r.items. Adjacent items of the same topic share an entry.
 func (r *shareFetchReply) encodeTopics(e *encoder) {
 	topics := 0
 	for rest := r.items; len(rest) > 0; rest = rest[sameShareTopic(rest):] {

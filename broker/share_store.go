@@ -14,7 +14,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
-// newShareStates makes the share coordinator over this broker's partitions.
+// newShareStates creates the share coordinator and connects it to this broker's metadata and settings.
 func (b *Broker) newShareStates(s *settings) *sharestore.Coordinator {
 	return sharestore.New(sharestore.Config{
 		Partitions: func() int32 { return b.partitionsOf(shareTopic, s.sharePartitions) },
@@ -22,7 +22,7 @@ func (b *Broker) newShareStates(s *settings) *sharestore.Coordinator {
 			_, dead := b.image().Dead(id)
 			return dead
 		},
-		UpdatesPerSnapshot: cmp.Or(int(s.shareUpdatesPerSnapshot), -1), // none; zero would be the default
+		UpdatesPerSnapshot: cmp.Or(int(s.shareUpdatesPerSnapshot), -1), // -1 means none; zero would select the default
 		PruneInterval:      s.sharePruneInterval,
 		Logger:             b.logger,
 		Resume:             b.resumeDeadLetters,
@@ -30,49 +30,52 @@ func (b *Broker) newShareStates(s *settings) *sharestore.Coordinator {
 	})
 }
 
-// A shareStore asks the share coordinators, wherever they are.
+// A shareStore implements share.Store by sending each request to the responsible share coordinator, on this or another broker.
 type shareStore struct{ b *Broker }
 
 var _ share.Store = shareStore{}
 
-// Initialize implements share.Store.
+// Initialize implements share.Store. It has the share coordinator initialize the state of key with stateEpoch and the start offset.
 func (s shareStore) Initialize(ctx context.Context, key delivery.Key, stateEpoch int32, start int64) error {
 	return s.replace(ctx, sharestore.Request{
 		Kind: sharestore.Initialize, Key: key, Update: delivery.Update{StateEpoch: stateEpoch, Start: start},
 	})
 }
 
-// Reset implements share.Store.
+// Reset implements share.Store. It has the share coordinator replace the state of key with a new one that has
+// stateEpoch and the start offset.
 func (s shareStore) Reset(ctx context.Context, key delivery.Key, stateEpoch int32, start int64) error {
 	return s.replace(ctx, sharestore.Request{
 		Kind: sharestore.Reset, Key: key, Update: delivery.Update{StateEpoch: stateEpoch, Start: start},
 	})
 }
 
-// Forget implements share.Store.
+// Forget implements share.Store. It has the share coordinator undo the choice of a start offset for key, if a leader
+// has written u and nothing since.
 func (s shareStore) Forget(ctx context.Context, key delivery.Key, u delivery.Update) error {
 	_, err := s.ask(ctx, sharestore.Request{Kind: sharestore.Forget, Key: key, Update: u})
 	return err
 }
 
-// Read implements share.Store.
+// Read implements share.Store. It returns the stored state of key from its share coordinator, for the partition's
+// leader in leaderEpoch.
 func (s shareStore) Read(ctx context.Context, key delivery.Key, leaderEpoch int32) (delivery.Snapshot, error) {
 	return s.ask(ctx, sharestore.Request{Kind: sharestore.Read, Key: key, Update: delivery.Update{LeaderEpoch: leaderEpoch}})
 }
 
-// Write implements share.Store.
+// Write implements share.Store. It has the share coordinator store the update u to the state of key.
 func (s shareStore) Write(ctx context.Context, key delivery.Key, u delivery.Update) error {
 	_, err := s.ask(ctx, sharestore.Request{Kind: sharestore.Write, Key: key, Update: u})
 	return err
 }
 
-// Delete implements share.Store.
+// Delete implements share.Store. It has the share coordinator delete the state of key.
 func (s shareStore) Delete(ctx context.Context, key delivery.Key) error {
 	return s.replace(ctx, sharestore.Request{Kind: sharestore.Delete, Key: key})
 }
 
-// replace asks for a new state, or for none. The request names the state that is there now: if it arrives once more later, it
-// does nothing to a newer one.
+// replace sends r, a request that replaces or deletes a partition's state, to the share coordinator. It first reads the
+// current state and names it in the request, so that a delayed duplicate has no effect on a newer state.
 func (s shareStore) replace(ctx context.Context, r sharestore.Request) error {
 	known, err := s.Summary(ctx, r.Key)
 	if err != nil {
@@ -83,35 +86,36 @@ func (s shareStore) replace(ctx context.Context, r sharestore.Request) error {
 	return err
 }
 
-// Summary implements share.Store.
+// Summary implements share.Store. It returns a summary of the stored state of key from its share coordinator.
 func (s shareStore) Summary(ctx context.Context, key delivery.Key) (delivery.Snapshot, error) {
 	return s.ask(ctx, sharestore.Request{Kind: sharestore.Summary, Key: key})
 }
 
-// ask finds the coordinator of a partition in a share group, and asks it until it answers or the time is over
-// (share.coordinator.write.timeout.ms).
+// ask sends r to the share coordinator of r.Key and returns the response. It retries until it gets a response or a
+// permanent error, or share.coordinator.write.timeout.ms has passed.
 func (s shareStore) ask(ctx context.Context, r sharestore.Request) (delivery.Snapshot, error) {
 	if _, exists := s.b.image().Topic(shareTopic); !exists && (r.Kind == sharestore.Delete || r.Kind == sharestore.Summary) {
-		return sharestore.Uninitialized, nil // nothing was ever stored, and the topic is not created for that
+		return sharestore.Uninitialized, nil // nothing was ever stored, so do not create the topic
 	}
-	patience, cancel := context.WithTimeout(ctx, s.b.settings().shareWriteTimeout)
+	bounded, cancel := context.WithTimeout(ctx, s.b.settings().shareWriteTimeout)
 	defer cancel()
-	if err := s.b.ensureInternal(patience, shareTopic); err != nil {
+	if err := s.b.ensureInternal(bounded, shareTopic); err != nil {
 		return delivery.Snapshot{}, err
 	}
 	for {
-		answer, err := s.askOnce(patience, r)
+		result, err := s.askOnce(bounded, r)
 		if err == nil || isShareRefusal(err) {
-			return answer, err
+			return result, err
 		}
-		if !sleep.For(patience, coordinatorRetry) {
+		if !sleep.For(bounded, coordinatorRetry) {
 			return delivery.Snapshot{}, fmt.Errorf("the share coordinator of %s gave no answer in time (%v): %w",
 				r.Key, err, kerr.CoordinatorNotAvailable)
 		}
 	}
 }
 
-// isShareRefusal says whether another try would end in the same error. All other errors pass when a coordinator is elected.
+// isShareRefusal reports whether err from a share coordinator is permanent, so that a retry would fail too. All other
+// errors end once a coordinator is elected.
 func isShareRefusal(err error) bool {
 	for _, refusal := range []*kerr.Error{kerr.InvalidRequest, kerr.FencedLeaderEpoch, kerr.FencedStateEpoch, kerr.UnknownTopicOrPartition} {
 		if errors.Is(err, refusal) {
@@ -121,27 +125,27 @@ func isShareRefusal(err error) bool {
 	return false
 }
 
-// A shareAnswer is a coordinator's answer to another broker.
-type shareAnswer struct {
+// A shareStateResponse is a share coordinator's response to another broker.
+type shareStateResponse struct {
 	Snapshot delivery.Snapshot `json:"snapshot"`
 	Error    peerError         `json:"error"`
 }
 
-// askOnce asks the coordinator as far as this node knows it.
+// askOnce sends r to the share coordinator that this node currently knows for r.Key, without retrying.
 func (s shareStore) askOnce(ctx context.Context, r sharestore.Request) (delivery.Snapshot, error) {
 	leader := s.b.coordinatorNode(ctx, shareTopic, s.b.shareStates.Partition(r.Key))
 	if leader < 0 || leader == s.b.nodeID() {
-		return s.b.shareStates.Do(ctx, r) // it waits a moment for a leadership that begins
+		return s.b.shareStates.Do(ctx, r) // this waits briefly for a leadership that is starting
 	}
-	answer, err := askPeer[sharestore.Request, shareAnswer](ctx, s.b, leader, peerShareState, r)
+	result, err := askPeer[sharestore.Request, shareStateResponse](ctx, s.b, leader, peerShareState, r)
 	if err == nil {
-		err = answer.Error.err(leader)
+		err = result.Error.err(leader)
 	}
-	return answer.Snapshot, err
+	return result.Snapshot, err
 }
 
-// answerShareState answers another broker, for which this one is the coordinator.
-func (b *Broker) answerShareState(ctx context.Context, r sharestore.Request) shareAnswer {
+// serveShareState handles a request that another broker has sent to this broker's share coordinator.
+func (b *Broker) serveShareState(ctx context.Context, r sharestore.Request) shareStateResponse {
 	snapshot, err := b.shareStates.Do(ctx, r)
-	return shareAnswer{snapshot, peerErrorOf(err)}
+	return shareStateResponse{snapshot, peerErrorOf(err)}
 }

@@ -13,10 +13,10 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// removeStalePartitions deletes partitions that do not belong here any more: those of
-// topics that were deleted while this broker was down, replicas that moved to other
-// brokers, and those whose removal a crash interrupted. It runs once, at the start. The
-// metadata must be as new as the controller's: a replica may have come back since.
+// removeStalePartitions deletes the partitions in dir that no longer belong on this broker: those of topics that were
+// deleted while it was down, replicas that moved to other brokers, and those whose removal a crash interrupted. It runs
+// once, at startup. Moved replicas are deleted only if the metadata is as recent as the controller's, because they may
+// have moved back.
 func (b *Broker) removeStalePartitions(ctx context.Context, dir string) error {
 	entries, err := b.cfg.FS.ReadDir(dir)
 	if err != nil {
@@ -58,14 +58,15 @@ func (b *Broker) removeStalePartitions(ctx context.Context, dir string) error {
 	return nil
 }
 
-// forgetTerms frees the Raft terms that this broker kept for replicas that moved away, if their topic was deleted.
+// forgetTerms frees the Raft terms that this broker kept for replicas that moved away, for the topics for which deleted
+// returns true.
 func (b *Broker) forgetTerms(deleted func(topicID [16]byte) bool) {
 	if err := b.node.ForgetTerms(deleted); err != nil {
 		b.logger.Warn("could not free the Raft terms of deleted topics", "error", err)
 	}
 }
 
-// removePartition opens a partition and then removes it.
+// removePartition opens a partition that is not open yet, and then deletes it by calling remove.
 func (b *Broker) removePartition(ctx context.Context, id replication.PartitionID, remove removal) error {
 	spec := replication.Spec{ID: id, Topic: "(deleted)", Joins: true, Log: log.Config{}}
 	if _, err := b.node.OpenPartition(ctx, spec); err != nil {
@@ -74,8 +75,8 @@ func (b *Broker) removePartition(ctx context.Context, id replication.PartitionID
 	return remove(ctx, id)
 }
 
-// parsePartitionDir reads the name of a partition's directory: topic id as hex, a dash,
-// the partition.
+// parsePartitionDir parses the name of a partition's directory, which is the topic id in hex, a dash and the partition
+// number. It reports whether the name has that form.
 func parsePartitionDir(name string) (replication.PartitionID, bool) {
 	text, number, ok := strings.Cut(name, "-")
 	id, err := hex.DecodeString(text)

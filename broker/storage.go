@@ -14,7 +14,8 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// openStorage takes the folder, and opens the node and the metadata in it.
+// openStorage creates and locks the data directory, checks its format, and opens the replication node and the cluster
+// metadata in it.
 func (b *Broker) openStorage(ctx context.Context, s *settings) error {
 	dir := s.logDirs[0]
 	if err := b.cfg.FS.MkdirAll(dir, 0o700); err != nil {
@@ -28,12 +29,12 @@ func (b *Broker) openStorage(ctx context.Context, s *settings) error {
 	b.dir = dir
 	_, err = b.cfg.FS.Stat(filepath.Join(dir, formatName))
 	isNew := errors.Is(err, fs.ErrNotExist)
-	folder, mark, err := checkFormat(b.cfg.FS, dir, b.plan.format(s))
+	stored, mark, err := checkFormat(b.cfg.FS, dir, b.plan.format(s))
 	if err != nil {
 		return fmt.Errorf("log.dirs: %w", err)
 	}
 	b.releaseReserve()
-	mesh, err := b.openMesh(s, folder)
+	mesh, err := b.openMesh(s, stored)
 	if err != nil {
 		return err
 	}
@@ -49,20 +50,21 @@ func (b *Broker) openStorage(ctx context.Context, s *settings) error {
 		})
 		return err
 	}
-	if err := b.awaitRoom(ctx, isNew, func() error { return vfs.SyncTogether(openNode, mark) }); err != nil {
+	if err := b.retryWhileDiskFull(ctx, isNew, func() error { return vfs.SyncTogether(openNode, mark) }); err != nil {
 		if mesh != nil && b.node == nil {
 			err = errors.Join(err, mesh.Listener.Close())
 		}
 		return fmt.Errorf("log.dirs: %w", err)
 	}
 	nodes := map[int32]string{}
-	maps.Copy(nodes, folder.Nodes)
+	maps.Copy(nodes, stored.Nodes)
 	maps.Copy(nodes, b.plan.voterAddresses())
 	b.setKnownNodes(nodes)
 	return b.openMetadata(ctx, s, isNew)
 }
 
-// openMetadata opens the metadata and waits until it has a leader.
+// openMetadata opens the cluster metadata, waits until it has a leader, and tries to catch up with that leader. isNew
+// is whether the data directory is new.
 func (b *Broker) openMetadata(ctx context.Context, s *settings, isNew bool) (err error) {
 	dir := s.logDirs[0]
 	joins, err := b.joinsExisting(ctx, s)
@@ -77,7 +79,7 @@ func (b *Broker) openMetadata(ctx context.Context, s *settings, isNew bool) (err
 		metadata.Forward, metadata.Fenced = b.forwardChange, b.fenced
 		metadata.CheckSupport = b.checkPeersSupport
 	}
-	if err := b.awaitRoom(ctx, isNew, func() (err error) {
+	if err := b.retryWhileDiskFull(ctx, isNew, func() (err error) {
 		b.metadata, err = cluster.Open(ctx, b.node, b.plan.voterIDs(), b.cfg.FS, metadata)
 		return err
 	}); err != nil {
@@ -100,11 +102,10 @@ func (b *Broker) openMetadata(ctx context.Context, s *settings, isNew bool) (err
 	return nil
 }
 
-// cleanerPause is log.cleaner.backoff.ms. That may be 0, but compaction always lets others
-// run in between.
+// cleanerPause returns log.cleaner.backoff.ms, but at least 1 ms, so that compaction always lets other work run between its passes.
 func (s *settings) cleanerPause() time.Duration { return max(s.cleanerBackoff, time.Millisecond) }
 
-// fsyncPolicy reads oncelog.fsync, which was checked.
+// fsyncPolicy returns the mode and the interval of oncelog.fsync, which has already been validated.
 func (s *settings) fsyncPolicy() (replication.Fsync, time.Duration) {
 	before, after, _ := cutLast(s.fsync, "=")
 	interval, err := time.ParseDuration(after)

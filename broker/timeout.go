@@ -8,10 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// withTimeout gives the two contexts of a request that changes something within a
-// timeout. changing is for the changes: one that has begun is answered with what
-// became of it, so a short timeout does not cut it off. waiting lasts as long as the
-// timeout, and is for what follows a change, such as the election of leaders.
+// withTimeout returns two contexts for a request that changes something within a timeout of millis. changing is for the
+// changes themselves and lasts at least peerWaitTime, so that a short timeout does not hide the outcome of a change
+// that has started. waiting expires with the timeout, and is for what follows a change, such as leader elections.
 func withTimeout(ctx context.Context, millis int32) (changing, waiting context.Context, cancel context.CancelFunc) {
 	timeout := time.Duration(millis) * time.Millisecond
 	changing, stopChanging := context.WithTimeout(ctx, max(timeout, peerWaitTime))
@@ -22,8 +21,8 @@ func withTimeout(ctx context.Context, millis int32) (changing, waiting context.C
 	}
 }
 
-// checkTimeout refuses a change that has no time at all. Source: Kafka's controller,
-// whose event queue drops what is late before it begins.
+// checkTimeout rejects a request whose timeout is zero or negative. Source: Kafka's controller, whose event queue drops
+// expired events before they start.
 //
 // Errors: REQUEST_TIMED_OUT.
 func checkTimeout(millis int32) error {
@@ -33,8 +32,8 @@ func checkTimeout(millis int32) error {
 	return nil
 }
 
-// ignoreTimeout turns a timeout of the wait into success: the change is made, and what
-// follows it comes later.
+// ignoreTimeout returns nil if err is context.DeadlineExceeded, and err otherwise. It is for the wait after a change:
+// the change is made, and its effects follow later.
 func ignoreTimeout(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return nil

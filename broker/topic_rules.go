@@ -9,10 +9,10 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// TopicRules say what a broker accepts in its topics and groups, without asking it.
+// TopicRules check what a broker would accept in its topics and groups, using only its settings and without contacting it.
 type TopicRules struct{ settings *settings }
 
-// TopicRulesOf are those of a broker with these properties, as it is after a Reset.
+// TopicRulesOf returns the rules of a broker with these properties and no dynamic settings, as after a Reset.
 func TopicRulesOf(properties map[string]string) (TopicRules, error) {
 	s, err := newSettings(properties, nil, nil, nil)
 	return TopicRules{s}, err
@@ -26,7 +26,7 @@ func IsGroupConfig(name string) bool { return groupKeys.byName[name] != nil }
 
 // MaxRequest returns the size of the largest request that the broker accepts, in bytes.
 func (r TopicRules) MaxRequest() int {
-	if queued := r.settings.queuedMaxBytes; queued >= 0 { // smaller requests do not count for it
+	if queued := r.settings.queuedMaxBytes; queued >= 0 { // requests up to readerSize do not count against it
 		return int(min(int64(r.settings.requestMaxBytes), max(queued, readerSize)))
 	}
 	return int(r.settings.requestMaxBytes)
@@ -51,8 +51,8 @@ func (r TopicRules) CheckOffsetMetadata(metadata string) error {
 	return nil
 }
 
-// Limits are those of record batches that arrive at now, in ms. It fails if the topic could not be
-// created.
+// Limits returns the limits that topic t imposes on record batches that arrive at now, in Unix milliseconds. It returns
+// an error if the topic's name or configs are invalid.
 func (r TopicRules) Limits(t NewTopic, now int64) (record.Limits, error) {
 	if err := cluster.CheckTopicName(t.Name); err != nil {
 		return record.Limits{}, err

@@ -9,9 +9,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// This file turns the settings of a topic into the form in which the packages log and record take them.
+// This file converts a topic's settings to the forms that the packages log and record use.
 
-// logConfig has the settings that the log acts on.
+// logConfig returns the log configuration for a topic with these settings, taking some values from the broker's settings.
 func (s *topicSettings) logConfig(broker *settings) log.Config {
 	c := s.log
 	c.Retention = unlimited(s.retention)
@@ -31,16 +31,16 @@ func (s *topicSettings) logConfig(broker *settings) log.Config {
 	case c.RetentionBytes == 0:
 		c.RetentionBytes = log.Nothing
 	}
-	c.Retention = cmp.Or(c.Retention, time.Nanosecond) // at once; zero would be the default
+	c.Retention = cmp.Or(c.Retention, time.Nanosecond) // expire immediately; zero would select the default
 	c.MinCleanableRatio = cmp.Or(c.MinCleanableRatio, -1)
 	c.DeleteRetention = cmp.Or(c.DeleteRetention, time.Nanosecond)
 	return c
 }
 
-// bytesPerKey is about what compaction spends on a key.
+// bytesPerKey is the approximate memory that compaction needs for one key.
 const bytesPerKey = 64
 
-// unlimited turns a time that no clock will reach, and a negative one, into log.Unlimited.
+// unlimited returns log.Unlimited if d is negative or too large ever to elapse, and d otherwise.
 func unlimited(d time.Duration) time.Duration {
 	if d < 0 || d >= 1<<62 {
 		return log.Unlimited
@@ -48,10 +48,10 @@ func unlimited(d time.Duration) time.Duration {
 	return d
 }
 
-// compacted says that records need keys.
+// compacted reports whether cleanup.policy includes compact, in which case records need keys.
 func (s *topicSettings) compacted() bool { return slices.Contains(s.cleanupPolicy, "compact") }
 
-// recordLimits is what a batch must keep to that arrives at now, in ms.
+// recordLimits returns the limits for validating a batch that arrives at now, in Unix milliseconds.
 func (s *topicSettings) recordLimits(now int64) record.Limits {
 	return record.Limits{
 		MaxBytes:        int(s.log.MaxMessageBytes),
@@ -63,7 +63,8 @@ func (s *topicSettings) recordLimits(now int64) record.Limits {
 	}
 }
 
-// recordTarget is the form in which a batch is stored that arrived at now, in ms.
+// recordTarget returns the form in which a batch is stored: its codec, its maximum size and, for LogAppendTime topics,
+// the timestamp now, in Unix milliseconds.
 func (s *topicSettings) recordTarget(now int64) record.Target {
 	target := record.Target{Codec: codecs[s.compressionType], Level: s.level(), MaxBytes: int(s.log.MaxMessageBytes)}
 	if s.timestampType == "LogAppendTime" {
@@ -72,7 +73,8 @@ func (s *topicSettings) recordTarget(now int64) record.Target {
 	return target
 }
 
-// timeLimit turns a setting into the form of record.Limits, where 0 means that there is no limit.
+// timeLimit converts a timestamp limit to the form of record.Limits: a practically infinite d becomes 0, which means no
+// limit, and 0 becomes 1 ns.
 func timeLimit(d time.Duration) time.Duration {
 	if d >= 1<<62 {
 		return 0
@@ -80,13 +82,13 @@ func timeLimit(d time.Duration) time.Duration {
 	return max(d, 1) // 1 ns allows no difference at all
 }
 
-// codecs are those that compression.type names.
+// codecs maps the values of compression.type to codecs.
 var codecs = map[string]int8{
 	"uncompressed": record.CodecNone, "gzip": record.CodecGzip, "snappy": record.CodecSnappy, "lz4": record.CodecLZ4, "zstd": record.CodecZstd,
 	"producer": record.KeepCodec,
 }
 
-// level is the compression level that is set for the codec.
+// level returns the configured compression level for the topic's codec.
 func (s *topicSettings) level() int {
 	switch s.compressionType {
 	case "gzip":

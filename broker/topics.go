@@ -14,35 +14,33 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// A topic is one topic as this node serves it. It never changes; a later state
-// is another topic.
+// A topic is an immutable snapshot of one topic as this node serves it. A change creates a new topic value.
 type topic struct {
 	*cluster.Topic
 	settings topicSettings
-	// partitions has a place for each partition; nil where this node holds no
-	// replica or could not open it.
+	// partitions has an entry for each partition, which is nil if this node has no replica or could not open it.
 	partitions []*replication.Partition
 	counters   topicCounters
-	begin      *topicStart // shared with later states; nil if it was there at the start
+	begin      *topicStart // shared with later snapshots; nil if the topic existed at startup
 
-	schemasExpire bool // it is _schemas, and its settings would delete records; see keepSchemas
+	schemasExpire bool // the topic is _schemas, and its settings would delete records; see keepSchemas
 }
 
-// firstLeaders is how long the first leaders of a new topic may take. Until they are
-// there, or this is over, lists of all topics leave it out: Kafka's topics have
-// leaders from the beginning, and kafkajs refuses a list in which one has none.
+// firstLeaders is how long a new topic may take to elect its first leaders. Until it has them, or this time has passed,
+// listings of all topics omit it: Kafka's topics have leaders from the start, and kafkajs rejects a listing in which
+// one has none.
 const firstLeaders = 10 * time.Second
 
-// A topicStart is over once all partitions of a new topic have had leaders. From then on
-// the topic is always listed, even if a partition loses its leader: consumers take a topic
-// that disappears for deleted.
+// A topicStart tracks the initial phase of a new topic, which is over once all its partitions have had leaders. From
+// then on the topic is always listed, even if a partition loses its leader, because consumers treat a topic that
+// disappears as deleted.
 type topicStart struct {
 	since time.Time
 	over  atomic.Bool
 }
 
-// listed says whether lists of all topics include this one. led says whether all its
-// partitions have leaders now.
+// listed reports whether listings of all topics include this new topic. led is whether all its partitions have leaders
+// now. Once it has returned true, it always does.
 func (b *topicStart) listed(led bool) bool {
 	if b == nil || b.over.Load() {
 		return true
@@ -54,18 +52,17 @@ func (b *topicStart) listed(led bool) bool {
 	return true
 }
 
-// minInSync is min.insync.replicas, but at most the number of replicas.
+// minInSync returns the topic's min.insync.replicas, capped at the partition's number of replicas.
 func (t *topic) minInSync(partition int32) int16 {
 	return min(t.settings.minInSyncReplicas, int16(len(t.Partitions[partition].Replicas)))
 }
 
-// has says whether the topic has a partition with this number, which may come from a client.
+// has reports whether the topic has a partition with this number, which may be any value from a client.
 func (t *topic) has(partition int32) bool {
 	return partition >= 0 && int(partition) < len(t.partitions)
 }
 
-// A topicSet is all that requests are resolved against, at one offset of the
-// metadata. It never changes.
+// A topicSet is an immutable snapshot of the topics and settings at one offset of the metadata. Requests are resolved against it.
 type topicSet struct {
 	image    *cluster.Image
 	settings *settings
@@ -73,16 +70,16 @@ type topicSet struct {
 	ids      map[cluster.UUID]*topic
 }
 
-// topics opens and closes partitions as the metadata says.
+// topics opens and closes partitions to match the metadata.
 //
-// One goroutine (run) follows the metadata and is the only one to write set;
-// requests load it. changed is closed and replaced with each new set.
+// One goroutine (run) applies the metadata and is the only writer of set; requests load it. changed is closed and
+// replaced with each new set.
 type topics struct {
 	b       *Broker
 	set     atomic.Pointer[topicSet]
 	changed atomic.Pointer[chan struct{}]
 	atStart *cluster.Image // the first image; it does not change afterwards
-	soon    atomic.Bool    // a partition that could not be opened may be after reopenAfter
+	soon    atomic.Bool    // a partition failed to open with an error that is retried after reopenAfter
 }
 
 func newTopics(b *Broker, s *settings) *topics {
@@ -95,14 +92,14 @@ func newTopics(b *Broker, s *settings) *topics {
 
 func (t *topics) load() *topicSet { return t.set.Load() }
 
-// How long partitions that could not be opened rest before they are tried again. A log
-// that is damaged, or too new, is rarely repaired meanwhile, and is read in vain.
+// The delays before a partition that could not be opened is retried. A log that is damaged, or too new, waits longer:
+// it is rarely repaired meanwhile, so reading it again is wasted work.
 const (
 	reopenAfter        = 10 * time.Second
 	reopenDamagedAfter = time.Minute
 )
 
-// run follows the metadata until ctx ends.
+// run applies each change of the metadata to the topic set, and retries partitions that failed to open, until ctx is done.
 func (t *topics) run(ctx context.Context) {
 	for {
 		changed := t.b.metadata.Changed()
@@ -128,8 +125,8 @@ func (t *topics) reopenPause() time.Duration {
 	return reopenDamagedAfter
 }
 
-// reconcile publishes the set of an image. What was deleted disappears from
-// the set before its partitions close; what is new is opened before it appears.
+// reconcile builds and publishes the topic set for image, opening new replicas and removing old ones. A new partition
+// is opened before it appears in the set, and a deleted one disappears from the set before it is closed.
 func (t *topics) reconcile(ctx context.Context, image *cluster.Image) {
 	old := t.load()
 	if old.image == image && old.isFullyOpen() {
@@ -143,7 +140,7 @@ func (t *topics) reconcile(ctx context.Context, image *cluster.Image) {
 	t.soon.Store(false)
 	next := &topicSet{image: image, settings: t.settingsOf(old, image), names: map[string]*topic{}, ids: map[cluster.UUID]*topic{}}
 	var tasks errgroup.Group
-	tasks.SetLimit(openAtOnce)
+	tasks.SetLimit(maxConcurrentOpens)
 	for _, one := range image.Topics() {
 		was, ok := old.ids[one.ID]
 		if ok && was.Topic == one && old.settings == next.settings && was.isFullyOpen(next.settings.nodeID) {
@@ -152,7 +149,7 @@ func (t *topics) reconcile(ctx context.Context, image *cluster.Image) {
 		}
 		next.add(t.openTopic(ctx, &tasks, was, one, next.settings))
 	}
-	_ = tasks.Wait() // its tasks log what fails
+	_ = tasks.Wait() // the tasks log their own errors
 	t.set.Store(next)
 	signal := make(chan struct{})
 	close(*t.changed.Swap(&signal))
@@ -171,7 +168,7 @@ func (s *topicSet) add(t *topic) {
 	s.ids[t.ID] = t
 }
 
-// isFullyOpen says that no topic has a partition that waits to be opened again.
+// isFullyOpen reports whether every replica that is assigned to this node is open.
 func (s *topicSet) isFullyOpen() bool {
 	for _, t := range s.names {
 		if !t.isFullyOpen(s.settings.nodeID) {
@@ -181,7 +178,7 @@ func (s *topicSet) isFullyOpen() bool {
 	return true
 }
 
-// isFullyOpen says that no partition waits to be opened again.
+// isFullyOpen reports whether every replica of t that is assigned to the node self is open.
 func (t *topic) isFullyOpen(self int32) bool {
 	for i, p := range t.partitions {
 		if p == nil && t.isHere(i, self) {
@@ -191,7 +188,8 @@ func (t *topic) isFullyOpen(self int32) bool {
 	return true
 }
 
-// settingsOf parses the broker's settings again when the dynamic ones changed.
+// settingsOf returns the broker's settings for image. If the dynamic settings differ from those of old, it parses them
+// again and applies them to compaction and the listeners. If they are invalid, it keeps the old settings.
 func (t *topics) settingsOf(old *topicSet, image *cluster.Image) *settings {
 	all, node := dynamicSettings(image, old.settings.nodeID)
 	wasAll, wasNode := dynamicSettings(old.image, old.settings.nodeID)
@@ -217,7 +215,7 @@ func (t *topics) settingsOf(old *topicSet, image *cluster.Image) *settings {
 	return s
 }
 
-// wait returns once ok holds for the set, or with the context's error.
+// wait blocks until ok returns true for the current topic set. It returns the context's error if ctx is done first.
 func (t *topics) wait(ctx context.Context, ok func(*topicSet) bool) error {
 	for {
 		changed := *t.changed.Load()
@@ -232,7 +230,7 @@ func (t *topics) wait(ctx context.Context, ok func(*topicSet) bool) error {
 	}
 }
 
-// awaitNewestMetadata waits, bounded, until the set holds the newest metadata.
+// awaitNewestMetadata waits at most peerWaitTime until the topic set reflects the newest metadata that this node has.
 func (t *topics) awaitNewestMetadata(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
@@ -240,14 +238,14 @@ func (t *topics) awaitNewestMetadata(ctx context.Context) error {
 	return t.wait(ctx, func(s *topicSet) bool { return s.image.Offset >= offset })
 }
 
-// peerWaitTime bounds how long a request waits for what it needs and others make.
-// One that asks for a topic itself says how long it waits.
+// peerWaitTime limits how long a request waits for work of other nodes or goroutines. A request that creates a topic
+// explicitly has a timeout of its own.
 const peerWaitTime = 5 * time.Second
 
-// waitReady waits, as long as ctx lasts, until the topic is served here and each
-// of its partitions has a leader that serves.
+// waitReady blocks until this node serves the topic with at least the given number of partitions and each local replica
+// has a working leader, or until ctx is done.
 //
-// Errors: KAFKA_STORAGE_ERROR, when the others serve and this node cannot open one.
+// Errors: KAFKA_STORAGE_ERROR if this node cannot open one of its replicas.
 func (t *topics) waitReady(ctx context.Context, id cluster.UUID, partitions int) error {
 	var found *topic
 	if err := t.wait(ctx, func(s *topicSet) bool {
@@ -260,17 +258,17 @@ func (t *topics) waitReady(ctx context.Context, id cluster.UUID, partitions int)
 	if err := found.waitLed(ctx); err != nil {
 		return err
 	}
-	found.begin.listed(true) // its leaders are there
+	found.begin.listed(true) // all its leaders are elected
 	if !found.isFullyOpen(t.b.nodeID()) {
 		return refuse(kerr.KafkaStorageError, "topic %s exists, but node %d cannot open all of its partitions: its log says why", found.Name, t.b.nodeID())
 	}
 	return nil
 }
 
-// waitLed waits until each partition of the newest set has a leader.
+// waitLed blocks until every local replica in the current topic set has a leader, or ctx is done.
 func (t *topics) waitLed(ctx context.Context) error {
 	for _, one := range t.load().names {
-		if err := one.waitLed(ctx); err != nil && !errors.Is(err, replication.ErrClosed) { // it was deleted meanwhile
+		if err := one.waitLed(ctx); err != nil && !errors.Is(err, replication.ErrClosed) { // ErrClosed means that it was deleted meanwhile
 			return err
 		}
 	}
@@ -280,7 +278,7 @@ func (t *topics) waitLed(ctx context.Context) error {
 func (t *topic) waitLed(ctx context.Context) error {
 	for _, p := range t.partitions {
 		if p == nil {
-			continue // others hold it, or opening it failed, which is logged
+			continue // no local replica, or opening it failed, which is logged
 		}
 		if err := p.WaitLed(ctx); err != nil {
 			return err
@@ -289,11 +287,12 @@ func (t *topic) waitLed(ctx context.Context) error {
 	return nil
 }
 
-// resolve finds the partition that a request names, by topic name or, when the
-// version has them, by id.
+// resolve returns the topic and the local replica of a partition. The topic is looked up by id if useID is set, and
+// otherwise by name. If the partition exists but has no open replica here, the topic is returned together with the
+// error.
 //
-// Errors: UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER when
-// others hold it, KAFKA_STORAGE_ERROR.
+// Errors: UNKNOWN_TOPIC_ID; UNKNOWN_TOPIC_OR_PARTITION; NOT_LEADER_OR_FOLLOWER if this node has no replica;
+// KAFKA_STORAGE_ERROR if the replica could not be opened.
 func (s *topicSet) resolve(name string, id cluster.UUID, useID bool, partition int32) (*topic, *replication.Partition, error) {
 	t, ok := s.names[name]
 	if useID {
@@ -317,8 +316,8 @@ func (s *topicSet) resolve(name string, id cluster.UUID, useID bool, partition i
 	return t, p, nil
 }
 
-// checkEpoch compares the leader epoch that a client knows (-1: none) with the
-// partition's (KIP-320). A leader that is not ready passes.
+// checkEpoch returns an error unless the client's leader epoch (-1 for none) matches that of l (KIP-320) and the node
+// self is the leader. A leader that is not ready yet passes.
 //
 // Errors: NOT_LEADER_OR_FOLLOWER, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH.
 func checkEpoch(l replication.Leadership, self, epoch int32) error {

@@ -17,15 +17,15 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// openAtOnce bounds how many partitions are opened together, and removeAtOnce how
-// many are removed, in the background; they share syncs.
+// maxConcurrentOpens limits how many partitions are opened concurrently, and maxConcurrentRemovals how many are removed
+// concurrently in the background. Concurrent operations share their disk syncs.
 const (
-	openAtOnce   = 64
-	removeAtOnce = 8
+	maxConcurrentOpens    = 64
+	maxConcurrentRemovals = 8
 )
 
-// openTopic makes the topic of an image from the one before, if there was one.
-// Partitions that are new are opened by tasks.
+// openTopic returns the new snapshot of the topic one, reusing the open replicas of its previous snapshot was, which
+// may be nil. Replicas that must be opened are opened by goroutines of tasks, which the caller must wait for.
 func (t *topics) openTopic(ctx context.Context, tasks *errgroup.Group, was *topic, one *cluster.Topic, s *settings) *topic {
 	next := &topic{Topic: one, partitions: make([]*replication.Partition, len(one.Partitions)), counters: t.b.metrics.topic(one.Name)}
 	if was != nil {
@@ -47,7 +47,7 @@ func (t *topics) openTopic(ctx context.Context, tasks *errgroup.Group, was *topi
 	}
 	for i := range one.Partitions {
 		if !next.isHere(i, s.nodeID) {
-			continue // others hold it
+			continue // no replica on this node
 		}
 		config := config
 		config.Clock = clockOf(one, i)
@@ -81,8 +81,8 @@ func (t *topics) openTopic(ctx context.Context, tasks *errgroup.Group, was *topi
 	return next
 }
 
-// mustReopen says whether an open replica must be opened again: in a newer generation, or
-// because other replicas are to get a log that was never founded.
+// mustReopen reports whether the open replica p must be reopened to match its metadata record: either the record has a
+// newer generation, or a reassignment is to copy a log that was never founded.
 func mustReopen(p *replication.Partition, record *cluster.Partition) bool {
 	return p.Generation() < record.Generation() || record.Moving() && p.IsUnfounded()
 }
@@ -92,7 +92,7 @@ func (t *topics) openPartition(ctx context.Context, one *topic, i int32, config 
 	record := &one.Partitions[i]
 	founders := record.FoundedBy()
 	if r := record.Recovery; r != nil && r.Survivor == s.nodeID {
-		founders = []int32{s.nodeID} // no replica has copied its log yet, so it may also begin with an empty one
+		founders = []int32{s.nodeID} // no replica has copied its log yet, so it may also start with an empty one
 	}
 	p, err := t.b.node.OpenPartition(ctx, replication.Spec{
 		ID: id, Topic: one.Name, Voters: founders, Replicas: record.Replicas, Joins: !slices.Contains(founders, s.nodeID),
@@ -119,11 +119,12 @@ func (t *topics) openPartition(ctx context.Context, one *topic, i int32, config 
 	return p, err
 }
 
-// beginsFirstMove reports whether the controller is about to record that a partition's group exists.
+// beginsFirstMove reports whether a partition is being reassigned while its Raft group is not yet recorded as founded.
+// The controller is then about to record that.
 func beginsFirstMove(record *cluster.Partition) bool { return record.Moving() && !record.Founded }
 
-// syncBeforeFirstMove syncs a log that may never have been synced. Once the controller has recorded that the group exists, no
-// replica creates it again, so a power failure must not take its first entry.
+// syncBeforeFirstMove syncs the log of p, which may never have been synced. Once the controller has recorded that the
+// group exists, no replica founds it again, so its first entry must survive a power failure.
 func (t *topics) syncBeforeFirstMove(p *replication.Partition) {
 	if err := p.Log().Sync(); err != nil {
 		t.b.logger.Warn("could not sync a partition before its first move", "topic", p.Topic(), "partition", p.ID().Partition, "error", err)
@@ -137,7 +138,8 @@ func (t *topics) existedAtStart(id replication.PartitionID) bool {
 	return !t.b.caughtUp || ok && int(id.Partition) < len(one.Partitions)
 }
 
-// removeMovedReplicas removes the replicas that moved to other brokers.
+// removeMovedReplicas removes the local replicas of a topic that are open in the snapshot was but not in now, because
+// they have moved to other brokers.
 func (t *topics) removeMovedReplicas(ctx context.Context, was, now *topic) {
 	for i := range was.partitions {
 		if was.partitions[i] == nil || now.partitions[i] != nil {
@@ -149,7 +151,7 @@ func (t *topics) removeMovedReplicas(ctx context.Context, was, now *topic) {
 	}
 }
 
-// resignCoordinator takes a partition away from its coordinator.
+// resignCoordinator makes the coordinator of an internal topic give up one of its partitions. It does nothing for other topics.
 func (t *topics) resignCoordinator(was *topic, partition int) {
 	switch was.Name {
 	case offsetsTopic:
@@ -165,8 +167,8 @@ func (t *topics) resignCoordinator(was *topic, partition int) {
 	}
 }
 
-// resignDeletedCoordinators takes the partitions of deleted internal topics from their
-// coordinators, before a topic of the same name is opened.
+// resignDeletedCoordinators makes the coordinators give up the partitions of internal topics that are in old but
+// deleted in image. That must happen before a topic of the same name is opened.
 func (t *topics) resignDeletedCoordinators(old *topicSet, image *cluster.Image) {
 	for _, name := range coordinatorTopics {
 		was, ok := old.names[name]
@@ -182,8 +184,7 @@ func (t *topics) resignDeletedCoordinators(old *topicSet, image *cluster.Image) 
 	}
 }
 
-// closeReplica closes a replica of this node, if it has one, so that it can be opened
-// again in another generation.
+// closeReplica closes this node's replica of a partition, if it has one, so that it can be reopened in another generation.
 func (t *topics) closeReplica(ctx context.Context, was *topic, partition int) {
 	p := was.partitions[partition]
 	if p == nil {
@@ -191,7 +192,7 @@ func (t *topics) closeReplica(ctx context.Context, was *topic, partition int) {
 	}
 	t.resignCoordinator(was, partition)
 	over, cancel := context.WithCancel(ctx)
-	cancel() // appends under way would wait for a majority that is gone
+	cancel() // appends in progress would wait for a majority that is gone
 	if err := t.b.node.ClosePartition(over, p.ID()); err != nil {
 		t.b.logger.Warn("could not close an older replica", "topic", was.Name, "partition", partition, "error", err)
 	}
@@ -200,7 +201,8 @@ func (t *topics) closeReplica(ctx context.Context, was *topic, partition int) {
 // A removal is Node.RemoveReplica for a partition that has moved, and Node.DeletePartition for one of a deleted topic.
 type removal func(context.Context, replication.PartitionID) error
 
-// removeReplica closes a replica of this node, if it has one, and removes its files.
+// removeReplica calls remove to close this node's replica of a partition, if it has one, and delete its files. A
+// failure is only logged.
 func (t *topics) removeReplica(ctx context.Context, was *topic, partition int, remove removal) {
 	p := was.partitions[partition]
 	if p == nil {
@@ -211,13 +213,12 @@ func (t *topics) removeReplica(ctx context.Context, was *topic, partition int, r
 	}
 }
 
-// internalRemovalPause is how long the replicas of deleted internal topics stay. Nobody
-// waits for them, and there are many: their removal would keep the processor from telling
-// clients and other brokers that topics are gone.
+// internalRemovalPause delays the removal of the replicas of deleted internal topics. No request waits for it, and
+// there are many of them: removing them would take CPU time from notifying clients and other brokers of the deletion.
 const internalRemovalPause = 200 * time.Millisecond
 
-// removeDeletedTopics removes the replicas of deleted topics, whose ids never come back:
-// the internal ones last. What a broker that stops leaves is removed at its next start.
+// removeDeletedTopics removes the local replicas of deleted topics, the internal ones last, and then frees their Raft
+// terms, since topic ids are never reused. If the broker stops first, the rest is removed at its next start.
 func (t *topics) removeDeletedTopics(ctx context.Context, deleted []*topic) {
 	var internal, others []*topic
 	for _, was := range deleted {
@@ -236,11 +237,11 @@ func (t *topics) removeDeletedTopics(ctx context.Context, deleted []*topic) {
 	})
 }
 
-// removeReplicas removes the replicas of topics. It may take seconds, which the metadata
-// does not wait for; together the removals share their syncs.
+// removeReplicas deletes the local replicas of deleted topics concurrently, so that the removals share their disk
+// syncs. It may take seconds, so it must not delay applying the metadata.
 func (t *topics) removeReplicas(ctx context.Context, deleted []*topic) {
 	var tasks errgroup.Group
-	tasks.SetLimit(removeAtOnce)
+	tasks.SetLimit(maxConcurrentRemovals)
 	for _, was := range deleted {
 		for i := range was.partitions {
 			tasks.Go(func() error {
@@ -249,11 +250,11 @@ func (t *topics) removeReplicas(ctx context.Context, deleted []*topic) {
 			})
 		}
 	}
-	_ = tasks.Wait() // its tasks log what fails
+	_ = tasks.Wait() // the tasks log their own errors
 }
 
-// deleteMissingTopics has the partitions of topics removed that the new set lacks, and
-// removes the replicas that moved elsewhere.
+// deleteMissingTopics cleans up after the change from old to next. It removes replicas that moved to other brokers, and
+// starts background tasks that delete the replicas and committed offsets of deleted topics.
 func (t *topics) deleteMissingTopics(ctx context.Context, old, next *topicSet) {
 	var gone []group.DeletedTopic
 	var deleted []*topic

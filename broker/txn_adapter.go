@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// newTxns makes the transaction coordinator over this broker's partitions.
+// newTxns creates the transaction coordinator and connects it to this broker's partitions, metadata and settings.
 func (b *Broker) newTxns(s *settings) *txn.Coordinator {
 	var hold func(ctx context.Context, id string, at txn.Participant)
 	if b.cfg.HoldTransaction != nil {
@@ -37,8 +37,8 @@ func (b *Broker) newTxns(s *settings) *txn.Coordinator {
 	})
 }
 
-// partitionsOf is over how many partitions of an internal topic coordinators
-// spread what they hold, or will.
+// partitionsOf returns the number of partitions of an internal topic over which its coordinators distribute their keys,
+// or planned if the topic does not exist yet.
 func (b *Broker) partitionsOf(name string, planned int32) int32 {
 	if t, ok := b.image().Topic(name); ok {
 		return t.KeyedPartitions()
@@ -46,11 +46,10 @@ func (b *Broker) partitionsOf(name string, planned int32) int32 {
 	return planned
 }
 
-// markers ends transactions on the partitions that took part, wherever their
-// leaders are.
+// markers writes transaction markers to the participating partitions, whose leaders may be on any broker.
 type markers struct{ b *Broker }
 
-// WriteMarker has the partition's leader append the marker.
+// WriteMarker appends the transaction marker w to its partition, locally or through a call to the partition's leader.
 func (m markers) WriteMarker(ctx context.Context, w txn.Marker) error {
 	if from, ok := m.b.topics.load().names[txnTopic]; ok {
 		w.CoordinatorTopic = from.ID
@@ -63,15 +62,15 @@ func (m markers) WriteMarker(ctx context.Context, w txn.Marker) error {
 	if leader < 0 || leader == m.b.nodeID() {
 		return m.writeLocalMarker(ctx, w)
 	}
-	answer, err := askPeer[txn.Marker, peerError](ctx, m.b, leader, peerMarker, w)
+	result, err := askPeer[txn.Marker, peerError](ctx, m.b, leader, peerMarker, w)
 	if err != nil {
 		return fmt.Errorf("marker for %v: %w", w, err)
 	}
-	return answer.err(leader)
+	return result.err(leader)
 }
 
-// writeLocalMarker appends the marker, unless the partition's state shows that it was
-// written before.
+// writeLocalMarker appends the marker w to a partition that this node leads, unless the partition's state shows that it
+// is a duplicate.
 func (m markers) writeLocalMarker(ctx context.Context, w txn.Marker) error {
 	if err := m.b.markerSessions.Accept(w); err != nil {
 		return err
@@ -88,40 +87,39 @@ func (m markers) writeLocalMarker(ctx context.Context, w txn.Marker) error {
 	})
 }
 
-// coordinatorRetry is how soon a transaction coordinator that did not answer, or is
-// being elected, is looked for again.
+// coordinatorRetry is the delay before retrying a coordinator that did not respond or is being elected.
 const coordinatorRetry = 100 * time.Millisecond
 
-// addOrVerify asks the coordinator of a transactional id, wherever it is, whether
-// partitions are in its transaction, or adds them. Without a coordinator it waits,
-// peerWaitTime at most: some clients drop a batch after three quick errors.
+// addOrVerify asks the coordinator of a transactional id, which may be on another broker, to verify that partitions are
+// in its transaction, or to add them. It returns one error per participant. While there is no coordinator it retries
+// for up to peerWaitTime, because some clients drop a batch after three quick errors.
 func (b *Broker) addOrVerify(ctx context.Context, r txn.AddOrVerifyRequest) []error {
-	patience, cancel := context.WithTimeout(ctx, peerWaitTime)
+	bounded, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
-	if err := b.ensureInternal(patience, txnTopic); err != nil {
+	if err := b.ensureInternal(bounded, txnTopic); err != nil {
 		return slices.Repeat([]error{r.Translate(err)}, len(r.Participants))
 	}
 	for {
-		errs, answered := b.addOrVerifyOnce(ctx, patience, r)
-		if answered || !sleep.For(patience, coordinatorRetry) {
+		errs, responded := b.addOrVerifyOnce(ctx, bounded, r)
+		if responded || !sleep.For(bounded, coordinatorRetry) {
 			return errs
 		}
 	}
 }
 
-// addOrVerifyOnce asks the coordinator as far as this node knows it; one elsewhere as long
-// as patience lasts. answered is false when there was none to ask.
-func (b *Broker) addOrVerifyOnce(ctx, patience context.Context, r txn.AddOrVerifyRequest) (errs []error, answered bool) {
+// addOrVerifyOnce makes one attempt of addOrVerify, with the coordinator that this node knows. A local call uses ctx,
+// and a remote one uses bounded. responded is false if no coordinator could be reached.
+func (b *Broker) addOrVerifyOnce(ctx, bounded context.Context, r txn.AddOrVerifyRequest) (errs []error, responded bool) {
 	leader := b.coordinatorNode(ctx, txnTopic, b.txns.Partition(r.TransactionalID))
 	if leader >= 0 && leader != b.nodeID() {
-		return b.addOrVerifyAt(patience, leader, r)
+		return b.addOrVerifyAt(bounded, leader, r)
 	}
-	errs = b.txns.AddOrVerify(ctx, r) // it waits a moment for a leadership that begins
+	errs = b.txns.AddOrVerify(ctx, r) // this waits briefly for a leadership that is starting
 	return errs, leader >= 0 || !slices.ContainsFunc(errs, func(err error) bool { return err != nil })
 }
 
-// coordinatorNode is the node that leads a partition of an internal topic, -1 if none is known. It is this one while the
-// topic is not served here.
+// coordinatorNode returns the node that leads a partition of the named internal topic, or -1 if none is known. It
+// returns this node while the topic is not served here.
 func (b *Broker) coordinatorNode(ctx context.Context, name string, partition int32) int32 {
 	if t, ok := b.topics.load().names[name]; ok && t.has(partition) {
 		return b.leaderOf(ctx, t, partition)
@@ -129,35 +127,37 @@ func (b *Broker) coordinatorNode(ctx context.Context, name string, partition int
 	return b.nodeID()
 }
 
-// An addOrVerifyQuestion is asked of another broker, which tells who its client is.
-type addOrVerifyQuestion struct {
+// An addOrVerifyCall is an AddOrVerifyRequest that is forwarded to a coordinator on another broker, with the identity
+// of the client's request.
+type addOrVerifyCall struct {
 	txn.AddOrVerifyRequest
 	Client      string `json:",omitempty"`
 	Connection  int64  `json:",omitempty"`
 	Correlation int32  `json:",omitempty"`
 }
 
-// withClientRequest makes the client's request, which came to another broker, that of ctx.
-func (q *addOrVerifyQuestion) withClientRequest(ctx context.Context) context.Context {
+// withClientRequest returns a context that describes the client's original request, which another broker received.
+func (q *addOrVerifyCall) withClientRequest(ctx context.Context) context.Context {
 	return protocol.WithRequest(ctx, protocol.Request{
 		Key: q.API.Int16(), Version: q.Version, CorrelationID: q.Correlation, ClientID: &q.Client, Conn: &protocol.Conn{ID: q.Connection},
 	})
 }
 
-// addOrVerifyAt asks the coordinator on another node.
-func (b *Broker) addOrVerifyAt(ctx context.Context, node int32, r txn.AddOrVerifyRequest) (errs []error, answered bool) {
-	question := addOrVerifyQuestion{AddOrVerifyRequest: r}
+// addOrVerifyAt sends r to the transaction coordinator on another node, and returns one error per participant.
+// responded is false if the call failed.
+func (b *Broker) addOrVerifyAt(ctx context.Context, node int32, r txn.AddOrVerifyRequest) (errs []error, responded bool) {
+	call := addOrVerifyCall{AddOrVerifyRequest: r}
 	if client := protocol.RequestFrom(ctx); client.Conn != nil {
-		question.Client, question.Connection, question.Correlation = client.ClientName(), client.Conn.ID, client.CorrelationID
+		call.Client, call.Connection, call.Correlation = client.ClientName(), client.Conn.ID, client.CorrelationID
 	}
-	answers, err := askPeer[addOrVerifyQuestion, []peerError](ctx, b, node, peerEnsure, question)
-	if err == nil && len(answers) != len(r.Participants) {
-		err = fmt.Errorf("node %d answered for %d of %d partitions: %w", node, len(answers), len(r.Participants), kerr.UnknownServerError)
+	results, err := askPeer[addOrVerifyCall, []peerError](ctx, b, node, peerEnsure, call)
+	if err == nil && len(results) != len(r.Participants) {
+		err = fmt.Errorf("node %d answered for %d of %d partitions: %w", node, len(results), len(r.Participants), kerr.UnknownServerError)
 	}
 	errs = make([]error, len(r.Participants))
 	for i := range errs {
 		if errs[i] = r.Translate(err); err == nil {
-			errs[i] = answers[i].err(node)
+			errs[i] = results[i].err(node)
 		}
 	}
 	return errs, !errors.Is(err, kerr.NetworkException)

@@ -20,18 +20,17 @@ type txnBatch struct {
 	firstSequence   int32
 	topic           *topic
 	partition       int32
-	version         int16 // of Produce
+	version         int16 // the version of the Produce request
 
-	guard *replication.Guard // set by verifyTxns; nil when none is needed
+	guard *replication.Guard // set by verifyTxns; nil if none is needed
 }
 
-// verifyTxns makes sure that the partitions of the batches are in the open
-// transaction of their producer, and returns an error for each (KIP-890). A
-// transaction that is open in a partition's log already needs no question. The
-// guard is made before the coordinator is asked.
+// verifyTxns verifies with the coordinator that the partition of each batch is in its producer's open transaction
+// (KIP-890), and returns one error per batch. A transaction that is already open in a partition's log needs no
+// verification. Each batch's guard is acquired before the coordinator is called.
 //
-// Errors: those of txn.Coordinator.AddOrVerify, fit for the version;
-// INVALID_PRODUCER_ID_MAPPING for all when they are of more than one producer.
+// Errors: those of txn.Coordinator.AddOrVerify, translated for the request's version; INVALID_PRODUCER_ID_MAPPING for
+// all batches if they are from more than one producer.
 func (b *Broker) verifyTxns(ctx context.Context, batches []txnBatch) []error {
 	errs := make([]error, len(batches))
 	for i := range batches {
@@ -54,7 +53,7 @@ func (b *Broker) verifyTxns(ctx context.Context, batches []txnBatch) []error {
 		if open && epoch == one.producerEpoch {
 			continue
 		}
-		if open && epoch > one.producerEpoch { // no guard for what is over: it would stand in the newer one's way
+		if open && epoch > one.producerEpoch { // no guard for a fenced epoch: it would block the newer one
 			errs[i] = fmt.Errorf("producer %d: epoch is %d, but the current epoch is %d: %w", one.producerID, one.producerEpoch, epoch, kerr.InvalidProducerEpoch)
 			continue
 		}
@@ -78,18 +77,18 @@ func (b *Broker) verifyTxns(ctx context.Context, batches []txnBatch) []error {
 
 func (t *txnBatch) log() *replication.Partition { return t.topic.partitions[t.partition] }
 
-// takeGuard takes the partition's guard. Only a leader gives one, so after a start this
-// waits, bounded, for the partition to have a leader.
+// takeGuard acquires the partition's verification guard for the batch and stores it in t.guard. Only a leader issues
+// guards, so it first waits briefly for a leader, as is needed after a start.
 func (t *txnBatch) takeGuard(ctx context.Context) {
 	p := t.log()
 	awaitLeader(ctx, p, awaitLeaderTime)
 	t.guard = p.GuardFrom(t.producerID, t.producerEpoch, t.firstSequence)
 }
 
-// verifyOffsets makes sure that a partition of __consumer_offsets is in the open
-// transaction of a TxnOffsetCommit. While the coordinator waits for the markers
-// of the transaction before, the one for this partition destroys the guard: then
-// it is asked again under a new one.
+// verifyOffsets verifies with the transaction coordinator that a partition of __consumer_offsets is in the open
+// transaction of a TxnOffsetCommit, and returns the guard under which it did. guard returns the producer's current
+// guard. While the coordinator waits for the markers of the previous transaction, the marker for this partition
+// invalidates the guard; the verification is then repeated with a new one.
 func (b *Broker) verifyOffsets(ctx context.Context, req *kmsg.TxnOffsetCommitRequest, partition int32, guard func(int64) shard.Guard) (shard.Guard, error) {
 	held := guard(req.ProducerID)
 	for attempt := 0; ; attempt++ {
@@ -98,7 +97,7 @@ func (b *Broker) verifyOffsets(ctx context.Context, req *kmsg.TxnOffsetCommitReq
 			Participants: []txn.Participant{b.offsetsParticipant(partition)}, API: kmsg.TxnOffsetCommit, Version: req.Version,
 		})
 		standing := guard(req.ProducerID)
-		if errs[0] != nil || standing == held || attempt == reverify {
+		if errs[0] != nil || standing == held || attempt == maxVerifyAttempts {
 			return held, errs[0]
 		}
 		held = standing

@@ -14,36 +14,34 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// Unclean recovery (unclean.leader.election.enable): a partition whose
-// majority is gone goes on from one survivor's log, and what that log lacks is
-// lost. The controller does it unasked for topics that allow it, and ElectLeaders
-// asks for it. The metadata takes note before anything is done.
+// Unclean recovery (unclean.leader.election.enable): a partition whose majority is gone continues from one survivor's
+// log, and records that this log lacks are lost. The controller does this automatically for topics that allow it, and
+// on an ElectLeaders request. The recovery is recorded in the metadata before any replica acts on it.
 
 const (
-	// uncleanPatience is how long a partition must lack a leader before the controller starts
-	// a recovery by itself. It is Kafka's broker.session.timeout.ms.
-	uncleanPatience = 9 * time.Second
-	// uncleanLook is how often the controller checks for such partitions.
-	uncleanLook = time.Second
+	// uncleanTimeout is how long a partition must lack a leader before the controller starts a recovery by itself. It is
+	// Kafka's broker.session.timeout.ms.
+	uncleanTimeout = 9 * time.Second
+	// uncleanCheckInterval is how often the controller checks for such partitions.
+	uncleanCheckInterval = time.Second
 	// cleanElectionTime is how long a requested recovery waits while a majority of the voters is running.
 	cleanElectionTime = 3 * time.Second
-	// cleanElectionLook is how often it checks meanwhile.
-	cleanElectionLook = 200 * time.Millisecond
+	// cleanElectionPoll is how often it checks meanwhile.
+	cleanElectionPoll = 200 * time.Millisecond
 )
 
-// termsApart is how far a recovery's leader epoch lies above all that survivors
-// know: those that were given up may have elected leaders since.
+// termsApart is how far a recovery's leader epoch lies above the highest that any survivor knows, because the abandoned
+// replicas may have elected leaders since.
 const termsApart = 1000
 
-// silentMajority says whether this node hears too few of a partition's voters for
-// them to elect a leader.
+// silentMajority reports whether this node is in contact with too few of a partition's voters for them to elect a leader.
 func (b *Broker) silentMajority(p *cluster.Partition) bool {
 	voted := p.Voted()
 	return len(b.heard(voted)) <= len(voted)/2
 }
 
-// seemsLed reports whether a partition has a leader with a majority in sync, judging by what
-// leadersOf returned. If not, only its replicas' logs can tell (logInfosOf).
+// seemsLed reports whether a partition has a reachable leader with a majority in sync, according to leaders, the result
+// of leadersOf. If not, only the replicas' logs can decide (logInfosOf).
 func (b *Broker) seemsLed(p placedPartition, leaders map[replication.PartitionID]peerState) bool {
 	s, led := leaders[p.id()]
 	fewestVoters := min(len(p.record().Voted()), len(p.record().Replicas)-len(p.record().Adding))
@@ -79,10 +77,10 @@ func (c *controller) recoverLostMajorities(ctx context.Context) {
 			since = time.Now()
 		}
 		silent[p.id()] = since
-		if time.Since(since) < uncleanPatience {
+		if time.Since(since) < uncleanTimeout {
 			continue
 		}
-		silent[p.id()] = time.Now() // if it does not help, the next survivor has its time
+		silent[p.id()] = time.Now() // if the recovery fails, wait a full timeout before the next
 		if err := c.b.recoverUnclean(ctx, p, false); err != nil && !errors.Is(err, kerr.ElectionNotNeeded) {
 			c.b.logger.Warn("no unclean election", "topic", p.topic.Name, "partition", p.partition, "error", err)
 		}
@@ -90,7 +88,7 @@ func (c *controller) recoverLostMajorities(ctx context.Context) {
 	c.silent = silent
 }
 
-// noteRecovered looks whether the survivor leads its generation.
+// noteRecovered records in the metadata that the unclean recovery r is finished, if its survivor now leads the new generation.
 func (c *controller) noteRecovered(ctx context.Context, p placedPartition, r cluster.Recovery) {
 	standing, ok := c.b.logInfosOf(ctx, p)[r.Survivor]
 	if !ok || standing.Generation != r.Generation || !standing.Led {
@@ -101,11 +99,12 @@ func (c *controller) noteRecovered(ctx context.Context, p placedPartition, r clu
 	}
 }
 
-// recoverUnclean has a partition go on from one survivor's log. Only an operator's request can make it
-// begin empty while a replica that may have a log is down.
+// recoverUnclean starts an unclean recovery of a partition: it chooses the survivor whose log continues, and records
+// that in the metadata. requested is set for an operator's request, which alone can restart the partition empty while a
+// replica that may have a log is down.
 //
-// Errors: ELECTION_NOT_NEEDED when it has a leader, ELIGIBLE_LEADERS_NOT_AVAILABLE
-// when no replica can continue or a running one has not responded, NOT_CONTROLLER.
+// Errors: ELECTION_NOT_NEEDED if the partition has a leader; ELIGIBLE_LEADERS_NOT_AVAILABLE if no replica can continue
+// or a running one has not responded; NOT_CONTROLLER.
 func (b *Broker) recoverUnclean(ctx context.Context, p placedPartition, requested bool) error {
 	logs := b.logInfosOf(ctx, p)
 	for _, node := range b.heard(p.record().Replicas) {
@@ -126,25 +125,24 @@ func (b *Broker) recoverUnclean(ctx context.Context, p placedPartition, requeste
 	return nil
 }
 
-// chooseSurvivor takes the newest log of those that are there: of the newest
-// generation, the highest term, the most entries; the preferred replica before
-// others. If none of them has a log, the partition begins empty, but only if that is requested
-// or no replica is missing.
+// chooseSurvivor returns the unclean recovery for p that continues from the best of the given logs: by newest
+// generation, then highest term, then most entries, then replica order. If no replica has a log, the partition restarts
+// empty, but only if requested is set or no replica is missing.
 //
 // Errors: ELECTION_NOT_NEEDED, ELIGIBLE_LEADERS_NOT_AVAILABLE.
-func chooseSurvivor(p *cluster.Partition, standings map[int32]replication.ReplicaLogInfo, requested bool) (cluster.Recovery, error) {
+func chooseSurvivor(p *cluster.Partition, logs map[int32]replication.ReplicaLogInfo, requested bool) (cluster.Recovery, error) {
 	r := cluster.Recovery{Generation: p.Generation() + 1, Survivor: -1}
 	if p.Recovery != nil {
 		r.Term = p.Recovery.Term
 	}
 	isMissing := func(node int32) bool {
-		s, ok := standings[node]
+		s, ok := logs[node]
 		return !ok || s.Offline
 	}
 	mayBeEmpty := requested || !slices.ContainsFunc(p.Replicas, isMissing)
 	var best replication.ReplicaLogInfo
 	for _, node := range p.Replicas {
-		s, ok := standings[node]
+		s, ok := logs[node]
 		switch {
 		case !ok:
 			continue
@@ -164,8 +162,8 @@ func chooseSurvivor(p *cluster.Partition, standings map[int32]replication.Replic
 	return r, nil
 }
 
-// logInfosOf asks the nodes that hold a partition for the state of their logs. If the leader has
-// responded, its word counts: its followers do not know that it has lost its majority.
+// logInfosOf queries the reachable replicas of a partition for the state of their logs, and returns it by node. If the
+// leader reports that it has lost its majority, that overrides its followers, which do not know it.
 func (b *Broker) logInfosOf(ctx context.Context, p placedPartition) map[int32]replication.ReplicaLogInfo {
 	known, hasLeader := b.leadersOf(ctx, []placedPartition{p})[p.id()]
 	heard := slices.Values(b.heard(p.record().Replicas))
@@ -173,7 +171,7 @@ func (b *Broker) logInfosOf(ctx context.Context, p placedPartition) map[int32]re
 		if node == b.nodeID() {
 			return b.localLogInfo(p.id()), nil
 		}
-		return askPeer[replication.PartitionID, replication.ReplicaLogInfo](ctx, b, node, peerStanding, p.id())
+		return askPeer[replication.PartitionID, replication.ReplicaLogInfo](ctx, b, node, peerLogInfo, p.id())
 	})
 	if leader, responded := logs[known.Leader]; hasLeader && responded && !leader.Led {
 		for node, s := range logs {
@@ -184,7 +182,7 @@ func (b *Broker) logInfosOf(ctx context.Context, p placedPartition) map[int32]re
 	return logs
 }
 
-// localLogInfo answers logInfosOf on another node.
+// localLogInfo returns the state of this node's replica of a partition, for logInfosOf. It is Offline if no replica is open.
 func (b *Broker) localLogInfo(id replication.PartitionID) replication.ReplicaLogInfo {
 	if p := b.node.Partition(id); p != nil {
 		return p.LogInfo()
@@ -192,16 +190,15 @@ func (b *Broker) localLogInfo(id replication.PartitionID) replication.ReplicaLog
 	return replication.ReplicaLogInfo{Offline: true}
 }
 
-// electUnclean has each partition without a leader go on from one survivor, and
-// returns what came of each, in their order.
+// electUnclean runs an unclean recovery for each partition that has no leader, waits for the new leaders, and returns
+// one error per partition, in order.
 //
-// Errors: those of recoverUnclean, ELIGIBLE_LEADERS_NOT_AVAILABLE when the
-// survivor does not lead within ctx.
+// Errors: those of recoverUnclean; ELIGIBLE_LEADERS_NOT_AVAILABLE if the survivor does not lead before ctx is done.
 func (b *Broker) electUnclean(ctx context.Context, partitions []placedPartition) []error {
 	each := make([]error, len(partitions))
 	states := b.awaitCleanElections(ctx, partitions)
 	var tasks parallelTasks
-	slots := make(chan struct{}, movesAtOnce) // each recovery asks the replicas, which must respond in time
+	slots := make(chan struct{}, maxConcurrentMoves) // each recovery queries the replicas, which must respond in time
 	for i, p := range partitions {
 		if b.seemsLed(p, states) {
 			each[i] = kerr.ElectionNotNeeded
@@ -225,13 +222,13 @@ func (b *Broker) awaitCleanElections(ctx context.Context, partitions []placedPar
 	for began := time.Now(); ; {
 		leaders := b.leadersOf(ctx, partitions)
 		mayElect := func(p placedPartition) bool { return !b.seemsLed(p, leaders) && !b.silentMajority(p.record()) }
-		if !slices.ContainsFunc(partitions, mayElect) || time.Since(began) >= cleanElectionTime || !sleep.For(ctx, cleanElectionLook) {
+		if !slices.ContainsFunc(partitions, mayElect) || time.Since(began) >= cleanElectionTime || !sleep.For(ctx, cleanElectionPoll) {
 			return leaders
 		}
 	}
 }
 
-// awaitLeader waits until a partition is led in the given generation or a later one.
+// awaitLeader blocks until the partition has a leader in generation want or a later one, or ctx is done.
 func (b *Broker) awaitLeader(ctx context.Context, p placedPartition, want uint32) error {
 	for {
 		for _, s := range b.logInfosOf(ctx, p) {
@@ -239,13 +236,13 @@ func (b *Broker) awaitLeader(ctx context.Context, p placedPartition, want uint32
 				return nil
 			}
 		}
-		if !sleep.For(ctx, moveRest) {
+		if !sleep.For(ctx, moveInterval) {
 			return fmt.Errorf("the new leader is not ready yet: %w: %w", ctx.Err(), kerr.EligibleLeadersNotAvailable)
 		}
 	}
 }
 
-// recoveryOf is the partition's newest unclean recovery.
+// recoveryOf returns the partition's most recent unclean recovery, or the zero value if it has had none.
 func recoveryOf(p *cluster.Partition) replication.Recovery {
 	if p.Recovery == nil {
 		return replication.Recovery{}

@@ -6,12 +6,11 @@ import (
 	"time"
 )
 
-// inPlace is how many channels waitAny watches without reflection: most fetches
-// that wait name a few partitions.
+// inPlace is the number of channels that waitAny handles without reflection. Most fetches that wait have only a few partitions.
 const inPlace = 8
 
-// waitAny returns when one of the channels is closed, the timer fires or ctx
-// ends; it says whether it was a channel.
+// waitAny blocks until one of the channels in moved is closed, the timer fires or ctx is done. It reports whether a
+// channel was closed.
 func waitAny(ctx context.Context, timer *time.Timer, moved []<-chan struct{}) bool {
 	if len(moved) > inPlace {
 		return waitMany(ctx, timer, moved)

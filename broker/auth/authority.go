@@ -14,12 +14,13 @@ import (
 
 // An Authority issues certificates for development and tests.
 type Authority struct {
-	PEM  []byte // its own certificate, for clients to trust
+	PEM  []byte // the CA's own certificate, for clients to trust
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
 }
 
-// NewAuthority makes a CA whose certificates are valid for so long. Its key stays in memory.
+// NewAuthority creates a self-signed CA with the given common name, whose certificate is valid for the given duration.
+// Its key stays in memory.
 func NewAuthority(name string, valid time.Duration) (*Authority, error) {
 	template, key, err := newCertificate(pkix.Name{CommonName: name}, valid)
 	if err != nil {
@@ -34,7 +35,8 @@ func NewAuthority(name string, valid time.Duration) (*Authority, error) {
 	return &Authority{PEM: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), cert: cert, key: key}, err
 }
 
-// Issue makes a certificate for hosts or for a client, and its key.
+// Issue returns a new certificate for subject and its private key, both as PEM. The certificate is valid for the given
+// duration, for client authentication and as a server for hosts.
 func (a *Authority) Issue(subject pkix.Name, valid time.Duration, hosts ...string) (certificate, key []byte, err error) {
 	template, own, err := newCertificate(subject, valid)
 	if err != nil {
@@ -60,10 +62,10 @@ func (a *Authority) Issue(subject pkix.Name, valid time.Duration, hosts ...strin
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: pkcs8}), nil
 }
 
-// clockDifference is by how much the clock of a client can be behind.
+// clockDifference is how far a client's clock may be behind. Certificates are backdated by that much.
 const clockDifference = time.Hour
 
-// newCertificate makes a template and its key.
+// newCertificate returns a certificate template for subject with a random serial number, and a new P-256 key for it.
 func newCertificate(subject pkix.Name, valid time.Duration) (*x509.Certificate, *ecdsa.PrivateKey, error) {
 	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
 	if err != nil {

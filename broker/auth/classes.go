@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// handlers are Kafka's classes that check the logins of a mechanism, as this package does.
+// handlers lists, by mechanism, Kafka's callback handler classes whose checks this package implements.
 var handlers = map[string][]string{
 	Plain:       {"PlainServerCallbackHandler"},
 	ScramSHA256: {"ScramServerCallbackHandler"},
@@ -16,7 +16,7 @@ var handlers = map[string][]string{
 	OAuthBearer: {signedTokens, unsignedTokens},
 }
 
-// The classes that check tokens.
+// Kafka's classes that validate OAuth tokens.
 const (
 	signedTokens   = "OAuthBearerValidatorCallbackHandler"
 	unsignedTokens = "OAuthBearerUnsecuredValidatorCallbackHandler"
@@ -24,8 +24,9 @@ const (
 
 const handlerClass = "sasl.server.callback.handler.class"
 
-// classSettings name classes that Kafka runs. This broker runs none: it does what those of
-// Kafka do. To ignore another one could let in clients that it keeps out.
+// classSettings lists the settings that name Java classes, with Kafka's own classes for each and a hint for the error
+// message. This broker runs no classes but behaves like Kafka's own. Ignoring any other class could admit clients that
+// it would reject.
 var classSettings = map[string]struct {
 	kafkas  []string
 	instead string
@@ -43,35 +44,36 @@ var classSettings = map[string]struct {
 
 const ownLogin = "brokers log in to each other with username= and password= of sasl.jaas.config"
 
-// CheckClasses refuses settings of a broker, for all listeners or for one, that name a class
-// which is not Kafka's own.
+// CheckClasses returns an error for each broker setting, global or listener-specific, that names a Java class other
+// than Kafka's own.
 func CheckClasses(values map[string]string) error {
 	var all []error
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		setting, _ := SplitName(name)
 		c, isClass := classSettings[setting]
-		if class := strings.TrimSpace(values[name]); isClass && class != "" && !isKafkas(class, c.kafkas) {
+		if class := strings.TrimSpace(values[name]); isClass && class != "" && !isKafkaClass(class, c.kafkas) {
 			all = append(all, fmt.Errorf("%s: %s cannot run here; %s", name, class, c.instead))
 		}
 	}
 	return errors.Join(all...)
 }
 
-// isKafkas says whether a class is one of these of Kafka, in whatever package: some moved.
-func isKafkas(class string, names []string) bool {
+// isKafkaClass reports whether class is one of Kafka's security classes with one of the given short names. The subpackage
+// is ignored, because some classes have moved.
+func isKafkaClass(class string, names []string) bool {
 	return strings.HasPrefix(class, "org.apache.kafka.common.security.") && slices.Contains(names, shortClass(class))
 }
 
 func shortClass(class string) string { return class[strings.LastIndexByte(class, '.')+1:] }
 
-// checkModules checks that a mechanism is to do what it does here: neither its login module nor
-// what checks its logins is another program's.
+// checkModules returns an error if the login module or the server callback handler that is configured for mechanism is
+// not Kafka's standard one, whose behavior this package implements.
 func checkModules(s Settings, mechanism string) error {
 	if _, err := jaasOptions(s, mechanism); err != nil {
 		return err
 	}
 	class, _ := s.own(strings.ToLower(mechanism) + "." + handlerClass)
-	if class != "" && !isKafkas(class, handlers[mechanism]) {
+	if class != "" && !isKafkaClass(class, handlers[mechanism]) {
 		return fmt.Errorf("%s: %s cannot run here; %s", handlerClass, class, classSettings[handlerClass].instead)
 	}
 	return nil

@@ -17,22 +17,23 @@ import (
 	"time"
 )
 
-// A Client is how a client connects and logs in.
+// A Client holds the settings with which a client connects and logs in.
 type Client struct {
 	Bootstrap []string
-	TLS       *tls.Config // nil: without TLS
-	Mechanism string      // empty: it does not log in
+	TLS       *tls.Config // nil without TLS
+	Mechanism string      // empty without SASL
 	User      string
 	Password  string
 	Token     func(context.Context) (string, error) // for OAUTHBEARER
 
-	// RegistryUser is the user and the password for a schema registry, user:password. Empty: it gets those in its URL.
+	// RegistryUser is the login for a schema registry, as user:password. If it is empty, the credentials in the registry's
+	// URL are used.
 	RegistryUser string // basic.auth.user.info
-	// SharesLogin says that any schema registry gets the login of the brokers.
+	// SharesLogin is set if the login for the brokers is also sent to any schema registry.
 	SharesLogin bool // basic.auth.credentials.source=SASL_INHERIT
 }
 
-// librdkafkaNames are Java's names of librdkafka's properties.
+// librdkafkaNames maps librdkafka's property names to Java's.
 var librdkafkaNames = map[string]string{
 	"metadata.broker.list": "bootstrap.servers", "sasl.mechanisms": "sasl.mechanism",
 	"ssl.ca.location": "ssl.truststore.location", "ssl.ca.pem": "ssl.truststore.certificates",
@@ -41,9 +42,10 @@ var librdkafkaNames = map[string]string{
 	"sasl.oauthbearer.client.secret": "sasl.oauthbearer.client.credentials.client.secret",
 }
 
-// ReadClient reads the properties of a client, as of kafka-console-consumer or of librdkafka.
+// ReadClient returns the connection and login settings in a client's properties, which may use the names of Java's
+// tools, such as kafka-console-consumer, or of librdkafka. It uses read for key and certificate files.
 //
-// Errors quote no secret.
+// Errors never quote a secret.
 func ReadClient(properties map[string]string, read ReadFile) (*Client, error) {
 	values := maps.Clone(properties)
 	for theirs, name := range librdkafkaNames {
@@ -86,7 +88,7 @@ func ReadClient(properties map[string]string, read ReadFile) (*Client, error) {
 	return c, err
 }
 
-// readLogin finds the mechanism, and the user in the JAAS line or in librdkafka's properties.
+// readLogin sets the SASL mechanism of c, and its credentials or token source, from the JAAS line or librdkafka's properties in s.
 func (c *Client) readLogin(s Settings) (err error) {
 	c.Mechanism = strings.ToUpper(s.Get("sasl.mechanism"))
 	if !slices.Contains(mechanisms, c.Mechanism) {
@@ -111,8 +113,8 @@ func (c *Client) readLogin(s Settings) (err error) {
 	return nil
 }
 
-// tokenSource gets tokens from an OAuth server for the client's own credentials, or makes some
-// without a signature, for tests.
+// tokenSource returns a function that obtains OAuth tokens: from a token endpoint with the client's credentials or, for
+// tests, unsigned ones if the JAAS options have unsecuredLoginStringClaim_sub.
 func tokenSource(s Settings, options map[string]string) (func(context.Context) (string, error), error) {
 	if name := options["unsecuredLoginStringClaim_sub"]; name != "" {
 		return func(context.Context) (string, error) { return unsignedToken(name, time.Now()), nil }, nil
@@ -128,7 +130,7 @@ func tokenSource(s Settings, options map[string]string) (func(context.Context) (
 	return func(ctx context.Context) (string, error) { return fetchToken(ctx, from, id, secret, scope) }, nil
 }
 
-// unsignedToken is a token of algorithm none that is valid for an hour.
+// unsignedToken returns an unsigned JWT (algorithm none) for the subject name that is valid for an hour from now.
 func unsignedToken(name string, now time.Time) string {
 	claims, err := json.Marshal(map[string]any{"sub": name, "iat": now.Unix(), "exp": now.Add(time.Hour).Unix()})
 	if err != nil {
@@ -137,7 +139,7 @@ func unsignedToken(name string, now time.Time) string {
 	return base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"none"}`)) + "." + base64.RawURLEncoding.EncodeToString(claims) + "."
 }
 
-// fetchToken asks for a token by client credentials (RFC 6749, 4.4).
+// fetchToken requests an access token from the endpoint at the URL from, with the client credentials grant (RFC 6749, 4.4).
 func fetchToken(ctx context.Context, from, id, secret, scope string) (_ string, err error) {
 	form := url.Values{"grant_type": {"client_credentials"}}
 	if scope != "" {
@@ -149,17 +151,17 @@ func fetchToken(ctx context.Context, from, id, secret, scope string) (_ string, 
 	}
 	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	request.SetBasicAuth(url.QueryEscape(id), url.QueryEscape(secret))
-	answer, err := http.DefaultClient.Do(request)
+	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		return "", err
 	}
-	defer func() { err = errors.Join(err, answer.Body.Close()) }()
+	defer func() { err = errors.Join(err, response.Body.Close()) }()
 	var token struct {
 		Access string `json:"access_token"`
 		Error  string `json:"error"`
 	}
-	if err := json.NewDecoder(io.LimitReader(answer.Body, 1<<20)).Decode(&token); err != nil || token.Access == "" {
-		return "", fmt.Errorf("%s gave no token: %s %s", from, answer.Status, token.Error)
+	if err := json.NewDecoder(io.LimitReader(response.Body, 1<<20)).Decode(&token); err != nil || token.Access == "" {
+		return "", fmt.Errorf("%s gave no token: %s %s", from, response.Status, token.Error)
 	}
 	return token.Access, nil
 }

@@ -4,7 +4,7 @@ package auth
 
 import "slices"
 
-// IsTLSSetting reports whether certificates are loaded again when the setting changes.
+// IsTLSSetting reports whether a change of the named setting makes a listener reload its certificates.
 func IsTLSSetting(name string) bool {
 	key, _ := SplitName(name)
 	return slices.Contains(tlsSettings, key)

@@ -1,7 +1,6 @@
-// Package auth finds out who a client is: by its certificate (TLS) or by a login (SASL).
+// Package auth authenticates clients, by a certificate (TLS) or by a login (SASL).
 //
-// It reads Kafka's settings, key stores, JAAS lines and tokens, and knows no
-// connections: a TLS offers a configuration for package crypto/tls, and a Mechanism
-// answers the tokens of one login. Cryptography is that of the standard library and of
-// the libraries for SCRAM, JOSE and key stores.
+// It reads Kafka's settings, key stores, JAAS lines and tokens, and does not handle connections: a TLS provides
+// configurations for package crypto/tls, and an Exchange responds to the tokens of one login. Cryptography comes from
+// the standard library and from the libraries for SCRAM, JOSE and key stores.
 package auth

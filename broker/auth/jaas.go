@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// The login modules that clients of a mechanism, and brokers, log in with.
+// Kafka's login module classes for the SASL mechanisms, which clients and brokers both use.
 const (
 	plainModule = "org.apache.kafka.common.security.plain.PlainLoginModule"
 	scramModule = "org.apache.kafka.common.security.scram.ScramLoginModule"
@@ -24,8 +24,8 @@ type jaasModule struct {
 	options map[string]string
 }
 
-// parseJAAS reads login modules, each of which ends with a semicolon. Source: JaasConfig. Its
-// errors quote no value, which may be a secret.
+// parseJAAS parses a JAAS line into its login modules, each of which ends with a semicolon. Its errors never quote a
+// value, which may be a secret. Source: JaasConfig.
 func parseJAAS(text string) ([]jaasModule, error) {
 	tokens, err := jaasTokens(text, inJAASSetting)
 	if err != nil {
@@ -72,7 +72,7 @@ func newJAASModule(tokens []jaasToken) (m jaasModule, err error) {
 	return m, nil
 }
 
-// oneModule reads the value of sasl.jaas.config, which has one login module. Source: JaasContext.load.
+// oneModule parses the value of sasl.jaas.config, which must have exactly one login module. Source: JaasContext.load.
 func oneModule(text string) (jaasModule, error) {
 	modules, err := parseJAAS(text)
 	switch {
@@ -84,9 +84,9 @@ func oneModule(text string) (jaasModule, error) {
 	return modules[0], nil
 }
 
-// jaasOptions finds the options of the login module of a mechanism; nil if it is not set. Another class
-// could let in others than the operator means, so it is refused, unless the setting is not for this
-// mechanism alone.
+// jaasOptions returns the options of the login module that is configured for mechanism, or nil if there is none. A
+// module of another class is an error if it is set specifically for this mechanism, because ignoring it could admit
+// clients that the operator means to reject.
 func jaasOptions(s Settings, mechanism string) (map[string]string, error) {
 	line, alone := s.own(strings.ToLower(mechanism) + ".sasl.jaas.config")
 	if !alone {

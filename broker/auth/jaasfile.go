@@ -11,17 +11,17 @@ import (
 // jaasSection is the section of a JAAS file for the listeners of a broker.
 const jaasSection = "KafkaServer"
 
-// ErrNoJAASSection says that a JAAS file has nothing for a listener.
+// ErrNoJAASSection is returned if a JAAS file has no section for a listener.
 var ErrNoJAASSection = errors.New("the file has no section " + jaasSection)
 
-// ReadJAASFile finds how clients of a listener log in, in a file such as
+// ReadJAASFile returns the login modules for a listener from the text of a JAAS file such as
 //
 //	KafkaServer {
 //	  org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="secret";
 //	};
 //
-// The section LISTENER.KafkaServer comes before KafkaServer. The result has the value of
-// sasl.jaas.config for each mechanism. Errors quote no value. Source: JaasContext.
+// The section LISTENER.KafkaServer takes precedence over KafkaServer. The result maps each mechanism to its value of
+// sasl.jaas.config. Errors never quote a value. Source: JaasContext.
 func ReadJAASFile(text, listener string) (map[string]string, error) {
 	sections, err := jaasSections(text)
 	if err != nil {
@@ -39,7 +39,7 @@ func ReadJAASFile(text, listener string) (map[string]string, error) {
 	for mechanism, class := range loginModules {
 		m := jaasModule{class, optionsOf(modules, class)}
 		for option, value := range m.options {
-			if _, rest, _ := strings.Cut(value, "${"); strings.Contains(rest, "}") { // Java replaces it by a system property
+			if _, rest, _ := strings.Cut(value, "${"); strings.Contains(rest, "}") { // Java would substitute a system property
 				return nil, fmt.Errorf("option %s contains ${...}, which is not supported in this file; use config.providers and sasl.jaas.config", option)
 			}
 		}
@@ -50,8 +50,8 @@ func ReadJAASFile(text, listener string) (map[string]string, error) {
 	return lines, nil
 }
 
-// optionsOf are the options of all modules of a class, nil if there are none. The first value of an
-// option counts. Source: JaasContext.configEntryOption.
+// optionsOf returns the merged options of all modules of a class, or nil if there are none. The first value of an
+// option wins. Source: JaasContext.configEntryOption.
 func optionsOf(modules []jaasModule, class string) (options map[string]string) {
 	for _, m := range slices.Backward(modules) {
 		if m.class != class {
@@ -65,7 +65,7 @@ func optionsOf(modules []jaasModule, class string) (options map[string]string) {
 	return options
 }
 
-// jaasSections reads the sections NAME { MODULES };
+// jaasSections parses a JAAS file, whose sections have the form NAME { MODULES };, and returns the modules by section name.
 func jaasSections(text string) (map[string][]jaasModule, error) {
 	tokens, err := jaasTokens(text, inJAASFile)
 	if err != nil {
@@ -89,7 +89,7 @@ func jaasSections(text string) (map[string][]jaasModule, error) {
 	return sections, nil
 }
 
-// String is the module as a value of sasl.jaas.config.
+// String formats the module as a value of sasl.jaas.config.
 func (m jaasModule) String() string {
 	line := m.class + " required"
 	for _, option := range slices.Sorted(maps.Keys(m.options)) {
@@ -98,7 +98,8 @@ func (m jaasModule) String() string {
 	return line + ";"
 }
 
-// QuoteJAAS writes a word as Java and this package read it. A line end would end it.
+// QuoteJAAS returns text as a quoted JAAS string that Java and this package can parse. It escapes backslashes,
+// quotation marks and line breaks, which would end the string.
 func QuoteJAAS(text string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`).Replace(text) + `"`
 }

@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-// A jaasToken is a word, also one in quotation marks, or a single character such as = and ;.
+// A jaasToken is a word, quoted or not, or a single character such as = or ;.
 type jaasToken struct {
 	text string
 	word bool
@@ -15,15 +15,15 @@ type jaasToken struct {
 
 func (t jaasToken) is(c rune) bool { return !t.word && t.text == string(c) }
 
-// What a word without quotation marks can contain, besides letters and digits. Source: JaasConfig,
-// and Java's ConfigFile.
+// The characters that an unquoted word may contain, besides letters and digits. Source: JaasConfig, and Java's ConfigFile.
 const (
 	inJAASSetting = "._-$"
 	inJAASFile    = inJAASSetting + "*"
 )
 
-// jaasTokens cuts JAAS configuration into tokens, as Java's StreamTokenizer does for it: a word
-// without quotation marks begins with no digit, dot or dash, and a slash begins a comment.
+// jaasTokens splits JAAS configuration into tokens, as Java's StreamTokenizer does for it: an unquoted word cannot
+// start with a digit, dot or dash, and a slash starts a comment. inWords lists the punctuation that unquoted words may
+// contain.
 func jaasTokens(text, inWords string) (tokens []jaasToken, err error) {
 	isWord := func(c rune) bool { return isJAASWord(c, inWords) }
 	for {
@@ -52,11 +52,12 @@ func jaasTokens(text, inWords string) (tokens []jaasToken, err error) {
 	}
 }
 
-// isJAASWord says whether a word without quotation marks can contain a character.
+// isJAASWord reports whether c may occur in an unquoted word: it is a letter, a digit, in inWords, or a non-ASCII
+// character other than a space.
 func isJAASWord(c rune, inWords string) bool {
 	switch {
 	case c >= utf8.RuneSelf:
-		return !unicode.IsSpace(c) // spaces come with lines copied from web pages
+		return !unicode.IsSpace(c) // such spaces occur in lines copied from web pages
 	case c >= '0' && c <= '9', c >= 'A' && c <= 'Z', c >= 'a' && c <= 'z':
 		return true
 	}
@@ -83,7 +84,8 @@ func skipJAASComments(text string) (string, error) {
 
 var jaasEscapes = map[byte]byte{'a': '\a', 'b': '\b', 'f': '\f', 'n': '\n', 'r': '\r', 't': '\t', 'v': '\v'}
 
-// unquoteJAAS reads a word in quotation marks. A backslash escapes as in Java, but for \u.
+// unquoteJAAS parses the quoted word at the start of text, and returns it with the remaining text. Backslash escapes
+// work as in Java, except for \u.
 func unquoteJAAS(text string) (word, rest string, err error) {
 	var b strings.Builder
 	for at := 1; at < len(text); at++ {
@@ -110,7 +112,8 @@ func unquoteJAAS(text string) (word, rest string, err error) {
 	return "", "", errors.New("a quotation mark is missing")
 }
 
-// octal reads up to three octal digits, with a value of at most 255.
+// octal parses up to three leading octal digits of text, as long as the value stays at most 255. It returns the value
+// and the number of digits.
 func octal(text string) (value rune, digits int) {
 	for digits < min(3, len(text)) && text[digits] >= '0' && text[digits] <= '7' && value*8 <= 255 {
 		value = value*8 + rune(text[digits]-'0')

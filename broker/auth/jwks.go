@@ -22,13 +22,13 @@ import (
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
-// Fetch gets a document from a URL of file:, http: or https:.
+// A Fetch returns the document at a file:, http: or https: URL, using secure for TLS.
 type Fetch func(ctx context.Context, from *url.URL, secure *tls.Config) ([]byte, error)
 
 type fetchKeys func(ctx context.Context, from *url.URL) ([]byte, error)
 
-// A keySet holds the public keys that sign tokens. It is fetched again when it is old, and
-// when a token names a key that is not in it, but not more often than retry says.
+// A keySet caches the public keys that verify tokens. They are fetched again after refresh, and when a token names an
+// unknown key, but at most once per retry.
 type keySet struct {
 	from           *url.URL
 	fetch          fetchKeys
@@ -36,10 +36,10 @@ type keySet struct {
 
 	mu      sync.Mutex // guards the fields below; not held while fetching
 	keys    *jose.JSONWebKeySet
-	ignored error         // why some keys of the document are not among them
-	fetched time.Time     // the last attempt began
-	running chan struct{} // closed when the attempt ends; nil: none runs
-	failed  error         // of the last attempt
+	ignored error         // why some keys of the document were skipped
+	fetched time.Time     // when the last attempt started
+	running chan struct{} // closed when the current attempt ends; nil if none is running
+	failed  error         // the error of the last attempt
 }
 
 func newKeySet(location string, get func(string) string, fetch fetchKeys) (*keySet, error) {
@@ -58,8 +58,8 @@ func newKeySet(location string, get func(string) string, fetch fetchKeys) (*keyS
 			return nil, fmt.Errorf("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms: %w", err)
 		}
 	}
-	k.retry = max(k.retry, time.Second) // clients can make it fetch
-	if from.Scheme == "file" {          // which Kafka reads at the start, too
+	k.retry = max(k.retry, time.Second) // clients can trigger a fetch
+	if from.Scheme == "file" {          // Kafka also reads a file at startup
 		k.fetched = time.Now()
 		if k.keys, k.ignored, err = k.load(context.Background()); err != nil {
 			return nil, fmt.Errorf("sasl.oauthbearer.jwks.endpoint.url: %w", err)
@@ -68,7 +68,7 @@ func newKeySet(location string, get func(string) string, fetch fetchKeys) (*keyS
 	return k, nil
 }
 
-// find returns the key that signed a token, by its header.
+// find returns the key that matches a token's header, and first fetches the key set if it is stale or lacks that key.
 func (k *keySet) find(ctx context.Context, token jose.Header) (*jose.JSONWebKey, error) {
 	for {
 		key, wait, err := k.look(ctx, token)
@@ -83,8 +83,9 @@ func (k *keySet) find(ctx context.Context, token jose.Header) (*jose.JSONWebKey,
 	}
 }
 
-// look finds a key among those that are there. If they must be fetched first, it does so, or
-// returns a channel that is closed when whoever does is done.
+// look makes one attempt to find the key for a token's header in the cache. If the keys must be fetched first, it
+// fetches them unless another goroutine is doing so, and returns a channel that is closed when that fetch is done. The
+// caller then waits for it and tries again.
 func (k *keySet) look(ctx context.Context, token jose.Header) (key *jose.JSONWebKey, wait chan struct{}, err error) {
 	k.mu.Lock()
 	if k.keys != nil {
@@ -118,8 +119,8 @@ func (k *keySet) look(ctx context.Context, token jose.Header) (key *jose.JSONWeb
 	return nil, done, nil
 }
 
-// signingKey finds the key that signed a token. A token need not name its key, and keys of several
-// types may have one name. Source: VerificationJwkSelector of jose4j.
+// signingKey returns the key that matches a token's key id and algorithm, or nil. A token need not name its key, and
+// keys of several types may share an id. Source: VerificationJwkSelector of jose4j.
 func signingKey(keys []jose.JSONWebKey, token jose.Header) (chosen *jose.JSONWebKey) {
 	for i := range keys {
 		key := &keys[i]
@@ -134,7 +135,7 @@ func signingKey(keys []jose.JSONWebKey, token jose.Header) (chosen *jose.JSONWeb
 	return chosen
 }
 
-// signs says whether a key is of the type that an algorithm needs.
+// signs reports whether key has the type, and the curve, that the signature algorithm requires.
 func signs(key any, algorithm string) bool {
 	switch key := key.(type) {
 	case *rsa.PublicKey:
@@ -147,11 +148,13 @@ func signs(key any, algorithm string) bool {
 	return false
 }
 
-// fetchTimeout bounds one attempt. It is not the client's own: others wait for it, too.
+// fetchTimeout limits one attempt to fetch the keys. It is independent of the client's context, because other clients
+// wait for the same attempt.
 const fetchTimeout = 10 * time.Second
 
-// load fetches the keys. Those that it does not understand are ignored (RFC 7517, 5), and so are
-// those that do not sign, and secrets. Of a private key, it takes the public part.
+// load fetches the key set and returns its public keys for verifying signatures. It skips keys that it does not
+// understand (RFC 7517, 5), keys for other uses, and symmetric keys; ignored is the reason for the last invalid one. Of
+// a private key, it takes the public part.
 func (k *keySet) load(ctx context.Context) (keys *jose.JSONWebKeySet, ignored, err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), fetchTimeout)
 	defer cancel()
@@ -213,7 +216,8 @@ func verificationKey(text json.RawMessage) (*jose.JSONWebKey, error) {
 	return &public, nil
 }
 
-// regularKey rewrites what some issuers publish and Kafka accepts: numbers in standard or padded base64, and malformed thumbprints.
+// regularKey normalizes a JSON Web Key in a form that some issuers publish and Kafka accepts: it converts numbers in
+// standard or padded base64 to base64url, and removes the thumbprints, which may be malformed.
 func regularKey(text json.RawMessage) (json.RawMessage, error) {
 	var members map[string]any
 	if err := json.Unmarshal(text, &members); err != nil {

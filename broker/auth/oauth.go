@@ -18,11 +18,11 @@ import (
 	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
-// bearerForm is a client's first token (RFC 7628). Source: OAuthBearerClientInitialResponse.
+// bearerForm matches a client's initial OAUTHBEARER message (RFC 7628). Source: OAuthBearerClientInitialResponse.
 var bearerForm = lazy.Regexp("^n,(?:a=((?:[^=,\x00]|=2C|=3D)+))?,\x01((?:[A-Za-z]+=[\x21-\x7e \t\r\n]+\x01)*)\x01$")
 
-// oauthExchange is one login with OAUTHBEARER. A client whose token is refused is told so
-// by an answer, and its own answer to that ends the login. Source: OAuthBearerSaslServer.
+// An oauthExchange is one login with OAUTHBEARER. If the token is rejected, the client gets an error message, and its
+// acknowledgement of that ends the login. Source: OAuthBearerSaslServer.
 type oauthExchange struct {
 	check   func(ctx context.Context, token string) (*Identity, error)
 	user    string
@@ -34,8 +34,8 @@ func newOAuthBearer(s Settings, read ReadFile, fetch Fetch) (func() Exchange, er
 	return func() Exchange { return &oauthExchange{check: check} }, err
 }
 
-// tokenCheck chooses what judges tokens. Kafka's default takes tokens without a signature;
-// here that has to be said.
+// tokenCheck returns the function that validates OAuth tokens under the settings s: against the JWKS endpoint, or
+// without a signature. Kafka accepts unsigned tokens by default; here that must be configured explicitly.
 func tokenCheck(s Settings, read ReadFile, fetch Fetch) (func(context.Context, string) (*Identity, error), error) {
 	keys := s.forMechanism(OAuthBearer, "sasl.oauthbearer.jwks.endpoint.url")
 	switch {
@@ -51,14 +51,14 @@ func tokenCheck(s Settings, read ReadFile, fetch Fetch) (func(context.Context, s
 	return newSigned(s, keys, func(ctx context.Context, from *url.URL) ([]byte, error) { return fetch(ctx, from, secure) })
 }
 
-// acceptsAnyIssuer reports whether signed tokens are checked, but not who issued them.
+// acceptsAnyIssuer reports whether s requires signed tokens but no particular issuer.
 func acceptsAnyIssuer(s Settings) bool {
 	signed := shortClass(s.forMechanism(OAuthBearer, handlerClass)) != unsignedTokens
 	return signed && s.forMechanism(OAuthBearer, "sasl.oauthbearer.expected.issuer") == ""
 }
 
-// keyServerTLS is how the keys that sign tokens are fetched: with the settings for TLS among the options
-// of the login module. Source: JaasOptionsUtils.
+// keyServerTLS returns the TLS configuration for fetching the keys that verify tokens, from the TLS settings among the
+// options of the login module. Source: JaasOptionsUtils.
 func keyServerTLS(s Settings, read ReadFile) (*tls.Config, error) {
 	options, err := jaasOptions(s, OAuthBearer)
 	if err != nil {
@@ -90,25 +90,26 @@ func (e *oauthExchange) Step(ctx context.Context, token []byte) ([]byte, *Identi
 	}
 	who, err := e.check(ctx, bearer)
 	if err != nil {
-		told := &Refusal{`{"status":"invalid_token"}`}
-		if !errors.As(err, &told) {
-			err = fmt.Errorf("%w: %w", told, err)
+		refusal := &Refusal{`{"status":"invalid_token"}`}
+		if !errors.As(err, &refusal) {
+			err = fmt.Errorf("%w: %w", refusal, err)
 		}
 		e.refused = err
-		return []byte(told.Text), nil, nil
+		return []byte(refusal.Text), nil, nil
 	}
 	e.user = who.Name
-	asked := strings.NewReplacer("=2C", ",", "=3D", "=").Replace(string(parts[1]))
-	if asked != "" && asked != who.Name {
-		return nil, nil, &Refusal{fmt.Sprintf("Authentication failed: Client requested an authorization id (%s) that is different from the token's principal name (%s)", asked, who.Name)}
+	authzID := strings.NewReplacer("=2C", ",", "=3D", "=").Replace(string(parts[1]))
+	if authzID != "" && authzID != who.Name {
+		return nil, nil, &Refusal{fmt.Sprintf("Authentication failed: Client requested an authorization id (%s) that is different from the token's principal name (%s)", authzID, who.Name)}
 	}
 	return []byte{}, who, nil
 }
 
-// signatures are the algorithms of a token's signature: those with a public key.
+// signatures lists the accepted signature algorithms, which are those with a public key.
 var signatures = []jose.SignatureAlgorithm{jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.ES512, jose.EdDSA}
 
-// newSigned checks signed tokens. Source: BrokerJwtValidator.
+// newSigned returns a function that validates a signed JWT against the key set at location and the sasl.oauthbearer
+// settings, and returns its identity. Source: BrokerJwtValidator.
 func newSigned(s Settings, location string, fetch fetchKeys) (func(context.Context, string) (*Identity, error), error) {
 	get := func(name string) string { return s.forMechanism(OAuthBearer, "sasl.oauthbearer."+name) }
 	keys, err := newKeySet(location, get, fetch)
@@ -159,9 +160,9 @@ func newSigned(s Settings, location string, fetch fetchKeys) (func(context.Conte
 	}, nil
 }
 
-// checkTimes checks the times of a token against each other. As in Kafka, the clock of the issuer
-// may be ahead by any time, so the issue time does not count afterwards. Source: NumericDateValidator
-// of jose4j.
+// checkTimes returns an error unless a token has iat and exp, and does not expire before its iat or nbf. It then clears
+// c.IssuedAt, so that later validation ignores it: as in Kafka, the issuer's clock may be ahead by any amount. Source:
+// NumericDateValidator of jose4j.
 func checkTimes(c *jwt.Claims) error {
 	if c.Expiry == nil || c.IssuedAt == nil {
 		return errors.New("the token must say when it was issued and when it expires (iat, exp)")
@@ -173,8 +174,8 @@ func checkTimes(c *jwt.Claims) error {
 	return nil
 }
 
-// checkScopes refuses the scopes that Kafka refuses, although nothing depends on them. Source:
-// ClaimValidationUtils.
+// checkScopes rejects a scope claim with empty or duplicate scopes, as Kafka does, although the scopes have no effect.
+// Source: ClaimValidationUtils.
 func checkScopes(claim any) error {
 	scopes, _ := claim.([]any)
 	if one, ok := claim.(string); ok {
@@ -191,7 +192,8 @@ func checkScopes(claim any) error {
 	return nil
 }
 
-// identity is who a token is for, and until when.
+// identity returns the user name, from the claim named subject, and the expiry time of a token. It is an error if
+// either is missing.
 func identity(claims map[string]any, subject string) (*Identity, error) {
 	name, ok := claims[subject].(string)
 	if !ok || strings.TrimSpace(name) == "" {
@@ -205,7 +207,7 @@ func identity(claims map[string]any, subject string) (*Identity, error) {
 	return &Identity{Name: name, Expires: time.UnixMilli(int64(min(expires, never) * 1000))}, nil
 }
 
-// parseMilliseconds reads a time of 0 or more; nothing is 0.
+// parseMilliseconds parses a number of milliseconds. Empty text and negative numbers yield 0.
 func parseMilliseconds(text string) (time.Duration, error) {
 	if text == "" {
 		return 0, nil

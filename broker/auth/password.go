@@ -10,8 +10,8 @@ import (
 // errNoPasswords is for the log only.
 var errNoPasswords = errors.New("the listener offers no mechanism with passwords")
 
-// CheckPassword logs in a user whose password comes with the request, as in HTTP. Users of PLAIN and of SCRAM can do so.
-// The text of an error is for the log only.
+// CheckPassword verifies a user name and a plain password, as sent with an HTTP request, against the users of PLAIN and
+// SCRAM, and returns the user's identity. The text of an error is for the log only.
 func (s *SASL) CheckPassword(ctx context.Context, user, password string) (*Identity, error) {
 	err := errNoPasswords
 	if exchange, ok := s.Begin(Plain); ok {
@@ -26,7 +26,7 @@ func (s *SASL) CheckPassword(ctx context.Context, user, password string) (*Ident
 		}
 		stored, known := s.users(mechanism, user)
 		if len(stored.Salt) == 0 {
-			continue // nobody has such a credential
+			continue // no user has a credential for this mechanism
 		}
 		hash := scramHashes[mechanism]
 		salted, failed := pbkdf2.Key(hash, password, stored.Salt, int(stored.Iterations), hash().Size())
@@ -42,7 +42,7 @@ func (s *SASL) CheckPassword(ctx context.Context, user, password string) (*Ident
 	return nil, err
 }
 
-// CheckToken logs in a client with a token of OAUTHBEARER. The text of an error is for the log only.
+// CheckToken validates a bearer token as OAUTHBEARER does, and returns its identity. The text of an error is for the log only.
 func (s *SASL) CheckToken(ctx context.Context, token string) (*Identity, error) {
 	exchange, ok := s.Begin(OAuthBearer)
 	if !ok {
@@ -50,7 +50,7 @@ func (s *SASL) CheckToken(ctx context.Context, token string) (*Identity, error) 
 	}
 	_, who, err := exchange.Step(ctx, []byte("n,,\x01auth=Bearer "+token+"\x01\x01"))
 	if err == nil && who == nil {
-		_, _, err = exchange.Step(ctx, []byte{1}) // a client acknowledges the refusal, and only then is the cause returned
+		_, _, err = exchange.Step(ctx, []byte{1}) // the cause is returned only after the client acknowledges the rejection
 	}
 	return who, err
 }

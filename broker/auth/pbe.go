@@ -22,18 +22,18 @@ import (
 	"golang.org/x/crypto/scrypt"
 )
 
-// Keys and key stores are encrypted with a password. New ones use PBES2; those of older programs use
-// the ciphers of PKCS #12 (RFC 7292, B and C), the only ones with which Kafka reads keys in PEM (Java 17).
+// Keys and key stores are encrypted with a password. New ones use PBES2. Older programs use the ciphers of PKCS #12
+// (RFC 7292, B and C), which are the only ones that Kafka can read in PEM keys (Java 17).
 
 var errPassword = errors.New("the password is wrong")
 
-// maxHashed is how often a password may be hashed: a broken file could say years.
+// maxHashed limits the iteration count of password hashing, since a broken file could demand years of work.
 const maxHashed = 1_000_000
 
-// maxScrypt is the same for scrypt: eight times what openssl uses, and up to 128 MiB of memory.
+// maxScrypt limits the cost of scrypt likewise: eight times what openssl uses, and up to 128 MiB of memory.
 const maxScrypt = 1 << 20
 
-// A passwordCipher decrypts with keys that a password gives.
+// A passwordCipher is a cipher whose key is derived from a password.
 type passwordCipher struct {
 	keySize int // bytes
 	block   func(key []byte) (cipher.Block, error)
@@ -66,7 +66,8 @@ const (
 	oidMD5DES = "1.2.840.113549.1.5.3"
 )
 
-// decrypt decrypts what an algorithm encrypted with a password.
+// decrypt decrypts data that was encrypted with a password by the given algorithm: PBES2, MD5 with DES, or one of the
+// PKCS #12 ciphers.
 func decrypt(algorithm pkix.AlgorithmIdentifier, data []byte, password string) ([]byte, error) {
 	id := algorithm.Algorithm.String()
 	if id == oidPBES2 {
@@ -117,7 +118,7 @@ func checkHashed(times int) error {
 	return nil
 }
 
-// decryptPBES2 decrypts what was encrypted as in RFC 8018, 6.2.
+// decryptPBES2 decrypts data with password and the DER-encoded PBES2 parameters (RFC 8018, 6.2).
 func decryptPBES2(parameters, data []byte, password string) ([]byte, error) {
 	var p struct{ Derivation, Encryption pkix.AlgorithmIdentifier }
 	var iv []byte
@@ -139,7 +140,7 @@ func decryptPBES2(parameters, data []byte, password string) ([]byte, error) {
 	return decryptBlocks(c.block, key, iv, data)
 }
 
-// pbkdf2Key makes a key of a password as in RFC 8018, A.2.
+// pbkdf2Key derives a key of size bytes from password, with the DER-encoded PBKDF2 parameters (RFC 8018, A.2).
 func pbkdf2Key(parameters []byte, password string, size int) ([]byte, error) {
 	var p struct {
 		Salt       []byte
@@ -160,7 +161,7 @@ func pbkdf2Key(parameters []byte, password string, size int) ([]byte, error) {
 	return pbkdf2.Key(hashed, password, p.Salt, p.Iterations, size)
 }
 
-// scryptKey makes a key of a password as in RFC 7914, 7.
+// scryptKey derives a key of size bytes from password, with the DER-encoded scrypt parameters (RFC 7914, 7).
 func scryptKey(parameters []byte, password string, size int) ([]byte, error) {
 	var p struct {
 		Salt                       []byte
@@ -177,7 +178,7 @@ func scryptKey(parameters []byte, password string, size int) ([]byte, error) {
 	return scrypt.Key([]byte(password), p.Salt, p.Cost, p.BlockSize, p.Parallels, size)
 }
 
-// decryptBlocks decrypts in CBC mode, and takes the padding off.
+// decryptBlocks decrypts data in CBC mode and removes the padding. It returns errPassword if the padding is invalid.
 func decryptBlocks(newBlock func([]byte) (cipher.Block, error), key, iv, data []byte) ([]byte, error) {
 	block, err := newBlock(key)
 	if err != nil {
@@ -196,7 +197,8 @@ func decryptBlocks(newBlock func([]byte) (cipher.Block, error), key, iv, data []
 	return plain[:len(plain)-padding], nil
 }
 
-// pkcs12Key makes a key of a password (RFC 7292, B.2). The use is 1 for a key, 2 for an IV, 3 for a checksum.
+// pkcs12Key derives size bytes of key material from password (RFC 7292, B.2). use is 1 for an encryption key, 2 for an
+// IV, and 3 for a MAC key.
 func pkcs12Key(newHash func() hash.Hash, password string, salt []byte, iterations int, use byte, size int) (key []byte) {
 	h := newHash()
 	block := h.BlockSize()
@@ -229,7 +231,7 @@ func pkcs12Key(newHash func() hash.Hash, password string, salt []byte, iteration
 	}
 }
 
-// fill repeats bytes up to a multiple of the block size.
+// fill returns b repeated until its length reaches the next multiple of block.
 func fill(b []byte, block int) []byte {
 	if len(b) == 0 {
 		return nil

@@ -15,13 +15,14 @@ import (
 	"github.com/oncelog/oncelog/protocol/textfile"
 )
 
-// isPEM says that a file is meant to be PEM.
+// isPEM reports whether content is text with the start of a PEM block.
 func isPEM(content []byte) bool {
 	text, err := textfile.Clean(content)
 	return err == nil && bytes.Contains(text, []byte("-----BEGIN "))
 }
 
-// pemPair makes a pair of certificates, the own one first, and a key that may be encrypted.
+// pemPair builds a TLS certificate from a PEM certificate chain, leaf first, and the first private key in keys, which
+// is decrypted with password if necessary.
 func pemPair(chain, keys []byte, password string) (*tls.Certificate, error) {
 	certificates, err := blocks(chain)
 	if err != nil {
@@ -76,10 +77,11 @@ func parseKey(block *pem.Block, password string) (key crypto.PrivateKey, err err
 	return key, nil
 }
 
-// pemMark is the beginning or the end of a PEM block.
+// pemMark matches the BEGIN or END line of a PEM block.
 var pemMark = lazy.Regexp(`(-----(?:BEGIN|END) [^-\n]*-----)[ \t]*\n?`)
 
-// blocks are the PEM blocks of a text. In a setting, the text may have spaces for line ends.
+// blocks decodes all PEM blocks in content, and returns an error if any is damaged. It accepts spaces in place of line
+// breaks, as in the value of a setting.
 func blocks(content []byte) (all []*pem.Block, err error) {
 	text, err := textfile.Clean(content)
 	if err != nil {
@@ -94,7 +96,7 @@ func blocks(content []byte) (all []*pem.Block, err error) {
 		switch block.Type {
 		case "X509 CERTIFICATE": // as old programs write it
 			block.Type = "CERTIFICATE"
-		case "TRUSTED CERTIFICATE": // openssl adds to it what it is trusted for
+		case "TRUSTED CERTIFICATE": // openssl appends trust settings to it
 			var certificate asn1.RawValue
 			if _, err := asn1.Unmarshal(block.Bytes, &certificate); err != nil {
 				return nil, err

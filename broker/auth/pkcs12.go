@@ -53,11 +53,11 @@ const (
 	oidTrusted       = "2.16.840.1.113894.746875.1.1" // Java's attribute of a trusted certificate
 )
 
-// openLength begins a file whose length is at its end, which DER does not allow.
+// openLength is the start of a file with an indefinite length, which BER allows and DER does not.
 var openLength = []byte{0x30, 0x80}
 
-// readPKCS12 reads a PKCS12 key store, of whatever program. The keys may have a password of
-// their own.
+// readPKCS12 returns the entries of a PKCS12 key store, whichever program wrote it. password opens the store, and
+// keyPassword its private keys.
 func readPKCS12(content []byte, password, keyPassword string) ([]storeEntry, error) {
 	var file pkcs12File
 	var safe []byte
@@ -97,7 +97,7 @@ var macHashes = map[string]func() hash.Hash{
 	"2.16.840.1.101.3.4.2.3": sha512.New, "2.16.840.1.101.3.4.2.5": sha512.New512_224, "2.16.840.1.101.3.4.2.6": sha512.New512_256,
 }
 
-// checkMAC checks the password, and that the file is whole. Some files have nothing to check.
+// checkMAC verifies the password and the integrity of the file's contents, safe. It accepts a file without a MAC.
 func (f *pkcs12File) checkMAC(safe []byte, password string) error {
 	if len(f.MAC.Digest.Algorithm.Algorithm) == 0 {
 		return nil
@@ -118,7 +118,7 @@ func (f *pkcs12File) checkMAC(safe []byte, password string) error {
 	return nil
 }
 
-// open gives what is in a part of the file.
+// open returns the contents of one part of a PKCS12 file, decrypted with password if necessary.
 func (c pkcs12Content) open(password string) (inside []byte, err error) {
 	switch c.Type.String() {
 	case oidData:
@@ -141,8 +141,8 @@ func (c pkcs12Content) open(password string) (inside []byte, err error) {
 	return nil, errors.New("it is encrypted with a certificate; use a password")
 }
 
-// pkcs12Entries finds the keys, their certificates and the trusted ones. Other entries, such as
-// secret keys, are no use here.
+// pkcs12Entries returns the private keys in bags, with their certificate chains, and the trusted certificates. Other
+// entries, such as secret keys, are ignored.
 func pkcs12Entries(bags []pkcs12Bag, keyPassword string) (entries []storeEntry, err error) {
 	var all []*x509.Certificate
 	for _, bag := range bags {
@@ -188,7 +188,7 @@ func (b *pkcs12Bag) has(attribute string) bool {
 	return false
 }
 
-// chainOf puts the certificates of a key in order: its own, and each issuer after the one it issued.
+// chainOf returns the certificate chain of key from all: the key's own certificate first, then each issuer in order.
 func chainOf(key crypto.PrivateKey, all []*x509.Certificate) (chain []*x509.Certificate) {
 	next := slices.IndexFunc(all, func(c *x509.Certificate) bool { return belongs(key, c) })
 	for next >= 0 && len(chain) < len(all) {
@@ -201,7 +201,7 @@ func chainOf(key crypto.PrivateKey, all []*x509.Certificate) (chain []*x509.Cert
 	return chain
 }
 
-// decryptKey decrypts a private key (PKCS #8).
+// decryptKey decrypts and parses an encrypted PKCS #8 private key.
 func decryptKey(der []byte, password string) (crypto.PrivateKey, error) {
 	var encrypted struct {
 		Algorithm pkix.AlgorithmIdentifier
@@ -216,7 +216,7 @@ func decryptKey(der []byte, password string) (crypto.PrivateKey, error) {
 	}
 	var any asn1.RawValue
 	if rest, err := asn1.Unmarshal(plain, &any); err != nil || len(rest) > 0 {
-		return nil, errPassword // one in 256 wrong ones seems to decrypt
+		return nil, errPassword // one in 256 wrong passwords yields valid padding
 	}
 	return x509.ParsePKCS8PrivateKey(plain)
 }

@@ -9,13 +9,13 @@ import (
 	"strings"
 )
 
-// plainUser begins the names of the options of a JAAS line that set a user's password.
+// plainUser is the prefix of the JAAS options that set a user's password.
 const plainUser = "user_"
 
-// plain is the mechanism PLAIN (RFC 4616) with the users of a JAAS line. Source:
-// PlainSaslServer, PlainServerCallbackHandler.
+// plain implements the mechanism PLAIN (RFC 4616) with the users of a JAAS line. Source: PlainSaslServer,
+// PlainServerCallbackHandler.
 type plain struct {
-	passwords map[string][sha256.Size]byte // hashed, so that a comparison tells no length
+	passwords map[string][sha256.Size]byte // hashed, so that a comparison does not reveal their length
 	user      string
 }
 
@@ -49,7 +49,7 @@ func (p *plain) Step(_ context.Context, token []byte) ([]byte, *Identity, error)
 	if len(parts) != 3 {
 		return nil, nil, &Refusal{fmt.Sprintf("Invalid SASL/PLAIN response: expected 3 tokens, got %d", len(parts))}
 	}
-	asked, user, password := parts[0], parts[1], parts[2]
+	authzID, user, password := parts[0], parts[1], parts[2]
 	p.user = user
 	if user == "" {
 		return nil, nil, &Refusal{"Authentication failed: username not specified"}
@@ -66,14 +66,13 @@ func (p *plain) Step(_ context.Context, token []byte) ([]byte, *Identity, error)
 		}
 		return nil, nil, fmt.Errorf("%w (%w)", &Refusal{"Authentication failed: Invalid username or password"}, reason)
 	}
-	if asked != "" && asked != user {
+	if authzID != "" && authzID != user {
 		return nil, nil, &Refusal{"Authentication failed: Client requested an authorization id that is different from username"}
 	}
 	return nil, &Identity{Name: user}, nil
 }
 
-// OwnLogin is the user name and the password that a login module has for the broker itself,
-// empty if it has none.
+// OwnLogin returns the broker's own user name and password from the login module of mechanism. They are empty if it has none.
 func OwnLogin(s Settings, mechanism string) (user, password string) {
 	m, err := oneModule(s.forMechanism(mechanism, "sasl.jaas.config"))
 	if err != nil {
@@ -82,7 +81,8 @@ func OwnLogin(s Settings, mechanism string) (user, password string) {
 	return m.options["username"], m.options["password"]
 }
 
-// NodeSecret is what the nodes of a cluster show each other: their own login.
+// NodeSecret returns the shared secret with which the nodes of a cluster authenticate each other, built from their own
+// user name and password for mechanism. It is an error if these are not set.
 func NodeSecret(s Settings, mechanism string) ([]byte, error) {
 	user, password := OwnLogin(s, mechanism)
 	if user == "" || password == "" {

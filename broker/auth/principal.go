@@ -11,14 +11,14 @@ import (
 	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
-// nameTypes are the parts of a distinguished name that Java writes by name (RFC 2253).
+// nameTypes maps the attribute types that Java formats by name in a distinguished name to these names (RFC 2253).
 var nameTypes = map[string]string{
 	"2.5.4.3": "CN", "2.5.4.6": "C", "2.5.4.7": "L", "2.5.4.8": "ST", "2.5.4.9": "STREET", "2.5.4.10": "O", "2.5.4.11": "OU",
 	"0.9.2342.19200300.100.1.25": "DC", "0.9.2342.19200300.100.1.1": "UID",
 }
 
-// distinguishedName writes a subject as Java's X500Principal.getName does, which Kafka takes
-// for the principal's name: the last part first.
+// distinguishedName formats a DER-encoded subject as Java's X500Principal.getName does, with the last part first. Kafka
+// uses this form as the principal's name.
 func distinguishedName(subject []byte) (string, error) {
 	var parts []asn1.RawValue
 	if rest, err := asn1.Unmarshal(subject, &parts); err != nil || len(rest) > 0 {
@@ -56,7 +56,7 @@ func (a nameAttribute) String() string {
 	return id + "=#" + hex.EncodeToString(a.Value.FullBytes)
 }
 
-// escapeName escapes what has a meaning in a distinguished name (RFC 2253, 2.4).
+// escapeName escapes the special characters in an attribute value of a distinguished name (RFC 2253, 2.4).
 func escapeName(text string) string {
 	var b strings.Builder
 	for i, c := range text {
@@ -69,14 +69,14 @@ func escapeName(text string) string {
 	return b.String()
 }
 
-// principalRules are ssl.principal.mapping.rules: the first whose pattern is the whole name
-// makes the principal's name. Source: SslPrincipalMapper.
+// principalRules holds the parsed ssl.principal.mapping.rules. The first rule whose pattern matches the whole name
+// determines the principal's name. Source: SslPrincipalMapper.
 type principalRules []principalRule
 
 type principalRule struct {
-	whole       *regexp.Regexp // whether the pattern is the whole name; nil: DEFAULT, the name as it is
+	whole       *regexp.Regexp // the pattern, anchored at both ends; nil for DEFAULT, which keeps the name
 	pattern     *regexp.Regexp
-	atEnd       *regexp.Regexp // what precedes the last match of the pattern, if that is at the end
+	atEnd       *regexp.Regexp // captures the text before a match of the pattern at the end
 	replacement string
 	change      func(string) string
 }
@@ -134,8 +134,9 @@ func (rules principalRules) apply(name string) (string, error) {
 	return "", fmt.Errorf("no rule of ssl.principal.mapping.rules applies to %q", name)
 }
 
-// replaceAll is that of Java: it replaces each match of the pattern, which may be less than the whole
-// name, as of CN=(.*?)(,.*)?. An empty match at the end counts also after another one, as of .*
+// replaceAll replaces each match of the rule's pattern in name, as Java's String.replaceAll does. A match may be less
+// than the whole name, as with CN=(.*?)(,.*)?. Unlike in Go, an empty match at the end also counts directly after
+// another match, as with .*
 func (r *principalRule) replaceAll(name string) string {
 	var b strings.Builder
 	begin, end := -1, 0
@@ -157,7 +158,7 @@ func (r *principalRule) replaceAll(name string) string {
 	return b.String()
 }
 
-// replace puts groups in the place of $1 to $9. A backslash makes the next character text.
+// replace returns replacement with $0 to $9 replaced by the corresponding groups. A backslash makes the next character literal.
 func replace(replacement string, groups []string) string {
 	var b strings.Builder
 	for i := 0; i < len(replacement); i++ {

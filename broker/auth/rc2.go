@@ -7,8 +7,7 @@ import (
 	"math/bits"
 )
 
-// rc2 decrypts what keytool of Java 8 and openssl 1 encrypted with RC2 (RFC 2268): the
-// certificates of their PKCS12 files.
+// rc2 implements RC2 decryption (RFC 2268), for the certificates in PKCS12 files from Java 8's keytool and openssl 1.
 type rc2 [64]uint16
 
 // rc2Table is PITABLE, a permutation of all bytes.
@@ -31,7 +30,7 @@ var rc2Table = [256]byte{
 	0xc5, 0xf3, 0xdb, 0x47, 0xe5, 0xa5, 0x9c, 0x77, 0x0a, 0xa6, 0x20, 0x68, 0xfe, 0x7f, 0xc1, 0xad,
 }
 
-// newRC2 takes a key whose effective length is its length (RFC 2268, 2).
+// newRC2 returns an RC2 cipher, for decryption only, whose effective key length is the length of key (RFC 2268, 2).
 func newRC2(key []byte) (cipher.Block, error) {
 	if len(key) == 0 || len(key) > 128 {
 		return nil, errors.New("the key has a wrong length")
@@ -56,7 +55,8 @@ func (*rc2) BlockSize() int { return 8 }
 
 func (*rc2) Encrypt(_, _ []byte) { panic("auth: RC2 is for decryption only") }
 
-// Decrypt undoes 16 rounds of mixing, with one of mashing after the 5th and the 11th (RFC 2268, 4).
+// Decrypt decrypts one 8-byte block of from into to. It reverses 16 mixing rounds, with a mashing round after the 5th
+// and the 11th (RFC 2268, 4).
 func (k *rc2) Decrypt(to, from []byte) {
 	var r [4]uint16
 	for i := range r {

@@ -7,8 +7,9 @@ import (
 	"strings"
 )
 
-// checkRenewal checks that a listener's new certificate is for whom the old one was: clients
-// may rely on that. Source: SslFactory.CertificateEntries.ensureCompatible.
+// checkRenewal returns an error if a listener's renewed certificate has another subject than the old one, or lacks one
+// of its alternative names, because clients may rely on them. ssl.allow.dn.changes and ssl.allow.san.changes turn these
+// checks off. Source: SslFactory.CertificateEntries.ensureCompatible.
 func checkRenewal(s Settings, old, renewed *x509.Certificate) error {
 	if !strings.EqualFold(s.Get("ssl.allow.dn.changes"), "true") {
 		was, err := distinguishedName(old.RawSubject)
@@ -35,7 +36,7 @@ func checkRenewal(s Settings, old, renewed *x509.Certificate) error {
 	return nil
 }
 
-// alternativeNames are the hosts and others that a certificate is for.
+// alternativeNames returns the subject alternative names of c: DNS names, e-mail addresses, IP addresses and URIs.
 func alternativeNames(c *x509.Certificate) []string {
 	names := slices.Concat(c.DNSNames, c.EmailAddresses)
 	for _, ip := range c.IPAddresses {

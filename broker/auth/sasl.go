@@ -20,43 +20,46 @@ const (
 
 var mechanisms = []string{Plain, ScramSHA256, ScramSHA512, OAuthBearer}
 
-// An Exchange is one login: it answers the client's tokens one after the other.
+// An Exchange is the server side of one SASL login. It responds to the client's tokens in sequence.
 type Exchange interface {
-	// Step answers a token. The login is over when it returns an Identity or an error.
-	Step(ctx context.Context, token []byte) (answer []byte, who *Identity, err error)
-	// User is whom the client says to be, as far as that is known.
+	// Step processes a token from the client and returns the response. The login is over when it returns an Identity or an error.
+	Step(ctx context.Context, token []byte) (response []byte, who *Identity, err error)
+	// User returns the user name that the client has claimed, if it is known yet.
 	User() string
 }
 
 // An Identity is a client that has logged in.
 type Identity struct {
 	Name    string
-	Expires time.Time // of its credentials; zero: never
+	Expires time.Time // when its credentials expire; zero for never
 }
 
-// A Refusal is an error whose text the client may read. Others may tell whether a user
-// exists, so their text is for the log only.
+// A Refusal is an error whose text may be sent to the client. Other errors may reveal whether a user exists, so their
+// text is for the log only.
 type Refusal struct{ Text string }
 
 func (r *Refusal) Error() string { return r.Text }
 
-// A SASL is what a listener needs for logins.
+// A SASL holds a listener's configuration for SASL logins.
 type SASL struct {
 	Mechanisms []string // in the order of the settings
-	MaxReceive int32    // of a request before the client has logged in, in bytes
+	MaxReceive int32    // maximum size in bytes of a request before the login
 	begin      map[string]func() Exchange
 	lifetimes  map[string]time.Duration
 	users      Users
 	anyIssuer  bool
 }
 
-// Users finds the SCRAM credentials of users. Of one who does not exist, it may give made-up ones.
+// Users returns a user's SCRAM credential for a mechanism, and reports whether the user exists. For an unknown user it
+// may return a fake credential.
 type Users func(mechanism, user string) (Credential, bool)
 
 // maxReceive is the default of sasl.server.max.receive.size.
 const maxReceive = 512 << 10
 
-// NewSASL reads the settings of a listener for logins.
+// NewSASL returns the SASL configuration of a listener with the settings s and the enabled mechanisms. users looks up
+// SCRAM credentials, read reads files, and fetch retrieves the keys for OAuth tokens. It reports all invalid settings
+// in one error.
 func NewSASL(s Settings, enabled []string, users Users, read ReadFile, fetch Fetch) (*SASL, error) {
 	offered := &SASL{MaxReceive: maxReceive, begin: map[string]func() Exchange{}, lifetimes: map[string]time.Duration{}, users: users}
 	var all []error
@@ -110,7 +113,7 @@ func newMechanism(s Settings, name string, users Users, read ReadFile, fetch Fet
 // AcceptsAnyIssuer reports whether the listener accepts signed tokens without checking their issuer.
 func (s *SASL) AcceptsAnyIssuer() bool { return s.anyIssuer }
 
-// Begin begins a login; false if the mechanism is not offered.
+// Begin starts a login with the given mechanism. It returns false if the mechanism is not offered.
 func (s *SASL) Begin(mechanism string) (Exchange, bool) {
 	begin, ok := s.begin[mechanism]
 	if !ok {
@@ -119,8 +122,9 @@ func (s *SASL) Begin(mechanism string) (Exchange, bool) {
 	return begin(), true
 }
 
-// Lifetime is how long a client that logged in may go on before it must do so again; zero:
-// for ever. Source: SaslServerAuthenticator.ReauthInfo.
+// Lifetime returns how long a client's session may last before it must reauthenticate: connections.max.reauth.ms or the
+// time until its credentials expire, whichever is shorter. limited is false if there is no limit. Source:
+// SaslServerAuthenticator.ReauthInfo.
 func (s *SASL) Lifetime(mechanism string, who *Identity, now time.Time) (d time.Duration, limited bool) {
 	d = s.lifetimes[mechanism]
 	if who.Expires.IsZero() {

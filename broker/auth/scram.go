@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// A Credential is what a broker keeps of a SCRAM user: no password.
+// A Credential holds the SCRAM keys that a broker stores for a user. It does not contain the password.
 type Credential struct {
 	Salt       []byte `json:"salt"`
 	StoredKey  []byte `json:"storedKey"`
@@ -21,15 +21,15 @@ type Credential struct {
 
 var scramHashes = map[string]func() hash.Hash{ScramSHA256: sha256.New, ScramSHA512: sha512.New}
 
-// How often the password of a SCRAM credential may be hashed. Source: ScramMechanism, ScramControlManager.
+// The bounds and the default for the iteration count of a SCRAM credential. Source: ScramMechanism, ScramControlManager.
 const (
 	MinIterations     = 4096
 	DefaultIterations = 8192
 	MaxIterations     = 16384
 )
 
-// NewCredential makes what is stored of a password that the client has salted already, as
-// AlterUserScramCredentials brings it (RFC 5802, 3). Source: ScramFormatter.
+// NewCredential derives the SCRAM credential to store from a password that the client has already salted, as in
+// AlterUserScramCredentials (RFC 5802, 3). Source: ScramFormatter.
 func NewCredential(mechanism string, salt, salted []byte, iterations int32) Credential {
 	stored := scramHashes[mechanism]()
 	stored.Write(scramHMAC(mechanism, salted, "Client Key"))
@@ -42,8 +42,8 @@ func scramHMAC(mechanism string, key []byte, text string) []byte {
 	return mac.Sum(nil)
 }
 
-// HashPassword makes what is stored of a password. Like Kafka, it takes the bytes as they are, without
-// the normalization of RFC 5802, which Kafka's clients do not do either.
+// HashPassword derives the SCRAM credential to store from a plain password, with a new random salt. Like Kafka and its
+// clients, it uses the password's bytes without the normalization of RFC 5802.
 func HashPassword(mechanism, password string, iterations int32) (Credential, error) {
 	salt := make([]byte, 16)
 	if _, err := rand.Read(salt); err != nil {
@@ -54,11 +54,12 @@ func HashPassword(mechanism, password string, iterations int32) (Credential, err
 	return NewCredential(mechanism, salt, salted, iterations), err
 }
 
-// kafkaSalt are the characters of which kafka-configs makes salts.
+// kafkaSalt holds the characters from which kafka-configs builds salts.
 const kafkaSalt = "0123456789abcdefghijklmnopqrstuvwxyz"
 
-// MadeUpCredential is what a user who does not exist seems to have: a salt that stays the same, and of the
-// same form as that of another user. So the salt does not tell who exists. Nobody can log in with it.
+// MadeUpCredential returns a fake SCRAM credential for a user that does not exist. Its salt is the same on every call
+// and has the same form as that of other, a real credential, so it does not reveal which users exist. No password
+// matches it.
 func MadeUpCredential(mechanism, user string, other Credential) Credential {
 	secret := scramHMAC(mechanism, other.ServerKey, "salt of "+user)
 	salt := make([]byte, len(other.Salt))

@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/lazy"
 )
 
-// scramExchange is one login with SCRAM (RFC 5802). Source: ScramSaslServer.
+// A scramExchange is one login with SCRAM (RFC 5802). Source: ScramSaslServer.
 type scramExchange struct {
 	steps *scram.ServerConversation
 	begun bool
@@ -20,9 +20,8 @@ type scramExchange struct {
 	known bool // the user exists
 }
 
-// The client's messages that Kafka accepts, which are fewer than those of the RFC: names are ASCII, and
-// channels are not bound. Extensions after the nonce do not count for Kafka's proof, so a client cannot
-// send any. Source: ScramMessages.
+// The client messages that Kafka accepts, which are a subset of the RFC's: names are ASCII, and there is no channel
+// binding. Kafka's proof ignores extensions after the nonce, so a client cannot send any. Source: ScramMessages.
 var (
 	scramFirst = lazy.Regexp(`^n,(?:a=` + scramName + `)?,n=` + scramName + `,r=[!-+\--~]+((?:,[A-Za-z]+=[\x01-+\--\x7f]+)*)$`)
 	scramLast  = lazy.Regexp(`^c=[^,]+,r=[^,]+,p=[^,]+$`)
@@ -53,7 +52,7 @@ func newScram(mechanism string, users Users) (func() Exchange, error) {
 			return scram.StoredCredentials{KeyFactors: scram.KeyFactors{Salt: string(c.Salt), Iters: int(c.Iterations)}, StoredKey: c.StoredKey, ServerKey: c.ServerKey}, nil
 		})
 		if err != nil {
-			panic("auth: " + err.Error()) // the library's, for a nil function only
+			panic("auth: " + err.Error()) // the library fails only for a nil function
 		}
 		e.steps = server.NewConversation()
 		return e
@@ -67,9 +66,9 @@ func (e *scramExchange) Step(_ context.Context, token []byte) ([]byte, *Identity
 	if err := e.checkForm(text); err != nil {
 		return nil, nil, err
 	}
-	answer, err := e.steps.Step(text)
+	response, err := e.steps.Step(text)
 	switch {
-	case answer == scram.ErrInvalidProof && e.known:
+	case response == scram.ErrInvalidProof && e.known:
 		err = errWrongPassword
 	case e.steps.Done() && !e.known:
 		err = errUnknownUser
@@ -77,16 +76,17 @@ func (e *scramExchange) Step(_ context.Context, token []byte) ([]byte, *Identity
 	if err != nil {
 		return nil, nil, err
 	}
-	if asked := e.steps.AuthzID(); asked != "" && asked != e.user {
+	if authzID := e.steps.AuthzID(); authzID != "" && authzID != e.user {
 		return nil, nil, &Refusal{"Authentication failed: Client requested an authorization id that is different from username"}
 	}
 	if !e.steps.Valid() {
-		return []byte(answer), nil, nil
+		return []byte(response), nil, nil
 	}
-	return []byte(answer), &Identity{Name: e.user}, nil
+	return []byte(response), &Identity{Name: e.user}, nil
 }
 
-// checkForm refuses what Kafka refuses, and the library does not.
+// checkForm rejects a SCRAM client message that the library would accept but Kafka does not, such as one with a
+// non-ASCII name. It also rejects delegation tokens.
 func (e *scramExchange) checkForm(text string) error {
 	if e.begun {
 		if !scramLast().MatchString(text) {

@@ -2,8 +2,8 @@ package auth
 
 import "errors"
 
-// No client logs in to the playground with SCRAM, and the tables by which its library
-// normalizes names and passwords would take several MB of the tab.
+// newScram always returns an error in a browser. No client logs in to the playground with SCRAM, and the library's
+// tables for normalizing names and passwords would take several MB.
 func newScram(string, Users) (func() Exchange, error) {
 	return nil, errors.New("SCRAM is not supported in a browser")
 }

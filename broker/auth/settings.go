@@ -2,25 +2,25 @@ package auth
 
 import "strings"
 
-// Settings are those of one listener, by Kafka's names. listener.name.NAME.KEY comes
-// before KEY.
+// Settings gives access to the settings of one listener or client, by Kafka's names. listener.name.NAME.KEY takes
+// precedence over KEY.
 type Settings struct {
 	values map[string]string
-	prefix string // "listener.name.NAME.", or nothing
+	prefix string // "listener.name.NAME.", or empty
 }
 
-// ListenerPrefix begins the names of the settings of one listener.
+// ListenerPrefix is the prefix of the names of listener-specific settings.
 const ListenerPrefix = "listener.name."
 
-// ForListener picks the settings of a listener out of all that were set.
+// ForListener returns a view of a broker's settings in which those with the named listener's prefix take precedence.
 func ForListener(values map[string]string, listener string) Settings {
 	return Settings{values, ListenerPrefix + strings.ToLower(listener) + "."}
 }
 
-// ForClient are the settings of a client.
+// ForClient returns a view of a client's settings, which have no listener prefix.
 func ForClient(values map[string]string) Settings { return Settings{values: values} }
 
-// Get is a setting, "" if it was not set.
+// Get returns the trimmed value of a setting, preferring the listener-specific one, or "" if it is not set.
 func (s Settings) Get(name string) string {
 	if value, ok := s.own(name); ok {
 		return value
@@ -28,14 +28,14 @@ func (s Settings) Get(name string) string {
 	return strings.TrimSpace(s.values[name])
 }
 
-// own is a setting that was set for this listener alone.
+// own returns the trimmed value of a setting with this listener's prefix, and reports whether it is set.
 func (s Settings) own(name string) (string, bool) {
 	value, ok := s.values[s.prefix+name]
 	return strings.TrimSpace(value), ok
 }
 
-// forMechanism is a setting of one SASL mechanism: listener.name.NAME.plain.KEY comes
-// before listener.name.NAME.KEY.
+// forMechanism returns the value of a setting for one SASL mechanism: listener.name.NAME.plain.KEY takes precedence
+// over listener.name.NAME.KEY, and that over KEY.
 func (s Settings) forMechanism(mechanism, name string) string {
 	if value, ok := s.own(strings.ToLower(mechanism) + "." + name); ok {
 		return value
@@ -43,10 +43,10 @@ func (s Settings) forMechanism(mechanism, name string) string {
 	return s.Get(name)
 }
 
-// list is a setting that is a list.
+// list returns the entries of a comma-separated setting.
 func (s Settings) list(name string) []string { return SplitList(s.Get(name)) }
 
-// SplitList cuts a comma separated list; the empty text is the empty list.
+// SplitList splits a comma-separated list into trimmed entries and omits empty ones.
 func SplitList(value string) (all []string) {
 	for entry := range strings.SplitSeq(value, ",") {
 		if entry = strings.TrimSpace(entry); entry != "" {
@@ -56,7 +56,8 @@ func SplitList(value string) (all []string) {
 	return all
 }
 
-// SplitName takes the prefix for a listener, and for a mechanism, off the name of a setting.
+// SplitName returns the name of a setting without its listener prefix and, after that, any mechanism prefix. ofListener
+// reports whether it had a listener prefix.
 func SplitName(name string) (key string, ofListener bool) {
 	rest, ok := strings.CutPrefix(name, ListenerPrefix)
 	if !ok {

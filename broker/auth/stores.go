@@ -18,18 +18,18 @@ import (
 	"github.com/pavlo-v-chernykh/keystore-go/v4"
 )
 
-// A ReadFile reads a whole file.
+// A ReadFile returns the contents of the named file.
 type ReadFile func(name string) ([]byte, error)
 
-// A storeEntry is a key with its certificates, its own one first, or a trusted certificate.
+// A storeEntry is a private key with its certificate chain, leaf first, or a trusted certificate.
 type storeEntry struct {
-	key    crypto.PrivateKey // nil: the certificate is trusted
+	key    crypto.PrivateKey // nil for a trusted certificate
 	locked error             // why the key cannot be read
 	chain  []*x509.Certificate
 }
 
-// keyPair reads the certificate that this side shows, and its key. It is nil where none
-// is set.
+// keyPair loads the certificate and private key that this side presents, from the ssl.keystore settings. It returns nil
+// if none is configured.
 func keyPair(s Settings, read ReadFile) (*tls.Certificate, error) {
 	location, chain, err := source(s, "ssl.keystore", "certificate.chain")
 	if err != nil || location == "" && chain == "" {
@@ -44,8 +44,8 @@ func keyPair(s Settings, read ReadFile) (*tls.Certificate, error) {
 	return openStore(s, "ssl.keystore", location, read, keyPassword, pem, chooseKey)
 }
 
-// trusted reads the certificates that this side trusts. It is nil, which means those of
-// the operating system, where none are set.
+// trusted loads the certificates that this side trusts, from the ssl.truststore settings. If none are configured it
+// returns nil, which selects the operating system's.
 func trusted(s Settings, read ReadFile) (*x509.CertPool, error) {
 	location, inline, err := source(s, "ssl.truststore", "certificates")
 	if err != nil || location == "" && inline == "" {
@@ -58,8 +58,8 @@ func trusted(s Settings, read ReadFile) (*x509.CertPool, error) {
 	return openStore(s, "ssl.truststore", location, read, s.Get("ssl.truststore.password"), pemPool, trustedPool)
 }
 
-// openStore reads a store from a file, which is PEM or has the entries of a key store of Java. The
-// name of the store begins the names of its settings.
+// openStore reads the key store or trust store at location, and converts it with fromPEM if it is PEM, or with
+// fromEntries if it is JKS or PKCS12. store is the prefix of its settings, such as ssl.keystore.
 func openStore[T any](s Settings, store, location string, read ReadFile, keyPassword string,
 	fromPEM func([]byte) (*T, error), fromEntries func([]storeEntry) (*T, error)) (*T, error) {
 	content, err := read(location)
@@ -78,8 +78,9 @@ func openStore[T any](s Settings, store, location string, read ReadFile, keyPass
 	return found, wrap(store+".location "+location, err)
 }
 
-// source finds a store: in a file, or as text in the setting with the name inline. The text comes
-// first, unless the listener has only a file of its own. Source: DefaultSslEngineFactory.
+// source returns where a store is configured: its file location, and its inline text from the setting store.inline. The
+// text takes precedence, so it is cleared if the listener itself sets only a location. It is an error if only a
+// password is set. Source: DefaultSslEngineFactory.
 func source(s Settings, store, inline string) (location, text string, err error) {
 	location, text = s.Get(store+".location"), s.Get(store+"."+inline)
 	_, ownFile := s.own(store + ".location")
@@ -101,8 +102,8 @@ func wrap(what string, err error) error {
 
 var jksMagic = []byte{0xfe, 0xed, 0xfe, 0xed}
 
-// storeType is the type of a key store. Where it says JKS, or nothing, the file may as well
-// be PKCS12: Java reads either, too.
+// storeType returns the format of a key store, from the setting name and the file's content. If the setting is JKS,
+// PKCS12 or absent, the content decides between these two, as in Java. Without the setting, PEM is detected too.
 func storeType(s Settings, name string, content []byte) string {
 	kind := strings.ToUpper(cmp.Or(s.Get(name), "JKS"))
 	switch {
@@ -111,12 +112,13 @@ func storeType(s Settings, name string, content []byte) string {
 	case bytes.HasPrefix(content, jksMagic):
 		return "JKS"
 	case s.Get(name) == "" && isPEM(content):
-		return "PEM" // which Java demands to be told
+		return "PEM" // Java would require the setting
 	}
 	return "PKCS12"
 }
 
-// readStore reads a key store of Java. The setting is the beginning of the names of its settings.
+// readStore returns the entries of a Java key store of the given kind, PKCS12 or JKS. setting is the prefix of its
+// settings, for error messages.
 func readStore(kind, setting string, content []byte, password, keyPassword string) (entries []storeEntry, err error) {
 	switch kind {
 	case "PKCS12":
@@ -132,8 +134,8 @@ func readStore(kind, setting string, content []byte, password, keyPassword strin
 	return entries, err
 }
 
-// chooseKey chooses what to show among several keys: one with an elliptic curve, as Java does
-// for all clients that accept it.
+// chooseKey returns the certificate and key to present from a key store's entries. Among several it prefers an
+// elliptic-curve key, as Java does for all clients that accept one.
 func chooseKey(entries []storeEntry) (*tls.Certificate, error) {
 	var best *storeEntry
 	var locked error
@@ -168,8 +170,8 @@ func keyOrder(key crypto.PrivateKey) int {
 	return 2
 }
 
-// trustedPool trusts what Java trusts of a key store: of a key, its own certificate, but not those
-// that issued it.
+// trustedPool returns the certificates of a key store that Java would trust: the trusted certificates, and each private
+// key's own certificate, but not its issuers.
 func trustedPool(entries []storeEntry) (*x509.CertPool, error) {
 	var all []*x509.Certificate
 	for _, e := range entries {
@@ -183,7 +185,7 @@ func trustedPool(entries []storeEntry) (*x509.CertPool, error) {
 	return poolOf(all)
 }
 
-// checkedPair checks that the key is that of the certificate.
+// checkedPair parses the first certificate of pair into pair.Leaf, and returns an error unless the private key belongs to it.
 func checkedPair(pair *tls.Certificate) (*tls.Certificate, error) {
 	leaf, err := x509.ParseCertificate(pair.Certificate[0])
 	if err != nil {
@@ -202,7 +204,8 @@ func belongs(key crypto.PrivateKey, certificate *x509.Certificate) bool {
 	return ok && comparable && public.Equal(signer.Public())
 }
 
-// readJKS reads a key store of Java 8 and older.
+// readJKS returns the entries of a JKS key store, the format of Java 8 and older. password opens the store, and
+// keyPassword its private keys.
 func readJKS(content []byte, password, keyPassword string) (entries []storeEntry, err error) {
 	if password == "" && len(content) > sha1.Size {
 		content = withoutPassword(content)
@@ -242,7 +245,7 @@ func readJKS(content []byte, password, keyPassword string) (entries []storeEntry
 	return entries, nil
 }
 
-// jksError recognizes a wrong password, for which the library has no value.
+// jksError returns errPassword if err is the JKS library's error for a wrong password, which has no sentinel, and otherwise err.
 func jksError(err error) error {
 	if err != nil && strings.Contains(err.Error(), "invalid digest") {
 		return errPassword
@@ -250,16 +253,16 @@ func jksError(err error) error {
 	return err
 }
 
-// withoutPassword replaces the checksum of a JKS file by the one for no password: its certificates
-// are not encrypted, and Java reads them without the check.
+// withoutPassword returns a copy of a JKS file whose checksum is the one for an empty password. Its certificates are
+// not encrypted, and Java reads them without that check.
 func withoutPassword(content []byte) []byte {
 	body := content[:len(content)-sha1.Size]
 	sum := sha1.Sum(slices.Concat([]byte("Mighty Aphrodite"), body))
 	return slices.Concat(body, sum[:])
 }
 
-// poolOf trusts certificates whatever their dates are: those of a trust anchor are no part of the
-// validation of a path (RFC 5280, 6.1.1).
+// poolOf returns a pool that trusts the certificates regardless of their validity dates, because a trust anchor's dates
+// are not part of path validation (RFC 5280, 6.1.1). It is an error if there are none.
 func poolOf(all []*x509.Certificate) (*x509.CertPool, error) {
 	if len(all) == 0 {
 		return nil, errors.New("no trusted certificate found")

@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// A TLS is what a listener needs to accept connections with TLS. Its certificates can be
-// replaced while it is in use; connections keep those that they began with.
+// A TLS holds a listener's TLS configuration. Its certificates can be replaced while it is in use; existing connections
+// keep the ones that they started with.
 type TLS struct {
 	current atomic.Pointer[loadedTLS]
 }
@@ -22,12 +22,12 @@ type TLS struct {
 type loadedTLS struct {
 	server, client *tls.Config
 	rules          principalRules
-	seen           [sha256.Size]byte // of all files that were read
+	seen           [sha256.Size]byte // hash of the settings and of all files that were read
 }
 
-// Reload loads the certificates of a listener, and says whether anything differs. After an
-// error the earlier ones stay in use. With SASL, clients need a certificate only if
-// ssl.client.auth is set for this listener alone (KIP-684).
+// Reload loads the certificates of a listener, and reports whether the configuration has changed. After an error, the
+// previous one stays in use. If withSASL is set, clients need a certificate only if ssl.client.auth is set with this
+// listener's prefix (KIP-684).
 func (t *TLS) Reload(s Settings, withSASL bool, read ReadFile) (changed bool, err error) {
 	next, err := t.next(s, withSASL, read)
 	if err != nil {
@@ -36,13 +36,14 @@ func (t *TLS) Reload(s Settings, withSASL bool, read ReadFile) (changed bool, er
 	return t.current.Swap(next) != next, nil
 }
 
-// Check says why Reload would fail.
+// Check returns the error that Reload would return, without changing t.
 func (t *TLS) Check(s Settings, withSASL bool, read ReadFile) error {
 	_, err := t.next(s, withSASL, read)
 	return err
 }
 
-// next is what Reload puts in place: what is there, if nothing differs.
+// next loads and returns the configuration that Reload would install. That is the current one if the settings and files
+// are unchanged.
 func (t *TLS) next(s Settings, withSASL bool, read ReadFile) (*loadedTLS, error) {
 	files, seen := tlsFiles(s, read)
 	was := t.current.Load()
@@ -60,8 +61,8 @@ func (t *TLS) next(s Settings, withSASL bool, read ReadFile) (*loadedTLS, error)
 	return next, err
 }
 
-// tlsFiles reads the key stores once, and sums up all that a TLS depends on: to open a key
-// store takes milliseconds.
+// tlsFiles reads the key store and trust store files once. It returns a ReadFile that serves their contents, and a hash
+// of all settings and files that a TLS depends on. The hash avoids parsing unchanged stores, which takes milliseconds.
 func tlsFiles(s Settings, read ReadFile) (files ReadFile, seen [sha256.Size]byte) {
 	hash := sha256.New()
 	for _, name := range tlsSettings {
@@ -82,15 +83,15 @@ func tlsFiles(s Settings, read ReadFile) (files ReadFile, seen [sha256.Size]byte
 	return func(name string) ([]byte, error) { return all[name].content, all[name].err }, [sha256.Size]byte(hash.Sum(nil))
 }
 
-// Server is the configuration for connections that are accepted.
+// Server returns the configuration for accepting connections.
 func (t *TLS) Server() *tls.Config { return t.current.Load().server }
 
-// Client is the configuration for connections to other brokers.
+// Client returns the configuration for connecting to other brokers.
 func (t *TLS) Client() *tls.Config { return t.current.Load().client }
 
-// NodeServer is the configuration for connections that other brokers make. They show the
-// certificate of their own listener if they are asked for it, which may be one for servers only.
-// So unless ssl.client.auth is required, NodePrincipal checks it and not TLS.
+// NodeServer returns the configuration for accepting connections from other brokers, which always requests a client
+// certificate. Brokers present the certificate of their own listener, which may be valid for servers only. So unless
+// ssl.client.auth is required, NodePrincipal verifies it instead of the handshake.
 func (t *TLS) NodeServer() *tls.Config {
 	config := t.Server()
 	if config.ClientAuth == tls.RequireAndVerifyClientCert {
@@ -101,12 +102,12 @@ func (t *TLS) NodeServer() *tls.Config {
 	return config
 }
 
-// OwnClient is the configuration for connections to the listener itself from this process:
-// it trusts the listener's certificate, whatever its host names are.
+// OwnClient returns the configuration for connecting to the listener itself from this process. It trusts the listener's
+// certificate regardless of its host names.
 func (t *TLS) OwnClient() *tls.Config {
 	config := t.Client().Clone()
 	own, issued := config.Certificates[0].Certificate[0], verifyIssuer(config.RootCAs)
-	config.InsecureSkipVerify = true // VerifyConnection does it
+	config.InsecureSkipVerify = true // VerifyConnection verifies instead
 	config.VerifyConnection = func(state tls.ConnectionState) error {
 		if bytes.Equal(state.PeerCertificates[0].Raw, own) {
 			return nil
@@ -116,17 +117,18 @@ func (t *TLS) OwnClient() *tls.Config {
 	return config
 }
 
-// NeedsCertificate says whether clients must show a certificate.
+// NeedsCertificate reports whether clients must present a certificate.
 func (t *TLS) NeedsCertificate() bool {
 	return t.Server().ClientAuth == tls.RequireAndVerifyClientCert
 }
 
-// Expires is when the listener's certificate expires.
+// Expires returns the time at which the listener's certificate expires.
 func (t *TLS) Expires() time.Time {
 	return t.current.Load().server.Certificates[0].Leaf.NotAfter
 }
 
-// Principal is who the client of a connection is, "" if it has shown no certificate.
+// Principal returns the principal of a connection's client, "User:" and the subject of its certificate after
+// ssl.principal.mapping.rules. It returns "" if the client has presented no certificate.
 func (t *TLS) Principal(state tls.ConnectionState) (string, error) {
 	if len(state.PeerCertificates) == 0 {
 		return "", nil
@@ -139,7 +141,8 @@ func (t *TLS) Principal(state tls.ConnectionState) (string, error) {
 	return "User:" + name, err
 }
 
-// NodePrincipal is Principal for a connection to NodeServer.
+// NodePrincipal is like Principal, for a connection that was accepted with NodeServer. It first verifies that a trusted
+// CA issued the certificate, for any key usage.
 func (t *TLS) NodePrincipal(state tls.ConnectionState) (string, error) {
 	if len(state.PeerCertificates) == 0 {
 		return "", nil
@@ -186,7 +189,7 @@ func loadTLS(s Settings, withSASL bool, read ReadFile) (*loadedTLS, error) {
 	return next, nil
 }
 
-// tlsSettings are those that a TLS depends on.
+// tlsSettings lists the settings that a TLS depends on.
 var tlsSettings = []string{
 	"ssl.allow.dn.changes", "ssl.allow.san.changes", "ssl.cipher.suites", "ssl.client.auth", "ssl.enabled.protocols", "ssl.endpoint.identification.algorithm", "ssl.key.password", "ssl.keystore.certificate.chain",
 	"ssl.keystore.key", "ssl.keystore.location", "ssl.keystore.password", "ssl.keystore.type", "ssl.principal.mapping.rules",
@@ -199,7 +202,7 @@ var clientAuth = map[string]tls.ClientAuthType{
 
 var tlsVersions = map[string]uint16{"TLSV1.2": tls.VersionTLS12, "TLSV1.3": tls.VersionTLS13}
 
-// baseTLS is what both sides have in common: versions and cipher suites.
+// baseTLS returns a configuration with the protocol versions and cipher suites of s, which clients and servers have in common.
 func baseTLS(s Settings) (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12, MaxVersion: tls.VersionTLS13}
 	if enabled := s.list("ssl.enabled.protocols"); len(enabled) > 0 {
@@ -225,7 +228,7 @@ func baseTLS(s Settings) (*tls.Config, error) {
 			config.CipherSuites = append(config.CipherSuites, c.ID)
 		}
 	}
-	if len(config.CipherSuites) == 0 { // those of TLS 1.3 are all always on
+	if len(config.CipherSuites) == 0 { // the suites of TLS 1.3 are always enabled
 		if config.MaxVersion < tls.VersionTLS13 {
 			return nil, errors.New("ssl.cipher.suites names none for TLSv1.2, which is the only one in ssl.enabled.protocols")
 		}
@@ -242,7 +245,8 @@ func suiteNames() string {
 	return strings.Join(names, ", ")
 }
 
-// ClientTLS is the configuration of a client.
+// ClientTLS returns the TLS configuration for a client with the settings s, including its trust store and, if it has
+// one, its certificate.
 func ClientTLS(s Settings, read ReadFile) (*tls.Config, error) {
 	config, err := baseTLS(s)
 	if err != nil {
@@ -262,19 +266,20 @@ func ClientTLS(s Settings, read ReadFile) (*tls.Config, error) {
 	return config, nil
 }
 
-// identifyServers makes the certificate of a server be for its host name, unless
-// ssl.endpoint.identification.algorithm is set to nothing. Then it need only be trusted.
+// identifyServers turns off host name verification in config if ssl.endpoint.identification.algorithm is set to the
+// empty string. The server's certificate must then still be from a trusted CA.
 func identifyServers(config *tls.Config, s Settings) {
 	const name = "ssl.endpoint.identification.algorithm"
 	own, ofListener := s.own(name)
 	all, set := s.values[name]
 	if ofListener && own == "" || !ofListener && set && strings.TrimSpace(all) == "" {
-		config.InsecureSkipVerify = true // VerifyConnection does it
+		config.InsecureSkipVerify = true // VerifyConnection verifies instead
 		config.VerifyConnection = verifyIssuer(config.RootCAs)
 	}
 }
 
-// verifyIssuer checks a certificate, but not its name. Without usages, it must be a server's.
+// verifyIssuer returns a function that verifies a peer's certificate chain against roots, but not its host name.
+// Without usages, the certificate must be valid for a server.
 func verifyIssuer(roots *x509.CertPool, usages ...x509.ExtKeyUsage) func(tls.ConnectionState) error {
 	return func(state tls.ConnectionState) error {
 		others := x509.NewCertPool()

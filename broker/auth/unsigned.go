@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// newUnsecured accepts tokens that nobody signed, for tests. Source:
-// OAuthBearerUnsecuredValidatorCallbackHandler.
+// newUnsecured returns a function that validates unsigned tokens, for tests: it checks their subject, times and
+// required scopes. Source: OAuthBearerUnsecuredValidatorCallbackHandler.
 func newUnsecured(s Settings) (func(context.Context, string) (*Identity, error), error) {
 	options, err := jaasOptions(s, OAuthBearer)
 	if err != nil {
@@ -41,7 +41,7 @@ func newUnsecured(s Settings) (func(context.Context, string) (*Identity, error),
 	}, nil
 }
 
-// unsignedClaims decodes a token without a signature (RFC 7519, 6).
+// unsignedClaims returns the claims of an unsigned JWT (RFC 7519, 6). It rejects a signed one.
 func unsignedClaims(text string) (claims map[string]any, err error) {
 	parts := strings.Split(text, ".")
 	if len(parts) != 3 || parts[2] != "" {
@@ -63,7 +63,8 @@ func unsignedClaims(text string) (claims map[string]any, err error) {
 	return claims, nil
 }
 
-// checkUnsignedTimes checks when a token expires and, if it says so, was issued.
+// checkUnsignedTimes returns an error if a token has expired or, if it has an iat claim, was issued in the future or
+// after its expiry. skew is the allowed clock difference.
 func checkUnsignedTimes(claims map[string]any, expires time.Time, skew time.Duration) error {
 	now := time.Now()
 	if !now.Add(-skew).Before(expires) {
@@ -80,8 +81,8 @@ func checkUnsignedTimes(claims map[string]any, expires time.Time, skew time.Dura
 	return nil
 }
 
-// requireScopes refuses a token that lacks a scope. As in Kafka, a text is one scope, also with
-// spaces in it.
+// requireScopes returns an error if the scope claim lacks one of the required scopes. As in Kafka, a string claim is a
+// single scope, even if it contains spaces.
 func requireScopes(claim any, required []string) error {
 	scopes, _ := claim.([]any)
 	if one, ok := claim.(string); ok {

@@ -1,5 +1,5 @@
-// Package logread reads what partitions hold, from any broker: whole batches as they lie in the
-// log (batches.go), the records that are committed (records.go), or the records that match a text (search.go).
+// Package logread reads the contents of partitions from any broker: whole batches as they are stored in the log
+// (batches.go), committed records (records.go), or records that match a search (search.go).
 package logread
 
 import (
@@ -17,21 +17,21 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// maxFetchBytes bounds one response, as Kafka's consumers do for a partition. Dozens of readers may run in a broker's process.
+// maxFetchBytes limits one response, to the size that Kafka's consumers use per partition. Dozens of readers may run in
+// a broker's process.
 const maxFetchBytes = 1 << 20
 
-// Ends are the offsets that the leader told with the last batch.
+// Ends holds the offsets that the leader reported in the last response, and how far the read got.
 type Ends struct {
 	LogStart, LastStable, HighWatermark int64
-	Read                                int64 // what was read lies below
+	Read                                int64 // the offset after the last data that was read
 }
 
-// Batches calls each for the batches of a partition up to its high watermark, from
-// the one that holds offset from. A batch is valid during the call. An error of each ends
-// the reading; the offsets are told all the same.
+// Batches calls each for the batches of a partition up to its high watermark, starting with the one that contains
+// offset from. A batch is valid only during the call. An error from each stops the read, and is returned together with
+// the offsets.
 //
-// A leader that sends nothing twice, although its high watermark is higher, has nothing more:
-// compaction has removed the newest batches.
+// Two empty responses in a row below the high watermark also end the read: compaction has removed the newest batches.
 func Batches(
 	ctx context.Context, client *kgo.Client, topic kadm.TopicDetail, partition int32, from int64, each func(record.Batch) error,
 ) (Ends, error) {
@@ -45,31 +45,32 @@ func Batches(
 	}
 	empty := false
 	for next := max(from, start); ; {
-		answer, err := fetch(ctx, client, topic.ID, &p, next, logfetch.ReadUncommitted)
+		response, err := fetch(ctx, client, topic.ID, &p, next, logfetch.ReadUncommitted)
 		if err != nil {
 			return Ends{}, err
 		}
-		for raw := answer.RecordBatches; len(raw) > 0; {
+		for raw := response.RecordBatches; len(raw) > 0; {
 			batch, err := record.Peek(raw)
 			if err != nil {
-				break // the last batch of an answer may be cut
+				break // the last batch of a response may be truncated
 			}
 			if err := each(batch); err != nil {
-				return Ends{answer.LogStartOffset, answer.LastStableOffset, answer.HighWatermark, next}, err
+				return Ends{response.LogStartOffset, response.LastStableOffset, response.HighWatermark, next}, err
 			}
 			next, raw = batch.NextOffset(), raw[batch.Size():]
 		}
-		if next >= answer.HighWatermark {
-			return Ends{answer.LogStartOffset, answer.LastStableOffset, answer.HighWatermark, next}, nil
+		if next >= response.HighWatermark {
+			return Ends{response.LogStartOffset, response.LastStableOffset, response.HighWatermark, next}, nil
 		}
-		if len(answer.RecordBatches) == 0 && empty {
-			return Ends{answer.LogStartOffset, answer.LastStableOffset, answer.HighWatermark, answer.HighWatermark}, nil
+		if len(response.RecordBatches) == 0 && empty {
+			return Ends{response.LogStartOffset, response.LastStableOffset, response.HighWatermark, response.HighWatermark}, nil
 		}
-		empty = len(answer.RecordBatches) == 0
+		empty = len(response.RecordBatches) == 0
 	}
 }
 
-// startOffset asks for one partition only, so that it does not depend on the leaders of the others.
+// startOffset returns the log start offset of a partition. It requests only that partition, so that it does not depend
+// on the leaders of the others.
 func startOffset(ctx context.Context, client *kgo.Client, topic string, partition int32) (int64, error) {
 	request, earliest := kmsg.NewPtrListOffsetsRequest(), kmsg.NewListOffsetsRequestTopicPartition()
 	earliest.Partition, earliest.Timestamp = partition, -2
@@ -96,7 +97,8 @@ func partitionOf(topic kadm.TopicDetail, partition int32) (kadm.PartitionDetail,
 	return p, nil
 }
 
-// fetch fetches from one offset on. It asks again where a quota holds the broker back.
+// fetch fetches the partition p from its leader, starting at offset. It retries if a quota has made the response empty,
+// or if the same leader has a newer epoch, which it stores in p.
 func fetch(
 	ctx context.Context, client *kgo.Client, id kadm.TopicID, p *kadm.PartitionDetail, offset int64, isolation int8,
 ) (*kmsg.FetchResponseTopicPartition, error) {
@@ -121,7 +123,8 @@ func fetch(
 	}
 }
 
-// updateEpoch raises the leader epoch of p if its leader has been elected again, and otherwise returns NOT_LEADER_OR_FOLLOWER.
+// updateEpoch requests metadata from the leader of p, and raises the leader epoch of p if that broker has been elected
+// again. Otherwise it returns NOT_LEADER_OR_FOLLOWER.
 func updateEpoch(ctx context.Context, client *kgo.Client, p *kadm.PartitionDetail) error {
 	request, topic := kmsg.NewPtrMetadataRequest(), kmsg.NewMetadataRequestTopic()
 	topic.Topic = &p.Topic
@@ -146,15 +149,15 @@ func fetchOnce(
 ) (*kmsg.FetchResponse, error) {
 	request := logfetch.NewRequest(isolation, maxFetchBytes)
 	logfetch.Add(request, p.Topic, id, p.Partition, p.LeaderEpoch, offset, maxFetchBytes)
-	answer, err := client.Broker(int(p.Leader)).RetriableRequest(ctx, request)
+	reply, err := client.Broker(int(p.Leader)).RetriableRequest(ctx, request)
 	if err != nil {
-		// The client's own error for a broker that is gone has no type by which callers could retry.
+		// The client's own error for a broker that is gone has no type that callers could recognize as retriable.
 		if brokers, failure := kadm.NewClient(client).ListBrokers(ctx); failure == nil && !slices.Contains(brokers.NodeIDs(), p.Leader) {
 			return nil, fmt.Errorf("fetch %s-%d: %w", p.Topic, p.Partition, kerr.LeaderNotAvailable)
 		}
 		return nil, err
 	}
-	response := answer.(*kmsg.FetchResponse)
+	response := reply.(*kmsg.FetchResponse)
 	if err := kerr.ErrorForCode(response.ErrorCode); err != nil {
 		return nil, err
 	}

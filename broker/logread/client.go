@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// ClientOptions are for clients whose caller waits: they ask again soon where a broker is not ready
-// yet, such as a new coordinator.
+// ClientOptions returns kgo options for a client whose caller is waiting for the result. The client retries quickly if
+// a broker, such as a new coordinator, is not ready yet.
 func ClientOptions() []kgo.Opt {
 	const longest = 250 * time.Millisecond
 	return []kgo.Opt{

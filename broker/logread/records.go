@@ -13,9 +13,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// Records calls each for the committed records of a partition, from an offset on and up to the
-// first open transaction, where read_committed consumers stop, too. An error of each ends the
-// reading. It decompresses one batch at a time; a record that the caller keeps holds the memory of its batch or response.
+// Records calls each for the committed records of a partition, from offset from up to the first open transaction, where
+// read_committed consumers also stop. An error from each stops the read. It decompresses one batch at a time; a record
+// that the caller keeps retains the memory of its batch or response.
 func Records(
 	ctx context.Context, client *kgo.Client, topic kadm.TopicDetail, partition int32, from int64, each func(*kgo.Record) error,
 ) (Ends, error) {
@@ -26,21 +26,21 @@ func Records(
 	r := reader{topic: topic.Topic, partition: partition, next: from, each: each}
 	empty := false
 	for {
-		asked := r.next
-		answer, err := fetch(ctx, client, topic.ID, &p, asked, logfetch.ReadCommitted)
+		requested := r.next
+		response, err := fetch(ctx, client, topic.ID, &p, requested, logfetch.ReadCommitted)
 		if err != nil {
 			return Ends{}, err
 		}
-		err = r.readResponse(ctx, answer)
-		ends := Ends{answer.LogStartOffset, answer.LastStableOffset, answer.HighWatermark, r.next}
+		err = r.readResponse(ctx, response)
+		ends := Ends{response.LogStartOffset, response.LastStableOffset, response.HighWatermark, r.next}
 		if err != nil || r.next >= ends.LastStable {
 			return ends, err
 		}
-		if r.next == asked && empty { // compaction has left nothing up to the end
+		if r.next == requested && empty { // compaction has left nothing up to the end
 			ends.Read = ends.LastStable
 			return ends, nil
 		}
-		empty = r.next == asked
+		empty = r.next == requested
 	}
 }
 
@@ -48,11 +48,13 @@ func Records(
 type reader struct {
 	topic     string
 	partition int32
-	next      int64 // the records before it were passed
+	next      int64 // the offset of the next record to pass to each
 	each      func(*kgo.Record) error
 }
 
-// readResponse does not use kgo.ProcessFetchPartition for current batches, because that decompresses the whole response at once.
+// readResponse passes the committed records of a Fetch response to r.each and advances r.next, skipping aborted and
+// control batches. It avoids kgo.ProcessFetchPartition for current batches, because that decompresses the whole
+// response in one step.
 func (r *reader) readResponse(ctx context.Context, response *kmsg.FetchResponseTopicPartition) error {
 	aborts := logfetch.AbortsOf(response)
 	for len(response.RecordBatches) > 0 && ctx.Err() == nil {
@@ -74,7 +76,8 @@ func (r *reader) readResponse(ctx context.Context, response *kmsg.FetchResponseT
 	return ctx.Err()
 }
 
-// readRest reads what is no whole batch: the cut end of a response, or messages in the formats before Kafka 0.11.
+// readRest passes to r.each any records in the rest of a response that is not a whole batch: a truncated end, or
+// messages in the formats before Kafka 0.11.
 func (r *reader) readRest(response *kmsg.FetchResponseTopicPartition) error {
 	options := kgo.ProcessFetchPartitionOpts{Offset: r.next, IsolationLevel: kgo.ReadCommitted(), Topic: r.topic, Partition: r.partition}
 	found, next := kgo.ProcessFetchPartition(options, response, kgo.DefaultDecompressor(), nil)

@@ -8,17 +8,17 @@ import (
 	"github.com/oncelog/oncelog/broker/internal/search"
 )
 
-// A Decoder converts a key or value that begins with the id of a schema to JSON, and returns the schema's format: "avro",
-// "protobuf" or "json-schema". It returns no JSON and no error if the bytes are to be taken as they are.
-// topicID distinguishes topics that have had the same name.
+// A Decoder converts a key or value that starts with a schema id to JSON, and returns the schema's format: "avro",
+// "protobuf" or "json-schema". It returns no JSON and no error if the bytes should be used as they are. topicID
+// distinguishes topics that have had the same name.
 type Decoder = func(ctx context.Context, topic string, topicID [16]byte, key bool, b []byte) (json []byte, format string, err error)
 
 // A Query selects records. Its text has the syntax of oncelog find.
 type Query struct {
 	Text   string
-	Topics []string // empty: all but the internal topics
-	Decode Decoder  // nil: there is no schema registry
-	// Progress is called a few times a second with the values of Searched so far. An error ends the search. It may be nil.
+	Topics []string // if empty, all topics except the internal ones
+	Decode Decoder  // nil if there is no schema registry
+	// Progress, if not nil, is called a few times per second with the values of Searched so far. An error ends the search.
 	Progress func(records, total int64) error
 }
 
@@ -28,11 +28,12 @@ type Searched struct {
 	Records  int64
 	Total    int64    // an upper bound for the records of the topics
 	Complete bool     // every record was searched
-	Warnings []string // what could not be read or decoded
+	Warnings []string // describes data that could not be read or decoded
 }
 
-// Search calls each for the records that match, newest first. state is "committed", "aborted" or "open" for a record of a
-// transaction, and otherwise empty. An error of each ends the search. The result is also valid if there is an error.
+// Search calls each for the records that match q, newest first. state is "committed", "aborted" or "open" for a record
+// of a transaction, and otherwise empty. An error from each ends the search. The result is valid even if there is an
+// error.
 func Search(ctx context.Context, client *kgo.Client, q Query, each func(r *kgo.Record, state string) error) (Searched, error) {
 	searcher := search.Searcher{Client: client, Decode: q.Decode, Limits: search.ForCommand}
 	run, err := searcher.Start(ctx, search.Query{Text: q.Text, Topics: q.Topics})

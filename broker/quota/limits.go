@@ -1,41 +1,41 @@
-// Package quota limits how much clients may do in a time, as Kafka's quotas do.
+// Package quota limits the rates at which clients use a broker, as Kafka's quotas do.
 //
-// Limits says which limit applies to a client, and with whom the client shares it. A
-// Meter adds up what all who share a limit have done, and says how long a client must rest.
+// Limits determines which limit applies to a client, and which clients share it. A Meter adds up the usage of all
+// clients that share a limit, and computes how long a client must be throttled.
 package quota
 
 // Keys of limits. Source: org.apache.kafka.server.config.QuotaConfig.
 const (
-	ProducerBytes     = "producer_byte_rate"       // bytes of Produce requests a second
-	ConsumerBytes     = "consumer_byte_rate"       // bytes of Fetch responses a second
-	RequestPercentage = "request_percentage"       // of one thread's time
-	MutationRate      = "controller_mutation_rate" // partitions created and deleted a second
-	ConnectionRate    = "connection_creation_rate" // connections a second
+	ProducerBytes     = "producer_byte_rate"       // bytes of Produce requests per second
+	ConsumerBytes     = "consumer_byte_rate"       // bytes of Fetch responses per second
+	RequestPercentage = "request_percentage"       // percent of one thread's time
+	MutationRate      = "controller_mutation_rate" // partitions created and deleted per second
+	ConnectionRate    = "connection_creation_rate" // connections per second
 )
 
-// A Client is whom a limit is for.
+// A Client identifies the client whose limit is looked up.
 type Client struct {
-	User string // without its type
+	User string // the principal's name, without "User:"
 	ID   string // the client id
 	IP   string
 }
 
-// An Entity is whom a limit was set for. Each part is a name, Default or nothing.
+// An Entity identifies the clients that a limit is set for. Each part is a name, Default or empty.
 type Entity struct{ User, ClientID, IP Part }
 
-// A Part is one part of an Entity: Of a name, Default or empty.
+// A Part is one part of an Entity: the result of Of, Default, or empty if the entity has no such part.
 type Part string
 
-// Default stands for all that have no limit of their own.
+// Default matches every name that has no limit of its own.
 const Default Part = "*"
 
-// Of is the part of an entity that has a name.
+// Of returns the Part that matches exactly the given name.
 func Of(name string) Part { return Part("=" + name) }
 
-// Limits are all limits, by key and entity. They do not change once they are in use.
+// Limits holds all limits, by key and entity. It must not be modified once it is in use.
 type Limits map[string]map[Entity]float64
 
-// Set adds a limit.
+// Set sets the limit with the given key for an entity.
 func (l Limits) Set(key string, of Entity, value float64) {
 	if l[key] == nil {
 		l[key] = map[Entity]float64{}
@@ -43,8 +43,8 @@ func (l Limits) Set(key string, of Entity, value float64) {
 	l[key][of] = value
 }
 
-// Find returns the limit that applies to a client, and who shares it: a limit of all clients
-// without one of their own is one for each of them. ok is false where there is none.
+// Find returns the most specific limit with the given key that applies to c, and the entity whose clients share it. A
+// default limit applies to each user, client id or address separately. ok is false if no limit applies.
 //
 // Source: DefaultQuotaCallback.quotaLimit.
 func (l Limits) Find(key string, c Client) (limit float64, sharedBy Entity, ok bool) {

@@ -6,8 +6,7 @@ import (
 	"time"
 )
 
-// A Meter measures what the clients of one broker do, for those with limits alone. Its methods
-// may be called by several goroutines.
+// A Meter measures the usage of one broker's clients, but only of those that have limits. It is safe for concurrent use.
 type Meter struct {
 	mu     sync.Mutex // guards the fields below
 	used   map[used]*usage
@@ -19,15 +18,15 @@ type used struct {
 	by  Entity
 }
 
-// A usage is what clients with a common limit have used. Meter.mu guards it.
+// A usage is the consumption of the clients that share a limit. Meter.mu guards it.
 type usage struct {
 	rate   rate
 	bucket bucket
-	until  time.Time // from then on it is as if there had been nothing
+	until  time.Time // after this time, the usage has no effect and can be removed
 }
 
-// useLocked finds what all have used who share a limit, and forgets what does not matter any more:
-// clients can have any number of names.
+// useLocked returns the usage of the clients that share a limit, and creates it if necessary. It also removes expired
+// usages periodically, because clients can have any number of names. The caller must hold m.mu.
 func (m *Meter) useLocked(key string, by Entity, w Window, now time.Time) *usage {
 	if m.used == nil {
 		m.used = map[used]*usage{}
@@ -44,7 +43,8 @@ func (m *Meter) useLocked(key string, by Entity, w Window, now time.Time) *usage
 	return u
 }
 
-// Record adds what a client did, and returns how long it must rest: 0 within its limit.
+// Record adds value to the client's usage of the limit with the given key, and returns how long the client must be
+// throttled. That is 0 if it is within its limit or has none.
 func (m *Meter) Record(l Limits, w Window, key string, c Client, value float64, now time.Time) time.Duration {
 	limit, by, ok := l.Find(key, c)
 	if !ok {
@@ -58,14 +58,14 @@ func (m *Meter) Record(l Limits, w Window, key string, c Client, value float64, 
 	return u.rate.rest(w, limit, now)
 }
 
-// Withdraw takes back what was recorded and did not happen.
+// Withdraw subtracts a value that was passed to Record for work that did not happen.
 func (m *Meter) Withdraw(l Limits, w Window, key string, c Client, value float64, now time.Time) {
 	m.Record(l, w, key, c, -value, now)
 }
 
-// Take takes tokens of a limit that allows bursts, and returns how long the client must rest. If
-// strict, it takes none while earlier ones are owed, and ok is false; a client that was given its
-// tokens need not rest then.
+// Take removes tokens from the client's token bucket for the limit with the given key, which allows bursts, and returns
+// how long the client must be throttled. If strict is set and the bucket is already overdrawn, it removes none and ok
+// is false; a strict call that succeeds returns no throttle time.
 func (m *Meter) Take(l Limits, w Window, key string, c Client, tokens float64, strict bool, now time.Time) (rest time.Duration, ok bool) {
 	limit, by, limited := l.Find(key, c)
 	if !limited {

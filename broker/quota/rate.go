@@ -2,15 +2,15 @@ package quota
 
 import "time"
 
-// A Window is how a rate is measured (quota.window.num, quota.window.size.seconds).
+// A Window defines the samples over which a rate is measured (quota.window.num, quota.window.size.seconds).
 type Window struct {
 	Samples int
-	Size    time.Duration // of one sample
+	Size    time.Duration // the duration of one sample
 }
 
 func (w Window) length() time.Duration { return time.Duration(w.Samples) * w.Size }
 
-// A sample is what happened from its start on.
+// A sample is the sum of the values that were recorded in one interval.
 type sample struct {
 	start, last time.Time
 	value       float64
@@ -22,7 +22,7 @@ type rate struct {
 	current int
 }
 
-// record adds a value, which may be negative to take one back.
+// record adds value to the current sample, and starts a new sample if that one is over. A negative value reverses an earlier one.
 func (r *rate) record(w Window, value float64, now time.Time) {
 	switch {
 	case len(r.samples) == 0:
@@ -39,8 +39,8 @@ func (r *rate) record(w Window, value float64, now time.Time) {
 	s.last = now
 }
 
-// measure is the rate a second, and the time over which it is measured: all samples but one
-// count as whole, so that a short time is not taken for a high rate.
+// measure returns the rate per second, and the period over which it is measured. That period is at least all samples
+// but one, so that a short burst is not mistaken for a high rate. Expired samples are reset.
 func (r *rate) measure(w Window, now time.Time) (perSecond float64, over time.Duration) {
 	oldest, total := now, 0.0
 	for i := range r.samples {
@@ -61,7 +61,7 @@ func (r *rate) measure(w Window, now time.Time) (perSecond float64, over time.Du
 	return total / over.Seconds(), over
 }
 
-// rest is how long nothing must happen until the rate is back at its limit.
+// rest returns how long the client must be throttled for the rate to fall back to limit, or 0 if it is within the limit.
 func (r *rate) rest(w Window, limit float64, now time.Time) time.Duration {
 	perSecond, over := r.measure(w, now)
 	if perSecond <= limit {
@@ -70,11 +70,11 @@ func (r *rate) rest(w Window, limit float64, now time.Time) time.Duration {
 	return time.Duration((perSecond - limit) / limit * float64(over)).Round(time.Millisecond)
 }
 
-// A bucket has tokens, which come back at a rate. It holds those of a whole window, and may be
+// A bucket is a token bucket that refills at a constant rate. It holds the tokens of a whole window, and may be
 // overdrawn. Source: org.apache.kafka.common.metrics.stats.TokenBucket.
 type bucket struct {
 	tokens float64
-	at     time.Time // zero: never used, so it is full
+	at     time.Time // time of the last refill; zero if never used, and thus full
 }
 
 func (b *bucket) refill(w Window, limit float64, now time.Time) {
@@ -86,7 +86,7 @@ func (b *bucket) refill(w Window, limit float64, now time.Time) {
 	b.at = now
 }
 
-// rest is how long it takes until the bucket is not overdrawn any more.
+// rest returns how long an overdrawn bucket takes to refill to zero at limit tokens per second, or 0 if it is not overdrawn.
 func (b *bucket) rest(limit float64) time.Duration {
 	if b.tokens >= 0 {
 		return 0

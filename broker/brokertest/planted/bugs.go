@@ -351,8 +351,8 @@ var brokerBugs = []Bug{
 	{
 		Name: "range-unchecked", Does: "no offset is out of range",
 		Edits: []Edit{
-			{File: "broker/fetch_item.go", Is: `	if end := i.view.EndOffset(); asked.FetchOffset < i.start || asked.FetchOffset > end {`,
-				Becomes: `	if end := i.view.EndOffset(); (asked.FetchOffset < i.start || asked.FetchOffset > end) && !BUG {`},
+			{File: "broker/fetch_item.go", Is: `	if end := i.view.EndOffset(); requested.FetchOffset < i.start || requested.FetchOffset > end {`,
+				Becomes: `	if end := i.view.EndOffset(); (requested.FetchOffset < i.start || requested.FetchOffset > end) && !BUG {`},
 		},
 	},
 	{

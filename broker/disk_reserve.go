@@ -11,20 +11,20 @@ import (
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
-// A start writes to the disk: it elects leaders and registers the broker. So that a broker
-// which was killed on a full disk can start and serve what it has, each run keeps a file
-// that only takes room, and the next start removes it first.
+// Starting a broker writes to the disk, to elect leaders and register the broker. So that a broker that was killed on a
+// full disk can still start and serve its data, each run keeps a file that only reserves disk space, and the next start
+// deletes it first.
 const (
 	reserveName = "reserve"
 	reserveSize = 1 << 20
-	reserveUnit = 64 << 10 // the least that is worth a file
+	reserveUnit = 64 << 10 // the smallest reserve that is worth a file
 )
 
-// roomPause is how long the broker waits before it looks again whether a full disk has room.
-const roomPause = time.Second
+// diskFullRetry is how long the broker waits before it checks again whether a full disk has free space.
+const diskFullRetry = time.Second
 
-// releaseReserve gives the room back that the last run kept. A start that does not need the
-// room works without it.
+// releaseReserve deletes the reserve file of the previous run, to free its disk space for this start. A failure is only
+// logged, because the start may not need the space.
 func (b *Broker) releaseReserve() {
 	err := b.cfg.FS.Remove(filepath.Join(b.dir, reserveName))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -32,7 +32,8 @@ func (b *Broker) releaseReserve() {
 	}
 }
 
-// keepReserve takes the room for the next start, or as much of it as there is.
+// keepReserve creates the reserve file that holds disk space for the next start, with a smaller size if the disk is
+// almost full. A failure is only logged.
 func (b *Broker) keepReserve() {
 	name := filepath.Join(b.dir, reserveName)
 	file, err := b.cfg.FS.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o600)
@@ -49,20 +50,20 @@ func (b *Broker) keepReserve() {
 	}
 }
 
-// awaitRoom repeats a step of the start while the disk is full. A new folder has nothing to
-// serve: there the first error counts.
-func (b *Broker) awaitRoom(ctx context.Context, isNew bool, step func() error) error {
-	said := time.Time{}
+// retryWhileDiskFull calls step, and repeats it while it fails because the disk is full, until ctx is done. If isNew is
+// set, the data directory is new and has nothing to serve, so the first error is returned.
+func (b *Broker) retryWhileDiskFull(ctx context.Context, isNew bool, step func() error) error {
+	lastWarning := time.Time{}
 	for {
 		err := step()
 		if !vfs.IsFull(err) || isNew {
 			return err
 		}
-		if time.Since(said) >= time.Minute {
-			said = time.Now()
+		if time.Since(lastWarning) >= time.Minute {
+			lastWarning = time.Now()
 			b.logger.Warn("the disk is full: the broker starts as soon as there is room", "folder", b.dir, "error", err)
 		}
-		if !sleep.For(ctx, roomPause) {
+		if !sleep.For(ctx, diskFullRetry) {
 			return err
 		}
 	}
