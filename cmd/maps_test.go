@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
 )
 
@@ -30,5 +32,31 @@ func TestPackageCommentsNameFilesThatExist(t *testing.T) {
 	}
 	if named == 0 {
 		t.Error("no package comment names a file")
+	}
+}
+
+// numberedHandler matches the files that handle one API key, such as 00_produce.go.
+var numberedHandler = regexp.MustCompile(`^[0-9]+_`)
+
+// TestBrokerCommentNamesEveryFile keeps the file map in broker/doc.go complete. The numbered handlers share one entry.
+func TestBrokerCommentNamesEveryFile(t *testing.T) {
+	dir := filepath.Join("..", "broker")
+	doc, err := parser.ParseFile(token.NewFileSet(), filepath.Join(dir, "doc.go"), nil, parser.PackageClauseOnly|parser.ParseComments)
+	if err != nil {
+		t.Fatal(err)
+	}
+	named := goFile.FindAllString(doc.Doc.Text(), -1)
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, entry := range entries {
+		name := entry.Name()
+		if filepath.Ext(name) != ".go" || name == "doc.go" || strings.HasSuffix(name, "_test.go") || numberedHandler.MatchString(name) {
+			continue
+		}
+		if !slices.Contains(named, name) {
+			t.Errorf("the package comment in broker/doc.go does not name %s: add it to the file map", name)
+		}
 	}
 }
