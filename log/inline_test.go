@@ -14,8 +14,8 @@ import (
 // A payload lies in its row if there is room, else in a file of its own; both are
 // there again after a restart, in order or not, and behind a truncation.
 func TestWhereAPayloadLies(t *testing.T) {
-	const room = 28 // of docs/format/raft-sidecar.md
-	for _, size := range []int{0, 1, 16, 17, room, room + 1, 400} {
+	const inlineLimit = 28 // of docs/format/raft-sidecar.md
+	for _, size := range []int{0, 1, 16, 17, inlineLimit, inlineLimit + 1, 400} {
 		fs := newDisk()
 		l := mustOpen(t, fs, Config{})
 		payload := []byte(strings.Repeat("\xff\x00z", size/3+1)[:size])
@@ -24,8 +24,8 @@ func TestWhereAPayloadLies(t *testing.T) {
 		putKind(t, l, 1, KindConfiguration, payload)
 		putKind(t, l, 1, KindLogStart, LogStartPayload(0))
 		_, err := fs.Stat(filesOf(l.dir, 0).payload)
-		if beside := err == nil; beside != (size > room) {
-			t.Errorf("%d bytes: a file beside the rows %v, want %v", size, beside, size > room)
+		if beside := err == nil; beside != (size > inlineLimit) {
+			t.Errorf("%d bytes: a file beside the rows %v, want %v", size, beside, size > inlineLimit)
 		}
 		row, err := l.Row(1)
 		if err != nil || row.MaxTimestamp != -1 || row.ProducerID != -1 || row.Size != int32(size) {
@@ -48,7 +48,7 @@ func TestWhereAPayloadLies(t *testing.T) {
 				t.Fatal(err)
 			}
 			putKind(t, again, 2, KindConfiguration, payload)
-			if got, err := again.Row(3); err != nil || got.Term != 2 || int(got.PayloadPosition) != filed(size, room) {
+			if got, err := again.Row(3); err != nil || got.Term != 2 || int(got.PayloadPosition) != filed(size, inlineLimit) {
 				t.Errorf("%d bytes, %s, after a truncation: %+v, %v", size, how, got, err)
 			}
 		}
@@ -56,8 +56,8 @@ func TestWhereAPayloadLies(t *testing.T) {
 }
 
 // filed is what one payload takes of the file.
-func filed(size, room int) int {
-	if size > room {
+func filed(size, inlineLimit int) int {
+	if size > inlineLimit {
 		return size
 	}
 	return 0

@@ -111,7 +111,7 @@ func (o *proposer) expireGuards(before time.Time) {
 	}
 }
 
-// A roundCheck checks the proposals of one round against the log and against what the
+// A roundCheck checks the proposals of one round against the log and against the batches that the
 // round has accepted so far.
 type roundCheck struct {
 	proposer  *proposer

@@ -52,7 +52,7 @@ func (d *detector) wake() {
 	}
 }
 
-// run is the detector's loop, which ends when ctx is done. It checks the leaders of all groups after each wake, every
+// run detects lost leaders in a loop until ctx is done. It checks the leaders of all groups after each wake, every
 // second, and more often while a group has no leader. On a node without peers it returns immediately.
 func (d *detector) run(ctx context.Context) {
 	if d.node.cfg.links == nil {

@@ -158,7 +158,7 @@ func encodeVoters(voters []int32) []byte {
 	return encodeMembers(c)
 }
 
-// observe is the Raft observer callback, which passes changes of state and of leader to the proposer. Raft calls it
+// observe passes Raft's changes of state and of leader to the proposer, as Raft's observer callback. Raft calls it
 // from the goroutine that makes the change, so it must never wait for Raft. It always returns false, so that Raft
 // queues no observation.
 func (g *group) observe(o *raft.Observation) bool {

@@ -217,7 +217,7 @@ func (o *proposer) abortRoundLocked(r *round, err error) {
 	o.endRoundLocked(r)
 }
 
-// finishStore is called by the store after it has written the claimed proposals, with its error. It fails them,
+// finishStore handles the result err of the store's write of the claimed proposals. It fails them,
 // completes them or lets them wait for their commit, and ends the round if none remain. If mark is not nil, the entries
 // are committed immediately, because this node is the only voter.
 func (o *proposer) finishStore(claimed []*proposal, err error, mark *watermark) {

@@ -15,14 +15,14 @@ const (
 	ShareVersion       = "share.version"
 )
 
-// A FeatureRange is the levels of a feature this program supports.
+// A FeatureRange is the range of levels of a feature that this release supports.
 type FeatureRange struct{ Min, Max int16 }
 
-// SupportedFeatures are the features that ApiVersions advertises.
+// SupportedFeatures returns the features that this release supports and ApiVersions advertises, with their ranges of levels.
 //
-// Level 30 of metadata.version is 4.3-IV0, what Kafka 4.3.1 finalizes on a new
-// cluster; level 7 is 3.3-IV3, the oldest that Kafka 4 knows. Source:
-// org.apache.kafka.server.common.MetadataVersion, TransactionVersion, GroupVersion (4.3), ShareVersion (4.4).
+// Level 30 of metadata.version is 4.3-IV0, which Kafka 4.3.1 finalizes on a new cluster; level 7 is 3.3-IV3, the oldest
+// that Kafka 4 supports. Source: org.apache.kafka.server.common.MetadataVersion, TransactionVersion, GroupVersion
+// (4.3), ShareVersion (4.4).
 func SupportedFeatures() map[string]FeatureRange {
 	return map[string]FeatureRange{
 		MetadataVersion:    {Min: 7, Max: 30},
@@ -32,12 +32,12 @@ func SupportedFeatures() map[string]FeatureRange {
 	}
 }
 
-// defaultFeatures are finalized when a cluster is founded.
+// defaultFeatures returns the feature levels that are finalized by default when a cluster is founded.
 func defaultFeatures() map[string]int16 {
 	return map[string]int16{MetadataVersion: 30, TransactionVersion: 2, GroupVersion: 1, ShareVersion: 2}
 }
 
-// checkFeature checks a level of a feature.
+// checkFeature returns an error unless this release supports the named feature at the given level.
 //
 // Errors: INVALID_UPDATE_VERSION. Source: KIP-584,
 // org.apache.kafka.controller.FeatureControlManager.
@@ -52,10 +52,11 @@ func checkFeature(name string, level int16) error {
 	return nil
 }
 
-// decideFeature finalizes a level. The level it has already changes nothing.
+// decideFeature validates level and returns the command that finalizes it for the named feature, or none if the feature
+// already has that level.
 //
-// Errors: INVALID_UPDATE_VERSION, also for a metadata.version below the present
-// one, since older programs might not read what was written since.
+// Errors: INVALID_UPDATE_VERSION, also for a metadata.version below the current one, because older releases might not
+// be able to read the metadata written since.
 func decideFeature(img *Image, name string, level int16) ([]command, error) {
 	if err := checkFeature(name, level); err != nil {
 		return nil, err
@@ -70,27 +71,27 @@ func decideFeature(img *Image, name string, level int16) ([]command, error) {
 	return []command{{SetFeature: &setFeature{Name: name, Level: level}}}, nil
 }
 
-// Types of a feature's update. Source: org.apache.kafka.clients.admin.FeatureUpdate.UpgradeType.
+// Types of a feature update. Source: org.apache.kafka.clients.admin.FeatureUpdate.UpgradeType.
 const (
 	Upgrade         int8 = 1
 	SafeDowngrade   int8 = 2
 	UnsafeDowngrade int8 = 3
 )
 
-// A FeatureUpdate asks for a level of a feature; level 0 takes it off.
+// A FeatureUpdate requests a level of a feature; level 0 removes the feature.
 type FeatureUpdate struct {
 	Name  string `json:"name"`
 	Level int16  `json:"level"`
 	Type  int8   `json:"type"`
 }
 
-// featureUpdates are made together or not at all.
+// featureUpdates is a request for several updates, which are applied atomically.
 type featureUpdates struct {
 	Updates      []FeatureUpdate `json:"updates"`
 	ValidateOnly bool            `json:"validateOnly,omitempty"`
 }
 
-// UpdateFeatures finalizes levels of features.
+// UpdateFeatures finalizes new levels of features, either all of them or none. With validateOnly, it only checks the updates.
 //
 // Errors: INVALID_UPDATE_VERSION, NOT_CONTROLLER.
 func (m *Metadata) UpdateFeatures(ctx context.Context, updates []FeatureUpdate, validateOnly bool) error {
@@ -98,9 +99,10 @@ func (m *Metadata) UpdateFeatures(ctx context.Context, updates []FeatureUpdate, 
 	return err
 }
 
-// decideUpdates decides all updates or refuses all. node is this one, the controller.
-func decideUpdates(img *Image, asked featureUpdates, node int32) (commands []command, err error) {
-	for _, u := range asked.Updates {
+// decideUpdates returns the commands for all feature updates in req, or an error if any of them is invalid. With
+// ValidateOnly it returns no commands. node is the id of this node, the controller, for error messages.
+func decideUpdates(img *Image, req featureUpdates, node int32) (commands []command, err error) {
+	for _, u := range req.Updates {
 		if why := u.refusal(img, node); why != "" {
 			return nil, kafkaError(kerr.InvalidUpdateVersion, "The update failed for all features since the following feature had an error: %s", why)
 		}
@@ -108,15 +110,15 @@ func decideUpdates(img *Image, asked featureUpdates, node int32) (commands []com
 			commands = append(commands, command{SetFeature: &setFeature{Name: u.Name, Level: u.Level}})
 		}
 	}
-	if asked.ValidateOnly {
+	if req.ValidateOnly {
 		commands = nil
 	}
 	return commands, nil
 }
 
-// refusal says in the words of Kafka's controller why an update cannot be made; "":
-// it can. A metadata.version never goes down: level 30 changed what the metadata
-// holds. Source: org.apache.kafka.controller.FeatureControlManager.updateFeature.
+// refusal returns the reason why the update is invalid, in the wording of Kafka's controller, or "" if it is valid.
+// metadata.version can never be lowered, because level 30 changed the contents of the metadata. Source:
+// org.apache.kafka.controller.FeatureControlManager.updateFeature.
 func (u FeatureUpdate) refusal(img *Image, node int32) string {
 	supported, known := SupportedFeatures()[u.Name]
 	present, why := img.Feature(u.Name), ""
@@ -136,14 +138,14 @@ func (u FeatureUpdate) refusal(img *Image, node int32) string {
 	case u.Level > present && u.Type != Upgrade:
 		why = "Can't downgrade to a newer version."
 	case u.Level < present && u.Name == MetadataVersion:
-		return u.refusalToGoDown(present)
+		return u.downgradeRefusal(present)
 	default:
 		return ""
 	}
 	return fmt.Sprintf("Invalid update version %d for feature %s. %s", u.Level, u.Name, why)
 }
 
-func (u FeatureUpdate) refusalToGoDown(present int16) string {
+func (u FeatureUpdate) downgradeRefusal(present int16) string {
 	why := "Refusing to perform the requested downgrade because it might delete metadata information."
 	if u.Type == UnsafeDowngrade {
 		why = "Unsafe metadata downgrade is not supported in this version."

@@ -15,7 +15,7 @@ import (
 // newShareVersion is the level of share.version that earlier releases lack.
 const newShareVersion = 2
 
-// checkBrokersSupport refuses a change that raises share.version to a level which a broker may lack.
+// checkBrokersSupport returns an error if c raises share.version to a level that not all brokers confirm that they support.
 //
 // Errors: INVALID_UPDATE_VERSION.
 func (m *Metadata) checkBrokersSupport(ctx context.Context, c change) error {
@@ -51,8 +51,8 @@ func (m *Metadata) resetFeatures(img *Image) map[string]int16 {
 	return features
 }
 
-// checkRegistering refuses the registration of a broker whose newest share.version is below that of the cluster. Earlier releases
-// send 0.
+// checkRegistering returns an error if the broker node may not register, because the newest share.version that it
+// supports is below that of the cluster. Earlier releases send 0 for supported.
 //
 // Errors: UNSUPPORTED_VERSION.
 func checkRegistering(img *Image, node int32, supported int16) error {

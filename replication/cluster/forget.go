@@ -8,12 +8,13 @@ import (
 	"time"
 )
 
-// keepForCoordinators is how long coordinators may have offsets, or transactions, of a deleted topic. They remove them
-// when they hear of the deletion, or look through all that they have, which they do every few minutes.
+// keepForCoordinators is how long coordinators may retain offsets or transactions of a deleted topic. They remove them
+// when they learn of the deletion, or in the full scan that they run every few minutes.
 const keepForCoordinators = 7 * 24 * time.Hour
 
-// Unneeded lists the ids of deleted topics that no coordinator can have any more: those that were deleted before the present
-// internal topics were created, as a reset does, or long ago. Brokers that were down may still have files of them.
+// Unneeded returns the sorted ids of deleted topics to which no coordinator can still refer: those deleted before the
+// current internal topics were created, as in a reset, or more than 7 days before now. Brokers that were down may still
+// have their files.
 func (i *Image) Unneeded(now time.Time) (ids []UUID) {
 	before := int64(math.MaxInt64)
 	for _, name := range internalTopics {
@@ -31,7 +32,8 @@ func (i *Image) Unneeded(now time.Time) (ids []UUID) {
 	return ids
 }
 
-// ForgetTopics forgets the ids of deleted topics, which nobody needs any more.
+// ForgetTopics removes the given ids from the metadata's record of deleted topics. Call it only for ids that no broker
+// or coordinator needs any more.
 //
 // Errors: NOT_CONTROLLER.
 func (m *Metadata) ForgetTopics(ctx context.Context, ids []UUID) error {
@@ -42,7 +44,8 @@ func (m *Metadata) ForgetTopics(ctx context.Context, ids []UUID) error {
 	return err
 }
 
-// decideForget deletes topics a second time. Earlier releases read that too, and keep the ids.
+// decideForget returns a second DeleteTopic command for each of ids that belongs to a deleted topic, which removes the
+// record of that id. Earlier releases can read this command too, and keep the ids.
 func decideForget(img *Image, ids []UUID, time int64) (commands []command) {
 	for _, id := range ids {
 		if _, dead := img.Dead(id); dead {

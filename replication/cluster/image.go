@@ -8,17 +8,16 @@ import (
 	"github.com/oncelog/oncelog/protocol/acl"
 )
 
-// An Image is the metadata at one offset of its log. It and everything
-// reachable from it never change; a later state is another Image that shares
-// what stayed the same.
+// An Image is the metadata at one offset of its log. It and everything reachable from it are immutable; a later state
+// is another Image that shares the unchanged parts.
 type Image struct {
-	// Offset is the offset after the last command applied, -1 before the first.
-	// Kafka calls it the metadata offset; it is the epoch of finalized features.
+	// Offset is the offset after the last command applied, or -1 before the first. Kafka calls it the metadata offset; it
+	// is the epoch of finalized features.
 	Offset int64
 	// ClusterID is empty until the cluster has been founded.
 	ClusterID string
 
-	ahead          int64 // of the clock, see Ahead; ms
+	ahead          int64 // how far the clock is ahead, in ms; see Ahead
 	nextProducerID int64
 	features       map[string]int16
 	foundedShare   int16 // share.version at the founding; 0 if an earlier release has written the state file
@@ -42,10 +41,10 @@ type Broker struct {
 	Epoch     int64      `json:"epoch"`
 	Listeners []Listener `json:"listeners"`
 	Rack      string     `json:"rack,omitempty"`
-	// Address is where other nodes reach it; empty for one that is alone.
+	// Address is where other nodes reach the broker. It is empty for a broker that runs alone.
 	Address string `json:"address,omitempty"`
-	// Joining says that it has not registered yet, because it lacks the newest
-	// metadata: clients are not told of it, and nothing is placed on it.
+	// Joining means that the broker has not registered yet, because it lacks the newest metadata. It is hidden from
+	// clients, and no replicas are placed on it.
 	Joining bool `json:"joining,omitempty"`
 }
 
@@ -57,24 +56,24 @@ type Listener struct {
 	Port     int32  `json:"port"`
 }
 
-// A Topic is a topic that exists.
+// A Topic is the metadata of an existing topic.
 type Topic struct {
 	Name       string            `json:"name"`
 	ID         UUID              `json:"id"`
 	Internal   bool              `json:"internal,omitempty"`
-	Created    int64             `json:"created"` // ms of the Unix epoch
+	Created    int64             `json:"created"` // in ms since the Unix epoch
 	Configs    map[string]string `json:"configs,omitempty"`
-	Partitions []Partition       `json:"partitions"` // position i is partition i
-	// Keyed is how many partitions an internal topic had before partitions were
-	// added to it, 0 if none were. See KeyedPartitions.
+	Partitions []Partition       `json:"partitions"` // indexed by partition number
+	// Keyed is the number of partitions that an internal topic had before partitions were added to it, or 0 if none were.
+	// See KeyedPartitions.
 	Keyed int32 `json:"keyed,omitempty"`
-	// Clock has the moves of the clock since the topic was created, oldest first. Nil: the clock was never ahead.
+	// Clock lists the moves of the clock since the topic was created, oldest first. It is nil if the clock was never ahead.
 	Clock []ClockMove `json:"clock,omitempty"`
 }
 
-// KeyedPartitions is how many partitions of an internal topic hold groups or
-// transactional ids. Partitions that are added later stay empty: with another
-// number, each group would belong to another partition and lose its offsets.
+// KeyedPartitions returns the number of partitions of an internal topic over which groups or transactional ids are
+// hashed, which is its original number. Partitions that are added later stay empty: with a different number, each group
+// would map to another partition and lose its offsets.
 func (t *Topic) KeyedPartitions() int32 {
 	if t.Keyed > 0 {
 		return t.Keyed
@@ -82,37 +81,36 @@ func (t *Topic) KeyedPartitions() int32 {
 	return int32(len(t.Partitions))
 }
 
-// A Partition is what the metadata knows of a partition. Replicas are the
-// target; the voters are those of the partition's own raft configuration.
+// A Partition is the metadata of a partition. Replicas is the intended assignment; the actual voters are those of the
+// partition's own Raft configuration.
 type Partition struct {
 	ID       int32   `json:"-"`
 	Replicas []int32 `json:"replicas"` // preferred leader first
-	// Adding and Removing are those of Replicas that come and go while the
-	// partition is reassigned (KIP-455).
+	// Adding and Removing list the Replicas that are being added and removed while the partition is reassigned (KIP-455).
 	Adding   []int32 `json:"adding,omitempty"`
 	Removing []int32 `json:"removing,omitempty"`
-	// Returning are those that were to go, and by a later wish are not. Their votes
-	// may be gone, so it takes a change of the group until they are back.
+	// Returning lists the replicas that were being removed until a later request kept them. They may already have lost
+	// their votes, so restoring them takes a change of the group.
 	Returning []int32 `json:"returning,omitempty"`
-	// Founders are the replicas that make the group, where they are others than
-	// Replicas; Founded says that it is made.
+	// Founders lists the replicas that create the Raft group, if they differ from Replicas. Founded is true once the group
+	// is known to exist.
 	Founders []int32 `json:"founders,omitempty"`
 	Founded  bool    `json:"founded,omitempty"`
-	// Since is the offset of the command that last changed the record, 0 for none.
+	// Since is the offset of the command that last changed this record, or 0 if none has.
 	Since int64 `json:"since,omitempty"`
-	// Recovery is the newest unclean one, nil without any.
+	// Recovery is the newest unclean recovery, or nil if there was none.
 	Recovery *Recovery `json:"recovery,omitempty"`
 }
 
-// A DeadTopic is a topic that was deleted. Its id is kept for as long as a broker may have files of the topic, or a coordinator
-// offsets or transactions.
+// A DeadTopic is a topic that was deleted. Its id is kept as long as a broker may have files of the topic, or a
+// coordinator may have its offsets or transactions.
 type DeadTopic struct {
 	ID      UUID   `json:"id"`
 	Name    string `json:"name"`
-	Deleted int64  `json:"deleted"` // ms of the Unix epoch
+	Deleted int64  `json:"deleted"` // in ms since the Unix epoch
 }
 
-// A ResourceType says what a configuration belongs to, by Kafka's numbers.
+// A ResourceType is the type of resource to which a configuration belongs, with Kafka's numbers.
 type ResourceType int8
 
 // Types of resources. Source: org.apache.kafka.common.config.ConfigResource.Type.
@@ -122,7 +120,7 @@ const (
 	GroupResource  ResourceType = 32
 )
 
-// A Resource has dynamic configurations. The broker "" stands for all brokers.
+// A Resource identifies a topic, broker or group that can have dynamic configurations. The broker "" stands for all brokers.
 type Resource struct {
 	Type ResourceType `json:"type"`
 	Name string       `json:"name"`
@@ -144,7 +142,7 @@ func newImage() *Image {
 	}
 }
 
-// clone copies the maps, not what they point to.
+// clone returns a copy of the image with its own maps. The values that they point to are shared.
 func (i *Image) clone() *Image {
 	c := *i
 	c.features = maps.Clone(i.features)
@@ -160,53 +158,53 @@ func (i *Image) clone() *Image {
 	return &c
 }
 
-// Topic finds a topic by name.
+// Topic returns the topic with the given name, and whether it exists.
 func (i *Image) Topic(name string) (*Topic, bool) {
 	t, ok := i.topics[name]
 	return t, ok
 }
 
-// TopicByID finds a topic by id.
+// TopicByID returns the topic with the given id, and whether it exists.
 func (i *Image) TopicByID(id UUID) (*Topic, bool) {
 	t, ok := i.ids[id]
 	return t, ok
 }
 
-// Topics are all topics, by name.
+// Topics returns all topics, sorted by name.
 func (i *Image) Topics() []*Topic {
 	return slices.SortedFunc(maps.Values(i.topics), func(a, b *Topic) int { return cmp.Compare(a.Name, b.Name) })
 }
 
-// Dead says whether the id belonged to a topic that was deleted.
+// Dead returns the record of the deleted topic with the given id, and whether there is one.
 func (i *Image) Dead(id UUID) (DeadTopic, bool) {
 	d, ok := i.dead[id]
 	return d, ok
 }
 
-// Broker finds a registered broker.
+// Broker returns the registered or joining broker with the given id, and whether it exists.
 func (i *Image) Broker(id int32) (*Broker, bool) {
 	b, ok := i.brokers[id]
 	return b, ok
 }
 
-// Brokers are the registered brokers, by id. Those that are joining are not yet.
+// Brokers returns the registered brokers, sorted by id. It excludes those that are still joining.
 func (i *Image) Brokers() []*Broker {
 	return slices.DeleteFunc(i.Nodes(), func(b *Broker) bool { return b.Joining })
 }
 
-// Nodes are the registered brokers and those that are joining, by id.
+// Nodes returns both the registered and the joining brokers, sorted by id.
 func (i *Image) Nodes() []*Broker {
 	return slices.SortedFunc(maps.Values(i.brokers), func(a, b *Broker) int { return cmp.Compare(a.ID, b.ID) })
 }
 
-// Left says that a broker was unregistered and has not come back.
+// Left reports whether the broker id was unregistered and has not registered again.
 func (i *Image) Left(id int32) bool {
 	_, left := i.left[id]
 	return left
 }
 
-// Configs are the dynamic configurations of a resource; the map is not to be
-// changed. ok is false for a topic that does not exist.
+// Configs returns the dynamic configurations of a resource. The caller must not modify the map. ok is false for a topic
+// that does not exist.
 func (i *Image) Configs(r Resource) (values map[string]string, ok bool) {
 	if r.Type == TopicResource {
 		t, ok := i.topics[r.Name]
@@ -218,7 +216,7 @@ func (i *Image) Configs(r Resource) (values map[string]string, ok bool) {
 	return i.configs[r], true
 }
 
-// ConfiguredGroups are the groups that have configurations, by name.
+// ConfiguredGroups returns the sorted names of the groups that have dynamic configurations.
 func (i *Image) ConfiguredGroups() (names []string) {
 	for r, values := range i.configs {
 		if r.Type == GroupResource && len(values) > 0 {
@@ -229,12 +227,12 @@ func (i *Image) ConfiguredGroups() (names []string) {
 	return names
 }
 
-// Features are the finalized features and their levels; level 0 is not listed.
+// Features returns a copy of the finalized features and their levels. Features at level 0 are omitted.
 func (i *Image) Features() map[string]int16 { return maps.Clone(i.features) }
 
-// Feature is the finalized level of a feature, 0 if it is not finalized.
+// Feature returns the finalized level of a feature, or 0 if it is not finalized.
 func (i *Image) Feature(name string) int16 { return i.features[name] }
 
-// FeaturesEpoch is what ApiVersions answers as FinalizedFeaturesEpoch: it rises
-// with each change of the metadata, -1 before the first.
+// FeaturesEpoch returns the FinalizedFeaturesEpoch for ApiVersions responses. It increases with each change of the
+// metadata, and is -1 before the first.
 func (i *Image) FeaturesEpoch() int64 { return i.Offset }

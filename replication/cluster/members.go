@@ -9,15 +9,15 @@ import (
 	"github.com/oncelog/oncelog/replication"
 )
 
-// wantedVoters is how many nodes decide on the metadata where there are enough:
-// one of them may fail. Founders may be more.
+// wantedVoters is the number of voters in the metadata group if there are enough nodes, so that one may fail. A cluster
+// may be founded with more.
 const wantedVoters = 3
 
-// How the keeper of the members goes on.
+// Intervals and timeouts of KeepMembers.
 const (
-	keepRest    = 250 * time.Millisecond // while something is left to do
-	keepTimeout = 5 * time.Second        // of one change
-	readyWithin = 5 * time.Second        // an observer that held the whole log so lately may vote
+	keepRetryInterval = 250 * time.Millisecond // between attempts while a change is pending
+	keepTimeout       = 5 * time.Second        // of one change
+	readyWithin       = 5 * time.Second        // an observer that held the whole log this recently may become a voter
 )
 
 // A memberChange is one change of the metadata group's members.
@@ -34,19 +34,19 @@ const (
 	addObserver
 	addVoter
 	remove
-	handOver // the leadership, to a voter that stays
+	handOver // transfer the leadership to a voter that stays
 )
 
-// members is what the keeper decides on.
+// members is the state of the metadata group from which KeepMembers decides its next change.
 type members struct {
 	self              int32
 	voters, observers []int32
-	ready             []int32 // of both, those that answer and hold the whole log
+	ready             []int32 // the voters and observers that respond and hold the whole log
 }
 
-// next decides the next change of the members. Registered brokers become
-// observers. Observers become voters until there are enough, and in the place of
-// voters that were unregistered, which are taken off.
+// next returns the next change that brings the metadata group's members in line with the brokers in img. Registered
+// brokers become observers. Observers become voters until there are enough, and replace voters that were unregistered.
+// Unregistered brokers are removed.
 func (m members) next(img *Image) memberChange {
 	for _, b := range img.Nodes() {
 		if b.Address != "" && !slices.Contains(m.voters, b.ID) && !slices.Contains(m.observers, b.ID) {
@@ -62,7 +62,7 @@ func (m members) next(img *Image) memberChange {
 		return m.replace(img, staying, successors)
 	}
 	switch missing := wantedVoters - len(staying); {
-	case missing <= 0 || len(m.observers) < missing: // two voters stand no failure that one does not
+	case missing <= 0 || len(m.observers) < missing: // two voters tolerate no more failures than one
 		return memberChange{nothing, -1}
 	case len(successors) < missing:
 		return memberChange{await, -1}
@@ -71,8 +71,9 @@ func (m members) next(img *Image) memberChange {
 	}
 }
 
-// replace takes an unregistered voter off, with another in its place if there is
-// one. This node, if it is the one, hands over first.
+// replace returns the next step in removing the unregistered voters. staying lists the other voters, and successors the
+// observers that are ready; one of these is promoted first if needed. If this node is to be removed, it transfers the
+// leadership.
 func (m members) replace(img *Image, staying, successors []int32) memberChange {
 	if len(successors) > 0 && len(staying) < min(wantedVoters, len(m.voters)) {
 		return memberChange{addVoter, slices.Min(successors)}
@@ -93,15 +94,14 @@ func (m members) replace(img *Image, staying, successors []int32) memberChange {
 	return memberChange{await, -1}
 }
 
-// KeepMembers has the nodes that follow the metadata be those that are
-// registered, whenever this node leads it, until ctx ends. hears says which nodes
-// answer.
+// KeepMembers keeps the members of the metadata's Raft group in line with the registered brokers whenever this node is
+// its leader. It runs until ctx is done. hears reports whether a node is responsive.
 func (m *Metadata) KeepMembers(ctx context.Context, hears func(int32) bool) {
 	for ctx.Err() == nil {
 		changed, moved := m.Changed(), m.group.Moved()
 		var again <-chan time.Time
 		if m.group.Leadership().Ready && m.keepMembers(ctx, hears) {
-			again = time.After(keepRest)
+			again = time.After(keepRetryInterval)
 		}
 		select {
 		case <-changed:
@@ -112,8 +112,8 @@ func (m *Metadata) KeepMembers(ctx context.Context, hears func(int32) bool) {
 	}
 }
 
-// keepMembers makes changes until none is left, and reports whether some must
-// wait.
+// keepMembers changes the members of the metadata group until they match the registered brokers. It returns true if a
+// change failed or must wait, so that the caller should retry later.
 func (m *Metadata) keepMembers(ctx context.Context, hears func(int32) bool) (again bool) {
 	for {
 		now := members{self: m.cfg.NodeID, voters: m.group.Voters(), observers: m.group.Observers()}
@@ -151,5 +151,5 @@ func (m *Metadata) applyMemberStep(ctx context.Context, s memberChange) error {
 	}
 }
 
-// Group is the replica of the metadata on this node.
+// Group returns this node's replica of the metadata partition.
 func (m *Metadata) Group() *replication.Partition { return m.group }

@@ -1,14 +1,13 @@
-// Package cluster is the metadata of the cluster: brokers, topics and their
-// partitions, configurations, features and blocks of producer ids.
+// Package cluster maintains the metadata of the cluster: brokers, topics and their partitions, configurations, features
+// and blocks of producer ids.
 //
-// The metadata is a partition of its own, __cluster_metadata-0, whose records are
-// commands. A change is decided by a pure function on the newest image, appended,
-// and in force once it is committed and applied. Every node follows the log and
-// publishes what it has applied as an immutable Image; readers take no lock. A
-// state file keeps the image between starts.
+// The metadata is a partition of its own, __cluster_metadata-0, whose records are commands. A change is decided by a
+// pure function on the newest image, is appended, and takes effect once it is committed and applied. Every node follows
+// the log and publishes the applied state as an immutable Image; readers take no lock. A state file caches the image
+// between starts.
 //
-// The package knows neither the wire nor Raft. It does not store who leads a partition:
-// ask the partition's own replica.
+// The package contains neither the wire protocol nor Raft. It does not store the leader of a partition; the partition's
+// own replica knows that.
 package cluster
 
 import (
@@ -35,66 +34,64 @@ import (
 const (
 	// stateName is the state file's name in Config.Dir.
 	stateName = "metadata.db"
-	// saveInterval is the least time between two writes of the state file while
-	// commands are applied; Close writes what is left.
+	// saveInterval is the minimum time between two writes of the state file while commands are applied; Close writes the rest.
 	saveInterval = time.Second
-	// followRest bounds how often a node takes up what the others decided.
-	followRest = 5 * time.Millisecond
+	// followInterval is the minimum time between two runs in which a node applies the commands that other nodes decided.
+	followInterval = 5 * time.Millisecond
 )
 
-// Config of the metadata. Zero values are defaults.
+// Config holds the settings of a Metadata. Zero values select the defaults.
 type Config struct {
 	NodeID int32
-	// Joins says that the cluster is there already; see JoinBroker.
+	// Joins means that the cluster already exists; see JoinBroker.
 	Joins bool
-	// ClusterID of the cluster if this node founds it. "": a random one.
+	// ClusterID is the id of the cluster if this node founds it. If it is empty, a random one is used.
 	ClusterID string
-	// Dir holds the state file, on the operating system's own file system.
-	// "": no state file, every start replays the whole log.
+	// Dir is the directory of the state file, on the operating system's file system. If it is empty, there is no state
+	// file, and every start replays the whole log.
 	Dir string
-	// Features are finalized when this node founds the cluster, over the default:
-	// the newest of each.
+	// Features are finalized when this node founds the cluster. They override the default, which is the newest level of each.
 	Features map[string]int16
-	// NumPartitions of a topic that says nothing (num.partitions). 0: 1.
+	// NumPartitions applies to topics that are created without a number of partitions (num.partitions). The default is 1.
 	NumPartitions int32
-	// ReplicationFactor of a topic that says nothing (default.replication.factor). 0: 1.
+	// ReplicationFactor applies to topics that are created without one (default.replication.factor). The default is 1.
 	ReplicationFactor int16
-	// Rules judge configurations. nil: anything goes.
+	// Rules validates configurations. If it is nil, all are accepted.
 	Rules ConfigRules
-	// Forward asks another node's Metadata.Serve. nil: this node is the only one.
+	// Forward sends a request to Metadata.Serve on another node. It is nil if this node is the only one.
 	Forward func(ctx context.Context, node int32, request []byte) ([]byte, error)
-	// Leader is the node that leads the metadata, -1 while none is known. nil: this one.
+	// Leader returns the node that leads the metadata, or -1 while none is known. If it is nil, this node leads.
 	Leader func() int32
-	// WaitLed waits until it has one. It is needed beside Forward.
+	// WaitLed blocks until the metadata has a leader. It is required if Forward is set.
 	WaitLed func(ctx context.Context) error
-	// Fenced says of a broker that it is silent. nil: none is.
+	// Fenced reports whether a broker is unresponsive. If it is nil, none is.
 	Fenced func(node int32) bool
-	// CheckSupport returns an error unless all other brokers support a level of a feature. nil: they do.
+	// CheckSupport returns an error unless all other brokers support a level of a feature. If it is nil, they all do.
 	CheckSupport func(ctx context.Context, name string, level int16) error
-	Logger       *slog.Logger // nil: discard
+	Logger       *slog.Logger // if nil, nothing is logged
 
-	mapFlags int // 0; in tests, flags with which the state file cannot be mapped
+	mapFlags int // 0, except in tests, which set flags that make mapping the state file fail
 }
 
-// Metadata is this node's part in the metadata group.
+// Metadata is this node's replica of the cluster metadata. It serves the current Image and submits changes to the leader.
 //
-// The shard owns all state; image is what it last published. The state file is
-// used under the shard's turn, and by Close when the shard is closed.
+// The shard owns all state; image is the state that it last published. The state file is used only while the shard
+// applies its log, which one goroutine does at a time, and by Close after the shard is closed.
 type Metadata struct {
 	cfg      Config
 	logger   *slog.Logger
 	shard    *shard.Shard[*view]
-	group    *replication.Partition // nil: the shard stands on something else
+	group    *replication.Partition // nil if the shard runs on another kind of partition
 	view     *view
-	state    *stateFile // nil: none
-	stateDue bool       // the log was empty: the state file is made when it is first written, so that the start does not wait for it
+	state    *stateFile // nil if there is no state file
+	stateDue bool       // the log was empty, so the state file is created on its first write and does not delay the start
 	saved    time.Time  // when the state file was last written
 	image    atomic.Pointer[Image]
 	changed  atomic.Pointer[chan struct{}]
 }
 
-// OpenOn opens the metadata over the partition __cluster_metadata-0. It returns
-// at once with the image of the state file; the log follows.
+// OpenOn opens the metadata on p, the partition __cluster_metadata-0. It returns immediately with the image from the
+// state file, and applies the rest of the log in the background.
 func OpenOn(ctx context.Context, p shard.Partition, cfg Config) (*Metadata, error) {
 	if err := cfg.check(); err != nil {
 		return nil, err
@@ -111,14 +108,14 @@ func OpenOn(ctx context.Context, p shard.Partition, cfg Config) (*Metadata, erro
 	}
 	m.publish(first)
 	m.view = &view{image: first, shared: true, dirty: map[part]struct{}{}}
-	life := context.WithoutCancel(ctx) // ctx bounds the start; Close ends what runs
-	m.shard = shard.Open(life, p, func(int32) *view { return m.view }, shard.Options[*view]{
-		Follow: true, Persist: m.publishApplied, Park: 5 * time.Second, WakeInterval: followRest, Logger: cfg.Logger,
+	runCtx := context.WithoutCancel(ctx) // ctx bounds only the start; Close stops the background work
+	m.shard = shard.Open(runCtx, p, func(int32) *view { return m.view }, shard.Options[*view]{
+		Follow: true, Persist: m.publishApplied, Park: 5 * time.Second, WakeInterval: followInterval, Logger: cfg.Logger,
 	})
 	return m, nil
 }
 
-// check fills in defaults.
+// check fills in the defaults of c, and returns an error if one of its feature levels is not supported.
 func (c *Config) check() error {
 	c.NumPartitions = cmp.Or(c.NumPartitions, 1)
 	c.ReplicationFactor = cmp.Or(c.ReplicationFactor, 1)
@@ -140,8 +137,9 @@ var (
 	errNoState   = errors.New("no metadata state file can be kept here")
 )
 
-// restore reads the state file. A file that is ahead of the log, which a power
-// cut can leave, tells of commands that are lost: it is thrown away.
+// restore opens or creates the state file and returns its image. A damaged file is discarded, and the image is then
+// empty. So is a file that is ahead of logEnd, the end offset of the metadata log, which a power failure can cause,
+// because it reflects commands that were lost.
 func (m *Metadata) restore(logEnd int64) (*Image, error) {
 	state, img, why, err := openState(filepath.Join(m.cfg.Dir, stateName), m.cfg.mapFlags)
 	if err == nil && img.Offset > logEnd {
@@ -162,8 +160,8 @@ func (m *Metadata) restore(logEnd int64) (*Image, error) {
 	return img, nil
 }
 
-// publishApplied publishes what the shard has applied and, now and then, writes the
-// state file. A file that cannot be written is only older than it could be.
+// publishApplied publishes the image that the shard has applied and, at most once per saveInterval, writes the state
+// file. It always returns nil: a failed write is logged, and only leaves the file older than it could be.
 func (m *Metadata) publishApplied(v *view, _ int64) error {
 	v.shared = true
 	m.publish(v.image)
@@ -177,7 +175,7 @@ func (m *Metadata) publishApplied(v *view, _ int64) error {
 	return nil
 }
 
-// hasState says whether there is a state file, and makes one that is due.
+// hasState reports whether there is a state file. If its creation was deferred, it creates the file first.
 func (m *Metadata) hasState() bool {
 	if m.stateDue {
 		m.stateDue = false
@@ -188,7 +186,7 @@ func (m *Metadata) hasState() bool {
 	return m.state != nil
 }
 
-// save writes what changed; it stays dirty if that fails.
+// save writes the dirty parts of the image to the state file. They stay dirty if that fails.
 func (m *Metadata) save() error {
 	err := m.state.save(m.view.image, m.view.dirty)
 	if err == nil {
@@ -215,23 +213,24 @@ func (m *Metadata) Close() error {
 		return nil
 	}
 	err := m.save()
-	if errors.Is(err, errTornState) { // the file is a cache: the next start rebuilds it
+	if errors.Is(err, errTornState) { // the file is a cache, which the next start rebuilds
 		m.logger.Warn("metadata state file is damaged and was thrown away; the next start replays the log", "err", err)
 		err = m.state.reset()
 	}
 	return errors.Join(err, m.state.close())
 }
 
-// Image is the newest metadata applied on this node.
+// Image returns the newest metadata that this node has applied.
 func (m *Metadata) Image() *Image { return m.image.Load() }
 
-// Changed is closed at the next new Image. Take it, look, then wait for it.
+// Changed returns a channel that is closed when the next Image is published. To miss no change, call Changed first,
+// then inspect the image, then wait.
 func (m *Metadata) Changed() <-chan struct{} { return *m.changed.Load() }
 
-// WaitReady waits until changes can be decided on this node.
+// WaitReady blocks until this node leads the metadata and can decide changes, or ctx is done.
 func (m *Metadata) WaitReady(ctx context.Context) error { return m.shard.WaitReady(ctx) }
 
-// WaitLed waits until changes can be decided, on this node or on another.
+// WaitLed blocks until the metadata has a leader that can decide changes, on this node or another, or ctx is done.
 func (m *Metadata) WaitLed(ctx context.Context) error {
 	if m.cfg.Forward == nil {
 		return m.WaitReady(ctx)
@@ -239,19 +238,20 @@ func (m *Metadata) WaitLed(ctx context.Context) error {
 	return m.cfg.WaitLed(ctx)
 }
 
-// CatchUp waits until this node has applied all that was decided before the call.
-// A leader that cannot be reached is asked again for as long as ctx lasts.
+// CatchUp blocks until this node has applied all changes that were decided before the call. If the leader cannot be
+// reached, it retries until ctx is done.
 //
-// Errors: those of the context.
+// Errors: the context's error.
 func (m *Metadata) CatchUp(ctx context.Context) error {
 	_, err := m.retryChange(ctx, change{})
 	return err
 }
 
-// Leader is the node that leads the metadata, -1 while none is known.
+// Leader returns the id of the node that leads the metadata, or -1 while none is known.
 func (m *Metadata) Leader() int32 { return m.cfg.Leader() }
 
-// CreateTopic creates a topic and returns it, or what it would be.
+// CreateTopic creates a topic and returns its metadata. With spec.ValidateOnly, it only returns the topic that it would
+// create. A partition count or replication factor of -1 selects the default.
 //
 // Errors: those of decideTopic, NOT_CONTROLLER.
 func (m *Metadata) CreateTopic(ctx context.Context, spec TopicSpec) (Topic, error) {
@@ -270,7 +270,7 @@ func (m *Metadata) CreateTopic(ctx context.Context, spec TopicSpec) (Topic, erro
 	return *out.Topic, err
 }
 
-// DeleteTopic deletes a topic for good.
+// DeleteTopic permanently deletes the topic with the given id from the metadata.
 //
 // Errors: those of decideDelete, NOT_CONTROLLER.
 func (m *Metadata) DeleteTopic(ctx context.Context, id UUID) error {
@@ -278,8 +278,8 @@ func (m *Metadata) DeleteTopic(ctx context.Context, id UUID) error {
 	return err
 }
 
-// AddPartitions makes a topic have count partitions, the new ones placed as
-// assignments say or, without any, by the leader.
+// AddPartitions grows a topic to count partitions. assignments lists the replicas of each new partition; if it is nil,
+// the controller places them. With validateOnly, it only checks the request.
 //
 // Errors: those of decideGrow, NOT_CONTROLLER.
 func (m *Metadata) AddPartitions(ctx context.Context, id UUID, count int32, assignments [][]int32, validateOnly bool) error {
@@ -287,8 +287,8 @@ func (m *Metadata) AddPartitions(ctx context.Context, id UUID, count int32, assi
 	return err
 }
 
-// AlterConfigs applies operations to the dynamic configurations of a resource
-// (IncrementalAlterConfigs).
+// AlterConfigs applies operations to the dynamic configurations of a resource, as Kafka's IncrementalAlterConfigs does.
+// With validateOnly, it only checks them.
 //
 // Errors: those of decideConfigs, NOT_CONTROLLER.
 func (m *Metadata) AlterConfigs(ctx context.Context, r Resource, ops []ConfigOp, validateOnly bool) error {
@@ -296,16 +296,16 @@ func (m *Metadata) AlterConfigs(ctx context.Context, r Resource, ops []ConfigOp,
 	return err
 }
 
-// ReplaceConfigs gives a resource these dynamic configurations and no others
-// (AlterConfigs).
+// ReplaceConfigs replaces all dynamic configurations of a resource with values, as Kafka's AlterConfigs does. With
+// validateOnly, it only checks them.
 //
-// Errors: as AlterConfigs.
+// Errors: the same as for AlterConfigs.
 func (m *Metadata) ReplaceConfigs(ctx context.Context, r Resource, values map[string]string, validateOnly bool) error {
 	_, err := m.change(ctx, change{AlterConfigs: &alteration{Resource: r, Replace: values, Replaces: true, ValidateOnly: validateOnly}})
 	return err
 }
 
-// SetFeature finalizes a level of a feature; level 0 takes it off.
+// SetFeature finalizes a level of a feature; level 0 removes the feature.
 //
 // Errors: INVALID_UPDATE_VERSION, NOT_CONTROLLER.
 func (m *Metadata) SetFeature(ctx context.Context, name string, level int16) error {
@@ -313,8 +313,9 @@ func (m *Metadata) SetFeature(ctx context.Context, name string, level int16) err
 	return err
 }
 
-// update decides on the newest image and returns when the commands are applied
-// on this node. decide is pure and runs under the view lock.
+// update calls decide with the newest image, appends the commands that it returns to the metadata log, and returns once
+// they are applied on this node. The first update also founds the cluster. decide must be pure, and runs under the view
+// lock.
 func (m *Metadata) update(ctx context.Context, decide func(*Image) ([]command, error)) error {
 	founding := m.firstCommand()
 	now := time.Now().UnixMilli()
@@ -330,7 +331,7 @@ func (m *Metadata) update(ctx context.Context, decide func(*Image) ([]command, e
 		for _, c := range commands {
 			w.Records = append(w.Records, record.Record{Timestamp: now, Value: c.encode()})
 		}
-		if v.image.ClusterID == "" { // brokers tell two foundings of one cluster id apart by their first batches
+		if v.image.ClusterID == "" { // brokers distinguish two foundings with the same cluster id by their first batches
 			w.Records[0].Key = []byte(rand.Text())
 		}
 		return w, nil
@@ -338,21 +339,22 @@ func (m *Metadata) update(ctx context.Context, decide func(*Image) ([]command, e
 	return controllerError(err)
 }
 
-// firstCommand is the first command of a new cluster.
+// firstCommand returns the command that founds a new cluster, with the configured or a random cluster id and the
+// initial feature levels.
 func (m *Metadata) firstCommand() command {
 	return command{Found: &foundCluster{ClusterID: cmp.Or(m.cfg.ClusterID, NewUUID().String()), Features: m.foundingFeatures()}}
 }
 
-// foundingFeatures are finalized when this node founds a cluster.
+// foundingFeatures returns the feature levels that are finalized when this node founds a cluster: the defaults,
+// overridden by Config.Features.
 func (m *Metadata) foundingFeatures() map[string]int16 {
 	features := defaultFeatures()
 	maps.Copy(features, m.cfg.Features)
 	return features
 }
 
-// controllerError says NOT_CONTROLLER where a coordinator would say that it is
-// none, or is still loading, and where a leader hears no majority: clients of the
-// metadata know that word, and ask again.
+// controllerError converts the errors for a wrong, loading or unavailable coordinator, and for a leader without a
+// majority, into NOT_CONTROLLER, on which clients of the metadata retry. Other errors are returned unchanged.
 func controllerError(err error) error {
 	for _, code := range []error{kerr.NotCoordinator, kerr.CoordinatorLoadInProgress, kerr.CoordinatorNotAvailable, kerr.NotEnoughReplicas} {
 		if errors.Is(err, code) {

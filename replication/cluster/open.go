@@ -10,12 +10,12 @@ import (
 	"github.com/oncelog/oncelog/replication/shard"
 )
 
-// Open opens the metadata partition on a node and the metadata over it. Closing
-// the node closes the partition; close the metadata before.
+// Open opens the metadata partition on node, and returns the Metadata on top of it. Closing the node closes the
+// partition; close the Metadata first.
 //
-// voters are the nodes that found the metadata, none: this node alone, unless it
-// joins a cluster that is there already (Config.Joins). fs is where cfg.Dir
-// lies: on any but the operating system's there is no state file.
+// voters lists the nodes that found the metadata group. If it is empty, this node founds it alone, unless it joins an
+// existing cluster (Config.Joins). fs is the file system of cfg.Dir; there is a state file only on the operating
+// system's.
 func Open(ctx context.Context, node *replication.Node, voters []int32, fs vfs.FS, cfg Config) (*Metadata, error) {
 	if len(voters) == 0 && !cfg.Joins {
 		voters = []int32{cfg.NodeID}
@@ -25,9 +25,9 @@ func Open(ctx context.Context, node *replication.Node, voters []int32, fs vfs.FS
 		Topic:   MetadataTopic,
 		Voters:  voters,
 		Joins:   cfg.Joins,
-		Existed: true, // for all that this node knows before it has asked the others
+		Existed: true, // this node cannot rule that out before it has asked the others
 		Log:     log.Config{Retention: log.Unlimited, RetentionBytes: log.Unlimited},
-		Prompt:  true, // a node that asked for a change waits until it sees it
+		Prompt:  true, // a node that requested a change waits until it has applied it
 		Sync:    true, // otherwise producer ids that were lost in a power failure would be granted again
 	})
 	if err != nil {

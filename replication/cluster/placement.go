@@ -8,23 +8,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// place spreads n partitions over the brokers, of which first are there already:
+// place assigns brokers to n new partitions, numbered from first, with the given number of replicas each:
 //
-//   - each broker leads as many as any other, give or take one, but fenced ones none;
-//   - no two replicas of a partition are in a rack while there are racks enough;
-//   - else fenced brokers come last;
-//   - else who has the fewest replicas gets the next, so brokers hold the same number
-//     where racks are of one size.
+//   - Each broker leads as many as any other, give or take one, but fenced brokers lead none.
+//   - No two replicas of a partition are in the same rack, if there are enough racks.
+//   - Among the remaining candidates, fenced brokers come last.
+//   - Otherwise the broker with the fewest replicas gets the next one, so brokers hold equal numbers if the racks are
+//     of equal size.
 //
-// It begins at a random broker, or the first ones would get all topics of one
-// partition. Brokers without a rack are in one together. Source: the properties of
-// StripedReplicaPlacer.
+// It starts at a random broker; otherwise the first brokers would get all topics with one partition. Brokers without a
+// rack count as one rack. Source: the properties of StripedReplicaPlacer.
 //
 // Errors: POLICY_VIOLATION, INVALID_REPLICATION_FACTOR.
 func place(img *Image, first, n, replicas int, in decisionInput) ([]Partition, error) {
 	brokers := img.Brokers()
 	p := placement{ring: acrossRacks(brokers), held: map[int32]int{}, fenced: in.fenced}
-	var leaders []int // places of the ring
+	var leaders []int // indexes into the ring
 	for i, b := range p.ring {
 		if !in.fenced[b.ID] {
 			leaders = append(leaders, i)
@@ -48,32 +47,31 @@ func place(img *Image, first, n, replicas int, in decisionInput) ([]Partition, e
 	return partitions, nil
 }
 
-// acrossRacks orders brokers so that neighbours are in different racks where they
-// can be: one of each rack in turn.
+// acrossRacks returns the brokers in round-robin order by rack, so that neighbors are in different racks where possible.
 func acrossRacks(brokers []*Broker) []*Broker {
-	turn := map[*Broker]int{}
+	indexInRack := map[*Broker]int{}
 	inRack := map[string]int{}
 	for _, b := range brokers { // by id
-		turn[b] = inRack[b.Rack]
+		indexInRack[b] = inRack[b.Rack]
 		inRack[b.Rack]++
 	}
 	ring := slices.Clone(brokers)
 	slices.SortFunc(ring, func(a, b *Broker) int {
-		return cmp.Or(cmp.Compare(turn[a], turn[b]), cmp.Compare(a.Rack, b.Rack))
+		return cmp.Or(cmp.Compare(indexInRack[a], indexInRack[b]), cmp.Compare(a.Rack, b.Rack))
 	})
 	return ring
 }
 
-// A placement is what was placed so far.
+// A placement holds the state of assigning replicas to new partitions.
 type placement struct {
 	ring   []*Broker
-	held   map[int32]int // replicas by broker
+	held   map[int32]int // number of replicas placed on each broker
 	fenced map[int32]bool
 }
 
-// next chooses the replicas of a partition that the broker at a place of the ring
-// leads. round counts how often the ring was gone around: the second replicas of a
-// leader's partitions are others each time.
+// next chooses the brokers for one partition with the given number of replicas, starting with its leader
+// p.ring[leader], and counts them in p.held. round is the number of completed passes over the ring; it varies the
+// second replica among a leader's partitions.
 func (p *placement) next(leader, round, replicas int) []int32 {
 	n := len(p.ring)
 	racks := map[string]int{}
@@ -97,8 +95,9 @@ func (p *placement) next(leader, round, replicas int) []int32 {
 	return own
 }
 
-// compare says which of two brokers is the better next replica, -1 the first; racks
-// counts the partition's replicas in each.
+// compare returns a negative number if a is the better choice than b for a partition's next replica. It prefers the
+// rack with fewer of the partition's replicas, which racks counts, then an unfenced broker, then the one that holds
+// fewer replicas.
 func (p *placement) compare(racks map[string]int, a, b *Broker) int {
 	away := func(b *Broker) int {
 		if p.fenced[b.ID] {
@@ -109,8 +108,8 @@ func (p *placement) compare(racks map[string]int, a, b *Broker) int {
 	return cmp.Or(cmp.Compare(racks[a.Rack], racks[b.Rack]), cmp.Compare(away(a), away(b)), cmp.Compare(p.held[a.ID], p.held[b.ID]))
 }
 
-// assigned takes a manual assignment of the partitions from first on; every partition
-// has the same number of replicas, and one that can lead it.
+// assigned validates a manual replica assignment and returns it as partitions numbered from first. Every partition must
+// have the given number of replicas, and at least one on an unfenced broker.
 //
 // Errors: POLICY_VIOLATION, INVALID_REPLICA_ASSIGNMENT.
 func assigned(img *Image, first int, assignments [][]int32, replicas int, in decisionInput) ([]Partition, error) {
@@ -138,7 +137,8 @@ func assigned(img *Image, first int, assignments [][]int32, replicas int, in dec
 	return partitions, nil
 }
 
-// checkReplicas checks the replicas that somebody chose for a partition.
+// checkReplicas validates a manually chosen list of replicas for a partition: it must not be empty, and must name
+// distinct, registered brokers.
 //
 // Errors: INVALID_REPLICA_ASSIGNMENT. Source: ReplicationControlManager.validateManualPartitionAssignment.
 func checkReplicas(img *Image, replicas []int32) error {

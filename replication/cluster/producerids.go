@@ -8,12 +8,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// blockSize is how many producer ids a broker is granted at a time. Source:
+// blockSize is the number of producer ids that a broker is granted at a time. Source:
 // org.apache.kafka.server.common.ProducerIdsBlock (KIP-730).
 const blockSize = 1000
 
-// AllocateProducerIDs grants this node a block of n ids from first on. The block
-// is applied when it returns; one that is lost on the way is never granted again.
+// AllocateProducerIDs reserves for this node a block of n producer ids, starting at first. The grant is committed and
+// applied when it returns. A block whose response is lost is never granted again.
 //
 // Errors: UNKNOWN_SERVER_ERROR when all ids are used, NOT_CONTROLLER.
 func (m *Metadata) AllocateProducerIDs(ctx context.Context) (first int64, n int32, err error) {

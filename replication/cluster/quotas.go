@@ -18,20 +18,20 @@ const (
 	QuotaIP       = "ip"
 )
 
-// A QuotaEntity is whom a quota is for: a name for each type, nil for all that
-// have no quota of their own.
+// A QuotaEntity identifies the clients to which a quota applies. It maps each type to a name, or to nil for the default
+// of all that have no quota of their own.
 type QuotaEntity map[string]*string
 
-// key is the same for the same entity.
+// key returns a canonical string for the entity, for use as a map key.
 func (e QuotaEntity) key() string { return string(mustJSON(e)) } // JSON sorts the types
 
-// A Quota is the limits of an entity.
+// A Quota holds the limits of an entity.
 type Quota struct {
 	Entity QuotaEntity        `json:"entity"`
 	Values map[string]float64 `json:"values"`
 }
 
-// A quotaKind is what values a limit may have.
+// A quotaKind is the numeric type of a limit.
 type quotaKind uint8
 
 const (
@@ -52,7 +52,7 @@ var (
 // A QuotaOp sets a limit, or removes it.
 type QuotaOp struct {
 	Key   string   `json:"key"`
-	Value *float64 `json:"value"` // null: remove
+	Value *float64 `json:"value"` // null removes the limit
 }
 
 // A QuotaAlteration changes the limits of one entity.
@@ -66,13 +66,13 @@ type quotaChanges struct {
 	ValidateOnly bool              `json:"validateOnly,omitempty"`
 }
 
-// setQuotas changes limits of an entity; null removes one.
+// setQuotas is the command that changes limits of an entity; null removes one.
 type setQuotas struct {
 	Entity QuotaEntity         `json:"entity"`
 	Values map[string]*float64 `json:"values"`
 }
 
-// Quotas are all there are, in one order.
+// Quotas returns all client quotas in a deterministic order.
 func (i *Image) Quotas() []*Quota {
 	var all []*Quota
 	for _, key := range slices.Sorted(maps.Keys(i.quotas)) {
@@ -81,7 +81,7 @@ func (i *Image) Quotas() []*Quota {
 	return all
 }
 
-// QuotaVersion changes with each change of the quotas.
+// QuotaVersion returns a number that changes whenever the quotas do.
 func (i *Image) QuotaVersion() int64 { return i.quotasSince }
 
 func (i *Image) setQuotas(c setQuotas, dirty map[part]struct{}) {
@@ -98,9 +98,10 @@ func (i *Image) setQuotas(c setQuotas, dirty map[part]struct{}) {
 	dirty[part{quotaParts, key}] = struct{}{}
 }
 
-// AlterQuotas changes limits and says of each entity why not.
+// AlterQuotas changes the client quotas of several entities, and returns one error per alteration, which is nil if it
+// was accepted. With validateOnly, it only checks them.
 //
-// Errors: NOT_CONTROLLER; of an entity INVALID_REQUEST.
+// Errors: NOT_CONTROLLER; for a single entity, INVALID_REQUEST.
 func (m *Metadata) AlterQuotas(ctx context.Context, alterations []QuotaAlteration, validateOnly bool) ([]error, error) {
 	out, err := m.change(ctx, change{Quotas: &quotaChanges{alterations, validateOnly}})
 	if err != nil {
@@ -109,12 +110,12 @@ func (m *Metadata) AlterQuotas(ctx context.Context, alterations []QuotaAlteratio
 	return out.errors(len(alterations))
 }
 
-// decideQuotas decides each alteration. Of those that are refused it says why, in
-// the order in which they were asked for.
-func decideQuotas(img *Image, asked quotaChanges) ([]command, []refused) {
+// decideQuotas validates each alteration in req. It returns the commands for the valid ones (none with ValidateOnly),
+// and one result per alteration, in order, with the reason for any rejection.
+func decideQuotas(img *Image, req quotaChanges) ([]command, []refused) {
 	var commands []command
-	why, seen := make([]refused, len(asked.Alterations)), map[string]bool{}
-	for i, a := range asked.Alterations {
+	why, seen := make([]refused, len(req.Alterations)), map[string]bool{}
+	for i, a := range req.Alterations {
 		key := a.Entity.key()
 		err := checkQuotas(a)
 		if err == nil && seen[key] {
@@ -129,25 +130,26 @@ func decideQuotas(img *Image, asked quotaChanges) ([]command, []refused) {
 			commands = append(commands, command{SetQuotas: &setQuotas{Entity: a.Entity, Values: change}})
 		}
 	}
-	if asked.ValidateOnly {
+	if req.ValidateOnly {
 		commands = nil
 	}
 	return commands, why
 }
 
-// quotaDifference is what the operations change.
+// quotaDifference returns the limits that ops would change in before, which may be nil, with their new values. A nil
+// value means that the limit is removed.
 func quotaDifference(before *Quota, ops []QuotaOp) map[string]*float64 {
-	asked := map[string]*float64{}
+	requested := map[string]*float64{}
 	for _, op := range ops {
-		asked[op.Key] = op.Value
+		requested[op.Key] = op.Value
 	}
 	if before == nil {
 		before = &Quota{}
 	}
-	return difference(before.Values, merged(before.Values, asked))
+	return difference(before.Values, merged(before.Values, requested))
 }
 
-// checkQuotas checks an alteration. Source:
+// checkQuotas validates the entity, keys and values of a quota alteration, and rejects duplicate keys. Source:
 // org.apache.kafka.controller.ClientQuotaControlManager.
 func checkQuotas(a QuotaAlteration) error {
 	keys, err := quotaKeys(a.Entity)
@@ -170,8 +172,8 @@ func checkQuotas(a QuotaAlteration) error {
 	return nil
 }
 
-// quotaKeys are the limits that an entity may have. An ip is not looked up by its
-// name, as Kafka's is: a decision asks nobody.
+// quotaKeys validates an entity and returns the names and types of the limits that it may have. Unlike Kafka, it does
+// not resolve a host name given as an ip, because a decision must not use the network.
 func quotaKeys(e QuotaEntity) (map[string]quotaKind, error) {
 	for _, typ := range slices.Sorted(maps.Keys(e)) {
 		if typ != QuotaUser && typ != QuotaClientID && typ != QuotaIP {
@@ -193,7 +195,7 @@ func quotaKeys(e QuotaEntity) (map[string]quotaKind, error) {
 	return clientQuotas, nil
 }
 
-// quotaEpsilon is how far from a whole number a value may be that has to be one.
+// quotaEpsilon is the tolerance for a value that must be a whole number.
 const quotaEpsilon = 1e-6
 
 func checkQuota(key string, value float64, kind quotaKind) error {

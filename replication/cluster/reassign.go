@@ -8,22 +8,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// A reassignment (KIP-455) is in the partition's record from the wish to its end:
-// Replicas are the wanted ones and, behind them, those that go. The controller
-// brings the partition's own group there and then ends it. Until then all of
-// Replicas hold the partition.
+// A reassignment (KIP-455) is kept in the partition's record from the request until it completes. Replicas lists the
+// target replicas, followed by those being removed. The controller changes the partition's Raft group to the target and
+// then ends the reassignment. Until then, all Replicas hold the partition.
 
-// Moving says whether a reassignment of the partition is under way.
+// Moving reports whether a reassignment of the partition is in progress.
 func (p *Partition) Moving() bool {
 	return len(p.Adding) > 0 || len(p.Removing) > 0 || len(p.Returning) > 0
 }
 
-// Target is the replicas that there are to be: those that do not go.
+// Target returns the replicas that the partition will have once any reassignment completes: Replicas without Removing.
 func (p *Partition) Target() []int32 { return without(p.Replicas, p.Removing) }
 
-// FoundedBy is the replicas that make the group; none once it is known to be
-// there. Then a replica without a log waits for the leader to bring it: were it
-// to found the group again, those that come back later could agree on an empty one.
+// FoundedBy returns the replicas that may create the partition's Raft group, or nil once the group is known to exist. A
+// replica without a log then waits for the leader to send it one. If it founded the group again, replicas that come
+// back later could agree on an empty log.
 func (p *Partition) FoundedBy() []int32 {
 	switch {
 	case p.Founded:
@@ -35,50 +34,49 @@ func (p *Partition) FoundedBy() []int32 {
 	}
 }
 
-// without is a new list: from without those of the other.
+// without returns a new slice with the elements of from that are not in gone.
 func without(from, gone []int32) []int32 {
 	return slices.DeleteFunc(slices.Clone(from), func(id int32) bool { return slices.Contains(gone, id) })
 }
 
-// intersect is a new list: those that are in one and in the other.
+// intersect returns a new slice with the elements of one that are also in other.
 func intersect(one, other []int32) []int32 {
 	return slices.DeleteFunc(slices.Clone(one), func(id int32) bool { return !slices.Contains(other, id) })
 }
 
-// A Move asks for other replicas of a partition, the preferred leader first; no
-// replicas cancel the reassignment under way.
+// A Move requests new replicas for a partition, the preferred leader first. Nil replicas cancel the reassignment in progress.
 type Move struct {
 	Topic     string  `json:"topic"`
 	Partition int32   `json:"partition"`
-	Replicas  []int32 `json:"replicas"` // null: cancel
+	Replicas  []int32 `json:"replicas"` // null cancels the reassignment
 }
 
-// moves are decided together, each for itself.
+// moves is a request for several reassignments, each of which succeeds or fails independently.
 type moves struct {
 	Moves []Move `json:"moves"`
-	// SameFactor refuses another number of replicas (KIP-860).
+	// SameFactor rejects a change of the number of replicas (KIP-860).
 	SameFactor bool `json:"sameFactor,omitempty"`
 }
 
-// A refused is why one of several was not decided.
+// A refused is the encoded error that rejected a change or one of its items.
 type refused struct {
-	Code    int16  `json:"code,omitempty"` // 0: it was
+	Code    int16  `json:"code,omitempty"` // 0 if it was accepted
 	Message string `json:"message,omitempty"`
 }
 
-// decideMoves decides each of several reassignments. Of those that are refused it
-// says why, in the order in which they were asked for.
-func decideMoves(img *Image, asked moves) (commands []command, why []refused) {
+// decideMoves validates each reassignment in req. It returns the commands for the valid ones, and one result per move,
+// in order, with the reason for any rejection.
+func decideMoves(img *Image, req moves) (commands []command, why []refused) {
 	records := map[UUID]map[int32]Partition{}
-	why = make([]refused, len(asked.Moves))
-	for i, m := range asked.Moves {
+	why = make([]refused, len(req.Moves))
+	for i, m := range req.Moves {
 		t, p, err := findMove(img, m)
 		var next Partition
 		if err == nil {
 			if changed, ok := records[t.ID][m.Partition]; ok {
-				p = changed // named twice: the later one goes by the earlier
+				p = changed // listed twice; the later move builds on the earlier one
 			}
-			next, err = decideMove(img, p, m, asked.SameFactor)
+			next, err = decideMove(img, p, m, req.SameFactor)
 		}
 		if err != nil {
 			why[i] = refusedBy(err)
@@ -120,15 +118,15 @@ func findMove(img *Image, m Move) (*Topic, Partition, error) {
 	return t, t.Partitions[m.Partition], nil
 }
 
-// decideMove decides a reassignment of one partition, or its cancellation: that is
-// a reassignment too, to the replicas that there were, since raft's voters may have
-// changed already.
+// decideMove returns the record of partition p after starting the reassignment m. A cancellation is also a
+// reassignment, back to the original replicas, because Raft's voters may already have changed. With sameFactor, a
+// different number of replicas is rejected.
 //
 // Errors: INVALID_REPLICA_ASSIGNMENT, INVALID_REPLICATION_FACTOR,
 // NO_REASSIGNMENT_IN_PROGRESS. Source: ReplicationControlManager.alterPartitionReassignment,
 // PartitionReassignmentReplicas, PartitionReassignmentRevert.
 func decideMove(img *Image, p Partition, m Move, sameFactor bool) (Partition, error) {
-	before := without(p.Replicas, p.Adding) // who held it when the reassignment began
+	before := without(p.Replicas, p.Adding) // the replicas when the reassignment began
 	want := m.Replicas
 	if want == nil {
 		if !p.Moving() {
@@ -154,8 +152,7 @@ func decideMove(img *Image, p Partition, m Move, sameFactor bool) (Partition, er
 	return next, nil
 }
 
-// moved is what the controller found out about partitions: that their groups are
-// there, or are where they were wanted.
+// moved is the controller's report that the Raft groups of partitions exist, or have reached their target voters.
 type moved struct {
 	Partitions []movedPartition `json:"partitions"`
 }
@@ -163,13 +160,12 @@ type moved struct {
 type movedPartition struct {
 	ID        UUID  `json:"id"`
 	Partition int32 `json:"partition"`
-	// Voters are the group's, when they are what was wanted; none: the group is
-	// there.
+	// Voters lists the group's voters once they match the target. If it is empty, the report is only that the group exists.
 	Voters []int32 `json:"voters,omitempty"`
 }
 
-// decideMoved takes note of it. What was found out about a wish that is no longer
-// the newest is passed over.
+// decideMoved returns the commands that mark the reported partitions as founded, or complete their reassignments. It
+// ignores a report whose voters do not match the newest target.
 func decideMoved(img *Image, found moved) (commands []command) {
 	records := map[UUID]map[int32]Partition{}
 	for _, f := range found.Partitions {
@@ -205,30 +201,29 @@ func sameNodes(a, b []int32) bool {
 	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }
 
-// Reassign asks for other replicas of partitions (AlterPartitionReassignments) and
-// returns, in their order, why each was refused; nil where it was not. The
-// controller does the work later. sameFactor refuses another number of replicas.
+// Reassign starts or cancels reassignments of partitions (AlterPartitionReassignments), and returns one error per move,
+// which is nil if it was accepted. The controller moves the replicas later. With sameFactor, a change of the number of
+// replicas is rejected.
 //
-// Errors: NOT_CONTROLLER; of one move, those of decideMove.
-func (m *Metadata) Reassign(ctx context.Context, asked []Move, sameFactor bool) (each []error, err error) {
-	out, err := m.change(ctx, change{Moves: &moves{asked, sameFactor}})
+// Errors: NOT_CONTROLLER; for a single move, those of decideMove.
+func (m *Metadata) Reassign(ctx context.Context, requested []Move, sameFactor bool) (each []error, err error) {
+	out, err := m.change(ctx, change{Moves: &moves{requested, sameFactor}})
 	if err != nil {
 		return nil, err
 	}
-	return out.errors(len(asked))
+	return out.errors(len(requested))
 }
 
-// A GroupFound is what the controller found out about a partition's group.
+// A GroupFound is the controller's observation of a partition's Raft group.
 type GroupFound struct {
 	Topic     UUID
 	Partition int32
-	// Voters are the group's once they are what the partition's Target wants; nil
-	// says only that the group is there.
+	// Voters lists the group's voters once they match the partition's Target. Nil means only that the group exists.
 	Voters []int32
 }
 
-// Moved ends reassignments whose groups have come to their targets, and notes that
-// groups are there, which must be known before their voters are changed.
+// Moved completes the reassignments whose Raft groups have reached their targets. It also records that groups exist,
+// which must be known before their voters are changed.
 //
 // Errors: NOT_CONTROLLER.
 func (m *Metadata) Moved(ctx context.Context, found []GroupFound) error {

@@ -7,20 +7,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// A Recovery describes how a partition went on after it had lost the majority of its
-// voters (Kafka's unclean leader election): the survivor's log goes on in a term of its
-// own, in a new generation. See replication.Recovery.
+// A Recovery describes how a partition continued after it had lost the majority of its voters (Kafka's unclean leader
+// election): the survivor's log continues in a term of its own, in a new generation. See replication.Recovery.
 type Recovery struct {
-	Generation uint32 `json:"generation"` // from 1
-	Survivor   int32  `json:"survivor"`   // -1 once its log went on: others may follow it
+	Generation uint32 `json:"generation"` // starts at 1
+	Survivor   int32  `json:"survivor"`   // -1 once its log has taken over and others may follow it
 	Term       uint64 `json:"term"`
 }
 
-// maxTerm bounds the term of a recovery: leader epochs are int32 on the wire, and
-// elections go on after it.
+// maxTerm is the highest term of a recovery. Leader epochs are int32 on the wire, and later elections need higher ones.
 const maxTerm = 1 << 30
 
-// Generation counts the recoveries of the partition.
+// Generation returns the number of unclean recoveries of the partition.
 func (p *Partition) Generation() uint32 {
 	if p.Recovery == nil {
 		return 0
@@ -28,8 +26,9 @@ func (p *Partition) Generation() uint32 {
 	return p.Recovery.Generation
 }
 
-// Voted are the replicas of which a majority elects the leader, as far as the
-// metadata knows; the partition's own group may be further on its way to the Target.
+// Voted returns the replicas of which a majority elects the leader, as far as the metadata knows: the Target or, while
+// replicas are being added after an unclean recovery, the others. The partition's Raft group may be closer to the
+// Target.
 func (p *Partition) Voted() []int32 {
 	if p.Recovery != nil && p.Moving() {
 		return without(p.Replicas, p.Adding)
@@ -37,19 +36,19 @@ func (p *Partition) Voted() []int32 {
 	return p.Target()
 }
 
-// A recoveryRequest asks to go on without the majority.
+// A recoveryRequest asks for an unclean recovery of a partition.
 type recoveryRequest struct {
 	ID        UUID     `json:"id"`
 	Partition int32    `json:"partition"`
 	Recovery  Recovery `json:"recovery"`
 }
 
-// decideRecovery decides it: the generation is the next one, or the newest, whose
-// survivor went on. The replicas that are to be stay the same; all but the
-// survivor join the group again.
+// decideRecovery returns the command that records an unclean recovery. The request either starts the next generation,
+// or reports with a survivor of -1 that the newest one has taken over. The target replicas stay the same; all but the
+// survivor must join the group again.
 //
-// Errors: UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST when another recovery came
-// in between, INVALID_REPLICA_ASSIGNMENT when the survivor holds no replica.
+// Errors: UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST if another recovery came in between, INVALID_REPLICA_ASSIGNMENT
+// if the survivor holds no replica.
 func decideRecovery(img *Image, want recoveryRequest) ([]command, error) {
 	t, ok := img.TopicByID(want.ID)
 	if !ok || want.Partition < 0 || int(want.Partition) >= len(t.Partitions) {
@@ -77,7 +76,8 @@ func decideRecovery(img *Image, want recoveryRequest) ([]command, error) {
 	return []command{{ChangePartitions: &changePartitions{ID: t.ID, Partitions: map[int32]Partition{want.Partition: next}}}}, nil
 }
 
-// Recover has a partition go on without the majority of its voters.
+// Recover records the unclean recovery r in the metadata, so that the partition continues from the survivor's log
+// without the majority of its voters.
 //
 // Errors: those of decideRecovery, NOT_CONTROLLER.
 func (m *Metadata) Recover(ctx context.Context, topic UUID, partition int32, r Recovery) error {
@@ -85,10 +85,10 @@ func (m *Metadata) Recover(ctx context.Context, topic UUID, partition int32, r R
 	return err
 }
 
-// Recovered says that the survivor's log went on: from now on it is a replica
-// like the others, which does not found the generation again when it lost its log.
+// Recovered records that the survivor of the unclean recovery r has taken over. From then on it is an ordinary replica,
+// which does not found the generation again if it loses its log.
 //
-// Errors: as Recover.
+// Errors: the same as for Recover.
 func (m *Metadata) Recovered(ctx context.Context, topic UUID, partition int32, r Recovery) error {
 	r.Survivor = -1
 	return m.Recover(ctx, topic, partition, r)

@@ -2,11 +2,11 @@ package cluster
 
 import "encoding/json"
 
-// hidden stands where a secret was.
+// hidden is the text that replaces a secret.
 const hidden = "[hidden]"
 
-// Redact takes the secrets out of a record of the metadata log: the values of those settings
-// of brokers that are secret, and what the cluster keeps of passwords.
+// Redact returns a copy of a metadata log record without its secrets. It hides the values of the broker settings for
+// which secret returns true, and removes the salt and keys of SCRAM credentials.
 func Redact(record []byte, secret func(setting string) bool) ([]byte, error) {
 	var c command
 	if err := json.Unmarshal(record, &c); err != nil {

@@ -10,14 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// resetRequest asks for a cluster as it was founded.
+// resetRequest asks to return the cluster to its state when it was founded.
 type resetRequest struct{}
 
-// Reset deletes all topics, and takes back what was changed while the cluster ran:
-// dynamic configurations of brokers, quotas, the levels of features and the clock. The brokers stay
-// registered, and the numbers of producer ids, topic ids and epochs go on.
+// Reset deletes all topics, and reverts the changes made while the cluster ran: dynamic configurations, quotas, ACLs,
+// feature levels and the clock. The brokers stay registered, and producer ids, topic ids and epochs are not reused.
 //
-// Errors: NOT_CONTROLLER, UNSUPPORTED_VERSION when the controller is an older program.
+// Errors: NOT_CONTROLLER, UNSUPPORTED_VERSION if the controller runs an older release.
 func (m *Metadata) Reset(ctx context.Context) error {
 	before := m.Image()
 	if _, err := m.change(ctx, change{Reset: &resetRequest{}}); err != nil {
@@ -25,7 +24,7 @@ func (m *Metadata) Reset(ctx context.Context) error {
 	}
 	after := m.Image()
 	for id, t := range before.ids {
-		if _, lives := after.TopicByID(id); lives { // an older program takes the change for a question
+		if _, lives := after.TopicByID(id); lives { // an older release treats it as an empty change
 			return fmt.Errorf("metadata: topic %s was not deleted, because node %d runs a version without reset; upgrade it: %w",
 				t.Name, m.Leader(), kerr.UnsupportedVersion)
 		}
@@ -33,8 +32,8 @@ func (m *Metadata) Reset(ctx context.Context) error {
 	return nil
 }
 
-// decideReset decides what leads back to a cluster that was founded with these features.
-// metadata.version stays: it cannot be lowered.
+// decideReset returns the commands that delete all topics, dynamic configurations, quotas and ACLs, reset the clock,
+// and restore the feature levels in founded. metadata.version is left unchanged, because it cannot be lowered.
 func decideReset(img *Image, founded map[string]int16, time int64) (commands []command, err error) {
 	for _, t := range img.Topics() {
 		commands = append(commands, command{DeleteTopic: &deleteTopic{ID: t.ID, Time: time}})

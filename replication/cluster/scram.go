@@ -10,8 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// A ScramCredential is what is kept of a user's password for one SCRAM mechanism. Nobody
-// can log in with it.
+// A ScramCredential is the stored form of a user's password for one SCRAM mechanism. It cannot be used to log in.
 type ScramCredential struct {
 	Salt       []byte `json:"salt"`
 	StoredKey  []byte `json:"storedKey"`
@@ -19,7 +18,7 @@ type ScramCredential struct {
 	Iterations int32  `json:"iterations"`
 }
 
-// A ScramUser is the credentials of a user, by mechanism. It never changes.
+// A ScramUser holds the credentials of a user, by mechanism. It is immutable.
 type ScramUser struct {
 	Name        string                     `json:"name"`
 	Credentials map[string]ScramCredential `json:"credentials"`
@@ -29,10 +28,10 @@ type ScramUser struct {
 type ScramAlteration struct {
 	User       string           `json:"user"`
 	Mechanism  string           `json:"mechanism"`
-	Credential *ScramCredential `json:"credential"` // null: remove
+	Credential *ScramCredential `json:"credential"` // null removes the credential
 }
 
-// ScramUsers are all users with credentials, by name.
+// ScramUsers returns all users with SCRAM credentials, sorted by name.
 func (i *Image) ScramUsers() []*ScramUser {
 	users := make([]*ScramUser, 0, len(i.users))
 	for _, name := range slices.Sorted(maps.Keys(i.users)) {
@@ -41,13 +40,13 @@ func (i *Image) ScramUsers() []*ScramUser {
 	return users
 }
 
-// ScramUser finds a user with credentials.
+// ScramUser returns the SCRAM credentials of the named user, and whether the user has any.
 func (i *Image) ScramUser(name string) (*ScramUser, bool) {
 	u, ok := i.users[name]
 	return u, ok
 }
 
-// FirstScram is the credential for a mechanism of the first user, by name, who has one.
+// FirstScram returns the credential for mechanism of the alphabetically first user that has one. ok is false if no user does.
 func (i *Image) FirstScram(mechanism string) (first ScramCredential, ok bool) {
 	name := ""
 	for _, user := range i.users {
@@ -73,9 +72,9 @@ func (i *Image) setScram(a ScramAlteration, dirty map[part]struct{}) {
 	dirty[part{userParts, a.User}] = struct{}{}
 }
 
-// AlterScram changes credentials, and says of each alteration why not.
+// AlterScram sets or removes SCRAM credentials, and returns one error per alteration, which is nil if it was accepted.
 //
-// Errors: NOT_CONTROLLER; of an alteration RESOURCE_NOT_FOUND.
+// Errors: NOT_CONTROLLER; for a single alteration, RESOURCE_NOT_FOUND.
 func (m *Metadata) AlterScram(ctx context.Context, alterations []ScramAlteration) ([]error, error) {
 	out, err := m.change(ctx, change{Scram: alterations})
 	if err != nil {
@@ -84,7 +83,8 @@ func (m *Metadata) AlterScram(ctx context.Context, alterations []ScramAlteration
 	return out.errors(len(alterations))
 }
 
-// errors are the refusals of a change that has several parts.
+// errors returns one error, or nil, for each item of a change with the given number of items. It fails if the outcome
+// has a different number of results.
 func (o outcome) errors(parts int) ([]error, error) {
 	if len(o.Refused) != parts {
 		return nil, fmt.Errorf("%d outcomes for a change of %d parts; the controller may run an older version: %w",
@@ -97,7 +97,8 @@ func (o outcome) errors(parts int) ([]error, error) {
 	return errs, nil
 }
 
-// decideScram decides each alteration.
+// decideScram returns the commands for those alterations that change a credential, and one result per alteration, in
+// order. It rejects the removal of a credential that does not exist.
 func decideScram(img *Image, alterations []ScramAlteration) ([]command, []refused) {
 	var commands []command
 	why := make([]refused, len(alterations))

@@ -21,7 +21,7 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 )
 
-// stateVersion is the newest form of the state file this program knows.
+// stateVersion is the newest format of the state file that this release supports.
 const stateVersion = 1
 
 var errNewerState = errors.New("metadata state file is of a newer version")
@@ -31,7 +31,7 @@ var headBucket, headKey = "head", []byte("head")
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// A head is what the state file says of itself, and the small parts of the image.
+// A head holds the state file's version and digest, and the small parts of the image.
 type head struct {
 	Version        int              `json:"v"`
 	Offset         int64            `json:"offset"`
@@ -48,21 +48,20 @@ type head struct {
 // A stateFile keeps the newest image in bbolt, so that a start replays only the
 // tail of the log.
 //
-// It is a cache: the log is the truth. So it is written now and then, not at each
-// command, and a damaged file is thrown away and built again. A checksum of the
-// whole file stands beside it and is compared before bbolt sees a byte: bbolt makes
-// pointers of what it reads, and a wrong one ends the process.
+// It is only a cache of the log. So it is written periodically, not for each command, and a damaged file is discarded
+// and rebuilt. A checksum of the whole file is stored beside it and verified before bbolt opens the file, because bbolt
+// derives pointers from the contents, and a wrong one crashes the process.
 type stateFile struct {
 	path     string
 	mapFlags int // see Config
 	db       *bolt.DB
 }
 
-// openState opens or makes the state file and returns the image it holds. A
-// damaged file is replaced by an empty one; why says so.
+// openState opens or creates the state file and returns the image that it holds. A damaged file is replaced by an empty
+// one, and why then describes the damage.
 //
-// Errors: errNewerState; errNoState where no such file can be used, as on file systems
-// that map none; ErrTimeout of bbolt while another process has the file.
+// Errors: errNewerState; errNoState if no such file can be used, as on file systems without mmap; bbolt's ErrTimeout
+// while another process has the file open.
 func openState(path string, mapFlags int) (s *stateFile, img *Image, why error, err error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return nil, nil, nil, err
@@ -78,9 +77,9 @@ func openState(path string, mapFlags int) (s *stateFile, img *Image, why error, 
 	return s, newImage(), why, s.reset()
 }
 
-// reset replaces the file by an empty one.
+// reset replaces the state file with an empty one, and opens it.
 //
-// Errors: errNoState, and then there is no file.
+// Errors: errNoState, after which there is no file.
 func (s *stateFile) reset() error {
 	err := errors.Join(s.close(), s.remove())
 	if err == nil {
@@ -102,12 +101,11 @@ func (s *stateFile) remove() error {
 	return nil
 }
 
-// sealSuffix is behind the state file's name in that of its checksum.
+// sealSuffix is appended to the state file's name to form the name of its checksum file.
 const sealSuffix = ".crc"
 
-// seal writes the checksum of the file. Neither is synced, and they are not written
-// together: where one of the two is older, or a power cut left pages of different ages,
-// the file is built again.
+// seal writes the checksum of the state file to a file beside it. Neither is synced, and they are not written
+// atomically. If one of the two is older, or a power failure left pages of different ages, the state file is rebuilt.
 func (s *stateFile) seal() error {
 	sum, err := checksumOf(s.path)
 	if err != nil {
@@ -116,7 +114,8 @@ func (s *stateFile) seal() error {
 	return os.WriteFile(s.path+sealSuffix, sum, 0o600)
 }
 
-// checkSeal compares a file, if there is one, with its checksum.
+// checkSeal verifies the state file at path against its checksum file, and returns errTornState if they differ. A
+// missing state file is not an error.
 func checkSeal(path string) error {
 	sum, err := checksumOf(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -135,7 +134,7 @@ func checkSeal(path string) error {
 	return nil
 }
 
-// checksumOf is the CRC-32C of a file as eight hexadecimal digits.
+// checksumOf returns the CRC-32C of a file as eight hexadecimal digits.
 func checksumOf(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -155,16 +154,16 @@ func (s *stateFile) close() error {
 	return db.Close()
 }
 
-// open turns what a damaged file does to bbolt, a panic or a fault of the mapped
-// memory, into an error.
+// open opens the bbolt database, creating it if necessary. A panic or memory fault caused by a damaged file is returned
+// as an error.
 func (s *stateFile) open() (err error) {
 	defer guardDamage(&err)()
 	s.db, err = bolt.Open(s.path, 0o600, &bolt.Options{Timeout: time.Second, NoSync: true, NoGrowSync: true, MmapFlags: s.mapFlags})
 	return err
 }
 
-// guardDamage makes panics and memory faults an error until the returned
-// function runs, deferred.
+// guardDamage makes memory faults panic, and returns a function for the caller to defer. That function restores the
+// setting, and converts a panic into an errTornState in *err.
 func guardDamage(err *error) func() {
 	before := debug.SetPanicOnFault(true)
 	return func() {
@@ -175,7 +174,7 @@ func guardDamage(err *error) func() {
 	}
 }
 
-// load reads the whole file.
+// load verifies the state file's checksum, opens the file and returns the image that it holds.
 func (s *stateFile) load() (img *Image, err error) {
 	if err := checkSeal(s.path); err != nil {
 		return nil, err
@@ -226,7 +225,7 @@ func readState(db *bolt.DB) (img *Image, err error) {
 	return img, err
 }
 
-// readParts fills img with one bucket and returns the sum of its hashes.
+// readParts decodes all entries of the named bucket into img, and returns the sum of their hashes.
 func readParts(tx *bolt.Tx, name string, img *Image) (digest uint64, err error) {
 	bucket := tx.Bucket([]byte(name))
 	if bucket == nil {
@@ -243,7 +242,7 @@ func readParts(tx *bolt.Tx, name string, img *Image) (digest uint64, err error) 
 	return digest, err
 }
 
-// save writes the parts that changed and the head in one transaction.
+// save writes the dirty parts of img and the head in one transaction, and then updates the checksum file.
 func (s *stateFile) save(img *Image, dirty map[part]struct{}) (err error) {
 	if s.db == nil {
 		return fmt.Errorf("%s is not open: %w", s.path, errTornState)
@@ -288,8 +287,7 @@ func (s *stateFile) save(img *Image, dirty map[part]struct{}) (err error) {
 	return s.seal()
 }
 
-// putPart writes a part, nil for one that is gone, and returns how the digest
-// changes.
+// putPart stores value for the part p, or deletes the part if value is nil. It returns the amount to add to the file's digest.
 func putPart(tx *bolt.Tx, p part, value []byte) (change uint64, err error) {
 	bucket, err := tx.CreateBucketIfNotExists([]byte(p.bucket))
 	if err != nil {
@@ -312,7 +310,7 @@ func (p part) hash(value []byte) uint64 {
 	return h.Sum64()
 }
 
-// encodeHead is a CRC-32C and the head as JSON.
+// encodeHead returns the head as JSON, preceded by its CRC-32C.
 func encodeHead(h head) []byte {
 	body := mustJSON(h)
 	return append(binary.BigEndian.AppendUint32(nil, crc32.Checksum(body, castagnoli)), body...)

@@ -1,7 +1,6 @@
 package cluster
 
-// A stateFile would need bbolt, which maps files into memory: a browser has none. So every
-// start reads the whole metadata log.
+// A stateFile is a stub in the browser, where bbolt cannot map files into memory. Every start there reads the whole metadata log.
 type stateFile struct{ db *struct{} }
 
 func openState(string, int) (*stateFile, *Image, error, error) { return nil, nil, nil, errNoState }

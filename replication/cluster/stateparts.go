@@ -11,16 +11,16 @@ import (
 func mustJSON(v any) []byte {
 	b, err := json.Marshal(v)
 	if err != nil {
-		panic("cluster: state does not encode: " + err.Error()) // our own types always do
+		panic("cluster: state does not encode: " + err.Error()) // cannot happen with this package's types
 	}
 	return b
 }
 
-// encodePart is the value of a part, nil if the image has it no more.
+// encodePart returns the JSON value of a part for the state file, or nil if the image no longer contains it.
 func (i *Image) encodePart(p part) []byte {
 	switch p.bucket {
 	case brokerParts:
-		id, _ := strconv.ParseInt(p.key, 10, 32) // made by brokerKey
+		id, _ := strconv.ParseInt(p.key, 10, 32) // produced by brokerKey
 		if b, ok := i.brokers[int32(id)]; ok {
 			return mustJSON(b)
 		}
@@ -30,7 +30,7 @@ func (i *Image) encodePart(p part) []byte {
 			return []byte("{}")
 		}
 	case topicParts, deadParts:
-		id, _ := ParseUUID(p.key) // made by UUID.String
+		id, _ := ParseUUID(p.key) // produced by UUID.String
 		if t, ok := i.ids[id]; ok && p.bucket == topicParts {
 			return mustJSON(t)
 		}
@@ -61,7 +61,7 @@ func (i *Image) encodePart(p part) []byte {
 	return nil
 }
 
-// decodePart puts a stored part into the image, which is of no use after an error.
+// decodePart decodes a part from the state file and adds it to the image. After an error, the image must be discarded.
 func (i *Image) decodePart(p part, value []byte) (err error) {
 	switch p.bucket {
 	case brokerParts:
@@ -101,7 +101,7 @@ func (i *Image) decodePart(p part, value []byte) (err error) {
 }
 
 func parseConfigKey(key string) Resource {
-	kind, name, _ := strings.Cut(key, "/") // made by configKey
+	kind, name, _ := strings.Cut(key, "/") // produced by configKey
 	n, _ := strconv.ParseInt(kind, 10, 8)
 	return Resource{Type: ResourceType(n), Name: name}
 }

@@ -13,48 +13,47 @@ const (
 	// MetadataTopic is the name of the topic that holds the metadata itself.
 	MetadataTopic = "__cluster_metadata"
 
-	// maxNameLength of a topic. Source: org.apache.kafka.common.internals.Topic.
+	// maxNameLength is the maximum length of a topic name. Source: org.apache.kafka.common.internals.Topic.
 	maxNameLength = 249
-	// maxPartitions that one request may create. Source:
+	// maxPartitions is the maximum number of partitions that one request may create. Source:
 	// ReplicationControlManager.MAX_PARTITIONS_PER_BATCH.
 	maxPartitions = 10_000
 )
 
-// A TopicSpec asks for a topic.
+// A TopicSpec is a request to create a topic.
 type TopicSpec struct {
 	Name string
-	// Partitions and ReplicationFactor, -1 for the defaults. Both are -1 when
-	// Assignments are given.
+	// Partitions and ReplicationFactor are -1 for the defaults. Both must be -1 if Assignments is given.
 	Partitions        int32
 	ReplicationFactor int16
 	// Assignments are the replicas of each partition, the preferred leader first.
 	Assignments [][]int32
 	Configs     map[string]string
-	// ValidateOnly checks and changes nothing.
+	// ValidateOnly checks the request without creating the topic.
 	ValidateOnly bool
-	// Beside are topics that the same request has created. As in Kafka, which creates them
-	// all at once, the name may collide with theirs.
+	// Beside lists the topics that the same request has created. As in Kafka, which creates them all together, the name
+	// may collide with theirs.
 	Beside []string `json:",omitempty"`
 }
 
-// decisionInput is what deciding may not take from the world itself: the leader puts it
-// into the command.
+// decisionInput holds the nondeterministic inputs of a decision, which must be a pure function. The leader supplies
+// them, and they end up in the command.
 type decisionInput struct {
 	id     UUID
-	time   int64 // ms of the Unix epoch
-	random int   // >= 0; where placement begins
-	// fenced are the brokers that are silent: what is new is not placed on them if it
-	// can be elsewhere.
+	time   int64 // in ms since the Unix epoch
+	random int   // not negative; selects where placement starts
+	// fenced marks the unresponsive brokers. New replicas are placed on them only if there is no alternative.
 	fenced map[int32]bool
 }
 
-// internalTopics are Kafka's. Source: org.apache.kafka.common.internals.Topic.
+// internalTopics lists Kafka's internal topics. Source: org.apache.kafka.common.internals.Topic.
 var internalTopics = []string{"__consumer_offsets", "__transaction_state", "__share_group_state"}
 
-// IsInternal says whether a name is that of a topic of coordinators.
+// IsInternal reports whether name is one of the internal topics in which coordinators store their state, such as
+// __consumer_offsets.
 func IsInternal(name string) bool { return slices.Contains(internalTopics, name) }
 
-// CheckTopicName says whether a topic may have this name.
+// CheckTopicName returns an error if name is not a valid Kafka topic name.
 //
 // Errors: INVALID_TOPIC_EXCEPTION. Source: Topic.validate.
 func CheckTopicName(name string) error {
@@ -78,8 +77,8 @@ func nameRune(r rune) bool {
 	return 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || r == '.' || r == '_' || r == '-'
 }
 
-// collision finds a topic, except some, whose name differs only by '.' and '_', which would
-// make their metrics one. Source: Topic.hasCollision.
+// collision returns an existing topic, other than those in except, whose name equals name if '.' and '_' are treated
+// alike. Their metric names would collide. Source: Topic.hasCollision.
 func collision(img *Image, name string, except []string) (other string, found bool) {
 	if !strings.ContainsAny(name, "._") {
 		return "", false
@@ -93,7 +92,7 @@ func collision(img *Image, name string, except []string) (other string, found bo
 	return "", false
 }
 
-// decideTopic decides the creation of a topic, and what it would be.
+// decideTopic validates a request to create a topic, and returns the new topic's metadata with its replicas assigned.
 //
 // Errors: INVALID_TOPIC_EXCEPTION, TOPIC_ALREADY_EXISTS, INVALID_PARTITIONS,
 // INVALID_REPLICATION_FACTOR, INVALID_REPLICA_ASSIGNMENT, INVALID_REQUEST,
@@ -127,7 +126,8 @@ func decideTopic(img *Image, spec TopicSpec, rules ConfigRules, in decisionInput
 	}, nil
 }
 
-// decidePartitions places the partitions of a new topic.
+// decidePartitions returns the partitions of a new topic, with replicas from the manual assignment in spec or, without
+// one, placed automatically. It validates the number of partitions and the replication factor.
 func decidePartitions(img *Image, spec TopicSpec, in decisionInput) ([]Partition, error) {
 	if len(spec.Assignments) > 0 {
 		switch {
@@ -148,7 +148,7 @@ func decidePartitions(img *Image, spec TopicSpec, in decisionInput) ([]Partition
 	return place(img, 0, int(spec.Partitions), int(spec.ReplicationFactor), in)
 }
 
-// decideDelete decides the deletion of a topic. Its id is never used again.
+// decideDelete returns the command that deletes the topic id at the given time. The id is never reused.
 //
 // Errors: UNKNOWN_TOPIC_ID.
 func decideDelete(img *Image, id UUID, time int64) ([]command, error) {
@@ -158,7 +158,8 @@ func decideDelete(img *Image, id UUID, time int64) ([]command, error) {
 	return []command{{DeleteTopic: &deleteTopic{ID: id, Time: time}}}, nil
 }
 
-// decideGrow decides that a topic has count partitions from now on.
+// decideGrow validates a request to grow a topic to count partitions, and returns the added partitions. They get the
+// replicas in assignments or, if that is nil, are placed automatically.
 //
 // Errors: UNKNOWN_TOPIC_ID, INVALID_PARTITIONS, INVALID_REPLICA_ASSIGNMENT,
 // POLICY_VIOLATION. Source: ReplicationControlManager.createPartitions.

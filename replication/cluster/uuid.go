@@ -6,18 +6,18 @@ import (
 	"fmt"
 )
 
-// A UUID is a topic id or another 128-bit identity, in Kafka's byte order.
+// A UUID is a topic id or another 128-bit identifier, in Kafka's byte order.
 type UUID [16]byte
 
 // MetadataTopicID is the reserved id of __cluster_metadata. Source:
 // org.apache.kafka.common.Uuid.METADATA_TOPIC_ID.
 var MetadataTopicID = UUID{15: 1}
 
-// encoding is how Kafka writes ids as text: 22 characters, no padding.
+// encoding is Kafka's text encoding of ids: 22 characters, no padding.
 var encoding = base64.RawURLEncoding.Strict()
 
-// NewUUID makes a random id (version 4) whose text does not begin with '-',
-// which command lines would take for an option. Source: Uuid.randomUuid.
+// NewUUID returns a random (version 4) id whose text does not begin with '-', which a command line would mistake for an
+// option. Source: Uuid.randomUuid.
 func NewUUID() UUID {
 	for {
 		var id UUID
@@ -30,10 +30,10 @@ func NewUUID() UUID {
 	}
 }
 
-// String is the text form that Kafka's tools show.
+// String returns the id in URL-safe base64 without padding, as Kafka's tools show it.
 func (id UUID) String() string { return encoding.EncodeToString(id[:]) }
 
-// ParseUUID reads the text form.
+// ParseUUID parses an id in Kafka's text form: 22 characters of URL-safe base64.
 func ParseUUID(text string) (UUID, error) {
 	b, err := encoding.DecodeString(text)
 	if err != nil || len(b) != len(UUID{}) {

@@ -8,37 +8,35 @@ import (
 )
 
 var (
-	// ErrRefused marks an append error after which nothing of the batch is, or
-	// ever will be, in the log. A Partition wraps it beside the wire error.
+	// ErrRefused marks an append error after which no part of the batch is, or ever will be, in the log. A Partition wraps
+	// it together with the Kafka error.
 	ErrRefused = errors.New("append refused before it was enqueued")
 
-	// ErrFenced says, beside NOT_COORDINATOR, that this node leads as far as it
-	// knows, and that a majority of the voters has been silent for so long that
-	// another node may lead. It passes, or the leadership does.
+	// ErrFenced accompanies NOT_COORDINATOR when this node still considers itself the leader, but a majority of the voters
+	// has been silent for so long that another node may lead. Either the condition or the leadership will end.
 	ErrFenced = errors.New("a majority of the partition's voters is silent")
 
-	// ErrBusy says that ctx ended while another update held the key.
+	// ErrBusy is returned when ctx ended while another update held the key.
 	ErrBusy = errors.New("key is held by another update")
 )
 
-// errViewDropped is what a reader of the log meets when its view is dropped.
+// errViewDropped is returned to a reader of the log whose view was dropped.
 var errViewDropped = errNotCoordinator("view is dropped")
 
-// errUnreadable marks a log that this program does not understand: replaying it
-// again ends the same way.
+// errUnreadable marks a log that this release cannot interpret. Replaying it again would fail the same way.
 var errUnreadable = errors.New("log cannot be understood")
 
-// errNotCoordinator is the answer of a shard that does not lead, or no longer.
+// errNotCoordinator returns a NOT_COORDINATOR error with the reason why, for a shard that does not lead.
 func errNotCoordinator(why string) error {
 	return fmt.Errorf("%s: %w", why, kerr.NotCoordinator)
 }
 
-// errLoading is the answer of a shard that leads but has not replayed its log.
+// errLoading returns the COORDINATOR_LOAD_IN_PROGRESS error of a shard that leads but has not finished replaying its log.
 func errLoading() error {
 	return fmt.Errorf("replaying the partition: %w", kerr.CoordinatorLoadInProgress)
 }
 
-// errFailed is the answer of a shard whose replay met what it cannot read.
+// errFailed returns the COORDINATOR_NOT_AVAILABLE error of a shard whose replay failed with cause.
 func errFailed(cause error) error {
 	return fmt.Errorf("replay failed: %w: %w", cause, kerr.CoordinatorNotAvailable)
 }

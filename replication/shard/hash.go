@@ -2,9 +2,9 @@ package shard
 
 import "unicode/utf16"
 
-// PartitionFor is the partition, of so many, that holds the records of a group or
-// a transactional id: the absolute value of Java's hash of it, modulo partitions.
-// Source: Utils.abs(String.hashCode) in GroupCoordinatorService.partitionFor.
+// PartitionFor returns the partition of an internal topic that holds the records of a group or a transactional id: the
+// absolute value of Java's hash code of id, modulo partitions. Source: Utils.abs(String.hashCode) in
+// GroupCoordinatorService.partitionFor.
 func PartitionFor(id string, partitions int32) int32 {
 	var (
 		hash  int32
@@ -15,5 +15,5 @@ func PartitionFor(id string, partitions int32) int32 {
 			hash = 31*hash + int32(unit)
 		}
 	}
-	return max(hash, -hash, 0) % partitions // the smallest number counts as 0
+	return max(hash, -hash, 0) % partitions // math.MinInt32 counts as 0
 }

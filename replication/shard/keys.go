@@ -8,8 +8,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
-// keys are the keys held by updates of one term. Waiters of a key are served in
-// the order they came.
+// keys holds the per-key locks of the updates of one term. The waiters for a key are served in arrival order.
 type keys struct {
 	mu   sync.Mutex // guards the fields below
 	held map[string]*key
@@ -18,12 +17,12 @@ type keys struct {
 // A key is the lock of one record key.
 type key struct {
 	mu    iomutex.Mutex // held by the update that owns the key
-	users int           // holder and waiters; guarded by keys.mu
+	users int           // number of holders and waiters; guarded by keys.mu
 }
 
-// hold waits until the key is free and takes it, until release.
+// hold blocks until it has acquired the lock for the key name. The caller must pass the result to release.
 //
-// Errors: ErrBusy with the cause when ctx ends, NotCoordinator when over closes.
+// Errors: ErrBusy with the cause if ctx is done, NotCoordinator if over is closed.
 func (k *keys) hold(ctx context.Context, name string, over <-chan struct{}) (*key, error) {
 	slot := k.join(name)
 	if slot.mu.TryLock() {
@@ -42,7 +41,7 @@ func (k *keys) hold(ctx context.Context, name string, over <-chan struct{}) (*ke
 	return nil, err
 }
 
-// release lets the next one have a key that hold returned.
+// release unlocks a key that hold returned, and deletes its entry if there are no waiters.
 func (k *keys) release(name string, slot *key) {
 	slot.mu.Unlock()
 	k.leave(name, slot)

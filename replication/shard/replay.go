@@ -14,12 +14,11 @@ import (
 const (
 	// readBytes is how much of the log is read at a time.
 	readBytes = 1 << 20
-	// keepBytes is the largest buffer that a shard keeps between reads: most
-	// shards read much once, while loading, and little ever after.
+	// keepBytes is the size of the largest buffer that a shard keeps between reads. Most shards read much only once, while loading.
 	keepBytes = 64 << 10
 )
 
-// A replay is a view and how far it has come.
+// A replay is a view together with the position up to which the log is applied to it.
 //
 // One goroutine at a time holds applying. It reads the log and applies it to the view.
 type replay[V View] struct {
@@ -30,12 +29,12 @@ type replay[V View] struct {
 	buffers  record.Buffers
 	records  []record.Record // of the batch being applied
 	applied  int64           // offset after the last applied batch
-	broken   error           // why the log could not be applied; ends this view
+	broken   error           // why the log could not be applied; permanent for this view
 	persist  func(view V, next int64) error
 
 	next atomic.Int64 // offset up to which the log is applied and persisted
 
-	mu   sync.Mutex // the view lock: guards view; never held during disk work
+	mu   sync.Mutex // the view lock; guards view and is never held during disk I/O
 	view V
 }
 
@@ -49,7 +48,8 @@ func newReplay[V View](view V, start int64, persist func(V, int64) error) *repla
 	return r
 }
 
-// advance brings the view to the high watermark of this moment, at least.
+// advance applies the log of p to the view, at least up to the current high watermark. It waits if another goroutine is
+// already applying.
 func (r *replay[V]) advance(ctx context.Context, p Partition) error {
 	target := p.HighWatermark()
 	for r.next.Load() < target {
@@ -69,9 +69,9 @@ func (r *replay[V]) advance(ctx context.Context, p Partition) error {
 	return nil
 }
 
-// applyAppended applies a batch that this node has just appended and that is committed,
-// from memory. It does nothing unless the batch is the next one and the view is free:
-// advance then reads it from the log.
+// applyAppended applies b, which this node has just appended at offset and which is committed, directly from memory. It
+// does nothing if b is not the next batch, another goroutine is applying, or the view is persisted; advance then reads
+// it from the log.
 func (r *replay[V]) applyAppended(b record.Batch, offset int64) {
 	if r.persist != nil || r.next.Load() != offset {
 		return
@@ -90,14 +90,15 @@ func (r *replay[V]) applyAppended(b record.Batch, offset int64) {
 	r.next.Store(r.applied)
 }
 
-// drop locks applying and never unlocks it, so that nothing is applied any more.
+// drop ends the replay permanently: it wakes the waiters, then locks r.applying and never unlocks it, so that nothing
+// more is applied.
 func (r *replay[V]) drop() {
 	close(r.over)
 	r.applying.Lock()
 }
 
-// read applies everything up to the high watermark, and says so in next once it
-// is persisted too. The caller holds the turn.
+// read applies the log of p to the view up to the high watermark, calls persist if it is set, and then publishes the
+// new position in r.next. The caller must hold r.applying.
 func (r *replay[V]) read(ctx context.Context, p Partition) error {
 	if r.broken != nil {
 		return r.broken
@@ -118,8 +119,8 @@ func (r *replay[V]) read(ctx context.Context, p Partition) error {
 	return err
 }
 
-// readUpTo applies what lies below upTo. An error in r.broken is for good, any
-// other may pass.
+// readUpTo reads the log of p from the applied offset to upTo, and applies it to the view. An error from decoding or
+// applying is permanent and is stored in r.broken; any other may be temporary.
 func (r *replay[V]) readUpTo(ctx context.Context, p Partition, upTo int64) error {
 	for r.applied < upTo {
 		switch {
@@ -132,12 +133,12 @@ func (r *replay[V]) readUpTo(ctx context.Context, p Partition, upTo int64) error
 		got, err := p.Read(r.buf[:0], from, upTo, readBytes)
 		if err != nil {
 			if from < p.StartOffset() {
-				continue // the log start moved meanwhile
+				continue // the log start moved in the meantime
 			}
 			return fmt.Errorf("read from offset %d: %w", from, err)
 		}
 		if r.buf = got; len(got) == 0 {
-			r.applied = upTo // only holes up to there
+			r.applied = upTo // only gaps remain up to there
 			break
 		}
 		if err := r.install(got, from); err != nil {
@@ -148,7 +149,7 @@ func (r *replay[V]) readUpTo(ctx context.Context, p Partition, upTo int64) error
 	return nil
 }
 
-// install decodes and applies the batches in b, leaving out records below from.
+// install decodes the batches in b and applies them to the view, skipping records below the offset from.
 func (r *replay[V]) install(b []byte, from int64) error {
 	for len(b) > 0 {
 		raw, err := record.Peek(b)

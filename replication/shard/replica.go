@@ -9,15 +9,15 @@ import (
 	"github.com/oncelog/oncelog/replication"
 )
 
-// replica is a replicated partition as shards see it.
+// replica adapts a replication.Partition to the Partition interface.
 type replica struct {
 	p         *replication.Partition
 	node      int32
 	minInSync int16
 }
 
-// OnReplica is the Partition over this node's replica. minInSync is
-// min.insync.replicas of the internal topic, 0 for 1.
+// OnReplica returns a Partition backed by p, the replica on the node with the given id. minInSync is
+// min.insync.replicas of the internal topic; 0 means 1.
 func OnReplica(p *replication.Partition, node int32, minInSync int16) Partition {
 	return replica{p: p, node: node, minInSync: max(minInSync, 1)}
 }

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// A term is one leadership of this node, from a complete view to its end. A
-// same-epoch term can follow when an append of the former ended in doubt.
+// A term is one period in which this node serves as the leader, from the completion of its view to its end. Another
+// term of the same epoch can follow if the outcome of an append was unknown.
 type term[V View] struct {
 	epoch  int32
 	replay *replay[V]
@@ -16,10 +16,11 @@ type term[V View] struct {
 	over   chan struct{} // closed when the term has ended
 
 	mu      sync.Mutex     // held to close over
-	updates sync.WaitGroup // from decide to the end of append; mu is held for Add, which over forbids
+	updates sync.WaitGroup // counts updates from decide to the end of the append; Add is called with mu held, and only before over is closed
 }
 
-// beginUpdate lets an update decide and append in this term, unless the term has ended.
+// beginUpdate registers an update in this term, or returns NOT_COORDINATOR if the term has ended. After success, the
+// caller must call t.updates.Done.
 func (t *term[V]) beginUpdate() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -30,7 +31,7 @@ func (t *term[V]) beginUpdate() error {
 	return nil
 }
 
-// end lets no more updates in and sends the waiting away.
+// end marks the term as ended, which rejects new updates and fails the waiting ones. It may be called more than once.
 func (t *term[V]) end() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -50,7 +51,8 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-// run follows the partition until Close.
+// run follows the partition in the background. Until Close, it loads and drops the view as the partition's leadership
+// changes, and keeps it up to date.
 func (s *Shard[V]) run() {
 	defer close(s.done)
 	defer s.endCurrentTerm()
@@ -77,7 +79,8 @@ func (s *Shard[V]) run() {
 	}
 }
 
-// pause keeps a busy partition from waking run at each commit.
+// pause sleeps for WakeInterval, or until run is woken or the shard closes. It keeps a busy partition from waking run
+// at each commit.
 func (s *Shard[V]) pause() {
 	select {
 	case <-time.After(s.opts.WakeInterval):
@@ -86,7 +89,7 @@ func (s *Shard[V]) pause() {
 	}
 }
 
-// endCurrentTerm ends the current term for good.
+// endCurrentTerm ends the current term, if any, and drops the view permanently. It runs when the shard closes.
 func (s *Shard[V]) endCurrentTerm() {
 	if t := s.term.Load(); t != nil {
 		s.endTerm(t)
@@ -97,8 +100,9 @@ func (s *Shard[V]) endCurrentTerm() {
 	s.signalChanged()
 }
 
-// followLeadership ends a term that is over, starts one if this node leads, and brings the
-// view to the high watermark. It returns the newest term there was.
+// followLeadership ends the current term if the leadership has changed, advances the view to the high watermark, and
+// starts a new term if this node leads and has none. last is the most recent term; the result is the new term if one
+// was started, and otherwise last.
 func (s *Shard[V]) followLeadership(last *term[V]) *term[V] {
 	l := s.p.Leadership()
 	if t := s.term.Load(); t != nil && (t.hasEnded() || !l.Ready || l.Epoch != t.epoch) {
@@ -131,8 +135,9 @@ type removalWatcher interface {
 	watchRemovals() (removed func() bool)
 }
 
-// startTerm starts a term. First everything that the log holds at this moment is committed
-// and applied, so no append of an older term can follow.
+// startTerm loads the view and starts serving as the leader of epoch. It first waits until the updates of the previous
+// term last have ended and everything now in the log is committed and applied, so no append of an older term can
+// follow. It returns the new term, or last if the load failed or must be repeated.
 func (s *Shard[V]) startTerm(last *term[V], epoch int32) *term[V] {
 	if last != nil {
 		last.updates.Wait()
@@ -171,8 +176,8 @@ func (s *Shard[V]) startTerm(last *term[V], epoch int32) *term[V] {
 	return t
 }
 
-// awaitHighWatermark waits until the high watermark reaches end. It returns false if the
-// leadership changed before.
+// awaitHighWatermark blocks until the high watermark reaches end. It returns false if this node is no longer the ready
+// leader of epoch, or the shard closes first.
 func (s *Shard[V]) awaitHighWatermark(epoch int32, end int64) bool {
 	for {
 		moved := s.p.Moved()
@@ -191,7 +196,7 @@ func (s *Shard[V]) awaitHighWatermark(epoch int32, end int64) bool {
 	}
 }
 
-// endTerm ends a term and drops its view, unless the view follows all leaders.
+// endTerm ends the term t and calls OnUnload. It also drops the view, unless Options.Follow is set.
 func (s *Shard[V]) endTerm(t *term[V]) {
 	t.end()
 	s.term.Store(nil)
@@ -208,9 +213,8 @@ func (s *Shard[V]) endTerm(t *term[V]) {
 	s.logger.Info("shard unloaded", "leader_epoch", t.epoch)
 }
 
-// recordFailure records why the log could not be replayed. If this program does not
-// understand the log, the shard stops serving in this term; a read that failed is tried
-// again.
+// recordFailure records and logs that replaying the log failed with err. If the log cannot be interpreted, the shard
+// stops serving for this epoch; a failed read is retried.
 func (s *Shard[V]) recordFailure(epoch int32, err error) {
 	if errors.Is(err, context.Canceled) && s.ctx.Err() != nil {
 		return
@@ -224,7 +228,7 @@ func (s *Shard[V]) recordFailure(epoch int32, err error) {
 		}
 		s.logger.Error("shard cannot replay its partition; it serves again under the next leader epoch", "leader_epoch", epoch, "err", err)
 	case before != nil && before.epoch == epoch && before.isTemporary():
-		return // as before
+		return // already logged
 	default:
 		s.logger.Warn("shard cannot read its partition; it tries again", "leader_epoch", epoch, "err", err)
 	}

@@ -1,13 +1,12 @@
 // Package shard runs a coordinator over one internal partition.
 //
-// A shard replays the partition into a view. The view is always a function of
-// the log up to the high watermark: a record reaches it after its commit, in log order,
-// whoever appended it, as the bytes that are in the log. A coordinator decides from the
-// view, the shard appends what was decided, and the answer goes out when the view
-// holds it. Whatever a coordinator answered is therefore in the log, and a new
-// leader that replays the log knows it.
+// A shard replays the partition into a view. The view is always a function of the log up to the high watermark: a
+// record reaches it after its commit, in log order, as the bytes that are in the log, regardless of which node appended
+// it. A coordinator decides from the view, the shard appends the resulting records, and the response is sent once the
+// view contains them. Everything that a coordinator has acknowledged is therefore in the log, and a new leader that
+// replays the log knows it.
 //
-// The shard knows nothing of groups or transactions, and nothing of raft.
+// The package is independent of groups, transactions and Raft.
 package shard
 
 import (
@@ -28,110 +27,103 @@ const (
 	defaultPark = 500 * time.Millisecond
 )
 
-// A View is what a coordinator knows: state computed from the log alone.
+// A View is a coordinator's state, computed from the log alone.
 //
-// Apply installs one committed batch. It is called in log order, never twice for
-// a batch, one call at a time, under the view lock; it does not block and keeps
-// no bytes of the batch (copy what you keep). Offsets may have holes where
-// compaction removed records. An error means that the log cannot be understood:
-// the shard stops serving.
+// Apply applies one committed batch. It is called in log order, never twice for a batch, one call at a time, under the
+// view lock. It must not block, and must copy any bytes of the batch that it keeps. Offsets may have gaps where
+// compaction removed records. An error means that the log cannot be interpreted, and the shard stops serving.
 type View interface {
 	Apply(b Batch) error
 }
 
-// A Resumer is a view that starts with state of its own: replay goes on from
-// the offset Resume, not from the log start.
+// A Resumer is a view that starts with existing state. Replay begins at the offset that Resume returns instead of the log start.
 type Resumer interface {
 	Resume() int64
 }
 
-// A Batch is one committed batch, decoded. Its records and their bytes are valid
-// during Apply only.
+// A Batch is one committed batch, decoded. Its records and their bytes are valid only during Apply.
 type Batch struct {
 	BaseOffset    int64
 	NextOffset    int64
-	Timestamp     int64 // largest of the batch, ms
-	ProducerID    int64 // -1: none
+	Timestamp     int64 // largest timestamp in the batch, in ms
+	ProducerID    int64 // -1 if there is none
 	ProducerEpoch int16
 	Transactional bool
-	Control       *record.Control // a transaction marker; Records is empty then
+	Control       *record.Control // set for a transaction marker; Records is then empty
 	Records       []record.Record // a nil Value is a tombstone
 }
 
-// A Write is what an update wants to append: one batch. The zero Write appends
-// nothing.
+// A Write holds the records that an update appends, as one batch. The zero Write appends nothing.
 type Write struct {
-	// Records without offsets. Timestamps are the decider's.
+	// Records have no offsets yet. The decide function sets their timestamps.
 	Records []record.Record
-	// Transactional: the records belong to the transaction of this producer.
+	// Transactional means that the records belong to the transaction of the producer below.
 	Transactional bool
 	ProducerID    int64
 	ProducerEpoch int16
 	TV2           bool
-	// Guard of the verification that let the records in, if there was one.
+	// Guard is that of the verification that admitted the records, if there was one.
 	Guard Guard
-	// Committed runs once the records are committed, with the offset of the first,
-	// before the view has them for sure and before the next update of the key. It must
-	// not block. nil: nothing.
+	// Committed, if not nil, is called with the offset of the first record once the records are committed. The view may
+	// not contain them yet, and the next update of the key has not started. It must not block.
 	Committed func(offset int64)
 }
 
-// Options of a shard. Zero values are defaults.
+// Options configures a shard. Zero values select the defaults.
 type Options[V View] struct {
-	// OnLoad runs under the view lock when a leadership begins: the view is
-	// complete and nobody else has seen it. It must not block.
-	OnLoad func(view V, epoch int32)
-	// OnUnload runs under the view lock when that leadership is over. Unless
-	// Follow, the view is dropped: Apply, decide and View do not see it any more.
+	// OnLoad is called under the view lock when a leadership begins. The view is complete, and no request has used it yet.
 	// It must not block.
+	OnLoad func(view V, epoch int32)
+	// OnUnload is called under the view lock when that leadership ends. Unless Follow is set, the view is dropped: Apply,
+	// decide and View no longer see it. It must not block.
 	OnUnload func(view V, epoch int32)
-	// Persist runs after batches were applied, without the view lock; Apply does
-	// not run meanwhile. next is the offset after the last applied batch.
+	// Persist is called after batches were applied, without the view lock; Apply does not run concurrently. next is the
+	// offset after the last applied batch.
 	Persist func(view V, next int64) error
-	// Follow keeps one view through all leaderships, and off the leader too.
+	// Follow keeps one view up to date across all leaderships, also on followers.
 	Follow bool
-	// Park is how long a request waits for a shard that is loading before it is
-	// answered COORDINATOR_LOAD_IN_PROGRESS. 0: 500 ms. Negative: not at all.
+	// Park is how long a request waits for a shard that is loading before it fails with COORDINATOR_LOAD_IN_PROGRESS. The
+	// default is 500 ms; if it is negative, requests do not wait.
 	Park time.Duration
-	// WakeInterval is the least time between two runs of a shard's own goroutine while
-	// others append. Requests do not wait for it. 0: 250 ms.
+	// WakeInterval is the minimum time between two runs of a shard's own goroutine while others append. Requests do not
+	// wait for it. The default is 250 ms.
 	WakeInterval time.Duration
-	Logger       *slog.Logger // nil: discard
+	Logger       *slog.Logger // if nil, nothing is logged
 }
 
 // A Shard is one coordinator partition on this node.
 //
-// One goroutine (run) follows leadership: it loads the view and drops it. A
-// request reads the log itself, one at a time by replay.turn. The term is what a
-// leadership allows; requests load it once and work under it to their end.
+// One goroutine (run) follows the leadership, and loads and drops the view. Requests apply the log themselves,
+// serialized by replay.applying. A term represents the right to serve under one leadership; a request loads it once and
+// works under it until it finishes.
 type Shard[V View] struct {
 	p       Partition
 	newView func(epoch int32) V
 	opts    Options[V]
 	logger  *slog.Logger
 
-	ctx    context.Context // of the background work and of appends; ended by Close
+	ctx    context.Context // for the background work and for appends; canceled by Close
 	cancel context.CancelFunc
 	done   chan struct{} // closed when run has returned
 	wake   chan struct{} // wakes run; capacity 1
 
 	term    atomic.Pointer[term[V]]   // nil while this node may not update
 	replay  atomic.Pointer[replay[V]] // nil while there is no view
-	failure atomic.Pointer[failure]   // why the last replay failed; stored by run alone
+	failure atomic.Pointer[failure]   // why the last replay failed; only run stores it
 	changed atomic.Pointer[chan struct{}]
 }
 
-// failure is a replay that met what it cannot read, and the leadership it was in.
+// failure records the error of a failed replay, and the leader epoch in which it occurred.
 type failure struct {
 	epoch int32
 	err   error
 }
 
-// isTemporary says that the same replay may succeed later.
+// isTemporary reports whether the same replay may succeed later, that is, the error is not errUnreadable.
 func (f *failure) isTemporary() bool { return !errors.Is(f.err, errUnreadable) }
 
-// Open starts a shard over p. It returns at once; loading follows leadership.
-// newView makes an empty view for a leadership (epoch -1 for a following view).
+// Open starts a shard on p. It returns immediately; the view is loaded in the background whenever this node becomes the
+// leader. newView creates an empty view for each leadership or, with opts.Follow, a single one with epoch -1.
 func Open[V View](ctx context.Context, p Partition, newView func(epoch int32) V, opts Options[V]) *Shard[V] {
 	s := &Shard[V]{p: p, newView: newView, opts: opts, done: make(chan struct{}), wake: make(chan struct{}, 1)}
 	s.logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
@@ -146,14 +138,13 @@ func Open[V View](ctx context.Context, p Partition, newView func(epoch int32) V,
 	return s
 }
 
-// Close ends the shard and waits for its goroutine. Calls of Update and View that
-// still wait return NOT_COORDINATOR.
+// Close stops the shard and waits for its goroutine. Calls of Update and View that are still waiting return NOT_COORDINATOR.
 func (s *Shard[V]) Close() {
 	s.cancel()
 	<-s.done
 }
 
-// Epoch is the leader epoch this shard serves under, -1 when it does not.
+// Epoch returns the leader epoch under which this shard is serving, or -1 if it is not serving.
 func (s *Shard[V]) Epoch() int32 {
 	if t := s.currentTerm(); t != nil {
 		return t.epoch
@@ -161,13 +152,14 @@ func (s *Shard[V]) Epoch() int32 {
 	return -1
 }
 
-// Ready says that the view is loaded and updates are served.
+// Ready reports whether this node leads, has loaded the view and serves updates.
 func (s *Shard[V]) Ready() bool { return s.currentTerm() != nil }
 
-// Guard starts a verification of a producer id on the partition (KAFKA-14884).
+// Guard starts a transaction verification of a producer id on the partition (KAFKA-14884), and returns the token to put
+// in Write.Guard.
 func (s *Shard[V]) Guard(producerID int64) Guard { return s.p.Guard(producerID) }
 
-// signalChanged wakes all that wait for a change of the shard's state.
+// signalChanged wakes all goroutines that wait for a change of the shard's state.
 func (s *Shard[V]) signalChanged() {
 	next := make(chan struct{})
 	if old := s.changed.Swap(&next); old != nil {
@@ -175,7 +167,7 @@ func (s *Shard[V]) signalChanged() {
 	}
 }
 
-// wakeRun makes run look again now.
+// wakeRun makes the shard's background goroutine recheck the partition immediately. It never blocks.
 func (s *Shard[V]) wakeRun() {
 	select {
 	case s.wake <- struct{}{}:

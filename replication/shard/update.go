@@ -12,19 +12,18 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// Update decides a change of what key names, appends it, and returns once it is committed
-// and in the view. offset is that of the first record, -1 if decide asked for none.
+// Update calls decide to compute a change to the state that key names, appends the resulting records, and returns once
+// they are committed and applied to the view. offset is that of the first record, or -1 if decide returned none.
 //
-// The key is locked meanwhile: other updates of it wait, as long as their ctx allows
-// (ErrBusy after). decide runs under the view lock on a view of everything committed. It
-// is pure: it neither blocks nor changes the view. Its error is returned as it is, and
-// nothing is appended. ctx bounds the wait before decide, not the append.
+// The key is locked during the call. Other updates of it wait until their ctx is done, and then fail with ErrBusy.
+// decide runs under the view lock, on a view of everything committed. It must be pure: it neither blocks nor changes
+// the view. If it fails, its error is returned unchanged and nothing is appended. ctx bounds the wait before decide,
+// not the append.
 //
-// Errors: COORDINATOR_LOAD_IN_PROGRESS while loading; NOT_COORDINATOR when this node does
-// not lead, or stopped leading, or may have been replaced (ErrFenced), or when it is
-// unknown whether an append succeeded (the shard then replays the log before it serves
-// again); COORDINATOR_NOT_AVAILABLE when the log cannot be replayed; otherwise why the
-// partition refused the append.
+// Errors: COORDINATOR_LOAD_IN_PROGRESS while loading; NOT_COORDINATOR if this node does not lead, stopped leading or
+// may have been replaced (ErrFenced), or if it is unknown whether an append succeeded (the shard then replays the log
+// before it serves again); COORDINATOR_NOT_AVAILABLE if the log cannot be replayed; otherwise the error with which the
+// partition rejected the append.
 func (s *Shard[V]) Update(ctx context.Context, key string, decide func(view V, epoch int32) (Write, error)) (offset int64, err error) {
 	t, err := s.awaitTerm(ctx)
 	if err != nil {
@@ -53,9 +52,9 @@ func (s *Shard[V]) Update(ctx context.Context, key string, decide func(view V, e
 	return offset, nil
 }
 
-// View runs fn under the view lock on a view of everything committed. fn reads
-// and must not block. A following view answers on every node; else the errors
-// are those of Update, and ErrFenced. fn did not run when it fails.
+// View calls fn under the view lock, with a view of everything committed. fn must only read and must not block. With
+// Options.Follow, View works on every node; otherwise it returns the errors of Update, including ErrFenced. If View
+// fails, fn was not called.
 func (s *Shard[V]) View(ctx context.Context, fn func(view V)) error {
 	if s.opts.Follow {
 		return s.viewFollowing(ctx, fn)
@@ -79,9 +78,9 @@ func (s *Shard[V]) View(ctx context.Context, fn func(view V)) error {
 	return nil
 }
 
-// Answer is View for what is answered to a client: when it fails, what fn read must not be
-// used. It checks the leadership after fn ran, so a process that was paused in between
-// notices that another node may lead.
+// Answer calls fn with the view, like View, for a read whose result is sent to a client. It checks the leadership again
+// after fn has run, so a process that was paused in between notices that another node may lead. If Answer fails, the
+// caller must discard whatever fn read.
 func (s *Shard[V]) Answer(ctx context.Context, fn func(view V)) error {
 	if err := s.View(ctx, fn); err != nil || s.opts.Follow {
 		return err
@@ -89,8 +88,8 @@ func (s *Shard[V]) Answer(ctx context.Context, fn func(view V)) error {
 	return s.checkFenced(ctx)
 }
 
-// checkFenced returns an error if another leader may have newer records than the view. A pause
-// of this process is no reason: the voters are asked first.
+// checkFenced returns ErrFenced, with NOT_COORDINATOR, if another leader may have newer records than the view. It
+// queries the voters first, so a pause of this process alone does not cause the error.
 func (s *Shard[V]) checkFenced(ctx context.Context) error {
 	if s.p.ConfirmFenced(ctx) {
 		return fmt.Errorf("%w: %w", ErrFenced, kerr.NotCoordinator)
@@ -109,7 +108,9 @@ func (s *Shard[V]) viewFollowing(ctx context.Context, fn func(view V)) error {
 	return nil
 }
 
-// decideAndAppend decides and appends. The caller holds the key.
+// decideAndAppend calls decide on the view of t, appends the resulting batch and waits for its commit. It returns the
+// batch and its offset, or an offset of -1 if there is nothing to append. If the outcome of the append is unknown, it
+// ends the term. The caller must hold the key's lock.
 func (s *Shard[V]) decideAndAppend(t *term[V], decide func(V, int32) (Write, error)) (appended record.Batch, offset int64, err error) {
 	if err := t.beginUpdate(); err != nil {
 		return nil, -1, err
@@ -139,8 +140,8 @@ func (s *Shard[V]) decideAndAppend(t *term[V], decide func(V, int32) (Write, err
 	return nil, -1, errNotCoordinator(fmt.Sprintf("append ended in doubt (%v)", err))
 }
 
-// clientError is what a coordinator's client hears of a refusal: of a replica that
-// does not lead or has no disk, that the coordinator is elsewhere. Source:
+// clientError converts the error of a rejected append into the one for a coordinator's client. NOT_LEADER_OR_FOLLOWER
+// and KAFKA_STORAGE_ERROR become NOT_COORDINATOR; other errors are unchanged. Source:
 // org.apache.kafka.coordinator.group.GroupCoordinatorService.
 func clientError(err error) error {
 	for _, gone := range []error{kerr.NotLeaderForPartition, kerr.KafkaStorageError} {
@@ -175,7 +176,7 @@ func (w Write) batch() record.Batch {
 	return b.Build()
 }
 
-// catchUp brings the view to the high watermark.
+// catchUp applies the log to the view of r up to the high watermark. It reports a failed replay as COORDINATOR_NOT_AVAILABLE.
 func (s *Shard[V]) catchUp(ctx context.Context, r *replay[V]) error {
 	err := r.advance(ctx, s.p)
 	if err == nil || errors.Is(err, errViewDropped) {
@@ -187,11 +188,11 @@ func (s *Shard[V]) catchUp(ctx context.Context, r *replay[V]) error {
 		}
 		return err
 	}
-	s.wakeRun() // run finds out whether that passes
+	s.wakeRun() // run determines whether the failure is temporary
 	return errFailed(err)
 }
 
-// currentTerm is the term in which this node may serve now, nil if none.
+// currentTerm returns the term in which this node may serve now, or nil if it is not the ready leader or has not loaded the view.
 func (s *Shard[V]) currentTerm() *term[V] {
 	t, l := s.term.Load(), s.p.Leadership()
 	if t == nil || t.hasEnded() || !l.Ready || l.Epoch != t.epoch {
@@ -200,8 +201,8 @@ func (s *Shard[V]) currentTerm() *term[V] {
 	return t
 }
 
-// awaitTerm returns the current term. While this node leads and loads the log, the request
-// waits.
+// awaitTerm returns the term in which this node may serve. If this node leads and is still loading the log, it waits up
+// to Options.Park. Otherwise, or after that, it returns a coordinator error.
 func (s *Shard[V]) awaitTerm(ctx context.Context) (*term[V], error) {
 	if t := s.currentTerm(); t != nil {
 		return t, nil
@@ -234,8 +235,8 @@ func (s *Shard[V]) awaitTerm(ctx context.Context) (*term[V], error) {
 	}
 }
 
-// WaitReady waits until updates are served, or ctx ends. It waits through
-// leaderships of other nodes and failures.
+// WaitReady blocks until this shard serves updates, ctx is done or the shard closes. It keeps waiting while other nodes
+// lead, and through failed replays.
 func (s *Shard[V]) WaitReady(ctx context.Context) error {
 	for {
 		changed, moved := *s.changed.Load(), s.p.Moved()
@@ -254,7 +255,7 @@ func (s *Shard[V]) WaitReady(ctx context.Context) error {
 	}
 }
 
-// currentFailure is the failure in the current term, nil if there is none.
+// currentFailure returns the replay failure of the current leader epoch, or nil if there is none.
 func (s *Shard[V]) currentFailure() *failure {
 	if f := s.failure.Load(); f != nil && f.epoch == s.p.Leadership().Epoch {
 		return f
@@ -262,7 +263,8 @@ func (s *Shard[V]) currentFailure() *failure {
 	return nil
 }
 
-// notServingError says why there is no term.
+// notServingError returns the coordinator error that explains why the shard is not serving: it is closed, does not
+// lead, failed to replay its log or is still loading.
 func (s *Shard[V]) notServingError() error {
 	switch f := s.currentFailure(); {
 	case s.ctx.Err() != nil:

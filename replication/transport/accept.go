@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// accept takes connections until the mesh closes.
+// accept accepts connections from the listener until the mesh closes, and serves each in its own goroutine.
 func (m *Mesh) accept() {
 	for {
 		c, err := m.cfg.Listener.Accept()
@@ -24,7 +24,7 @@ func (m *Mesh) accept() {
 			}
 			m.cfg.Logger.Warn("a node's connection was not accepted", "error", err)
 			select {
-			case <-time.After(minRedial): // out of file descriptors, say
+			case <-time.After(minRedial): // for example, out of file descriptors
 			case <-m.ctx.Done():
 			}
 			continue
@@ -33,17 +33,18 @@ func (m *Mesh) accept() {
 	}
 }
 
-// maxHandshakes bounds the connections whose handshake is not finished.
+// maxHandshakes is the maximum number of connections with an unfinished handshake.
 const maxHandshakes = 64
 
-// beginHandshake ends the oldest handshake if there are too many: a node needs milliseconds for
-// its own, so others cannot keep it out by doing nothing. end must be called after the handshake.
+// beginHandshake registers a handshake that cancel aborts, and aborts the oldest one if there are more than
+// maxHandshakes. A real node needs only milliseconds, so idle connections cannot lock it out. The caller must call end
+// after the handshake.
 func (m *Mesh) beginHandshake(cancel context.CancelFunc) (end func()) {
 	own := &cancel
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.handshakes = append(m.handshakes, own); len(m.handshakes) > maxHandshakes {
-		(*m.handshakes[0])() // a node dials again
+		(*m.handshakes[0])() // a real node will dial again
 		m.handshakes = slices.Delete(m.handshakes, 0, 1)
 	}
 	return func() {
@@ -53,17 +54,17 @@ func (m *Mesh) beginHandshake(cancel context.CancelFunc) (end func()) {
 	}
 }
 
-// serve answers one connection until it ends.
+// serve performs the handshake on an accepted connection, and then handles its requests until it closes.
 func (m *Mesh) serve(raw net.Conn) {
 	ctx, cancel := context.WithCancel(m.ctx)
 	defer cancel()
-	defer context.AfterFunc(ctx, func() { _ = raw.Close() })() // ends a handshake that hangs
+	defer context.AfterFunc(ctx, func() { _ = raw.Close() })() // interrupts a handshake that hangs
 	end := m.beginHandshake(cancel)
 	r := newReader(raw)
 	h, err := m.acceptHandshake(ctx, raw, r)
 	end()
 	if err != nil {
-		_ = raw.Close() // it was told why, if it is a node
+		_ = raw.Close() // a node has already been sent the reason
 		if silent := h.version == 0 && errors.Is(err, io.EOF); !silent && ctx.Err() == nil {
 			m.cfg.Logger.Warn("a connection to the nodes' listener was refused", "remote", raw.RemoteAddr().String(), "error", err)
 		}
@@ -84,8 +85,8 @@ func (m *Mesh) serve(raw net.Conn) {
 	m.unregisterInbound(h, c)
 }
 
-// registerInbound makes c the node's connection of this class. The older one is closed:
-// what it sent late must not arrive after what this one brings.
+// registerInbound makes c the inbound connection for the node and class in h, or returns false if the mesh is closed.
+// It closes the previous connection, whose late requests must not arrive after those of the new one.
 func (m *Mesh) registerInbound(h hello, c *conn) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -108,15 +109,15 @@ func (m *Mesh) unregisterInbound(h hello, c *conn) {
 	}
 }
 
-// maxUnanswered bounds the bytes of a connection's requests that wait for their
-// answers; nothing more is read then.
-const maxUnanswered = maxData
+// maxPendingBytes limits the total size of a connection's requests that await their responses. At the limit, no more are read.
+const maxPendingBytes = maxData
 
-// readRequests hands requests on, in the order in which they came.
+// readRequests reads requests from c and dispatches them in arrival order, until the connection fails. It checks the
+// dialer's permission at the first frame and at each introduction.
 func (m *Mesh) readRequests(dialer hello, c *conn) error {
 	ctx, cancel := context.WithCancel(m.ctx)
 	defer cancel()
-	room := semaphore.NewWeighted(maxUnanswered)
+	pending := semaphore.NewWeighted(maxPendingBytes)
 	for first := true; ; first = false {
 		h, b, err := c.read()
 		if err != nil {
@@ -134,12 +135,12 @@ func (m *Mesh) readRequests(dialer hello, c *conn) error {
 			b.release()
 			continue
 		}
-		if err := room.Acquire(ctx, int64(h.size)); err != nil {
+		if err := pending.Acquire(ctx, int64(h.size)); err != nil {
 			return err
 		}
-		done := func(answered bool) {
-			room.Release(int64(h.size))
-			if answered {
+		done := func(succeeded bool) {
+			pending.Release(int64(h.size))
+			if succeeded {
 				b.release()
 			}
 		}
@@ -149,10 +150,10 @@ func (m *Mesh) readRequests(dialer hello, c *conn) error {
 	}
 }
 
-// dispatch puts a request in line and has its answer written when it is there;
-// done says whether there was one. An error is of the frame itself and ends the
+// dispatch passes the request in a frame to its handler, and starts a goroutine that writes the response. That
+// goroutine then calls done, with whether the handler succeeded. An error means that the frame is invalid, and ends the
 // connection.
-func (m *Mesh) dispatch(ctx context.Context, from int32, c *conn, h header, body []byte, done func(answered bool)) error {
+func (m *Mesh) dispatch(ctx context.Context, from int32, c *conn, h header, body []byte, done func(succeeded bool)) error {
 	var wait func(context.Context) ([]byte, error)
 	if c.class == singleCall && h.kind != kindCall {
 		return fmt.Errorf("transport: frame of kind %d from a visitor, who may call only", h.kind)
@@ -167,7 +168,7 @@ func (m *Mesh) dispatch(ctx context.Context, from int32, c *conn, h header, body
 		if len(body)%heartbeatSize != 0 {
 			return fmt.Errorf("transport: heartbeats of %d bytes, want a multiple of %d", len(body), heartbeatSize)
 		}
-		wait = m.answerHeartbeats(from, body)
+		wait = m.handleHeartbeats(from, body)
 	case kindCall:
 		if len(body) < 4 {
 			return fmt.Errorf("transport: call of %d bytes, want at least 4", len(body))
@@ -178,27 +179,27 @@ func (m *Mesh) dispatch(ctx context.Context, from int32, c *conn, h header, body
 		if err != nil {
 			return err
 		}
-		answer := m.cfg.Receive(from, h.group, request)
+		await := m.cfg.Receive(from, h.group, request)
 		wait = func(ctx context.Context) ([]byte, error) {
-			a, err := answer(ctx)
+			a, err := await(ctx)
 			if err != nil {
 				return nil, err
 			}
-			return encodeAnswer(a)
+			return encodeResponse(a)
 		}
 	}
 	m.tasks.Go(func() {
-		done(m.answer(ctx, c, h.id, wait))
+		done(m.respond(ctx, c, h.id, wait))
 	})
 	return nil
 }
 
-// answer writes the answer to a request, and says whether there was one. If the request
-// failed, its handler may still be reading it, so its memory is not used again.
-func (m *Mesh) answer(ctx context.Context, c *conn, id uint64, wait func(context.Context) ([]byte, error)) (answered bool) {
-	out := header{kind: kindAnswer, id: id}
+// respond calls wait for the result of request id, and writes it to c as a response or an error frame. It reports
+// whether the request succeeded. If it failed, its handler may still be reading it, so its buffer must not be reused.
+func (m *Mesh) respond(ctx context.Context, c *conn, id uint64, wait func(context.Context) ([]byte, error)) (succeeded bool) {
+	out := header{kind: kindResponse, id: id}
 	body, err := wait(ctx)
-	answered = err == nil
+	succeeded = err == nil
 	if err != nil {
 		out.kind, body = kindRefusal, []byte(err.Error())
 	}
@@ -206,12 +207,13 @@ func (m *Mesh) answer(ctx context.Context, c *conn, id uint64, wait func(context
 		out.kind, body = kindNotOpen, nil
 	}
 	if err := c.write(out, body); err != nil && ctx.Err() == nil {
-		c.close(err) // an answer that cannot be sent would be waited for
+		c.close(err) // otherwise the peer would keep waiting for the response
 	}
-	return answered
+	return succeeded
 }
 
-// call answers another broker, in the time that it gives.
+// call passes another broker's call to Config.Call and returns the response. The first 4 bytes of body are the caller's
+// timeout in ms, or 0 for none.
 func (m *Mesh) call(ctx context.Context, from int32, body []byte) ([]byte, error) {
 	if ms := binary.BigEndian.Uint32(body); ms > 0 {
 		var cancel context.CancelFunc
@@ -221,7 +223,7 @@ func (m *Mesh) call(ctx context.Context, from int32, body []byte) ([]byte, error
 	return m.cfg.Call(ctx, from, body[4:])
 }
 
-// Readmit closes the connections of nodes that Config.Admit refuses by now.
+// Readmit checks all inbound connections against Config.Admit again, and closes those that it now rejects.
 func (m *Mesh) Readmit(ctx context.Context) {
 	m.mu.Lock()
 	inbound := maps.Clone(m.inbound)

@@ -9,23 +9,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 )
 
-// ServerID is a node's name in raft's configurations.
+// ServerID returns the name of a node in Raft's configurations: its id in decimal.
 func ServerID(node int32) raft.ServerID { return raft.ServerID(strconv.Itoa(int(node))) }
 
-// CandidateName is a node's name on a vote.
+// CandidateName returns the name of a node in a vote: its id as 4 big-endian bytes.
 func CandidateName(node int32) []byte { return binary.BigEndian.AppendUint32(nil, uint32(node)) }
 
-// RequestHeader names the sender of a request as raft expects it. It follows from
-// the connection, so it does not travel.
+// RequestHeader returns the Raft RPC header that identifies the node from as the sender. The header is derived from the
+// connection, so it is not transmitted.
 func RequestHeader(from int32) raft.RPCHeader {
 	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(ServerID(from)), Addr: CandidateName(from)}
 }
 
-// An entry of an append is 8 bytes index, 8 term, 1 type, 1 length of
-// extensions, those, 4 length of data, that.
+// entrySize is the fixed size of an entry of an append: index (8 bytes), term (8), type (1), length of the extensions
+// (1) and length of the data (4). The extensions and the data follow their lengths.
 const entrySize = 8 + 8 + 1 + 1 + 4
 
-// encode is a request as parts that are not copied again.
+// encode serializes a Raft request, and returns its frame kind and the body as a list of parts. Entry data and snapshot
+// content are referenced, not copied.
 func encode(request any) (kind, [][]byte, error) {
 	be := binary.BigEndian
 	switch r := request.(type) {
@@ -61,7 +62,7 @@ func encodeAppend(r *raft.AppendEntriesRequest) [][]byte {
 	for _, e := range r.Entries {
 		size += entrySize + len(e.Extensions)
 	}
-	b := make([]byte, 0, size) // never grown: parts are cut from it
+	b := make([]byte, 0, size) // never grown, because the parts point into it
 	b = be.AppendUint32(putAppend(b, r), uint32(len(r.Entries)))
 	parts := make([][]byte, 0, 1+2*len(r.Entries))
 	from := 0
@@ -78,7 +79,8 @@ func encodeAppend(r *raft.AppendEntriesRequest) [][]byte {
 	return append(parts, b[from:])
 }
 
-// putAppend writes what every append begins with, readAppend reads it.
+// putAppend appends the fixed fields of an append to b: term, previous index, previous term and commit index.
+// readAppend decodes them.
 func putAppend(b []byte, r *raft.AppendEntriesRequest) []byte {
 	be := binary.BigEndian
 	return be.AppendUint64(be.AppendUint64(be.AppendUint64(be.AppendUint64(b, r.Term), r.PrevLogEntry), r.PrevLogTerm), r.LeaderCommitIndex)
@@ -101,7 +103,7 @@ func putBool(b []byte, v bool) []byte {
 	return append(b, 0)
 }
 
-// A reader reads the numbers of a body. Once something was missing, everything that it returns is zero.
+// A reader decodes the numbers in a frame's body. After a read beyond the end, all reads return zero.
 type reader struct{ kbin.Reader }
 
 func readerOf(b []byte) *reader { return &reader{kbin.Reader{Src: b}} }
@@ -109,7 +111,7 @@ func readerOf(b []byte) *reader { return &reader{kbin.Reader{Src: b}} }
 func (r *reader) byte() byte     { return byte(r.Int8()) }
 func (r *reader) uint64() uint64 { return uint64(r.Int64()) }
 
-// end is an error unless all was there and nothing is left.
+// end returns an error if the body was too short or has bytes left over. what names the message in the error.
 func (r *reader) end(what string) error {
 	if !r.Ok() || len(r.Src) > 0 {
 		return fmt.Errorf("transport: malformed %s, %d bytes left", what, len(r.Src))
@@ -117,7 +119,8 @@ func (r *reader) end(what string) error {
 	return nil
 }
 
-// decode is the request that a frame carries. Its record bytes are the body's own.
+// decode parses the body of a frame of kind k into the Raft request that the node from sent. The request's entry data
+// points into body.
 func decode(k kind, from int32, body []byte) (any, error) {
 	r := readerOf(body)
 	h := RequestHeader(from)
@@ -169,10 +172,10 @@ func decodeAppend(r *reader, h raft.RPCHeader) (*raft.AppendEntriesRequest, erro
 	return out, r.end("append")
 }
 
-// Answers are 8 bytes term, then what the kind of the request asks for.
-func encodeAnswer(answer any) ([]byte, error) {
+// encodeResponse serializes a Raft response: 8 bytes of term, then the fields of its type. A response to TimeoutNow is empty.
+func encodeResponse(response any) ([]byte, error) {
 	be := binary.BigEndian
-	switch a := answer.(type) {
+	switch a := response.(type) {
 	case *raft.AppendEntriesResponse:
 		return putBool(putBool(be.AppendUint64(be.AppendUint64(nil, a.Term), a.LastLog), a.Success), a.NoRetryBackoff), nil
 	case *raft.RequestVoteResponse:
@@ -184,11 +187,11 @@ func encodeAnswer(answer any) ([]byte, error) {
 	case *raft.InstallSnapshotResponse:
 		return putBool(be.AppendUint64(nil, a.Term), a.Success), nil
 	default:
-		return nil, fmt.Errorf("transport: no frame for an answer %T", answer)
+		return nil, fmt.Errorf("transport: no frame for an answer %T", response)
 	}
 }
 
-func decodeAnswer(k kind, from int32, body []byte) (any, error) {
+func decodeResponse(k kind, from int32, body []byte) (any, error) {
 	r := readerOf(body)
 	h := RequestHeader(from)
 	switch k {

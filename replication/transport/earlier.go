@@ -1,13 +1,12 @@
 package transport
 
-// Releases up to 2a4c054 greet with a proof that lets whoever gets it test guesses of the
-// secret fast. To upgrade one node after the other, both kinds must form one cluster. So a
-// node accepts the earlier greeting, but only from a peer whose own listener has just shown
-// that it runs such a release and knows the secret. Whoever reaches that peer gets such a
-// proof there anyway. Without such a peer, nobody gets one.
+// Releases up to 2a4c054 greet with a proof that lets any recipient test guesses of the secret quickly. For a rolling
+// upgrade, both kinds of nodes must form one cluster. So a node accepts the earlier greeting, but only from a peer
+// whose own listener has just shown that it runs such a release and knows the secret. Anyone who reaches that peer can
+// get such a proof there anyway. Without such a peer, no proof is given out.
 
-// isEarlier says whether a node runs an earlier release: a connection to it stands that it
-// has accepted by its own greeting, with the right proof.
+// isEarlier reports whether node runs an earlier release: there is an open connection to it that it accepted with the
+// earlier greeting and a valid proof.
 func (m *Mesh) isEarlier(node int32) bool {
 	p := m.Peer(node)
 	return p != nil && (p.links[control].isEarlier() || p.links[data].isEarlier())
@@ -19,8 +18,7 @@ func (l *link) isEarlier() bool {
 	return l.conn != nil && l.earlier
 }
 
-// logEarlier tells when a peer turns out to run an earlier release, and when it has been
-// upgraded.
+// logEarlier records whether the peer runs an earlier release, and logs a message when that changes.
 func (p *Peer) logEarlier(earlier bool) {
 	if p.earlier.Swap(earlier) == earlier {
 		return

@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/iomutex"
 )
 
-// A kind says what a frame carries.
+// A kind is the type of a frame.
 type kind uint8
 
 const (
@@ -24,25 +24,25 @@ const (
 	kindHeartbeats
 	kindPing
 	kindCall
-	kindAnswer
+	kindResponse
 	kindRefusal // the text of an error
 	kindNotOpen // ErrNotOpen
 )
 
-// A class is what a connection is for.
+// A class is the purpose of a connection.
 type class uint8
 
 const (
 	control class = iota
 	data
-	classes              // those that stand between two nodes
-	singleCall = classes // one call of a node that may be no peer; see Mesh.Visit
+	classes              // number of permanent connections to a peer
+	singleCall = classes // one call from a node that need not be a peer; see Mesh.CallAddress
 )
 
 func (c class) String() string { return [...]string{"control", "data", "visit"}[c] }
 
-// A frame is 4 bytes length of what follows, 1 byte kind, 8 bytes request id,
-// 24 bytes group, then the body. docs/format/peer.md has the byte boxes.
+// A frame consists of the length of the rest (4 bytes), the kind (1), the request id (8), the group (24) and the body.
+// docs/format/peer.md describes the layout.
 const (
 	headerSize = 4 + 1 + 8 + groupSize
 	groupSize  = 16 + 4 + 4
@@ -80,45 +80,44 @@ func groupOf(b []byte) (g Group) {
 	return g
 }
 
-// A conn is one connection after its handshake. One goroutine reads it. Writers
-// take the turn, so a frame is never torn by another.
+// A conn is one connection after its handshake. One goroutine reads it. Writers hold writeMu, so frames are never interleaved.
 type conn struct {
 	net.Conn
 	class   class
-	dialer  hello // its greeting, if this node has accepted the connection
+	dialer  hello // the dialer's greeting, if this node accepted the connection
 	r       *bufio.Reader
 	writeMu iomutex.Mutex // held while a frame is written
 
 	once sync.Once
 	done chan struct{} // closed with the connection
-	err  error         // why; readable once done is closed
+	err  error         // why it was closed; valid once done is closed
 }
 
-// newReader reads a connection from its first byte on: the greeting may have the
-// first frame behind it.
+// newReader returns the buffered reader for c. The same reader must be used for the handshake and the frames, because
+// the first frame may arrive together with the greeting.
 func newReader(c net.Conn) *bufio.Reader {
 	return bufio.NewReaderSize(protocol.LargeFrameReader(c), readBuffer)
 }
 
-// readBuffer holds the small frames; larger bodies are read past it.
+// readBuffer is the size of the read buffer. Small frames fit in it; larger bodies bypass it.
 const readBuffer = 64 << 10
 
 func newConn(c net.Conn, r *bufio.Reader, class class) *conn {
 	return &conn{Conn: c, class: class, r: r, writeMu: iomutex.New(), done: make(chan struct{})}
 }
 
-// close ends the connection; the first reason counts.
+// close closes the connection and records err as the reason. Only the first call has an effect.
 func (c *conn) close(err error) {
 	c.once.Do(func() {
 		c.err = err
 		close(c.done)
-		_ = c.Conn.Close() // nothing was promised to who reads it
+		_ = c.Conn.Close() // the peer was promised no delivery
 	})
 }
 
-// write sends one frame, whose body is parts. They may be used again when it
-// returns. A frame that is written in part ends the connection. A peer that reads
-// nothing is found silent, which ends it too.
+// write sends one frame with the header h and the concatenation of parts as its body. The parts may be reused when it
+// returns. A partial write closes the connection. If the peer stops reading, it is detected as silent, which closes the
+// connection too.
 func (c *conn) write(h header, parts ...[]byte) error {
 	h.size = 0
 	for _, p := range parts {
@@ -151,10 +150,10 @@ func (c *conn) limit() int {
 	return maxControl
 }
 
-// bodies are the buffers of received frames.
+// bodies pools the buffers of received frames.
 var bodies = sync.Pool{New: func() any { return new([]byte) }}
 
-// A body is the bytes of one received frame, to be given back once.
+// A body holds the bytes of one received frame. It may be released at most once.
 type body struct{ bytes *[]byte }
 
 func (b body) release() {
@@ -163,10 +162,11 @@ func (b body) release() {
 	}
 }
 
-// maxPooled is the largest buffer that is kept for another frame.
+// maxPooled is the size of the largest buffer that is kept for another frame.
 const maxPooled = 8 << 20
 
-// read returns the next frame. Its body is allocated as its bytes arrive.
+// read blocks until the next frame has arrived, and returns its header and its body in a pooled buffer. The buffer
+// grows only as the bytes arrive.
 func (c *conn) read() (header, body, error) {
 	var fixed [headerSize]byte
 	if _, err := io.ReadFull(c.r, fixed[:]); err != nil {

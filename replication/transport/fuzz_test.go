@@ -39,7 +39,7 @@ func FuzzRead(f *testing.F) {
 		return append(h.put(nil), body...)
 	}
 	f.Add(frame(header{kind: kindPing, id: 1}, "\x00\x00\x00\x02\x01"), false)
-	f.Add(append(frame(header{kind: kindAppend, id: 1}, "body"), frame(header{kind: kindAnswer, id: 2}, "")...), true)
+	f.Add(append(frame(header{kind: kindAppend, id: 1}, "body"), frame(header{kind: kindResponse, id: 2}, "")...), true)
 	f.Add(header{size: maxData, kind: kindAppend}.put(nil), true)
 	f.Add(header{size: maxControl + 1}.put(nil), false)
 	f.Add(header{size: -1}.put(nil), false)
@@ -128,7 +128,7 @@ func FuzzDecode(f *testing.F) {
 }
 
 func FuzzDecodeAnswer(f *testing.F) {
-	for k, answer := range map[kind]any{
+	for k, response := range map[kind]any{
 		kindAppend:     &raft.AppendEntriesResponse{Term: 7, LastLog: 3, Success: true},
 		kindHeartbeats: &raft.AppendEntriesResponse{Term: 7, NoRetryBackoff: true},
 		kindVote:       &raft.RequestVoteResponse{Term: 7, Granted: true},
@@ -136,23 +136,23 @@ func FuzzDecodeAnswer(f *testing.F) {
 		kindTimeoutNow: &raft.TimeoutNowResponse{},
 		kindInstall:    &raft.InstallSnapshotResponse{Term: 7, Success: true},
 	} {
-		b, err := encodeAnswer(answer)
+		b, err := encodeResponse(response)
 		if err != nil {
 			f.Fatal(err)
 		}
 		f.Add(byte(k), b)
 	}
 	f.Fuzz(func(t *testing.T, k byte, body []byte) {
-		answer, err := decodeAnswer(kind(k), 1, body)
+		response, err := decodeResponse(kind(k), 1, body)
 		if err != nil {
 			return
 		}
-		b, err := encodeAnswer(answer)
+		b, err := encodeResponse(response)
 		if err != nil || len(b) != len(body) {
 			t.Fatalf("%x became %x, %v", body, b, err)
 		}
-		if second, err := decodeAnswer(kind(k), 1, b); err != nil || !reflect.DeepEqual(second, answer) {
-			t.Errorf("%+v became %+v, %v", answer, second, err)
+		if second, err := decodeResponse(kind(k), 1, b); err != nil || !reflect.DeepEqual(second, response) {
+			t.Errorf("%+v became %+v, %v", response, second, err)
 		}
 	})
 }
@@ -216,7 +216,7 @@ func FuzzDispatch(f *testing.F) {
 	f.Add(byte(kindHeartbeats), append(beat, beat...))
 	f.Add(byte(kindPing), []byte("\x00\x00\x00\x02\x01\x00\x00\x00\x03\x00"))
 	f.Add(byte(kindCall), []byte("\x00\x00\x00\x64ask"))
-	f.Add(byte(kindAnswer), []byte{})
+	f.Add(byte(kindResponse), []byte{})
 	f.Fuzz(func(t *testing.T, k byte, body []byte) {
 		if len(body) > maxControl {
 			return // is not read
@@ -245,18 +245,18 @@ func checkAnswer(t *testing.T, k kind, request, wire []byte, answered bool) {
 	}
 	want := kindRefusal
 	if answered {
-		want = kindAnswer
+		want = kindResponse
 	}
 	if h.kind != want {
 		t.Fatalf("an answer of kind %d, want %d", h.kind, want)
 	}
 	switch k {
 	case kindHeartbeats:
-		if n := len(request) / heartbeatSize * heartbeatAnswerSize; h.size != n {
+		if n := len(request) / heartbeatSize * heartbeatResponseSize; h.size != n {
 			t.Errorf("%d bytes answer %d of heartbeats, want %d", h.size, len(request), n)
 		}
-		for rest := *b.bytes; len(rest) > 0; rest = rest[heartbeatAnswerSize:] {
-			if _, err := decodeHeartbeatAnswer(1, rest[:heartbeatAnswerSize]); err != nil {
+		for rest := *b.bytes; len(rest) > 0; rest = rest[heartbeatResponseSize:] {
+			if _, err := decodeHeartbeatResponse(1, rest[:heartbeatResponseSize]); err != nil {
 				t.Error(err)
 			}
 		}
@@ -277,26 +277,26 @@ func checkAnswer(t *testing.T, k kind, request, wire []byte, answered bool) {
 func FuzzAnswers(f *testing.F) {
 	m := fuzzedMesh(f)
 	p := m.Peer(1)
-	answer := func(id uint64, k kind, body string) []byte {
+	response := func(id uint64, k kind, body string) []byte {
 		return append(header{size: len(body), kind: k, id: id}.put(nil), body...)
 	}
-	f.Add(answer(uint64(kindVote), kindAnswer, "\x00\x00\x00\x00\x00\x00\x00\x07\x01"))
-	f.Add(append(answer(uint64(kindPing), kindAnswer, ""), answer(uint64(kindAppend), kindRefusal, "why")...))
-	f.Add(append(answer(uint64(kindHeartbeats), kindAnswer, string(make([]byte, heartbeatAnswerSize))),
-		answer(uint64(kindHeartbeats), kindPing, "")...))
+	f.Add(response(uint64(kindVote), kindResponse, "\x00\x00\x00\x00\x00\x00\x00\x07\x01"))
+	f.Add(append(response(uint64(kindPing), kindResponse, ""), response(uint64(kindAppend), kindRefusal, "why")...))
+	f.Add(append(response(uint64(kindHeartbeats), kindResponse, string(make([]byte, heartbeatResponseSize))),
+		response(uint64(kindHeartbeats), kindPing, "")...))
 	f.Fuzz(func(t *testing.T, wire []byte) {
 		settled := map[kind]int{}
 		l := &link{peer: p, class: data, pending: map[uint64]*request{}, up: make(chan struct{})}
 		for k := kindAppend; k <= kindCall; k++ {
-			l.pending[uint64(k)] = &request{kind: k, done: func(answer any, _ []byte, err error) {
-				if settled[k]++; err == nil && answer != nil && k == kindCall {
-					t.Errorf("a call is answered with %T", answer)
+			l.pending[uint64(k)] = &request{kind: k, done: func(response any, _ []byte, err error) {
+				if settled[k]++; err == nil && response != nil && k == kindCall {
+					t.Errorf("a call is answered with %T", response)
 				}
 			}}
 		}
 		c := newConn(&sink{}, bufio.NewReaderSize(bytes.NewReader(wire), readBuffer), data)
 		allocates(t, len(wire), func() {
-			c.close(l.readAnswers(c))
+			c.close(l.readResponses(c))
 			l.failPending(c)
 		})
 		for k := kindAppend; k <= kindCall; k++ {

@@ -15,46 +15,45 @@ import (
 	"time"
 )
 
-// The handshake. The dialer says who it is and whom it means, both sides prove that they know
-// the secret, and the acceptor checks who the dialer is. The proofs are over both nonces, so
-// neither can be used again. Before the dialer has proved itself, it is told nothing.
+// The handshake. The dialer states its identity and the node that it wants to reach, both sides prove that they know
+// the secret, and the acceptor checks the dialer's identity. The proofs cover both nonces, so neither can be replayed.
+// The dialer learns nothing before it has sent a valid proof.
 //
 //	dialer:   magic 7 | version 1 | class 1 | from 4 | to 4 | incarnation 16 | cluster id | address | nonce 32
 //	acceptor: 0 | nonce 32
 //	dialer:   proof 32
 //	acceptor: 0 | proof 32      or      1 | why it refuses
 //
-// In the open version, the acceptor's proof follows its nonce. In the second version, a credential
-// follows the dialer's proof. Texts are 1 byte length and
-// that many bytes.
+// In the open version, the acceptor's proof follows its nonce. In the second version, a credential follows the dialer's
+// proof. A text is 1 byte of length followed by that many bytes.
 const (
 	magic     = "oncelog"
 	maxName   = 255
 	nonceSize = 32
 	proofSize = sha256.Size
 
-	// openVersion is that of nodes without a secret, whose proofs are zeros. Earlier releases
-	// use it with a secret too. Their proofs allow fast guesses, so isEarlier limits them.
+	// openVersion is the handshake version of nodes without a secret, whose proofs are zeros. Earlier releases use it with
+	// a secret too. Their proofs allow fast guessing, so isEarlier limits their use.
 	openVersion = 3
-	// secretVersion is that of nodes with a secret.
+	// secretVersion is the handshake version of nodes with a secret.
 	secretVersion = 4
-	// secondVersion is that of nodes that also prove Config.Second.
+	// secondVersion is the handshake version of nodes that also prove Config.Second.
 	secondVersion = 5
 
-	// keyIterations is what it costs to test a guess of the secret: some 20 ms.
+	// keyIterations is the number of PBKDF2 iterations. It makes testing one guess of the secret cost about 20 ms.
 	keyIterations = 10_000
-	// wrongProofDelay makes guesses slow that are tested here. Who visits waits a second.
+	// wrongProofDelay slows down guesses that are tested against this node. A dialer that makes a single call waits one
+	// second for the result.
 	wrongProofDelay = 250 * time.Millisecond
 
-	// anyNode is the target of a single call that knows an address only.
+	// anyNode is the target node id of a single call whose dialer knows only an address.
 	anyNode = -1
 
-	// helloTimeout bounds the handshake: until it is over nobody is known.
+	// helloTimeout bounds the handshake, during which the other side is not authenticated.
 	helloTimeout = 5 * time.Second
 )
 
-// An incarnation identifies one run of a node, so that two runs with the same node id can
-// be told apart (KIP-631).
+// An incarnation identifies one run of a node, which distinguishes two runs with the same node id (KIP-631).
 type incarnation [16]byte
 
 type hello struct {
@@ -65,7 +64,7 @@ type hello struct {
 	cluster     string
 	address     string
 	nonce       [nonceSize]byte
-	credential  []byte // of secondVersion; it comes after the proof
+	credential  []byte // only in secondVersion; it follows the proof
 }
 
 func (h hello) put(b []byte) []byte {
@@ -96,7 +95,7 @@ func readText(r *bufio.Reader) (string, error) {
 	return string(b), err
 }
 
-// readHello decodes nothing before the magic was right.
+// readHello reads and parses a dialer's greeting. It rejects a wrong magic string or version before it decodes anything else.
 func readHello(r *bufio.Reader) (h hello, err error) {
 	var fixed [len(magic) + 1 + 1 + 4 + 4 + len(incarnation{})]byte
 	if _, err := io.ReadFull(r, fixed[:]); err != nil {
@@ -125,8 +124,8 @@ func readHello(r *bufio.Reader) (h hello, err error) {
 	return h, err
 }
 
-// proof is what a side that knows the secret can say; side keeps one from
-// repeating the other's.
+// proof returns the HMAC over the greeting h and the acceptor's nonce that proves knowledge of the secret, or zeros if
+// there is no secret. side ("dial" or "accept") is included, so that neither side can replay the other's proof.
 func (m *Mesh) proof(side string, h hello, acceptor []byte) []byte {
 	key := m.cfg.Secret
 	switch h.version {
@@ -145,7 +144,8 @@ func (m *Mesh) proof(side string, h hello, acceptor []byte) []byte {
 	return mac.Sum(nil)
 }
 
-// checkHello says why a dialer is not welcome.
+// checkHello returns an error if a dialer's greeting names another cluster or target node, or a node id that is invalid
+// or already in use.
 func (m *Mesh) checkHello(h hello) error {
 	switch {
 	case h.cluster != m.cfg.ClusterID:
@@ -162,8 +162,7 @@ func (m *Mesh) checkHello(h hello) error {
 	return nil
 }
 
-// isDuplicateNodeID says whether the dialer has the node id of another process that is
-// connected and answers.
+// isDuplicateNodeID reports whether the dialer has the node id of another process that is connected and alive.
 func (m *Mesh) isDuplicateNodeID(h hello) bool {
 	p := m.Peer(h.from)
 	if p == nil || !p.Alive() {
@@ -182,26 +181,26 @@ func (m *Mesh) isDuplicateNodeID(h hello) bool {
 var (
 	errProof = errors.New("the nodes have no shared secret: username and password in sasl.jaas.config, and cluster.id, " +
 		"must be the same on all brokers")
-	errNoAnswer = errors.New("the node closed the connection without an answer; its log says why")
-	errNoSecond = errors.New("it proves the password or certificate of a second listener, which this broker does not require")
-	errEarlier  = errors.New("it did not prove that it knows the password in sasl.jaas.config: it has none, or it runs an " +
+	errNoResponse = errors.New("the node closed the connection without an answer; its log says why")
+	errNoSecond   = errors.New("it proves the password or certificate of a second listener, which this broker does not require")
+	errEarlier    = errors.New("it did not prove that it knows the password in sasl.jaas.config: it has none, or it runs an " +
 		"earlier release and this broker has not reached it yet")
 )
 
-// A dialError is why no connection came about.
+// A dialError wraps a failure to establish a connection, as opposed to a failed handshake.
 type dialError struct{ error }
 
 func (e dialError) Unwrap() error { return e.error }
 
-// connect dials a node and greets it. A node of an earlier release closes the connection at a
-// greeting that it does not know, and is greeted again in its own version. That tells it
-// nothing, because there the acceptor proves first. A node with another second secret is
-// greeted again too, if Second.Greetings allows it.
+// connect dials the node to at address and performs the handshake. earlier reports whether it fell back to the greeting
+// of an earlier release: such a node closes the connection on an unknown greeting, and is then greeted again in its own
+// version. That reveals nothing, because in that version the acceptor sends its proof first. A node with a different
+// second secret is greeted again too, if Second.Greetings allows it.
 func (m *Mesh) connect(ctx context.Context, address string, to int32, class class) (c net.Conn, r *bufio.Reader, earlier bool, err error) {
 	if second := m.cfg.Second; second != nil {
 		if with, without := second.Greetings(); with {
 			c, r, err = m.greet(ctx, address, to, class, secondVersion)
-			if retry := errors.Is(err, errNoAnswer) || errors.Is(err, errProof); !without || !retry {
+			if retry := errors.Is(err, errNoResponse) || errors.Is(err, errProof); !without || !retry {
 				return c, r, false, second.explain(err)
 			}
 		}
@@ -210,7 +209,7 @@ func (m *Mesh) connect(ctx context.Context, address string, to int32, class clas
 		c, r, err = m.greet(ctx, address, to, class, openVersion)
 		return c, r, false, err
 	}
-	if c, r, err = m.greet(ctx, address, to, class, secretVersion); !errors.Is(err, errNoAnswer) {
+	if c, r, err = m.greet(ctx, address, to, class, secretVersion); !errors.Is(err, errNoResponse) {
 		return c, r, false, err
 	}
 	c, r, err = m.greet(ctx, address, to, class, openVersion)
@@ -222,7 +221,7 @@ func (m *Mesh) greet(ctx context.Context, address string, to int32, class class,
 	if err != nil {
 		return nil, nil, dialError{err}
 	}
-	defer context.AfterFunc(ctx, func() { _ = c.Close() })() // ends what hangs
+	defer context.AfterFunc(ctx, func() { _ = c.Close() })() // interrupts a handshake that hangs
 	r := newReader(c)
 	h := hello{
 		version:     version,
@@ -234,14 +233,14 @@ func (m *Mesh) greet(ctx context.Context, address string, to int32, class class,
 		address:     m.cfg.Address,
 	}
 	if err := m.dialHandshake(c, r, h); err != nil {
-		_ = c.Close() // nothing was sent but the greeting
+		_ = c.Close() // only the greeting was sent
 		return nil, nil, fmt.Errorf("greeting: %w", err)
 	}
 	return c, r, nil
 }
 
-// dialHandshake is the dialer's side of the handshake. The connection is ready when it
-// returns nil.
+// dialHandshake performs the dialer's side of the handshake: it sends the greeting h, and exchanges and verifies the
+// proofs of the secret. The connection is ready if it returns nil.
 func (m *Mesh) dialHandshake(c net.Conn, r *bufio.Reader, h hello) error {
 	if err := c.SetDeadline(time.Now().Add(helloTimeout)); err != nil {
 		return err
@@ -253,7 +252,7 @@ func (m *Mesh) dialHandshake(c net.Conn, r *bufio.Reader, h hello) error {
 		return err
 	}
 	if _, err := r.Peek(1); err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
-		return fmt.Errorf("%w (%w)", errNoAnswer, err)
+		return fmt.Errorf("%w (%w)", errNoResponse, err)
 	}
 	var nonce [nonceSize]byte
 	if err := readHandshakeResult(r, nonce[:]); err != nil {
@@ -300,7 +299,8 @@ func (m *Mesh) sendProof(c net.Conn, h hello, nonce []byte) (err error) {
 	return err
 }
 
-// readHandshakeResult reads why the acceptor refuses, or what follows if it does not.
+// readHandshakeResult reads the acceptor's status byte. On success it fills then with the bytes that follow; on a
+// rejection it returns ErrRefused with the acceptor's reason.
 func readHandshakeResult(r *bufio.Reader, then []byte) error {
 	refused, err := r.ReadByte()
 	if err != nil {

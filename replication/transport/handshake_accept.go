@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// acceptHandshake is the acceptor's side of the handshake.
+// acceptHandshake performs the acceptor's side of the handshake: it reads the dialer's greeting, exchanges and verifies
+// the proofs of the secret, and checks that the dialer may connect. It returns the greeting.
 func (m *Mesh) acceptHandshake(ctx context.Context, c net.Conn, r *bufio.Reader) (hello, error) {
 	if err := c.SetDeadline(time.Now().Add(helloTimeout)); err != nil {
 		return hello{}, err
@@ -21,13 +22,13 @@ func (m *Mesh) acceptHandshake(ctx context.Context, c net.Conn, r *bufio.Reader)
 		return h, err
 	}
 	if h.version == secondVersion && m.cfg.Second == nil {
-		return h, errNoSecond // and not told, as by an earlier release: the dialer may try another version
+		return h, errNoSecond // no reason is sent, as in an earlier release, so the dialer may try another version
 	}
 	if m.cfg.Secret != nil && h.version == openVersion {
 		if !m.isEarlier(h.from) {
-			return h, errEarlier // and not told: a broker of an earlier release that is refused while it starts ends
+			return h, errEarlier // no reason is sent, because a starting broker of an earlier release exits if it is refused
 		}
-		if err := m.checkHello(h); err != nil { // whoever relays a proof for another node could stand in for that node
+		if err := m.checkHello(h); err != nil { // an attacker that relays a proof for another node could impersonate that node
 			return h, refuseHandshake(c, err)
 		}
 	}
@@ -35,13 +36,13 @@ func (m *Mesh) acceptHandshake(ctx context.Context, c net.Conn, r *bufio.Reader)
 	if _, err := rand.Read(nonce[:]); err != nil {
 		return h, err
 	}
-	answer, welcome := append([]byte{0}, nonce[:]...), []byte{0}
+	response, welcome := append([]byte{0}, nonce[:]...), []byte{0}
 	if own := m.proof("accept", h, nonce[:]); h.version == openVersion {
-		answer = append(answer, own...)
+		response = append(response, own...)
 	} else {
 		welcome = append(welcome, own...)
 	}
-	if _, err := c.Write(answer); err != nil {
+	if _, err := c.Write(response); err != nil {
 		return h, err
 	}
 	var proof [proofSize]byte
@@ -57,7 +58,7 @@ func (m *Mesh) acceptHandshake(ctx context.Context, c net.Conn, r *bufio.Reader)
 		select {
 		case <-time.After(wrongProofDelay):
 		case <-ctx.Done():
-			return h, ctx.Err() // an answer would come too early
+			return h, ctx.Err() // a response now would bypass the delay
 		}
 		err := refuseHandshake(c, errProof)
 		if h.version == secondVersion {
@@ -66,7 +67,7 @@ func (m *Mesh) acceptHandshake(ctx context.Context, c net.Conn, r *bufio.Reader)
 		return h, err
 	}
 	if err := m.admit(ctx, h, c); errors.Is(err, ErrUnreachable) {
-		return h, err // it tries again
+		return h, err // the dialer will retry
 	} else if err != nil {
 		return h, refuseHandshake(c, err)
 	}
@@ -76,7 +77,7 @@ func (m *Mesh) acceptHandshake(ctx context.Context, c net.Conn, r *bufio.Reader)
 	return h, c.SetDeadline(time.Time{})
 }
 
-// admit says why a dialer that knows the secret is not welcome.
+// admit returns an error if a dialer that has proved the secret may not connect, according to the Admit callbacks and checkHello.
 func (m *Mesh) admit(ctx context.Context, h hello, c net.Conn) error {
 	if err := m.askAdmit(ctx, h, c); err != nil {
 		return err
@@ -84,7 +85,8 @@ func (m *Mesh) admit(ctx context.Context, h hello, c net.Conn) error {
 	return m.checkHello(h)
 }
 
-// askAdmit calls the functions of the Config that decide about a dialer.
+// askAdmit calls Config.Admit and Config.Second.Admit, if they are set, to decide whether a dialer may connect. It
+// returns the first error.
 func (m *Mesh) askAdmit(ctx context.Context, h hello, c net.Conn) error {
 	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
@@ -99,8 +101,8 @@ func (m *Mesh) askAdmit(ctx context.Context, h hello, c net.Conn) error {
 	return nil
 }
 
-// refuseHandshake tells the dialer why it was refused, since only its operator can fix
-// that.
+// refuseHandshake sends the dialer the reason why it was rejected, because only its operator can fix that. It returns
+// why, joined with any write error.
 func refuseHandshake(c net.Conn, why error) error {
 	if _, err := c.Write(putText([]byte{1}, why.Error())); err != nil {
 		return errors.Join(why, err)

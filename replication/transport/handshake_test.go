@@ -70,9 +70,9 @@ func TestDialerWithoutTheSecretLearnsNothing(t *testing.T) {
 			t.Errorf("the greeting of an earlier release was answered: %x, %v", got, err)
 		}
 		c, began := dial(secretVersion), time.Now()
-		answer := make([]byte, 1+nonceSize)
-		if _, err := io.ReadFull(c, answer); err != nil || answer[0] != 0 {
-			t.Fatalf("%x, %v", answer, err)
+		response := make([]byte, 1+nonceSize)
+		if _, err := io.ReadFull(c, response); err != nil || response[0] != 0 {
+			t.Fatalf("%x, %v", response, err)
 		}
 		if _, err := c.Write(make([]byte, proofSize)); err != nil {
 			t.Fatal(err)
@@ -217,8 +217,8 @@ func TestUpgradeFromTheEarlierGreeting(t *testing.T) {
 			t.Fatal(err)
 		} else if _, err := c.Write((hello{version: openVersion, from: 2, to: 3, cluster: one.cfg.ClusterID}).put(nil)); err != nil {
 			t.Fatal(err)
-		} else if answer, err := io.ReadAll(c); err != nil || len(answer) == 0 || answer[0] != 1 {
-			t.Errorf("the greeting for another node was answered with %x, %v: whoever relays it could stand in for that node", answer, err)
+		} else if response, err := io.ReadAll(c); err != nil || len(response) == 0 || response[0] != 1 {
+			t.Errorf("the greeting for another node was answered with %x, %v: whoever relays it could stand in for that node", response, err)
 		}
 		three := startEarlier(t, network, 4)
 		if three.dials(t, one) {

@@ -9,22 +9,21 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A heartbeatBatch collects the heartbeats and idle appends of all groups to one peer for
-// a short time, and sends them as one frame. A thousand groups would otherwise send a
-// thousand.
+// A heartbeatBatch collects the heartbeats and idle appends of all groups to one peer for a short time, and sends them
+// as one frame. A thousand groups would otherwise send a thousand frames.
 type heartbeatBatch struct {
 	peer *Peer
 
-	first  chan struct{} // one message: the first of a batch waits
-	urgent chan struct{} // one message: one of the batch is Urgent
+	first  chan struct{} // signaled when the first heartbeat of a batch is added
+	urgent chan struct{} // signaled when an Urgent heartbeat is added
 
 	mu      sync.Mutex // guards the fields below
 	waiting []heartbeat
-	ended   bool // nobody sends them any more
+	ended   bool // run has exited, so no more are sent
 }
 
-// run sends a batch some time after its first heartbeat, or a shorter time after its first
-// urgent one, until the peer is removed.
+// run sends each batch of heartbeats BeatInterval after its first heartbeat, or urgentInterval after its first urgent
+// one. It returns when the peer is removed.
 func (b *heartbeatBatch) run() {
 	for {
 		select {
@@ -46,15 +45,14 @@ func (b *heartbeatBatch) run() {
 	}
 }
 
-// An Idle is an append without entries that may wait for the next heartbeats. It tells a
-// follower that holds everything how much of it is committed.
+// An Idle is an append without entries that may wait for the next batch of heartbeats. It carries the commit index to a
+// follower that holds the whole log.
 type Idle struct{ *raft.AppendEntriesRequest }
 
-// An Urgent is a heartbeat whose answer somebody waits for.
+// An Urgent is a heartbeat for whose response a caller is waiting.
 type Urgent struct{ *raft.AppendEntriesRequest }
 
-// urgentInterval is how long urgent heartbeats wait for each other: all groups of a
-// node may ask at once.
+// urgentInterval is how long urgent heartbeats are collected, because all groups of a node may send one at the same time.
 const urgentInterval = 50 * time.Millisecond
 
 type heartbeat struct {
@@ -63,21 +61,21 @@ type heartbeat struct {
 	done    func(any, error)
 }
 
-// A beat is 24 bytes group, 8 term, 8 index and 8 term of the entry before, 8
-// commit index: all zero in a heartbeat. Its answer is 1 byte that says whether
-// there is one, then that of an append.
+// An encoded heartbeat consists of the group (24 bytes), the term (8), and the index (8) and term (8) of the previous
+// entry and the commit index (8), which are zero except in an idle append. Its result is 1 byte that is nonzero if
+// there is a response, followed by the response to an append.
 const (
-	heartbeatSize       = groupSize + 4*8
-	heartbeatAnswerSize = 1 + 8 + 8 + 1 + 1
-	maxHeartbeats       = maxControl / heartbeatSize
+	heartbeatSize         = groupSize + 4*8
+	heartbeatResponseSize = 1 + 8 + 8 + 1 + 1
+	maxHeartbeats         = maxControl / heartbeatSize
 )
 
-// isHeartbeat says whether an append has nothing in it but its leader's term.
+// isHeartbeat reports whether an append carries nothing but its leader's term.
 func isHeartbeat(a *raft.AppendEntriesRequest) bool {
 	return len(a.Entries) == 0 && a.PrevLogEntry == 0 && a.PrevLogTerm == 0 && a.LeaderCommitIndex == 0
 }
 
-// close answers what is waiting: there is no connection any more.
+// close makes the batch reject further heartbeats, and flushes the waiting ones, which fail because the connection is gone.
 func (b *heartbeatBatch) close() {
 	b.mu.Lock()
 	b.ended = true
@@ -103,7 +101,8 @@ func (b *heartbeatBatch) add(group Group, a *raft.AppendEntriesRequest, urgent b
 	}
 }
 
-// signal leaves a message unless there is one: who takes it finds all that came before.
+// signal sends to c without blocking. If a signal is already pending, it does nothing, because the receiver will handle
+// everything that came before.
 func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -111,7 +110,8 @@ func signal(c chan struct{}) {
 	}
 }
 
-// flush sends what was gathered. Those that find no connection are told so.
+// flush sends all collected heartbeats to the peer, in as few frames as possible. If there is no connection, their
+// callbacks receive an error.
 func (b *heartbeatBatch) flush() {
 	b.mu.Lock()
 	batch := b.waiting
@@ -130,7 +130,7 @@ func (b *heartbeatBatch) send(batch []heartbeat) {
 		out = putAppend(one.group.put(out), one.request)
 	}
 	b.peer.links[control].send(kindHeartbeats, Group{}, [][]byte{out}, func(_ any, body []byte, err error) {
-		if err == nil && len(body) != len(batch)*heartbeatAnswerSize {
+		if err == nil && len(body) != len(batch)*heartbeatResponseSize {
 			err = fmt.Errorf("node %d answered %d heartbeats with %d bytes", b.peer.node, len(batch), len(body))
 		}
 		for i, one := range batch {
@@ -138,24 +138,25 @@ func (b *heartbeatBatch) send(batch []heartbeat) {
 				one.done(nil, err)
 				continue
 			}
-			one.done(decodeHeartbeatAnswer(b.peer.node, body[i*heartbeatAnswerSize:(i+1)*heartbeatAnswerSize]))
+			one.done(decodeHeartbeatResponse(b.peer.node, body[i*heartbeatResponseSize:(i+1)*heartbeatResponseSize]))
 		}
 	})
 }
 
-func decodeHeartbeatAnswer(node int32, b []byte) (any, error) {
+func decodeHeartbeatResponse(node int32, b []byte) (any, error) {
 	if b[0] == 0 {
 		return nil, fmt.Errorf("node %d has no answer to a heartbeat of this group", node)
 	}
-	return decodeAnswer(kindHeartbeats, node, b[1:])
+	return decodeResponse(kindHeartbeats, node, b[1:])
 }
 
-// heartbeatTimeout bounds the wait for one frame's groups: one that hangs must not
-// keep the answers of the others.
+// heartbeatTimeout bounds the wait for the groups of one frame, so that one that hangs does not hold back the responses
+// of the others.
 const heartbeatTimeout = 2 * time.Second
 
-// answerHeartbeats hands a frame of heartbeats on and returns what to answer.
-func (m *Mesh) answerHeartbeats(from int32, body []byte) func(context.Context) ([]byte, error) {
+// handleHeartbeats passes each heartbeat in the frame body to Config.Receive. It returns a function that waits for
+// their responses and encodes them as the body of one frame.
+func (m *Mesh) handleHeartbeats(from int32, body []byte) func(context.Context) ([]byte, error) {
 	waits, h := make([]Wait, len(body)/heartbeatSize), RequestHeader(from)
 	for i := range waits {
 		one := body[i*heartbeatSize : (i+1)*heartbeatSize]
@@ -164,14 +165,14 @@ func (m *Mesh) answerHeartbeats(from int32, body []byte) func(context.Context) (
 	return func(ctx context.Context) ([]byte, error) {
 		ctx, cancel := context.WithTimeout(ctx, heartbeatTimeout)
 		defer cancel()
-		out := make([]byte, len(waits)*heartbeatAnswerSize)
+		out := make([]byte, len(waits)*heartbeatResponseSize)
 		for i, wait := range waits {
-			answer, err := wait(ctx)
+			response, err := wait(ctx)
 			if err != nil {
-				continue // the byte that says so is 0
+				continue // leaves the status byte at 0, for no response
 			}
-			b, err := encodeAnswer(answer)
-			if at := out[i*heartbeatAnswerSize : (i+1)*heartbeatAnswerSize]; err == nil && len(b) == len(at)-1 {
+			b, err := encodeResponse(response)
+			if at := out[i*heartbeatResponseSize : (i+1)*heartbeatResponseSize]; err == nil && len(b) == len(at)-1 {
 				at[0] = 1
 				copy(at[1:], b)
 			}

@@ -6,10 +6,9 @@ import (
 	"fmt"
 )
 
-// After the greeting, the dialer's first frame is a call in which both nodes introduce
-// themselves. Either may then refuse the other, before any Raft request has passed. Releases
-// up to 4ee7413 send no introduction, and refuse it like any call that they do not know. Such
-// a refusal leaves the connection open.
+// After the greeting, the dialer's first frame is a call in which both nodes introduce themselves. Either may then
+// reject the other, before any Raft request has been exchanged. Releases up to 4ee7413 send no introduction, and reject
+// it like any unknown call. Such a rejection leaves the connection open.
 
 // callIntroduction is the first byte of an introduction. No request of Config.Call may begin with it.
 const callIntroduction = 0xff
@@ -33,11 +32,12 @@ type Introduction struct {
 	Address string // of its listener
 	// Inbound reports whether it dialed this node as one of its peers.
 	Inbound bool
-	// Body is the result of its Introduce, and valid during Check. It is nil if the node runs an earlier release.
+	// Body is the result of its Introduce, and is valid only during Check. It is nil if the node runs an earlier release.
 	Body []byte
 }
 
-// introduce exchanges introductions on a connection that this node has just dialed.
+// introduce exchanges introductions on a connection that this node has just dialed, and returns an error if either side
+// rejects the other. Without an Introducer it does nothing.
 func (m *Mesh) introduce(ctx context.Context, c *conn, to int32, address string) error {
 	if m.cfg.Introducer == nil {
 		return nil
@@ -59,7 +59,7 @@ func (m *Mesh) introduce(ctx context.Context, c *conn, to int32, address string)
 	switch {
 	case h.kind == kindRefusal:
 		return m.cfg.Introducer.Check(ctx, other)
-	case h.kind != kindAnswer || len(response) < 2:
+	case h.kind != kindResponse || len(response) < 2:
 		return fmt.Errorf("the response to an introduction is a frame of kind %d with %d bytes", h.kind, len(response))
 	}
 	other.Body = response[1:]
@@ -80,8 +80,9 @@ func introductionIn(h header, body []byte) []byte {
 	return nil
 }
 
-// checkDialer responds to a dialer's introduction, which is nil if the dialer began with another request.
-// After an error, the caller must close the connection.
+// checkDialer checks a dialer's introduction with the Introducer, and responds to request id with the verdict and this
+// node's own introduction. introduction is nil if the dialer began with another request; nothing is sent then. After an
+// error, the caller must close the connection.
 func (m *Mesh) checkDialer(ctx context.Context, dialer hello, c *conn, id uint64, introduction []byte) error {
 	if m.cfg.Introducer == nil {
 		if introduction == nil {
@@ -98,17 +99,19 @@ func (m *Mesh) checkDialer(ctx context.Context, dialer hello, c *conn, id uint64
 	}
 	own, err := m.cfg.Introducer.Introduce(ctx, dialer.from)
 	if err == nil {
-		err = c.write(header{kind: kindAnswer, id: id}, putBool(nil, refusal == nil), own)
+		err = c.write(header{kind: kindResponse, id: id}, putBool(nil, refusal == nil), own)
 	}
 	return errors.Join(refusal, err)
 }
 
-// updateLinks applies the result of checkDialer to this node's own connections to the dialer.
+// updateLinks applies the result of checkDialer to this node's outgoing connections to the dialer. It redials
+// immediately if the first frame of the dialer's connection was accepted, and closes them if a later introduction was
+// rejected.
 func (m *Mesh) updateLinks(dialer hello, first bool, refusal error) {
 	p := m.Peer(dialer.from)
 	switch {
 	case p == nil || dialer.class == singleCall:
-	case first && refusal == nil: // not earlier: nodes that refuse each other would dial without a pause
+	case first && refusal == nil: // not earlier, or nodes that reject each other would dial without a pause
 		p.redial()
 	case !first && refusal != nil: // they were accepted with its previous introduction
 		p.closeConnections(fmt.Errorf("%w: %w", ErrUnreachable, refusal))

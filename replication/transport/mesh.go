@@ -1,13 +1,12 @@
 // Package transport carries requests between the nodes of a cluster: those of Raft groups,
 // and those of one broker to another.
 //
-// Each node dials every other one twice. The control connection carries pings, votes,
-// heartbeats (many in one frame) and small calls. The data connection carries appends and
-// snapshots, so that large requests never delay a vote. An answer comes back on the
-// connection of its request. The dialer names the cluster id and its node id, and proves the
+// Each node dials every other one twice. The control connection carries pings, votes, heartbeats (many in one frame)
+// and small calls. The data connection carries appends and snapshots, so that large requests never delay a vote. A
+// response comes back on the connection of its request. The dialer names the cluster id and its node id, and proves the
 // shared secret if there is one, before anything else is decoded.
 //
-// The package knows groups by number only, and no log.
+// The package identifies groups only by id, and has no access to their logs.
 package transport
 
 import (
@@ -26,72 +25,70 @@ import (
 	"time"
 )
 
-// Group identifies a replica group, and the generation of it that a request is for. After
-// an unclean recovery a replica of another generation must not take it.
+// Group identifies a replica group, and the generation of it to which a request is addressed. After an unclean
+// recovery, a replica of another generation must reject the request.
 type Group struct {
 	TopicID    [16]byte
 	Partition  int32
 	Generation uint32
 }
 
-// A Config is what Open needs.
+// A Config holds the parameters of Open.
 type Config struct {
 	NodeID    int32
 	ClusterID string
-	Secret    []byte // shared by all nodes; nil: nodes prove nothing
-	// Admit says why a node that knows Secret may not connect here, or ErrUnreachable: not now. If it
-	// is nil, all may.
+	Secret    []byte // shared by all nodes; if nil, nodes do not authenticate
+	// Admit returns an error if a node that knows Secret may not connect, or ErrUnreachable if it should retry later. If
+	// Admit is nil, all such nodes may connect.
 	Admit     func(ctx context.Context, from int32, c net.Conn) error
-	Address   string                                                      // where the others reach Listener
-	Listener  net.Listener                                                // nil: nobody can dial this node
-	Dial      func(ctx context.Context, address string) (net.Conn, error) // nil: TCP
+	Address   string                                                      // where other nodes reach Listener
+	Listener  net.Listener                                                // if nil, this node accepts no connections
+	Dial      func(ctx context.Context, address string) (net.Conn, error) // if nil, TCP is used
 	Receive   func(from int32, group Group, request any) Wait             // handles a Raft request; see Mesh
 	Call      func(ctx context.Context, from int32, request []byte) ([]byte, error)
-	Changed   func()           // a node was lost or came back, or reports that of another; may be nil
-	Connected func(node int32) // a new connection for appends to the node is ready; may be nil
-	Logger    *slog.Logger     // nil: silent
+	Changed   func()           // called when a node is lost or comes back, or reports that of another; may be nil
+	Connected func(node int32) // called when a new connection for appends to the node is ready; may be nil
+	Logger    *slog.Logger     // if nil, nothing is logged
 
 	// Second holds further requirements. If it is nil, there are none.
 	Second *Second
 
-	// Introducer decides about each connection after the greeting. If it is nil, all are accepted.
+	// Introducer accepts or rejects each connection after the greeting. If it is nil, all are accepted.
 	Introducer Introducer
 
-	PingInterval time.Duration // 0: 250 ms
-	DeadAfter    time.Duration // 0: 1 s without an answer
-	BeatInterval time.Duration // 0: 200 ms; how long heartbeats to one node are collected
+	PingInterval time.Duration // default 250 ms
+	DeadAfter    time.Duration // time without a response after which a peer is dead; default 1 s
+	BeatInterval time.Duration // how long heartbeats to one node are collected; default 200 ms
 }
 
 var (
-	// ErrUnreachable says that no connection to the node stands, or that it ended
-	// before the answer came.
+	// ErrUnreachable is returned if there is no connection to the node, or the connection ended before the response arrived.
 	ErrUnreachable = errors.New("transport: node is unreachable")
-	// ErrRefused says that the other node rejects this one, and why. Trying again does
-	// not help: a configuration must be changed, or a process ended.
+	// ErrRefused is returned, with the reason, if the other node rejects this one. Retrying does not help until a
+	// configuration is changed or a process is stopped.
 	ErrRefused = errors.New("transport: refused")
-	// ErrNotOpen says that the node does not have the group open, which may change.
-	// Receive's Wait gives it on one side, Send on the other.
+	// ErrNotOpen means that the node does not have the group open, which may change. If the Wait from Config.Receive
+	// returns it, the sender's Send reports it.
 	ErrNotOpen = errors.New("transport: node does not have the group open")
-	// ErrClosed says that this mesh is closed.
+	// ErrClosed is returned after the mesh was closed.
 	ErrClosed = errors.New("transport: closed")
 )
 
-// A Wait waits for the answer to a request. The request's bytes are used for
-// another when it returns an answer, and never again when it returns an error.
-type Wait func(ctx context.Context) (answer any, err error)
+// A Wait blocks until the response to a request is ready. If it returns a response, the request's buffer is reused; if
+// it returns an error, the buffer is never reused.
+type Wait func(ctx context.Context) (response any, err error)
 
 // A Mesh is one node's connections to the others.
 //
-// Config.Receive is called in the order in which a node sent, by the goroutine that reads
-// its connection. It queues the request and must not block. The function that it returns
-// runs in a goroutine of its own. Config.Call may take its time; the request's bytes are
-// valid until it returns.
+// Config.Receive is called in the order in which a node sent its requests, by the goroutine that reads its connection.
+// It must queue the request without blocking. The function that it returns runs in its own goroutine. Config.Call may
+// block; the request's bytes are valid until it returns.
 type Mesh struct {
 	cfg         Config
 	began       time.Time
 	incarnation incarnation // of this node
-	key         []byte      // made of Config.Secret; nil without one
-	secondKey   []byte      // made of key and the secret of Config.Second; nil without both
+	key         []byte      // derived from Config.Secret; nil without one
+	secondKey   []byte      // derived from key and the secret of Config.Second; nil if there is neither
 	ctx         context.Context
 	cancel      context.CancelFunc
 	tasks       sync.WaitGroup
@@ -101,25 +98,24 @@ type Mesh struct {
 	mu           sync.Mutex // guards the fields below
 	pinging      bool       // SetPeers started runPings
 	peers        map[int32]*Peer
-	inbound      map[inboundKey]*conn  // the newest of each
+	inbound      map[inboundKey]*conn  // the newest connection for each node and class
 	incarnations map[int32]incarnation // of the nodes in inbound
-	handshakes   []*context.CancelFunc // end those that are not finished, the oldest first
+	handshakes   []*context.CancelFunc // cancel the unfinished handshakes, oldest first
 	closed       bool
 }
 
-// An inboundKey names what a node may have one of.
+// An inboundKey identifies an inbound connection. A node has at most one of each class.
 type inboundKey struct {
 	from  int32
 	class class
 }
 
-// fenceAfter is how old this node's last contact with a peer may be while this node can
-// still assume that the peer hears it. The two nodes do not ping at the same moment. The
-// peer's last answered ping may be one interval older than this node's, and the peer
-// counts from there.
+// fenceAfter returns the maximum age of this node's last contact with a peer at which it can still assume that the peer
+// considers it alive. That is DeadAfter minus one PingInterval: the two nodes do not ping at the same moment, so the
+// peer's last successful ping, from which it counts, may be one interval older than this node's.
 func (c *Config) fenceAfter() time.Duration { return c.DeadAfter - c.PingInterval }
 
-// Open starts to listen. No node is dialled before SetPeers.
+// Open creates a Mesh and starts to accept connections on cfg.Listener. No node is dialed until SetPeers is called.
 func Open(cfg Config) (*Mesh, error) {
 	if cfg.Receive == nil || cfg.Call == nil {
 		return nil, errors.New("transport: Receive and Call are needed")
@@ -170,8 +166,8 @@ func Open(cfg Config) (*Mesh, error) {
 	return m, nil
 }
 
-// SetPeers makes the given nodes, by their addresses, the ones to be connected
-// to. What was known of a node at another address, or no longer named, is dropped.
+// SetPeers sets the nodes to stay connected to, with their addresses, and starts to dial the new ones. A peer that is
+// no longer listed, or whose address changed, is disconnected and its state is dropped.
 func (m *Mesh) SetPeers(addresses map[int32]string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -195,24 +191,24 @@ func (m *Mesh) SetPeers(addresses map[int32]string) {
 	}
 }
 
-// Peer is what is known of another node, nil when it is not one of the peers.
+// Peer returns the peer with the given node id, or nil if there is none.
 func (m *Mesh) Peer(node int32) *Peer {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.peers[node]
 }
 
-// Peers lists the other nodes in no order.
+// Peers returns all peers, in no particular order.
 func (m *Mesh) Peers() []*Peer {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.Collect(maps.Values(m.peers))
 }
 
-// NodeID is this node's.
+// NodeID returns the id of this node.
 func (m *Mesh) NodeID() int32 { return m.cfg.NodeID }
 
-// Close ends all connections and waits for what they started.
+// Close closes the listener and all connections, and waits for the mesh's goroutines to exit.
 func (m *Mesh) Close() error {
 	m.mu.Lock()
 	if m.closed {

@@ -52,8 +52,8 @@ func (n *node) take(_ int32, _ Group, request any) Wait {
 	}
 }
 
-// answer has requests answered by f from now on.
-func (n *node) answer(f func(any) (any, error)) {
+// response has requests answered by f from now on.
+func (n *node) response(f func(any) (any, error)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.receive = f
@@ -124,13 +124,13 @@ func join(t *testing.T, nodes ...*node) {
 func send(t *testing.T, p *Peer, request any) (any, error) {
 	t.Helper()
 	type result struct {
-		answer any
-		err    error
+		response any
+		err      error
 	}
 	wait := make(chan result, 1)
 	p.Send(Group{TopicID: [16]byte{1, 2}, Partition: 3, Generation: 4}, request, func(a any, err error) { wait <- result{a, err} })
 	r := <-wait
-	return r.answer, r.err
+	return r.response, r.err
 }
 
 func TestRequestsArriveAsTheyWereSent(t *testing.T) {
@@ -144,7 +144,7 @@ func TestRequestsArriveAsTheyWereSent(t *testing.T) {
 			{Index: 10, Term: 5, Type: raft.LogNoop, Extensions: []byte{}, Data: []byte{}},
 			{Index: 11, Term: 6, Type: raft.LogConfiguration, Extensions: []byte{}, Data: []byte("members")},
 		}
-		for _, c := range []struct{ request, answer any }{
+		for _, c := range []struct{ request, response any }{
 			{
 				&raft.AppendEntriesRequest{RPCHeader: h, Term: 6, PrevLogEntry: 8, PrevLogTerm: 5, LeaderCommitIndex: 7, Entries: entries},
 				&raft.AppendEntriesResponse{Term: 7, LastLog: 11, Success: true, NoRetryBackoff: true},
@@ -170,7 +170,7 @@ func TestRequestsArriveAsTheyWereSent(t *testing.T) {
 				State: []byte("state"),
 			}, &raft.InstallSnapshotResponse{Term: 8, Success: true}},
 		} {
-			two.answer(func(any) (any, error) { return c.answer, nil })
+			two.response(func(any) (any, error) { return c.response, nil })
 			got, err := send(t, one.Peer(2), c.request)
 			if err != nil {
 				t.Errorf("%T: %v", c.request, err)
@@ -181,16 +181,16 @@ func TestRequestsArriveAsTheyWereSent(t *testing.T) {
 				t.Errorf("received %+v\nwant     %+v", last, c.request)
 			}
 			clearHeader(got)
-			if !reflect.DeepEqual(got, c.answer) {
-				t.Errorf("%T answered %+v, want %+v", c.request, got, c.answer)
+			if !reflect.DeepEqual(got, c.response) {
+				t.Errorf("%T answered %+v, want %+v", c.request, got, c.response)
 			}
 		}
 	})
 }
 
 // clearHeader drops what decoding adds.
-func clearHeader(answer any) {
-	field := reflect.ValueOf(answer).Elem().FieldByName("RPCHeader")
+func clearHeader(response any) {
+	field := reflect.ValueOf(response).Elem().FieldByName("RPCHeader")
 	field.Set(reflect.Zero(field.Type()))
 }
 
@@ -234,9 +234,9 @@ func TestHeartbeatsOfManyGroupsShareAFrame(t *testing.T) {
 			if i%2 == 1 {
 				request = Idle{&raft.AppendEntriesRequest{Term: 3, PrevLogEntry: uint64(i), PrevLogTerm: 2, LeaderCommitIndex: 1}}
 			}
-			one.Peer(2).Send(Group{Partition: int32(i)}, request, func(answer any, err error) {
-				if err != nil || answer.(*raft.AppendEntriesResponse).Term != 7 {
-					t.Errorf("heartbeat %d: %v, %v", i, answer, err)
+			one.Peer(2).Send(Group{Partition: int32(i)}, request, func(response any, err error) {
+				if err != nil || response.(*raft.AppendEntriesResponse).Term != 7 {
+					t.Errorf("heartbeat %d: %v, %v", i, response, err)
 				}
 				wait.Done()
 			})
@@ -282,7 +282,7 @@ func TestSilentPeerIsDead(t *testing.T) {
 		one, two := start(t, network, 1, nil), start(t, network, 2, nil)
 		join(t, one, two)
 		hang := make(chan struct{})
-		two.answer(func(any) (any, error) { <-hang; return nil, errors.New("late") })
+		two.response(func(any) (any, error) { <-hang; return nil, errors.New("late") })
 		defer close(hang)
 		before := time.Now()
 		network.Cut(hostOf(2), hostOf(1)) // nothing gets through, and nothing says so

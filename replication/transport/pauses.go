@@ -6,33 +6,32 @@ import (
 	"time"
 )
 
-// pauses are the times in which this process did not run: it was stopped, or other
-// processes had the processors. Requests that came in meanwhile are unread, so the silence
-// of the others says nothing about them. This counts only for declaring others dead, never
-// for going on as the leader.
+// pauses records the periods in which this process did not run, because it was stopped or starved of CPU. Messages that
+// arrived in the meantime are unread, so the silence of other nodes then proves nothing. Pauses are taken into account
+// only for declaring others dead, never for continuing as the leader.
 //
-// A pause ends when the ping loop runs again. While that is late, the pause is still going
-// on: its caller may run before the ping loop does.
+// A pause ends when the ping loop runs again. While the loop is overdue, the pause counts as ongoing, because a caller
+// may run before the loop does.
 type pauses struct {
 	mu     sync.Mutex // guards the fields below
-	due    time.Time  // when the ping loop should run next, or should have; zero: not started
+	due    time.Time  // when the ping loop should run next, or should have; zero if not set
 	past   [maxPauses]pause
-	oldest int // in past
+	oldest int // index into past
 }
 
 type pause struct{ from, to time.Time }
 
-// maxPauses is how many are remembered. At one ping in 250 ms they cover at least 16 s,
-// and no silence is longer before it counts.
+// maxPauses is the number of pauses that are remembered. At one ping every 250 ms they cover at least 16 s, and no
+// silence takes longer than that to count.
 const maxPauses = 64
 
-// yieldsBeforePing is how often the ping loop lets other goroutines run first. Goroutines
-// that wait for a time are served before those that wait for the network. So a ping loop
-// that is on time does not prove that answers which have arrived were read.
+// yieldsBeforePing is how often the ping loop lets other goroutines run first. Goroutines that wait for a timer are
+// scheduled before those that wait for the network. So a ping loop that is on time does not prove that responses which
+// have arrived were read.
 const yieldsBeforePing = 2
 
-// runPings pings the peers at every interval and looks which of them answered. How late it
-// is shows how long this process was paused.
+// runPings pings all peers and updates their liveness at every PingInterval, until the mesh closes. It records its own
+// delays as pauses of this process.
 func (m *Mesh) runPings() {
 	interval := m.cfg.PingInterval
 	ticker := time.NewTicker(interval)
@@ -56,7 +55,7 @@ func (m *Mesh) runPings() {
 	}
 }
 
-// pausedFor is how long this process was paused in a time up to now.
+// pausedFor returns how long this process was paused during the last age. It returns 0 if age is less than DeadAfter.
 func (m *Mesh) pausedFor(age time.Duration) time.Duration {
 	if age < m.cfg.DeadAfter {
 		return 0 // too short to count
@@ -64,7 +63,7 @@ func (m *Mesh) pausedFor(age time.Duration) time.Duration {
 	return m.stalls.within(age, time.Now())
 }
 
-// expectPing sets when the ping loop should run next, at the latest.
+// expectPing records the time by which the ping loop should run next, unless an earlier one is already recorded.
 func (s *pauses) expectPing(due time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -73,8 +72,8 @@ func (s *pauses) expectPing(due time.Time) {
 	}
 }
 
-// pingSent ends the wait for the ping loop. If it is late by more than a tenth of an
-// interval, that was a pause.
+// pingSent records that the ping loop ran at now. If it was late by more than a tenth of interval, the delay is
+// recorded as a pause of the process.
 func (s *pauses) pingSent(now time.Time, interval time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -85,7 +84,7 @@ func (s *pauses) pingSent(now time.Time, interval time.Duration) {
 	s.due = time.Time{}
 }
 
-// within is how much of a time up to now was a pause.
+// within returns how much of the period of length age before now this process was paused, including a pause that is still ongoing.
 func (s *pauses) within(age time.Duration, now time.Time) (sum time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// A Peer is another node, as this one reaches it.
+// A Peer is another node, with this node's outgoing connections to it.
 type Peer struct {
 	mesh    *Mesh
 	node    int32
@@ -21,17 +21,16 @@ type Peer struct {
 	links   [classes]*link
 	beats   heartbeatBatch
 
-	// contact is when the newest request was sent that the peer answered, in ns since the
-	// mesh was opened. Its age is computed when it is asked, so a process that was paused
-	// finds it old.
+	// contact is the send time of the newest request to which the peer responded, in ns since the mesh was opened. Its age
+	// is computed on demand, so a process that was paused finds it old.
 	contact atomic.Int64
-	resumed atomic.Int64 // when an answer came after a silence of fenceAfter, likewise; 0: never
-	alive   atomic.Bool  // as last told by Config.Changed
-	earlier atomic.Bool  // as last logged: the peer runs an earlier release
+	resumed atomic.Int64 // when a response arrived after a silence of fenceAfter, in the same unit; 0 if never
+	alive   atomic.Bool  // as last reported through Config.Changed
+	earlier atomic.Bool  // whether the peer runs an earlier release, as last logged
 
 	mu        sync.Mutex     // guards the fields below
-	reaches   map[int32]bool // last report: the nodes that the peer is in contact with
-	reachesAt time.Time      // when it came
+	reaches   map[int32]bool // the nodes that the peer is in contact with, as it last reported
+	reachesAt time.Time      // when that report arrived
 }
 
 func (m *Mesh) newPeerLocked(node int32, address string) *Peer {
@@ -50,33 +49,33 @@ func (m *Mesh) newPeerLocked(node int32, address string) *Peer {
 	return p
 }
 
-// Node is the peer's id.
+// Node returns the peer's node id.
 func (p *Peer) Node() int32 { return p.node }
 
-// LastContact is how long ago the newest request was sent that the peer has
-// answered. A peer that never answered was never in contact.
+// LastContact returns the time since this node sent the newest request to which the peer has responded. If the peer has
+// never responded, ever is false and age is the time since the mesh was opened.
 func (p *Peer) LastContact() (age time.Duration, ever bool) {
 	at := p.contact.Load()
 	return time.Since(p.mesh.began) - time.Duration(at), at >= 0
 }
 
-// AnsweredRecently says whether the peer answered a request of this node so lately that it
-// cannot have given this node up.
+// AnsweredRecently reports whether the peer responded to a request of this node so recently that it cannot yet consider
+// this node dead.
 func (p *Peer) AnsweredRecently() bool {
 	age, ever := p.LastContact()
 	return ever && age < p.mesh.cfg.fenceAfter()
 }
 
-// Alive says whether the peer answered lately. Time in which this process itself was
-// paused does not count. A peer whose process has ended is not alive: its connection was
-// reset, and nothing listens at its address.
+// Alive reports whether the peer has responded within DeadAfter, not counting time in which this process was paused. It
+// is false immediately for a peer whose process has exited, once its connection was reset and nothing listens at its
+// address.
 func (p *Peer) Alive() bool {
 	age, ever := p.LastContact()
 	return ever && age-p.mesh.pausedFor(age) < p.mesh.cfg.DeadAfter && !p.links[control].isRefused()
 }
 
-// Resumed is when the peer answered after a silence in which others may have given this
-// node up; zero is never. Requests that were held up meanwhile are answered one after the
+// Resumed returns when the peer last responded after a silence in which other nodes may have considered this node dead,
+// or the zero time if that never happened. Requests that were delayed in the meantime get their responses one after the
 // other, so AnsweredRecently alone shows no gap. To use both, call AnsweredRecently first.
 func (p *Peer) Resumed() time.Time {
 	if at := p.resumed.Load(); at > 0 {
@@ -93,13 +92,14 @@ func (p *Peer) Up() <-chan struct{} {
 	return l.up
 }
 
-// answered notes that a request sent at a time was answered.
-func (p *Peer) answered(sent time.Time) {
+// recordResponse updates the peer's last contact after it responded to a request that was sent at the given time. If
+// that ends a long silence, it also sets the time for Resumed.
+func (p *Peer) recordResponse(sent time.Time) {
 	at, now := int64(sent.Sub(p.mesh.began)), int64(time.Since(p.mesh.began))
 	for {
 		have := p.contact.Load()
 		if have >= 0 && have < at && time.Duration(now-have) >= p.mesh.cfg.fenceAfter() {
-			p.resumed.Store(now) // before contact is fresh again
+			p.resumed.Store(now) // must be set before contact is fresh again
 		}
 		if have >= at || p.contact.CompareAndSwap(have, at) {
 			return
@@ -107,8 +107,8 @@ func (p *Peer) answered(sent time.Time) {
 	}
 }
 
-// Reaches says whether the peer itself is in contact with another node, as it last
-// reported, and whether that report is recent.
+// Reaches reports whether the peer is in contact with another node, according to its last ping. known is false if there
+// is no recent report about that node.
 func (p *Peer) Reaches(node int32) (alive, known bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -116,7 +116,8 @@ func (p *Peer) Reaches(node int32) (alive, known bool) {
 	return alive, known && time.Since(p.reachesAt) < p.mesh.cfg.DeadAfter
 }
 
-// updateReaches records a peer's report, and says whether it changed.
+// updateReaches stores the peer's report of which nodes it is in contact with, and reports whether that differs from
+// the previous one.
 func (p *Peer) updateReaches(views map[int32]bool) (changed bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -125,14 +126,14 @@ func (p *Peer) updateReaches(views map[int32]bool) (changed bool) {
 	return changed
 }
 
-// redial connects at once to a peer that seems to be back.
+// redial makes the peer's disconnected links dial again immediately, skipping their backoff.
 func (p *Peer) redial() {
 	for _, l := range p.links {
 		signal(l.redial)
 	}
 }
 
-// closeConnections ends both connections; pending requests are answered with err.
+// closeConnections closes both outgoing connections to the peer. Their pending requests fail with err.
 func (p *Peer) closeConnections(err error) {
 	for _, l := range p.links {
 		if c := l.current(); c != nil {
@@ -141,24 +142,24 @@ func (p *Peer) closeConnections(err error) {
 	}
 }
 
-// A request is one frame that waits for its answer.
+// A request is a frame that was sent and awaits its response.
 type request struct {
 	kind kind
 	sent time.Time
-	done func(answer any, body []byte, err error) // called once; body is lent for the call
+	done func(response any, body []byte, err error) // called once; body is valid only during the call
 }
 
-// A link is one outgoing connection to a peer. It is made again whenever it ends.
+// A link is one outgoing connection to a peer. It is redialed whenever it closes.
 type link struct {
 	peer   *Peer
 	class  class
-	redial chan struct{} // one message: dial now
+	redial chan struct{} // signaled to dial immediately
 
 	mu      sync.Mutex    // guards the fields below
-	conn    *conn         // nil while there is none
-	earlier bool          // it was made by the greeting of an earlier release
-	up      chan struct{} // closed while there is one
-	refused bool          // the connection ended, and dialling has failed since
+	conn    *conn         // nil while disconnected
+	earlier bool          // conn was established with the greeting of an earlier release
+	up      chan struct{} // closed while connected
+	refused bool          // the connection ended, and dialing has failed since
 	lastID  uint64
 	pending map[uint64]*request
 }
@@ -168,11 +169,11 @@ const (
 	maxRedial = time.Second
 )
 
-// run keeps the link connected until the peer is no longer one.
+// run keeps the link connected, redialing with backoff, until the peer is removed or the mesh closes.
 func (l *link) run() {
 	p := l.peer
 	backoff := minRedial
-	said := ""
+	lastLogged := ""
 	for p.ctx.Err() == nil {
 		began := time.Now()
 		err := l.runConnection()
@@ -180,11 +181,11 @@ func (l *link) run() {
 			return
 		}
 		if time.Since(began) > maxRedial {
-			backoff = minRedial // it stood for a while
+			backoff = minRedial // the connection lasted for a while
 		}
-		if text := err.Error(); text != said {
+		if text := err.Error(); text != lastLogged {
 			p.mesh.cfg.Logger.Info("connection to a node ended", "peer", p.node, "address", p.address, "class", l.class.String(), "error", text)
-			said = text
+			lastLogged = text
 		}
 		select {
 		case <-time.After(backoff/2 + rand.N(backoff)):
@@ -196,20 +197,21 @@ func (l *link) run() {
 	}
 }
 
-// runConnection dials, does the handshake and reads answers until the connection ends.
+// runConnection dials the peer, performs the handshake and the introduction, and reads responses until the connection
+// ends. It then fails the pending requests, and returns the error that ended it.
 func (l *link) runConnection() error {
 	p := l.peer
 	ctx, cancel := context.WithTimeout(p.ctx, helloTimeout)
 	defer cancel()
 	raw, r, earlier, err := p.mesh.connect(ctx, p.address, p.node, l.class)
 	if err != nil {
-		// If the time ran out, nothing came back: how long the peer is silent tells whether it is there.
+		// After a timeout, nothing came back; the length of the peer's silence then decides whether it is alive.
 		if failed := (dialError{}); errors.As(err, &failed) && ctx.Err() == nil {
 			l.markRefused()
 		}
 		return err
 	}
-	stop := context.AfterFunc(p.ctx, func() { _ = raw.Close() }) // ends a read that hangs
+	stop := context.AfterFunc(p.ctx, func() { _ = raw.Close() }) // interrupts a read that hangs
 	defer stop()
 	c := newConn(raw, r, l.class)
 	if err := p.mesh.introduce(ctx, c, p.node, p.address); err != nil {
@@ -219,12 +221,12 @@ func (l *link) runConnection() error {
 	l.useConn(c, earlier)
 	p.logEarlier(earlier)
 	if l.class == control {
-		p.pingOnce() // the next would come in its own time, and until then the peer counts as gone
+		p.pingOnce() // otherwise the peer would count as dead until the next regular ping
 	}
 	if l.class == data {
 		p.mesh.cfg.Connected(p.node)
 	}
-	err = l.readAnswers(c)
+	err = l.readResponses(c)
 	c.close(fmt.Errorf("%w: %w", ErrUnreachable, err))
 	l.failPending(c)
 	return err
@@ -239,7 +241,7 @@ func (l *link) useConn(c *conn, earlier bool) {
 	close(l.up)
 }
 
-// markRefused records that nothing listens at the peer's address.
+// markRefused records that nothing listens at the peer's address, and updates the peer's liveness.
 func (l *link) markRefused() {
 	l.mu.Lock()
 	l.refused = true
@@ -259,7 +261,7 @@ func (l *link) current() *conn {
 	return l.conn
 }
 
-// failPending answers all requests that are pending on a connection.
+// failPending marks the link as disconnected, and fails all pending requests with the error that closed c.
 func (l *link) failPending(c *conn) {
 	l.mu.Lock()
 	waiting := l.pending
@@ -272,15 +274,15 @@ func (l *link) failPending(c *conn) {
 	}
 }
 
-// readAnswers finishes requests until the connection ends.
-func (l *link) readAnswers(c *conn) error {
+// readResponses reads frames from c and completes the matching pending requests, until a read fails.
+func (l *link) readResponses(c *conn) error {
 	for {
 		h, b, err := c.read()
 		if err != nil {
 			return err
 		}
 		if q := l.takeRequest(h.id); q != nil {
-			l.peer.answered(q.sent)
+			l.peer.recordResponse(q.sent)
 			l.finishRequest(q, h, *b.bytes)
 		}
 		b.release()
@@ -293,13 +295,13 @@ func (l *link) finishRequest(q *request, h header, body []byte) {
 		q.done(nil, nil, fmt.Errorf("node %d: %s", l.peer.node, body))
 	case h.kind == kindNotOpen:
 		q.done(nil, nil, fmt.Errorf("node %d: %w", l.peer.node, ErrNotOpen))
-	case h.kind != kindAnswer:
+	case h.kind != kindResponse:
 		q.done(nil, nil, fmt.Errorf("node %d answered with a frame of kind %d", l.peer.node, h.kind))
 	case q.kind == kindCall || q.kind == kindPing || q.kind == kindHeartbeats:
 		q.done(nil, body, nil)
 	default:
-		answer, err := decodeAnswer(q.kind, l.peer.node, body)
-		q.done(answer, nil, err)
+		response, err := decodeResponse(q.kind, l.peer.node, body)
+		q.done(response, nil, err)
 	}
 }
 
@@ -311,8 +313,9 @@ func (l *link) takeRequest(id uint64) *request {
 	return q
 }
 
-// send writes a request. done is called once, perhaps before send returns. The
-// parts may be used again when it returns.
+// send writes a request frame, and calls done once with its response or an error, possibly before send returns. The
+// parts may be reused when it returns. The returned function abandons the request, so that done is not called for a
+// later response.
 func (l *link) send(k kind, group Group, parts [][]byte, done func(any, []byte, error)) (cancel func()) {
 	q := &request{kind: k, sent: time.Now(), done: done}
 	l.mu.Lock()

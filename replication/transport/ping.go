@@ -5,16 +5,16 @@ import (
 	"fmt"
 )
 
-// pingOnce sends a ping, with the nodes that this node is in contact with. A peer that
-// reads nothing must not keep its caller.
+// pingOnce sends the peer a ping that lists the nodes that this node is in contact with, and updates its liveness on
+// the result. It sends in the background, so that a peer that does not read cannot block the caller.
 func (p *Peer) pingOnce() {
 	p.mesh.tasks.Go(func() {
 		p.links[control].send(kindPing, Group{}, [][]byte{p.mesh.encodeReachability()}, func(any, []byte, error) { p.updateAlive() })
 	})
 }
 
-// updateAlive tells of a peer that was lost or came back. It ends the connections of one
-// that is silent for too long: what waits for it is answered then.
+// updateAlive checks whether the peer was lost or came back since the last call. If so, it logs that and calls
+// Config.Changed. It closes the connections to a lost peer, which fails their pending requests.
 func (p *Peer) updateAlive() {
 	alive := p.Alive()
 	if p.alive.Swap(alive) == alive {
@@ -31,7 +31,7 @@ func (p *Peer) updateAlive() {
 	p.mesh.cfg.Changed()
 }
 
-// A view is, for each peer, 4 bytes node and 1 byte: whether it is heard.
+// reachabilitySize is the size of one entry in a ping: a peer's node id (4 bytes) and whether it is alive (1 byte).
 const reachabilitySize = 5
 
 func (m *Mesh) encodeReachability() []byte {
@@ -43,7 +43,8 @@ func (m *Mesh) encodeReachability() []byte {
 	return b
 }
 
-// receivePing takes what a node says of the others.
+// receivePing parses the body of a ping from the node from, which lists the nodes that it is in contact with, and
+// stores that report. It calls Config.Changed if the report changed.
 func (m *Mesh) receivePing(from int32, body []byte) error {
 	if len(body)%reachabilitySize != 0 {
 		return fmt.Errorf("transport: view of %d bytes, want a multiple of %d", len(body), reachabilitySize)

@@ -27,8 +27,8 @@ type Second struct {
 	Greetings func() (with, without bool)
 	// Credential returns what this node sends as the dialer of a connection, at most 65,535 bytes.
 	Credential func(c net.Conn) ([]byte, error)
-	// Admit is called after Config.Admit, with the same meaning. proved reports whether the dialer has used the
-	// greeting with the second requirements. If so, it knows Secret, and credential is what it has sent.
+	// Admit is called after Config.Admit, with the same meaning. proved reports whether the dialer has used the greeting
+	// with the second requirements. If so, it knows Secret, and credential is the one that it sent.
 	Admit func(ctx context.Context, from int32, c net.Conn, proved bool, credential []byte) error
 }
 
@@ -40,7 +40,7 @@ func (s *Second) explain(err error) error {
 	return fmt.Errorf("%w, also in %s", err, s.Source)
 }
 
-// joinKeys returns a key that depends on all given ones, in any order. It is nil if they all are.
+// joinKeys returns a key derived from all the given keys, regardless of their order. It returns nil if they are all empty.
 func joinKeys(keys ...[]byte) []byte {
 	slices.SortFunc(keys, bytes.Compare)
 	all := bytes.Join(keys, nil)
@@ -51,7 +51,7 @@ func joinKeys(keys ...[]byte) []byte {
 	return sum[:]
 }
 
-// appendCredential appends this node's credential for a connection, after its length.
+// appendCredential appends to b this node's credential for the connection c, preceded by its length.
 func (s *Second) appendCredential(b []byte, c net.Conn) ([]byte, error) {
 	credential, err := s.Credential(c)
 	if err != nil {

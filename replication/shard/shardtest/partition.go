@@ -1,6 +1,6 @@
-// Package shardtest has a shard.Partition in memory, for tests of views: it
-// assigns offsets, loses and regains leadership, and fails or holds appends on
-// demand. It has no goroutine and no clock, so it works in a synctest bubble.
+// Package shardtest provides an in-memory shard.Partition for tests of views. It assigns offsets, loses and regains
+// leadership, and fails or holds appends on demand. It starts no goroutine and needs no real clock, so it works in a
+// synctest bubble.
 package shardtest
 
 import (
@@ -16,22 +16,22 @@ import (
 	"github.com/oncelog/oncelog/replication/shard"
 )
 
-// A Fault is what befalls one append.
+// A Fault is a way in which one append fails.
 type Fault int
 
 const (
-	// Refused: the append ends in an error that says nothing was stored.
+	// Refused fails the append with shard.ErrRefused, and stores nothing.
 	Refused Fault = iota + 1
-	// Lost: the append ends in an error that says nothing, and is not stored.
+	// Lost fails the append with an error that leaves the outcome unknown, and stores nothing.
 	Lost
-	// Stored: the append ends in the same error, but is stored and committed.
+	// Stored fails the append with the same error as Lost, but stores and commits the batch.
 	Stored
 )
 
-// ErrInjected is in every error of a Fault and of FailReads.
+// ErrInjected is wrapped by every error that a Fault or FailReads causes.
 var ErrInjected = errors.New("injected fault")
 
-// A Partition is one replica in memory, the leader of epoch 1 at first.
+// A Partition is an in-memory replica, initially the leader of epoch 1.
 type Partition struct {
 	mu      sync.Mutex // guards the fields below
 	role    shard.Leadership
@@ -39,13 +39,13 @@ type Partition struct {
 	start   int64
 	end     int64
 	hw      int64
-	frozen  bool // the high watermark stands still
+	frozen  bool // the high watermark does not advance
 	faults  []Fault
-	held    chan struct{} // not nil: appends wait until it is closed
-	waiting int           // appends held
+	held    chan struct{} // if not nil, appends wait until it is closed
+	waiting int           // number of appends being held
 	moved   chan struct{}
 	reads   int
-	broken  int // the next so many reads fail
+	broken  int // number of upcoming reads that fail
 }
 
 var _ shard.Partition = (*Partition)(nil)
@@ -64,35 +64,36 @@ func (p *Partition) change(fn func()) {
 	p.moved = make(chan struct{})
 }
 
-// Elect makes this node the leader of a later epoch, its barrier pending.
+// Elect makes this node the leader of the given epoch. It is not ready until Barrier is called.
 func (p *Partition) Elect(epoch int32) {
 	p.change(func() { p.role = shard.Leadership{Leading: true, Epoch: epoch} })
 }
 
-// Barrier commits the leader's barrier, and with it the whole log.
+// Barrier simulates the commit of the new leader's barrier: the whole log becomes committed, and this node becomes
+// ready if it leads.
 func (p *Partition) Barrier() {
 	p.change(func() { p.role.Ready, p.hw = p.role.Leading, p.end })
 }
 
-// Lead is Elect and Barrier.
+// Lead makes this node the ready leader of the given epoch, by calling Elect and Barrier.
 func (p *Partition) Lead(epoch int32) {
 	p.Elect(epoch)
 	p.Barrier()
 }
 
-// Follow takes the leadership away: another node leads at epoch.
+// Follow makes this node a follower; another node leads in the given epoch.
 func (p *Partition) Follow(epoch int32) {
 	p.change(func() { p.role = shard.Leadership{Epoch: epoch} })
 }
 
-// Fail makes the next appends of the shard meet these faults, one each.
+// Fail queues faults for the next calls of Append, one fault per call.
 func (p *Partition) Fail(faults ...Fault) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.faults = append(p.faults, faults...)
 }
 
-// ClearFaults forgets the faults that no append has met yet.
+// ClearFaults discards the queued faults that no append has consumed yet.
 func (p *Partition) ClearFaults() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -115,7 +116,7 @@ func (p *Partition) Hold() (release func()) {
 	})
 }
 
-// Held is the number of appends that wait for the release of Hold.
+// Held returns the number of appends that Hold is currently blocking.
 func (p *Partition) Held() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -131,8 +132,7 @@ func (p *Partition) Freeze() (thaw func()) {
 	return func() { p.change(func() { p.frozen, p.hw = false, p.end }) }
 }
 
-// Truncate drops what is not committed, as a new leader without it does. It is
-// called between Follow and Elect.
+// Truncate drops the uncommitted batches, as a new leader that lacks them would. Call it between Follow and Elect.
 func (p *Partition) Truncate() {
 	p.change(func() {
 		for len(p.batches) > 0 && p.batches[len(p.batches)-1].BaseOffset() >= p.hw {
@@ -142,14 +142,14 @@ func (p *Partition) Truncate() {
 	})
 }
 
-// Put appends as somebody else than the shard would, such as a transaction
-// marker, and returns the base offset.
+// Put stores a batch directly, as a writer other than the shard would (a transaction marker, for example), and returns
+// its base offset. Faults and Hold do not apply.
 func (p *Partition) Put(batch record.Batch) (baseOffset int64) {
 	p.change(func() { baseOffset = p.storeLocked(batch) })
 	return baseOffset
 }
 
-// Skip leaves a hole of n offsets, as compaction does.
+// Skip advances the log end by n offsets without storing records, which leaves a gap as compaction does.
 func (p *Partition) Skip(n int64) {
 	p.change(func() {
 		p.end += n
@@ -159,7 +159,7 @@ func (p *Partition) Skip(n int64) {
 	})
 }
 
-// Trim moves the log start offset and drops the batches wholly below it.
+// Trim raises the log start offset to start, and drops the batches entirely below it.
 func (p *Partition) Trim(start int64) {
 	p.change(func() {
 		p.start = max(p.start, start)
@@ -169,28 +169,29 @@ func (p *Partition) Trim(start int64) {
 	})
 }
 
-// FailReads makes the next n reads of the log fail, as a disk does for a while.
+// FailReads makes the next n reads of the log fail, as after a temporary disk error.
 func (p *Partition) FailReads(n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.broken = n
 }
 
-// Reads is how often the log was read.
+// Reads returns the number of calls of Read so far.
 func (p *Partition) Reads() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.reads
 }
 
-// Batches are the stored batches, for looking at.
+// Batches returns the stored batches for inspection. The caller must not modify them.
 func (p *Partition) Batches() []record.Batch {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return append([]record.Batch(nil), p.batches...)
 }
 
-// storeLocked assigns offsets.
+// storeLocked appends batch at the log end, sets its base offset and leader epoch, and returns the base offset. The
+// batch is committed unless the partition is frozen.
 func (p *Partition) storeLocked(batch record.Batch) (baseOffset int64) {
 	baseOffset = p.end
 	batch.SetBaseOffset(baseOffset)
@@ -203,19 +204,20 @@ func (p *Partition) storeLocked(batch record.Batch) (baseOffset int64) {
 	return baseOffset
 }
 
-// Fence says whether this node, though it leads, may have been replaced.
+// Fence sets whether this node is fenced, meaning that it still leads but may have been replaced.
 func (p *Partition) Fence(fenced bool) {
 	p.change(func() { p.role.Fenced = fenced })
 }
 
-// Leadership implements shard.Partition.
+// Leadership implements shard.Partition. It returns the role set by Elect, Barrier, Follow and Fence.
 func (p *Partition) Leadership() shard.Leadership {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.role
 }
 
-// ConfirmFenced implements shard.Partition. The voters answer within 200 ms, or not at all.
+// ConfirmFenced implements shard.Partition. It reports whether the partition is fenced, after waiting up to 200 ms for
+// the fence to be lifted.
 func (p *Partition) ConfirmFenced(ctx context.Context) bool {
 	if !p.Leadership().Fenced {
 		return false
@@ -263,10 +265,11 @@ func (p *Partition) Moved() <-chan struct{} {
 	return p.moved
 }
 
-// Guard implements shard.Partition; nothing destroys these guards.
+// Guard implements shard.Partition. It returns producerID as the guard, which never becomes invalid.
 func (p *Partition) Guard(producerID int64) shard.Guard { return producerID }
 
-// Append implements shard.Partition.
+// Append implements shard.Partition. It stores the batch and waits for its commit, subject to Hold, Freeze and the
+// faults queued by Fail.
 func (p *Partition) Append(ctx context.Context, batch record.Batch, opts shard.AppendOptions) (int64, error) {
 	if err := p.wait(ctx); err != nil {
 		return -1, err
@@ -280,7 +283,7 @@ func (p *Partition) Append(ctx context.Context, batch record.Batch, opts shard.A
 	return base, p.commit(ctx, batch.NextOffset(), opts.Epoch)
 }
 
-// wait parks the append while Hold is on.
+// wait blocks while Hold is in effect. It returns an error if ctx is done first.
 func (p *Partition) wait(ctx context.Context) error {
 	p.mu.Lock()
 	held := p.held
@@ -304,7 +307,8 @@ func (p *Partition) wait(ctx context.Context) error {
 	}
 }
 
-// appendLocked checks and stores.
+// appendLocked stores batch and returns its base offset. It fails if this node does not lead in opts.Epoch, and applies
+// the next queued fault, if any.
 func (p *Partition) appendLocked(batch record.Batch, opts shard.AppendOptions) (int64, error) {
 	if !p.role.Leading || p.role.Epoch != opts.Epoch {
 		return -1, fmt.Errorf("epoch %d, want %d: %w: %w", opts.Epoch, p.role.Epoch, shard.ErrRefused, kerr.NotLeaderForPartition)
@@ -326,7 +330,8 @@ func (p *Partition) appendLocked(batch record.Batch, opts shard.AppendOptions) (
 	}
 }
 
-// commit waits until the high watermark passes the batch.
+// commit blocks until the high watermark reaches the offset next. It fails if this node stops leading in epoch or ctx
+// is done first.
 func (p *Partition) commit(ctx context.Context, next int64, epoch int32) error {
 	for {
 		p.mu.Lock()
@@ -348,8 +353,8 @@ func (p *Partition) commit(ctx context.Context, next int64, epoch int32) error {
 	}
 }
 
-// Read implements shard.Partition. It scribbles over what dst held, so that a
-// view that kept bytes of an earlier batch is found out.
+// Read implements shard.Partition by appending the stored batches in [from, upTo) to dst. It first overwrites the spare
+// capacity of dst, which exposes a view that kept bytes of an earlier batch.
 func (p *Partition) Read(dst []byte, from, upTo int64, maxBytes int) ([]byte, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
