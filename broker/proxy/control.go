@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -20,6 +21,7 @@ type Control struct {
 	server   *http.Server
 	served   chan struct{}
 	requests sync.WaitGroup
+	cancel   context.CancelFunc // cancels the contexts of all requests
 }
 
 // Serve starts an HTTP server for p's control API at address, protected by Guard with token. Without a token, address
@@ -51,6 +53,9 @@ func ServeBehind(p *Proxy, address string, guard func(next http.Handler) http.Ha
 		defer c.requests.Done()
 		guarded.ServeHTTP(w, r)
 	})}
+	var base context.Context
+	base, c.cancel = context.WithCancel(context.Background())
+	c.server.BaseContext = func(net.Listener) context.Context { return base }
 	go func() {
 		defer close(c.served)
 		if err := c.server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
@@ -65,7 +70,8 @@ func (c *Control) Address() string { return c.listener.Addr().String() }
 
 // Close stops the server, cancels all requests and waits for them.
 func (c *Control) Close() error {
-	err := c.server.Close() // which cancels their contexts
+	err := c.server.Close()
+	c.cancel() // closing a connection does not cancel a request whose body is unread
 	<-c.served
 	c.requests.Wait()
 	return err

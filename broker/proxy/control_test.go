@@ -216,6 +216,39 @@ func TestVersionsAreCapped(t *testing.T) {
 	}
 }
 
+func TestCloseEndsARequestWithAnUnreadBody(t *testing.T) {
+	p, _ := openTCP(t, "")
+	running := make(chan struct{})
+	c, err := ServeBehind(p, "127.0.0.1:0", func(http.Handler) http.Handler {
+		return http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			close(running)
+			<-r.Context().Done()
+		})
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn, err := net.Dial("tcp", c.Address())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	if _, err := io.WriteString(conn, "GET / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\nx"); err != nil {
+		t.Fatal(err)
+	}
+	<-running
+	closed := make(chan error, 1)
+	go func() { closed <- c.Close() }()
+	select {
+	case err := <-closed:
+		if err != nil {
+			t.Error(err)
+		}
+	case <-time.After(time.Minute):
+		t.Error("Close still waits for the request")
+	}
+}
+
 func TestMonitorShowsWhatPasses(t *testing.T) {
 	p, c := openTCP(t, "")
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -294,6 +294,8 @@ func (a *app) serveOn(l net.Listener, handler http.Handler) (stop func()) {
 		defer running.Done()
 		handler.ServeHTTP(w, r)
 	})}
+	base, cancel := context.WithCancel(context.Background())
+	server.BaseContext = func(net.Listener) context.Context { return base }
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -305,6 +307,7 @@ func (a *app) serveOn(l net.Listener, handler http.Handler) (stop func()) {
 		if err := server.Close(); err != nil {
 			fmt.Fprintf(a.err, "oncelog: HTTP: %v\n", err)
 		}
+		cancel() // closing a connection does not cancel a request whose body is unread
 		<-done
 		running.Wait()
 	}
