@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"errors"
+	"io"
 	"net"
 	"testing"
 	"time"
@@ -41,7 +42,9 @@ func TestAnExpiredRootIsTrusted(t *testing.T) {
 		done := make(chan error, 1)
 		go func() {
 			c := tls.Client(there, client)
-			done <- errors.Join(c.Handshake(), c.Close())
+			err := c.Handshake()
+			_, _ = io.Copy(io.Discard, c) // a pipe has no buffer, so the server's alert needs a reader
+			done <- err
 		}()
 		err = tls.Server(here, server.Server()).Handshake()
 		_ = here.Close()

@@ -341,11 +341,13 @@ func TestOpenListenersAreWarnedOf(t *testing.T) {
 		if _, several := c.settings["cluster.id"]; several {
 			c.settings["listeners"] += ",CONTROLLER://127.0.0.1:9093"
 		}
-		log := new(journal)
-		brokertest.Start(t, brokertest.Options{Logger: log.logger(), Properties: c.settings})
-		if got := log.take(); !strings.Contains(got, c.want) || c.want == "" && strings.Contains(got, "level=WARN") {
-			t.Errorf("%s: the log has %q, want %q", name, got, c.want)
-		}
+		synctest.Test(t, func(t *testing.T) {
+			log := new(journal)
+			brokertest.Start(t, brokertest.Options{Logger: log.logger(), Properties: c.settings})
+			if got := log.take(); !strings.Contains(got, c.want) || c.want == "" && strings.Contains(got, "level=WARN") {
+				t.Errorf("%s: the log has %q, want %q", name, got, c.want)
+			}
+		})
 	}
 }
 
