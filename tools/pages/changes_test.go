@@ -53,6 +53,7 @@ func (tb *tab) fillIn(t *testing.T, label, value string) {
 
 // A text field would change the line ends and the bytes of this record, and JSON.parse its number.
 func TestADeadLetterGoesBackUnchanged(t *testing.T) {
+	t.Parallel()
 	browser, b := browse(t), dev(t, "--topic", "orders:1", "--topic", "failed:1")
 	const value = "{\"id\": 9007199254740993,\r\n\"note\": \"<img src=x onerror=alert(1)>\u202e{n}\"}"
 	own := []kgo.RecordHeader{{Key: "<b>\n", Value: []byte{0xff, 0}}, {Key: "null"}, {Key: "empty", Value: []byte{}}}
@@ -81,6 +82,7 @@ func TestADeadLetterGoesBackUnchanged(t *testing.T) {
 
 // Without the original, the page would send a tombstone.
 func TestADeadLetterWithoutACopyIsSentFromItsOriginal(t *testing.T) {
+	t.Parallel()
 	browser, b := browse(t), dev(t, "--topic", "orders:1", "--topic", "dlq.packers:1")
 	letter := func(offset string) *kgo.Record {
 		return &kgo.Record{Topic: "dlq.packers", Headers: []kgo.RecordHeader{
@@ -105,6 +107,7 @@ func TestADeadLetterWithoutACopyIsSentFromItsOriginal(t *testing.T) {
 }
 
 func TestAGroupIsMovedBackAnHour(t *testing.T) {
+	t.Parallel()
 	browser, b := browse(t), dev(t, "--topic", "orders:1")
 	for _, minutes := range []time.Duration{180, 90, 30, 1} {
 		store(t, b, &kgo.Record{Value: fmt.Appendf(nil, "%d", minutes), Timestamp: time.Now().Add(-minutes * time.Minute)})
@@ -136,6 +139,7 @@ func TestAGroupIsMovedBackAnHour(t *testing.T) {
 
 // A group that is further behind must not skip what it has not read.
 func TestReadingAgainNeverSkips(t *testing.T) {
+	t.Parallel()
 	browser, b := browse(t), dev(t, "--topic", "orders:1")
 	store(t, b, &kgo.Record{Value: []byte("old"), Timestamp: time.Now().Add(-3 * time.Hour)}, kgo.StringRecord("new"))
 	printed(t, b, "group", "seek", "mailer", "orders", "--to", "start")
@@ -150,6 +154,7 @@ func TestReadingAgainNeverSkips(t *testing.T) {
 }
 
 func TestATopicIsCreatedFilledEmptiedAndDeleted(t *testing.T) {
+	t.Parallel()
 	browser, b := browse(t), dev(t)
 	tb := open(t, browser, b.Console+"/#view=records", looks[2])
 	tb.press(t, "New topic")
@@ -189,6 +194,7 @@ func TestATopicIsCreatedFilledEmptiedAndDeleted(t *testing.T) {
 }
 
 func TestAConsoleBesideABrokerChangesNothing(t *testing.T) {
+	t.Parallel()
 	browser, b := browse(t), dev(t, "--topic", "orders:1")
 	store(t, b, kgo.StringRecord("first"))
 	beside := start(t, "console", "-b", b.Bootstrap, "--listen", "127.0.0.1:0")

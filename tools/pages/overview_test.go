@@ -36,6 +36,7 @@ func registerSchema(t *testing.T, b broker, subject, doc string) {
 
 // TestTheOverviewAndTheHistory goes from the list to a schema, a group and a repeated record, all with markup in their names.
 func TestTheOverviewAndTheHistory(t *testing.T) {
+	t.Parallel()
 	browser := browse(t)
 	b := dev(t, "--topic", topic+":1", "--topic", "receipts:1", "--schema-registry=127.0.0.1:0")
 	registerSchema(t, b, "s"+oddName, "first")

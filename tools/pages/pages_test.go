@@ -53,7 +53,9 @@ func (tb *tab) judge(t *testing.T) {
 	t.Helper()
 	problems := eval[[]string](t, tb, readable)
 	if judge := axe(t); judge != "" {
-		eval[any](t, tb, judge+";0")
+		if eval[bool](t, tb, `typeof axe === 'undefined'`) {
+			eval[any](t, tb, judge+";0")
+		}
 		problems = append(problems, await[[]string](t, tb, accessible)...)
 	}
 	for _, problem := range problems {
