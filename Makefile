@@ -14,21 +14,23 @@ IDLETIME ?= 10s
 MINUTE   ?= 1m
 MOST     ?= 8
 SOAK     ?= 10m
-RACE     ?= ./log/... ./replication/... ./txn/... ./broker/... ./cmd/oncelog/bench
 KGO      := v1.22.2
+# go test starts packages in the order of its arguments, so each list of packages begins with those that take longest.
+RACE     ?= ./broker/brokertest ./replication ./broker ./broker/await ./log ./broker/... ./log/... ./replication/... ./txn/... \
+	./conformance/... ./cmd/oncelog/bench ./cmd/oncelog/processes ./cmd/oncelog/try/...
 
 # No target is a file.
 .PHONY: $(shell sed -n 's/^\([a-z0-9-]*\):.*/\1/p' Makefile)
 
 # With the flags of make build, these use the packages that it has compiled, also those of a clone in another directory.
-SAME_BUILD := test test-all test-patterns patterns race check golden released sim members planted pages site cross
+SAME_BUILD := test test-all test-long test-patterns patterns race check golden released sim members planted pages site cross
 $(SAME_BUILD): export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 $(filter-out race,$(SAME_BUILD)): export CGO_ENABLED := 0
 
 # Tests take their seed from ONCELOG_SEED (protocol/testseed), and property tests from RAPID_SEED. SEED=n repeats a run.
 NEW_SEED := $(or $(filter-out 0,$(SEED)),$(shell date +%s))
-test-all race crash judge: export ONCELOG_SEED = $(NEW_SEED)
-test-all race: export RAPID_SEED = $(NEW_SEED)
+test-all test-long race crash judge: export ONCELOG_SEED = $(NEW_SEED)
+test-all test-long race: export RAPID_SEED = $(NEW_SEED)
 
 ##@ Daily work
 
@@ -39,20 +41,23 @@ dev: build ## build the program, and start a broker with a web page that can inj
 build: ## build the program, bin/oncelog
 	CGO_ENABLED=0 $(GO) build -buildvcs=$(if $(shell git rev-parse -q --verify HEAD 2>/dev/null),true,false) -trimpath -ldflags="-s -w" -o bin/oncelog ./cmd/oncelog
 
-# Go's test cache skips the packages that a change does not affect. The package that takes longest begins first.
-# make check runs go vet.
+# Go's test cache skips the packages that a change does not affect. make check runs go vet.
 test: export RAPID_SEED = 1
 test: ## run the short tests, with fixed seeds; use it after each edit
-	$(GO) test -short -vet=off -timeout 15m ./cmd/oncelog ./...
+	$(GO) test -short -vet=off -timeout 15m ./cmd/oncelog ./broker/brokertest ./replication ./log ./...
 	@echo "The long tests were skipped, among them those that need the right to mount. make test-all runs them."
 
-test-all: export ONCELOG_FUZZ_SECONDS ?= 60
-test-all: export ONCELOG_SKIPPED = $(CURDIR)/bin/skipped.txt
+# run_all_tests runs all tests of the packages in its argument.
+define run_all_tests
+@mkdir -p bin && : >"$$ONCELOG_SKIPPED"
+$(GO) test -vet=off -shuffle=$(NEW_SEED) -timeout 30m ./cmd/oncelog ./replication ./cmd/oncelog/try ./log $(1) || \
+	{ cat "$$ONCELOG_SKIPPED"; echo "To repeat this run: make $@ SEED=$(NEW_SEED)"; exit 1; }
+@cat "$$ONCELOG_SKIPPED"
+endef
+test-all test-long: export ONCELOG_FUZZ_SECONDS ?= 60
+test-all test-long: export ONCELOG_SKIPPED = $(CURDIR)/bin/skipped.txt
 test-all: ## run the short and the long tests, with new seeds and in random order; SEED=n repeats a run
-	@mkdir -p bin && : >"$$ONCELOG_SKIPPED"
-	$(GO) test -shuffle=$(NEW_SEED) -timeout 15m ./cmd/oncelog ./... || \
-		{ cat "$$ONCELOG_SKIPPED"; echo "To repeat this run: make test-all SEED=$(NEW_SEED)"; exit 1; }
-	@cat "$$ONCELOG_SKIPPED"
+	$(call run_all_tests,./...)
 
 # It also checks which package imports which (cmd/layers_test.go), that lines are not dense (cmd/density_test.go), and go.mod.
 check: build ## run the linters of Go, and check that earlier releases stay compatible
@@ -75,13 +80,14 @@ lint: ## run the linters of the shell scripts, and of the programs in Python, Ja
 # These run many cases in sequence, with no concurrency to check. make test and make test-all run them.
 ONE_BY_ONE := TestCrashAtEveryWrite TestCrashDuringCompaction TestDamagedBytes TestDamagedSlots TestDamagedTail TestEverySyncFailsOnce \
 	TestFuzzFindsFaults TestHostileCodecs TestHostileProduce TestKeyStoresAreReadAsJavaDoes TestMembersAtStart TestOpenAfterAKillNeedsNoRoom \
-	TestOpenOnAFullDisk TestPowerCutWhileARowIsSynced
+	TestOpenOnAFullDisk TestPowerCutWhileARowIsSynced TestOldOffsetIsFoundInALongHistory TestSearchAgreesWithEveryOrder \
+	TestASearchThatIsGivenUpIsNotJudged TestSearchGrowsWithTheHistory
 
 # Each package uses one thread (-cpu 1). Go 1.26 runs all timers of a synctest bubble with one context of the race detector, and
 # can crash when two threads use it. The detector does not depend on real parallelism.
 race: export ONCELOG_FUZZ_SECONDS = 10
 race: ## run the packages with goroutines under the race detector
-	$(GO) test -race -cpu 1 -short -timeout 15m -skip "^($$(echo $(ONE_BY_ONE) | tr ' ' '|'))$$" $(RACE)
+	$(GO) test -race -vet=off -cpu 1 -short -timeout 30m -skip "^($$(echo $(ONE_BY_ONE) | tr ' ' '|'))$$" $(RACE)
 
 # It leaves out broker/registry, whose files have the responses of Confluent's registry.
 golden: ## rewrite the files of expected output; read the diff before you commit it
@@ -116,7 +122,13 @@ site: ## build the playground, a page with the broker inside, into dist/site
 cross: ## check the program's types for each system and each processor
 	cd tools && $(GO) run ./cross linux/arm64 darwin/arm64 windows/amd64
 
-##@ Test with other programs
+##@ More tests
+
+# The tests of all other packages have no long form and take no seed, so make test runs them in full.
+LONG_PACKAGES = $(shell $(GO) list ./... | sed 's|^github.com/oncelog/oncelog|.|' | while read -r dir; do \
+	! grep -qsE 'testing\.Short|/testseed"|/rapid"|ONCELOG_(SEED|FUZZ)' $$dir/*_test.go || echo $$dir; done)
+test-long: ## like test-all, but without the packages that make test runs in full
+	$(call run_all_tests,$(LONG_PACKAGES))
 
 fuzz: ## run each fuzz target for FUZZTIME
 	tools/fuzz.sh $(FUZZTIME)
@@ -174,8 +186,8 @@ else ifdef BUG
 	$(GO) test -C broker/brokertest/sim -count=1 -overlay $(CURDIR)/bin/planted/overlay.json -tags planted,synctests -timeout 60m \
 		-run '^TestHowOftenABugIsFound$$' -bug $(BUG) -from $(FROM) -seeds $(SEEDS)
 else
-	$(GO) test -count=1 -overlay bin/planted/overlay.json -tags planted,synctests -timeout 15m -v \
-		-run '^(TestRulesFindPlantedBugs|TestPlantedBugsAreFound)$$' ./cmd/oncelog ./broker/brokertest/sim ./replication
+	$(GO) test -count=1 -overlay bin/planted/overlay.json -vet=off -tags planted,synctests -timeout 15m -v \
+		-run '^(TestRulesFindPlantedBugs|TestPlantedBugsAreFound)$$' ./broker/brokertest/sim ./cmd/oncelog ./replication
 endif
 
 flood: ## send each array of each request with 100,000 elements to a broker that has 1 GiB (Linux)

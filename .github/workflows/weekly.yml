@@ -41,6 +41,8 @@ jobs:
           - run: make chaos MOVES=1 && make chaos GROUPS=1 && make chaos SHARES=1
           - {run: make flood, minutes: 135}
           - {run: make listeners, minutes: 45}
+          - {run: make test-all, minutes: 45}
+          - {run: make race RACE=./cmd/... && make race RACE=./protocol/..., minutes: 60}
           # The disk tests skip themselves unless they may mount file systems.
           - {run: 'sudo env "PATH=$PATH" GOFLAGS=-buildvcs=false make fulldisk baddisk', minutes: 90}
     name: ${{ matrix.run }}
