@@ -15,11 +15,11 @@ import (
 	"unicode/utf8"
 )
 
-// maxLine is how many characters a line may have. A tab is one.
+// maxLine is the maximum number of characters in a line. A tab counts as one.
 const maxLine = 140
 
-// oldDenseLines has the number of dense lines in each file that is older than TestOneStatementALine.
-// No number may rise, and it must be lowered when such a line is repaired.
+// oldDenseLines names the file that lists the number of dense lines in each file older than TestOneStatementALine. No
+// number may rise, and a number must be lowered when such a line is repaired.
 const oldDenseLines = "testdata/dense_lines.txt"
 
 var lower = flag.Bool("lower", false, "write the present numbers to "+oldDenseLines+", if their sum is not higher")
@@ -54,14 +54,14 @@ func TestOneStatementALine(t *testing.T) {
 	}
 }
 
-// linted are the Go files of the tree, and the scripts of the console page.
+// linted returns the Go files of the tree and the scripts of the console page, except those in testdata.
 func linted(t *testing.T) []string {
 	t.Helper()
 	all := slices.Concat(files(t, ".go"), filesBelow(t, "tools", ".go"), filesBelow(t, "broker/console/page", ".js"))
 	return slices.DeleteFunc(all, func(name string) bool { return strings.Contains(name, "/testdata/") })
 }
 
-// denseLines describes the lines of a file that are too long, or that assign three or more things.
+// denseLines returns a description of each line of a file that is too long or has three or more assignments.
 func denseLines(t *testing.T, name, content string) (dense []string) {
 	t.Helper()
 	var assigned map[int]int
@@ -88,8 +88,8 @@ func denseLines(t *testing.T, name, content string) (dense []string) {
 	return dense
 }
 
-// assignments counts the things that each line assigns. The results of one call count as one thing, and the last part of
-// a for statement does not count, since it runs later than the rest of its line.
+// assignments returns the number of values assigned on each line. The results of one call count as one value. The post
+// statement of a for loop does not count, since it runs later than the rest of its line.
 func assignments(fset *token.FileSet, file *ast.File) map[int]int {
 	lines := map[int]int{}
 	later := map[ast.Stmt]bool{}
@@ -132,7 +132,7 @@ func TestDenseLines(t *testing.T) {
 	}
 }
 
-// readDenseLines reads the numbers of old dense lines, by file.
+// readDenseLines returns the allowed number of dense lines for each file listed in oldDenseLines.
 func readDenseLines(t *testing.T) map[string]int {
 	t.Helper()
 	content, err := os.ReadFile(oldDenseLines)
@@ -150,7 +150,8 @@ func readDenseLines(t *testing.T) map[string]int {
 	return old
 }
 
-// lowerDenseLines writes the numbers of today. A single number may rise, as when code moves to another file, but not the sum.
+// lowerDenseLines writes the current counts to oldDenseLines and returns them. A single count may rise, as when code
+// moves to another file. If the sum rises, it fails the test and returns old.
 func lowerDenseLines(t *testing.T, old map[string]int, found map[string][]string) map[string]int {
 	t.Helper()
 	now := map[string]int{}

@@ -1,5 +1,5 @@
-// Package cmd_test holds what is true of the whole tree. It parses the files
-// itself: a test that asks `go list` is cached past a violation.
+// Package cmd_test checks rules that apply to the whole tree. It parses the files itself, because the cached result of
+// a test that runs `go list` would hide a new violation.
 package cmd_test
 
 import (
@@ -17,8 +17,8 @@ import (
 
 const module = "github.com/oncelog/oncelog"
 
-// layers lists, for each part of the house, what of the house it may import.
-// A part is the longest prefix here that a package's path begins with.
+// layers lists, for each part of the module, the parts that it may import. A package belongs to the longest key that is
+// a prefix of its path.
 var layers = map[string][]string{
 	"protocol/freeport":        {},
 	"protocol/textfile":        {},
@@ -45,11 +45,12 @@ var layers = map[string][]string{
 	"broker/registry/store":    {"protocol/record", "replication/shard"},
 	"broker/registry/schema":   {"protocol/lazy", "broker/registry/schema"},
 	"broker/fault":             {"protocol"},
-	"broker/console":           {"protocol", "broker/logread", "broker/internal/search", "broker/fault", "broker/console", "broker/brokertest", "conformance/wire", "conformance/sharegroup"}, // it stands beside any broker, as a client; brokertest is for tests
-	"broker/proxy":             {"protocol", "broker/fault", "broker/proxy", "conformance/wire"},
-	"broker/brokertest/sim":    {"protocol", "log", "replication", "broker", "conformance/verify", "conformance/sharegroup"}, // tests only
-	"cmd":                      {"protocol", "log", "replication", "txn", "broker", "conformance", "cmd"},
-	"examples":                 {"broker"},
+	// it is a client of any broker; brokertest is for tests
+	"broker/console":        {"protocol", "broker/logread", "broker/internal/search", "broker/fault", "broker/console", "broker/brokertest", "conformance/wire", "conformance/sharegroup"},
+	"broker/proxy":          {"protocol", "broker/fault", "broker/proxy", "conformance/wire"},
+	"broker/brokertest/sim": {"protocol", "log", "replication", "broker", "conformance/verify", "conformance/sharegroup"}, // tests only
+	"cmd":                   {"protocol", "log", "replication", "txn", "broker", "conformance", "cmd"},
+	"examples":              {"broker"},
 
 	"replication": {"protocol/record", "protocol/event", "protocol/lease", "protocol/memnet", "protocol/iomutex", "log", "replication"},
 	"conformance": {"protocol/freeport", "protocol/lazy", "protocol/textfile", "protocol/sleep", "protocol/iomutex", "conformance"},
@@ -57,7 +58,7 @@ var layers = map[string][]string{
 	"broker/internal/deadletter": {"protocol/record", "log"},
 }
 
-// forTests lists what tests of a part may import beyond that.
+// forTests lists the additional imports allowed in the tests of a part.
 var forTests = map[string][]string{
 	"log":                    {"protocol/scenario"},
 	"replication":            {"broker/brokertest/planted"}, // it imports nothing of the project
@@ -69,7 +70,7 @@ var forTests = map[string][]string{
 	"broker/registry":        {"protocol/scenario", "replication/shard/shardtest"},
 }
 
-// clients are the parts that ask brokers as clients do.
+// clients lists the parts that connect to brokers as Kafka clients.
 var clients = []string{
 	"conformance", "cmd", "broker/console", "broker/logread", "broker/internal/search", "broker/fixture", "broker/await", "broker/brokertest",
 }
@@ -79,7 +80,7 @@ var banned = map[string][]string{
 	"github.com/hashicorp/raft":           {"replication"},
 	"go.etcd.io/bbolt":                    {"replication/cluster", "cmd/oncelog/demo"}, // a demo keeps offsets in the database that a consumer writes to
 	"log":                                 nil,
-	"html/template":                       nil, // either keeps every method of every type in the binary, which a broker pays for
+	"html/template":                       nil, // both template packages keep all methods of all types in the binary, which bloats a broker
 	"text/template":                       nil,
 	"github.com/twmb/franz-go/pkg/kgo":    clients,
 	"github.com/twmb/franz-go/pkg/kadm":   clients,
@@ -89,26 +90,26 @@ var banned = map[string][]string{
 
 type importing struct {
 	file string // relative to the root, with slashes
-	path string // what it imports
+	path string // the imported path
 	test bool
 }
 
-// files are those of the tree with one of these extensions, relative to the root, with slashes.
-// The folder tools is a module of its own, and not among them.
+// files returns the files of the tree that have one of the extensions, as slash paths relative to the root. It skips
+// the tools directory, which is a separate module.
 func files(t *testing.T, extensions ...string) []string {
 	t.Helper()
 	return filesBelow(t, ".", extensions...)
 }
 
-// filesBelow are those in a folder of the tree.
-func filesBelow(t *testing.T, folder string, extensions ...string) (names []string) {
+// filesBelow is like files, but returns only the files below dir.
+func filesBelow(t *testing.T, dir string, extensions ...string) (names []string) {
 	t.Helper()
 	skipped := []string{"tools", "out", "dist"}
-	err := fs.WalkDir(os.DirFS(".."), folder, func(name string, d fs.DirEntry, err error) error {
+	err := fs.WalkDir(os.DirFS(".."), dir, func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
-		case name == folder:
+		case name == dir:
 			return nil
 		case d.IsDir() && (slices.Contains(skipped, name) || d.Name() == "node_modules" || strings.HasPrefix(d.Name(), ".")):
 			return fs.SkipDir
@@ -126,7 +127,7 @@ func filesBelow(t *testing.T, folder string, extensions ...string) (names []stri
 	return names
 }
 
-// imports parses every Go file of the tree but those of users' programs, which are modules of their own.
+// imports returns the imports of every Go file in the tree, except those of the example programs, which are separate modules.
 func imports(t *testing.T) []importing {
 	t.Helper()
 	var all []importing
@@ -149,7 +150,7 @@ func imports(t *testing.T) []importing {
 	return all
 }
 
-// under says whether the slash path name is prefix or lies below it.
+// under reports whether the slash path name equals prefix or lies below it.
 func under(name, prefix string) bool {
 	return name == prefix || strings.HasPrefix(name, prefix+"/")
 }
@@ -186,8 +187,8 @@ func TestImportsPointDown(t *testing.T) {
 	}
 }
 
-// allowed says whether a package in folder dir may import target. txn and
-// broker/group never see each other, and raft's neighbors stay below.
+// allowed reports whether the package in dir may import target, given the allowed prefixes in may. In addition, txn and
+// broker/group never import each other, and replication never imports its shard and cluster packages.
 func allowed(may []string, dir, target string) bool {
 	if under(dir, "txn") && under(target, "broker") || under(dir, "broker/group") && under(target, "txn") {
 		return false

@@ -17,7 +17,7 @@ var (
 	outside = regexp.MustCompile(`^[a-z]+:`)
 )
 
-// TestLinksLeadSomewhere finds links of the documentation to files and headings that do not exist.
+// TestLinksLeadSomewhere checks that the files and headings that the documentation links to exist.
 func TestLinksLeadSomewhere(t *testing.T) {
 	for _, name := range files(t, ".md") {
 		text, _ := readPage(t, name)
@@ -69,7 +69,7 @@ func readPage(t *testing.T, name string) (text string, headings []string) {
 	return outsideCode.String(), headings
 }
 
-// anchor is a heading in lower case, with hyphens for spaces, and without other signs.
+// anchor returns heading in lower case, with hyphens for spaces and without other punctuation.
 func anchor(heading string) string {
 	heading = linked.ReplaceAllString(strings.TrimSpace(heading), "$1")
 	return strings.Map(func(r rune) rune {

@@ -11,10 +11,10 @@ import (
 	"testing"
 )
 
-// goFile finds names such as store.go. In NN_name.go there is none.
+// goFile matches file names such as store.go, but nothing in NN_name.go.
 var goFile = regexp.MustCompile(`\b[a-z][a-z0-9_]*\.go\b`)
 
-// TestPackageCommentsNameFilesThatExist keeps the comments true that say which file of a package does what.
+// TestPackageCommentsNameFilesThatExist checks that every file named in a package comment exists.
 func TestPackageCommentsNameFilesThatExist(t *testing.T) {
 	named := 0
 	for _, name := range files(t, ".go") {

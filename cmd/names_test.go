@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// published finds the names of the image and the site, whoever publishes them.
+// published matches the names of the container image and the site, under any owner.
 var published = regexp.MustCompile(`ghcr\.io/[\w.-]+/[\w.-]*\w|https://[\w-]+\.github\.io/oncelog/`)
 
 func TestPagesUseTheNamesOfTheRelease(t *testing.T) {

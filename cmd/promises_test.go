@@ -25,7 +25,7 @@ const (
 type promise struct {
 	rule       string // its number or name
 	conditions []string
-	tests      []string // each a directory, a space and a test
+	tests      []string // each is a directory, a space and a test name
 }
 
 var (
@@ -108,15 +108,14 @@ func TestPromisesNameTestsThatExist(t *testing.T) {
 	}
 }
 
-// A testedPackage is what a package's test files declare.
+// A testedPackage holds the declarations of a package's test files.
 type testedPackage struct {
 	functions map[string]bool
-	texts     map[string]bool // string literals, spaces as go test shows them
+	texts     map[string]bool // string literals, with spaces replaced as go test prints them
 	cases     map[string]bool // ids of the conformance suite
 }
 
-// has says whether there is a test function, and in its package a text that its
-// subtest could be named by, or a scenario file.
+// has reports whether the named test exists. A subtest exists if the package has a string literal or a scenario file with its name.
 func (p *testedPackage) has(folder, test string) bool {
 	if folder == "conformance" {
 		return p.cases[test]
@@ -171,7 +170,7 @@ func (p *testedPackage) read(file *ast.File) {
 	})
 }
 
-// text is the value of a string literal, "" of anything else.
+// text returns the value of n if it is a string literal, and "" otherwise.
 func text(n ast.Node) string {
 	lit, ok := n.(*ast.BasicLit)
 	if !ok || lit.Kind != token.STRING {

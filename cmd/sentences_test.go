@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// readers may look into sentences, for the reason beside them: other libraries do not tell
-// these errors apart in another way, and earlier releases told some facts only in words.
+// readers lists the files that may parse human-readable messages, each with the reason: another library offers no other
+// way to distinguish its errors, or earlier releases recorded some facts only as text.
 var readers = map[string]string{
 	"broker/auth/stores.go":                     "crypto/x509 and pkcs12",
 	"broker/console/send.go":                    "franz-go",
@@ -26,17 +26,17 @@ var readers = map[string]string{
 	"protocol/textfile/json.go":                 "encoding/json",
 }
 
-// said are the fields and methods that hold sentences for people.
-var said = []string{"Error", "Reason", "Outcome", "Text", "What", "Because", "Words", "Verdict"}
+// messageFields lists the fields and methods that hold human-readable messages.
+var messageFields = []string{"Error", "Reason", "Outcome", "Text", "What", "Because", "Words", "Verdict"}
 
-// matching are the functions of package strings that look into a text.
+// matching lists the functions of package strings that inspect a string's content.
 var matching = []string{
 	"Contains", "ContainsAny", "Count", "Cut", "CutPrefix", "CutSuffix", "EqualFold", "Fields", "HasPrefix", "HasSuffix", "Index", "LastIndex",
 	"Split", "SplitAfter", "SplitN", "SplitSeq", "Replace",
 }
 
-// TestNoCodeReadsSentences finds code that decides by the words of a text for people: a better wording would
-// break it. Use a field or a typed error.
+// TestNoCodeReadsSentences finds code that depends on the wording of a human-readable message, and would break if the
+// message were improved. Use a field or a typed error instead.
 func TestNoCodeReadsSentences(t *testing.T) {
 	unused := map[string]bool{}
 	for name := range readers {
@@ -63,7 +63,7 @@ func TestNoCodeReadsSentences(t *testing.T) {
 	}
 }
 
-// readsSentences finds where a file compares a sentence, or searches in it.
+// readsSentences returns the positions at which file compares or searches a human-readable message.
 func readsSentences(file *ast.File) (found []token.Pos) {
 	ast.Inspect(file, func(n ast.Node) bool {
 		switch n := n.(type) {
@@ -88,17 +88,17 @@ func isNamed(e ast.Expr, name string) bool {
 	return ok && id.Name == name
 }
 
-// isSentence says that an expression is x.Reason, err.Error() or the like. The Text() of a scanner is a line.
+// isSentence reports whether e is x.Reason, err.Error() or similar. A scanner's Text() call does not count.
 func isSentence(e ast.Expr) bool {
 	if call, ok := e.(*ast.CallExpr); ok {
 		method, ok := call.Fun.(*ast.SelectorExpr)
 		return ok && len(call.Args) == 0 && method.Sel.Name == "Error"
 	}
 	field, ok := e.(*ast.SelectorExpr)
-	return ok && slices.Contains(said, field.Sel.Name)
+	return ok && slices.Contains(messageFields, field.Sel.Name)
 }
 
-// isWords says that an expression is a text that is not empty.
+// isWords reports whether e is a non-empty string literal.
 func isWords(e ast.Expr) bool {
 	text, ok := e.(*ast.BasicLit)
 	return ok && text.Kind == token.STRING && len(text.Value) > len(`""`)

@@ -11,13 +11,13 @@ import (
 	"testing"
 )
 
-// british finds words that American English spells in another way.
+// british matches words that are spelled differently in American English.
 var british = regexp.MustCompile(`(?i)\b\w*(recognis|initialis|serialis|normalis|organis|optimis|minimis|summaris|authoris|synchronis|customis|utilis|visualis|analysing|colour|behaviour|honour|neighbour|favour|labell|cancell(ed|ing)|modell|signall|diall|travell|misspelt|licence|defence|catalogue|centre\b|fulfil\b)\w*`)
 
-// recorded are names of conformance checks. The recordings of Apache Kafka have the same ones.
+// recorded lists names of conformance checks that keep their spelling, because the recordings of Apache Kafka use them.
 var recorded = []string{`"cancelled, though it does not move"`, `"cancelled afterwards"`}
 
-// TestTextsAreInAmericanEnglish reads the documentation, the page, and the strings of all programs.
+// TestTextsAreInAmericanEnglish checks the spelling of the documentation, the page, and the strings of all programs.
 func TestTextsAreInAmericanEnglish(t *testing.T) {
 	for _, name := range files(t, ".md", ".html", ".js", ".go") {
 		if strings.HasSuffix(name, "_test.go") || strings.Contains(name, "/testdata/") {
@@ -37,7 +37,7 @@ func TestTextsAreInAmericanEnglish(t *testing.T) {
 	}
 }
 
-// literals are the strings of a Go file, one a line.
+// literals returns the string literals of a Go file, one per line, without those in recorded.
 func literals(source []byte) string {
 	var all strings.Builder
 	var s scanner.Scanner

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestNoRegexpIsCompiledAtTheStart finds variables of packages that each start of the program would pay for.
+// TestNoRegexpIsCompiledAtTheStart finds package-level regular expressions, which would slow down every start of the program.
 func TestNoRegexpIsCompiledAtTheStart(t *testing.T) {
 	for _, name := range files(t, ".go") {
 		if strings.HasSuffix(name, "_test.go") || under(name, "examples") {

@@ -90,7 +90,7 @@ func (r *abortedRace) must(err error) {
 	}
 }
 
-// run plays all rounds. It calls remove to remove the records of a round, and restore once they are gone.
+// run runs all rounds. It calls remove to remove the records of a round, and restore once they are gone.
 func (r *abortedRace) run(remove, restore func(context.Context)) {
 	failed := 0
 	for range *abortedRounds {

@@ -10,8 +10,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/login"
 )
 
-// If TLS or the login does not work, the command says what to do, and the broker's log has one
-// line for it.
+// If TLS or the login fails, the command prints what to do, and the broker logs one line for it.
 func TestClientsLearnHowToConnect(t *testing.T) {
 	dir, open := t.TempDir(), start(t, "dev", "--port", "0", "--headless")
 	secure := start(t, "dev", "--port", "0", "--headless", "--log-dirs", dir, "--tls", "--user", "alice:secret")
@@ -59,7 +58,7 @@ func TestClientsLearnHowToConnect(t *testing.T) {
 	}
 }
 
-// Go's client shows no certificate of a CA that the broker does not name, but it does show one that has expired.
+// Go's client does not present a certificate from a CA that the broker does not name, but it does present an expired one.
 func TestClientsLearnThatTheirCertificateIsRefused(t *testing.T) {
 	if got := accessHint(errors.New("remote error: tls: expired certificate")); !strings.Contains(got, "does not accept the certificate of --tls-cert") {
 		t.Errorf("hint %q", got)

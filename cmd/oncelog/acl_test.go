@@ -9,7 +9,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/login"
 )
 
-// With dev --acl a user does nothing until why has named what is missing, and its command is run.
+// With dev --acl, a user is denied until oncelog why has named the missing permission and the suggested command has been run.
 func TestWhyNamesThePermissionToGrant(t *testing.T) {
 	dir := t.TempDir()
 	dev := start(t, "dev", "--port", "0", "--console-port", "0", "--log-dirs", dir, "--topic", "orders", "--acl", "--user", "alice:one", "--user", "bob:two")

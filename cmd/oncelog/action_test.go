@@ -12,12 +12,12 @@ import (
 	"testing"
 )
 
-// An actionRun is a job on GitHub in which tools/action.sh runs.
+// An actionRun simulates a GitHub job in which tools/action.sh runs.
 type actionRun struct {
-	dir string // has the files that GitHub gives to each step
+	dir string // contains the files that GitHub provides to each step
 }
 
-// makeRelease makes a release whose program is the test binary, and a stand-in for GitHub's client that fetches it.
+// makeRelease is a script that builds a release whose program is the test binary, and a fake GitHub client that fetches it.
 const makeRelease = `mkdir bin release program
 printf '#!/bin/sh\nexec "%s" "$@"\n' "$SELF" >program/oncelog
 printf '#!/bin/sh\nfor folder; do :; done # the last argument\ncp "%s"/* "$folder"\n' "$PWD/release" >bin/gh

@@ -22,10 +22,9 @@ import (
 
 var badDiskRuns = flag.Int("baddisk", 1, "how many times TestBadDisk fails the disk of one broker, and of three")
 
-// TestBadDisk has brokers with fsync=always on ext4 file systems that refuse writes
-// for a moment. A producer goes on until its records are acknowledged; in every third
-// run the brokers are killed and started again meanwhile. Then the power is cut: the
-// brokers go on with what their disks hold, and nothing that was acknowledged is gone.
+// TestBadDisk runs brokers with fsync=always on ext4 file systems that briefly fail writes. A producer retries until
+// its records are acknowledged; in every third run the brokers are killed and restarted meanwhile. Then the power is
+// cut: the brokers restart from what reached their disks, and no acknowledged record may be lost.
 func TestBadDisk(t *testing.T) {
 	long(t)
 	for _, brokers := range []int{1, 3} {
@@ -38,8 +37,8 @@ func TestBadDisk(t *testing.T) {
 	}
 }
 
-// A badDisk is one to three brokers, each on a file system in a sparse file. The files
-// are on one small tmpfs: while that is full, each write to a new place fails.
+// A badDisk is one to three brokers, each on a file system in a sparse file. The files share a small tmpfs: while it is
+// full, every write to an unallocated block fails.
 type badDisk struct {
 	*testing.T
 	random    *rand.Rand
@@ -65,7 +64,7 @@ func newBadDisk(t *testing.T, brokers int, seed uint64) *badDisk {
 	return d
 }
 
-// configure gives each broker a folder on its own disk.
+// configure creates the configuration of each broker, with a data directory on its own disk.
 func (d *badDisk) configure(brokers int, fsync string) {
 	d.Helper()
 	ports := freePorts(d.T, 2*brokers)
@@ -85,10 +84,10 @@ func (d *badDisk) configure(brokers int, fsync string) {
 	d.processes = make([]*process, brokers)
 }
 
-// path is where broker i+1 has its disk.
+// path returns the mount point of the disk of broker i+1.
 func (d *badDisk) path(i int) string { return filepath.Join(d.dir, strconv.Itoa(i+1)) }
 
-// mount skips the test where nothing can be mounted.
+// mount runs the mount command and unmounts at the end of the test. It skips the test if mounting fails.
 func (d *badDisk) mount(args ...string) {
 	d.Helper()
 	if out, err := exec.Command("mount", args...).CombinedOutput(); err != nil {
@@ -105,8 +104,7 @@ func (d *badDisk) command(name string, args ...string) {
 	}
 }
 
-// makeDisk makes an ext4 whose own tables and journal have their place already, so that
-// only the data of files is refused.
+// makeDisk creates an ext4 image whose metadata and journal are already allocated, so that only writes of file data fail.
 func (d *badDisk) makeDisk(path string) {
 	d.Helper()
 	image := path + ".img"
@@ -121,8 +119,8 @@ func (d *badDisk) makeDisk(path string) {
 	d.command("dd", "if="+image, "of="+image, "conv=notrunc", "bs=1M", "count=12", "status=none")
 }
 
-// writeByPage has the loop device of an image write a page at a time. It takes a write
-// for done of which only the beginning had room, which no disk does.
+// writeByPage makes the loop device of an image write one page at a time. Otherwise the device reports success for a
+// write that only partly fit, which no real disk does.
 func (d *badDisk) writeByPage(image string) {
 	d.Helper()
 	device, err := exec.Command("losetup", "--noheadings", "--output", "NAME", "--associated", image).Output()
@@ -182,16 +180,16 @@ func (d *badDisk) run(killed bool) {
 	d.await(ctx, d.acked.Load()+20+d.random.Int64N(40))
 	d.kill()
 	cancel()
-	client.Close() // a record that may have been stored does not end with its context
+	client.Close() // canceling the context does not fail a record that may have been stored
 	if err := <-produced; !errors.Is(err, context.Canceled) {
 		d.Errorf("the producer ended: %v", err)
 	}
 	d.cutPower()
 	d.start()
-	d.judge()
+	d.checkRecords()
 }
 
-// value is the nth record's, of a size between nothing and some pages.
+// value returns the value of the nth record. Its size varies from a few bytes to several pages.
 func value(n int) []byte {
 	text := fmt.Sprintf("record %d ", n)
 	return append([]byte(text), bytes.Repeat([]byte{'x'}, n*7919%30_000)...)
@@ -212,13 +210,13 @@ func (d *badDisk) produce(ctx context.Context, client *kgo.Client) error {
 	}
 }
 
-// await waits for so many acknowledged records.
+// await blocks until want records are acknowledged.
 func (d *badDisk) await(ctx context.Context, want int64) {
 	d.Helper()
 	d.until(ctx, fmt.Sprintf("%d acknowledged records", want), func() bool { return d.acked.Load() >= want })
 }
 
-// awaitOffline waits until each broker has lost the topic's partition to its disk.
+// awaitOffline blocks until a broker has logged that a partition went offline.
 func (d *badDisk) awaitOffline(ctx context.Context) {
 	d.Helper()
 	d.until(ctx, "the disk to fail", func() bool {
@@ -244,8 +242,8 @@ func (d *badDisk) until(ctx context.Context, what string, done func() bool) {
 	}
 }
 
-// cutPower replaces each disk by a copy of what was on it when the brokers died:
-// what the system had not written yet, and what it took for written, is not there.
+// cutPower replaces each disk with a copy of its content at the time the brokers died. The copy lacks data that the
+// kernel had not yet written or wrongly considered written.
 func (d *badDisk) cutPower() {
 	d.Helper()
 	for i := range d.configs {
@@ -257,8 +255,8 @@ func (d *badDisk) cutPower() {
 	}
 }
 
-// judge reads everything back.
-func (d *badDisk) judge() {
+// checkRecords consumes the topic and fails the test if an acknowledged record is missing.
+func (d *badDisk) checkRecords() {
 	d.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(d.addresses...), kgo.ConsumeTopics("orders"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	if err != nil {

@@ -121,7 +121,7 @@ func TestThePageSendsARecordAsGiven(t *testing.T) {
 	}
 }
 
-// Both messages have the same fields, so only the stored record tells which one an edited record is.
+// Both Protobuf messages have the same fields, so only the stored record determines the message type of an edited record.
 func TestAnEditedRecordKeepsItsProtobufMessage(t *testing.T) {
 	c := newChanger(t, "--topic", "events:1", "--topic", "again:1", "--schema-registry=127.0.0.1:0")
 	file := filepath.Join(t.TempDir(), "events.proto")

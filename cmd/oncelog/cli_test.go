@@ -85,8 +85,7 @@ func TestUnreachableBrokerIsNamed(t *testing.T) {
 	}
 }
 
-// TestDataCommands follows records, transactions and groups through the
-// commands, against a broker in a process of its own.
+// TestDataCommands exercises the commands for records, transactions and groups against a broker in a separate process.
 func TestDataCommands(t *testing.T) {
 	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--topic", "orders:2")
@@ -154,8 +153,8 @@ func TestDataCommands(t *testing.T) {
 	healthy(t, p.HTTP)
 }
 
-// awaitMarkers waits until readers of committed records get those of a transaction: its end is answered
-// before its markers are written.
+// awaitMarkers blocks until a transaction is complete, so that read_committed consumers get its records. The EndTxn
+// response is sent before the markers are written.
 func awaitMarkers(t *testing.T, p *process, id string) {
 	t.Helper()
 	var found []txnDetail
@@ -179,7 +178,7 @@ func txnPartition(t *testing.T, ok func(string, ...string) string, id string) st
 	return ""
 }
 
-// healthy asks the HTTP port.
+// healthy checks that /healthz, /readyz and /metrics at url return 200.
 func healthy(t *testing.T, url string) {
 	t.Helper()
 	for _, path := range []string{"/healthz", "/readyz", "/metrics"} {
@@ -216,8 +215,8 @@ func TestDevRemovesItsFolder(t *testing.T) {
 	}
 }
 
-// A broker that a fault has killed comes back to its data, though another dev has started
-// meanwhile and removed what earlier runs left.
+// A broker killed by a fault restarts with its data, even if another dev has started meanwhile and removed the
+// directories of earlier runs.
 func TestDevLeavesTheFolderOfAKilledBroker(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	p := start(t, "dev", "--faults", "--port", "0", "--console-port", "0")
@@ -245,7 +244,7 @@ func TestDevLeavesTheFolderOfAKilledBroker(t *testing.T) {
 	}
 }
 
-// stopCleanly sends SIGTERM and wants exit code 130 or 0 within five seconds.
+// stopCleanly sends SIGTERM and checks that the process exits with code 0 within three times closeTimeout.
 func stopCleanly(t *testing.T, p *process) {
 	t.Helper()
 	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
@@ -261,7 +260,7 @@ func stopCleanly(t *testing.T, p *process) {
 	}
 }
 
-// Wrappers such as npx pass a signal on that the program has got from the terminal already.
+// Wrappers such as npx forward a signal that the program has already received from the terminal.
 func TestTheSameSignalTwiceEndsCleanly(t *testing.T) {
 	p := start(t, "dev", "--headless", "--port", "0")
 	for range 2 {
@@ -282,8 +281,7 @@ func TestOneProcessForOneFolder(t *testing.T) {
 	}
 }
 
-// A folder that cannot be written, such as one mounted into a container, is not taken for
-// that of another process.
+// A directory that cannot be written, such as one mounted into a container, is not reported as in use by another process.
 func TestFolderThatCannotBeLocked(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.Mkdir(filepath.Join(dir, ".lock"), 0o700); err != nil {
@@ -304,7 +302,7 @@ func TestDumpOffline(t *testing.T) {
 			t.Fatalf("produce %v: exit %d, %s", args, code, errOut)
 		}
 	}
-	// The abort is answered before its marker, at offset 7, is written.
+	// The response to the abort is sent before its marker, at offset 7, is written.
 	if code, _, errOut := execute(t, "", "consume", "orders", "-b", p.Bootstrap, "--show-control", "--read-uncommitted", "-n", "8"); code != exitOK {
 		t.Fatalf("consume: exit %d, %s", code, errOut)
 	}
@@ -332,7 +330,7 @@ func TestPortInUseIsTheCallers(t *testing.T) {
 	}
 }
 
-// A group's position is behind what was printed, not behind what was fetched.
+// A group commits the offset after the last record printed, not after the last record fetched.
 func TestConsumeCommitsWhatItPrinted(t *testing.T) {
 	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--headless")
@@ -348,8 +346,7 @@ func TestConsumeCommitsWhatItPrinted(t *testing.T) {
 	}
 }
 
-// With a group, --exit-at-end reads on from the group's offsets, commits and leaves; also
-// where nothing is left to read.
+// With a group, --exit-at-end continues from the group's offsets, commits and leaves, even if there is nothing left to read.
 func TestConsumeReadsToTheEndAsAMember(t *testing.T) {
 	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--headless", "--topic", "orders:2")
@@ -361,7 +358,7 @@ func TestConsumeReadsToTheEndAsAMember(t *testing.T) {
 		{"c\n", "produce orders -p 0 --txn t-1", "orders 0 0\n"},
 		{"", "consume orders -e -g readers -f %v", "c"},
 		{"", "consume orders -e -g others -o 1 -f %v", "b"},
-		{"", "group delete readers", "DELETED\nreaders\n"}, // which has no members any more
+		{"", "group delete readers", "DELETED\nreaders\n"}, // the group has no members any more
 	} {
 		args := append(strings.Fields(step.args), "-b", p.Bootstrap)
 		code, out, errOut := execute(t, step.in, args...)
@@ -374,7 +371,7 @@ func TestConsumeReadsToTheEndAsAMember(t *testing.T) {
 	}
 }
 
-// Records that could not be printed come again.
+// Records that could not be printed are delivered again.
 func TestConsumeCommitsNothingThatItCouldNotPrint(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--headless")
 	if code, _, errOut := execute(t, "a\nb\n", "produce", "orders", "-b", p.Bootstrap); code != exitOK {
@@ -390,7 +387,7 @@ func TestConsumeCommitsNothingThatItCouldNotPrint(t *testing.T) {
 	}
 }
 
-// A reader of committed records is told why it gets nothing.
+// A read_committed consumer prints which open transaction blocks it.
 func TestConsumeTellsWhichTransactionHoldsRecords(t *testing.T) {
 	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--headless")
@@ -430,7 +427,7 @@ func TestRefusalsNameWhatWasAskedFor(t *testing.T) {
 			t.Errorf("%s: exit %d, %q; want %d, %q", test.args, code, errOut, exitFailed, test.want)
 		}
 	}
-	var told strings.Builder // by consume without -e, which waits for the topic
+	var told strings.Builder // output of consume without -e, which waits for the topic
 	a := &app{err: &told, client: clientFlags{brokers: []string{p.Bootstrap}, timeout: time.Minute}}
 	err := a.connected(t.Context(), func(ctx context.Context, client *kgo.Client) error {
 		return a.warnMissing(ctx, client, []string{"orders", "none"})

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// The clock of all kinds of oncelog dev can be moved, and a reset sets it back.
+// In every mode of oncelog dev the clock can be advanced, and a reset sets it back.
 func TestClock(t *testing.T) {
 	t.Parallel()
 	for _, args := range []string{"--brokers 1", "--brokers 3", "--brokers 3 --processes", "--faults"} {

@@ -29,7 +29,7 @@ func TestStatusCountsWhatIsInTrouble(t *testing.T) {
 	}
 }
 
-// What is fenced is listed all the same, and each broker's part in the quorum.
+// The status also lists fenced brokers, and each broker's role in the quorum.
 func TestStatusTellsTheQuorum(t *testing.T) {
 	s := clusterStatus{Brokers: []clusterBroker{{ID: 1}, {ID: 3}}, replicas: map[int32]int{2: 4}}
 	s.addFenced([]kmsg.DescribeClusterResponseBroker{{NodeID: 1}, {NodeID: 2, Host: "b", Port: 9, IsFenced: true}, {NodeID: 3}})
@@ -44,7 +44,7 @@ func TestStatusTellsTheQuorum(t *testing.T) {
 	}
 }
 
-// Replicas go to who has the fewest and holds none of the partition.
+// Replicas move to the broker that has the fewest and has no replica of the partition yet.
 func TestDrain(t *testing.T) {
 	partition := func(i int32, replicas ...int32) kadm.PartitionDetail {
 		return kadm.PartitionDetail{Topic: "orders", Partition: i, Replicas: replicas}
@@ -60,7 +60,7 @@ func TestDrain(t *testing.T) {
 	if err != nil || held != 2 || !reflect.DeepEqual(moves, want) {
 		t.Errorf("got  %v, %d, %v\nwant %v", moves, held, err, want)
 	}
-	// 0 leaves broker 3 already, 1 goes there and away from 2, which can so take it.
+	// Partition 0 is already leaving broker 3. Partition 1 is moving from broker 2 to 3, so broker 2 can take it back.
 	moving := kadm.Metadata{Brokers: meta.Brokers, Topics: kadm.TopicDetails{"orders": {Topic: "orders", Partitions: kadm.PartitionDetails{0: partition(0, 4, 1, 3), 1: partition(1, 3, 1, 4, 2)}}}}
 	under := kadm.ListPartitionReassignmentsResponses{"orders": {
 		0: {Replicas: []int32{4, 1, 3}, RemovingReplicas: []int32{3}},
@@ -72,7 +72,7 @@ func TestDrain(t *testing.T) {
 	if err != nil || held != 2 || !reflect.DeepEqual(moves, want) {
 		t.Errorf("while partitions move: got  %v, %d, %v\nwant %v", moves, held, err, want)
 	}
-	// The metadata is older than the moves: broker 3 was not there, and 1 held what 2 now does.
+	// The metadata is older than the reassignments: it lists neither broker 3 nor broker 2 as a replica.
 	older := kadm.Metadata{Brokers: meta.Brokers, Topics: kadm.TopicDetails{"orders": {Topic: "orders", Partitions: kadm.PartitionDetails{0: partition(0, 1, 4), 1: partition(1, 1, 4)}}}}
 	if again, held, err := drainOf(older, under, 3); err != nil || held != 2 || !reflect.DeepEqual(again, moves) {
 		t.Errorf("by metadata older than the moves: got  %v, %d, %v\nwant %v", again, held, err, moves)

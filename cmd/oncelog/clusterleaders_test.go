@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The broker that status asked first says that broker 1 leads and that all replicas are in sync.
+// The first broker that status queried reports that broker 1 is the leader and that all replicas are in sync.
 func TestStatusCountsOnlyConfirmedReplicas(t *testing.T) {
 	all := []int32{1, 2, 3}
 	view := func(leader, epoch int32, inSync ...int32) map[partitionName]kmsg.MetadataResponseTopicPartition {

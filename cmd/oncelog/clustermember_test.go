@@ -17,16 +17,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A fourth broker joins three by the configuration that the cluster gives it,
-// takes over all that the third holds, and the third leaves.
+// A fourth broker joins a cluster of three with the configuration from cluster add and takes over all replicas of the
+// third, which then leaves.
 func TestABrokerIsAddedAndAnotherRemoved(t *testing.T) {
 	p := start(t, "dev", "--brokers", "3", "--headless", "--port", "0", "--log-dirs", filepath.Join(t.TempDir(), "data"), "--topic", "orders:3")
 	if code, _, errOut := execute(t, "a\nb\n", "produce", "orders", "-b", p.Bootstrap); code != exitOK {
 		t.Fatalf("produce: exit %d, %s", code, errOut)
 	}
 	var properties map[string]string
-	tells(t, p, &properties, "cluster", "add", "--log-dirs", t.TempDir())
-	ports := freePorts(t, 2) // those that it says may be taken on this machine
+	runJSON(t, p, &properties, "cluster", "add", "--log-dirs", t.TempDir())
+	ports := freePorts(t, 2) // the suggested ports may be in use on this machine
 	properties["listeners"] = fmt.Sprintf("PLAINTEXT://localhost:%d,CONTROLLER://localhost:%d", ports[0], ports[1])
 	properties["advertised.listeners"] = properties["listeners"]
 	args := []string{"serve"}
@@ -52,7 +52,7 @@ func TestABrokerIsAddedAndAnotherRemoved(t *testing.T) {
 	}
 }
 
-// A drain counts what moves already, however long that takes: here to a broker that is paused.
+// A drain includes reassignments that are already in progress, however long they take: here the target broker is paused.
 func TestDrainFindsWhatMoves(t *testing.T) {
 	r := newProcesses(t)
 	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(r.p.Bootstrap, ",")...))
@@ -81,9 +81,9 @@ func TestDrainFindsWhatMoves(t *testing.T) {
 	}
 }
 
-// removeMeanwhile takes broker 3 off, whose replicas have no room until a fourth is
-// heard, which arrive brings about once the command has said something: as just after
-// a broker has joined, when not each of the others has heard of it.
+// removeMeanwhile drains and removes broker 3, whose replicas have no target until a fourth broker connects. It calls
+// arrive to start that broker once the command has printed a line. This simulates a broker that has just joined and is
+// not yet known to all others.
 func removeMeanwhile(t *testing.T, p *process, arrive func()) {
 	t.Helper()
 	remove := command(t, "cluster", "remove", "3", "--drain", "--drain-timeout", "1m", "-o", "json", "-b", p.Bootstrap)
@@ -96,9 +96,9 @@ func removeMeanwhile(t *testing.T, p *process, arrive func()) {
 	if err := remove.Start(); err != nil {
 		t.Fatal(err)
 	}
-	defer remove.Process.Kill() // when arrive fails
+	defer remove.Process.Kill() // in case arrive fails
 	lines := bufio.NewReader(said)
-	first, _ := lines.ReadString('\n') // why it says no more is told by how it ended
+	first, _ := lines.ReadString('\n') // if this fails, the result of Wait shows why
 	arrive()
 	rest, _ := io.ReadAll(lines)
 	err = remove.Wait()
@@ -113,8 +113,8 @@ func removeMeanwhile(t *testing.T, p *process, arrive func()) {
 	}
 }
 
-// tells runs a command once.
-func tells(t *testing.T, p *process, into any, args ...string) {
+// runJSON runs a command once against p and decodes its JSON output into into.
+func runJSON(t *testing.T, p *process, into any, args ...string) {
 	t.Helper()
 	code, out, errOut := execute(t, "", append(args, "-o", "json", "-b", p.Bootstrap)...)
 	if err := json.Unmarshal([]byte(out), into); err != nil || code != exitOK {

@@ -11,8 +11,8 @@ import (
 	"github.com/oncelog/oncelog/conformance"
 )
 
-// judgeCluster runs rules against three brokers in virtual time.
-func judgeCluster(t *testing.T, options brokertest.Options, filter ...string) (results []conformance.Result) {
+// runClusterSuite runs the conformance rules that match filter against three brokers in virtual time, and returns the results.
+func runClusterSuite(t *testing.T, options brokertest.Options, filter ...string) (results []conformance.Result) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		options.Logger = slog.New(slog.DiscardHandler)
@@ -36,14 +36,14 @@ func TestConformanceOfACluster(t *testing.T) {
 			filter = append(filter, c.ID)
 		}
 	}
-	for _, result := range judgeCluster(t, brokertest.Options{Racks: []string{"a", "b", "c"}}, filter...) {
+	for _, result := range runClusterSuite(t, brokertest.Options{Racks: []string{"a", "b", "c"}}, filter...) {
 		if result.Verdict != conformance.Pass {
 			t.Errorf("%s", result.Text(nil))
 		}
 	}
 }
 
-// A rule whose brokers lack what it needs is skipped with the reason, and does not pass.
+// A rule whose requirements the brokers do not meet is skipped with the reason, and does not pass.
 func TestConformanceSkipsWhatAClusterLacks(t *testing.T) {
 	noSelector := map[string]string{"replica.selector.class": "org.apache.kafka.common.replica.ReplicaSelector$LeaderSelector"}
 	for _, tt := range []struct {
@@ -55,7 +55,7 @@ func TestConformanceSkipsWhatAClusterLacks(t *testing.T) {
 		{brokertest.Options{Racks: []string{"a", "b", "c"}, Properties: noSelector}, "follower/choice", "needs replica.selector.class="},
 		{brokertest.Options{Features: map[string]int16{"share.version": 1}}, "deadletter", "needs share.version=2, has 1"},
 	} {
-		for _, result := range judgeCluster(t, tt.options, tt.filter) {
+		for _, result := range runClusterSuite(t, tt.options, tt.filter) {
 			if result.Verdict != conformance.Skip || !strings.HasPrefix(result.Reason, tt.reason) {
 				t.Errorf("%s is %s (%s), want it skipped: %s", result.ID, result.Verdict, result.Reason, tt.reason)
 			}

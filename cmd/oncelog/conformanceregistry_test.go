@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// The rules of the suite hold for the registry itself.
+// The built-in schema registry passes the registry rules of the suite.
 func TestRegistryConforms(t *testing.T) {
 	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--schema-registry=localhost:0")

@@ -15,7 +15,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// opened opens the printed address of a page, which has its token, and returns the address without.
+// opened requests the printed URL of a page, which includes its token, and returns the URL without the token.
 func opened(t *testing.T, printed string) string {
 	t.Helper()
 	response, err := http.Get(printed)
@@ -30,8 +30,8 @@ func opened(t *testing.T, printed string) string {
 	return page
 }
 
-// ask reads JSON from a page.
-func ask(t *testing.T, url string, into any) {
+// getJSON requests url and decodes the JSON response into into.
+func getJSON(t *testing.T, url string, into any) {
 	t.Helper()
 	response, err := http.Get(url)
 	if err != nil {
@@ -47,14 +47,14 @@ func ask(t *testing.T, url string, into any) {
 	}
 }
 
-// shows waits until a page's state is as wanted.
+// shows polls the state of a page until ok returns true, and fails the test on timeout.
 func shows(t *testing.T, page string, what string, ok func(console.State) bool) {
 	t.Helper()
 	ticker := time.NewTicker(20 * time.Millisecond)
 	defer ticker.Stop()
 	var s console.State
 	for deadline := time.Now().Add(hangs); time.Now().Before(deadline); <-ticker.C {
-		if ask(t, page+"/api/state", &s); ok(s) {
+		if getJSON(t, page+"/api/state", &s); ok(s) {
 			return
 		}
 	}
@@ -72,8 +72,7 @@ func recordsOf(s console.State, topic string) (records int64) {
 	return records
 }
 
-// One page shows all brokers of dev, the same on the port of each, and oncelog console
-// shows what any client could find out.
+// Every broker of dev serves the same page, which shows all brokers. oncelog console shows only what any client can find out.
 func TestEachNodeServesThePageOfAll(t *testing.T) {
 	p := start(t, "dev", "--brokers", "3", "--port", "0", "--console-port", "0", "--topic", "orders:3")
 	if code, _, errOut := execute(t, "a\nb\n", "produce", "orders", "-b", p.Bootstrap); code != exitOK {
@@ -92,7 +91,7 @@ func TestEachNodeServesThePageOfAll(t *testing.T) {
 			return len(s.Nodes) == 3 && recordsOf(s, "orders") == 2 && replicas == 9 && s.Live
 		})
 		var events []event.Event
-		if ask(t, n.HTTP+"/api/events?follow=false&kind=append&topic=orders", &events); len(events) == 0 || events[0].Client != "oncelog" {
+		if getJSON(t, n.HTTP+"/api/events?follow=false&kind=append&topic=orders", &events); len(events) == 0 || events[0].Client != "oncelog" {
 			t.Errorf("events of the batch: %+v", events)
 		}
 	}
@@ -104,7 +103,7 @@ func TestEachNodeServesThePageOfAll(t *testing.T) {
 	stopCleanly(t, p)
 }
 
-// The parent of processes shows what becomes of them, and what each has told.
+// With --processes, the parent's page shows the state and the events of each broker process.
 func TestThePageOfProcesses(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	r := &driven{T: t, dir: dir, p: start(t, "dev", "--brokers", "3", "--processes", "--port", "0", "--console-port", "0", "--log-dirs", dir, "--topic", "orders:3")}
@@ -120,7 +119,7 @@ func TestThePageOfProcesses(t *testing.T) {
 	shows(t, r.p.Console, "three brokers", nodes("up up up"))
 	shows(t, r.p.Console, "who leads, as each of them tells it", func(console.State) bool {
 		var events []event.Event
-		ask(t, r.p.Console+"/api/events?follow=false&kind=leader&topic=orders", &events)
+		getJSON(t, r.p.Console+"/api/events?follow=false&kind=leader&topic=orders", &events)
 		tellers := map[int32]bool{}
 		for _, e := range events {
 			tellers[e.Node] = true

@@ -18,11 +18,11 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// A demo of the page plays on the brokers that the page shows, and says what it does.
+// A demo started from the page runs on the brokers that the page shows, and reports its steps.
 func TestThePagePlaysADemo(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--console-port", "0")
 	var all []web.Demo
-	ask(t, p.Console+"/api/demos", &all)
+	getJSON(t, p.Console+"/api/demos", &all)
 	here := map[string]bool{}
 	for _, d := range all {
 		here[d.Name] = d.Here
@@ -41,7 +41,7 @@ func TestThePagePlaysADemo(t *testing.T) {
 	})
 }
 
-// plays has a page play a demo to its end.
+// plays runs the named demo to its end through the page's API, and checks that it reported record counts.
 func plays(t *testing.T, page, name string) {
 	t.Helper()
 	response, err := http.Post(page+"/api/demos/"+name+"?pace=fast", "", nil)
@@ -68,8 +68,7 @@ func plays(t *testing.T, page, name string) {
 	}
 }
 
-// The page and its demos work with brokers that accept only TLS and logins. Demos that break
-// brokers play there, too.
+// The page and its demos work with brokers that accept only TLS and logins, including the demos that inject broker faults.
 func TestThePageLogsIn(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -106,7 +105,7 @@ func TestThePageLogsIn(t *testing.T) {
 			}
 			shows(t, page, "who sent the record", func(console.State) bool {
 				var told []event.Event
-				ask(t, page+"/api/events?follow=false", &told)
+				getJSON(t, page+"/api/events?follow=false", &told)
 				return slices.ContainsFunc(told, func(e event.Event) bool {
 					return e.Kind == event.Append && e.Topic == "orders" && e.Principal == "User:"+login.Self
 				})

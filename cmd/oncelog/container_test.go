@@ -6,7 +6,7 @@ import (
 	"testing/fstest"
 )
 
-// routes are those of a container of Docker with the gateways 172.17.0.1 and fd00::1.
+// containerFiles returns the files of a Docker container whose gateways are 172.17.0.1 and fd00::1.
 func containerFiles() fstest.MapFS {
 	return fstest.MapFS{
 		".dockerenv":             {},
@@ -32,8 +32,8 @@ func TestForwardedConnectionsOfAContainer(t *testing.T) {
 	for remote, want := range map[string]bool{
 		"172.17.0.1":   true,  // the host, through Docker's proxy
 		"fd00::1":      true,  // likewise
-		"192.168.65.1": true,  // the host, by Docker Desktop
-		"172.17.0.3":   false, // a neighbour, which dials the container itself
+		"192.168.65.1": true,  // the host, through Docker Desktop
+		"172.17.0.3":   false, // a neighboring container, which connects directly
 		"fd00::3":      false,
 		"127.0.0.1":    false, // a client in the same container
 	} {
@@ -43,7 +43,7 @@ func TestForwardedConnectionsOfAContainer(t *testing.T) {
 	}
 }
 
-// Where the network is the host's, clients dial its own addresses.
+// A process that uses the host's network is not treated as a container, since clients dial its own addresses.
 func TestHostsAreNoContainers(t *testing.T) {
 	for name, change := range map[string]func(fstest.MapFS){
 		"no container":                     func(files fstest.MapFS) { delete(files, ".dockerenv") },

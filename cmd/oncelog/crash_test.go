@@ -20,26 +20,25 @@ var (
 	crashSeed   = flag.Uint64("seed", 0, "of what TestKilledUnderLoad does; 0 takes ONCELOG_SEED")
 )
 
-// What a round has to achieve before its kill, so that each kill meets load.
+// The progress that a round must make before its kill, so that every kill happens under load.
 const (
 	roundAcked = 150
 	roundEnded = 15
 )
 
-// A crash is a broker that is killed and started again on the same folder.
+// A crash is a broker that is repeatedly killed and restarted on the same directory.
 type crash struct {
 	*testing.T
 	random   *rand.Rand
 	recorder *verify.Recorder
 	dir      string
 	port     string
-	took     time.Duration // of the last start, for kills during the next
+	took     time.Duration // duration of the last start, to time kills during the next
 	p        *process
 }
 
-// TestKilledUnderLoad kills a broker again and again under idempotent and
-// transactional load, and judges all that clients were told and all that is
-// left (semantics: promises 1, 2, 3, 5, 6, 8, 9, 10, 14, 15, 16, 17, 19).
+// TestKilledUnderLoad repeatedly kills a broker under idempotent and transactional load, and checks all responses that
+// clients got against the data that remains (semantics: promises 1, 2, 3, 5, 6, 8, 9, 10, 14, 15, 16, 17, 19).
 func TestKilledUnderLoad(t *testing.T) {
 	long(t)
 	seed := *crashSeed
@@ -56,7 +55,7 @@ func TestKilledUnderLoad(t *testing.T) {
 	c.finish(load, *crashRounds)
 }
 
-// newCrash starts a broker on a folder, by default one of its own.
+// newCrash starts a broker on dir, or on a new temporary directory if dir is empty.
 func newCrash(t *testing.T, seed uint64, dir string) *crash {
 	t.Helper()
 	c := &crash{T: t, random: rand.New(rand.NewPCG(seed, 0)), recorder: verify.NewRecorder(), dir: dir, port: strconv.Itoa(freePorts(t, 1)[0])}
@@ -83,7 +82,7 @@ func (c *crash) load(seed uint64) *verify.Load {
 	return load
 }
 
-// finish ends the load and judges it.
+// finish stops the load and checks its history.
 func (c *crash) finish(load *verify.Load, rounds int) {
 	c.Helper()
 	began := time.Now()
@@ -94,8 +93,7 @@ func (c *crash) finish(load *verify.Load, rounds int) {
 	c.judge(rounds)
 }
 
-// round waits for progress, lets the broker die in one of several ways and
-// starts it again; one start in four flushes before each answer.
+// round waits for progress, stops the broker in one of several ways and restarts it. One start in four uses fsync=always.
 func (c *crash) round(n int) {
 	c.Helper()
 	began := time.Now()
@@ -116,8 +114,8 @@ func (c *crash) round(n int) {
 	c.Logf("round %d: killed after %v, back after %v", n, worked.Round(time.Millisecond), (time.Since(began) - worked).Round(time.Millisecond))
 }
 
-// awaitProgress waits until clients were told enough that is new, and then for
-// a moment that nothing leads up to.
+// awaitProgress blocks until the clients have made enough new progress and a random number of events has occurred, so
+// that the kill comes at an arbitrary moment.
 func (c *crash) awaitProgress(n int) {
 	c.Helper()
 	before, more := c.recorder.Tally(), c.random.IntN(1000)
@@ -138,15 +136,15 @@ func (c *crash) kill() {
 	c.recorder.Add(verify.Event{Kind: verify.Kill})
 }
 
-// terminate asks the broker to end, and wants it to.
+// terminate sends SIGTERM to the broker and checks that it exits cleanly.
 func (c *crash) terminate() {
 	c.Helper()
 	stopCleanly(c.T, c.p)
 	c.recorder.Add(verify.Event{Kind: verify.Kill})
 }
 
-// arguments of a broker on the folder and port of the test. Segments roll and
-// coordinators' logs are compacted all the time, so that kills meet that too.
+// arguments returns the command line of a broker on the test's directory and port. Segments roll and the coordinators'
+// logs are compacted constantly, so that kills interrupt those too.
 func (c *crash) arguments(fsync bool) []string {
 	args := []string{"serve"}
 	for _, set := range []string{
@@ -168,14 +166,14 @@ func (c *crash) start(fsync bool) {
 	c.took = time.Since(began)
 }
 
-// killStart kills a broker while it recovers.
+// killStart starts a broker and kills it after the given time, while it recovers.
 func (c *crash) killStart(after time.Duration) {
 	c.Helper()
 	p := launch(c.T, c.arguments(false)...)
 	select {
 	case <-p.done:
 		c.Errorf("the broker ended by itself %v after its start, saying:\n%s", after, p.errs)
-	case <-time.After(after): // the fault is the moment
+	case <-time.After(after): // the timing of the kill is the fault under test
 	}
 	p.kill()
 	c.recorder.Add(verify.Event{Kind: verify.Kill})
@@ -203,8 +201,8 @@ func (c *crash) judge(rounds int) {
 	c.Logf("%+v", verdict.Figures)
 }
 
-// keep leaves the folder and the history where a failed test can be looked
-// into, and removes them otherwise.
+// keep saves the history and leaves the directory for inspection if the test failed or -keep is set. Otherwise it
+// removes the directory.
 func (c *crash) keep() {
 	if !c.Failed() && !*crashKeep {
 		if err := os.RemoveAll(c.dir); err != nil {

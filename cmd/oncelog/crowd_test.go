@@ -25,28 +25,26 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/bench"
 )
 
-// crowdTime is asked for by make idle.
+// crowdTime is set by make idle.
 var crowdTime = flag.Duration("crowd", 0, "how long TestCrowdFigures measures an active client, each time with and without a crowd beside it; 0 skips it")
 
 const (
 	crowdIdle = 1000
 	crowdSlow = 10
-	// claimed is the length that the slow ones say their request has.
+	// claimed is the request length that the slow connections announce.
 	claimed = 100 << 20
 )
 
-// A crowd is what a broker has open beside its active clients: peers that said
-// who they are and then nothing, and peers that send a large request byte by
-// byte.
+// A crowd is the connections that a broker has besides its active clients: idle ones that sent only ApiVersions, and
+// slow ones that send a large request byte by byte.
 type crowd struct {
 	*testing.T
 	idle, slow []net.Conn
 }
 
-// TestCrowdCostsLittle holds 1,000 idle connections and ten that send a request
-// of 100 MiB byte by byte: an active client is served at each of their bytes,
-// the broker's memory at its highest is less than twice what it was, and the
-// idle ones are served when they ask again.
+// TestCrowdCostsLittle holds 1,000 idle connections and ten that send a request of 100 MiB byte by byte. It checks that
+// an active client is served after each byte, that the broker's peak memory stays below twice its previous size, and
+// that the idle connections are still served afterwards.
 func TestCrowdCostsLittle(t *testing.T) {
 	long(t)
 	p := startForCrowd(t)
@@ -68,15 +66,15 @@ func TestCrowdCostsLittle(t *testing.T) {
 	}
 }
 
-// raceDetector says whether this program is built with it, which has memory of its
-// own for each goroutine and for what they share.
+// raceDetector reports whether this program was built with the race detector, which uses extra memory for each
+// goroutine and for shared data.
 func raceDetector() bool {
 	info, _ := debug.ReadBuildInfo()
 	return slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
 }
 
-// TestCrowdFigures prints what an active client and the broker's memory are like
-// without and beside a crowd, in turns: make idle.
+// TestCrowdFigures prints the latency of an active client and the broker's memory, alternately without and with a
+// crowd. make idle runs it.
 func TestCrowdFigures(t *testing.T) {
 	if *crowdTime == 0 {
 		t.Skip("measures for a time that -crowd says: make idle")
@@ -93,26 +91,27 @@ func TestCrowdFigures(t *testing.T) {
 		stop()
 		c.leave()
 	}
-	// A process gives memory back late, so what it had before the first crowd counts.
+	// A process releases memory late, so the baseline is the peak before the first crowd.
 	grown := slices.Max(beside.peak) / before.peak[0]
 	fmt.Printf("%-10s%10.2f%10.2f%14.2f\n", "ratio", ratio(beside.p50, before.p50), ratio(beside.p99, before.p99), grown)
 }
 
-// figures of several measurements.
+// figures holds the results of several measurements.
 type figures struct{ p50, p99, peak []float64 }
 
 func (f *figures) add(p50, p99, peak float64) {
 	f.p50, f.p99, f.peak = append(f.p50, p50), append(f.p99, p99), append(f.peak, peak)
 }
 
-// ratio is that of the medians. It sorts both.
+// ratio returns the median of a divided by the median of b. It sorts both.
 func ratio(a, b []float64) float64 {
 	slices.Sort(a)
 	slices.Sort(b)
 	return a[len(a)/2] / b[len(b)/2]
 }
 
-// measure is one row: a thousand records a second, latencies since each was due.
+// measure produces a thousand records a second, and prints and returns one row of results. Latencies count from the
+// time each record was due.
 func measure(t *testing.T, p *process, row string) (p50, p99, peak float64) {
 	t.Helper()
 	memoryOf(t, p)
@@ -148,7 +147,7 @@ func activeClient(t *testing.T, p *process) *kgo.Client {
 	return client
 }
 
-// work writes records, one after the other is acknowledged.
+// work produces records one at a time, waiting for each acknowledgment.
 func work(t *testing.T, client *kgo.Client, records int) {
 	t.Helper()
 	for range records {
@@ -158,8 +157,7 @@ func work(t *testing.T, client *kgo.Client, records int) {
 	}
 }
 
-// gather opens the connections of a crowd. Each asks for the API versions first,
-// as every client does.
+// gather opens the connections of a crowd. Each first sends ApiVersions, as every client does.
 func gather(t *testing.T, p *process) *crowd {
 	t.Helper()
 	c := &crowd{T: t}
@@ -182,12 +180,12 @@ func (c *crowd) dial(p *process) net.Conn {
 	if err != nil {
 		c.Fatal(err)
 	}
-	c.Cleanup(func() { _ = peer.Close() }) // nothing is asked any more
+	c.Cleanup(func() { _ = peer.Close() }) // no request is pending
 	c.hello(peer)
 	return peer
 }
 
-// hello asks for the API versions.
+// hello sends an ApiVersions request and discards the response.
 func (c *crowd) hello(peer net.Conn) {
 	c.Helper()
 	r := kmsg.NewPtrApiVersionsRequest()
@@ -204,7 +202,7 @@ func (c *crowd) hello(peer net.Conn) {
 	}
 }
 
-// sendByte has each slow peer send one byte more.
+// sendByte sends one more byte on each slow connection.
 func (c *crowd) sendByte() {
 	c.Helper()
 	for _, peer := range c.slow {
@@ -214,7 +212,7 @@ func (c *crowd) sendByte() {
 	}
 }
 
-// sendBytes does so each second, until stop.
+// sendBytes calls sendByte every second until stop is called.
 func (c *crowd) sendBytes() (stop func()) {
 	ctx, cancel := context.WithCancel(c.Context())
 	var sending sync.WaitGroup
@@ -234,11 +232,11 @@ func (c *crowd) sendBytes() (stop func()) {
 		cancel()
 		sending.Wait()
 	}
-	c.Cleanup(stop) // when the test ends before
+	c.Cleanup(stop) // in case the test ends early
 	return stop
 }
 
-// leave closes all.
+// leave closes all connections of the crowd.
 func (c *crowd) leave() {
 	c.Helper()
 	for _, peer := range slices.Concat(c.idle, c.slow) {
@@ -248,7 +246,7 @@ func (c *crowd) leave() {
 	}
 }
 
-// memoryOf is the resident memory of a broker, in bytes. Its highest counts from now.
+// memoryOf returns the resident memory of a broker in bytes, and resets its peak.
 func memoryOf(t *testing.T, p *process) int64 {
 	t.Helper()
 	n := status(t, p, "VmRSS:")
@@ -258,7 +256,7 @@ func memoryOf(t *testing.T, p *process) int64 {
 	return n
 }
 
-// peakOf is the highest since memoryOf.
+// peakOf returns the peak resident memory of a broker, in bytes, since the last call of memoryOf.
 func peakOf(t *testing.T, p *process) int64 {
 	t.Helper()
 	return status(t, p, "VmHWM:")

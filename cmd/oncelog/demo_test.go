@@ -7,7 +7,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/demo"
 )
 
-// TestDemos in package demo plays all demos. This is the command around them.
+// TestDemoRun checks the command that runs demos. TestDemos in package demo runs all the demos themselves.
 func TestDemoRun(t *testing.T) {
 	t.Parallel()
 	code, out, errOut := execute(t, "", "demo", "run", "payments", "--assert-only")

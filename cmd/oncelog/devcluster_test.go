@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Three brokers in one process are one cluster that keeps its data.
+// Three brokers in one process form a cluster that keeps its data across a restart.
 func TestDevCluster(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	args := []string{"dev", "--brokers", "3", "--port", "0", "--console-port", "0", "--log-dirs", dir, "--topic", "orders:3"}
@@ -24,7 +24,7 @@ func TestDevCluster(t *testing.T) {
 		t.Fatalf("produce: exit %d, %s", code, errOut)
 	}
 	awaitMarkers(t, p, "t-1")
-	for _, topic := range []string{"orders", "__transaction_state"} { // a machine that stands still for a second moves leaders
+	for _, topic := range []string{"orders", "__transaction_state"} { // leaders move if the machine stalls for a second
 		var partitions []partitionRow
 		untilLed(t, p, &partitions, func() bool {
 			leaders := map[int32]bool{}
@@ -111,7 +111,7 @@ func TestDevGivesEachBrokerItsRack(t *testing.T) {
 	}
 }
 
-// One port that is taken ends the start of all.
+// If one broker's port is in use, the whole start fails.
 func TestDevClusterOnATakenPort(t *testing.T) {
 	taken := start(t, "dev", "--headless", "--port", "0")
 	code, _, errOut := execute(t, "", "dev", "--brokers", "3", "--headless", "--port", taken.port())
@@ -120,7 +120,8 @@ func TestDevClusterOnATakenPort(t *testing.T) {
 	}
 }
 
-// TestPageIsBesideTheBroker keeps two development brokers out of each other's way.
+// TestPageIsBesideTheBroker checks that the page's port is derived from the broker's, so that two development brokers
+// do not collide.
 func TestPageIsBesideTheBroker(t *testing.T) {
 	for port, want := range map[int]int{9092: 10092, 9093: 10093, 0: 0, 64535: 65535, 64536: 0} {
 		if got := consolePort(port); got != want {

@@ -17,7 +17,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// A faulty is a dev --faults, driven by its commands.
+// A faulty is a running dev --faults, controlled through its commands.
 type faulty struct {
 	*testing.T
 	p       *process
@@ -30,7 +30,7 @@ func newFaulty(t *testing.T, args ...string) *faulty {
 	return &faulty{t, p, p.Control}
 }
 
-// fault runs oncelog fault and decodes what it says.
+// fault runs oncelog fault and decodes its JSON output into into.
 func (f *faulty) fault(into any, args ...string) {
 	f.Helper()
 	code, out, errOut := execute(f.T, "", append(append([]string{"fault"}, args...), "-b", f.control, "-o", "json")...)
@@ -49,8 +49,8 @@ func (f *faulty) produce(value string, args ...string) {
 	}
 }
 
-// With one broker and with three, whose leader is killed and comes back: a lost answer is
-// answered again, and nothing is missing.
+// With one broker and with three, no record is lost or duplicated after a lost response and after the leader is killed
+// and restarts.
 func TestDevFaults(t *testing.T) {
 	for _, brokers := range []string{"1", "3"} {
 		t.Run(brokers, func(t *testing.T) {
@@ -72,7 +72,7 @@ func TestDevFaults(t *testing.T) {
 			f.produce("b")
 			var rules proxy.Rules
 			f.fault(&rules, "clear")
-			// The broker that was killed is back. Until then, a client that asks it first may give up.
+			// Wait until the killed broker is back. Until then, a client that contacts it first may give up.
 			whole := func() bool { return len(partitions) == 1 && len(partitions[0].InSync) == len(partitions[0].Replicas) }
 			untilLed(t, f.p, &partitions, whole, "topic", "describe", "orders")
 			if code, out, errOut := execute(t, "", "consume", "orders", "-e", "-f", `%v\n`, "-b", f.p.Bootstrap); code != exitOK || out != "a\nb\n" {
@@ -83,7 +83,7 @@ func TestDevFaults(t *testing.T) {
 	}
 }
 
-// Before processes the same rules do what oncelog cluster does, and refuse the rest.
+// With --processes, fault rules do what oncelog cluster does, and other broker faults are rejected.
 func TestDevFaultsOfProcesses(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	f := newFaulty(t, "--brokers", "3", "--processes", "--log-dirs", dir)
@@ -136,7 +136,7 @@ func TestDevFaultsOfProcesses(t *testing.T) {
 	nodes.stop()
 }
 
-// lasted waits until nothing that a rule did goes on.
+// lasted blocks until the rule id has no lasting fault in effect.
 func (f *faulty) lasted(id string) {
 	f.Helper()
 	untilLed(f.T, &process{banner: banner{Bootstrap: f.control}}, new(json.RawMessage), func() bool {
@@ -151,7 +151,7 @@ func (f *faulty) lasted(id string) {
 	}, "fault", "list")
 }
 
-// Rules come from the words of a command line, or from a file.
+// Rules can be given as command-line arguments or in a file.
 func TestFaultsAreAdded(t *testing.T) {
 	f := newFaulty(t)
 	file := filepath.Join(t.TempDir(), "rules")
@@ -194,7 +194,7 @@ func TestDevFaultsThatCannotBe(t *testing.T) {
 	}
 }
 
-// Brokers serve although the file for oncelog cluster cannot be written, as on a full disk.
+// Brokers serve even if the control file for oncelog cluster cannot be written, as on a full disk.
 func TestDevFaultsWithoutControlFile(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.Mkdir(filepath.Join(dir, local.ControlFile+".new"), 0o700); err != nil {

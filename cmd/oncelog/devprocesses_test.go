@@ -16,7 +16,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
 )
 
-// driven are three brokers as their commands drive them.
+// A driven is a cluster of three brokers that a test controls with oncelog cluster.
 type driven struct {
 	*testing.T
 	dir string
@@ -28,14 +28,14 @@ func newProcesses(t *testing.T, flags ...string) *driven {
 	return newCluster(t, append([]string{"--processes", "--headless"}, flags...)...)
 }
 
-// newCluster runs three brokers of any kind.
+// newCluster starts three brokers with oncelog dev and the given flags.
 func newCluster(t *testing.T, flags ...string) *driven {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "data")
 	return &driven{t, dir, start(t, append([]string{"dev", "--brokers", "3", "--port", "0", "--console-port", "0", "--log-dirs", dir, "--topic", "orders:3"}, flags...)...)}
 }
 
-// do runs a command of cluster and returns how things are then.
+// do runs a subcommand of oncelog cluster and returns the resulting state of the cluster.
 func (r *driven) do(args ...string) (now local.Now) {
 	r.Helper()
 	code, out, errOut := execute(r.T, "", append(append([]string{"cluster"}, args...), "--dir", r.dir, "-o", "json")...)
@@ -56,7 +56,7 @@ func states(now local.Now) string {
 	return strings.Join(all, " ")
 }
 
-// The commands do the same to brokers of one process as to those that have one each.
+// The cluster commands have the same effect on brokers in one process as on brokers in separate processes.
 func TestClusterCommandsOnEachKindOfCluster(t *testing.T) {
 	for _, kind := range []string{"--faults", "--processes", "--processes --faults"} {
 		t.Run(kind, func(t *testing.T) {
@@ -87,7 +87,7 @@ func TestClusterCommandsOnEachKindOfCluster(t *testing.T) {
 	}
 }
 
-// What a command and a rule do to one broker is one thing: either ends what the other began.
+// Cluster commands and fault rules act on the same broker state: a command can end a fault that a rule started.
 func TestCommandsAndRulesMeet(t *testing.T) {
 	for _, kind := range []string{"--faults", "--processes --faults"} {
 		t.Run(kind, func(t *testing.T) {
@@ -149,7 +149,7 @@ func TestProcessesAreKilledStoppedAndStarted(t *testing.T) {
 	}
 }
 
-// stop ends the cluster, and wants it to end well.
+// stop stops the cluster, and checks that it exits cleanly and removes its control file.
 func (r *driven) stop() {
 	r.Helper()
 	stopCleanly(r.T, r.p)
@@ -158,7 +158,7 @@ func (r *driven) stop() {
 	}
 }
 
-// A broker that is parted from the others leads nothing any more.
+// A broker that is isolated from the others loses all its leaderships.
 func TestAnIsolatedBrokerIsReplaced(t *testing.T) {
 	r := newProcesses(t)
 	if got := r.do("isolate", "1").Links; strings.Join(got, " ") != "1->2 cut 1->3 cut 2->1 cut 3->1 cut" {
@@ -183,7 +183,7 @@ func TestAnIsolatedBrokerIsReplaced(t *testing.T) {
 	r.stop()
 }
 
-// The brokers end with the process that started them, however it ends.
+// The broker processes exit when their parent does, even if it is killed.
 func TestProcessesEndWithTheirParent(t *testing.T) {
 	r := newProcesses(t)
 	now := r.do("heal")
@@ -244,7 +244,7 @@ func TestFaultsSayWhatIsWrong(t *testing.T) {
 	stopCleanly(t, r.p)
 }
 
-// A broker that is down keeps its node id: none that is added is given it.
+// The node id of a broker that is down is not given to a new broker.
 func TestNodeIDOfABrokerThatIsDownIsNotGiven(t *testing.T) {
 	r := newProcesses(t)
 	r.do("kill", "3")
@@ -257,8 +257,7 @@ func TestNodeIDOfABrokerThatIsDownIsNotGiven(t *testing.T) {
 	}
 }
 
-// A broker that is started again has the certificate and the users that it had, and its command
-// line does not tell them.
+// A restarted broker keeps its certificate and users, and its command line contains no secrets.
 func TestProcessesKeepTheirLogins(t *testing.T) {
 	r := newProcesses(t, "--tls", "--user", "alice:"+secret+"plain")
 	r.do("kill", "2")

@@ -25,14 +25,14 @@ func TestBannerMeansReady(t *testing.T) {
 			if name != "a proxy before a broker" {
 				args = append(args, "--headless")
 			}
-			for !producesAtOnce(t, args) { // a machine that stands still for a second moves leaders
+			for !producesAtOnce(t, args) { // leaders move if the machine stalls for a second
 			}
 		})
 	}
 }
 
-// producesAtOnce starts brokers, and wants the first attempt to produce to succeed. It is false if that
-// failed because the leader has changed since the banner, which says nothing of the banner.
+// producesAtOnce starts brokers and checks that the first produce attempt succeeds. It returns false if the attempt
+// failed because the leader changed after the banner, which makes the result inconclusive.
 func producesAtOnce(t *testing.T, args []string) bool {
 	t.Helper()
 	p := start(t, append([]string{"dev"}, args...)...)
@@ -63,7 +63,7 @@ func producesAtOnce(t *testing.T, args []string) bool {
 	return true
 }
 
-// With --until-eof, dev ends as after a signal when its standard input does.
+// With --until-eof, dev shuts down as after a signal when its standard input ends.
 func TestDevEndsWithStandardInput(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	in, alive, err := os.Pipe()

@@ -69,8 +69,7 @@ func TestPasswordsInFilesAreEscapedLikeVariables(t *testing.T) {
 	}
 }
 
-// What is ignored must not leave clients with a broker that they cannot reach, or that
-// lets everybody in.
+// The start fails if ignoring a setting would leave the broker unreachable or open to everyone.
 func TestIgnoredListenersAndSecurityStopTheStart(t *testing.T) {
 	for variable, want := range map[string]string{
 		"ALLOW_PLAINTEXT_LISTENER=no":                 "a listener is PLAINTEXT",
@@ -151,8 +150,7 @@ func TestTopicsToCreate(t *testing.T) {
 	}
 }
 
-// The image starts with no setting but its folder, creates topics, and says so in the words
-// that tools look for.
+// The image starts with no setting but its directory, creates topics, and logs the line that tools wait for.
 func TestServeInAContainer(t *testing.T) {
 	t.Setenv("KAFKA_CREATE_TOPICS", "orders:3:1:compact")
 	t.Setenv("KAFKA_BROKER_ID", "7")

@@ -16,13 +16,13 @@ const (
 		"ssl.keystore.location=FOLDER/cafirst.jks\nssl.keystore.password=changeit\n"
 )
 
-// examples are what the Compose files of popular images, and Strimzi, set for a broker. Ports
-// and folders are those of the test: PORT1 is for clients.
+// examples holds the broker settings from the Compose files of popular images and from Strimzi. The test replaces the
+// port and directory placeholders; PORT1 is for clients.
 var examples = map[string]struct {
 	variables []string
 	file      string // server.properties
-	client    string // properties
-	refused   string // why the broker does not start
+	client    string // client properties
+	refused   string // the expected error, if the broker must not start
 }{
 	"Apache Kafka, plaintext": {variables: []string{
 		"KAFKA_NODE_ID=1", "KAFKA_PROCESS_ROLES=broker,controller", "KAFKA_CONTROLLER_QUORUM_VOTERS=1@localhost:PORT3", "KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER",
@@ -98,8 +98,7 @@ ssl.keystore.key=${strimzisecrets:kafka/broker-0:broker-0.key}
 `},
 }
 
-// Brokers start from the files that people have, and their clients reach them; or an error
-// names what cannot be followed.
+// Brokers start from users' existing configurations and are reachable by their clients, or an error names the unsupported setting.
 func TestExamplesOfOthersStart(t *testing.T) {
 	folder := t.TempDir()
 	for _, name := range []string{"cafirst.jks", "trust.jks", "server.p12", "trust.p12"} {
@@ -154,7 +153,7 @@ func TestExamplesOfOthersStart(t *testing.T) {
 	}
 }
 
-// Kafka's images listen where they advertise, if nothing else is said.
+// By default, Kafka's images listen on their advertised listeners.
 func TestALoginFileAppliesToListenersThatAreOnlyAdvertised(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "jaas.conf")
 	saveFile(t, file, "KafkaServer { "+plainLogin+"user_alice=\"wonder\"; };\n")

@@ -41,7 +41,7 @@ func TestExitCodesTellFilesFromBrokers(t *testing.T) {
 	}
 }
 
-// The page has a port of its own, which is easily taken for the broker's.
+// Commands report it if they are given the page's port, which is easily mistaken for the broker's.
 func TestThePageIsNoBroker(t *testing.T) {
 	long(t)
 	t.Parallel()
@@ -55,7 +55,7 @@ func TestThePageIsNoBroker(t *testing.T) {
 	}
 }
 
-// A folder that cannot be used is the caller's mistake, and no broker is looked for.
+// A schema registry that does not respond is not reported as a missing broker.
 func TestASilentRegistryIsNoMissingBroker(t *testing.T) {
 	var told strings.Builder
 	a := &app{err: &told}
@@ -71,7 +71,7 @@ func TestFolderThatCannotBeUsedIsNamed(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, brokers := range []string{"1", "3"} {
-		dir := filepath.Join(file, "data") // also for root, who may write to every folder
+		dir := filepath.Join(file, "data") // fails even for root, who may write to every directory
 		code, _, errOut := execute(t, "", "dev", "--headless", "--port", "0", "--brokers", brokers, "--log-dirs", dir)
 		if code != exitUsage || !strings.Contains(errOut, file) || strings.Contains(errOut, "is a broker running") {
 			t.Errorf("%s brokers: exit %d, errors %q; want %d and the folder", brokers, code, errOut, exitUsage)

@@ -27,15 +27,14 @@ var (
 	failoverAck    = flag.Duration("ack", 3*time.Second, "how long TestFailover's producer may wait for its next acknowledgement when the leader's process was killed")
 )
 
-// A trio is three brokers in three processes that are one cluster.
+// A trio is a cluster of three brokers in three processes.
 type trio struct {
 	*testing.T
 	configs   [3][]string // arguments of serve
 	processes [3]*process
 }
 
-// newTrio starts them on the folders 1, 2 and 3 in dir, with more settings than
-// they need.
+// newTrio starts three brokers on the subdirectories 1, 2 and 3 of dir, with the given additional settings.
 func newTrio(t *testing.T, dir string, settings ...string) *trio {
 	t.Helper()
 	c := &trio{T: t}
@@ -58,8 +57,8 @@ func newTrio(t *testing.T, dir string, settings ...string) *trio {
 	return c
 }
 
-// freePorts finds ports that nobody has and no outgoing connection gets; a test that
-// restarts brokers needs the same ones again.
+// freePorts returns n ports that are unused and are not assigned to outgoing connections, so that a test can restart
+// brokers on the same ports.
 func freePorts(t *testing.T, n int) (ports []int) {
 	t.Helper()
 	for range n {
@@ -73,7 +72,7 @@ func freePorts(t *testing.T, n int) (ports []int) {
 	return ports
 }
 
-// serveNode is the command line of one broker of several.
+// serveNode returns the command line of one broker of a cluster.
 func serveNode(id int, clusterID, dir, voters, listeners string) []string {
 	args := []string{"serve"}
 	for _, set := range []string{
@@ -93,7 +92,7 @@ func (c *trio) awaitBanner(i int) {
 	}
 }
 
-// addresses are where clients begin.
+// addresses returns the bootstrap addresses of the brokers.
 func (c *trio) addresses() (all []string) {
 	for _, config := range c.configs {
 		for _, arg := range config {
@@ -106,7 +105,7 @@ func (c *trio) addresses() (all []string) {
 	return all
 }
 
-// client is one that asks again soon, so that what is measured is the cluster.
+// client returns a client with short retry delays, so that tests measure the cluster and not the client's backoff.
 func (c *trio) client(options ...kgo.Opt) *kgo.Client {
 	c.Helper()
 	client, err := kgo.NewClient(append([]kgo.Opt{
@@ -120,8 +119,7 @@ func (c *trio) client(options ...kgo.Opt) *kgo.Client {
 	return client
 }
 
-// leader is who leads the topic's only partition, by the newest of what the
-// brokers say; each is asked.
+// leader queries every broker and returns the leader of the topic's only partition with the highest leader epoch.
 func (c *trio) leader(client *kgo.Client, topic string) int32 {
 	c.Helper()
 	newest := kmsg.MetadataResponseTopicPartition{Leader: -1, LeaderEpoch: -1}
@@ -146,8 +144,7 @@ func (c *trio) leader(client *kgo.Client, topic string) int32 {
 	return newest.Leader
 }
 
-// ledBy counts a topic's partitions by their leader, -1 for none, as a broker
-// that is there tells it.
+// ledBy returns the number of a topic's partitions per leader, as reported by any running broker. The key -1 means no leader.
 func (c *trio) ledBy(client *kgo.Client, topic string) map[int32]int {
 	c.Helper()
 	meta, err := kadm.NewClient(client).Metadata(c.Context(), topic)
@@ -161,10 +158,10 @@ func (c *trio) ledBy(client *kgo.Client, topic string) map[int32]int {
 	return count
 }
 
-// An ack is an acknowledged record: when its producer began and was answered.
+// An ack holds the times at which a record was sent and acknowledged.
 type ack struct{ began, at time.Time }
 
-// produce sends 0, 1, 2 ... one after another until ctx ends, which ends acks.
+// produce sends the records 0, 1, 2 ... one at a time until ctx is done, and then closes acks.
 func (c *trio) produce(ctx context.Context, client *kgo.Client, topic string, acks chan<- ack) {
 	defer close(acks)
 	for n := 0; ctx.Err() == nil; n++ {
@@ -177,9 +174,8 @@ func (c *trio) produce(ctx context.Context, client *kgo.Client, topic string, ac
 	}
 }
 
-// TestFailover kills the leader's process again and again under an idempotent
-// producer with acks=all: the next acknowledgement comes in time, and all that
-// was acknowledged is there once and in order.
+// TestFailover repeatedly kills the leader's process under an idempotent producer with acks=all. The next
+// acknowledgment must arrive in time, and every acknowledged record must be stored once and in order.
 func TestFailover(t *testing.T) {
 	long(t)
 	c := newTrio(t, t.TempDir())
@@ -191,7 +187,7 @@ func TestFailover(t *testing.T) {
 	if _, err := kadm.NewClient(client).CreateTopic(t.Context(), int32(*failoverBeside), 3, nil, beside); err != nil && !errors.Is(err, kerr.RequestTimedOut) {
 		t.Fatal(err)
 	}
-	for began := time.Now(); c.ledBy(client, beside)[-1] > 0; { // a thousand partitions take longer than the answer waits
+	for began := time.Now(); c.ledBy(client, beside)[-1] > 0; { // creating a thousand partitions outlasts the request's timeout
 		if time.Since(began) > hangs {
 			t.Fatalf("partitions of %s by leader after %v: %v", beside, hangs, c.ledBy(client, beside))
 		}
@@ -199,7 +195,7 @@ func TestFailover(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	acks, total := make(chan ack, 16), 0
-	t.Cleanup(func() { // after the client is closed: the producer ends
+	t.Cleanup(func() { // runs after the client is closed, which stops the producer
 		for range acks {
 			total++
 		}
@@ -225,7 +221,7 @@ func TestFailover(t *testing.T) {
 		killed := time.Now()
 		c.processes[leader-1].kill()
 		gone, a := time.Now(), next()
-		for a.began.Before(gone) { // what was on its way may still be answered
+		for a.began.Before(gone) { // records in flight may still be acknowledged
 			a = next()
 		}
 		waits = append(waits, a.at.Sub(killed))
@@ -255,7 +251,7 @@ func TestFailover(t *testing.T) {
 	}
 }
 
-// readBack wants the records 0 to n-1, each once and in order, and no more.
+// readBack checks that the topic contains exactly the records 0 to n-1, in order.
 func (c *trio) readBack(topic string, n int) {
 	c.Helper()
 	start := kgo.NewOffset().AtStart()
@@ -275,7 +271,7 @@ func (c *trio) readBack(topic string, n int) {
 		})
 	}
 	offsets, err := kadm.NewClient(client).ListEndOffsets(ctx, topic)
-	for began := time.Now(); retriable(err) && time.Since(began) < hangs; { // as Kafka's clients do, and kadm does not
+	for began := time.Now(); retriable(err) && time.Since(began) < hangs; { // Kafka's clients retry this, but kadm does not
 		offsets, err = kadm.NewClient(client).ListEndOffsets(ctx, topic)
 	}
 	if err != nil {
@@ -286,13 +282,13 @@ func (c *trio) readBack(topic string, n int) {
 	}
 }
 
-// retriable says whether a client would ask again.
+// retriable reports whether err is a retriable Kafka error.
 func retriable(err error) bool {
 	var code *kerr.Error
 	return errors.As(err, &code) && code.Retriable
 }
 
-// What keeps a node from joining is said at its start.
+// A node that cannot join its cluster reports the reason when it starts.
 func TestServeRefusesWhatIsNoCluster(t *testing.T) {
 	ports := freePorts(t, 3)
 	voters := fmt.Sprintf("1@127.0.0.1:%d,2@127.0.0.1:%d,3@127.0.0.1:%d", ports[0], ports[1], ports[2])

@@ -10,7 +10,7 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 )
 
-// People read what a new rule does; programs read its id.
+// fault add prints a description of the new rule on a terminal, and only its id to a pipe.
 func TestANewRuleIsToldToWhomItConcerns(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, `{"id": "1"}`)

@@ -126,7 +126,7 @@ func TestFindInDecodedValues(t *testing.T) {
 	}
 }
 
-// A search must not say "no" about topics that its user may not read, or even list.
+// A search must not report "no match" for topics that its user may not read, or even list.
 func TestFindReportsMissingPermissions(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -55,7 +55,7 @@ func (s *findSite) client(options ...kgo.Opt) *kgo.Client {
 	return client
 }
 
-// until waits for a condition.
+// until polls until ok returns true, and fails the test on timeout.
 func (s *findSite) until(what string, ok func() bool) {
 	s.Helper()
 	for deadline, ticks := time.Now().Add(hangs), time.Tick(50*time.Millisecond); !ok(); <-ticks {

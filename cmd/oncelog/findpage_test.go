@@ -28,7 +28,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/pages"
 )
 
-// pageCommands has the arguments of each command that uses a page. In this order, each finds the state that it needs.
+// pageCommands lists each command that uses a page, with its arguments. In this order, each finds the state that it needs.
 var pageCommands = []struct{ name, args string }{
 	{"group describe", "packers"}, {"txn explain", "pay-1"}, {"txn expire", "pay-1"}, {"why", ""}, {"why", "orders:0@0"},
 	{"wait group", "readers --topic orders --timeout 1s"}, {"demo run", "payments"}, {"monitor", ""},
@@ -95,7 +95,8 @@ func (b *bystander) mustBeUntouched(t *testing.T) {
 	}
 }
 
-// withPortAbove starts brokers until the default port for the page of one is free, and takes that port.
+// withPortAbove calls open to start brokers until the default page port of one is free. It returns that broker's
+// address and a listener on that port.
 func withPortAbove(t *testing.T, open func() string) (address string, above net.Listener) {
 	t.Helper()
 	for range 5 {
@@ -111,7 +112,7 @@ func withPortAbove(t *testing.T, open func() string) (address string, above net.
 	return "", nil
 }
 
-// embed opens a broker in this process. Without a list of pages, it responds as one of an earlier release.
+// embed opens a broker in this process and returns its address. If list is nil, the broker responds like an earlier release.
 func embed(t *testing.T, list *pages.List) string {
 	t.Helper()
 	b, err := broker.Open(t.Context(), broker.Config{FS: vfs.NewMem(), Pages: list, Properties: map[string]string{
@@ -152,7 +153,7 @@ func prepareForPageCommands(t *testing.T, address string) {
 	}
 }
 
-// An interrupter ends a command at its first output.
+// An interrupter cancels a command at its first output.
 type interrupter struct {
 	lines
 	cancel context.CancelFunc
@@ -191,7 +192,7 @@ func runPageCommand(t *testing.T, name, args, address string) (code int, printed
 	return code, out.String()
 }
 
-// Another broker, with the same cluster id, has its page where that of the named broker would be by default.
+// Commands do not touch another broker that has the same cluster id and serves its page on the named broker's default page port.
 func TestCommandsLeaveAnotherBrokerAlone(t *testing.T) {
 	t.Parallel()
 	other := start(t, "dev", "--port", "0", "--console-port", "0", "--faults", "--set", "cluster.id=same", "--topic", "kept")
@@ -203,7 +204,7 @@ func TestCommandsLeaveAnotherBrokerAlone(t *testing.T) {
 	}
 	cases := map[string]struct {
 		open          func(*testing.T, *pages.List) string
-		found, probed bool // the commands find the broker's page; they look at the bystander
+		found, probed bool // whether the commands find the broker's page, and whether they probe the bystander
 		long          bool
 	}{
 		"page elsewhere":  {open: dev("--faults"), found: true},
@@ -257,7 +258,8 @@ func TestCommandsLeaveAnotherBrokerAlone(t *testing.T) {
 	}
 }
 
-// A process that was killed leaves its cluster.json, and another cluster with the same id gets its port.
+// Cluster commands do not touch another cluster with the same id that has taken the port in the stale cluster.json of a
+// killed process.
 func TestClusterCommandsLeaveAnotherClusterAlone(t *testing.T) {
 	t.Parallel()
 	other := start(t, "dev", "--port", "0", "--console-port", "0", "--faults")
@@ -284,7 +286,8 @@ func TestClusterCommandsLeaveAnotherClusterAlone(t *testing.T) {
 	bystander.mustBeUntouched(t)
 }
 
-// The page is 1000 above the named port, and the broker reports no port or, in a container, one that is closed outside.
+// Commands find a page 1000 above the named port if the broker reports no port or, in a container, one that is
+// unreachable from outside.
 func TestCommandsFindThePageAtItsDefaultPort(t *testing.T) {
 	t.Parallel()
 	for name, list := range map[string]*pages.List{"earlier release": nil, "mapped ports": new(pages.List)} {
@@ -332,7 +335,7 @@ func TestCommandsFindThePageWithoutALogin(t *testing.T) {
 	must(exitOK, "fault clear", "--token-file", file)
 }
 
-// A broker that requires a certificate cannot be asked, so only the user who runs it can name it.
+// A broker that requires a client certificate cannot be queried for its page, so only the user who runs it can name it with -b.
 func TestCommandsWithoutACertificate(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--tls", "--set", "ssl.client.auth=required")
 	if code, _, errOut := execute(t, "", "reset", "-b", p.Bootstrap); code != exitOK {
@@ -360,7 +363,7 @@ func TestCommandsFindTheControlPortOfAProxy(t *testing.T) {
 	}
 }
 
-// -b must not be ignored in favor of the only cluster that has a temporary folder.
+// -b must not be ignored in favor of the only cluster that has a temporary directory.
 func TestClusterCommandsFindTheClusterOfTheNamedBroker(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	temporary := start(t, "dev", "--port", "0", "--console-port", "0", "--faults")

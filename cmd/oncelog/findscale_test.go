@@ -18,7 +18,7 @@ import (
 
 var findMB = flag.Int("find-mb", 0, "run TestFindScales with topics of this many MB and a tenth of it")
 
-// orderSize is about the size of a record of fillOrders.
+// orderSize is the approximate size of a record written by fillOrders.
 const orderSize = 250
 
 // fillOrders writes JSON records to the four partitions of a topic. Only the first contains "order-0-first".

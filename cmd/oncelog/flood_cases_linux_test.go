@@ -23,7 +23,7 @@ type floodCase struct {
 	array        []string // the names of the fields that lead to the array
 	subject      floodSubject
 	unknown      bool // the elements name different objects that do not exist, instead of the same large one
-	bare         bool // other arrays are null, which often asks for everything; otherwise they have one element
+	bare         bool // other arrays are null, which often requests everything; otherwise they have one element
 }
 
 // A floodSubject selects the group and the config resource that requests name.
@@ -157,10 +157,10 @@ type floodFiller struct {
 	floodCase
 	world  *floodWorld
 	count  int
-	number int // of the unknown object that the current element names; -1: it names the large one
+	number int // the unknown object that the current element names, or -1 for the large object
 }
 
-// fill sets v, the field with this name or one of its elements. If v is on the way to the flooded array, rest leads from it to there.
+// fill sets v, which is the named field or one of its elements. If onTheWay is set, rest is the path from v to the flooded array.
 func (f floodFiller) fill(v reflect.Value, name string, rest []string, onTheWay bool) {
 	switch t := v.Type(); {
 	case isArray(t):
@@ -274,7 +274,7 @@ var floodIntegers = map[string]int64{
 	"PermissionType": int64(kmsg.ACLPermissionTypeAllow),
 }
 
-// namingIntegers are the numbers that name an object.
+// namingIntegers lists the integer fields that identify an object.
 var namingIntegers = []string{"Partition", "Partitions", "ProducerID", "ProducerIDFilters", "FirstOffset", "LastOffset"}
 
 func (f floodFiller) integer(name string, otherwise int64) int64 {
@@ -319,7 +319,7 @@ func (f floodFiller) adjust(filled any) {
 	case *kmsg.DeleteACLsRequestFilter:
 		s.ResourceType, s.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
 		if f.number < 0 {
-			s.ResourceName = nil // all of the user
+			s.ResourceName = nil // matches all ACLs of the user
 		}
 	case *kmsg.AlterClientQuotasRequestEntryOp:
 		s.Value = 1 << 30

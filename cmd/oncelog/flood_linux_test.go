@@ -87,7 +87,7 @@ type floodResult struct {
 	floodCase
 	cpu      time.Duration
 	peak     int64
-	response int // bytes; 0 if the broker closed the connection
+	response int // size in bytes; 0 if the broker closed the connection
 	failed   bool
 }
 
@@ -158,7 +158,7 @@ func (f *flood) run(c floodCase, count int) floodResult {
 	return r
 }
 
-// meanwhile calls work. While that runs and after it, another client must be served.
+// meanwhile calls work, and checks that another client is served while work runs and afterwards.
 func (f *flood) meanwhile(work func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- work() }()
@@ -190,7 +190,7 @@ func (f *flood) serveOther() error {
 	return nil
 }
 
-// largest sends about as many elements as the broker accepts, in the full form. The broker must live.
+// largest sends about as many elements as the broker accepts, but only with -flood. The broker must survive.
 func (f *flood) largest(c floodCase) {
 	for _, count := range []int{125_000, 250_000} { // an element may contain another one
 		if *floodFull {

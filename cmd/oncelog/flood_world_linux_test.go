@@ -30,7 +30,7 @@ const (
 	largeEntries    = 1000 // ACLs, quotas, users, and the topics that a member subscribes to
 )
 
-// A floodWorld is a broker under a cap of 1 GiB that contains the large objects.
+// A floodWorld is a broker, limited to 1 GiB of memory, that contains the large objects.
 type floodWorld struct {
 	*process
 	t    *testing.T
@@ -79,7 +79,7 @@ func startFloodWorld(t *testing.T) *floodWorld {
 	return w
 }
 
-// A floodConn is a connection that returns its errors.
+// A floodConn is a connection whose methods return errors instead of failing the test.
 type floodConn struct{ net.Conn }
 
 func (w *floodWorld) dial() floodConn {
@@ -216,7 +216,7 @@ func (w *floodWorld) createClassicGroup() {
 	w.rebalance(joins)
 }
 
-// rebalance has members join the classic group and get their assignments. The first one is the leader.
+// rebalance makes members join the classic group and get their assignments. The first member is the leader.
 func (w *floodWorld) rebalance(joins []kmsg.JoinGroupRequest) {
 	for i := range joins[1:] {
 		if _, err := w.dial().Write(kmsg.NewRequestFormatter().AppendRequest(nil, &joins[i+1], 1)); err != nil {
@@ -315,7 +315,7 @@ func (w *floodWorld) describe() (sizes []int) {
 	return sizes
 }
 
-// isIntact reports whether the objects still have about their first size.
+// isIntact reports whether the large objects still have about their initial size.
 func (w *floodWorld) isIntact() bool {
 	return slices.EqualFunc(w.describe(), w.sizes, func(now, first int) bool { return now > first*9/10 && now < first*3/2 })
 }

@@ -20,10 +20,9 @@ var (
 	fullDiskSeed = flag.Uint64("fulldisk-seed", 0, "the seed of the first run of TestKilledOnAFullDisk; each further run adds 1")
 )
 
-// TestKilledOnAFullDisk fills the disks of brokers, kills them and starts them again, in
-// different orders and with each fsync policy. They serve what they can, and once there is
-// room, they go on without another restart: a producer's records are acknowledged, and all
-// that were acknowledged before can be read (promise 26).
+// TestKilledOnAFullDisk fills the disks of brokers, kills them and restarts them, in different orders and with each
+// fsync policy. Once space is freed, they must recover without another restart: a producer's records are acknowledged,
+// and all records acknowledged earlier can be read (promise 26).
 func TestKilledOnAFullDisk(t *testing.T) {
 	long(t)
 	for _, brokers := range []int{1, 3} {
@@ -37,16 +36,16 @@ func TestKilledOnAFullDisk(t *testing.T) {
 	}
 }
 
-// A fullDisk is one broker or three, each on a small file system. Some of them run out of room.
+// A fullDisk is one or three brokers, each on a small file system. Some of them run out of space.
 type fullDisk struct {
 	*badDisk
 	order   []diskStep
 	victims []int
-	down    map[int]bool // victims that were killed and not started again
-	again   map[int]bool // victims that were started again, perhaps without room to serve
+	down    map[int]bool // victims that were killed and not restarted
+	again   map[int]bool // victims that were restarted, perhaps without enough space to serve
 }
 
-// A diskStep is what happens to the victims next.
+// A diskStep is an action applied to the victims.
 type diskStep string
 
 const (
@@ -55,7 +54,7 @@ const (
 	startStep diskStep = "start"
 )
 
-// diskOrders are the orders in which it happens. After the last step there is room again.
+// diskOrders lists the sequences of steps. Space is freed after the last step.
 var diskOrders = [][]diskStep{
 	{fillStep, killStep, startStep},
 	{killStep, fillStep, startStep},
@@ -105,14 +104,14 @@ func (d *fullDisk) run() {
 			d.perform(step, i)
 		}
 	}
-	d.makeRoom(ctx)
+	d.freeSpace(ctx)
 	d.await(ctx, d.acked.Load()+20)
 	cancel()
-	client.Close() // a record that may have been stored does not end with its context
+	client.Close() // canceling the context does not fail a record that may have been stored
 	if err := <-produced; !errors.Is(err, context.Canceled) {
 		d.Errorf("the producer ended: %v", err)
 	}
-	d.judge()
+	d.checkRecords()
 }
 
 func (d *fullDisk) perform(step diskStep, i int) {
@@ -121,7 +120,7 @@ func (d *fullDisk) perform(step diskStep, i int) {
 	case fillStep:
 		d.fill(i)
 	case killStep:
-		if d.again[i] { // at some moment of the start
+		if d.again[i] { // kill it at a random moment during its start
 			select {
 			case <-time.After(time.Duration(d.random.Int64N(int64(time.Second)))):
 			case <-d.processes[i].done:
@@ -135,7 +134,7 @@ func (d *fullDisk) perform(step diskStep, i int) {
 	}
 }
 
-// fill leaves little room on a disk, or none.
+// fill leaves little or no free space on the disk of broker i+1.
 func (d *fullDisk) fill(i int) {
 	d.Helper()
 	name := fill(d.T, d.path(i))
@@ -151,8 +150,8 @@ func (d *fullDisk) fill(i int) {
 	}
 }
 
-// makeRoom empties the disks and starts what does not run. What runs must go on by itself.
-func (d *fullDisk) makeRoom(ctx context.Context) {
+// freeSpace removes the ballast files and starts the brokers that are down. Running brokers must recover by themselves.
+func (d *fullDisk) freeSpace(ctx context.Context) {
 	d.Helper()
 	for _, i := range d.victims {
 		if err := os.Remove(filepath.Join(d.path(i), "ballast")); err != nil {

@@ -17,12 +17,11 @@ import (
 	"github.com/oncelog/oncelog/conformance/verify"
 )
 
-// ballastTopic is no topic of the load: its records only take room.
+// ballastTopic is not used by the load: its records only use up space.
 const ballastTopic = "ballast"
 
-// TestFullDisk fills the disk under a load: produce is refused with
-// KAFKA_STORAGE_ERROR, fetch goes on, the broker lives, and with room again the
-// load goes on and nothing of what it was told is untrue (promise 26).
+// TestFullDisk fills the disk under load. Produce must fail with KAFKA_STORAGE_ERROR while Fetch works and the broker
+// keeps running. Once space is freed, the load must continue, and every response that it got must be true (promise 26).
 func TestFullDisk(t *testing.T) {
 	long(t)
 	c := newCrash(t, 1, smallDisk(t, t.TempDir()))
@@ -51,7 +50,7 @@ func TestFullDisk(t *testing.T) {
 	c.finish(load, 1)
 }
 
-// smallDisk makes a folder a file system of a few megabytes.
+// smallDisk mounts a file system of 24 MB on dir, and returns dir.
 func smallDisk(t *testing.T, dir string) string {
 	t.Helper()
 	if out, err := exec.Command("mount", "-t", "tmpfs", "-o", "size=24m", "oncelog-test", dir).CombinedOutput(); err != nil {
@@ -84,7 +83,7 @@ func fill(t *testing.T, dir string) (name string) {
 	return name
 }
 
-// awaitSaid waits for a line of the broker's log.
+// awaitSaid blocks until the broker's log contains part.
 func (c *crash) awaitSaid(part string) {
 	c.Helper()
 	ticker := time.NewTicker(20 * time.Millisecond)
@@ -96,7 +95,7 @@ func (c *crash) awaitSaid(part string) {
 	}
 }
 
-// readAll wants so many records from a broker whose disk is full.
+// readAll checks that at least want records can be read from a broker whose disk is full.
 func (c *crash) readAll(want int) {
 	c.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.p.Bootstrap), kgo.ConsumeRegex(), kgo.ConsumeTopics("verify-.*"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
@@ -115,7 +114,7 @@ func (c *crash) readAll(want int) {
 	}
 }
 
-// awaitRefusal produces until the broker refuses, as it has to for want of room.
+// awaitRefusal produces until the broker rejects a record, and checks that the error is KAFKA_STORAGE_ERROR.
 func (c *crash) awaitRefusal() {
 	c.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.p.Bootstrap), kgo.DisableIdempotentWrite(), kgo.RecordRetries(0))

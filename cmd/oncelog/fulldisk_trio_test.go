@@ -17,10 +17,9 @@ import (
 	"github.com/oncelog/oncelog/conformance/verify"
 )
 
-// TestFullDiskOnOneOfThreeProcesses fills the disk of one of three brokers under a
-// load: its replicas go offline, the other two serve on, and with room again it
-// comes back by itself. In the end all that clients were told is judged, and the
-// three folders hold the same (promises 23 and 26).
+// TestFullDiskOnOneOfThreeProcesses fills the disk of one of three brokers under load. Its replicas go offline, the
+// other two keep serving, and it recovers by itself once space is freed. Finally the clients' history is checked, and
+// the three directories must hold the same data (promises 23 and 26).
 func TestFullDiskOnOneOfThreeProcesses(t *testing.T) {
 	long(t)
 	dir := t.TempDir()
@@ -49,7 +48,7 @@ func TestFullDiskOnOneOfThreeProcesses(t *testing.T) {
 	behind := 0
 	c.await("partitions are led without broker 3, whose disk is full", func() bool {
 		behind, _ = c.lacking(3)
-		return behind >= 3 // what was allocated before lasts some partitions for a while
+		return behind >= 3 // preallocated space keeps some partitions going for a while
 	})
 	t.Logf("%d partitions are led without broker 3", behind)
 	c.round("still full")
@@ -57,12 +56,12 @@ func TestFullDiskOnOneOfThreeProcesses(t *testing.T) {
 	if err := os.Remove(ballast); err != nil {
 		t.Fatal(err)
 	}
-	room := time.Now()
+	freed := time.Now()
 	c.await("no partition lacks broker 3, which has room", func() bool {
 		behind, leaderless := c.lacking(3)
 		return behind == 0 && leaderless == 0
 	})
-	t.Logf("all replicas are in sync %v after there is room", time.Since(room).Round(time.Millisecond))
+	t.Logf("all replicas are in sync %v after there is room", time.Since(freed).Round(time.Millisecond))
 	c.round("after")
 	if err := load.Finish(t.Context()); err != nil {
 		t.Error(err)
@@ -70,13 +69,13 @@ func TestFullDiskOnOneOfThreeProcesses(t *testing.T) {
 	c.judge(dir)
 }
 
-// A filling is three brokers under a load, of which one runs out of disk.
+// A filling is three brokers under load, one of which runs out of disk space.
 type filling struct {
 	*trio
 	recorder *verify.Recorder
 }
 
-// round waits until clients were told enough that is new; all brokers live.
+// round blocks until the clients have made enough new progress, and checks that all brokers are still running.
 func (c *filling) round(when string) {
 	c.Helper()
 	c.recorder.Add(verify.Event{Kind: verify.Round})
@@ -101,8 +100,7 @@ func (c *filling) round(when string) {
 	}
 }
 
-// keepFull takes the room that a replica leaves when it goes offline, until it is
-// told to give up.
+// keepFull keeps growing the ballast file, to use up the space that a replica frees when it goes offline, until giveUp is called.
 func (c *filling) keepFull(ballast string) (giveUp func()) {
 	ctx, cancel := context.WithCancel(c.Context())
 	var filler sync.WaitGroup
@@ -135,7 +133,7 @@ func (c *filling) keepFull(ballast string) (giveUp func()) {
 	}
 }
 
-// await asks until something is so.
+// await polls until so returns true, and fails the test on timeout.
 func (c *filling) await(what string, so func() bool) {
 	c.Helper()
 	ticker := time.NewTicker(100 * time.Millisecond)
@@ -147,8 +145,8 @@ func (c *filling) await(what string, so func() bool) {
 	}
 }
 
-// lacking counts the partitions, internal ones too, that are led but lack a
-// broker's replica, and those that are not led.
+// lacking returns the number of partitions, including internal ones, that have a leader but lack node in their in-sync
+// replicas, and the number that have no leader.
 func (c *filling) lacking(node int32) (behind, leaderless int) {
 	c.Helper()
 	client := c.client()
@@ -168,8 +166,7 @@ func (c *filling) lacking(node int32) (behind, leaderless int) {
 	return behind, leaderless
 }
 
-// judge wants no anomaly in what clients were told, and no difference between the
-// folders of the brokers, which it ends.
+// judge checks that the clients' history has no anomaly, stops the brokers, and checks that their directories hold the same data.
 func (c *filling) judge(dir string) {
 	c.Helper()
 	verdict := verify.Judge(c.recorder.History(), verify.Floors{Acked: roundAcked, Ended: roundEnded, Committed: 20, Aborted: 2, Transformed: 20, Read: 500})

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// beat sends a heartbeat of a member of the new protocol that joins the group billing at epoch
-// 0, and then keeps what it has.
+// beat sends a ConsumerGroupHeartbeat for a member of the group billing and returns the member's new epoch. With epoch
+// 0 the member joins; otherwise it keeps its assignment.
 func beat(t *testing.T, brokers, name string, epoch int32) int32 {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(brokers), kgo.ClientID(name))
@@ -36,7 +36,7 @@ func beat(t *testing.T, brokers, name string, epoch int32) int32 {
 	return answer.MemberEpoch
 }
 
-// A member that joins waits for the partitions that another one still has.
+// The group commands show that a new member waits for partitions that another member still owns.
 func TestGroupShowsWhoWaitsForWhom(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--headless", "--topic", "orders:2", "--set", "group.consumer.assignment.interval.ms=0")
 	run := func(args ...string) string {

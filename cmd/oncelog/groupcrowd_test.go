@@ -13,17 +13,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// groupSize is asked for by make group.
+// groupSize is set by make group.
 var groupSize = flag.Int("members", 0, "how many members TestLargeGroupSettles has join one group; 0 skips it")
 
-// TestLargeGroupSettles has many members of the new protocol join one group at once. Each must have its
-// partition within three heartbeat intervals, and the broker may use half a core meanwhile.
+// TestLargeGroupSettles lets many members of the new protocol join one group concurrently. Each must have its partition
+// within three heartbeat intervals, and the broker may use at most half a core meanwhile.
 func TestLargeGroupSettles(t *testing.T) {
 	if *groupSize == 0 {
 		t.Skip("takes as many members as -members says: make group")
 	}
 	p := start(t, "dev", "--port", "0", "--headless", "--topic", fmt.Sprint("orders:", *groupSize))
-	var clients []*kgo.Client // each speaks for many members
+	var clients []*kgo.Client // each is shared by many members
 	for range 10 {
 		client, err := kgo.NewClient(kgo.SeedBrokers(p.Bootstrap))
 		if err != nil {
@@ -49,7 +49,8 @@ func TestLargeGroupSettles(t *testing.T) {
 	}
 }
 
-// settle is one member: it joins, and sends heartbeats as clients do until it has one partition.
+// settle joins the group as one member, and sends heartbeats as clients do until it has one partition. It returns the
+// heartbeat interval.
 func settle(ctx context.Context, t *testing.T, client *kgo.Client, id string) (interval time.Duration) {
 	request := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	request.Group, request.MemberID = "crowd", id
@@ -74,7 +75,7 @@ func settle(ctx context.Context, t *testing.T, client *kgo.Client, id string) (i
 				has += len(a.Partitions)
 			}
 			if has < before {
-				continue // it tells at once what it has given up
+				continue // report revoked partitions immediately
 			}
 		}
 		if has == 1 {

@@ -17,7 +17,7 @@ import (
 	"github.com/oncelog/oncelog/conformance/sharegroup"
 )
 
-// What a worker of a share group prints is accepted, and the other commands show and change what is left.
+// A share group worker accepts the records that it prints, and the other commands show and change the remaining ones.
 func TestShareGroupOnTheTerminal(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--topic", "orders:1")
 	run := func(input string, args ...string) string {
@@ -130,13 +130,13 @@ func TestDescribeShowsTheRecordsInFlight(t *testing.T) {
 	var rows []struct {
 		InFlight struct{ Lag int64 } `json:"in_flight"`
 	}
-	current := func() bool { return rows[0].InFlight.Lag == 4 } // the console repeats its answer for a moment
+	current := func() bool { return rows[0].InFlight.Lag == 4 } // the console caches its response briefly
 	untilLed(t, p, &rows, current, "group", "describe", "packers", "--console", p.Console)
 	out, _ = describePackers(t, p, "--console", p.Console)
 	mustMatch(t, out, `Stable orders 0 1 6 4 worker-1`, `MEMBER\npackers orders 0 1 available again 1 - - -\npackers orders 0 3 locked 1 `)
 }
 
-// The console that dev prints is in the process of no broker.
+// With --processes, the console that dev prints does not run in a broker's process, so describe must query the brokers' consoles.
 func TestDescribeAsksTheConsolesOfProcesses(t *testing.T) {
 	t.Parallel()
 	p := start(t, "dev", "--brokers", "3", "--processes", "--port", "0", "--console-port", "0", "--topic", "orders:1")
@@ -149,7 +149,7 @@ func TestDescribeAsksTheConsolesOfProcesses(t *testing.T) {
 		}
 	})
 	var rows []lagRow
-	shown := func() bool { return len(rows) == 1 && rows[0].InFlight != nil } // a busy console can answer too late
+	shown := func() bool { return len(rows) == 1 && rows[0].InFlight != nil } // a busy console can respond too late
 	untilLed(t, p, &rows, shown, "group", "describe", "packers", "--console", p.Console)
 }
 
@@ -200,14 +200,14 @@ func TestDescribeNeedsNoConsole(t *testing.T) {
 		})
 	}
 	out, errOut = describePackers(t, p, "--console", mock.URL)
-	mustMatch(t, out, `0-3 locked 2 11s - gone\n$`) // by the clock of the broker
+	mustMatch(t, out, `0-3 locked 2 11s - gone\n$`) // by the broker's clock
 	mustMatch(t, errOut, `orders-0 in group packers: later ranges of records are not shown \(7\)`)
 	out, errOut = describePackers(t, p, "--console", mock.URL+"/other")
 	mustMatch(t, out, plain)
 	mustMatch(t, errOut, `shows another cluster`)
 }
 
-// A share group decides by itself where it begins and what it delivers.
+// consume rejects flags for choices that a share group makes itself: where it starts and which records it delivers.
 func TestConsumeRefusesWhatAShareGroupDecides(t *testing.T) {
 	for flag, want := range map[string]string{
 		"--group=billing":    "--group cannot be used with --share",

@@ -16,7 +16,7 @@ import (
 	"github.com/oncelog/oncelog/conformance"
 )
 
-// Help fits a terminal, and says once, not for every command, how to connect safely.
+// Help fits a terminal, and describes the security flags once, not for every command.
 func TestHelpFitsATerminal(t *testing.T) {
 	var check func(*cobra.Command)
 	check = func(cmd *cobra.Command) {
@@ -24,7 +24,7 @@ func TestHelpFitsATerminal(t *testing.T) {
 			check(below)
 		}
 		if cmd.Name() == "completion" || cmd.Parent() != nil && cmd.Parent().Name() == "completion" {
-			return // its text is the library's
+			return // cobra provides its text
 		}
 		_, help, _ := execute(t, "", append(strings.Fields(cmd.CommandPath())[1:], "--help")...)
 		for line := range strings.Lines(help) {
@@ -43,8 +43,7 @@ func TestHelpFitsATerminal(t *testing.T) {
 	}
 }
 
-// A template for help or the version links text/template, with which the linker keeps every
-// method of every type.
+// A template for help or the version would link text/template, which makes the linker keep every method of every type.
 func TestHelpNeedsNoTemplates(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	if err != nil || len(files) == 0 {
@@ -95,7 +94,7 @@ func TestCompletion(t *testing.T) {
 	}
 }
 
-// serve, which has no other commands beside it, answers as it would among them.
+// serve behaves the same whether its command tree is built alone or with all other commands.
 func TestServeAloneIsTheSameCommand(t *testing.T) {
 	for _, args := range [][]string{{"serve", "--help"}, {"serve"}, {"serve", "--brokrs", "3"}, {"serve", "extra"}, {"serve", "--set", "x"}} {
 		var said [2]string

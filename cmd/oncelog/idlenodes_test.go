@@ -30,24 +30,23 @@ var (
 const (
 	idlePartitions = 1000
 	idleRows       = 5
-	idleDisturbed  = 1 // the row at whose beginning something happens, from 0
+	idleDisturbed  = 1 // index of the row that starts with a disturbance
 	idlePause      = 2 * time.Second
 )
 
-// An idleTrio is three nodes with many partitions and nothing to do.
+// An idleTrio is three idle nodes with many partitions.
 type idleTrio struct {
 	*testing.T
 	admin *kadm.Client
-	// cpu is the processor time that each node has taken.
+	// cpu returns the CPU time that each node has used.
 	cpu  func() [3]time.Duration
-	said *lines // what the nodes say, for who asks why leaders changed
+	said *lines // the nodes' log, to explain leader changes
 	last map[int32]led
 }
 
-// TestIdleNodes lets three nodes with 1,000 partitions of three replicas idle,
-// and disturbs them once: none takes more of a core than it may before and
-// after, and no leader changes but where it must. The leaders' epochs tell: each
-// election raises one.
+// TestIdleNodes lets three nodes with 1,000 partitions of three replicas idle, and disturbs them once. No node may
+// exceed its share of a core before or after, and no leader may change needlessly. Elections are counted by leader
+// epoch, which each election raises.
 func TestIdleNodes(t *testing.T) {
 	if *idleNodesMinute == 0 {
 		t.Skip("measures for five times what -minute says: make idle3")
@@ -67,21 +66,21 @@ func TestIdleNodes(t *testing.T) {
 		c := idleInProcesses(t, dir)
 		c.rows("three processes", func() map[int32]bool {
 			c.fault(dir, "pause", "2")
-			<-time.After(idlePause) // the fault is how long
+			<-time.After(idlePause) // the length of the pause is the fault under test
 			c.fault(dir, "resume", "2")
 			return map[int32]bool{2: true}
 		})
 	})
 }
 
-// idleArguments are those of dev in both forms. Leaders stay where they are
-// elected: to move them back would be an election too.
+// idleArguments returns the arguments of dev that both forms share. Leader rebalancing is off, because it would count
+// as an election.
 func idleArguments(dir string) []string {
 	return []string{"dev", "--brokers", "3", "--headless", "--port", "0", "--log-dirs", dir, "--set", "auto.leader.rebalance.enable=false", "-o", "json"}
 }
 
-// idleInOneProcess has the nodes in the test's own process, whose garbage it can
-// have collected. A node is a third of it.
+// idleInOneProcess runs the nodes in the test's process, where the test can force a garbage collection. Each node is
+// charged a third of the CPU time.
 func idleInOneProcess(t *testing.T) *idleTrio {
 	t.Helper()
 	ctx, stop := context.WithCancel(t.Context())
@@ -89,12 +88,12 @@ func idleInOneProcess(t *testing.T) *idleTrio {
 	dir, errs, ended := filepath.Join(t.TempDir(), "data"), &lines{}, make(chan int, 1)
 	go func() {
 		code := run(ctx, idleArguments(dir), strings.NewReader(""), in, errs)
-		in.Close() // it gives no error
+		in.Close() // never fails
 		ended <- code
 	}()
 	t.Cleanup(func() {
 		stop()
-		<-ended // the nodes are closed; with what code does not matter here
+		<-ended // the nodes are closed; the exit code does not matter here
 	})
 	line, err := bufio.NewReader(out).ReadBytes('\n')
 	var said banner
@@ -110,7 +109,7 @@ func idleInOneProcess(t *testing.T) *idleTrio {
 	})
 }
 
-// idleInProcesses has each node in a process of its own.
+// idleInProcesses runs each node in its own process.
 func idleInProcesses(t *testing.T, dir string) *idleTrio {
 	t.Helper()
 	p := start(t, append(idleArguments(dir), "--processes")...)
@@ -132,7 +131,7 @@ func idleInProcesses(t *testing.T, dir string) *idleTrio {
 	})
 }
 
-// newIdleTrio makes the topic.
+// newIdleTrio connects to the nodes and creates the topic.
 func newIdleTrio(t *testing.T, bootstrap string, said *lines, cpu func() [3]time.Duration) *idleTrio {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(bootstrap, ",")...))
@@ -155,7 +154,7 @@ func newIdleTrio(t *testing.T, bootstrap string, said *lines, cpu func() [3]time
 	return c
 }
 
-// fault does something to one node's process.
+// fault runs a subcommand of oncelog cluster, such as pause, on the cluster in dir.
 func (c *idleTrio) fault(dir string, args ...string) {
 	c.Helper()
 	if code, _, errOut := execute(c.T, "", append(append([]string{"cluster"}, args...), "--dir", dir)...); code != exitOK {
@@ -163,12 +162,12 @@ func (c *idleTrio) fault(dir string, args ...string) {
 	}
 }
 
-// rows prints and judges what the nodes do in each row. disturb says whose
-// partitions may have another leader after it.
+// rows measures, prints and checks the CPU use and the elections in each row. disturb returns the nodes that may lose
+// their leaderships because of it.
 func (c *idleTrio) rows(form string, disturb func() map[int32]bool) {
 	c.Helper()
 	settled := c.leaders()
-	for last := map[int32]led(nil); !sameEpochs(last, settled); settled = c.leaders() { // the first elections are over
+	for last := map[int32]led(nil); !sameEpochs(last, settled); settled = c.leaders() { // until the first elections are over
 		last = settled
 		<-time.After(*idleNodesMinute / 10)
 	}
@@ -197,11 +196,11 @@ func (c *idleTrio) rows(form string, disturb func() map[int32]bool) {
 	}
 }
 
-// A led is by whom and in which epoch a partition is led.
+// A led is the leader and the leader epoch of a partition.
 type led struct{ leader, epoch int32 }
 
-// leaders asks who leads each partition. All must be led; what a broker tells of
-// one that is not says nothing about elections, so what was known of it stays.
+// leaders returns the leader of each partition, and fails the test if one has none. Such a partition keeps its previous
+// entry, since its metadata says nothing about elections.
 func (c *idleTrio) leaders() map[int32]led {
 	c.Helper()
 	meta, err := c.admin.Metadata(c.Context(), "idle")
@@ -215,7 +214,7 @@ func (c *idleTrio) leaders() map[int32]led {
 			without++
 			all[p.Partition] = was
 		} else if known && p.LeaderEpoch < was.epoch {
-			all[p.Partition] = was // this broker has not heard yet
+			all[p.Partition] = was // this broker's metadata is stale
 		}
 	}
 	c.last = all
@@ -228,7 +227,7 @@ func (c *idleTrio) leaders() map[int32]led {
 	return all
 }
 
-// silences are what the nodes said of those that they did not hear.
+// silences returns the log lines in which a node reports another node as silent.
 func (c *idleTrio) silences() string {
 	var all strings.Builder
 	for line := range strings.Lines(c.said.String()) {
@@ -244,8 +243,7 @@ func sameEpochs(a, b map[int32]led) bool {
 	return len(a) == len(b) && elections == 0
 }
 
-// moved counts the elections between two moments, and those in partitions that
-// nobody led who may lose them.
+// moved returns the number of elections between two snapshots, and how many of them were in partitions whose leader is not in may.
 func moved(before, after map[int32]led, may map[int32]bool) (elections, wrong int) {
 	for partition, was := range before {
 		n := int(after[partition].epoch - was.epoch)
@@ -257,14 +255,14 @@ func moved(before, after map[int32]led, may map[int32]bool) (elections, wrong in
 	return elections, wrong
 }
 
-// processorTime is what a process has taken, in user and kernel mode.
+// processorTime returns the CPU time that a process has used, in user and kernel mode.
 func processorTime(t *testing.T, pid int) time.Duration {
 	t.Helper()
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
 		t.Fatal(err)
 	}
-	fields := strings.Fields(string(b[bytes.LastIndexByte(b, ')')+1:])) // from the third on
+	fields := strings.Fields(string(b[bytes.LastIndexByte(b, ')')+1:])) // starting with the third field
 	var user, system int64
 	if _, err := fmt.Sscan(fields[11]+" "+fields[12], &user, &system); err != nil {
 		t.Fatal(err)
@@ -273,7 +271,7 @@ func processorTime(t *testing.T, pid int) time.Duration {
 	return time.Duration(user+system) * tick
 }
 
-// loadAverage is that of the machine over a minute.
+// loadAverage returns the machine's one-minute load average, or "?" if it is unknown.
 func loadAverage() string {
 	b, err := os.ReadFile("/proc/loadavg")
 	if err != nil {

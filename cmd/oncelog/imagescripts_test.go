@@ -11,7 +11,8 @@ import (
 	"testing"
 )
 
-// For each call of Kafka's scripts that docs/containers.md lists, the image prints the line of that page, and the line works twice.
+// For each call of Kafka's scripts that docs/containers.md lists, the image prints the replacement from that page, and
+// the replacement can be run twice.
 func TestImagePrintsWhatReplacesKafkasScripts(t *testing.T) {
 	page, err := os.ReadFile("../../docs/containers.md")
 	if err != nil {
@@ -54,7 +55,7 @@ func TestImagePrintsWhatReplacesKafkasScripts(t *testing.T) {
 			t.Errorf("%s: exit %d, %s; want 127 and %s", call, code, out, replacement)
 		}
 		if _, err := exec.LookPath(strings.Fields(replacement)[0]); err != nil && !strings.HasPrefix(replacement, "oncelog") {
-			continue // macOS has no timeout
+			continue // macOS has no timeout command
 		}
 		for range 2 {
 			if code, out := shell(replacement); code != exitOK {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// A file with a password or users that cannot be read is named.
+// The error names a password or users file that cannot be read.
 func TestSmallFilesAreNamedInErrors(t *testing.T) {
 	for name, content := range map[string]string{"utf16": "a\x00", "long": strings.Repeat("a", maxSmallFile+1)} {
 		path := filepath.Join(t.TempDir(), name)

@@ -38,7 +38,7 @@ func (k listenerKind) encrypts() bool         { return strings.HasSuffix(k.proto
 func (k listenerKind) needsPassword() bool    { return strings.HasPrefix(k.protocol, "SASL") }
 func (k listenerKind) needsCertificate() bool { return k.clientAuth == "required" }
 
-// The three listeners of a broker. Each has another password.
+// The three listeners of a broker. Each has a different password.
 const (
 	clientListener     = "client"
 	betweenListener    = "between"
@@ -55,12 +55,12 @@ func (m listenerMix) String() string {
 	return fmt.Sprint(m.kinds[clientListener], m.kinds[betweenListener], m.kinds[controllerListener], " authorizer=", m.authorizer)
 }
 
-// A visitor is somebody who tries to get in.
+// A visitor is a client that tries to get access with certain credentials.
 type visitor struct {
 	name        string
-	certificate string   // its common name; "": it has none
-	passwords   []string // the listeners whose password it knows. That of the client listener is alice's
-	token       bool     // of the page
+	certificate string   // its common name, or "" if it has no certificate
+	passwords   []string // the listeners whose password it has; on the client listener it is alice
+	token       bool     // whether it has the page's token
 }
 
 var visitors = []visitor{
@@ -75,7 +75,8 @@ var visitors = []visitor{
 	{name: "a broker", certificate: "broker", passwords: []string{betweenListener, controllerListener}, token: true},
 }
 
-// passes is the rule: a listener admits whoever has all that it requires and, with an authorizer, is known to it as a broker.
+// passes reports whether listener should admit v: v must have all credentials that the listener requires and, with an
+// authorizer, be identified as a broker.
 func (m listenerMix) passes(v visitor, listener string) bool {
 	kind := m.kinds[listener]
 	if kind.needsPassword() && !slices.Contains(v.passwords, listener) || kind.needsCertificate() && v.certificate == "" {
@@ -86,13 +87,14 @@ func (m listenerMix) passes(v visitor, listener string) bool {
 		return true
 	case listener == clientListener:
 		return kind.protocol == "SSL" && kind.clientAuth != "none" && v.certificate == "broker"
-	default: // brokers always show their certificate, and PLAINTEXT cannot tell who they are
+	default: // brokers always present their certificate, and PLAINTEXT cannot identify them
 		return kind.protocol != "SSL" || v.certificate == "broker"
 	}
 }
 
-// admits applies the rule. Between brokers, both listeners apply; the registry is the client listener's.
-// The page needs its token if it has credentials, or if a stranger or a client is refused at a port for clients.
+// admits reports whether v should have access to the inter-broker port, the registry and the page. Between brokers, the
+// rules of both listeners apply; the registry follows the client listener. The page requires its token if it has
+// credentials, or if a port for clients rejects a stranger or a client.
 func (m listenerMix) admits(v visitor) (between, registry, page bool) {
 	stranger := visitors[0]
 	open := !m.kinds[clientListener].encrypts() && m.passes(stranger, clientListener) && m.passes(stranger, betweenListener) &&
@@ -100,7 +102,7 @@ func (m listenerMix) admits(v visitor) (between, registry, page bool) {
 	return m.passes(v, betweenListener) && m.passes(v, controllerListener), m.passes(v, clientListener), open || v.token
 }
 
-// listenerMixes returns every combination, or a part of them.
+// listenerMixes returns every combination with -listeners, and otherwise a sample.
 func listenerMixes() (mixes []listenerMix) {
 	n, every := len(listenerKinds), 29
 	switch {
@@ -143,7 +145,7 @@ func newTestAuthority(t *testing.T) *testAuthority {
 	return a
 }
 
-// settings are the broker's stores, as arguments.
+// settings returns the arguments that configure the broker's key store and trust store.
 func (a *testAuthority) settings() []string {
 	return asSettings("ssl.keystore.type=PEM", "ssl.keystore.certificate.chain="+string(a.chains["broker"]),
 		"ssl.keystore.key="+string(a.keys["broker"]), "ssl.truststore.type=PEM", "ssl.truststore.certificates="+a.pem)
@@ -156,7 +158,7 @@ func asSettings(pairs ...string) (args []string) {
 	return args
 }
 
-// client trusts the authority, and shows the named certificate, if any.
+// client returns a TLS configuration that trusts the authority and presents the named certificate, if any.
 func (a *testAuthority) client(t *testing.T, name string) *tls.Config {
 	config := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "127.0.0.1"}
 	config.RootCAs.AppendCertsFromPEM([]byte(a.pem))
@@ -172,7 +174,7 @@ func (a *testAuthority) client(t *testing.T, name string) *tls.Config {
 
 const withAuthorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
-// arguments are those of a broker that is a cluster of its own.
+// arguments returns the command line of a single-node cluster with these listeners.
 func (m listenerMix) arguments(dir, controller string) []string {
 	var protocols []string
 	settings := []string{
@@ -194,7 +196,7 @@ func (m listenerMix) arguments(dir, controller string) []string {
 	return append([]string{"serve", "--http", "127.0.0.1:0", "--schema-registry=127.0.0.1:0"}, asSettings(settings...)...)
 }
 
-// serveHere runs a command that serves in the test's process, until the test ends. It returns the first line of its output.
+// serveHere runs a server command in the test's process until the test ends. It returns the first line of its output, and its log.
 func serveHere(t *testing.T, args ...string) (said []byte, log *lines) {
 	t.Helper()
 	printed, out := io.Pipe()
@@ -275,7 +277,7 @@ func greet(t *testing.T, config transport.Config, secure *tls.Config, address st
 	return err
 }
 
-// reads reports whether a visitor gets a URL. It shows its token if that is not empty, or else its password.
+// reads reports whether v can GET url. It sends token if v has it and it is not empty, and otherwise v's password.
 func reads(t *testing.T, v visitor, secure *tls.Config, url, token string) bool {
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, strings.Replace(url, "localhost", "127.0.0.1", 1), nil)
 	if err != nil {
@@ -289,7 +291,7 @@ func reads(t *testing.T, v visitor, secure *tls.Config, url, token string) bool 
 	}
 	response, err := (&http.Transport{TLSClientConfig: secure, DisableKeepAlives: true}).RoundTrip(request)
 	if err != nil {
-		return false // TLS has refused it
+		return false // the TLS handshake failed
 	}
 	defer response.Body.Close()
 	return response.StatusCode == http.StatusOK
@@ -300,7 +302,7 @@ func TestNoListenerIsMoreOpenThanItsSettings(t *testing.T) {
 	t.Parallel()
 	authority := newTestAuthority(t)
 	var brokers sync.WaitGroup
-	running := make(chan struct{}, 3) // a broker also waits, before each refusal
+	running := make(chan struct{}, 3) // brokers also spend time waiting before each rejection
 	for _, m := range listenerMixes() {
 		running <- struct{}{}
 		brokers.Go(func() {

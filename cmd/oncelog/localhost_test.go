@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A program that takes one loopback address for localhost, ::1 or 127.0.0.1, finds
-// each broker there, those that the first one names too, and the page.
+// Whether a program resolves localhost to ::1 or 127.0.0.1, it reaches the page and every broker there, including those
+// in the first broker's metadata.
 func TestDevListensOnBothLoopbackAddresses(t *testing.T) {
 	hosts := []string{"127.0.0.1", "::1"}
 	if l, err := net.Listen("tcp", "[::1]:0"); err != nil {

@@ -11,9 +11,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// replicaFolders makes data folders that hold a partition each, with these
-// values as its records.
-func replicaFolders(t *testing.T, replicas ...[]string) (dirs []string) {
+// replicaDirs creates one data directory per replica. Each contains one partition with the given record values.
+func replicaDirs(t *testing.T, replicas ...[]string) (dirs []string) {
 	t.Helper()
 	for _, values := range replicas {
 		folder := t.TempDir()
@@ -36,16 +35,15 @@ func replicaFolders(t *testing.T, replicas ...[]string) (dirs []string) {
 	return dirs
 }
 
-// log dump --compare says which replicas are equal, tells the first difference,
-// and changes nothing.
+// log dump --compare reports which replicas are equal and the first difference, and changes nothing.
 func TestLogDumpCompare(t *testing.T) {
-	equal := replicaFolders(t, []string{"a", "b"}, []string{"a", "b"}, []string{"a"})
+	equal := replicaDirs(t, []string{"a", "b"}, []string{"a", "b"}, []string{"a"})
 	out, err := command(t, append([]string{"log", "dump", "--verify", "--compare"}, equal...)...).Output()
 	if err != nil || !strings.Contains(string(out), "equal as far as all reach up to offset 1") || !strings.Contains(string(out), "1 partitions, 3 entries") {
 		t.Errorf("equal replicas: %v\n%s", err, out)
 	}
 
-	differs := replicaFolders(t, []string{"a", "b"}, []string{"a", "c"})
+	differs := replicaDirs(t, []string{"a", "b"}, []string{"a", "c"})
 	name := filepath.Join(differs[0], strings.Repeat("0", 31)+"1-0", "00000000000000000000.log")
 	before, err := os.ReadFile(name)
 	if err != nil {

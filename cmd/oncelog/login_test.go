@@ -30,7 +30,7 @@ func TestUsersOfStorageFormat(t *testing.T) {
 	}
 }
 
-// What dev prints can be pasted into a client that runs in another folder.
+// The settings that dev prints can be pasted into a client that runs in another directory.
 func TestSettingsAreReadyToPaste(t *testing.T) {
 	t.Chdir(t.TempDir())
 	s := devSecurity{Setup: login.Setup{TLS: true, Users: []login.User{{Name: "alice", Password: "secret"}}}}
@@ -49,8 +49,7 @@ func TestSettingsAreReadyToPaste(t *testing.T) {
 	}
 }
 
-// A dev broker with TLS and users: each command logs in with the file that dev wrote, and
-// nobody else gets in.
+// With TLS and users, commands log in with the file that dev wrote, and clients without credentials are rejected.
 func TestDevAcceptsOnlyLogins(t *testing.T) {
 	for name, flags := range map[string][]string{
 		"TLS and users": {"--tls", "--user", `alice:s"e\cret`, "--user", "bob:b"},

@@ -18,8 +18,8 @@ import (
 	"time"
 )
 
-// asProgram makes the test binary the program itself, so that tests can start,
-// signal and kill real processes without building anything.
+// asProgram is the environment variable that makes the test binary act as the program, so that tests can start, signal
+// and kill real processes without building anything.
 const asProgram = "ONCELOG_TEST_AS_PROGRAM"
 
 func TestMain(m *testing.M) {
@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 		main()
 		return
 	}
-	jar, err := cookiejar.New(nil) // pages keep their token there, as in a browser
+	jar, err := cookiejar.New(nil) // stores the tokens of pages, as a browser does
 	if err != nil {
 		panic(err)
 	}
@@ -35,7 +35,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// command is the program as a child process of the test.
+// command returns a command that runs the program as a child process of the test.
 func command(t *testing.T, args ...string) *exec.Cmd {
 	t.Helper()
 	self, err := os.Executable()
@@ -62,16 +62,16 @@ type banner struct {
 	SchemaRegistry string `json:"schema_registry"`
 }
 
-// A process is a broker in a process of its own.
+// A process is a broker that runs in a child process.
 type process struct {
 	banner
 	cmd  *exec.Cmd
 	errs *lines
-	said chan []byte   // its banner; closed without one when it ended before
+	said chan []byte   // receives the banner; closed without a value if the process exits first
 	done chan struct{} // closed when the process has ended
 }
 
-// lines collects what a process says, for the message of a failed test.
+// lines collects the output of a process, for the message of a failed test.
 type lines struct {
 	mu sync.Mutex
 	b  bytes.Buffer
@@ -109,13 +109,13 @@ func (p *process) awaitBanner(t *testing.T) {
 	}
 }
 
-// launch runs a broker and waits for nothing.
+// launch starts a broker without waiting for its banner.
 func launch(t *testing.T, args ...string) *process {
 	t.Helper()
 	return launchWith(t, nil, args...)
 }
 
-// launchWith is launch with a standard input.
+// launchWith is like launch, but connects in to the broker's standard input.
 func launchWith(t *testing.T, in io.Reader, args ...string) *process {
 	t.Helper()
 	cmd := command(t, append(args, "-o", "json")...)
@@ -141,7 +141,7 @@ func launchCommand(t *testing.T, cmd *exec.Cmd) *process {
 		if line, err := bufio.NewReader(out).ReadBytes('\n'); err == nil {
 			p.said <- line
 		}
-		p.cmd.Wait() // how it ended is in ProcessState
+		p.cmd.Wait() // the exit status is in ProcessState
 	}()
 	if slices.Contains(cmd.Args, "--processes") {
 		t.Cleanup(p.end)
@@ -151,8 +151,8 @@ func launchCommand(t *testing.T, cmd *exec.Cmd) *process {
 	return p
 }
 
-// end ends a process that has brokers in processes of their own, and waits for it. If it were killed, they
-// could still write to their folders while the test removes them.
+// end stops a process that has child brokers with SIGTERM, and waits for it. If it were killed, the children could
+// still write to their directories while the test removes them.
 func (p *process) end() {
 	if err := p.cmd.Process.Signal(syscall.SIGTERM); err == nil {
 		select {
@@ -163,17 +163,17 @@ func (p *process) end() {
 	p.kill()
 }
 
-// kill ends the process at once and waits until it is gone.
+// kill kills the process and waits until it has exited.
 func (p *process) kill() {
 	p.cmd.Process.Kill() // an error means that it has ended already
 	<-p.done
 }
 
-// port is the port that clients use.
+// port returns the port that clients use.
 func (p *process) port() string { return p.Bootstrap[strings.LastIndexByte(p.Bootstrap, ':')+1:] }
 
-// hangs bounds what a test waits for, and judges nothing: verify chaos of three faults
-// takes most of a minute where others keep the machine busy.
+// hangs is the timeout after which a test is considered hung. It is not a performance bound: verify chaos with three
+// faults takes most of a minute on a busy machine.
 const hangs = 4 * time.Minute
 
 // execute runs one command line inside the test and returns what it printed.
@@ -186,7 +186,8 @@ func execute(t *testing.T, stdin string, args ...string) (code int, out, errOut 
 	return code, o.String(), e.String()
 }
 
-// untilLed runs a command until what it says is as wanted.
+// untilLed repeats a command, decoding its JSON output into into, until it succeeds and ok returns true. It fails the
+// test on timeout.
 func untilLed(t *testing.T, p *process, into any, ok func() bool, args ...string) {
 	t.Helper()
 	args = append(args, "-o", "json", "-b", p.Bootstrap)

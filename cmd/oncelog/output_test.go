@@ -11,8 +11,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/demo"
 )
 
-// TestTerminalsShowWhatIsStored wants no control character on a terminal, wherever writes
-// cut the text.
+// TestTerminalsShowWhatIsStored checks that control characters are escaped on a terminal, however the text is split into writes.
 func TestTerminalsShowWhatIsStored(t *testing.T) {
 	const stored = "a\x1b]0;title\a\x1b[31mb\tü\n\r\x9b2J\u009b\u202e👩\u200d👧\n"
 	const want = `a\x1b]0;title\a\x1b[31mb` + "\tü\n" + `\r\x9b2J\u009b\u202e` + "👩\u200d👧\n"
@@ -30,7 +29,7 @@ func TestTerminalsShowWhatIsStored(t *testing.T) {
 	}
 }
 
-// Names come from clients: none of them gives orders to the terminal of who reads a table.
+// Names come from clients, so tables must escape control characters that a terminal would interpret.
 func TestTablesHoldNothingButText(t *testing.T) {
 	var out bytes.Buffer
 	a := &app{out: &out}
@@ -47,7 +46,7 @@ func TestTablesHoldNothingButText(t *testing.T) {
 	}
 }
 
-// What went wrong is red on a terminal, never in a pipe, and not with NO_COLOR.
+// Lost records are red on a terminal, but never in a pipe or with NO_COLOR.
 func TestLostRecordsAreRed(t *testing.T) {
 	var screen bytes.Buffer
 	for _, c := range []struct {

@@ -77,7 +77,7 @@ func TestServersBeforeABrokerNeedAToken(t *testing.T) {
 	}
 }
 
-// Save writes the state and the events into its file.
+// The state and the events contain no token, because Save writes them to a file.
 func TestStateAndEventsContainNoToken(t *testing.T) {
 	long(t)
 	t.Parallel()

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// answeredWithoutToken is what a program without a token is answered.
+// answeredWithoutToken sends a request without a token and returns the status code of the response.
 func answeredWithoutToken(t *testing.T, method, url string) int {
 	t.Helper()
 	request, err := http.NewRequestWithContext(t.Context(), method, url, nil)
@@ -24,8 +24,8 @@ func answeredWithoutToken(t *testing.T, method, url string) int {
 	return response.StatusCode
 }
 
-// Where clients log in, the page beside the broker asks for its token, on loopback too. Commands of the same system
-// user find it; others, who cannot read its temporary folder, do not.
+// If clients must log in, the broker's page requires its token, even on loopback. Commands of the same system user find
+// the token; other users, who cannot read its temporary directory, do not.
 func TestPageAsksForItsTokenWhereClientsLogIn(t *testing.T) {
 	for name, flags := range map[string][]string{"one process": {"--faults"}, "processes": {"--brokers", "3", "--processes"}} {
 		t.Run(name, func(t *testing.T) {
@@ -71,7 +71,7 @@ func TestPageAsksForItsTokenWhereClientsLogIn(t *testing.T) {
 	}
 }
 
-// Other users can make folders with the names of ours, or links, where all have one temporary folder.
+// A token is not read from a directory or symbolic link that another user could have created in a shared temporary directory.
 func TestTokenIsNotTakenFromOthers(t *testing.T) {
 	const address = "localhost:10092"
 	folder := func() string {

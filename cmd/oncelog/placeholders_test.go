@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// A broker and its clients find their secrets where the placeholders in their files say.
+// A broker and its clients resolve the placeholders for secrets in their configuration files.
 func TestFilesWithPlaceholders(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name, text string) string {

@@ -11,9 +11,9 @@ import (
 	"github.com/oncelog/oncelog/conformance"
 )
 
-// plantedRules are the bugs that a lone broker shows to its clients, and for each
-// the rules of the conformance suite that must find it. What only several brokers
-// or a crash show is left to the simulation, which judges what clients were told as oncelog verify does.
+// plantedRules lists the bugs that clients of a single broker can observe, each with the conformance rules that must
+// find it. Bugs that need several brokers or a crash are left to the simulation, which checks the clients' history as
+// oncelog verify does.
 var plantedRules = []struct {
 	bug   string
 	rules []string
@@ -64,12 +64,11 @@ var plantedRules = []struct {
 	{"wait-unkept", []string{"quota/bytes/2"}},
 }
 
-// neverComes lists the bugs with which something that a rule waits for never
-// comes: such a rule is told to wait no longer than this.
+// neverComes holds a shorter timeout for each bug that makes a rule wait for something that never happens.
 var neverComes = map[string]time.Duration{"marker-missing": 3 * time.Second, "timeout-unread": 5 * time.Second}
 
-// TestRulesFindPlantedBugs plants one bug after the other into a broker and wants
-// every rule that is named for it to fail; and none of them where none is planted.
+// TestRulesFindPlantedBugs plants one bug at a time in a broker and checks that every rule listed for it fails, and
+// that all rules pass without a bug.
 func TestRulesFindPlantedBugs(t *testing.T) {
 	defer planted.Choose("")
 	var all []string
@@ -100,10 +99,10 @@ func TestRulesFindPlantedBugs(t *testing.T) {
 	}
 }
 
-// judgePlanted runs rules against a broker of their own with a bug.
+// judgePlanted runs rules against a new broker with the named bug, and returns the results.
 func judgePlanted(t *testing.T, name string, rules []string) []conformance.Result {
 	t.Helper()
-	planted.Choose("") // the broker before ends without it, and this one starts so
+	planted.Choose("") // the previous broker stops, and this one starts, without a bug
 	config := withLogin(t)
 	config.Filter, config.Strict, config.Destructive, config.Timeout = rules, true, true, neverComes[name]
 	planted.Choose(name)

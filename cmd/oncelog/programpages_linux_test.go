@@ -36,8 +36,8 @@ func ownMappings(t *testing.T) []programMapping {
 	return mappings
 }
 
-// mapProgram reads the whole program in memory, which maps all of its pages. Otherwise it would depend
-// on the tests before how many there are.
+// mapProgram reads the whole program in memory, which maps all of its pages. Otherwise the number of mapped pages would
+// depend on earlier tests.
 func mapProgram(t *testing.T) {
 	t.Helper()
 	memory, err := os.Open("/proc/self/mem")

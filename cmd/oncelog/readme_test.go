@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// readmeLines are the lines of the README's shell blocks.
+// readmeLines returns the lines of the README's shell blocks.
 func readmeLines(t *testing.T) []string {
 	t.Helper()
 	file, err := os.Open(filepath.Join("..", "..", "README.md"))
@@ -30,12 +30,11 @@ func readmeLines(t *testing.T) []string {
 	return lines
 }
 
-// TestReadme runs the commands of the README as they stand, against one broker on
-// free ports instead of 9092 and 10092.
+// TestReadme runs the commands of the README as written, against one broker on free ports instead of 9092 and 10092.
 func TestReadme(t *testing.T) {
 	const program = "bin/oncelog"
 	p := start(t, "dev", "--faults", "--port", "0", "--console-port", "0")
-	where := map[string]string{ // which flags name the broker; the others have -b
+	where := map[string]string{ // the flags that select the broker; other commands use -b
 		"fault": " --control " + p.HTTP,
 		"why":   " -b " + p.Bootstrap + " --console " + p.HTTP + "/",
 	}
@@ -63,7 +62,7 @@ func TestReadme(t *testing.T) {
 				flags = " -b " + p.Bootstrap
 			}
 			shell := exec.Command("sh", "-c", strings.ReplaceAll(line, program, self)+flags)
-			shell.Dir = dir // what one line writes the next may read
+			shell.Dir = dir // a line may read files that an earlier line wrote
 			shell.Env = append(os.Environ(), asProgram+"=1")
 			out, err := shell.CombinedOutput()
 			if err != nil {

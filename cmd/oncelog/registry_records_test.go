@@ -27,7 +27,7 @@ func startWithSchemas(t *testing.T) withSchemas {
 	return withSchemas{t, start(t, "dev", "--port", "0", "--console-port", "0", "--schema-registry=localhost:0")}
 }
 
-// ask sends a request that must succeed, and reads the first JSON value of the answer, which can be an event.
+// ask sends a request that must succeed, and decodes the first JSON value of the response, which can be a server-sent event.
 func (w withSchemas) ask(method, url, body string, into any) {
 	w.Helper()
 	ctx, cancel := context.WithTimeout(w.Context(), hangs)
@@ -56,12 +56,12 @@ func (w withSchemas) ask(method, url, body string, into any) {
 	}
 }
 
-// oneField is an Avro record.
+// oneField returns the schema of an Avro record with one field.
 func oneField(name, field, kind string) string {
 	return fmt.Sprintf(`{"type":"record","name":%q,"fields":[{"name":%q,"type":%q}]}`, name, field, kind)
 }
 
-// register stores a schema. Each reference is to the first version of a subject, and has its name.
+// register stores a schema. Each reference names a subject and refers to its first version.
 func (w withSchemas) register(subject, schema string, references ...string) {
 	w.Helper()
 	for i, name := range references {
@@ -81,7 +81,7 @@ func (w withSchemas) run(in, line string) (out, errOut string) {
 	return out, errOut
 }
 
-// recordLine is a record for produce --input json, or for a fixture.
+// recordLine returns a record as a line for produce --input json or for a fixture.
 func recordLine(topic, key, value string) string {
 	return fmt.Sprintf(`{"topic":%q,"key_base64":%q,"value_base64":%q}`+"\n", topic, inBase64(key), inBase64(value))
 }
@@ -96,7 +96,7 @@ func (w withSchemas) wantOnPage(topic string, want console.Record) {
 		w.Fatalf("a reader of the page gets %+v, want %+v", read.Record, want)
 	}
 	var got console.Record
-	for began := time.Now(); got != want; { // the state can be that of a moment ago
+	for began := time.Now(); got != want; { // the state can be slightly stale
 		if time.Since(began) > hangs {
 			w.Fatalf("the page shows %+v, want %+v", got, want)
 		}
@@ -110,7 +110,7 @@ func (w withSchemas) wantOnPage(topic string, want console.Record) {
 	}
 }
 
-// Each context gives its own ids, so the subject of a key or value decides which schema an id means.
+// Each context assigns its own ids, so the subject of a key or value determines which schema an id means.
 func TestRecordsWithSchemasOfContexts(t *testing.T) {
 	w := startWithSchemas(t)
 	w.register("Part", oneField("Part", "plain", "long"))
@@ -132,7 +132,7 @@ func TestRecordsWithSchemasOfContexts(t *testing.T) {
 	w.wantOnPage("orders", console.Record{Key: `{"key":1}`, Value: `{"order":{"tested":2}}`})
 }
 
-// consume says once for each cause why it shows bytes, and nothing about data that is unlikely to have a schema.
+// consume reports each reason for showing raw bytes once, and reports nothing for data that is unlikely to have a schema.
 func TestConsumeSaysWhyRecordsAreNotDecoded(t *testing.T) {
 	w := startWithSchemas(t)
 	w.register("orders-value", oneField("Order", "id", "long"))

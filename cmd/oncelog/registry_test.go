@@ -86,7 +86,7 @@ func TestRecordsWithSchemas(t *testing.T) {
 	check("1\n", "produce orders --schema latest", "Subject 'orders-value' not found.")
 }
 
-// Only the schema registry of the brokers gets their login, unless people say otherwise.
+// By default, only the brokers' own schema registry gets the brokers' login.
 func TestWhichRegistryGetsTheLogin(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	var got string

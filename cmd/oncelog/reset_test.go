@@ -21,8 +21,7 @@ import (
 	"github.com/oncelog/oncelog/broker/proxy"
 )
 
-// A page resets its brokers again and again. That this takes no time is tested in broker/brokertest, where
-// a busy machine does not count.
+// A page can reset its brokers repeatedly. The speed of a reset is tested in broker/brokertest, where a busy machine has no effect.
 func TestResetBetweenTests(t *testing.T) {
 	long(t)
 	t.Parallel()
@@ -62,7 +61,7 @@ func TestResetBetweenTests(t *testing.T) {
 	}
 }
 
-// A reset ends the faults first: a killed broker is there again.
+// A reset first ends all faults, so a killed broker is restarted.
 func TestResetEndsFaults(t *testing.T) {
 	f := newFaulty(t, "--brokers", "3")
 	var rule proxy.NewRule
@@ -76,26 +75,26 @@ func TestResetEndsFaults(t *testing.T) {
 		t.Errorf("rules %v are left", rules)
 	}
 	var status clusterStatus
-	tells(t, f.p, &status, "cluster", "status")
+	runJSON(t, f.p, &status, "cluster", "status")
 	if len(status.Brokers) != 3 || status.Partitions != 0 {
 		t.Errorf("%+v, want three brokers without partitions", status)
 	}
 }
 
-// The page of processes has one of them reset the cluster.
+// With --processes, the page lets one of the brokers reset the cluster.
 func TestResetOfProcesses(t *testing.T) {
 	p := start(t, "dev", "--brokers", "3", "--processes", "--port", "0", "--console-port", "0", "--topic", "orders:3")
 	if code, _, errOut := execute(t, "", "reset", "-b", strings.TrimPrefix(p.Console, "http://")); code != exitOK {
 		t.Fatalf("reset: exit %d, %s", code, errOut)
 	}
 	var topics []any
-	if tells(t, p, &topics, "topic", "list"); len(topics) > 0 {
+	if runJSON(t, p, &topics, "topic", "list"); len(topics) > 0 {
 		t.Errorf("topics %v are left", topics)
 	}
 	stopCleanly(t, p)
 }
 
-// People copy the address of the page from a terminal or a browser.
+// Commands accept the page's address as users copy it from a terminal or a browser.
 func TestCommandsTakeTheAddressThatABrowserShows(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--console-port", "0")
 	for _, address := range []string{p.Console + "/?token=x", p.Console + "/#topics", p.Console + "/?token=x#topics", p.Console + "/"} {
@@ -132,7 +131,7 @@ func TestCommandsTakeTheAddressThatABrowserShows(t *testing.T) {
 	}
 }
 
-// silentAddress is a port that the test holds and that accepts no connection.
+// silentAddress returns the address of a port that the test has bound and that accepts no connections.
 func silentAddress(t *testing.T) string {
 	t.Helper()
 	socket, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
@@ -150,7 +149,7 @@ func silentAddress(t *testing.T) string {
 	return fmt.Sprint("127.0.0.1:", at.(*syscall.SockaddrInet4).Port)
 }
 
-// Who is refused hears why, and what to do.
+// If a reset is rejected, the error says why and what to do.
 func TestResetSaysWhyNot(t *testing.T) {
 	serve := func(args ...string) string {
 		p := start(t, append([]string{"serve", "--set", "listeners=PLAINTEXT://localhost:0", "--set", "log.dirs=" + filepath.Join(t.TempDir(), "data"), "--http", "localhost:0"}, args...)...)
@@ -177,7 +176,7 @@ func TestResetSaysWhyNot(t *testing.T) {
 	}
 }
 
-// A command says why it ends when a reset deletes its topic or group.
+// A command reports why it exits when a reset deletes its topic or group.
 func TestCommandsSayThatAResetEndedThem(t *testing.T) {
 	long(t)
 	t.Parallel()

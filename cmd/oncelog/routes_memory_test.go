@@ -23,7 +23,7 @@ var plainTopicMB = flag.Int("plain-mb", 100, "size of the uncompressed topic of 
 
 const (
 	routeMemoryLimit = 300 << 20
-	routeCallers     = 16 // requests at the same time
+	routeCallers     = 16 // concurrent requests
 )
 
 var namesLimit = regexp.MustCompile(`more than|at most|limit`)
@@ -112,7 +112,8 @@ func describedRoutes(t *testing.T) (routes []string) {
 	return append(slices.DeleteFunc(routes, func(route string) bool { return route == reset }), reset)
 }
 
-// No route of the HTTP API takes the broker past 300 MB, with 16 callers at once. One topic has 1 GB in a few compressed megabytes.
+// No route of the HTTP API takes the broker past 300 MB with 16 concurrent callers. One topic holds 1 GB in a few
+// compressed megabytes.
 func TestRoutesHaveBoundedMemory(t *testing.T) {
 	long(t)
 	if raceDetector() {
@@ -166,8 +167,9 @@ func fillTopic(t *testing.T, p *process, topic string, megabytes int, codec kgo.
 	}
 }
 
-// callRoute sends a request from all callers at once, and reads the responses for up to two seconds. The broker may refuse the
-// request, and close the connection before the body has arrived. A valid request must not be refused as malformed.
+// callRoute sends a request from all callers concurrently, and reads the responses for up to two seconds. The broker
+// may reject the request, and close the connection before the body has arrived. A valid request must not be rejected as
+// malformed.
 func callRoute(t *testing.T, p *process, method string, call heavyCall, valid bool) {
 	limit := 2 * time.Second
 	if !valid {

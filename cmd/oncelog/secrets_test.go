@@ -30,10 +30,11 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/login"
 )
 
-// secret begins every password of these tests.
+// secret is the prefix of every password in these tests.
 const secret = "s3cret-"
 
-// secretConfig is a properties file with every kind of secret, and a key store that needs one.
+// secretConfig writes a properties file with every kind of secret, and a key store that needs one, to dir. It returns
+// the path of the properties file.
 func secretConfig(t *testing.T, dir string) string {
 	t.Helper()
 	s := login.Setup{TLS: true}
@@ -77,16 +78,16 @@ func secretConfig(t *testing.T, dir string) string {
 
 const unsecuredValidator = "org.apache.kafka.common.security.oauthbearer.OAuthBearerUnsecuredValidatorCallbackHandler"
 
-// No output has a secret, whatever way it came in.
+// No output contains a secret, however the secret was provided.
 func TestNoOutputHasASecret(t *testing.T) {
 	dir := t.TempDir()
 	p := start(t, "serve", "--config", secretConfig(t, dir), "--http", "localhost:0", "--verbose", "--add-scram", "SCRAM-SHA-512=[name=carol,password="+secret+"added]")
-	said := map[string]string{} // what each output says
+	said := map[string]string{} // the text of each output
 	watch, stop := context.WithCancel(t.Context())
 	var monitors [2]*lines
 	done := make(chan int, len(monitors))
 	at := p.Bootstrap
-	for i, format := range []string{"table", "json"} { // one behind the other
+	for i, format := range []string{"table", "json"} { // the monitors are chained
 		monitors[i] = &lines{}
 		go func(upstream string) {
 			done <- run(watch, []string{"monitor", "--upstream", upstream, "--listen", "localhost:0", "-o", format}, strings.NewReader(""), monitors[i], monitors[i])
@@ -145,11 +146,12 @@ func TestNoOutputHasASecret(t *testing.T) {
 	}
 }
 
-// changesSecrets logs in, sets a secret, and one that is refused. It gives all that it was told.
+// changesSecrets logs in and makes one valid and two invalid changes to secret settings. It returns all responses and
+// errors as text. right is whether the login should succeed.
 func changesSecrets(t *testing.T, at string, login sasl.Mechanism, right bool) string {
 	t.Helper()
 	patience := hangs
-	if !right { // it is refused again and again
+	if !right { // the client retries a rejected login
 		patience = time.Second
 	}
 	client, err := kgo.NewClient(kgo.SeedBrokers(at), kgo.SASL(login), kgo.RetryTimeout(patience))
@@ -180,7 +182,7 @@ func changesSecrets(t *testing.T, at string, login sasl.Mechanism, right bool) s
 	return fmt.Sprintf("%s%s %v", told, text, err)
 }
 
-// awaits gives the rest of the first line that begins so, after that many bytes.
+// awaits blocks until a line starts with begin, and returns the rest of that line. It ignores the output before the offset after.
 func (l *lines) awaits(t *testing.T, begin string, after int) string {
 	t.Helper()
 	ticker := time.NewTicker(10 * time.Millisecond)
@@ -196,8 +198,7 @@ func (l *lines) awaits(t *testing.T, begin string, after int) string {
 	return ""
 }
 
-// Everybody can read the command lines of processes, so those of brokers have no secrets. The
-// brokers get them nevertheless.
+// Any user can read the command lines of processes, so those of brokers contain no secrets. The brokers still receive them.
 func TestCommandLinesHaveNoSecrets(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "server.properties")
@@ -240,11 +241,10 @@ func commandLineHasNoSecret(t *testing.T, pid int) {
 	}
 }
 
-// The reports of the conformance suite and the requests that it keeps of a failed case show that
-// clients logged in, but not with which password.
+// The reports of the conformance suite and the trace of a failed case show that clients logged in, but not their password.
 func TestReportsHaveNoSecret(t *testing.T) {
 	dir, broker := t.TempDir(), t.TempDir()
-	// With this setting, a rule is not kept.
+	// With this setting, one rule fails.
 	p := start(t, "dev", "--port", "0", "--headless", "--log-dirs", broker, "--user", "alice:"+secret+"plain", "--set", "offset.metadata.max.bytes=1000000")
 	report := func(name string) string { return filepath.Join(dir, "report."+name) }
 	code, out, errOut := execute(t, "", "conformance", "run", "login/password", "group/offset/2", "-b", p.Bootstrap, "--command-config", filepath.Join(broker, login.ClientFile),

@@ -16,7 +16,7 @@ import (
 	"github.com/oncelog/oncelog/broker/fixture"
 )
 
-// TestProduceReadsWhatPeopleSave follows the same two records through all forms.
+// TestProduceReadsWhatPeopleSave produces the same two records from every supported input form.
 func TestProduceReadsWhatPeopleSave(t *testing.T) {
 	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--headless")
@@ -47,8 +47,7 @@ func TestProduceReadsWhatPeopleSave(t *testing.T) {
 	}
 }
 
-// TestProduceSaysWhatItStored wants, of every run that ends early, the line and what
-// became of the records before it.
+// TestProduceSaysWhatItStored checks that a run that ends early reports the failing line and the outcome of the records before it.
 func TestProduceSaysWhatItStored(t *testing.T) {
 	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--headless")
@@ -80,7 +79,7 @@ func TestProduceSaysWhatItStored(t *testing.T) {
 	}
 }
 
-// A record to a partition that there will not be does not create its topic.
+// Producing to a partition that the new topic would not have does not create the topic.
 func TestProduceCreatesNoTopicForAWrongPartition(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--headless", "--set", "num.partitions=3")
 	for _, c := range []struct {
@@ -100,13 +99,13 @@ func TestProduceCreatesNoTopicForAWrongPartition(t *testing.T) {
 	}
 }
 
-// TestProduceSaysHowItsTransactionEnded loses or refuses the end of a transaction.
+// TestProduceSaysHowItsTransactionEnded checks the message of produce when EndTxn is rejected or its response is lost.
 func TestProduceSaysHowItsTransactionEnded(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--faults")
 	for _, c := range []struct {
 		rule, args, want string
 		code             int
-		read             string // by a reader of committed records, afterwards
+		read             string // what a read_committed consumer reads afterwards
 	}{
 		{"lose-answer api=EndTxn txid=told", "--txn told", "transaction told committed: 1 record\n", exitOK, "x"},
 		{"error api=EndTxn code=TRANSACTION_ABORTABLE txid=refused", "--txn refused", "oncelog: commit transaction refused: TRANSACTION_ABORTABLE: ", exitFailed, "x"},
@@ -125,7 +124,7 @@ func TestProduceSaysHowItsTransactionEnded(t *testing.T) {
 	}
 }
 
-// failing takes the first bytes, as a pipe does whose reader ends.
+// failing is a writer that accepts the first left bytes and then fails with err, like a pipe whose reader has exited.
 type failing struct {
 	left int
 	err  error
@@ -171,7 +170,7 @@ func (e endless) Read(b []byte) (n int, err error) {
 	return n, nil
 }
 
-// TestConsumedObjectsAreProducedAgain wants every field of a record back.
+// TestConsumedObjectsAreProducedAgain checks that every field of a record survives a round trip through consume and produce.
 func TestConsumedObjectsAreProducedAgain(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--headless", "--topic", "a:3", "--topic", "b:3")
 	in := []string{
@@ -195,7 +194,7 @@ func TestConsumedObjectsAreProducedAgain(t *testing.T) {
 			partition, rest, _ := strings.Cut(rest, `,"offset":`)
 			_, rest, _ = strings.Cut(rest, `"timestamp":"`)
 			date, rest, _ := strings.Cut(rest, `"`)
-			at, err := time.Parse(time.RFC3339, date) // as of here
+			at, err := time.Parse(time.RFC3339, date) // printed in the local time zone
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -210,7 +209,7 @@ func TestConsumedObjectsAreProducedAgain(t *testing.T) {
 	}
 }
 
-// A client may send any timestamp: each is printed, and none ends consume.
+// A client may send any timestamp: each is printed, and none makes consume fail.
 func TestTimestampsWithoutADateAreNumbers(t *testing.T) {
 	old := time.FixedZone("local mean time", 3208)
 	for ms, want := range map[int64]string{
@@ -225,8 +224,8 @@ func TestTimestampsWithoutADateAreNumbers(t *testing.T) {
 	}
 }
 
-// A broker that is killed ends the command after its timeout, also where the client
-// would wait for ever to learn whether a record was stored.
+// If the broker is killed, produce exits after its timeout, even where the client would wait forever to learn whether a
+// record was stored.
 func TestProduceEndsWhenTheBrokerIsGone(t *testing.T) {
 	long(t)
 	for _, mode := range [][]string{nil, {"--txn", "pay"}} {

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// long marks a test that make test leaves to make test-all.
+// long skips the test with -short, so that only make test-all runs it.
 func long(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
@@ -16,8 +16,8 @@ func long(t *testing.T) {
 	}
 }
 
-// skipForRights skips a test that the user has no right to run. As go test hides skipped tests,
-// it also adds a line to the file that ONCELOG_SKIPPED names, which make test-all prints.
+// skipForRights skips a test that the user lacks the privileges to run. Since go test hides skipped tests, it also
+// appends a line to the file named by ONCELOG_SKIPPED, which make test-all prints.
 func skipForRights(t *testing.T, format string, args ...any) {
 	t.Helper()
 	reason := strings.Join(strings.Fields(fmt.Sprintf(format, args...)), " ")

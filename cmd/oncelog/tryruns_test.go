@@ -33,7 +33,7 @@ func storeTry(t *testing.T, r *try.Result) {
 	}
 }
 
-// A program that does not start after a change must not hide the runs of the try before.
+// A try whose program did not start must not hide the runs of the previous try.
 func TestTheNewestTryWithTheRunIsMeant(t *testing.T) {
 	t.Chdir(t.TempDir())
 	runs := []try.Run{{N: 1, Outcome: try.Kept}, {N: 2, Outcome: try.Kept, What: "killed early"}}

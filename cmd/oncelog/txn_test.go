@@ -9,7 +9,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 )
 
-// explained is the history of a transactional id, as a program reads it.
+// explained returns the history of a transactional id, decoded from the JSON output of txn explain.
 func explained(t *testing.T, p *process, id string) (s explain.History) {
 	t.Helper()
 	code, out, errOut := execute(t, "", "txn", "explain", id, "-b", p.Bootstrap, "--console", strings.TrimPrefix(p.HTTP, "http://"), "-o", "json")
@@ -22,7 +22,7 @@ func explained(t *testing.T, p *process, id string) (s explain.History) {
 	return s
 }
 
-// A transaction that was left open is found, told of, and ended by command.
+// Commands find, explain and end a transaction that was left open.
 func TestAnOpenTransactionIsExplainedAndEnded(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--topic", "orders:1")
 	for _, end := range []string{"abort", "expire"} {
@@ -58,7 +58,7 @@ func TestAnOpenTransactionIsExplainedAndEnded(t *testing.T) {
 	}
 }
 
-// A broker that takes faults lets the time of a transaction be over.
+// On a broker with --faults, txn expire makes the transaction time out.
 func TestExpireIsATimeoutWhereFaultsAreTaken(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--faults", "--topic", "orders:1")
 	if code, _, errOut := execute(t, "a\n", "produce", "orders", "--txn", "pay", "--hang", "-b", p.Bootstrap); code != exitOK {

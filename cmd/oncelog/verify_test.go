@@ -12,13 +12,13 @@ import (
 	"github.com/oncelog/oncelog/conformance/verify"
 )
 
-// A short run of faults breaks no promise, and its history can be judged again.
+// A short run with faults violates no guarantee, and its history can be checked again.
 func TestChaos(t *testing.T) {
 	long(t)
 	t.Setenv(asProgram, "1") // for the brokers, which are this program
 	var dir, out, errOut string
 	code, report := exitIncomplete, verdictReport{}
-	for try := 1; code == exitIncomplete && try <= 5; try++ { // a machine that is busy elsewhere may do too little
+	for try := 1; code == exitIncomplete && try <= 5; try++ { // a busy machine may make too little progress
 		dir, report = filepath.Join(t.TempDir(), fmt.Sprint("run", try)), verdictReport{}
 		code, out, errOut = execute(t, "", "verify", "chaos", "--for", fmt.Sprintf("%ds", 1<<(try-1)), "--seed", "1", "--keep", "--dir", dir, "--fault", "kill-leader,isolate-leader,pause-coordinator", "-o", "json")
 		if err := json.Unmarshal([]byte(out), &report); err != nil {
@@ -31,7 +31,7 @@ func TestChaos(t *testing.T) {
 	if c := report.Replicas; c == nil || c.Partitions < 3*3+3*3+2*10 || c.Entries < nemesis.RoundAcked || c.Records == 0 {
 		t.Errorf("replicas %+v, want all partitions of the load and of the coordinators compared", report.Replicas)
 	}
-	bend(t, dir)
+	corruptLog(t, dir)
 	if r, err := compareReplicas(t.Context(), dir); err == nil && len(r.differences) == 0 {
 		t.Error("a changed byte on one broker was not found")
 	}
@@ -43,8 +43,8 @@ func TestChaos(t *testing.T) {
 	}
 }
 
-// bend changes a byte of the longest log of broker 2.
-func bend(t *testing.T, dir string) {
+// corruptLog flips a bit in the longest log file of broker 2.
+func corruptLog(t *testing.T, dir string) {
 	t.Helper()
 	logs, err := filepath.Glob(filepath.Join(dir, "2", "*", "0*.log"))
 	if err != nil || len(logs) == 0 {
@@ -67,10 +67,10 @@ func bend(t *testing.T, dir string) {
 	}
 }
 
-// A replica that holds another record is found, and named.
+// A replica that holds a different record is found and named.
 func TestBentReplicaIsFound(t *testing.T) {
 	dir := t.TempDir()
-	for i, folder := range replicaFolders(t, []string{"a", "b", "c"}, []string{"a", "bent", "c"}, []string{"a", "b"}) {
+	for i, folder := range replicaDirs(t, []string{"a", "b", "c"}, []string{"a", "bent", "c"}, []string{"a", "b"}) {
 		if err := os.Rename(folder, filepath.Join(dir, fmt.Sprint(i+1))); err != nil {
 			t.Fatal(err)
 		}
@@ -81,13 +81,13 @@ func TestBentReplicaIsFound(t *testing.T) {
 	}
 }
 
-// acks=1 loses what the old leader had alone, acks=all nothing (promise 4).
+// acks=1 loses the records that only the old leader had, and acks=all loses none (promise 4).
 func TestCompareAcks(t *testing.T) {
 	long(t)
 	t.Setenv(asProgram, "1")
 	var results []nemesis.AcksResult
 	code, out, errOut := exitIncomplete, "", ""
-	for try := 1; code == exitIncomplete && try <= 5; try++ { // who stands still for a second is told of no record that gets lost
+	for try := 1; code == exitIncomplete && try <= 5; try++ { // if the machine stalls for a second, no acknowledged record is lost
 		code, out, errOut = execute(t, "", "verify", "acks", "-o", "json")
 	}
 	if err := json.Unmarshal([]byte(out), &results); err != nil || code != exitOK || len(results) != 4 {
@@ -144,14 +144,13 @@ func TestCheckOfAHistory(t *testing.T) {
 	}
 }
 
-// A short run on one broker breaks no promise, leaves nothing behind, and its history
-// can be judged again and drawn.
+// A short run on one broker violates no guarantee and leaves nothing behind, and its history can be checked again and drawn.
 func TestVerifyRun(t *testing.T) {
 	long(t)
 	p := start(t, "dev", "--headless", "--port", "0")
 	history, page := filepath.Join(t.TempDir(), "h.jsonl"), filepath.Join(t.TempDir(), "offsets.html")
 	code, out, errOut, report := exitIncomplete, "", "", verdictReport{}
-	for try := 1; code == exitIncomplete && try <= 5; try++ { // a machine that is busy elsewhere may do too little
+	for try := 1; code == exitIncomplete && try <= 5; try++ { // a busy machine may make too little progress
 		report = verdictReport{}
 		code, out, errOut = execute(t, "", "verify", "run", "-b", p.Bootstrap, "--for", fmt.Sprintf("%ds", 3<<(try-1)), "--lifetime", "2s", "--late", "0.3", "--lost", "0.05", "--cut", "0.05", "--zombies", "0.1", "--settle", "15s", "--history", history, "-o", "json")
 		if err := json.Unmarshal([]byte(out), &report); err != nil {
@@ -174,7 +173,7 @@ func TestVerifyRun(t *testing.T) {
 	}
 }
 
-// A run whose broker is gone keeps its history and is no verdict.
+// A run whose broker is gone saves its history and gives no verdict.
 func TestRunWithoutLogsIsNotJudged(t *testing.T) {
 	f := runFlags{history: filepath.Join(t.TempDir(), "h.jsonl")}
 	err := f.notJudged(verify.History{{Kind: verify.Round}})
@@ -201,7 +200,7 @@ func TestVerifyRunRefuses(t *testing.T) {
 	}
 }
 
-// The histories of docs/verify.md are judged as it says.
+// The histories in docs/verify.md get the verdicts that the page states.
 func TestHistoriesOfTheManual(t *testing.T) {
 	manual, err := os.ReadFile(filepath.Join("..", "..", "docs", "verify.md"))
 	if err != nil {

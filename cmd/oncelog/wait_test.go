@@ -24,7 +24,7 @@ func writeFixture(t *testing.T, content string) (file string) {
 	return file
 }
 
-// Brokers of each kind start from a fixture, and are waited for. What is missing is said.
+// Brokers of each kind start from a fixture, and oncelog wait either succeeds or reports what is missing.
 func TestWaitAndSave(t *testing.T) {
 	long(t)
 	file, empty := writeFixture(t, shop), writeFixture(t, "")
@@ -80,7 +80,7 @@ func TestWaitAndSave(t *testing.T) {
 	}
 }
 
-// A mistake is told before a broker starts, and by the name of the file and the line.
+// An error in a fixture is reported with its file and line before a broker starts.
 func TestDevNamesTheMistakeInAFixture(t *testing.T) {
 	file := writeFixture(t, shop+"\n\n"+`{"topic": "orders", "valeu": "x"}`)
 	code, _, errOut := execute(t, "", "dev", "--port", "0", "--fixture", file)
@@ -89,7 +89,7 @@ func TestDevNamesTheMistakeInAFixture(t *testing.T) {
 	}
 }
 
-// The folder of the container image is read in the order of names, once: a broker that has topics goes on with them.
+// The container image loads its fixture directory in name order, and only once: a broker that already has topics keeps them.
 func TestTheImageStartsFromFixtures(t *testing.T) {
 	folder, data := t.TempDir(), t.TempDir()
 	for name, content := range map[string]string{

@@ -45,7 +45,7 @@ func TestWhyARecordWasRefused(t *testing.T) {
 	}
 }
 
-// Where nothing was refused, why names what duplicated a batch, and what lost one.
+// Even if no request was rejected, why names the cause of a duplicated batch and of a lost one.
 func TestWhyARecordIsDuplicatedOrLost(t *testing.T) {
 	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--faults", "--brokers", "3", "--topic", "orders:1") // more connections than the proxy's
@@ -94,8 +94,8 @@ func TestWhyARecordIsDuplicatedOrLost(t *testing.T) {
 	}
 }
 
-// TestWhyLeavesOutThePage explains what clients were refused, and what the page was
-// only to who asks for it.
+// TestWhyLeavesOutThePage checks that why explains the rejections of clients, but those of the page's own client only
+// if --client names it.
 func TestWhyLeavesOutThePage(t *testing.T) {
 	for _, c := range []struct {
 		asked, refused string

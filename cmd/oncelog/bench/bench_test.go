@@ -18,7 +18,7 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// target runs a broker in this process, in memory, for as long as the test.
+// target runs an in-memory broker in this process until the test ends, and returns its address.
 func target(t *testing.T) string {
 	t.Helper()
 	b, err := broker.Open(t.Context(), broker.Config{
@@ -39,7 +39,7 @@ func target(t *testing.T) string {
 	return b.Addr().String()
 }
 
-// small is a run of a few hundred records.
+// small returns the settings of a run of a few hundred records.
 func small(kind Kind) Settings {
 	s := Default(kind)
 	s.Warmup, s.Duration, s.Rate, s.Records, s.Producers, s.Consumers, s.Partitions = 0, 0, 0, 500, 2, 2, 3
@@ -49,7 +49,7 @@ func small(kind Kind) Settings {
 	return s
 }
 
-// measure runs against addr with further client options.
+// measure runs a benchmark against addr with extra client options.
 func measure(ctx context.Context, addr string, kind Kind, s Settings, extra ...kgo.Opt) (Report, error) {
 	return Run(ctx, Options{
 		Kind: kind, Settings: s, Brokers: []string{addr}, Client: "test", Timeout: 2 * time.Minute,
@@ -59,7 +59,7 @@ func measure(ctx context.Context, addr string, kind Kind, s Settings, extra ...k
 	})
 }
 
-// topics are the topics that are left.
+// topics returns the names of the topics at addr.
 func topics(t *testing.T, addr string) []string {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(addr))
@@ -84,7 +84,7 @@ func TestEachKind(t *testing.T) {
 			if err != nil || !r.OK() {
 				t.Fatalf("%v; %s", err, r.verdict())
 			}
-			// Two records are written before the clock runs; all of them are read when consuming.
+			// Two records are written before the measurement starts; the consume benchmark reads these too.
 			written, records := int64(502), int64(500)
 			switch kind {
 			case Consume:
@@ -108,7 +108,7 @@ func TestEachKind(t *testing.T) {
 	}
 }
 
-// onceWritten closes itself when the first batch is on its way.
+// onceWritten is a client hook that closes c when the first batch is sent.
 type onceWritten struct {
 	sync.Once
 	c chan struct{}
@@ -118,7 +118,7 @@ func (w *onceWritten) OnProduceBatchWritten(kgo.BrokerMetadata, string, int32, k
 	w.Do(func() { close(w.c) })
 }
 
-// A broker that dies under the load ends the run after the timeout.
+// If the broker dies under load, the run ends after the timeout.
 func TestRunEndsWhenTheBrokerIsGone(t *testing.T) {
 	b, err := broker.Open(t.Context(), broker.Config{
 		FS: vfs.NewMem(), Logger: slog.New(slog.DiscardHandler),
@@ -157,7 +157,7 @@ func TestRateAndDuration(t *testing.T) {
 	if err != nil || !r.OK() {
 		t.Fatalf("%v; %s", err, r.verdict())
 	}
-	// Exactly those due within the half second are in the latencies, however late they came.
+	// The latencies include exactly the records due within the half second, however late they arrived.
 	if r.Seconds != 0.5 || r.Latency["e2e"].Count != 200 || r.Latency["ack"].Count != 200 || r.Check.Written != 242 {
 		t.Errorf("%v seconds, %+v, %s", r.Seconds, r.Latency, r.verdict())
 	}
@@ -192,7 +192,7 @@ func TestGivenTopicIsReadAndStays(t *testing.T) {
 	}
 }
 
-// afterRecords calls do once, when so many records were given to producers.
+// afterRecords is a client hook that calls do once, after the given number of records were passed to producers.
 type afterRecords struct {
 	left atomic.Int64
 	do   func()
@@ -225,7 +225,7 @@ func TestInterrupted(t *testing.T) {
 	}
 }
 
-// spoil changes a byte of the records that a consumer is given.
+// spoil is a client hook that corrupts a byte of a record before the consumer sees it.
 type spoil struct{}
 
 func (spoil) OnFetchRecordUnbuffered(r *kgo.Record, _ bool) {

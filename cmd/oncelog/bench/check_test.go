@@ -61,8 +61,8 @@ func TestFormKnowsItsRecords(t *testing.T) {
 	}
 }
 
-// TestMeterLeavesNoStallOut puts a stall at the end of the measured time: what was
-// due in it counts as latency, though it is done later.
+// TestMeterLeavesNoStallOut puts a stall at the end of the measured time. Records due within that time count toward the
+// latency, although they complete later.
 func TestMeterLeavesNoStallOut(t *testing.T) {
 	m := newMeter()
 	m.from, m.to = time.Second, 4*time.Second

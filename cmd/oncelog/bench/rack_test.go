@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// Of three racks, the leader's gets no record from a follower, and the two others get all.
+// Of three racks, a consumer in the leader's rack gets no record from a follower, and consumers in the other two get all.
 func TestRackSaysHowMuchCameFromFollowers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		racks := []string{"a", "b", "c"}

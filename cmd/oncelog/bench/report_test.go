@@ -11,7 +11,7 @@ import (
 
 var golden = flag.Bool("golden", false, "rewrite testdata instead of comparing")
 
-// fixed is a report with a figure of each kind.
+// fixed returns a report with a figure of each kind.
 func fixed() Report {
 	s := Default(Txn)
 	s.Topic = "orders"
@@ -67,7 +67,7 @@ func TestCompare(t *testing.T) {
 	same(t, "compare.txt", text.String())
 }
 
-// TestEveryFieldIsDocumented holds docs/bench.md against the types.
+// TestEveryFieldIsDocumented checks that docs/bench.md mentions every JSON field of a report.
 func TestEveryFieldIsDocumented(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "bench.md"))
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Every demo plays on brokers of its own and comes to what its scenes must come to.
+// Every demo runs on its own brokers, and each scene has the expected result.
 func TestDemos(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes long; make test-all runs it")
@@ -50,7 +50,7 @@ func TestDemos(t *testing.T) {
 	}
 }
 
-// What a demo says of itself is whole, and the code that it shows is there.
+// Every demo has a complete description, and the code that it shows exists.
 func TestDemosAreWhole(t *testing.T) {
 	for _, d := range All() {
 		source, err := d.Source()
@@ -63,7 +63,7 @@ func TestDemosAreWhole(t *testing.T) {
 	}
 }
 
-// Explanations give the reader time, which must not be part of what a demo measures.
+// Explanations pause for the reader, so they must not occur during a wait that a demo measures.
 func TestNothingIsExplainedDuringAMeasuredWait(t *testing.T) {
 	waiting, measured := false, 0
 	_, err := Run(t.Context(), "hanging", Options{Steps: func(s Step) {
@@ -82,7 +82,7 @@ func TestNothingIsExplainedDuringAMeasuredWait(t *testing.T) {
 	}
 }
 
-// What fails in a scene ends it, as Fatal ends a test: what it has begun is still undone.
+// A failed step ends its scene, as Fatal ends a test: deferred calls still run.
 func TestAFailedStepEndsItsScene(t *testing.T) {
 	demo := Demo{Name: "failing", Needs: Needs{Brokers: 1}}
 	s, err := open(t.Context(), &demo, &Options{})

@@ -12,7 +12,7 @@ import (
 
 var golden = flag.Bool("golden", false, "rewrite the lists of docs/demos/README.md")
 
-// listed is what docs/demos/README.md says between its two marks.
+// listed returns the text that belongs between the two marks of docs/demos/README.md.
 func listed() string {
 	var b strings.Builder
 	b.WriteString("| demo | the question it answers | runs on | scenarios |\n|---|---|---|---|\n")
@@ -44,7 +44,7 @@ func listed() string {
 	return b.String()
 }
 
-// elsewhere are the scenarios that want other clients than a demo has.
+// elsewhere lists the scenarios that need clients that demos do not have, with the command that shows each.
 var elsewhere = map[int][]string{
 	21: {"`make interop`"},
 	54: {"`make streams`"},
@@ -72,7 +72,7 @@ func TestDocsListAllDemos(t *testing.T) {
 	}
 }
 
-// Each scenario is shown by a demo, or by what elsewhere names.
+// Each scenario is shown by a demo, or by a command listed in elsewhere.
 func TestScenariosAreShown(t *testing.T) {
 	shown := map[int]bool{}
 	for _, d := range All() {

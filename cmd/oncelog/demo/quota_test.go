@@ -2,7 +2,7 @@ package demo
 
 import "testing"
 
-// All brokers limit a client before it uploads: any of them may lead the partition.
+// Every broker knows a client's quota before it uploads, since any of them may lead the partition.
 func TestEachBrokerKnowsTheQuota(t *testing.T) {
 	trio := quota
 	trio.Needs.Brokers = 3

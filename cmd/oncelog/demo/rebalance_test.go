@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// On a slow machine, the heir joins long after the group has removed the paused consumer,
-// which must not come back before it.
+// On a slow machine, the client heir joins long after the group has removed the paused consumer, which must not rejoin before it.
 func TestAPausedConsumerStaysOutOfItsGroup(t *testing.T) {
 	for name, plan := range map[string]Plan{
 		"commit":      {Doubled: 1, Play: playTakenForDead},
@@ -28,7 +27,7 @@ func TestAPausedConsumerStaysOutOfItsGroup(t *testing.T) {
 			play := plan.Play
 			plan.Name, plan.Effect = name, "charged"
 			plan.Play = func(ctx context.Context, sc *Scene) {
-				sc.Fault("delay for=4s api=JoinGroup client=heir") // heartbeats come each 3 s, unless the client is told otherwise
+				sc.Fault("delay for=4s api=JoinGroup client=heir") // by default, heartbeats are sent every 3 s
 				play(ctx, sc)
 			}
 			if err := s.Play(ctx, plan); err != nil {

@@ -1,7 +1,6 @@
 package demo
 
-// scenarios are what there is to know about delivery, settings and failures. Demos name
-// them by their index; 0 is none.
+// scenarios lists the facts about delivery, settings and failures that demos teach. Demos refer to them by index; 0 is unused.
 var scenarios = [...]string{
 	1:  "At most once: a record has its effect once or not at all.",
 	2:  "At least once: a record has its effect once or more often.",

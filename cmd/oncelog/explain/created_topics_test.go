@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// find asks for a topic as producers do before their first record, and may create it.
+// find sends a Metadata request for a topic, as producers do before their first record. create allows automatic topic creation.
 func (s *stage) find(name string, create bool) error {
 	s.t.Helper()
 	r, t := kmsg.NewPtrMetadataRequest(), kmsg.NewMetadataRequestTopic()
@@ -21,7 +21,7 @@ func (s *stage) find(name string, create bool) error {
 	return kerr.ErrorForCode(ask[*kmsg.MetadataResponse](s, "app", 1, r).Topics[0].ErrorCode)
 }
 
-// A client that creates a topic by asking for it gets an error first, asks again, and notices nothing.
+// A client that creates a topic automatically first gets an error and retries, which is not reported as a problem.
 func TestCreatingATopicByAskingIsNoProblem(t *testing.T) {
 	for _, brokers := range []int{1, 3} {
 		synctest.Test(t, func(t *testing.T) {
@@ -37,7 +37,7 @@ func TestCreatingATopicByAskingIsNoProblem(t *testing.T) {
 	}
 }
 
-// A program that starts before its topic exists may have failed, so that is explained, but after everything else.
+// A program that starts before its topic exists may have failed, so that is explained, but with the lowest priority.
 func TestATopicThatIsCreatedTooLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, nil)

@@ -15,7 +15,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// why says where a record went that was given up, and lists a dead letter that is lost among the problems.
+// why reports the dead-letter topic of a record that was given up, and lists a lost dead letter as a problem.
 func TestWhereDeadLettersWent(t *testing.T) {
 	said := newGoldenFile(t, "deadletters.txt")
 	for _, c := range []struct {

@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/conformance/sharegroup"
 )
 
-// worker makes a member of a share group that takes one record at a time, from the first one on.
+// worker creates a member of a share group that fetches one record at a time, starting at the earliest.
 func (s *stage) worker(name, group string, more ...kgo.Opt) *kgo.Client {
 	s.t.Helper()
 	s.must(sharegroup.Configure(s.t.Context(), s.client("admin"), group, map[string]string{
@@ -28,7 +28,7 @@ func (s *stage) worker(name, group string, more ...kgo.Opt) *kgo.Client {
 	return c
 }
 
-// takes has a worker take a record, and say what became of it. 0: nothing yet.
+// takes makes a worker fetch a record and acknowledge it with how. If how is 0, the record stays unacknowledged.
 func (s *stage) takes(worker *kgo.Client, how kgo.AckStatus) {
 	s.t.Helper()
 	fetches := worker.PollRecords(s.t.Context(), 1)
@@ -40,7 +40,7 @@ func (s *stage) takes(worker *kgo.Client, how kgo.AckStatus) {
 	s.must(worker.FlushAcks(s.t.Context()))
 }
 
-// acknowledgesLate has a worker accept a record after its lock has expired, and returns what the broker answers.
+// acknowledgesLate makes a worker accept a record after its lock has expired, and returns the broker's error.
 func (s *stage) acknowledgesLate() (refused error) {
 	s.must(s.send(sending{id: -1, epoch: -1, first: -1}))
 	note := func(_ *kgo.Client, results kgo.ShareAckResults) { refused = results.Error() }
@@ -52,13 +52,13 @@ func (s *stage) acknowledgesLate() (refused error) {
 	return refused
 }
 
-// What share groups did with a record is told in words: why it came again, or never will.
+// The answer describes what share groups did with a record: why it was redelivered, or never will be.
 func TestWhatShareGroupsDid(t *testing.T) {
 	said := newGoldenFile(t, "deliveries.txt")
 	for _, c := range []struct {
 		name   string
 		do     func(*stage)
-		advice bool // there is something to do
+		advice bool // whether the answer includes advice
 	}{
 		{"accepted", func(s *stage) { s.takes(s.worker("anna", "g"), kgo.AckAccept) }, false},
 		{"rejected", func(s *stage) { s.takes(s.worker("anna", "g"), kgo.AckReject) }, false},
@@ -103,7 +103,8 @@ func TestWhatShareGroupsDid(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newStage(t, 1, nil)
-				asks, err := kgo.NewClient(kgo.SeedBrokers(s.servers[0].Address()), kgo.Dialer(s.servers[0].Dial)) // the others are too old
+				// the stage's other clients use versions that are too old
+				asks, err := kgo.NewClient(kgo.SeedBrokers(s.servers[0].Address()), kgo.Dialer(s.servers[0].Dial))
 				s.must(err)
 				t.Cleanup(asks.Close)
 				s.clients["asks"] = asks

@@ -11,7 +11,7 @@ import (
 
 var golden = flag.Bool("golden", false, "rewrite the golden files")
 
-// A goldenFile holds what is said to people, so that a better wording changes no test.
+// A goldenFile collects human-readable output and compares it with a file, so that rewording needs no change to the test.
 type goldenFile struct{ strings.Builder }
 
 func newGoldenFile(t *testing.T, name string) *goldenFile {
@@ -24,7 +24,7 @@ func newGoldenFile(t *testing.T, name string) *goldenFile {
 	return g
 }
 
-// add adds what is said in one case.
+// add appends the output of one case.
 func (g *goldenFile) add(name, text string) {
 	g.WriteString("# " + name + "\n" + strings.TrimSuffix(text, "\n") + "\n\n")
 }

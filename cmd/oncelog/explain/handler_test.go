@@ -11,7 +11,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// Events of other processes reach a page's ring late: a lost answer is told before the batch.
+// Events of other processes reach a page's ring late, so a lost response can arrive before the append of its batch.
 func TestTheHandlerOrdersEventsByTime(t *testing.T) {
 	ring := event.NewRing(0)
 	for _, e := range []struct {

@@ -12,8 +12,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 )
 
-// Each of eight refusals is told with its cause, and where one step of the history
-// is the cause, with that.
+// Each of eight rejections is reported with its cause and, if one step of the history caused it, with that step.
 func TestHistoryNamesTheCauseOfRefusals(t *testing.T) {
 	for _, c := range []struct {
 		cause      explain.Cause
@@ -39,7 +38,7 @@ func TestHistoryNamesTheCauseOfRefusals(t *testing.T) {
 			s.must(s.send(p))
 			s.must(s.commit(p))
 			time.Sleep(time.Second)
-			return s.send(p.then(1)) // late
+			return s.send(p.then(1)) // arrives after the commit
 		}},
 		{explain.ExpiredID, kerr.InvalidProducerIDMapping, "expiry", map[string]string{
 			"transactional.id.expiration.ms": "60000", "transaction.remove.expired.transaction.cleanup.interval.ms": "10000",

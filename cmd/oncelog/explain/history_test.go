@@ -16,11 +16,10 @@ import (
 	"github.com/oncelog/oncelog/txn"
 )
 
-// timeOf is when a record is stored, in a test without a clock.
+// timeOf returns the time n seconds after the Unix epoch, for tests without a clock.
 func timeOf(n int) time.Time { return time.Unix(int64(n), 0).UTC() }
 
-// stored is a record of producer 7 in a transaction that began at second 1, with a
-// timeout of a minute.
+// stored returns a record of producer 7 in a transaction that started at second 1, with a timeout of a minute.
 func stored(offset, at int, state txn.State, epoch int16, change func(*txn.Transaction)) explain.Record {
 	t := &txn.Transaction{
 		State: state, ProducerID: 7, ProducerEpoch: epoch, LastProducerEpoch: txn.NoProducerEpoch, Timeout: time.Minute,
@@ -35,7 +34,7 @@ func stored(offset, at int, state txn.State, epoch int16, change func(*txn.Trans
 	return explain.Record{Offset: int64(offset), At: timeOf(at), Transaction: t}
 }
 
-// moves names what moved the transactional id, in order.
+// moves returns the triggers of the steps in a history, in order and without consecutive repeats.
 func moves(s *explain.History) string {
 	var all []string
 	for _, step := range s.History {
@@ -44,7 +43,7 @@ func moves(s *explain.History) string {
 	return strings.Join(slices.Compact(all), " ")
 }
 
-// history is what happened, a line for each step.
+// history formats a history with one line for each step.
 func history(s *explain.History) string {
 	var b strings.Builder
 	for _, step := range s.History {
@@ -56,14 +55,14 @@ func history(s *explain.History) string {
 	return b.String()
 }
 
-// What a record says, and what not, with Kafka's records as with ours.
+// The history derived from stored records claims only what they show, for Kafka's records and for oncelog's.
 func TestRecordsTellWhatHappened(t *testing.T) {
 	begun := []explain.Record{stored(0, 0, txn.Empty, 3, nil), stored(1, 1, txn.Ongoing, 3, nil)}
 	told := newGoldenFile(t, "records.txt")
 	for _, c := range []struct {
 		name string
 		then []explain.Record
-		want string // what moved it
+		want string // the expected triggers
 	}{
 		{"a timeout", []explain.Record{stored(2, 61, txn.PrepareAbort, 4, nil), stored(3, 62, txn.CompleteAbort, 4, nil)},
 			"timeout markers"},
@@ -88,8 +87,7 @@ func TestRecordsTellWhatHappened(t *testing.T) {
 	}
 }
 
-// Events come first; records fill in what was before them, and what was stored when
-// its coordinator could not say so.
+// Events take precedence. Records fill in earlier steps, and steps that were stored but for which the coordinator emitted no event.
 func TestRecordsFillInWhatEventsDoNotTell(t *testing.T) {
 	tell := func(offset int64, at int, from, state txn.State) event.Event {
 		e := event.Of(event.Transaction)
@@ -108,8 +106,7 @@ func TestRecordsFillInWhatEventsDoNotTell(t *testing.T) {
 	newGoldenFile(t, "records-and-events.txt").add("a commit", history(&s))
 }
 
-// Without events the history says what it does not know, and hostile names do not steer
-// the terminal.
+// Without events, the history states what is unknown, and control characters in names are escaped.
 func TestWhatIsWritten(t *testing.T) {
 	d := kadm.DescribedTransaction{Coordinator: 2, TxnID: "pay\x1b[2J", State: "Ongoing", TimeoutMillis: 60_000, StartTimestamp: timeOf(1).UnixMilli(), ProducerID: 7, ProducerEpoch: 3}
 	s := explain.Tell(explain.Evidence{
@@ -126,8 +123,7 @@ func TestWhatIsWritten(t *testing.T) {
 	newGoldenFile(t, "history.txt").add("txn explain", b.String())
 }
 
-// What a history says that a producer will be answered after its timeout is what it is
-// answered, by either protocol.
+// The errors that a history predicts for a producer after its timeout are the errors that it gets, with either protocol.
 func TestWhatComesNextComesTrue(t *testing.T) {
 	for _, name := range []string{"app", "old"} {
 		t.Run(name, func(t *testing.T) {
@@ -152,7 +148,7 @@ func TestWhatComesNextComesTrue(t *testing.T) {
 	}
 }
 
-// After a restart the records tell the history, without names.
+// After a restart, the history is rebuilt from the records, without client names.
 func TestTheStoryOutlivesTheBrokersMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, nil)

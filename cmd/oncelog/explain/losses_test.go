@@ -14,7 +14,7 @@ import (
 
 func every(*event.Event) bool { return true }
 
-// A batch without a producer id that is sent again is stored twice; one with an id is not.
+// A resent batch is stored twice if it has no producer id, and once if it has one.
 func TestDuplicates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, nil)

@@ -16,8 +16,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// late writes a transactional record that no coordinator was asked about, as a request
-// that comes after its transaction does where the broker does not verify it.
+// late writes a transactional record that no coordinator knows about. This simulates a request that arrives after its
+// transaction has ended, at a broker that does not verify it.
 func late(t *testing.T, client *kgo.Client, producer int64) {
 	t.Helper()
 	b := record.NewBuilder(record.BuilderOptions{ProducerID: producer, Transactional: true})
@@ -37,8 +37,8 @@ func late(t *testing.T, client *kgo.Client, producer int64) {
 	}
 }
 
-// Of two open transactions the one that no coordinator knows hangs, and is aborted
-// alone; the other one hangs once it is open for longer than any timeout.
+// Of two open transactions, the one that no coordinator knows is hanging, and only that one is aborted. The other is
+// hanging once it has been open for longer than any timeout.
 func TestAHangingTransactionIsFoundAndAborted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := brokertest.Start(t, brokertest.Options{Properties: map[string]string{"transaction.partition.verification.enable": "false"}})

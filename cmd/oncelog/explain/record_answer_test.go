@@ -14,8 +14,7 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// What became of a record is told in words, by the log alone where brokers keep no events.
-// Clocks begin at midnight.
+// The answer describes what happened to a record, using only the log if brokers keep no events. Clocks start at midnight.
 func TestWhatBecameOfARecord(t *testing.T) {
 	plain := func(value string, count int) sending {
 		return sending{client: "shop", id: -1, epoch: -1, first: -1, value: value, count: count, at: time.Unix(0, 0)}
@@ -25,7 +24,7 @@ func TestWhatBecameOfARecord(t *testing.T) {
 		name   string
 		do     func(*stage)
 		offset int64
-		advice bool // there is something to do
+		advice bool // whether the answer includes advice
 	}{
 		{"stored once", func(s *stage) { s.must(s.send(plain("a", 3))) }, 1, false},
 		{"a copy", func(s *stage) {
@@ -94,7 +93,7 @@ func TestWhatBecameOfARecord(t *testing.T) {
 	}
 }
 
-// ended ends a transaction of two records.
+// ended writes a transaction of two records, and commits or aborts it.
 func (s *stage) ended(commit bool) {
 	s.t.Helper()
 	p := s.init("shop", "pay")
@@ -104,12 +103,12 @@ func (s *stage) ended(commit bool) {
 	time.Sleep(time.Second)
 }
 
-// A record that only the leader has waits, until the leader's log is cut to what a new leader has.
+// A record that only the leader has is pending, until the leader's log is truncated to match a new leader's.
 func TestARecordOfTheLeaderAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 3, nil)
 		b := sending{client: "shop", id: -1, epoch: -1, first: -1, node: s.leader()}
-		s.must(s.send(b)) // all have it
+		s.must(s.send(b)) // replicated to all brokers
 		link := func(do func(from, to string)) {
 			for _, other := range s.servers {
 				if id := other.NodeID(); int(id) != b.node {
@@ -135,7 +134,7 @@ func TestARecordOfTheLeaderAlone(t *testing.T) {
 	})
 }
 
-// What cannot be answered says why.
+// A question about a record that does not exist gets an error with the reason.
 func TestNoSuchRecord(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, nil)

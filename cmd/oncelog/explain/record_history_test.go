@@ -24,7 +24,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// getHistory requests the history of a record in partition 0 from a new page. Without events, that is the page of any broker.
+// getHistory requests the history of a record in partition 0 from a new page. If events is nil, the page acts like that
+// of any Kafka broker.
 func (s *stage) getHistory(topic string, offset int64, events *event.Ring) *httptest.ResponseRecorder {
 	options := []kgo.Opt{kgo.SeedBrokers(s.servers[0].Address()), kgo.Dialer(s.servers[0].Dial)}
 	page := console.New(console.Config{Client: options, History: explain.RecordHistories(options, events)})
@@ -74,7 +75,7 @@ func (s *stage) addPartition() {
 
 var keepForever = map[string]string{"log.retention.ms": "-1", "group.initial.rebalance.delay.ms": "0"}
 
-// Both records of a pair lead to each other and to the same cause, with events and without.
+// Both records of a pair refer to each other and to the same cause, with and without events.
 func TestHistoryOfCopies(t *testing.T) {
 	for _, c := range []struct {
 		name          string
@@ -140,7 +141,7 @@ func TestHistoryOfCopies(t *testing.T) {
 // Aborted attempts explain a repetition only if at most one of the equal records is left for read_committed consumers.
 func TestAbortedAttemptsHideNoDuplicate(t *testing.T) {
 	for _, c := range []struct {
-		outcomes string // of one transaction after the other: aborted, committed or open
+		outcomes string // one letter per transaction: aborted, committed or open
 		harmless bool
 	}{
 		{"acc", false}, {"cac", false}, {"cca", false}, {"aco", false}, {"aaaaaaaaaaaacc", false},
@@ -273,7 +274,7 @@ func (s *stage) setOffset(group string, partition int32, offset int64) {
 	s.must(kadm.NewClient(s.client("admin")).CommitAllOffsets(s.t.Context(), group, offsets))
 }
 
-// member joins a group, and returns a function that reads some records and commits them at once.
+// member joins a group, and returns a function that reads some records and commits them immediately.
 func (s *stage) member(group string, from kgo.Offset) func(records int) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(s.servers[0].Address()), kgo.Dialer(s.servers[0].Dial), kgo.ClientID(group+"-1"),
 		kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(from), kgo.DisableAutoCommit())
@@ -328,7 +329,7 @@ func TestHistoryOfGroups(t *testing.T) {
 	})
 }
 
-// Only a group that was seen before and after a record has passed it.
+// A group counts as having passed a record only if it was seen both before and after that record.
 func TestHistoryOfGroupsThatMayHaveSkipped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, keepForever)

@@ -14,8 +14,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// Refusals of all sorts are explained with their cause, with what led to it, and
-// with what to do.
+// Rejections of all kinds are explained with their cause, the events that led to them, and advice.
 func TestRefusalsNameTheirCause(t *testing.T) {
 	for _, c := range []struct {
 		name    string
@@ -97,7 +96,7 @@ func TestRefusalsNameTheirCause(t *testing.T) {
 			return s.send(sending{id: -1, epoch: -1, first: -1, topic: "ordres"})
 		}},
 		{"to a coordinator's topic", 1, kerr.InvalidTopicException, "a topic of the broker's own", "", func(s *stage) error {
-			s.coordinator("app", 0, "g") // makes the topic
+			s.coordinator("app", 0, "g") // creates the topic
 			return s.send(sending{id: -1, epoch: -1, first: -1, topic: "__consumer_offsets"})
 		}},
 		{"a topic with a blank in its name", 1, kerr.InvalidTopicException, "a name that no topic can have", "", func(s *stage) error {
@@ -145,7 +144,7 @@ func TestRefusalsNameTheirCause(t *testing.T) {
 		}},
 		{"with a replica missing", 3, kerr.NotEnoughReplicas, "too few replicas in sync", "broker", func(s *stage) error {
 			leader := s.leader()
-			other := 2 + leader%2 // not the first: the client asks it
+			other := 2 + leader%2 // not the first broker, which is the client's seed
 			if other == leader {
 				other = 5 - other
 			}
@@ -183,8 +182,7 @@ func TestRefusalsNameTheirCause(t *testing.T) {
 	}
 }
 
-// A batch that a rule dropped is shown, and a refusal that is told by its answer alone is explained,
-// too; what clients are told routinely is not.
+// A batch that a rule dropped is shown, and a rejection known only from its response is explained too. Routine error codes are not.
 func TestFaultsAndAnswersExplain(t *testing.T) {
 	of := func(kind event.Kind, correlation int32, code int16) event.Event {
 		e := event.Of(kind)
@@ -218,7 +216,7 @@ func codeOf(err error) int16 {
 	return known.Code
 }
 
-// A refusal for want of a permission ends with the command that grants it, ready to paste.
+// The explanation of a missing permission ends with the command that grants it, ready to paste.
 func TestMissingPermissionNamesItsGrant(t *testing.T) {
 	for _, c := range []struct{ operation, resource, principal, state, do string }{
 		{"write", "topic:orders", "User:alice", "", "grant the permission: oncelog acl add alice write topic:orders"},

@@ -19,12 +19,12 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A stage is a broker, or three, that single requests are sent to.
+// A stage is one or three brokers to which a test sends individual requests.
 type stage struct {
 	t       *testing.T
 	ring    *event.Ring
 	servers []*brokertest.Server
-	cluster *brokertest.Cluster // nil: one broker
+	cluster *brokertest.Cluster // nil if there is one broker
 	clients map[string]*kgo.Client
 }
 
@@ -50,13 +50,13 @@ func (s *stage) must(err error) {
 	}
 }
 
-// client connects once for each name; one that begins with "old" speaks the
-// transactions of KIP-98. None asks again.
+// client returns the client with the given name, creating it on first use. A name that starts with "old" uses the
+// transaction protocol of KIP-98. No client retries.
 func (s *stage) client(name string) *kgo.Client {
 	if c := s.clients[name]; c != nil {
 		return c
 	}
-	versions := kversion.V4_0_0() // the last that name topics in a Produce
+	versions := kversion.V4_0_0() // the last release whose Produce names topics
 	if strings.HasPrefix(name, "old") {
 		versions = kversion.V3_8_0()
 	}
@@ -74,7 +74,7 @@ func ask[R kmsg.Response](s *stage, client string, node int, request kmsg.Reques
 	return answer.(R)
 }
 
-// A sending is a batch of records, and how it is sent.
+// A sending describes a batch of records and how it is sent.
 type sending struct {
 	client string
 	txid   string
@@ -87,7 +87,7 @@ type sending struct {
 	value  string
 	at     time.Time
 	damage bool
-	garble bool // a length that cannot be
+	garble bool // gives the batch an impossible length
 	key    string
 }
 
@@ -126,7 +126,7 @@ func (s *stage) send(b sending) error {
 	return kerr.ErrorForCode(got.ErrorCode)
 }
 
-// init asks for a producer until it is not told to ask again.
+// init sends InitProducerID, retrying retriable errors, and returns the producer's first batch.
 func (s *stage) init(client, txid string) sending {
 	s.t.Helper()
 	if txid != "" {
@@ -155,7 +155,7 @@ func (s *stage) initOnce(client, txid string) (sending, error) {
 	return sending{client: client, txid: txid, id: got.ProducerID, epoch: got.ProducerEpoch}, kerr.ErrorForCode(got.ErrorCode)
 }
 
-// coordinator waits until the name of a group (0) or a transactional id (1) has one.
+// coordinator blocks until the named group (kind 0) or transactional id (kind 1) has a coordinator.
 func (s *stage) coordinator(client string, kind int8, name string) {
 	s.t.Helper()
 	find := kmsg.NewPtrFindCoordinatorRequest()
@@ -188,7 +188,7 @@ func (s *stage) commitOf(member string, epoch int32) error {
 	return kerr.ErrorForCode(ask[*kmsg.OffsetCommitResponse](s, "app", 1, r).Topics[0].Partitions[0].ErrorCode)
 }
 
-// beat sends a heartbeat of a member of the group g, which uses the new protocol. Epoch 0 joins.
+// beat sends a ConsumerGroupHeartbeat for a member of the group g, and returns its new epoch. Epoch 0 joins.
 func (s *stage) beat(member, instance string, epoch int32) (int32, error) {
 	s.t.Helper()
 	s.coordinator("app", 0, "g")
@@ -204,7 +204,7 @@ func (s *stage) beat(member, instance string, epoch int32) (int32, error) {
 	return answer.MemberEpoch, kerr.ErrorForCode(answer.ErrorCode)
 }
 
-// beats is a heartbeat that must be accepted.
+// beats is like beat, but fails the test if the heartbeat is rejected.
 func (s *stage) beats(member, instance string, epoch int32) int32 {
 	s.t.Helper()
 	next, err := s.beat(member, instance, epoch)
@@ -212,7 +212,7 @@ func (s *stage) beats(member, instance string, epoch int32) int32 {
 	return next
 }
 
-// create asks for a topic.
+// create sends a CreateTopics request for a topic with one partition.
 func (s *stage) create(name string) error {
 	r, t := kmsg.NewPtrCreateTopicsRequest(), kmsg.NewCreateTopicsRequestTopic()
 	t.Topic, t.NumPartitions, t.ReplicationFactor = name, 1, 1
@@ -220,13 +220,13 @@ func (s *stage) create(name string) error {
 	return kerr.ErrorForCode(ask[*kmsg.CreateTopicsResponse](s, "app", 1, r).Topics[0].ErrorCode)
 }
 
-// then is the next batch of a producer.
+// then returns a copy of b whose base sequence is first.
 func (b sending) then(first int32) sending {
 	b.first = first
 	return b
 }
 
-// leader is the node that leads the topic.
+// leader returns the node id of the topic's leader.
 func (s *stage) leader() int {
 	r, t := kmsg.NewPtrMetadataRequest(), kmsg.NewMetadataRequestTopic()
 	t.Topic = kmsg.StringPtr(topic)
@@ -234,7 +234,7 @@ func (s *stage) leader() int {
 	return int(ask[*kmsg.MetadataResponse](s, "asks", 1, r).Topics[0].Partitions[0].Leader)
 }
 
-// add adds the partition as clients before KIP-890 do.
+// add adds the partition to the transaction, as clients before KIP-890 do.
 func (s *stage) add(p sending) {
 	s.t.Helper()
 	request := kmsg.NewPtrAddPartitionsToTxnRequest()
@@ -255,14 +255,14 @@ func (s *stage) end(p sending, commit bool) error {
 	return kerr.ErrorForCode(ask[*kmsg.EndTxnResponse](s, p.client, 1, request).ErrorCode)
 }
 
-// events are those that the brokers told until now.
+// events returns the events that the brokers have emitted so far.
 func (s *stage) events() []event.Event {
 	all := make([]event.Event, 1<<14)
 	n, _ := s.ring.Read(0, all)
 	return all[:n]
 }
 
-// ask asks about the record at an offset, with the brokers' events or without.
+// ask explains the record at an offset, with or without the brokers' events.
 func (s *stage) ask(offset int64, events bool) explain.Answer {
 	s.t.Helper()
 	question, err := explain.ParseQuestion(fmt.Sprintf("%s:0@%d", topic, offset))
@@ -274,7 +274,7 @@ func (s *stage) ask(offset int64, events bool) explain.Answer {
 	return explain.Ask(s.t.Context(), s.client("asks"), all, []explain.Question{question})[0]
 }
 
-// history is that of the transactional id "pay", with the events or without.
+// history returns the history of the transactional id "pay", with or without the brokers' events.
 func (s *stage) history(events bool) explain.History {
 	s.t.Helper()
 	k, err := explain.Gather(s.t.Context(), s.client("asks"), "pay")

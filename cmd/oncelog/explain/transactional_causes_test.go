@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// An instance that starts after the other one has committed is no problem, and hides none.
+// An instance that starts after the previous one has committed is not reported as a problem, and hides no other problem.
 func TestARestartIsNoProblem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, nil)
@@ -21,7 +21,7 @@ func TestARestartIsNoProblem(t *testing.T) {
 			s.must(s.send(producer))
 			s.must(s.commit(producer))
 		}
-		for _, x := range explain.Newest(s.events(), nil, every, 5) { // perhaps the client was told to ask again
+		for _, x := range explain.Newest(s.events(), nil, every, 5) { // the client may have been told to retry
 			if x.Problem == explain.Fenced {
 				t.Errorf("%+v", x)
 			}
@@ -42,7 +42,7 @@ func TestAFenceIsExplained(t *testing.T) {
 	})
 }
 
-// A transaction that ends before its timeout, because of a rule, is not the client's fault.
+// A transaction that a fault rule ends before its timeout is not blamed on the client.
 func TestARuleEndsATransaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, nil)
@@ -61,13 +61,13 @@ func TestARuleEndsATransaction(t *testing.T) {
 			}
 		}
 		s.ring.Relay(&rule)
-		if got := s.ask(0, true); got.Do != "" { // there is nothing to do
+		if got := s.ask(0, true); got.Do != "" { // no advice is expected
 			t.Errorf("the aborted record: %+v", got)
 		}
 	})
 }
 
-// A commit after that is refused for the same reason, whichever error tells the client so.
+// A commit after a fault rule ended its transaction is explained by that rule, whichever error the client gets.
 func TestACommitAfterARuleIsExplained(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, nil)

@@ -18,7 +18,7 @@ import (
 	"github.com/oncelog/oncelog/broker/rig"
 )
 
-// A commanded is a cluster in memory that gets the requests of oncelog cluster.
+// A commanded is an in-memory cluster that receives the requests of oncelog cluster.
 type commanded struct {
 	*testing.T
 	*Cluster
@@ -42,7 +42,7 @@ func newCommanded(t *testing.T, brokers int) *commanded {
 	return &commanded{t, c}
 }
 
-// post sends an Act, and returns the status of the answer, and its text.
+// post sends an Act, and returns the status and the body of the response.
 func (c *commanded) post(query, act string) (status int, answer string) {
 	c.Helper()
 	return c.postWithin(c.Context(), query, act)
@@ -55,7 +55,7 @@ func (c *commanded) postWithin(ctx context.Context, query, act string) (status i
 	return w.Code, w.Body.String()
 }
 
-// A cluster that was killed leaves its file behind, and another one may have its port.
+// A command for another cluster is rejected: a killed cluster leaves its file behind, and another one may have its port.
 func TestCommandForAnotherClusterIsRefused(t *testing.T) {
 	c := newCommanded(t, 1)
 	if err := c.Publish("http://127.0.0.1:0", ""); err != nil {
@@ -69,7 +69,7 @@ func TestCommandForAnotherClusterIsRefused(t *testing.T) {
 	}
 }
 
-// A full disk keeps the file from being written, but no command from being done.
+// Commands work even if the control file cannot be written, as on a full disk.
 func TestCommandWithoutControlFile(t *testing.T) {
 	c := newCommanded(t, 1)
 	if err := os.Mkdir(filepath.Join(c.Dir, ControlFile+".new"), 0o700); err != nil {
@@ -91,7 +91,7 @@ func TestCommandWithoutControlFile(t *testing.T) {
 	}
 }
 
-// What a command has done lasts until the opposite command, whatever rules did before or do later.
+// The effect of a command lasts until the opposite command, regardless of earlier or later rules.
 func TestEndOfARuleLeavesWhatCommandsDid(t *testing.T) {
 	c := newCommanded(t, 3)
 	if err := c.Publish("http://127.0.0.1:0", ""); err != nil {
@@ -110,7 +110,7 @@ func TestEndOfARuleLeavesWhatCommandsDid(t *testing.T) {
 		{"isolate rule, heal, isolate, end", "isolated"},
 		{"isolate rule, end", ""},
 	} {
-		var ends []proxy.End // of the rules, the oldest first
+		var ends []proxy.End // end functions of the rules, oldest first
 		for step := range strings.SplitSeq(test.steps, ", ") {
 			if step == "end" {
 				if _, err := ends[0](t.Context()); err != nil {
@@ -136,7 +136,7 @@ func TestEndOfARuleLeavesWhatCommandsDid(t *testing.T) {
 	}
 }
 
-// A broker that does not run cannot be paused: it would never come up again.
+// A broker that is down cannot be paused, because it would never come up again.
 func TestPauseOfABrokerThatIsDown(t *testing.T) {
 	c := newCommanded(t, 1)
 	if err := c.Publish("http://127.0.0.1:0", ""); err != nil {
@@ -154,7 +154,7 @@ func TestPauseOfABrokerThatIsDown(t *testing.T) {
 	}
 }
 
-// do does something to broker 1.
+// do applies act to broker 1 and checks that it succeeds.
 func (c *commanded) do(act string) {
 	c.Helper()
 	if status, answer := c.post("", fmt.Sprintf(`{"do": %q, "node": 1}`, act)); status != http.StatusOK {
@@ -162,7 +162,7 @@ func (c *commanded) do(act string) {
 	}
 }
 
-// The first of three brokers that is started again waits for a second one.
+// The first of three brokers to be restarted waits for a second one.
 func TestRestartWithoutMajority(t *testing.T) {
 	c := newCommanded(t, 3)
 	if err := c.Publish("http://127.0.0.1:0", ""); err != nil {
@@ -173,7 +173,7 @@ func TestRestartWithoutMajority(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	ctx, cancel := context.WithDeadline(t.Context(), time.Now()) // nobody waits
+	ctx, cancel := context.WithDeadline(t.Context(), time.Now()) // do not wait
 	defer cancel()
 	status, answer := c.postWithin(ctx, "", `{"do": "restart", "node": 1}`)
 	if status != http.StatusConflict || !strings.Contains(answer, "majority") {

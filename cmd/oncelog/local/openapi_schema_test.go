@@ -16,10 +16,10 @@ import (
 
 type object = map[string]any
 
-// inPath finds the parameters of a path.
+// inPath matches the parameters of a path.
 var inPath = regexp.MustCompile(`\{(\w+)\}`)
 
-// describe writes the operations in the form of OpenAPI 3.1.
+// describe returns the operations as an OpenAPI 3.1 document.
 func describe(t *testing.T) []byte {
 	t.Helper()
 	s := schemas{t: t, all: object{}, comments: map[string]map[string]string{}}
@@ -65,14 +65,14 @@ func describe(t *testing.T) []byte {
 	return out.Bytes()
 }
 
-// schemas are the types that the operations name.
+// schemas collects the schemas of the types that the operations use.
 type schemas struct {
 	t        *testing.T
 	all      object
-	comments map[string]map[string]string // of fields, by package
+	comments map[string]map[string]string // field comments, by package
 }
 
-// content describes a body. A string is its media type.
+// content returns the description of a body with the type of value. A string value is a media type.
 func (s *schemas) content(what string, value any) object {
 	body := object{}
 	if what != "" {
@@ -86,7 +86,7 @@ func (s *schemas) content(what string, value any) object {
 	return body
 }
 
-// of is the schema of a Go type as encoding/json writes it.
+// of returns the schema of a Go type as encoding/json writes it.
 func (s *schemas) of(t reflect.Type) object {
 	if t == reflect.TypeFor[json.RawMessage]() {
 		return object{} // any JSON
@@ -113,7 +113,7 @@ func (s *schemas) of(t reflect.Type) object {
 		}
 		name := filepath.Base(t.PkgPath()) + "." + t.Name()
 		if s.all[name] == nil {
-			s.all[name] = object{} // it may name itself
+			s.all[name] = object{} // the type may refer to itself
 			properties := object{}
 			s.fields(t, properties)
 			s.all[name] = object{"type": "object", "properties": properties}
@@ -147,7 +147,7 @@ func (s *schemas) fields(t reflect.Type, into object) {
 	}
 }
 
-// commentOf is what the source says about a field.
+// commentOf returns the source comment of a field of t, or "" for a type outside this module.
 func (s *schemas) commentOf(t reflect.Type, field string) string {
 	const module = "github.com/oncelog/oncelog/"
 	folder, ours := strings.CutPrefix(t.PkgPath(), module)
@@ -171,7 +171,7 @@ func (s *schemas) commentOf(t reflect.Type, field string) string {
 	return s.comments[folder][t.Name()+"."+field]
 }
 
-// read keeps the comments of a type's fields.
+// read stores the field comments of n if it declares a struct type. It returns whether ast.Inspect should descend into n.
 func (s *schemas) read(folder string, n ast.Node) bool {
 	of, isType := n.(*ast.TypeSpec)
 	if !isType {

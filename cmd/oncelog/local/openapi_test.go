@@ -37,18 +37,18 @@ const (
 	text        = "text/plain"
 )
 
-// An operation is what the server does for a method and a path.
+// An operation describes one method and path of the HTTP API.
 type operation struct {
-	route   string // as package net/http writes it
+	route   string // a pattern in the syntax of net/http
 	summary string
-	query   string // names of parameters; those with * must be there
-	body    any    // of the type that the server takes; a string is a media type, nil is no body
+	query   string // parameter names; * marks required ones
+	body    any    // a value of the request type, a media type as a string, or nil for no body
 	answer  any    // likewise
 	try     string // the target of a request that the test sends; "" for none
 	send    string // its body
 }
 
-// operations are all there are. The requests are sent in this order.
+// operations lists all operations of the API. The requests are sent in this order.
 var operations = []operation{
 	{"POST /api/reset", "Deletes all topics, groups, transactions and faults, and then starts from a fixture, if there is one.",
 		"fixture keep_times", text, nil, "/api/reset", `{"topic": "orders", "value": "one"}`},
@@ -128,10 +128,10 @@ func TestTheDescriptionIsTheServers(t *testing.T) {
 	}
 }
 
-// route finds where a handler is put below a path.
+// route matches the registration of an API handler in source code.
 var route = regexp.MustCompile(`Handle(?:Func)?\("((?:[A-Z]+ )?/api/[^"]*)"`)
 
-// TestEachRouteIsDescribed reads the sources of all handlers.
+// TestEachRouteIsDescribed checks that every route registered in the sources is in operations.
 func TestEachRouteIsDescribed(t *testing.T) {
 	var described []string
 	for _, o := range operations {
@@ -164,8 +164,8 @@ func TestEachRouteIsDescribed(t *testing.T) {
 	}
 }
 
-// TestTheServerDoesWhatIsDescribed sends requests to a broker with all there is around it. Each answer has the fields of its type
-// and no others.
+// TestTheServerDoesWhatIsDescribed sends requests to a broker with all features enabled. Each response must have only
+// the fields of its described type.
 func TestTheServerDoesWhatIsDescribed(t *testing.T) {
 	page := httptest.NewServer(serve(t))
 	defer page.Close()

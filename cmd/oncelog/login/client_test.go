@@ -8,7 +8,7 @@ import (
 	"github.com/oncelog/oncelog/broker/auth"
 )
 
-// Java reads properties as Latin-1, so a file for it has ASCII alone.
+// Java reads properties as Latin-1, so a file for it contains only ASCII.
 func TestAnyNameIsReadFromTheJavaFile(t *testing.T) {
 	want := User{Name: "zoë", Password: "東京 \"\\ 🔑\n"}
 	text := (&Setup{Users: []User{want}}).JavaFile("localhost:9092")

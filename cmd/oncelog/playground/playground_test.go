@@ -18,7 +18,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/playground"
 )
 
-// TestADemoBreaksTheBrokersOfThePage runs one that kills a leader, on three brokers.
+// TestADemoBreaksTheBrokersOfThePage runs a demo that kills a leader, on three brokers.
 func TestADemoBreaksTheBrokersOfThePage(t *testing.T) {
 	p, err := playground.Open(t.Context(), 3, 0, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -51,7 +51,7 @@ func TestADemoBreaksTheBrokersOfThePage(t *testing.T) {
 	}
 }
 
-// TestKafkasOwnTopicsStaySmall looks at the size at which their segments are full and can be compacted.
+// TestKafkasOwnTopicsStaySmall checks the size at which segments of the internal topics roll and can be compacted.
 func TestKafkasOwnTopicsStaySmall(t *testing.T) {
 	p, err := playground.Open(t.Context(), 1, 0, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -98,8 +98,8 @@ func TestOnlySomeNumbersOfBrokersMakeSense(t *testing.T) {
 	}
 }
 
-// TestTheProgramLeavesOutWhatATabCannotUse guards the files that replace others in a browser:
-// one more import elsewhere would bring their large libraries back.
+// TestTheProgramLeavesOutWhatATabCannotUse checks that the browser build omits the large libraries of the files that it
+// replaces. One more import elsewhere would bring them back.
 func TestTheProgramLeavesOutWhatATabCannotUse(t *testing.T) {
 	list := exec.CommandContext(t.Context(), "go", "list", "-deps", "./worker")
 	list.Env = append(os.Environ(), "GOOS=js", "GOARCH=wasm")

@@ -11,7 +11,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/local"
 )
 
-// A broker that is killed during a reset closes its connection without an answer.
+// A broker that is killed during a reset closes its connection without a response, so the error says to run the reset again.
 func TestAResetWithoutAnAnswerMustBeRunAgain(t *testing.T) {
 	page := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
 	defer page.Close()

@@ -7,8 +7,7 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 )
 
-// Two producers of one program end their transactions in any order. A run that is repeated
-// must hit the same one.
+// Two producers of one program end their transactions in any order. A repeated run must hit the same producer.
 func TestARepeatedFailureHitsTheSameProducer(t *testing.T) {
 	end := func(txid string, act fault.Act) Line { return Line{API: "EndTxn", Txid: txid, Act: act} }
 	usual := []Line{end("payments", ""), end("mails", "")}
@@ -29,7 +28,7 @@ func TestARepeatedFailureHitsTheSameProducer(t *testing.T) {
 	}
 }
 
-// A consumer gets its partitions in any order, and so writes their results.
+// A consumer gets its partitions in any order, and writes their results in that order. A repeated run must hit the same record.
 func TestARepeatedFailureHitsTheSameRecord(t *testing.T) {
 	write := func(partition int32, act fault.Act, keys ...string) Line {
 		return Line{API: "Produce", Act: act, Parts: []Part{{Topic: "receipts", Partition: partition, Keys: keys}}}
@@ -50,8 +49,8 @@ func TestARepeatedFailureHitsTheSameRecord(t *testing.T) {
 	}
 }
 
-// A commit and the work that belongs to it race: whether a record is doubled depends on which
-// of them the broker had got when the program was killed.
+// A commit races with its work: whether a record is duplicated depends on which of them the broker had received when
+// the program was killed.
 func TestARepeatedRunComesAsFar(t *testing.T) {
 	t.Parallel()
 	settings := settingsOf(t, "racing")
@@ -73,7 +72,8 @@ func TestARepeatedRunComesAsFar(t *testing.T) {
 	}
 }
 
-// A program that commits only now and then may never come to the commit that stands in for a failure.
+// A program that commits only occasionally may never reach the commit that substitutes for a failure. The original
+// failure is then used.
 func TestAMissedCommitGivesWayToTheFirstFailure(t *testing.T) {
 	t.Parallel()
 	write, never := Step{API: "Produce", Topic: "receipts", Nth: 1}, Step{API: "OffsetCommit", Topic: "other", Nth: 1}
@@ -97,7 +97,7 @@ func TestAMissedCommitGivesWayToTheFirstFailure(t *testing.T) {
 	}
 }
 
-// A program that was repaired is tried several times. The user hears of each.
+// A program that was repaired is tried several times, and each attempt is reported as progress.
 func TestEachAttemptIsTold(t *testing.T) {
 	t.Parallel()
 	var told []Progress
@@ -145,7 +145,7 @@ func TestTrace(t *testing.T) {
 	}
 }
 
-// A client packs its records into requests as they come. What counts is how many it has sent.
+// A client batches its records into requests unpredictably, so a missed step is retargeted by the number of records sent.
 func TestAMissedStepIsAimedAtByItsRecords(t *testing.T) {
 	write := func(sizes ...int) (lines []Line) {
 		for _, n := range sizes {
@@ -180,8 +180,7 @@ func TestAMissedStepIsAimedAtByItsRecords(t *testing.T) {
 	}
 }
 
-// A kill that was timed, or that depends on how the client packed its records, is repeated at
-// the commit that decides.
+// A kill that was timed, or that depends on how the client batched its records, is repeated at the deciding commit.
 func TestATimedKillIsRepeatedAtARequest(t *testing.T) {
 	commit := Line{Program: 1, API: "OffsetCommit", Parts: []Part{{Topic: "orders"}}}
 	usual := []Line{commit, commit, commit}

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// outcomes are the runs that the letters of a script stand for.
+// outcomes maps each letter of a script to the run that it stands for.
 var outcomes = map[byte]Run{
 	'k': {Outcome: Kept},
 	'l': {Outcome: Broken, Effects: []Wrong{{Lost: []string{"a"}}}},
@@ -17,8 +17,8 @@ var outcomes = map[byte]Run{
 	't': {Outcome: Late},
 }
 
-// scripted is a repetition whose attempts end as a script says. The last letter stands for all further attempts.
-// Each attempt has its number in N, and in the Ms of its story.
+// scripted returns a repetition whose attempts end as script specifies, and a counter of attempts. The last letter
+// stands for all further attempts. Each attempt has its number in N, and in the Ms of its story.
 func scripted(t *testing.T, was Run, script string) (p *repetition, made *int) {
 	t.Helper()
 	made = new(int)

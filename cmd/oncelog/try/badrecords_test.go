@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// strict reads JSON. Its argument says what it does with a record that is none.
+// strict is a test program that reads JSON records. Its argument selects how it handles an invalid one.
 func strict(ctx context.Context) error {
 	c, err := client(kgo.DisableAutoCommit())
 	if err != nil {
@@ -50,7 +50,7 @@ func strict(ctx context.Context) error {
 	}
 }
 
-// handle does with a record that cannot be read what the argument of the program says.
+// handle handles an unreadable record as the program's argument specifies.
 func handle(ctx context.Context, c *kgo.Client, order *kgo.Record, err error) error {
 	switch os.Args[3] {
 	case "end":
@@ -91,10 +91,10 @@ func TestBadRecords(t *testing.T) {
 			if does == "not look" {
 				s = settingsOf(t, "after")
 			}
-			if does == "copy" { // a bad copy has no such field
+			if does == "copy" { // the copy of a bad record lacks the field to match on
 				s.Match = "number"
 			}
-			if does == "hang" { // it takes all of it
+			if does == "hang" { // this case uses up the whole timeout
 				s.Timeout = 30 * time.Second
 			}
 			s.Runs, s.BadRecords = 1, true
@@ -117,7 +117,7 @@ func TestBadRecords(t *testing.T) {
 	}
 }
 
-// The lines are as clients and frameworks print them.
+// The test lines are copied from the output of real clients and frameworks.
 func TestLinesAboutBadRecords(t *testing.T) {
 	bad := &watched{name: "order-8", offset: 7, value: []byte(`{"id":"order-8","num`)}
 	good := []watched{{name: "order-7", offset: 6}}
@@ -159,7 +159,7 @@ func TestTheWorstOutcomeIsNamed(t *testing.T) {
 	}
 }
 
-// A program that goes on only because it was started again does not skip records by itself.
+// A program that continues only because it was restarted is not reported as skipping bad records by itself.
 func TestCrashesAtBadRecordsAreTold(t *testing.T) {
 	bad := []watched{{name: "order-8", offset: 7}, {name: "order-16", offset: 15}}
 	commits := func(offset int64) Line {
@@ -195,7 +195,7 @@ func TestCrashesAtBadRecordsAreTold(t *testing.T) {
 	}
 }
 
-// All ways to read the result have the outcome. Only --expect makes it a failure.
+// Every report format includes the outcome for bad records. Only --expect makes it a failure.
 func TestBadRecordsAreInEachReport(t *testing.T) {
 	bad := &BadRecords{Run: 3, Outcome: BadStops, Lost: []string{"order-9"}, What: "It stops at <order-8>.", Advice: "Go on."}
 	r := &Result{BadRecords: bad}
@@ -226,7 +226,7 @@ func TestTheRecordAtWhichAProgramStops(t *testing.T) {
 		b.watched = append(b.watched, watched{name: fmt.Sprint(i), offset: int64(i), flaw: flaw})
 	}
 	for missing, want := range map[string]string{
-		"0 1 3 5 6": "2 4", // all at once
+		"0 1 3 5 6": "2 4", // all results are missing
 		"1 3 5 6":   "2",   // it had not written the result of 1
 		"3 5 6":     "2",
 		"5 6":       "4",

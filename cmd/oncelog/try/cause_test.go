@@ -10,7 +10,7 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 )
 
-// A script is a short story about the record a, which lies at offset 0 of orders-0.
+// script returns a short story about the record a at offset 0 of orders-0: a JoinGroup, a Fetch, and then lines.
 func script(lines ...Line) (story []Line) {
 	story = []Line{
 		{Program: 1, API: "JoinGroup", Group: "payments", AnsweredMs: 1},
@@ -42,7 +42,7 @@ func write(l Line) Line {
 	return l
 }
 
-// unanswered is a write with acks=0.
+// unanswered returns l as a write of key with acks=0.
 func unanswered(key string, l Line) Line {
 	l.API, l.Parts = "Produce", []Part{{Topic: "receipts", Offset: -1, Keys: []string{key}, Records: 1}}
 	return l
@@ -147,7 +147,7 @@ func TestCommitsFirst(t *testing.T) {
 	}
 }
 
-// That a program never commits is known only when runs have shown what it does. Then the summary says so, too.
+// That a program never commits is reported only when the runs have shown it. The summary then reports it too.
 func TestNeverCommitting(t *testing.T) {
 	waits := script(write(Line{}))
 	for name, c := range map[string]struct {
@@ -180,7 +180,7 @@ func TestNeverCommitting(t *testing.T) {
 	}
 }
 
-// A producer that ends with an error has said what it did not write.
+// A producer that exits with an error has reported its failed writes, so only acknowledged records count as lost.
 func TestPromised(t *testing.T) {
 	wrong := []Wrong{{Effect: "receipts", Lost: []string{"a", "c"}}}
 	e := evidence{story: script(write(Line{})), outputs: []string{"receipts"}}

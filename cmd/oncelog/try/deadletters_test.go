@@ -14,7 +14,8 @@ import (
 	"github.com/oncelog/oncelog/conformance/sharegroup"
 )
 
-// rejecter rejects an order that it cannot read, or whose receipt it cannot write. With the argument "bare", it turns copies off.
+// rejecter is a test program that rejects an order if it cannot read it or write its receipt. With the argument "bare",
+// it disables dead-letter copies.
 func rejecter(ctx context.Context) error {
 	c, err := sharerClient()
 	if err != nil {
@@ -37,7 +38,8 @@ func rejecter(ctx context.Context) error {
 	}
 }
 
-// A record that is rejected after a failure is lost, unless its copy is in the dead-letter topic. The topic excuses nothing else.
+// A record that is rejected after a failure counts as lost, unless its copy is in the dead-letter topic. The topic
+// excuses nothing else.
 func TestDeadLettersInTheVerdict(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

@@ -29,8 +29,8 @@ func TestHeartbeatsOfTheNewProtocol(t *testing.T) {
 	}
 }
 
-// A client that loses the answer to its first JoinGroup joins again as another member. The group would wait for the first
-// one until its session times out, 30 s in kafka-go. A client that had named its id keeps it.
+// A client that loses the response to its first JoinGroup joins again as a new member. The group would wait for the
+// first member until its session times out, 30 s in kafka-go. A client that had sent its member id keeps it.
 func TestAMemberThatNobodyKnowsToBeIsRemoved(t *testing.T) {
 	for name, c := range map[string]struct {
 		named, answered string

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// Many clients create no topics: their user must know how to.
+// Many clients do not create topics, so the error names the flag that does.
 func TestAMissingTopicIsNamed(t *testing.T) {
 	t.Parallel()
 	s := settingsOf(t, "hasty")
@@ -31,7 +31,8 @@ func TestAMissingTopicIsNamed(t *testing.T) {
 	}
 }
 
-// TestBothOutputsAreShown: a client logs to stderr, while the program's own error is on stdout.
+// TestBothOutputsAreShown checks that both outputs are shown: a client may log to stderr while the program's own error
+// is on stdout.
 func TestBothOutputsAreShown(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{StderrFile: "INFO joined the group\n", StdoutFile: "Traceback\nValueError\n"} {
@@ -45,7 +46,7 @@ func TestBothOutputsAreShown(t *testing.T) {
 	}
 }
 
-// What oncelog guesses comes after what the program itself says.
+// The program's own error is printed before oncelog's guesses.
 func TestTheProgramsOwnErrorComesFirst(t *testing.T) {
 	traffic := newTraffic()
 	traffic.addLocked(&Line{API: "Fetch", Parts: []Part{{Topic: "orders", Records: 1}}})
@@ -65,7 +66,7 @@ func TestTheProgramsOwnErrorComesFirst(t *testing.T) {
 	}
 }
 
-// A producer that ends at once has written nothing: its client had no time to.
+// A producer that exits immediately has written nothing, because its client had no time to send. The advice says so.
 func TestAProducerThatDoesNotWaitIsToldTo(t *testing.T) {
 	for name, c := range map[string]struct {
 		settings Settings
@@ -82,7 +83,7 @@ func TestAProducerThatDoesNotWaitIsToldTo(t *testing.T) {
 	}
 }
 
-// Results that outlive a run look like duplicates in the next one.
+// Results left over from a run look like duplicates in the next one, so the error explains how to remove them.
 func TestResultsOfTheRunBeforeAreNamed(t *testing.T) {
 	const database = `sqlite3 pay.db "select order_id from charges"`
 	twice := func(effect string) Run {
@@ -109,7 +110,7 @@ func TestResultsOfTheRunBeforeAreNamed(t *testing.T) {
 	}
 }
 
-// A record that is lost does not show where the run before has stored its result.
+// A note warns that a lost record goes unnoticed if the previous run has stored its result.
 func TestANoteTellsOfEarlierResults(t *testing.T) {
 	for before, want := range map[string]int{"": 1, "rm pay.db": 0} {
 		if got := notes(&Result{Settings: Settings{Effects: []string{"stdout", "file:pay.db"}, Before: before}}); len(got) != want {
@@ -118,7 +119,7 @@ func TestANoteTellsOfEarlierResults(t *testing.T) {
 	}
 }
 
-// Generated records may lack what a program needs: then its own error says more than oncelog can.
+// Generated records may lack fields that a program needs. Its own error is then shown, since it says more than oncelog can.
 func TestAProgramThatCannotReadItsInput(t *testing.T) {
 	t.Parallel()
 	s := settingsOf(t, "blind")
@@ -140,12 +141,12 @@ func TestARecordThatNeverHasAResultIsNamed(t *testing.T) {
 	}
 }
 
-// Ctrl-C ends a try, but not what it has found out.
+// Ctrl-C ends a try, which still reports its results so far.
 func TestAnInterruptedTryTellsWhatIsKnown(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	calm := false // nothing is judged before the run without a failure has ended, and another one can be faster
+	calm := false // nothing is judged until the control run has ended, and another run can finish first
 	interrupt := func(p Progress) {
 		calm = calm || p.Run != nil && p.Run.Failure.Act == Nothing
 		if calm && p.Done > 0 {

@@ -7,7 +7,7 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 )
 
-// A program that commits after each empty poll has done its work all the same.
+// A run ends even if the program commits after every empty poll.
 func TestCommitsThatChangeNothingEndARun(t *testing.T) {
 	t.Parallel()
 	s := settingsOf(t, "textbook")

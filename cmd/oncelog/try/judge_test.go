@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// oneReceipt is what a program does without a failure.
+// oneReceipt is the result of a program in a run without a failure.
 var oneReceipt = []Yield{{Effect: "receipts", Counts: map[string]int{"a": 1}}}
 
 func TestCompare(t *testing.T) {
@@ -28,7 +28,7 @@ func TestCompare(t *testing.T) {
 	}
 }
 
-// A run for TestJudge.
+// judged returns a run with the given outcome and numbers of lost and duplicated records.
 func judged(n int, outcome Outcome, lost, doubled int) Run {
 	r := Run{N: n, Outcome: outcome, Failure: Failure{Act: KillBefore}}
 	if lost+doubled > 0 {
@@ -37,7 +37,7 @@ func judged(n int, outcome Outcome, lost, doubled int) Run {
 	return r
 }
 
-// Records of aborted transactions are there for readers that want to see them.
+// Records of aborted transactions are visible to read_uncommitted consumers, but do not break the guarantee.
 func TestUncommittedRecordsKeepTheGuarantee(t *testing.T) {
 	once := map[string]int{"a": 1}
 	wrong := compare([]Yield{{Effect: "receipts", Counts: once, Raw: once}}, []Yield{{Effect: "receipts", Counts: once, Raw: map[string]int{"a": 2}}})
@@ -80,13 +80,13 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// A verdict from a few runs does not look like one from all.
+// A verdict from only some of the planned runs is marked as provisional.
 func TestAVerdictThatWasCutShort(t *testing.T) {
 	for name, c := range map[string]struct {
 		planned    int
 		runs       []Run
 		text       string
-		unprovenBy Guarantee // the weakest that --expect may not take without a word
+		unprovenBy Guarantee // the weakest guarantee that --expect must not accept silently
 	}{
 		"all were tried": {
 			2, []Run{judged(1, Broken, 1, 0), judged(2, Missed, 0, 0)}, // at a step like the first
@@ -132,7 +132,7 @@ func TestAVerdictThatWasCutShort(t *testing.T) {
 	}
 }
 
-// A run or two without a fault say nothing, and --expect must not pass on them.
+// One or two runs without a violation prove nothing, and --expect must not pass on them.
 func TestFewRunsNameNoGuarantee(t *testing.T) {
 	for name, c := range map[string]struct {
 		planned, limit int
@@ -199,7 +199,7 @@ func TestChoose(t *testing.T) {
 	if !reflect.DeepEqual(first, choose(l, s)) {
 		t.Error("the same seed chooses other failures")
 	}
-	if first[1].Act != "kill-overtaken" { // it finds most
+	if first[1].Act != "kill-overtaken" { // it finds the most bugs
 		t.Errorf("the first failure is %s", first[1])
 	}
 	if len(first) != defaultMaxFailures+1 || first[0].Act != Nothing {
@@ -251,7 +251,7 @@ func TestMatcher(t *testing.T) {
 	}
 }
 
-// Long keys that begin alike are not one record, and are found in an output.
+// Long keys with a common prefix are distinguished, and are found in an output.
 func TestLongKeysAreToldApart(t *testing.T) {
 	one, other := []byte(strings.Repeat("k", 1100)+"1"), []byte(strings.Repeat("k", 1100)+"2")
 	m, err := newMatcher("", []string{identity(one, nil), identity(other, nil)})
@@ -267,7 +267,7 @@ func TestLongKeysAreToldApart(t *testing.T) {
 	}
 }
 
-// Each run that is shown says why it proves what it is shown for, also if another run has the same reason.
+// Each run that is shown as proof has its own explanation, even if another run has the same cause.
 func TestEachProofHasOneReason(t *testing.T) {
 	cause := func(name string, run int, harm Harm) Cause {
 		return Cause{Name: name, Run: run, Harm: harm, What: name + ".", effects: []string{"receipts"}}
@@ -298,7 +298,7 @@ func TestEachProofHasOneReason(t *testing.T) {
 	}
 }
 
-// A run in which nothing failed is counted where people see it.
+// Runs whose failure never occurred are counted in the notes.
 func TestRunsWithoutTheirFailureAreCounted(t *testing.T) {
 	r := &Result{Tried: []Run{judged(1, Kept, 0, 0), judged(2, Missed, 0, 0), judged(3, Missed, 0, 0)}}
 	r.Tried[1].What = "killed"
@@ -307,7 +307,7 @@ func TestRunsWithoutTheirFailureAreCounted(t *testing.T) {
 	}
 }
 
-// A key may have line breaks, and a sentence names it in one line.
+// Line breaks in a key are escaped, so that a sentence stays on one line.
 func TestKeysStayInTheirLine(t *testing.T) {
 	w := Wrong{Effect: "receipts", Lost: []string{"a\nb"}, Doubled: []string{"c\x00", "d\r\n"}}
 	if got, want := w.String(), `a\nb is missing from receipts; c\x00, d\r\n are in receipts twice`; got != want {
@@ -315,7 +315,7 @@ func TestKeysStayInTheirLine(t *testing.T) {
 	}
 }
 
-// How many records a run duplicates is chance, and must not decide which cause is named.
+// The number of records that a run duplicates is random, and must not decide which cause is named.
 func TestAKillExplainsBest(t *testing.T) {
 	for _, act := range []Act{"expire-locks", "stop", "rebalance", "zombie", Repeat, KillAnswered} {
 		runs := []Run{

@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// A group that begins at the end of a topic gets its input when it polls, and loses it when
-// it dies before its first commit.
+// A group that starts at the end of a topic gets its input once it polls, and loses it if it dies before its first commit.
 func TestProgramThatStartsAtTheEnd(t *testing.T) {
 	t.Parallel()
 	s := settingsOf(t, "latest")

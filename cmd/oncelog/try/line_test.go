@@ -2,7 +2,7 @@ package try
 
 import "testing"
 
-// The keys of a topic such as "test" look like its partitions.
+// The keys of a topic such as "test" look like its partition names, so a line must keep them apart.
 func TestALineKeepsPartitionsAndKeysApart(t *testing.T) {
 	l := Line{API: "Fetch", AnsweredMs: 1, Parts: []Part{
 		{Topic: "test", Keys: []string{"test-3"}, Records: 1},

@@ -19,7 +19,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/login"
 )
 
-// secure is the program "after" of a company that has TLS and logins.
+// secure is the test program "after" with TLS and a login.
 func secure(ctx context.Context) error {
 	ca, user, password := os.Args[3], os.Args[4], os.Args[5]
 	if ca != os.Getenv("KAFKA_SSL_CA_LOCATION") || user != os.Getenv("KAFKA_SASL_USERNAME") || password != os.Getenv("KAFKA_SASL_PASSWORD") {
@@ -83,7 +83,7 @@ func TestProgramsThatLogIn(t *testing.T) {
 	}
 }
 
-// A program that does not log in is told how to.
+// If a program does not log in, the error explains how to.
 func TestProgramsThatDoNotLogIn(t *testing.T) {
 	t.Parallel()
 	s := settingsOf(t, "after")

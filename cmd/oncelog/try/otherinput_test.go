@@ -38,7 +38,7 @@ func TestOtherInput(t *testing.T) {
 	}
 }
 
-// The program waits for records that nobody writes: the user need not wait as long.
+// A run ends early if the program waits for records that are never written.
 func TestAForgottenInputEndsTheRunEarly(t *testing.T) {
 	s := &Settings{Quiet: time.Second}
 	for _, c := range []struct {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// What a program has sent reaches the broker, also if the program ends before the answer.
+// A request that a program has sent reaches the broker, even if the program exits before the response.
 func TestARequestUnderWayArrives(t *testing.T) {
 	t.Parallel()
 	s := open(Options{Store: Store{t.TempDir()}, Settings: settingsOf(t, "after")}, "try")
@@ -23,7 +23,7 @@ func TestARequestUnderWayArrives(t *testing.T) {
 	}
 }
 
-// A broker that no longer leads refuses all requests, not only the first one.
+// A broker that is no longer the leader rejects all requests, not only the first.
 func TestABrokerThatDoesNotLeadRefusesAll(t *testing.T) {
 	t.Parallel()
 	settings := settingsOf(t, "refused")
@@ -41,7 +41,7 @@ func TestABrokerThatDoesNotLeadRefusesAll(t *testing.T) {
 	}
 }
 
-// rule is the fault rule of a failure.
+// rule returns the fault rule of a failure.
 func (f Failure) rule(t *testing.T) string {
 	t.Helper()
 	if f.Act == Nothing {
@@ -54,7 +54,7 @@ func (f Failure) rule(t *testing.T) string {
 	return k.ruleFor(&f.Step)
 }
 
-// Later runs have the output as the program had created it. And a run does not claim a commit that never came.
+// Later runs get the output topic as the program had created it, and a run does not claim a commit that never happened.
 func TestAProgramWithItsOwnTopicThatWaitsForItsWrites(t *testing.T) {
 	t.Parallel()
 	s := open(Options{Store: Store{t.TempDir()}, Settings: settingsOf(t, "own topic")}, "try")

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// A program that prints while it waits has done its work all the same.
+// A run ends even if the program keeps printing while it waits.
 func TestLogLinesDoNotKeepARunGoing(t *testing.T) {
 	t.Parallel()
 	for name, effects := range map[string][]string{"chatty": nil, "chatty printer": {"stdout"}} {
@@ -62,7 +62,7 @@ func TestNewResult(t *testing.T) {
 	}
 }
 
-// What programs print would fill the disk, run by run.
+// Only the start and the end of a program's output are kept; otherwise the runs would fill the disk.
 func TestOnlyTheBeginningAndTheEndAreKept(t *testing.T) {
 	var p printed
 	if err := p.open(t.TempDir(), nil); err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/demo"
 )
 
-// A follower plays a demo on brokers of its own, and answers its steps.
+// A follower runs a demo on its own brokers through the HTTP API, and responds to its steps.
 type follower struct {
 	t    *testing.T
 	page *httptest.Server
@@ -29,7 +29,7 @@ func (f follower) post(path string) int {
 	return response.StatusCode
 }
 
-// play calls back for each step, until the demo says no more.
+// play runs a demo and calls each for every step, until the stream ends.
 func (f follower) play(name string, each func(demo.Step)) {
 	f.t.Helper()
 	response, err := http.Post(f.page.URL+"/api/demos/"+name+"?pace=step", "", nil)
@@ -92,7 +92,7 @@ func TestADemoWaitsForItsReader(t *testing.T) {
 	}
 }
 
-// A demo that is stopped says no more, and another one can play at once.
+// A stopped demo emits no more steps, and another demo can start immediately.
 func TestADemoIsStopped(t *testing.T) {
 	f := newFollower(t)
 	for range 2 {

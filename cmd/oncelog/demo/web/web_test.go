@@ -24,8 +24,7 @@ func TestDemosThatAreNotPlayed(t *testing.T) {
 	}
 }
 
-// The page plays a demo on the brokers that it shows where they are enough, and may be
-// broken if the demo wants that.
+// The page runs a demo on its own brokers if there are enough of them and they accept the faults that the demo needs.
 func TestWhereDemosPlay(t *testing.T) {
 	three := []string{"a:1", "b:1", "c:1"}
 	for _, test := range []struct {

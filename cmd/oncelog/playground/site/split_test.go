@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Parts of a program: two segments of data, at 2 and at 300, lie between other sections.
+// Parts of a WebAssembly program: two data segments, at addresses 2 and 300, lie between other sections.
 const (
 	before  = "\x00asm\x01\x00\x00\x00" + "\x01\x01\x00"
 	content = "\x0b\x11\x02" + "\x00\x41\x02\x0b\x02hi" + "\x00\x41\xac\x02\x0b\x03you"
