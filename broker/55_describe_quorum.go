@@ -64,8 +64,12 @@ func (b *Broker) quorum(ctx context.Context) (quorumState, error) {
 		defer cancel()
 		state, err = askPeer[struct{}, quorumState](ctx, b, leader, peerQuorum, struct{}{})
 	}
-	if err != nil || state.Leader < 0 {
-		return state, fmt.Errorf("the leader of the metadata does not answer (%w): %w", err, kerr.NotLeaderForPartition)
+	if err != nil {
+		// The cause is not wrapped, or its own error code would be returned.
+		return state, fmt.Errorf("the leader of the metadata does not answer (%v): %w", err, kerr.NotLeaderForPartition)
+	}
+	if state.Leader < 0 {
+		return state, fmt.Errorf("the metadata has no leader: %w", kerr.NotLeaderForPartition)
 	}
 	return state, nil
 }
