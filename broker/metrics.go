@@ -224,6 +224,9 @@ func (b *Broker) replicas() replicaCounts {
 	var c replicaCounts
 	for _, t := range b.topics.load().names {
 		for i, p := range t.partitions {
+			if p == nil && !t.isHere(i, b.nodeID()) {
+				continue
+			}
 			c.all++
 			switch {
 			case p == nil:
