@@ -68,6 +68,7 @@ check: build ## run the linters of Go, and check that earlier releases stay comp
 	$(GO) tool -modfile=tools/go.mod staticcheck ./...
 	$(GO) tool -modfile=tools/go.mod actionlint -shellcheck= -pyflakes=
 	$(GO) test -count=1 -run 'TestImportsPointDown|TestRules|TestOneStatementALine' ./cmd
+	$(GO) test -vet=off -run '^TestReference' ./broker
 	$(GO) mod tidy -diff
 	cd tools && $(GO) mod tidy -diff
 	cd tools && $(GO) vet ./...

@@ -43,7 +43,7 @@ func newMetrics(b *Broker) *metrics {
 		letters:    newDeadLetterMetrics(),
 		messagesIn: perTopic("messagesin", "Records appended by clients."),
 		bytesIn:    perTopic("bytesin", "Bytes of record batches appended by clients."),
-		bytesOut:   perTopic("bytesout", "Bytes of record batches answered to fetches."),
+		bytesOut:   perTopic("bytesout", "Bytes of record batches returned by fetches."),
 		followerBytesOut: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "oncelog_follower_bytesout_total", Help: "Bytes of record batches that consumers have read from followers on this broker.",
 		}),
@@ -144,7 +144,7 @@ var gauges = []gauge{
 	newGauge("kafka_controller_kafkacontroller_globaltopiccount", "Topics of the cluster.", func(b *Broker) float64 { return float64(len(b.image().Topics())) }),
 	newGauge("oncelog_connections", "Open client connections.", func(b *Broker) float64 { return float64(b.server.connections()) }),
 	newGauge("oncelog_fetch_sessions", "Incremental fetch sessions held.", func(b *Broker) float64 { return float64(b.sessions.count()) }),
-	newGauge("oncelog_forgetful_votes", "Replicas here that voted though a power cut or an emptied disk may have taken what they answered for: too few others were left.", func(b *Broker) float64 { return float64(b.node.UncleanVotes()) }),
+	newGauge("oncelog_forgetful_votes", "Replicas here that voted although a power failure or a new disk may have cost them entries, because too few others were left.", func(b *Broker) float64 { return float64(b.node.UncleanVotes()) }),
 	newGauge("oncelog_ready", "1 when a produce would succeed.", func(b *Broker) float64 {
 		if b.Ready() {
 			return 1
@@ -154,11 +154,11 @@ var gauges = []gauge{
 }
 
 var (
-	requestDesc       = prometheus.NewDesc("kafka_network_requestmetrics_totaltimems", "Time from a request's last byte to its reply's, in milliseconds.", []string{"request"}, nil)
+	requestDesc       = prometheus.NewDesc("kafka_network_requestmetrics_totaltimems", "Time from a request's last byte to its response's, in milliseconds.", []string{"request"}, nil)
 	currentOffsetDesc = prometheus.NewDesc("kafka_topic_partition_current_offset", "High watermark of a partition led here.", []string{"topic", "partition"}, nil)
 	oldestOffsetDesc  = prometheus.NewDesc("kafka_topic_partition_oldest_offset", "Log start offset of a partition led here.", []string{"topic", "partition"}, nil)
 	stableOffsetDesc  = prometheus.NewDesc("oncelog_partition_last_stable_offset", "Last stable offset of a partition led here; open transactions hold it.", []string{"topic", "partition"}, nil)
-	sizeDesc          = prometheus.NewDesc("kafka_log_log_size", "Bytes of a partition's log on this broker.", []string{"topic", "partition"}, nil)
+	sizeDesc          = prometheus.NewDesc("kafka_log_log_size", "Bytes of the log of a partition led here.", []string{"topic", "partition"}, nil)
 )
 
 // processMetrics returns the process_* and go_* series, which are created on first use. All brokers of a process share
@@ -169,13 +169,18 @@ var processMetrics = sync.OnceValue(func() prometheus.Gatherer {
 	return registry
 })
 
+// registry returns a new registry with the metrics of the broker, without those of its process.
+func (m *metrics) registry() *prometheus.Registry {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(m.messagesIn, m.bytesIn, m.bytesOut, m.unclean, m.followerBytesOut, m)
+	registry.MustRegister(m.letters.records, m.letters.requests, m.letters.failed, m.letters.lost)
+	return registry
+}
+
 // handler returns an HTTP handler that serves the metrics of the broker and its process in Prometheus format.
 func (m *metrics) handler() http.Handler {
 	all := sync.OnceValue(func() http.Handler {
-		registry := prometheus.NewRegistry()
-		registry.MustRegister(m.messagesIn, m.bytesIn, m.bytesOut, m.unclean, m.followerBytesOut, m)
-		registry.MustRegister(m.letters.records, m.letters.requests, m.letters.failed, m.letters.lost)
-		return promhttp.HandlerFor(prometheus.Gatherers{registry, processMetrics()}, promhttp.HandlerOpts{})
+		return promhttp.HandlerFor(prometheus.Gatherers{m.registry(), processMetrics()}, promhttp.HandlerOpts{})
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { all().ServeHTTP(w, r) })
 }

@@ -1,0 +1,153 @@
+package broker
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// TestReferencePageOfSettings checks that docs/settings.md lists the tables of settings; -golden rewrites it.
+func TestReferencePageOfSettings(t *testing.T) {
+	var page strings.Builder
+	page.WriteString("## Broker\n\n" + settingsTable(brokerKeys, brokerEffect, "changes at run time", func(k *key[settings]) string {
+		return yesOrNo(k.dynamic)
+	}))
+	page.WriteString("\n## Topic\n\n" + settingsTable(topicKeys, hasEffect, "broker setting", synonymNames))
+	page.WriteString("\n## Group\n\n" + settingsTable(groupKeys, hasEffect, "broker setting", synonymNames))
+	checkReferencePage(t, "../docs/settings.md", page.String())
+}
+
+// TestReferenceStatesTheTrueEffect checks that a description says "Has no effect" exactly if no code uses the setting's value.
+func TestReferenceStatesTheTrueEffect(t *testing.T) {
+	source := sourceOf(t, ".") + sourceOf(t, "auth")
+	for i := range brokerKeys.keys {
+		k := &brokerKeys.keys[i]
+		ofTopic := topicSettingOf(k.name)
+		used := k.bind != nil || ofTopic != nil && ofTopic.bind != nil || isLookedUp(source, k.name)
+		if used != brokerEffect(k) {
+			t.Errorf("%s: its value is used = %v, but its description is %q", k.name, used, k.doc)
+		}
+	}
+	checkBoundKeys(t, topicKeys)
+	checkBoundKeys(t, groupKeys)
+}
+
+// isLookedUp reports whether source reads a setting of TLS or SASL by its name. Such settings are not bound to a field, because
+// each listener can have its own value.
+func isLookedUp(source, name string) bool {
+	if !slices.ContainsFunc(securityKeys, func(k key[settings]) bool { return k.name == name }) {
+		return false
+	}
+	source = strings.ReplaceAll(source, `{name: "`+name+`"`, "") // its row in the table
+	return strings.Contains(source, `"`+name+`"`) || strings.Contains(source, `"`+strings.TrimPrefix(name, "sasl.oauthbearer.")+`"`)
+}
+
+func checkBoundKeys[S any](t *testing.T, table keyTable[S]) {
+	t.Helper()
+	for i := range table.keys {
+		if k := &table.keys[i]; (k.bind != nil) != hasEffect(k) {
+			t.Errorf("%s: its value is used = %v, but its description is %q", k.name, k.bind != nil, k.doc)
+		}
+	}
+}
+
+// hasEffect reports whether the description of k claims that the setting changes the broker's behavior.
+func hasEffect[S any](k *key[S]) bool {
+	return !strings.HasPrefix(k.doc, "Has no effect") && !strings.HasPrefix(k.doc, "Only false is possible")
+}
+
+// brokerEffect is like hasEffect, but a default for a topic setting has an effect only if that topic setting has one.
+func brokerEffect(k *key[settings]) bool {
+	ofTopic := topicSettingOf(k.name)
+	return hasEffect(k) && (ofTopic == nil || hasEffect(ofTopic))
+}
+
+// topicSettingOf returns the topic setting whose default is the named broker setting, or nil.
+func topicSettingOf(name string) *key[topicSettings] {
+	for i := range topicKeys.keys {
+		k := &topicKeys.keys[i]
+		if slices.ContainsFunc(k.synonyms, func(s synonym) bool { return s.name == name }) {
+			return k
+		}
+	}
+	return nil
+}
+
+// settingsTable formats a table of settings as Markdown, with one further column that cell fills.
+func settingsTable[S any](table keyTable[S], effect func(*key[S]) bool, column string, cell func(*key[S]) string) string {
+	var out strings.Builder
+	fmt.Fprintf(&out, "| setting | default | effect | %s | description |\n|---|---|---|---|---|\n", column)
+	for i := range table.keys {
+		k := &table.keys[i]
+		value := "`" + k.def + "`"
+		if k.null {
+			value = "not set"
+		} else if k.def == "" {
+			value = "empty"
+		}
+		fmt.Fprintf(&out, "| `%s` | %s | %s | %s | %s |\n", k.name, value, yesOrNo(effect(k)), cell(k), markdownText.Replace(k.doc))
+	}
+	return out.String()
+}
+
+var markdownText = strings.NewReplacer("|", `\|`, "__", `\_\_`, "*", `\*`, "<", `\<`)
+
+func synonymNames[S any](k *key[S]) string {
+	var names []string
+	for _, s := range k.synonyms {
+		names = append(names, "`"+s.name+"`")
+	}
+	return strings.Join(names, ", ")
+}
+
+func yesOrNo(b bool) string {
+	if b {
+		return "yes"
+	}
+	return "no"
+}
+
+// checkReferencePage compares the part of a page below its marker with want. With -golden it replaces that part.
+func checkReferencePage(t *testing.T, name, want string) {
+	t.Helper()
+	const marker = "<!-- The rest of this page is generated from the code: make golden -->\n\n"
+	page, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	introduction, got, found := strings.Cut(string(page), marker)
+	switch {
+	case !found:
+		t.Errorf("%s lacks the line %q", name, marker)
+	case *golden:
+		if err := os.WriteFile(name, []byte(introduction+marker+want), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	case got != want:
+		t.Errorf("%s differs from the code; run make golden", name)
+	}
+}
+
+// sourceOf returns the concatenated Go files of a directory, without its tests.
+func sourceOf(t *testing.T, dir string) string {
+	t.Helper()
+	names, err := filepath.Glob(filepath.Join(dir, "*.go"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var all strings.Builder
+	for _, name := range names {
+		if strings.HasSuffix(name, "_test.go") {
+			continue
+		}
+		content, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all.Write(content)
+	}
+	return all.String()
+}
