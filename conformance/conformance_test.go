@@ -15,7 +15,7 @@ var (
 	strictFlag  = flag.Bool("strict", false, "a difference in a SHOULD case fails")
 )
 
-// flagged is the suite of the target and the cases that the flags ask for.
+// flagged returns the suite for the target and the cases that the flags select. It skips the test without -brokers.
 func flagged(t *testing.T) *suite {
 	t.Helper()
 	if *brokersFlag == "" {
@@ -42,7 +42,7 @@ func flagged(t *testing.T) *suite {
 	return s
 }
 
-// check judges one case as a test.
+// check runs one case and reports its verdict to t.
 func (s *suite) check(t *testing.T, c Case) {
 	r, _ := s.judge(t.Context(), c)
 	switch {
@@ -55,8 +55,7 @@ func (s *suite) check(t *testing.T, c Case) {
 	}
 }
 
-// TestConformance runs each case as a subtest named by its id, several at a
-// time as -parallel says.
+// TestConformance runs each case as a subtest named by its id, as many concurrently as -parallel allows.
 func TestConformance(t *testing.T) {
 	s := flagged(t)
 	for _, c := range s.cases {
@@ -64,7 +63,7 @@ func TestConformance(t *testing.T) {
 			continue
 		}
 		t.Run(c.ID, func(t *testing.T) {
-			if !c.Alone { // those that are alone run before all that are parallel
+			if !c.Alone { // cases that must run alone finish before the parallel ones start
 				t.Parallel()
 			}
 			s.check(t, c)

@@ -96,7 +96,7 @@ func FuzzReadBatches(f *testing.F) {
 	f.Add(plain("a", "b").encode())
 	f.Add(batch{control: true, key: "abcd", values: []string{"abcdef"}}.encode())
 	f.Fuzz(func(_ *testing.T, raw []byte) {
-		// Any bytes give batches or an error.
+		// Any input must yield batches or an error, never a panic.
 		_, _ = readBatches(raw)
 	})
 }

@@ -11,9 +11,8 @@ import (
 
 var updateFlag = flag.Bool("update", false, "append new cases to ids.txt")
 
-// TestIDsAreNeverReused compares the cases with the list kept in ids.txt: one
-// line per id that was ever given, with its title. An id whose case is gone
-// stays in the list, so nobody can take it again.
+// TestIDsAreNeverReused compares the cases with ids.txt, which has one line for each id that was ever assigned, with
+// its title. The id of a removed case stays in the list, so that it cannot be reused.
 func TestIDsAreNeverReused(t *testing.T) {
 	raw, err := os.ReadFile("ids.txt")
 	if err != nil {

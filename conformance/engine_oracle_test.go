@@ -13,9 +13,8 @@ import (
 	"github.com/oncelog/oncelog/conformance/wire"
 )
 
-// TestOracleHoldsTheRules compares the recordings with the cases. A case that
-// is newer than the recordings is argued until it is recorded; one that Kafka
-// was asked and did not keep is a wrong case.
+// TestOracleHoldsTheRules compares the recordings of Apache Kafka with the cases. A case that is newer than the
+// recordings rests only on reasoning until it is recorded. A case that Kafka fails is wrong.
 func TestOracleHoldsTheRules(t *testing.T) {
 	ids := map[string]bool{}
 	recorded := 0

@@ -7,13 +7,13 @@ import (
 	"testing"
 )
 
-// judgeOffline judges a case that asks no broker.
+// judgeOffline runs a case that sends no requests, and returns its result.
 func judgeOffline(t *testing.T, o Config, c Case) Result {
 	t.Helper()
 	if o.Timeout == 0 {
 		o.Timeout = waitTime
 	}
-	addr := serveTiny(t) // a case that failed asks whether the target lives
+	addr := serveTiny(t) // after a failure, the suite checks whether the target is alive
 	o.Brokers = []string{addr}
 	s := &suite{config: o, run: "test", target: newTarget("")}
 	s.cluster.Store(&cluster{

@@ -20,8 +20,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// serveTiny answers ApiVersions and Metadata, the least a run needs, and closes
-// on anything else; it says that it has CreateTopics, too.
+// serveTiny starts a server that responds to ApiVersions and Metadata, the minimum that a run needs, and closes the
+// connection on any other request. It also advertises CreateTopics.
 func serveTiny(t *testing.T) (addr string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -49,7 +49,7 @@ func serveTiny(t *testing.T) (addr string) {
 	return l.Addr().String()
 }
 
-// answerTiny answers one request.
+// answerTiny reads one request from r and writes the response to w.
 func answerTiny(r io.Reader, w io.Writer, self net.Addr) error {
 	var size [4]byte
 	if _, err := io.ReadFull(r, size[:]); err != nil {
@@ -82,7 +82,7 @@ func answerTiny(r io.Reader, w io.Writer, self net.Addr) error {
 	return err
 }
 
-// stopper ends a run as soon as it says something.
+// stopper is a writer that stops a run at its first output.
 type stopper func()
 
 func (s stopper) Write(b []byte) (int, error) {
@@ -104,8 +104,7 @@ func TestStoppedRunReportsWhatItDidNotRun(t *testing.T) {
 	}
 }
 
-// What a case misses once the run was stopped says nothing about the target. A verdict of
-// an earlier round stays.
+// A case that fails after the run was stopped counts as not run. A verdict from an earlier round is kept.
 func TestCaseThatIsStoppedIsNotRun(t *testing.T) {
 	s, err := open(t.Context(), Config{Brokers: []string{serveTiny(t)}})
 	if err != nil {

@@ -15,11 +15,10 @@ import (
 	"github.com/oncelog/oncelog/protocol/freeport"
 )
 
-// tinyAddress is where a process of this test binary serves as serveTiny does.
+// tinyAddress is the environment variable with the address at which a child process of this test binary serves like serveTiny.
 const tinyAddress = "CONFORMANCE_TINY"
 
-// TestMain serves, in a process that a run started, a broker that dies of the
-// key -1.
+// TestMain runs the tests or, in a process started by a run, serves a broker that exits on a request with API key -1.
 func TestMain(m *testing.M) {
 	addr := os.Getenv(tinyAddress)
 	if addr == "" {
@@ -50,8 +49,7 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// mortal is the address of a target that is not started yet, and the command
-// that starts it.
+// mortal returns the address of a target that is not started yet, and the command that starts it.
 func mortal(t *testing.T) (addr, command string) {
 	t.Helper()
 	addr, err := freeport.Address()
@@ -138,7 +136,7 @@ func TestTargetThatDiesForGoodSkipsTheRest(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.target.stop()
-	s.target.command = "" // from now on nothing says how it is started
+	s.target.command = "" // so that it cannot be restarted
 	kill := Case{ID: "a/killer/1", Level: Must, Run: func(t *T) {
 		c := t.dialNode(t.any())
 		_ = c.sendRaw([]byte{0xff, 0xff, 0, 0, 0, 0, 0, 1, 0xff, 0xff})

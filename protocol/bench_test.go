@@ -14,14 +14,14 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// produceReply answers one partition without kmsg.
+// produceReply encodes a response for one partition without kmsg.
 type produceReply struct{ request *kmsg.ProduceRequest }
 
 func (p produceReply) AppendTo(dst []byte) ([]byte, error) {
 	return append(dst, make([]byte, 40)...), nil
 }
 
-// produceTable decodes and validates as a broker does, and stores nothing.
+// produceTable returns a table that decodes and validates Produce requests as a broker does, but stores nothing.
 func produceTable(b *testing.B) *Table {
 	table, err := NewTable(OnReply(0, 13, emptyProduce, func(_ context.Context, r *kmsg.ProduceRequest) (Reply, error) {
 		for i := range r.Topics {
@@ -59,8 +59,7 @@ func produceFrame(size, partitions int) []byte {
 	return requestFrame(r, 13)
 }
 
-// BenchmarkServe/Produce is a frame from the socket to its answer: read,
-// header, shape, decode, validate, encode.
+// BenchmarkServe measures a frame from the socket to its response: read, header, shape, decode, validate, encode.
 func BenchmarkServe(b *testing.B) {
 	for _, size := range []struct{ batch, partitions int }{{1 << 10, 1}, {16 << 10, 1}, {1 << 20, 1}, {1 << 10, 100}} {
 		b.Run(fmt.Sprintf("Produce/batch=%dKiB/partitions=%d", size.batch>>10, size.partitions), func(b *testing.B) {
@@ -101,7 +100,7 @@ func serveAll(b *testing.B, table *Table, frame []byte) {
 	}
 }
 
-// BenchmarkShape is the walk alone, which pays for not trusting the counts.
+// BenchmarkShape measures only the shape check, which is the cost of not trusting the counts.
 func BenchmarkShape(b *testing.B) {
 	frame := produceFrame(1<<10, 100)
 	s, err := shapeOf(kmsg.NewPtrProduceRequest(), 13)

@@ -28,8 +28,8 @@ func TestNewBufferAsksForHugePages(t *testing.T) {
 	}
 }
 
-// What lies where a buffer was is not put on huge pages: they would be filled up for
-// the little that is left there.
+// The huge page advice ends with its buffer. Otherwise whole huge pages would be allocated for the little data that
+// later occupies that memory.
 func TestNewBufferTakesItsAdviceBack(t *testing.T) {
 	if !hugeOnAdvice() {
 		t.Skip("this system does not give huge pages on advice")
@@ -44,7 +44,7 @@ func TestNewBufferTakesItsAdviceBack(t *testing.T) {
 	t.Error("the advice outlives the buffer")
 }
 
-// Buffers that are still in use keep their huge pages when a neighbour is garbage.
+// Buffers that are still in use keep their huge pages when a neighbor is collected.
 func TestNeighboursKeepTheirHugePages(t *testing.T) {
 	if !hugeOnAdvice() {
 		t.Skip("this system does not give huge pages on advice")

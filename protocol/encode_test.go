@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// An answer that cannot be encoded is an error, not an empty or a missing one.
+// A response that cannot be encoded yields an error, not an empty or missing response.
 func TestAnswerThatDoesNotFit(t *testing.T) {
 	long := strings.Repeat("x", math.MaxInt16+1)
 	var told error

@@ -10,8 +10,7 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// A handler gets kmsg's types; the key comes from them, and an error becomes
-// the answer's error code.
+// A handler receives kmsg's types, which determine the API key. A returned error becomes the response's error code.
 func ExampleTable_Serve() {
 	table, err := protocol.NewTable(
 		protocol.On(0, 4, func(ctx context.Context, req *kmsg.HeartbeatRequest, resp *kmsg.HeartbeatResponse) error {

@@ -78,7 +78,7 @@ func TestReadFrameRefuses(t *testing.T) {
 	}
 }
 
-// 117: a frame of 100 MiB costs memory only as its bytes come.
+// 117: a frame of 100 MiB takes memory only as its bytes arrive.
 func TestReadFrameGrowsAsBytesArrive(t *testing.T) {
 	wire := binary.BigEndian.AppendUint32(nil, maxFrame)
 	wire = append(wire, make([]byte, 200<<10)...)
@@ -95,7 +95,7 @@ func TestReadFrameGrowsAsBytesArrive(t *testing.T) {
 	}
 }
 
-// short ends in the name of its code, without the description, as record.Invalid does.
+// short is an error whose text ends in the name of its code, without the description, like record.Invalid.
 type short struct{}
 
 func (short) Error() string { return "batch of 9 bytes: MESSAGE_TOO_LARGE" }

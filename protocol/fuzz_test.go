@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// FuzzFrame: what is read is what was framed, and refusals are known errors.
+// FuzzFrame checks that ReadFrame returns exactly the framed bytes, and fails only with known errors.
 func FuzzFrame(f *testing.F) {
 	f.Add(framed(20), 3)
 	f.Add(framed(70000), 1)
@@ -56,7 +56,7 @@ func FuzzHeader(f *testing.F) {
 	})
 }
 
-// anyAPI serves each version of a request with a handler that does nothing.
+// anyAPI returns an API that serves every version of a request with a handler that does nothing.
 func anyAPI(key int16) API {
 	fresh := func() kmsg.Request { return kmsg.RequestForKey(key) }
 	a := newAPI(fresh(), fresh, 0, fresh().MaxVersion())
@@ -87,8 +87,8 @@ func allOfKmsg(t testing.TB) *Table {
 	return table
 }
 
-// FuzzServe gives frames to a table of all that kmsg decodes: no panic, each
-// error closes the connection, each answer is a whole frame.
+// FuzzServe passes frames to a table of all requests that kmsg decodes. It must not panic, each error must close the
+// connection, and each response must be a complete frame.
 func FuzzServe(f *testing.F) {
 	table := allOfKmsg(f)
 	random := rand.New(rand.NewSource(2))

@@ -11,8 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// repeated is a request of 8 MiB: an array, compact or not, of as many of these
-// elements as there is room for.
+// repeated returns a request of 8 MiB with an array, compact or not, of as many copies of element as fit.
 func repeated(key, version int16, before string, compact bool, element string) []byte {
 	const size = 8 << 20
 	n := size / len(element)
@@ -25,8 +24,8 @@ func repeated(key, version int16, before string, compact bool, element string) [
 	return append(b, bytes.Repeat([]byte(element), n)...)
 }
 
-// Decoding must not cost much more memory than the frame that asked for it.
-// Without the shapes, kmsg takes 300 MiB and more for some of these frames.
+// Decoding must not take much more memory than the size of the frame. Without the shapes, kmsg takes 300 MiB and more
+// for some of these frames.
 func TestHostileCountsAllocateLittle(t *testing.T) {
 	table := allOfKmsg(t)
 	tests := []struct {
@@ -57,7 +56,7 @@ func TestHostileCountsAllocateLittle(t *testing.T) {
 	}
 }
 
-// A request of 10 000 topics is large, but honest.
+// A request with 100,000 topics is large but legitimate, and is served.
 func TestLargeHonestRequestPasses(t *testing.T) {
 	r := kmsg.NewPtrMetadataRequest()
 	for range 100_000 {
@@ -72,7 +71,7 @@ func TestLargeHonestRequestPasses(t *testing.T) {
 	}
 }
 
-// What all requests are decoded to has a bound, until they are answered.
+// The total decoded size of the requests in progress is bounded.
 func TestDecodedRequestsHaveABound(t *testing.T) {
 	var table *Table
 	many := kmsg.NewPtrMetadataRequest()
@@ -81,7 +80,7 @@ func TestDecodedRequestsHaveABound(t *testing.T) {
 	}
 	var nested, refused int
 	table, err := NewTable(On(0, 9, func(ctx context.Context, _ *kmsg.MetadataRequest, _ *kmsg.MetadataResponse) error {
-		nested++ // each is served while those before are
+		nested++ // each is served while the previous ones are in progress
 		if _, err := table.Serve(ctx, requestFrame(many, 9), nil); errors.Is(err, ErrClose) {
 			refused++
 		}
@@ -91,7 +90,7 @@ func TestDecodedRequestsHaveABound(t *testing.T) {
 		t.Fatal(err)
 	}
 	table.MaxDecoded = 24_000_000 // one takes 10 000 elements of less than 600 bytes
-	for range 2 {                 // the second finds nothing left behind
+	for range 2 {                 // the second round checks that nothing leaked
 		nested, refused = 0, 0
 		if _, err := table.Serve(t.Context(), requestFrame(many, 9), nil); err != nil {
 			t.Fatal(err)
@@ -105,8 +104,8 @@ func TestDecodedRequestsHaveABound(t *testing.T) {
 	}
 }
 
-// A compact length can say more than any string of Kafka's holds. Such a string
-// would not fit into the int16 of a stored key.
+// A compact length can exceed the maximum of a Kafka string. Such a string would not fit the int16 length of a stored
+// key, so the connection is closed.
 func TestLongStringCloses(t *testing.T) {
 	table := allOfKmsg(t)
 	for size, want := range map[int]error{1<<15 - 1: nil, 1 << 15: ErrClose} {

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// hello says hello to whom a listener accepts, until it is closed.
+// hello writes "hello" to every connection that l accepts, until the test ends.
 func hello(t *testing.T, l net.Listener) {
 	t.Helper()
 	done := make(chan struct{})
@@ -26,7 +26,7 @@ func hello(t *testing.T, l net.Listener) {
 			if _, err := c.Write([]byte("hello")); err != nil {
 				t.Error(err)
 			}
-			_ = c.Close() // all is said
+			_ = c.Close() // nothing more to write
 		}
 	}()
 	t.Cleanup(func() {
@@ -37,7 +37,7 @@ func hello(t *testing.T, l net.Listener) {
 	})
 }
 
-// A program that takes ::1 for localhost, and no other address, is served as well.
+// A program that resolves localhost only to ::1 is served as well.
 func TestLocalhostIsBothLoopbackAddresses(t *testing.T) {
 	if probe, err := net.Listen("tcp", "[::1]:0"); err != nil {
 		t.Skip("this machine has no IPv6: ", err)
@@ -69,7 +69,7 @@ func TestLocalhostIsBothLoopbackAddresses(t *testing.T) {
 	}
 }
 
-// refusing is net.Listen on a machine where some addresses give an error.
+// refusing returns a net.Listen that fails with err for addresses that start with prefix.
 func refusing(err error, prefix string) func(network, address string) (net.Listener, error) {
 	return func(network, address string) (net.Listener, error) {
 		if strings.HasPrefix(address, prefix) {
@@ -89,7 +89,7 @@ func TestLocalhostWithoutIPv6(t *testing.T) {
 	}
 }
 
-// The port belongs to another program at ::1: clients would reach that one.
+// Listen fails if another program has the port at ::1, because clients would reach that program.
 func TestLocalhostWithAPortTakenAtOneAddress(t *testing.T) {
 	for address, want := range map[string]string{"localhost:" + freePort(t): "address already in use", "localhost:0": "no port that is free"} {
 		if l, err := Listen(refusing(syscall.EADDRINUSE, "[::1]"), address); err == nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Every response of kmsg that is written is read again, and cut anywhere is refused.
+// Every kmsg response can be decoded after encoding, and is rejected if it is truncated anywhere.
 func TestDecodeFitsAllResponses(t *testing.T) {
 	random := rand.New(rand.NewSource(1))
 	for key := range kmsg.MaxKey + 1 {

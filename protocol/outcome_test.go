@@ -51,7 +51,7 @@ func TestTheFirstErrorOfAResponseIsFound(t *testing.T) {
 	}
 }
 
-// Whatever becomes of a request is told, also if it is not served at all.
+// The outcome of every request is reported, even if the request is not served at all.
 func TestEveryOutcomeIsTold(t *testing.T) {
 	table, err := NewTable(On(0, 5, func(_ context.Context, req *kmsg.EndTxnRequest, resp *kmsg.EndTxnResponse) error {
 		switch req.TransactionalID {

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A deadline below a request's context may come in the moment in which the
-// request ends: the timer's goroutine then still asks the context of the request.
+// The deadline of a context derived from a request's may expire just as the request ends. The timer's goroutine then
+// still uses the request's context.
 func TestDeadlineOutlivesItsRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var left []context.Context

@@ -21,7 +21,7 @@ func (b body) AppendTo(dst []byte) ([]byte, error) { return append(dst, b...), n
 
 func emptyProduce(r *kmsg.ProduceRequest) { *r = kmsg.ProduceRequest{Topics: r.Topics[:0]} }
 
-// testTable has all of the shapes that matter, with handlers that do nothing.
+// testTable returns a table with all relevant request shapes, whose handlers do nothing.
 func testTable(t testing.TB) *Table {
 	t.Helper()
 	table, err := NewTable(
@@ -52,7 +52,7 @@ func testTable(t testing.TB) *Table {
 	return table
 }
 
-// header is a request header v1 with client id "c".
+// header returns a request header v1 with client id "c".
 func header(key, version int16) []byte {
 	b := binary.BigEndian.AppendUint16(nil, uint16(key))
 	b = binary.BigEndian.AppendUint16(b, uint16(version))
@@ -66,8 +66,7 @@ func requestFrame(r kmsg.Request, version int16) []byte {
 	return kmsg.NewRequestFormatter(kmsg.FormatterClientID("c")).AppendRequest(nil, r, 7)[lengthSize:]
 }
 
-// The numbers are the rows of the catalogue of hostile inputs; Kafka closes the
-// connection for all but 19, where it is laxer.
+// The numbers are the rows of the catalog of hostile inputs. Kafka closes the connection for all but 19, where it is more lenient.
 func TestServeCloses(t *testing.T) {
 	table := testTable(t)
 	fetch := requestFrame(kmsg.NewPtrFetchRequest(), 12) // ends with its number of tags, 0

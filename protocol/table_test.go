@@ -7,8 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// flexibleFrom is, by key, the version from which requests are flexible, as
-// measured on Apache Kafka 4.4.0; -1 for never.
+// flexibleFrom maps each key to the first flexible request version, as measured on Apache Kafka 4.4.0, or to -1 if there is none.
 var flexibleFrom = map[int16]int{
 	0: 9, 1: 12, 2: 6, 3: 9, 8: 8, 9: 6, 10: 3, 11: 6, 12: 4, 13: 4, 14: 4, 15: 5, 16: 3, 17: -1, 18: 3, 19: 5, 20: 4,
 	21: 2, 22: 2, 23: 4, 24: 3, 25: 3, 26: 3, 28: 3, 32: 4, 36: 2, 37: 2, 42: 2, 44: 1, 47: -1, 60: 0, 61: 0, 65: 0, 66: 0,

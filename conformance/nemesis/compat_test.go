@@ -27,9 +27,9 @@ func TestMendOpensOneDirection(t *testing.T) {
 	p := open(t, m, listeners)
 	must(t, m.Cut(1, 2))
 	must(t, m.Cut(2, 1))
-	p.logf(p.dialled, "a")
+	p.send(p.dialled, "a")
 	must(t, m.Mend(1, 2))
-	p.hear(p.accepted, "a")
+	p.expect(p.accepted, "a")
 	if got := m.Ways(); !slices.Equal(got, []string{"2->1 cut"}) {
 		t.Errorf("ways %v", got)
 	}

@@ -10,13 +10,13 @@ import (
 	"time"
 )
 
-// A pipe is a connection from one node of a mesh to the other, from both ends.
+// A pipe holds both ends of a connection between two nodes of a mesh.
 type pipe struct {
 	*testing.T
 	dialled, accepted net.Conn
 }
 
-// newPair is a mesh of two nodes, and a listener for each.
+// newPair returns a mesh of two nodes, and a listener for each.
 func newPair(t *testing.T) (*Mesh, map[int32]net.Listener) {
 	t.Helper()
 	targets, listeners := map[int32]string{}, map[int32]net.Listener{}
@@ -56,14 +56,14 @@ func open(t *testing.T, m *Mesh, listeners map[int32]net.Listener) pipe {
 	return pipe{t, dialled, accepted}
 }
 
-func (p pipe) logf(from net.Conn, text string) {
+func (p pipe) send(from net.Conn, text string) {
 	p.Helper()
 	if _, err := from.Write([]byte(text)); err != nil {
 		p.Fatal(err)
 	}
 }
 
-func (p pipe) hear(at net.Conn, want string) {
+func (p pipe) expect(at net.Conn, want string) {
 	p.Helper()
 	at.SetReadDeadline(time.Now().Add(time.Minute))
 	got := make([]byte, len(want))
@@ -72,7 +72,7 @@ func (p pipe) hear(at net.Conn, want string) {
 	}
 }
 
-func (p pipe) hearNothing(at net.Conn) {
+func (p pipe) expectNothing(at net.Conn) {
 	p.Helper()
 	at.SetReadDeadline(time.Now().Add(30 * time.Millisecond))
 	if n, err := at.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
@@ -90,22 +90,22 @@ func must(t *testing.T, err error) {
 func TestACutWayHoldsBytesUntilItIsHealed(t *testing.T) {
 	m, listeners := newPair(t)
 	p := open(t, m, listeners)
-	p.logf(p.dialled, "a")
-	p.hear(p.accepted, "a")
+	p.send(p.dialled, "a")
+	p.expect(p.accepted, "a")
 	must(t, m.Cut(1, 2))
-	p.logf(p.dialled, "b")
-	p.logf(p.accepted, "c")
-	p.hear(p.dialled, "c") // the other way is as it was
-	p.hearNothing(p.accepted)
+	p.send(p.dialled, "b")
+	p.send(p.accepted, "c")
+	p.expect(p.dialled, "c") // the other direction still works
+	p.expectNothing(p.accepted)
 	if got := m.Ways(); !slices.Equal(got, []string{"1->2 cut"}) {
 		t.Errorf("ways %v", got)
 	}
 	must(t, m.Cut(2, 1))
-	p.logf(p.accepted, "d")
-	p.hearNothing(p.dialled)
+	p.send(p.accepted, "d")
+	p.expectNothing(p.dialled)
 	must(t, m.Heal())
-	p.hear(p.accepted, "b")
-	p.hear(p.dialled, "d")
+	p.expect(p.accepted, "b")
+	p.expect(p.dialled, "d")
 }
 
 func TestTheEndOfAConnectionIsNotHeardThroughACut(t *testing.T) {
@@ -113,7 +113,7 @@ func TestTheEndOfAConnectionIsNotHeardThroughACut(t *testing.T) {
 	p := open(t, m, listeners)
 	must(t, m.Cut(1, 2))
 	p.dialled.Close()
-	p.hearNothing(p.accepted)
+	p.expectNothing(p.accepted)
 	must(t, m.Heal())
 	p.accepted.SetReadDeadline(time.Now().Add(time.Minute))
 	if _, err := p.accepted.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
@@ -145,18 +145,18 @@ func TestNobodyListensWhereANodeIsDown(t *testing.T) {
 		c.Close()
 		t.Error("a node that is down was reached")
 	}
-	must(t, m.Cut(1, 2)) // through a cut nobody learns that
+	must(t, m.Cut(1, 2)) // a cut link hides that the node is down
 	c, err := net.Dial("tcp", m.Address(1, 2))
 	must(t, err)
 	c.Close()
 	must(t, m.Heal())
-	held, err := listeners[2].Accept() // what that dial came to in the end
+	held, err := listeners[2].Accept() // the held dial completes now
 	must(t, err)
 	held.Close()
 	must(t, m.Up(2))
 	p := open(t, m, listeners)
-	p.logf(p.dialled, "a")
-	p.hear(p.accepted, "a")
+	p.send(p.dialled, "a")
+	p.expect(p.accepted, "a")
 	if err := m.Cut(1, 3); err == nil {
 		t.Error("a link to nobody was cut")
 	}
@@ -168,20 +168,20 @@ func TestASlowWayTakesItsTime(t *testing.T) {
 	const delay = 50 * time.Millisecond
 	must(t, m.Slow(1, 2, delay))
 	began := time.Now()
-	p.logf(p.dialled, "a")
-	p.hear(p.accepted, "a")
+	p.send(p.dialled, "a")
+	p.expect(p.accepted, "a")
 	if took := time.Since(began); took < delay {
 		t.Errorf("heard after %v, want %v at least", took, delay)
 	}
 	must(t, m.Slow(1, 2, time.Hour))
-	p.logf(p.dialled, "b")
-	must(t, m.Heal()) // who waits does not wait for the hour
-	p.hear(p.accepted, "b")
+	p.send(p.dialled, "b")
+	must(t, m.Heal()) // healing ends the pending delay
+	p.expect(p.accepted, "b")
 }
 
-// Each fault of a link is one of its own: the end of one leaves the others.
+// The faults of a link are independent: ending one leaves the others.
 func TestRejoinLeavesOtherCuts(t *testing.T) {
-	m, err := NewMesh(map[int32]string{1: "127.0.0.1:1", 2: "127.0.0.1:1", 3: "127.0.0.1:1"}) // nobody dials
+	m, err := NewMesh(map[int32]string{1: "127.0.0.1:1", 2: "127.0.0.1:1", 3: "127.0.0.1:1"}) // never dialed
 	must(t, err)
 	defer m.Close()
 	must(t, m.Cut(1, 3))

@@ -15,8 +15,7 @@ import (
 	"time"
 )
 
-// An xsd is as much of an XML schema as docs/junit.xsd uses: elements in a
-// sequence, attributes, and text that has attributes.
+// An xsd is the subset of XML Schema that docs/junit.xsd uses: elements in a sequence, attributes, and text with attributes.
 type xsd struct {
 	Elements []xsdElement `xml:"element"`
 	Types    []xsdType    `xml:"complexType"`
@@ -54,7 +53,7 @@ type node struct {
 	Nodes      []node     `xml:",any"`
 }
 
-// UnmarshalXML keeps the element's name.
+// UnmarshalXML decodes an element and records its name.
 func (n *node) UnmarshalXML(d *xml.Decoder, start xml.StartElement) error {
 	type plain node
 	n.Name = start.Name
@@ -74,7 +73,7 @@ func publishedJUnit(t *testing.T) xsd {
 	return s
 }
 
-// problems lists where a document is not as the schema says.
+// problems returns the violations of the schema in a document.
 func (s xsd) problems(t *testing.T, document []byte) []string {
 	t.Helper()
 	var root node
@@ -95,7 +94,7 @@ func (s xsd) problems(t *testing.T, document []byte) []string {
 	return s.element(s.Elements[i], root, "/"+root.Name.Local)
 }
 
-// element judges one element.
+// element returns the violations of e in the element n.
 func (s xsd) element(e xsdElement, n node, at string) []string {
 	kind := e.Own
 	if i := slices.IndexFunc(s.Types, func(c xsdType) bool { return c.Name == e.Type }); i >= 0 {
@@ -118,7 +117,7 @@ func (s xsd) element(e xsdElement, n node, at string) []string {
 	return append(append(found, judgeAttributes(attributes, n, at)...), s.sequence(kind.Elements, n, at)...)
 }
 
-// sequence judges what is inside of an element: each in its turn, so often.
+// sequence returns the violations in the order and number of the children of n, and within them.
 func (s xsd) sequence(want []xsdElement, n node, at string) (found []string) {
 	rest := n.Nodes
 	for _, e := range want {
@@ -158,7 +157,7 @@ func judgeAttributes(want []xsdAttribute, n node, at string) (found []string) {
 	return found
 }
 
-// simple judges a text by its type.
+// simple returns a violation if text is not a valid value of the simple type kind.
 func simple(kind, text, at string) []string {
 	var err error
 	switch kind {
@@ -192,8 +191,8 @@ func TestJUnitIsAsTheSchemaSays(t *testing.T) {
 		t.Error(p)
 	}
 	bent := strings.NewReplacer(
-		`name="conformance"`, `name="conformance" colour="red"`, // an attribute nobody knows
-		`<testsuite name="a" tests="2"`, `<testsuite name="a" tests="two"`, // no number
+		`name="conformance"`, `name="conformance" colour="red"`, // an unknown attribute
+		`<testsuite name="a" tests="2"`, `<testsuite name="a" tests="two"`, // not a number
 		`classname="c.d.1"`, ``, // a missing attribute
 		`timestamp="2026-11-03T04:05:06"`, `timestamp="yesterday"`, // in both suites
 		`</testsuites>`, `<testcase/></testsuites>`, // a case outside of a suite

@@ -19,10 +19,10 @@ import (
 	"github.com/oncelog/oncelog/conformance/junit"
 )
 
-// hostile is what a broker may answer to spoil a page.
+// hostile is text that a broker could send to break a report's markup.
 const hostile = "<script>alert(1)</script> | `x` & \"y\" ]]> \x01 \xff"
 
-// sample is a report with each verdict.
+// sample returns a report with each verdict.
 func sample() conformance.Report {
 	r := conformance.Report{
 		Schema: conformance.SchemaVersion, Suite: "0.1", Run: "0a0b0c0d", Started: time.Date(2026, 11, 3, 4, 5, 6, 0, time.UTC), Seconds: 1.5,
@@ -156,8 +156,7 @@ func TestHTMLIsOnePageAndEscaped(t *testing.T) {
 	}
 }
 
-// Somebody who chooses a broker reads first how much of each area it keeps, and finds
-// from there what it does not.
+// A report starts with the number of rules passed in each area, and links from there to the failures.
 func TestReportsBeginWithTheAreas(t *testing.T) {
 	r := sample()
 	r.Results[1].ID = "idempotence/window/1"
@@ -181,8 +180,7 @@ func TestReportsBeginWithTheAreas(t *testing.T) {
 	}
 }
 
-// Every rule that must be kept says what breaking it does, and nothing is said of rules
-// that there are not.
+// Every MUST rule has a description of its impact, and no impact refers to a rule that does not exist.
 func TestImpacts(t *testing.T) {
 	used := map[string]bool{}
 	for _, c := range conformance.Cases() {
@@ -200,7 +198,7 @@ func TestImpacts(t *testing.T) {
 	}
 }
 
-// No form of a report says that the target does not offer what was not run.
+// No report format presents a case that was not run as unsupported by the target.
 func TestWhatWasNotRunIsNotSkipped(t *testing.T) {
 	r := sample()
 	r.Results = append(r.Results, conformance.Result{ID: "e/f/1", Verdict: conformance.Skip, NotRun: true, Reason: "the run was stopped"})

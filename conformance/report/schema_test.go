@@ -13,7 +13,7 @@ import (
 	"github.com/oncelog/oncelog/conformance"
 )
 
-// A schema is as much of a JSON schema as the published one uses.
+// A schema is the subset of JSON Schema that the published schema uses.
 type schema struct {
 	Type       string            `json:"type"`
 	Const      any               `json:"const"`
@@ -41,7 +41,7 @@ func published(t *testing.T) schema {
 	return s
 }
 
-// problems lists where a value is not as the schema says.
+// problems returns the violations of s in the value v, whose path is at.
 func (root schema) problems(s schema, at string, v any) (found []string) {
 	if s.Ref != "" {
 		s = root.Defs[strings.TrimPrefix(s.Ref, "#/$defs/")]

@@ -11,8 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A log that takes longer than the patience is read to its end, as long as records come;
-// where nothing comes any more, what is left stays in ends.
+// A log that takes longer than waitTime is read to its end as long as records keep arriving. Partitions that stall remain in ends.
 func TestLogsAreReadWhileRecordsCome(t *testing.T) {
 	for name, c := range map[string]struct{ stored, left int }{"all come": {10, 0}, "the last is missing": {9, 1}} {
 		synctest.Test(t, func(t *testing.T) {
@@ -37,7 +36,7 @@ func TestLogsAreReadWhileRecordsCome(t *testing.T) {
 	}
 }
 
-// A broker that is gone has lost nothing as far as anybody knows.
+// The logs of a dead broker are reported as not read, not as lost.
 func TestLogsOfADeadBrokerAreNotRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &Load{options: Options{Brokers: []string{"127.0.0.1:9092"}, Pace: 1, Dial: func(context.Context, string, string) (net.Conn, error) {
@@ -49,8 +48,9 @@ func TestLogsOfADeadBrokerAreNotRead(t *testing.T) {
 	})
 }
 
-// While a broker delivers only transaction markers, no worker gets a record. The load once ended then, and a record behind the
-// markers, which was still available, counted as lost. A group that stands still must be given up, so that Judge names its records.
+// While a broker delivers only transaction markers, no worker gets a record. The load used to end then, and an
+// available record after the markers counted as lost. The wait must still end for a stalled group, so that Judge names
+// its records.
 func TestAShareGroupIsAwaitedWhileItsLagFalls(t *testing.T) {
 	for name, stopsAt := range map[string]int64{"all are delivered": 0, "one never is": 1} {
 		synctest.Test(t, func(t *testing.T) {

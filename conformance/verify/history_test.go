@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-// A history that a release wrote is read whole, and is written in the same way.
+// A history written by an earlier release is read completely, and is written back identically.
 func TestSavedHistoriesStayReadable(t *testing.T) {
 	written, err := os.ReadFile("testdata/written.jsonl")
 	if err != nil {
@@ -86,8 +86,7 @@ func TestHistoriesAreReadAsEditorsSaveThem(t *testing.T) {
 	}
 }
 
-// What is no history is refused by the number of its line: an event that is passed over
-// can be the one that shows the fault.
+// An invalid event is rejected with its line number, because a skipped event could be the one that shows the bug.
 func TestWrongEventsAreNamedByTheirLines(t *testing.T) {
 	for line, want := range map[string]string{
 		`{"kind":"acked","process":"a","topic":"t","value":"x"}`:         `line 3: kind "acked" is not known`,

@@ -11,8 +11,8 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// someOperations are a few operations of a register that overlap as chance has it.
-// Offsets are few, so that one is often committed twice.
+// someOperations returns a few register operations that overlap randomly. There are few offsets, so that one is often
+// committed twice.
 func someOperations(r *rand.Rand) []registerOperation {
 	all := make([]registerOperation, 1+r.IntN(9))
 	for i := range all {
@@ -29,8 +29,8 @@ func someOperations(r *rand.Rand) []registerOperation {
 	return all
 }
 
-// The search that forgets needless states agrees with one that tries every order, and
-// the answer that it names is the first that has no explanation.
+// The search that prunes redundant states agrees with one that tries every order, and it names the first response that
+// cannot be explained.
 func TestSearchAgreesWithEveryOrder(t *testing.T) {
 	legal := func(operations []registerOperation) bool {
 		return porcupine.CheckOperations(register, porcupineOperations(operations))
@@ -66,8 +66,8 @@ func TestSearchAgreesWithEveryOrder(t *testing.T) {
 	}
 }
 
-// answeredBefore are the operations as they were known when one was answered, with its
-// answer or without.
+// answeredBefore returns the operations as they were known when operations[answered] returned. with is whether to
+// include that operation's response.
 func answeredBefore(operations []registerOperation, answered int, with bool) (known []registerOperation) {
 	end := operations[answered].returned
 	for i, o := range operations {
@@ -83,7 +83,7 @@ func answeredBefore(operations []registerOperation, answered int, with bool) (kn
 	return known
 }
 
-// commits are as many clients that commit an offset each at the same time.
+// commits returns a history in which the given number of clients concurrently commit one offset each.
 func commits(clients int) (h History) {
 	h = History{{Kind: Round}}
 	for _, kind := range []Kind{Commit, Committed} {
@@ -94,7 +94,7 @@ func commits(clients int) (h History) {
 	return h
 }
 
-// then appends commits and answers, one after the other. An answer is less than 0.
+// then appends sequential commits and offset fetches to h. A negative offset stands for a fetch that returns its absolute value.
 func (h History) then(offsets ...int64) History {
 	for _, offset := range offsets {
 		if offset < 0 {
@@ -109,9 +109,8 @@ func (h History) then(offsets ...int64) History {
 	return h
 }
 
-// Histories of the kinds that kept a search busy are judged in time that grows with them:
-// commits that were never answered, answers whose asking is not known, and many clients
-// that use the same few offsets.
+// The search time grows only with the length of the history, even for kinds that used to be slow: commits without a
+// response, responses whose request time is unknown, and many clients that use the same few offsets.
 func TestSearchGrowsWithTheHistory(t *testing.T) {
 	const rounds = 20_000
 	for name, add := range map[string]func(i int) []registerOperation{
@@ -136,7 +135,7 @@ func TestSearchGrowsWithTheHistory(t *testing.T) {
 	}
 }
 
-// An old offset is found behind many commits at the same time, and behind many events.
+// A stale offset is found after many concurrent commits, and after many events.
 func TestOldOffsetIsFoundInALongHistory(t *testing.T) {
 	long := commits(1)
 	for i := range int64(66_000) {
@@ -155,7 +154,7 @@ func TestOldOffsetIsFoundInALongHistory(t *testing.T) {
 	}
 }
 
-// A search that is given up is no verdict: the outcome says so, whoever asks for it.
+// An abandoned search gives no verdict, and both Judge and Check report that.
 func TestASearchThatIsGivenUpIsNotJudged(t *testing.T) {
 	file, err := os.Open("testdata/undecided.jsonl")
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A server answers every request with an empty frame, and hands over what came.
+// A server responds to every request with an empty frame, and sends the request to came.
 type server struct {
 	net.Listener
 	came chan []byte
@@ -56,15 +56,15 @@ func (s *server) serve(c net.Conn) {
 	}
 }
 
-// frame is a request of an API key, as a whole.
+// frame returns a complete request frame with the given API key.
 func frame(key uint16) []byte {
 	b := binary.BigEndian.AppendUint32(nil, 10)
 	b = binary.BigEndian.AppendUint16(b, key)
 	return append(b, make([]byte, 8)...)
 }
 
-// a life with these mishaps, and one connection of it to s.
-func lived(t *testing.T, s *server, m Mishaps) (*clientSession, net.Conn) {
+// newTestSession returns a client session with the given mishaps, and a connection from it to s.
+func newTestSession(t *testing.T, s *server, m Mishaps) (*clientSession, net.Conn) {
 	t.Helper()
 	l := &Load{options: Options{Mishaps: m, Dial: new(net.Dialer).DialContext}, recorder: NewRecorder()}
 	sess := l.newSession(t.Context(), "p", "p/0")
@@ -104,8 +104,8 @@ func (s *server) want(t *testing.T, keys ...uint16) {
 
 func TestProducersRequestsComeAgain(t *testing.T) {
 	s := newServer(t)
-	sess, c := lived(t, s, Mishaps{Late: 1})
-	write(t, c, frame(3)) // Metadata is no producer's
+	sess, c := newTestSession(t, s, Mishaps{Late: 1})
+	write(t, c, frame(3)) // Metadata is not a producer request
 	write(t, c, frame(26))
 	s.want(t, 3, 26, 26)
 	sess.load.copies.Wait()
@@ -121,13 +121,13 @@ func TestProducersRequestsComeAgain(t *testing.T) {
 
 func TestAnAnswerGetsLost(t *testing.T) {
 	s := newServer(t)
-	_, c := lived(t, s, Mishaps{Lost: 1})
+	_, c := newTestSession(t, s, Mishaps{Lost: 1})
 	write(t, c, frame(3))
 	if _, err := io.ReadFull(c, make([]byte, 4)); err != nil {
 		t.Fatalf("%v, want the answer to a request that nothing happens to", err)
 	}
 	write(t, c, frame(0))
-	s.want(t, 3, 0) // the broker acts all the same
+	s.want(t, 3, 0) // the broker still receives the request
 	if _, err := c.Read(make([]byte, 4)); !errors.Is(err, io.ErrUnexpectedEOF) {
 		t.Errorf("%v, want the end of the connection", err)
 	}
@@ -135,7 +135,7 @@ func TestAnAnswerGetsLost(t *testing.T) {
 
 func TestAFrozenClientSaysAndHearsNothing(t *testing.T) {
 	s := newServer(t)
-	sess, c := lived(t, s, Mishaps{})
+	sess, c := newTestSession(t, s, Mishaps{})
 	write(t, c, frame(3))
 	s.want(t, 3)
 	sess.freeze()
@@ -163,7 +163,7 @@ func TestAFrozenClientSaysAndHearsNothing(t *testing.T) {
 
 func TestAKilledClientSaysNothingMore(t *testing.T) {
 	s := newServer(t)
-	sess, c := lived(t, s, Mishaps{})
+	sess, c := newTestSession(t, s, Mishaps{})
 	write(t, c, frame(3))
 	sess.kill()
 	if _, err := c.Write(frame(3)); err == nil {
@@ -178,15 +178,16 @@ func TestAKilledClientSaysNothingMore(t *testing.T) {
 	if h := sess.load.recorder.History(); len(h) != 1 || h[0].Value != ClientKill || h[0].Process != "p/0" {
 		t.Errorf("recorded %v, want the kill", h)
 	}
-	sess.kill() // once is enough
+	sess.kill() // a second kill has no effect
 	if len(sess.load.recorder.History()) != 1 {
 		t.Error("killed twice")
 	}
 }
 
-// A worker once acknowledged a record in this moment. The history did not say that it had got the record, so that counted as lost.
+// A worker used to be able to acknowledge a record while it was being killed. The history did not show that it had
+// received the record, so the record counted as lost.
 func TestAKilledClientSendsNothingWhileItsConnectionsAreStillOpen(t *testing.T) {
-	sess, c := lived(t, newServer(t), Mishaps{})
+	sess, c := newTestSession(t, newServer(t), Mishaps{})
 	sess.dead = true // the first step of kill
 	if _, err := c.Write(frame(uint16(kmsg.ShareAcknowledge))); !errors.Is(err, errDead) {
 		t.Errorf("%v, want that a killed client cannot write", err)

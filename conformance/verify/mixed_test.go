@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// transfers is a history of two transfers of a bank, which a reader saw: between two
-// accounts in two partitions, forth and half of it back.
+// transfers returns a history of two bank transfers that a reader saw. An amount moves between two accounts in two
+// partitions, and half of it moves back.
 func transfers() History {
 	var h History
 	for n, amount := range []int64{8, -4} {
@@ -26,8 +26,8 @@ func transfers() History {
 	return append(h, stored(h)...)
 }
 
-// stored is the final log of a history whose transactions all committed, each with a
-// marker behind its records: what a reader and the committed view show of it too.
+// stored returns the final log of a history whose transactions all committed, each with a marker after its records. It
+// includes the matching Read and View events.
 func stored(h History) (log History) {
 	offsets := make(map[partition]int64)
 	epochs := make(map[string]int16)
@@ -73,8 +73,8 @@ func TestBentTransfers(t *testing.T) {
 	}
 }
 
-// appended is a history of n transactions of a record each in two partitions; each one
-// but the first read, in it, what the one before wrote in partition 0.
+// appended returns a history of n transactions that each write one record to each of two partitions. Every transaction
+// but the first reads its predecessor's record in partition 0.
 func appended(n int) History {
 	var h History
 	for i := range n {
@@ -119,14 +119,14 @@ func TestBentAppends(t *testing.T) {
 	}
 }
 
-// insert puts an event before the i-th.
+// insert returns a copy of h with e inserted at index i.
 func (h History) insert(i int, e Event) History { return slices.Insert(slices.Clone(h), i, e) }
 
-// Records of two transactions in two orders are told, and are no anomaly; with reads
-// between them likewise.
+// Transactions whose records have different orders in two partitions are reported as an allowed cycle, not as an
+// anomaly, even with reads between them.
 func TestCyclesThatKafkaAllows(t *testing.T) {
 	h := appended(3).drop(func(e *Event) bool { return e.Kind == Poll })
-	for i := range h { // partition 1 has them the other way round
+	for i := range h { // reverse the order in partition 1
 		if e := &h[i]; e.Partition == 1 && (e.Kind == View) {
 			e.Offset = 100 - e.Offset
 		}
@@ -140,7 +140,7 @@ func TestCyclesThatKafkaAllows(t *testing.T) {
 	}
 }
 
-// A long path is no cycle, and takes no long time.
+// A long path is not a cycle, and is checked quickly.
 func TestNoCycleInALongPath(t *testing.T) {
 	g := &graph{edges: map[string]map[string]string{}}
 	for i := range 5_000 {
@@ -189,7 +189,7 @@ func TestCommittedOffsetsAsRegisters(t *testing.T) {
 	}
 }
 
-// Commits that nobody was told of and nobody read make no search longer.
+// Commits that got no response and were never read do not lengthen the search.
 func TestIdleCommitsAreLeftOut(t *testing.T) {
 	var h History
 	for i := range int64(1000) {
@@ -227,13 +227,13 @@ func TestViewOfRegisters(t *testing.T) {
 	}
 }
 
-// Epochs that two instances were granted may be told in any order, if they asked at
-// the same time; and who has the older one has lost.
+// Two instances that requested epochs concurrently may receive them in any order, and the one with the older epoch has lost the id.
 func TestTakeovers(t *testing.T) {
 	grants := func(since int) History {
 		return History{{Kind: Grant, Process: "a", ProducerID: 1, Epoch: 5}, {Kind: Grant, Process: "b", ProducerID: 1, Epoch: 4, Since: since}}
 	}
-	if found := Check(grants(0)); len(found) != 1 || found[0].Name != "epoch-regress" { // 0: asked as it was answered
+	// 0 means that the request time is that of the response
+	if found := Check(grants(0)); len(found) != 1 || found[0].Name != "epoch-regress" {
 		t.Errorf("found %v, want epoch-regress", found)
 	}
 	late := append(History{{Kind: Round}}, grants(1)...)
@@ -283,7 +283,7 @@ func TestEachWorkloadHasProcesses(t *testing.T) {
 
 func TestAConnectionIsCut(t *testing.T) {
 	s := newServer(t)
-	_, c := lived(t, s, Mishaps{Cut: 1})
+	_, c := newTestSession(t, s, Mishaps{Cut: 1})
 	write(t, c, frame(3))
 	if n, err := c.Write(frame(0)); err == nil || n >= len(frame(0)) {
 		t.Errorf("%d bytes, %v; want a part of the request, and an error", n, err)
@@ -296,7 +296,7 @@ func TestAConnectionIsCut(t *testing.T) {
 	}
 }
 
-// Each workload has a floor of its own, and each mishap that may come.
+// Each workload and each enabled mishap has its own floor.
 func TestFloorsOfWorkloads(t *testing.T) {
 	for _, workload := range append(Workloads(), Upgrade, Share) {
 		if f := FloorsOf([]string{workload}, Mishaps{}, 2); workload != Idem && fmt.Sprintf("%+v", f) == fmt.Sprintf("%+v", FloorsOf(nil, Mishaps{}, 2)) {
@@ -312,7 +312,7 @@ func TestFloorsOfWorkloads(t *testing.T) {
 	}
 }
 
-// Where an older transaction's EndTxn came again in between, the verdict says so.
+// The verdict names a late copy of an older transaction's EndTxn that arrived in between.
 func TestALateEndIsNamed(t *testing.T) {
 	h := transfers().change(1, func(e *Event) bool { return e.Kind == Ended }, func(e *Event) { e.Commit = false })
 	second := h.find(0, of(Send, "t/0/1#0"))

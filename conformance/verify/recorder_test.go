@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A partition waits from its first record, and whenever all is well again, until a
-// record is acknowledged in it; those that pipelines write to are counted apart.
+// A partition counts as waiting from its first record, and after each Healed event, until a record is acknowledged in
+// it. Partitions that pipelines write to are counted separately.
 func TestTallyOfPartitionsThatWait(t *testing.T) {
 	r := NewRecorder()
 	for i, step := range []struct {
@@ -35,7 +35,7 @@ func TestTallyOfPartitionsThatWait(t *testing.T) {
 	}
 }
 
-// The two ends of a log that two leaders told are not told by one of them.
+// A high watermark and a last stable offset from different leaders are recorded as separate events.
 func TestEndsToldByTwoLeaders(t *testing.T) {
 	listed := func(offset int64, epoch int32) kadm.ListedOffset {
 		return kadm.ListedOffset{Topic: "t", Partition: 2, Offset: offset, LeaderEpoch: epoch}
@@ -52,7 +52,7 @@ func TestEndsToldByTwoLeaders(t *testing.T) {
 	}
 }
 
-// What any reader notices of lost data is recorded; that a broker is away is not.
+// Data loss that any reader notices is recorded; an unavailable broker is not.
 func TestLossesAreRecorded(t *testing.T) {
 	l := &Load{recorder: NewRecorder()}
 	for i, err := range []error{&kgo.ErrDataLoss{Topic: "t"}, kerr.OffsetOutOfRange, kerr.NotLeaderForPartition} {

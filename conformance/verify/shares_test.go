@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A queue builds the history of a share group. Its workers have ten seconds for a record, which is delivered three times.
+// A queue builds the history of a share group. Its locks last ten seconds, and its delivery limit is three.
 type queue struct {
 	History
 	now time.Duration
@@ -24,7 +24,7 @@ func (q *queue) add(kind Kind, worker string, offset int64, delivery int32, how 
 	return &q.History[len(q.History)-1]
 }
 
-// gives has a worker ask for records, right after somebody has looked at the log, and get one.
+// gives adds a Watermark event, followed by the delivery of a record to a worker.
 func (q *queue) gives(worker string, offset int64, delivery int32) {
 	looked := q.add(Watermark, "watcher", 0, 0, "")
 	looked.HighWatermark, looked.LastStable = -1, -1
@@ -33,16 +33,16 @@ func (q *queue) gives(worker string, offset int64, delivery int32) {
 	e.Since, e.Within = asked, 10*time.Second
 }
 
-// takes has the broker take an acknowledgement.
+// takes adds an acknowledgment that the broker accepts.
 func (q *queue) takes(worker, how string, offset int64, delivery int32) {
 	q.add(Acknowledge, worker, offset, delivery, how)
 	q.add(Acknowledged, worker, offset, delivery, how)
 }
 
-// happens adds something that is no record.
+// happens adds an event that concerns no record.
 func (q *queue) happens(kind Kind, to string) { q.add(kind, to, 0, 0, "") }
 
-// ends adds the records that a reader sees in the end.
+// ends adds the records that a reader sees at the end, and returns the history.
 func (q *queue) ends(records int64) History {
 	for offset := range records {
 		q.add(View, "end", offset, 0, "").Value = "a record"
@@ -50,8 +50,9 @@ func (q *queue) ends(records int64) History {
 	return q.History
 }
 
-// sharedWell is a history without a fault: one record is accepted at once; one is released, and then accepted; a worker
-// with the third is killed, and another one rejects it; the fourth is with a worker that is too slow, and is then given up.
+// sharedWell returns a history without anomalies. The first record is accepted immediately. The second is released and
+// then accepted. The worker with the third is killed, and another rejects it. The fourth goes to a worker that is too
+// slow, and is finally given up.
 func sharedWell() History {
 	q := newQueue()
 	q.gives("a", 0, 1)
@@ -75,7 +76,7 @@ func sharedWell() History {
 	return q.ends(4)
 }
 
-// sharedBadly is what the check of share groups finds.
+// sharedBadly returns the anomalies that the share group check finds in h.
 func sharedBadly(h History) []Anomaly { return newIndex(h).run(shares) }
 
 func finds(h History, name string) bool {
@@ -92,7 +93,7 @@ func TestRecordsAreSharedWell(t *testing.T) {
 	}
 }
 
-// A worker stops with a record, and the broker never gives it to another one.
+// The check finds a lock that never expires: a worker stops with a record, and the broker never gives it to another worker.
 func TestALockThatDoesNotExpireIsFound(t *testing.T) {
 	q := newQueue()
 	q.gives("stopped", 0, 1)
@@ -111,8 +112,8 @@ func TestALockThatDoesNotExpireIsFound(t *testing.T) {
 	}
 }
 
-// The next leader of a partition counts a record's deliveries from 1 again. It may do so only for what the old leader had
-// not stored.
+// The next leader of a partition restarts a record's delivery count at 1. That is allowed only for deliveries that the
+// old leader had not stored.
 func TestACountThatIsLostAtAFailoverIsFound(t *testing.T) {
 	for stored, lost := range map[bool]bool{true: true, false: false} {
 		q := newQueue()
@@ -172,7 +173,7 @@ func TestRecordsThatAreNotSharedWell(t *testing.T) {
 	}
 }
 
-// A new leader knows nothing of the locks of the old one, and an acknowledgement without an answer may have been taken.
+// A new leader does not know the old leader's locks, and an acknowledgment without a response may have been applied.
 func TestWhatAShareGroupMayDo(t *testing.T) {
 	for name, bend := range map[string]func(*queue){
 		"the partition gets another leader": func(q *queue) {

@@ -12,10 +12,9 @@ import (
 	"time"
 )
 
-// sound is a small history without a fault: two idempotent records; three
-// transactions of three partitions' records, of which the first commits, the
-// second aborts and the third is left; a pipeline that made one record of the
-// committed ones; a group; readers of each isolation level; a watcher; rounds.
+// sound returns a small history without anomalies. It has two idempotent records; three transactions, of which the
+// first commits, the second aborts and the third is left open; a pipeline that transforms the committed records; a
+// group; readers of each isolation level; a watcher; and rounds.
 func sound() History {
 	var h History
 	add := func(e Event) int {
@@ -77,8 +76,7 @@ func sound() History {
 	return append(h, soundLog(len(h))...)
 }
 
-// soundLog is the final log of sound, what its readers were given of it, and
-// the committed view.
+// soundLog returns the final log of sound, the records that its readers got, and the committed view.
 func soundLog(from int) (h History) {
 	type stored struct {
 		topic         string
@@ -121,7 +119,7 @@ func TestSoundHistoryHasNoAnomaly(t *testing.T) {
 	}
 }
 
-// find is the n-th event that pick says yes to.
+// find returns the index of the nth event, counting from 0, for which pick returns true.
 func (h History) find(n int, pick func(*Event) bool) int {
 	for i := range h {
 		if pick(&h[i]) {
@@ -134,32 +132,31 @@ func (h History) find(n int, pick func(*Event) bool) int {
 	panic("no such event")
 }
 
-// of picks events of a kind with a value.
+// of returns a predicate that matches events with the given kind and value.
 func of(kind Kind, value string) func(*Event) bool {
 	return func(e *Event) bool { return e.Kind == kind && e.Value == value }
 }
 
-// drop takes the events away that pick says yes to.
+// drop returns a copy of h without the events for which pick returns true.
 func (h History) drop(pick func(*Event) bool) History {
 	return slices.DeleteFunc(slices.Clone(h), func(e Event) bool { return pick(&e) })
 }
 
-// also repeats an event at the end, changed.
+// also returns a copy of h with a changed copy of the nth matching event appended.
 func (h History) also(n int, pick func(*Event) bool, change func(*Event)) History {
 	e := h[h.find(n, pick)]
 	change(&e)
 	return append(slices.Clone(h), e)
 }
 
-// change changes one event.
+// change returns a copy of h in which the nth matching event is changed.
 func (h History) change(n int, pick func(*Event) bool, change func(*Event)) History {
 	bent := slices.Clone(h)
 	change(&bent[h.find(n, pick)])
 	return bent
 }
 
-// TestBentHistoriesAreFound bends a sound history in one place after the other
-// and wants the anomaly by its name.
+// TestBentHistoriesAreFound corrupts a sound history in one place at a time, and checks that the expected anomaly is found.
 func TestBentHistoriesAreFound(t *testing.T) {
 	h := sound()
 	kind := func(k Kind) func(*Event) bool { return func(e *Event) bool { return e.Kind == k } }
@@ -248,7 +245,7 @@ func TestBentHistoriesAreFound(t *testing.T) {
 	}
 }
 
-// What clients may see and what is none of the broker's faults.
+// Behavior that clients may legitimately observe is not reported as an anomaly.
 func TestWhatIsNoAnomaly(t *testing.T) {
 	h := sound()
 	now := len(h)
@@ -275,14 +272,13 @@ func TestWhatIsNoAnomaly(t *testing.T) {
 	}
 }
 
-// leave lets the transactional clients leave at event i, so that what follows
-// is seen while transactions are open, and in time.
+// leave makes event i a Left event, so that the following events occur while transactions are open and have not timed out.
 func (h History) leave(i int) History {
 	h[i].Kind, h[i].Topic, h[i].Within = Left, "in", time.Second
 	return h
 }
 
-// What a history says is tolerated is told, and is no anomaly; all else is.
+// An anomaly that a history declares as tolerated is reported as allowed; all others remain anomalies.
 func TestTolerated(t *testing.T) {
 	bent := sound().change(0, func(e *Event) bool { return e.Kind == Watermark }, func(e *Event) { e.LastStable = 6 }).drop(of(Log, "b"))
 	strict, v := Judge(bent, Floors{}), Judge(append(bent, Event{Kind: Tolerate, Value: "lso-above-hw"}), Floors{})
@@ -365,8 +361,7 @@ func TestAwaitWaitsForATally(t *testing.T) {
 	})
 }
 
-// withZombie is sound with a transaction of t/0 that is asked to commit after
-// another client has taken over.
+// withZombie returns sound with a transaction that t/0 tries to commit after another client has taken over, followed by tail.
 func withZombie(tail ...Event) History {
 	h := append(sound(), Event{Kind: Send, Process: "t/0", Topic: "in", Value: "t/0/9#0", Txn: "t/0/9"}, Event{Kind: Zombie, Process: "t/0", Txn: "t/0/9"})
 	return append(h, tail...)

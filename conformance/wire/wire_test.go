@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// talk is one recorded connection and what answers it, in memory.
+// talk is one recorded in-memory connection, with its client and server ends.
 type talk struct {
 	t      *testing.T
 	r      *Recorder
@@ -69,7 +69,7 @@ func (k *talk) answer(raw []byte, piece int) {
 	}
 }
 
-// exchange sends a request and its answer, in pieces of so many bytes.
+// exchange sends a request and its response, in pieces of the given size.
 func (k *talk) exchange(req kmsg.Request, resp kmsg.Response, piece int) {
 	k.t.Helper()
 	k.next++
@@ -123,7 +123,7 @@ func TestWhatIsNoRequestIsShownAsBytes(t *testing.T) {
 	k.send([]byte{0, 0, 0, 3, 1, 2, 3}, 2)                                 // no header
 	k.send([]byte{0, 0, 0, 10, 0x7f, 0, 0, 0, 0, 0, 0, 9, 0xff, 0xff}, 14) // an unknown key
 	k.send([]byte{0, 0, 0, 0}, 4)
-	k.send([]byte{0xff, 0xff, 0xff, 0xff, 'a', 'b'}, 6) // lost from here on
+	k.send([]byte{0xff, 0xff, 0xff, 0xff, 'a', 'b'}, 6) // framing is lost from here on
 	var problems []string
 	for _, e := range k.r.Entries() {
 		problems = append(problems, e.Raw+" "+e.Problem)
@@ -161,7 +161,7 @@ func TestSecretsAreRemoved(t *testing.T) {
 	if err := k.r.WriteLines(&b); err != nil {
 		t.Fatal(err)
 	}
-	encoded := "63307272" // the first of it in hex
+	encoded := "63307272" // the start of the secret in hex
 	if text := b.String(); strings.Contains(text, secret) || strings.Contains(text, encoded) || strings.Contains(text, "YzBycmVjd") {
 		t.Errorf("a secret is shown:\n%s", text)
 	}
@@ -242,7 +242,7 @@ func TestTimelineIsEscaped(t *testing.T) {
 	}
 }
 
-// A header that says it has 2^32 tags ends where its bytes do.
+// Decoding a header that claims 2^32 tags stops at the end of its bytes.
 func TestHeaderOfManyTags(t *testing.T) {
 	r := new(Recorder)
 	frame := []byte("\x00#\x00\x0500\xb5\xb5\xb5\xb5\xb5\xb5\xb50") // DescribeLogDirs 5
@@ -252,9 +252,8 @@ func TestHeaderOfManyTags(t *testing.T) {
 	}
 }
 
-// hasManyTags says whether a body may hold a count of tags that takes kmsg seconds: it
-// goes on to the end of the count though there are no bytes left. Every client that
-// stands on it does.
+// hasManyTags reports whether a body may contain a tag count that takes kmsg seconds to decode. kmsg, and so every
+// client built on it, loops over the whole count even when no bytes are left.
 func hasManyTags(b []byte) bool {
 	high := 0
 	for _, c := range b {

@@ -34,7 +34,7 @@ func TestAuthorizerIsAsTheModel(t *testing.T) {
 	})
 }
 
-// modelAllows decides about a topic by looking at each rule.
+// modelAllows reports whether subject may perform op on the named topic, by checking every rule.
 func modelAllows(rules []Rule, ifNone bool, subject Subject, op Operation, name string) bool {
 	if subject.Principal == "User:root" {
 		return true

@@ -16,7 +16,7 @@ func add(s Sink, kind Kind, topic string) {
 	s.Add(&e)
 }
 
-// read is what a reader behind a number finds, as topics.
+// read returns the concatenated topics of the events that follow the number after, and whether any events were dropped.
 func read(r *Ring, after uint64, most int) (topics string, missed bool) {
 	into := make([]Event, most)
 	n, dropped := r.Read(after, into)

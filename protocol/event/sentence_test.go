@@ -42,7 +42,7 @@ func TestAllFieldsAreReadAsTheyAreWritten(t *testing.T) {
 	}
 }
 
-// What releases up to 2a4c054 told only in sentences is in fields, and the sentences are today's.
+// Facts that releases up to 2a4c054 stored only in sentences are upgraded to fields, and are printed in the current wording.
 func TestEventsOfEarlierReleases(t *testing.T) {
 	f, err := os.Open("testdata/2a4c054.jsonl")
 	if err != nil {

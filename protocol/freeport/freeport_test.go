@@ -6,8 +6,7 @@ import (
 	"testing"
 )
 
-// A port that was given is given to nobody else, though it is free until the broker that it was
-// taken for listens there.
+// Address never returns the same port twice, although the port stays free until its broker listens on it.
 func TestAddressGivesAPortOnce(t *testing.T) {
 	given := map[string]bool{}
 	for range 1000 {
@@ -22,7 +21,7 @@ func TestAddressGivesAPortOnce(t *testing.T) {
 	}
 }
 
-// Nor does the system give such a port to a program that asks for any free one.
+// The ports are outside the ephemeral range, so the system does not assign them to a program that requests any free port.
 func TestPortsAreNotThoseOfTheSystem(t *testing.T) {
 	text, err := os.ReadFile("/proc/sys/net/ipv4/ip_local_port_range")
 	if err != nil {

@@ -9,8 +9,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/memnet"
 )
 
-// What is sent on a slow way arrives late and in order, the end of the
-// connection too; the way back is as quick as ever.
+// Data sent in the slow direction arrives late and in order, as does the end of the connection. The other direction is not delayed.
 func TestSlowWayDeliversLateAndInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memnet.New()
@@ -30,7 +29,7 @@ func TestSlowWayDeliversLateAndInOrder(t *testing.T) {
 				if _, err := c.Write([]byte(text)); err != nil {
 					t.Error(err)
 				}
-				n.Slow("there", "here", 0) // overtakes nothing
+				n.Slow("there", "here", 0) // later data must not overtake earlier data
 			}
 			c.Close()
 		}()

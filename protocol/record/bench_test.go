@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// filled is a batch of 1 KiB records, size bytes in all before compression.
+// filled returns a batch of 1 KiB records, size bytes in total before compression.
 func filled(codec int8, size int) Batch {
 	value := strings.Repeat("0123456789abcdef", 64)
 	values := make([]string, size/len(value))

@@ -99,8 +99,7 @@ func TestBudgetOfTheProcess(t *testing.T) {
 	}
 }
 
-// Java's producer and others write zstd as a stream, whose frame does not tell the
-// size of its content, and may end a block anywhere.
+// Java's producer and others write zstd as a stream, whose frame omits the content size and may end a block anywhere.
 func TestZstdWithoutContentSize(t *testing.T) {
 	for _, block := range []int{50_000, 100_000, 1 << 20} {
 		for _, size := range []int{60_000, 70_000, 130_000, 300_000, 3_000_000} {

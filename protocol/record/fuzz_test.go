@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// FuzzValidate: no panic, and what is accepted can be read to exactly its
-// count, survives each rewrite, and reads the same for kmsg.
+// FuzzValidate checks that Validate does not panic, and that an accepted batch has exactly its count of records,
+// survives a rewrite, and can be read by kmsg.
 func FuzzValidate(f *testing.F) {
 	for _, codec := range codecs {
 		f.Add([]byte(build(codec)), false)
@@ -19,7 +19,7 @@ func FuzzValidate(f *testing.F) {
 	f.Add(broken(CodecLZ4, []byte("\x04\x22\x4d\x18\x60\x40\x82\xff\xff\xff\x7f")), true)
 	f.Fuzz(func(t *testing.T, b []byte, seal bool) {
 		if seal && len(b) >= HeaderSize {
-			Batch(b).writeChecksum() // else the checksum hides all that comes after it
+			Batch(b).writeChecksum() // otherwise the checksum error hides all later checks
 		}
 		budget := NewBudget(8 << 20)
 		batch, info, err := Validate(b, Limits{Decompressed: 4 << 20, Budget: budget})
@@ -64,7 +64,7 @@ func readAllRecords(t *testing.T, b Batch, uneven bool) int32 {
 	return n
 }
 
-// FuzzRecords: stored bytes that are damaged give an error, never a panic.
+// FuzzRecords checks that damaged stored bytes yield an error, never a panic.
 func FuzzRecords(f *testing.F) {
 	for _, codec := range codecs {
 		f.Add([]byte(build(codec)))

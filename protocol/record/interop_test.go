@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// franz-go's codecs are what its users send and what they read with.
+// The codecs interoperate with those of franz-go in both directions.
 func TestCodecsAgreeWithFranz(t *testing.T) {
 	src := bytes.Repeat([]byte("words that repeat, and words that do not; "), 5000)
 	for name, codec := range map[string]kgo.CompressionCodec{

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// lz4Of is a frame as other programs write it.
+// lz4Of returns data as an lz4 frame written by another library.
 func lz4Of(t *testing.T, data []byte, options ...lz4.Option) []byte {
 	t.Helper()
 	var out bytes.Buffer
@@ -30,7 +30,7 @@ func lz4Of(t *testing.T, data []byte, options ...lz4.Option) []byte {
 	return out.Bytes()
 }
 
-// flagged changes the flags of an lz4 frame and mends the header's checksum.
+// flagged returns a copy of an lz4 frame with changed flags and a corrected header checksum.
 func flagged(frame []byte, change func(flags, blockMax *byte)) []byte {
 	frame = bytes.Clone(frame)
 	change(&frame[4], &frame[5])
@@ -38,9 +38,8 @@ func flagged(frame []byte, change func(flags, blockMax *byte)) []byte {
 	return frame
 }
 
-// What a Java consumer cannot decompress stops it at that offset for ever, so it
-// is refused; what it reads is stored, however odd. Each row was sent to Apache
-// Kafka 4.3.1 and read with its client.
+// A batch that a Java consumer cannot decompress blocks it at that offset forever, so it is rejected. Any batch that it
+// can read is stored, however odd. Each row was sent to Apache Kafka 4.3.1 and read with its client.
 func TestOnlyWhatJavaDecompressesIsStored(t *testing.T) {
 	data := []byte(batchOf(CodecNone, string(bytes.Repeat([]byte("some words "), 50)))[HeaderSize:])
 	half := len(data) / 2
@@ -48,7 +47,7 @@ func TestOnlyWhatJavaDecompressesIsStored(t *testing.T) {
 	framed := lz4Of(t, data)
 	skippable := []byte("\x50\x2a\x4d\x18\x03\x00\x00\x00abc")
 	end := len(pack(CodecLZ4, data)) - 4
-	// Java 17's GZIPInputStream, which Kafka uses, read the two with headed; they were not sent to a broker.
+	// The two rows that use headed were not sent to a broker, but read with Java 17's GZIPInputStream, which Kafka uses.
 	headed := func(flags byte, more string) []byte {
 		plain := pack(CodecGzip, data)
 		return slices.Concat([]byte(gzipMagic), []byte{flags}, plain[4:gzipHeader], []byte(more), plain[gzipHeader:])
@@ -58,7 +57,7 @@ func TestOnlyWhatJavaDecompressesIsStored(t *testing.T) {
 		name    string
 		codec   int8
 		payload []byte
-		want    *kerr.Error // nil: stored
+		want    *kerr.Error // nil if the batch is stored
 	}{
 		{"lz4 with linked blocks", CodecLZ4, flagged(framed, func(flags, _ *byte) { *flags &^= lz4Independent }), kerr.UnknownServerError},
 		{"lz4 with a dictionary", CodecLZ4, flagged(framed, func(flags, _ *byte) { *flags |= 1 }), kerr.UnknownServerError},
@@ -107,7 +106,7 @@ func TestOnlyWhatJavaDecompressesIsStored(t *testing.T) {
 	}
 }
 
-// Compressed, 70 MiB of one word fit any topic.
+// A batch of 70 MiB of one repeated word is accepted, since it fits any topic once compressed.
 func TestBatchOf70MiBIsStored(t *testing.T) {
 	const size = 70 << 20
 	for _, codec := range []int8{CodecGzip, CodecZstd} {
@@ -120,7 +119,7 @@ func TestBatchOf70MiBIsStored(t *testing.T) {
 	}
 }
 
-// The value of each length is from the reference implementation.
+// The expected hashes are from the reference implementation.
 func TestXXHash32(t *testing.T) {
 	for text, want := range map[string]uint32{"": 0x02cc5d05, "a": 0x550d7456, "abc": 0x32d153ff, "0123456789abcdef": 0xc2c45b69, "Nobody inspects the spammish repetition": 0xe2293b2f} {
 		if got := xxHash32([]byte(text)); got != want {

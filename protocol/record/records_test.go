@@ -56,7 +56,7 @@ func TestBuildAndRead(t *testing.T) {
 	}
 }
 
-// kmsg is another reader and writer of the same format.
+// kmsg, an independent implementation of the format, reads and writes the same bytes.
 func TestKmsgReadsTheSame(t *testing.T) {
 	b := build(CodecNone)
 	var other kmsg.RecordBatch

@@ -37,7 +37,7 @@ func TestRetain(t *testing.T) {
 	}
 }
 
-// checkRetained wants the identity of the batch unchanged.
+// checkRetained checks that got is a valid batch of count records with the same offsets, sequences, producer and epoch as b.
 func checkRetained(t *testing.T, got, b Batch, count int32) {
 	t.Helper()
 	if got.CRC() != got.Checksum() || got.Size() != len(got) || got.Count() != count {

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Each row was sent to Apache Kafka 4.3.1 and is stored there in this form.
-// Programs that copy the batches they fetched send the first ones.
+// Each row was sent to Apache Kafka 4.3.1, which stored it in this form. The first rows are sent by programs that copy
+// the batches that they fetched.
 func TestRewriteStoresOddBatchesAsKafka(t *testing.T) {
 	const past = now - 3600_000
 	uneven := slices.Concat(raw(0, 0, 0, -1, 0, 0), raw(0, 0, 0, -1, 0, 0), raw(0, 0, 0, -1, 0, 0))
@@ -26,7 +26,7 @@ func TestRewriteStoresOddBatchesAsKafka(t *testing.T) {
 		name   string
 		sent   []byte
 		target Target
-		want   string // attributes, maximum timestamp, and offset@timestamp of each record, times less now
+		want   string // attributes, maximum timestamp, and offset@timestamp of each record, with times relative to now
 	}{
 		{"LogAppendTime", timed(logAppendTimeBit, past), keep, "0x0 -3600000: 0@0 1@0"},
 		{"LogAppendTime, recompressed", timed(logAppendTimeBit, past), gzip, "0x1 -3600000: 0@-3600000 1@-3600000"},
@@ -66,8 +66,7 @@ func TestRewriteStoresOddBatchesAsKafka(t *testing.T) {
 	}
 }
 
-// As Apache Kafka 4.3.1 answered: it cannot number the records of a compressed batch anew
-// that stays in its codec.
+// Like Apache Kafka 4.3.1, Rewrite cannot renumber the records of a compressed batch that keeps its codec.
 func TestUnevenOffsetsNeedAnotherCodec(t *testing.T) {
 	uneven := append(raw(0, 0, 0, -1, 0, 0), raw(0, 0, 5, -1, 0, 0)...)
 	for _, codec := range []int8{CodecGzip, CodecSnappy, CodecLZ4, CodecZstd} {

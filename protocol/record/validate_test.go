@@ -15,12 +15,12 @@ import (
 
 const now = int64(1_700_000_000_000)
 
-// limits are Kafka's defaults.
+// limits returns Kafka's default limits.
 func limits() Limits {
 	return Limits{MaxBytes: 1048588, Now: now, TimestampAfter: time.Hour}
 }
 
-// batchOf builds a batch of the values with sound timestamps.
+// batchOf builds a batch of the values with valid timestamps.
 func batchOf(codec int8, values ...string) Batch {
 	o := NoProducer()
 	o.Codec = codec
@@ -31,7 +31,7 @@ func batchOf(codec int8, values ...string) Batch {
 	return b.Build()
 }
 
-// bend changes a sound batch of two records and mends its checksum.
+// bend applies change to a valid batch of two records, corrects its checksum, and returns it.
 func bend(change func(b Batch)) []byte {
 	b := batchOf(CodecNone, "one", "two")
 	change(b)
@@ -39,7 +39,7 @@ func bend(change func(b Batch)) []byte {
 	return b
 }
 
-// around makes a batch whose records are these raw bytes.
+// around returns a batch whose records are the given raw bytes.
 func around(count int32, records []byte, attributes uint16) []byte {
 	b := append(batchOf(CodecNone, "x")[:HeaderSize:HeaderSize], records...)
 	binary.BigEndian.PutUint32(b[lengthAt:], uint32(len(b)-LogOverhead))
@@ -50,7 +50,7 @@ func around(count int32, records []byte, attributes uint16) []byte {
 	return b
 }
 
-// raw encodes a record from its varints: size 0 means the true one.
+// raw encodes a record from varints and strings. If size is 0, the actual size is used.
 func raw(size int64, fields ...any) []byte {
 	body := []byte{0} // attributes
 	for _, f := range fields {
@@ -79,17 +79,17 @@ func put16(at int, v uint16) func(Batch) {
 	return func(b Batch) { binary.BigEndian.PutUint16(b[at:], v) }
 }
 
-// stamped is a batch of one record with this timestamp.
+// stamped returns a batch of one record with the given timestamp.
 func stamped(timestamp int64) []byte {
 	b := NewBuilder(NoProducer())
 	b.Append(Record{Timestamp: timestamp, Value: []byte("v")})
 	return b.Build()
 }
 
-// broken swaps the payload of a compressed batch for these bytes.
+// broken returns a compressed batch with the given payload.
 func broken(codec int8, payload []byte) []byte { return around(1, payload, uint16(codec)) }
 
-// bomb is a gzip of 64 MiB of zeros that says it holds five records.
+// bomb returns a gzip batch of 64 MiB of zeros that claims to hold five records.
 func bomb() []byte {
 	record := raw(0, 0, 0, -1, 64<<20, string(make([]byte, 64<<20)), 0)
 	return around(5, compress(nil, record, CodecGzip, DefaultLevel), uint16(CodecGzip))
@@ -101,8 +101,8 @@ func fromProducer(id int64, epoch int16, sequence int32, transactional bool) []b
 	return b.Build()
 }
 
-// The numbers are the rows of the catalogue of hostile inputs, each recorded
-// from Apache Kafka 4.3.1; "stricter" marks where Kafka is laxer.
+// The numbers are the rows of the catalog of hostile inputs, each recorded from Apache Kafka 4.3.1. "stricter" marks
+// where Kafka is more lenient.
 func TestValidateRefuses(t *testing.T) {
 	sound := batchOf(CodecNone, "one", "two")
 	tests := []struct {
@@ -255,7 +255,7 @@ func TestInvalidNamesTheRecord(t *testing.T) {
 	}
 }
 
-// Kafka tells every record that it rejects, not only the first (KIP-467).
+// Kafka reports every record that it rejects, not only the first (KIP-467).
 func TestEveryRejectedRecordIsNamed(t *testing.T) {
 	keyless := func(codec int8, count int) Batch {
 		o := NoProducer()

@@ -10,7 +10,7 @@ func TestNearestName(t *testing.T) {
 	for name, want := range map[string]string{
 		"num.partitons":  "num.partitions",
 		"num.partition":  "num.partitions",
-		"log.dirr":       "log.dirs", // as near as log.dir, and first
+		"log.dirr":       "log.dirs", // as near as log.dir, and listed first
 		"zookeeper.path": "",
 		"id":             "",
 		"":               "",

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// scan reads a text in small pieces, so that line ends fall between them.
+// scan returns the lines of text, read one byte at a time so that line ends are split across reads.
 func scan(text string, maxLine int) (lines []string, err error) {
 	s := NewScanner(iotest.OneByteReader(strings.NewReader(text)), maxLine)
 	for s.Scan() {

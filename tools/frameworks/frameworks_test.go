@@ -19,7 +19,7 @@ func TestReadVerdict(t *testing.T) {
 	}
 }
 
-// TestOneBadSeedDecides: a failure that one seed found is possible.
+// TestOneBadSeedDecides checks that a failure found by a single seed determines the combined verdict.
 func TestOneBadSeedDecides(t *testing.T) {
 	f := framework{Verdicts: []verdict{
 		{Program: "default", Runs: 20, Doubled: "a"},
@@ -42,7 +42,7 @@ func TestAProgramThatStopsHasChanged(t *testing.T) {
 	}
 }
 
-// TestThePageIsOfTheseVerdicts: docs/frameworks.md says what the stored verdicts say, and so does the README.
+// TestThePageIsOfTheseVerdicts checks that docs/frameworks.md and the README match the stored verdicts.
 func TestThePageIsOfTheseVerdicts(t *testing.T) {
 	root := filepath.Join("..", "..")
 	all, err := readFrameworks(root)

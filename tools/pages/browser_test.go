@@ -17,15 +17,15 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// patience bounds what a test waits for, and all that is done with most pages. It judges nothing: other
-// programs may keep the machine busy.
+// patience is the timeout of a wait, and of the whole session with most pages. It is not a performance bound: the
+// machine may be busy.
 const patience = 4 * time.Minute
 
-// programs are the names a Chromium goes by.
+// programs lists the executable names of Chromium.
 var programs = []string{"chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"}
 
-// browse starts a browser that ends with the test. Without one on this machine
-// the test is skipped, unless CHROMIUM=must says that it has to be there.
+// browse starts a browser that runs until the test ends. If none is installed, it skips the test, or fails it if
+// CHROMIUM=must is set.
 func browse(t *testing.T) context.Context {
 	t.Helper()
 	path := ""
@@ -43,7 +43,7 @@ func browse(t *testing.T) context.Context {
 	}
 	options := []chromedp.ExecAllocatorOption{chromedp.ExecPath(path)}
 	if os.Getuid() == 0 {
-		options = append(options, chromedp.NoSandbox) // root has none
+		options = append(options, chromedp.NoSandbox) // the sandbox does not work for root
 	}
 	ctx, end := chromedp.NewContext(t.Context(), chromedp.WithAllocatorOptions(options...))
 	t.Cleanup(end)
@@ -53,13 +53,13 @@ func browse(t *testing.T) context.Context {
 	return ctx
 }
 
-// A look is one way to see a page.
+// A look is a window width and a color scheme.
 type look struct {
 	width int64 // pixels
 	dark  bool
 }
 
-// looks are those every page has to read well in.
+// looks lists the looks in which every page must be readable.
 var looks = []look{{800, false}, {800, true}, {1440, false}, {1440, true}}
 
 func (l look) String() string {
@@ -69,7 +69,7 @@ func (l look) String() string {
 	return fmt.Sprintf("%d-light", l.width)
 }
 
-// A tab shows one page, and keeps what the browser found wrong with it.
+// A tab shows one page, and collects the errors that the browser reports for it.
 type tab struct {
 	ctx context.Context
 
@@ -77,13 +77,13 @@ type tab struct {
 	faults []string
 }
 
-// open opens a page in a tab of its own, in one look.
+// open opens a page in a new tab with the given look.
 func open(t *testing.T, browser context.Context, url string, l look) *tab {
 	t.Helper()
 	return openFor(t, patience, browser, url, l)
 }
 
-// openFor is open for a page that is used longer.
+// openFor is like open, but with its own time limit for the tab.
 func openFor(t *testing.T, limit time.Duration, browser context.Context, url string, l look) *tab {
 	t.Helper()
 	ctx, end := chromedp.NewContext(browser)
@@ -106,7 +106,7 @@ func openFor(t *testing.T, limit time.Duration, browser context.Context, url str
 	return tb
 }
 
-// hear keeps what a reader of the browser's console would see.
+// hear records a browser event if it would appear in the browser's console.
 func (tb *tab) hear(event any) {
 	fault := ""
 	switch e := event.(type) {
@@ -134,7 +134,7 @@ func (tb *tab) do(t *testing.T, steps ...chromedp.Action[chromedp.Void]) {
 	for _, step := range steps {
 		err := chromedp.Do(tb.ctx, step)
 		for err != nil && strings.Contains(err.Error(), "Could not find node with given id") {
-			err = chromedp.Do(tb.ctx, step) // the page drew the element anew after it was found
+			err = chromedp.Do(tb.ctx, step) // the page redrew the element after it was found
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -142,7 +142,7 @@ func (tb *tab) do(t *testing.T, steps ...chromedp.Action[chromedp.Void]) {
 	}
 }
 
-// eval is the value of an expression in the page.
+// eval returns the value of an expression in the page.
 func eval[V any](t *testing.T, tb *tab, expression string) V {
 	t.Helper()
 	value, err := chromedp.Run(tb.ctx, chromedp.Evaluate[V](expression))
@@ -152,7 +152,7 @@ func eval[V any](t *testing.T, tb *tab, expression string) V {
 	return value
 }
 
-// await is what the promise comes to that an expression makes.
+// await evaluates an expression in the page and returns the value of the resulting promise.
 func await[V any](t *testing.T, tb *tab, expression string) V {
 	t.Helper()
 	value, err := chromedp.Run(tb.ctx, chromedp.Evaluate[V](expression, chromedp.EvalAwaitPromise))
@@ -162,8 +162,8 @@ func await[V any](t *testing.T, tb *tab, expression string) V {
 	return value
 }
 
-// quiet demands that the browser found nothing wrong. Its events come in the
-// order in which things happen, so what was evaluated last is behind them all.
+// quiet checks that the browser has reported no errors. Browser events arrive in order, so a final evaluation ensures
+// that all earlier ones have been received.
 func (tb *tab) quiet(t *testing.T) {
 	t.Helper()
 	eval[bool](t, tb, "true")
@@ -174,7 +174,7 @@ func (tb *tab) quiet(t *testing.T) {
 	}
 }
 
-// keep writes a picture of the whole page, in a window that is as high.
+// keep resizes the window to the height of the whole page and writes a screenshot to file.
 func (tb *tab) keep(t *testing.T, file string) {
 	t.Helper()
 	await[bool](t, tb, `Promise.allSettled(document.getAnimations().map(moving => moving.finished)).then(() => true)`)

@@ -51,7 +51,7 @@ func (tb *tab) fillIn(t *testing.T, label, value string) {
 		[...document.querySelectorAll('dialog label')].find(label => label.firstChild.textContent === %q).control)`, value, label))
 }
 
-// A text field would change the line ends and the bytes of this record, and JSON.parse its number.
+// A resent dead letter is unchanged, although a text field would alter its line ends and bytes, and JSON.parse its number.
 func TestADeadLetterGoesBackUnchanged(t *testing.T) {
 	t.Parallel()
 	browser, b := browse(t), dev(t, "--topic", "orders:1", "--topic", "failed:1")
@@ -137,7 +137,7 @@ func TestAGroupIsMovedBackAnHour(t *testing.T) {
 	tb.quiet(t)
 }
 
-// A group that is further behind must not skip what it has not read.
+// Moving a group back to a time must not make a group that is further behind skip unread records.
 func TestReadingAgainNeverSkips(t *testing.T) {
 	t.Parallel()
 	browser, b := browse(t), dev(t, "--topic", "orders:1")

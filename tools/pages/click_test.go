@@ -9,9 +9,9 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// aim finds the first visible element of a CSS selector, or of an XPath that begins with //. It waits until
-// the element can be clicked and has not moved from one frame to the next, and gives its place. A click that
-// meets something else, because the page has moved or has drawn the element anew, is kept from the page.
+// aim is a script that finds the first visible element of a CSS selector, or of an XPath that starts with //. It waits
+// until the element is clickable and has not moved between two frames, and returns its position. If the page moves or
+// redraws the element and the click hits something else, the script suppresses that click.
 const aim = `(async path => {
 	const all = () => {
 		if (!path.startsWith('//')) return [...document.querySelectorAll(path)]
@@ -39,7 +39,7 @@ const aim = `(async path => {
 	}
 })(%q)`
 
-// hit clicks an element with the mouse, and again if the click has missed it.
+// hit clicks an element with the mouse, and retries if the click misses.
 func (tb *tab) hit(t *testing.T, path string) {
 	t.Helper()
 	for met := false; !met; met = eval[bool](t, tb, `window.met === true`) {
@@ -54,7 +54,7 @@ func (tb *tab) press(t *testing.T, name string) {
 	tb.hit(t, fmt.Sprintf(`//button[normalize-space()=%q]`, name))
 }
 
-// restless is a page with two buttons that change places again and again.
+// restless is a page with two buttons that constantly swap places.
 const restless = `<!doctype html><title>Restless</title><button>this</button><button>other</button><script>
 	const clicked = []
 	addEventListener('click', event => clicked.push(event.target.innerText))

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// on presses a button of a broker's card, which may have to be opened.
+// on presses a button on a broker's card, opening the card if necessary.
 func (tb *tab) on(t *testing.T, broker int, button string) {
 	t.Helper()
 	if !eval[bool](t, tb, fmt.Sprintf(`document.querySelector('[data-node="%d"] .sheet').checkVisibility()`, broker)) {
@@ -22,15 +22,15 @@ func (tb *tab) on(t *testing.T, broker int, button string) {
 	tb.hit(t, fmt.Sprintf(`//*[@data-node="%d"]//button[normalize-space()=%q]`, broker, button))
 }
 
-// leader is the broker with the crown of orders-0.
+// leader returns the broker that the page marks as the leader of orders-0.
 func (tb *tab) leader(t *testing.T) int {
 	t.Helper()
 	tb.until(t, patience, "a crown", `document.querySelector('#cluster [data-leads]')`)
 	return eval[int](t, tb, `Number(document.querySelector('#cluster [data-leads]').closest('[data-node]').dataset.node)`)
 }
 
-// fail presses a button that stops the leader of orders-0, and says which broker that was. On a busy machine
-// another one may lead by the time of the click; then the button end brings the broker back, and the next one fails.
+// fail presses a button that stops the leader of orders-0, and returns that broker's id. On a busy machine the leader
+// may change before the click; fail then restores the broker with the button end, and tries again.
 func (tb *tab) fail(t *testing.T, button, end string) int {
 	t.Helper()
 	for {
@@ -73,14 +73,14 @@ func TestWhatAFailureDoesToTheCluster(t *testing.T) {
 	tb.quiet(t)
 }
 
-// told waits for what the page says of the newest record that it sent.
+// told waits until the page's response for the newest sent record contains what.
 func (tb *tab) told(t *testing.T, what string) {
 	t.Helper()
 	tb.until(t, patience, "the answer", fmt.Sprintf(`document.querySelector('.answers li')?.innerText.includes(%q)`, what))
 }
 
-// TestTheRecordsOfThePageMeetFaults sends one by one with a lost answer: only without
-// idempotence is it there twice.
+// TestTheRecordsOfThePageMeetFaults sends records from the page while responses are lost. A record is duplicated only
+// without idempotence.
 func TestTheRecordsOfThePageMeetFaults(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t, "--faults")
@@ -105,7 +105,7 @@ func TestTheRecordsOfThePageMeetFaults(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestAReaderOfThePageWaits for a transaction that the page has left open.
+// TestAReaderOfThePageWaits checks that the page's consumer waits for a transaction that the page has left open.
 func TestAReaderOfThePageWaits(t *testing.T) {
 	t.Parallel()
 	tb, _ := watch(t)
@@ -148,8 +148,8 @@ func TestWithoutAMajorityThereIsNoLeader(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestRecordsThatOnlyTheOldLeaderHad are those of a producer with acks=1 which wrote on
-// while the leader was cut off. The page counts as many as no reader gets.
+// TestRecordsThatOnlyTheOldLeaderHad keeps producing with acks=1 while the leader is isolated. The page must count as
+// lost exactly the acknowledged records that are not stored.
 func TestRecordsThatOnlyTheOldLeaderHad(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t, "--faults", "--brokers", "3")

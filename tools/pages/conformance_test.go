@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-// root is the folder of the repository.
+// root returns the root directory of the repository.
 func root(t *testing.T) string {
 	t.Helper()
 	dir, err := filepath.Abs(filepath.Join("..", ".."))
@@ -23,17 +23,16 @@ func root(t *testing.T) string {
 	return dir
 }
 
-// oncelog is the program (make build).
+// oncelog returns the path of the program that make build creates.
 func oncelog(t *testing.T) string { return filepath.Join(root(t), "bin", "oncelog") }
 
-// bend are settings with which a broker does not keep two rules, so that its
-// report has failures to show, and failed says which.
+// bend holds settings that make a broker fail two rules, so that its report has failures to show. failed lists those rules.
 var (
 	bend   = []string{"--set", "log.message.timestamp.after.max.ms=9223372036854775807", "--set", "offset.metadata.max.bytes=1000000"}
 	failed = []string{"produce/time/1", "group/offset/2"}
 )
 
-// A broker is where clients and browsers find one.
+// A broker holds the addresses of a running broker for clients and browsers.
 type broker struct {
 	Bootstrap, HTTP, Console string
 	Registry                 string `json:"schema_registry"`
@@ -45,11 +44,11 @@ func dev(t *testing.T, args ...string) broker {
 	return start(t, append([]string{"dev", "--port", "0", "--console-port", "0", "--log-dirs", t.TempDir()}, args...)...)
 }
 
-// start starts a command that serves until the test ends, and returns where.
+// start starts a server command that runs until the test ends, and returns its addresses.
 func start(t *testing.T, args ...string) broker {
 	t.Helper()
 	cmd := exec.Command(oncelog(t), append(args, "-o", "json")...)
-	cmd.Args[0] = "bin/oncelog" // as people type it in a clone
+	cmd.Args[0] = "bin/oncelog" // as users type it in a clone
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()
 	if err != nil {
@@ -70,10 +69,10 @@ func start(t *testing.T, args ...string) broker {
 	return banner
 }
 
-// A judged is a broker that does not keep all rules, and where its report is.
+// A judged is a broker that fails some rules, and the location of its report.
 type judged struct{ broker, dir, report string }
 
-// judge judges a bent broker.
+// judge runs the conformance suite against a broker with the settings in bend, and writes an HTML report.
 func judge(t *testing.T) judged {
 	t.Helper()
 	j := judged{broker: dev(t, bend...).Bootstrap, dir: t.TempDir()}
@@ -87,8 +86,8 @@ func judge(t *testing.T) judged {
 	return j
 }
 
-// conformancePages are the pages of the conformance suite: a report with
-// failures, the timeline of one of them, and a report without.
+// conformancePages returns the pages of the conformance suite: a report with failures, the timeline of one of them, and
+// a report without failures.
 func conformancePages(t *testing.T) []page {
 	t.Helper()
 	j := judge(t)
@@ -103,8 +102,8 @@ func conformancePages(t *testing.T) []page {
 	return []page{{"report", fileURL(j.report)}, {"timeline", fileURL(timelines[0])}, {"kept", fileURL(kept)}}
 }
 
-// TestFailuresAreFollowed goes from a report to the folder of each failure, as a
-// reader does: to its timeline, its lines, and by its command to the same failure again.
+// TestFailuresAreFollowed follows the links of each failure in a report to its timeline and its trace, and reproduces
+// the failure with the command shown.
 func TestFailuresAreFollowed(t *testing.T) {
 	t.Parallel()
 	browser := browse(t)
@@ -129,7 +128,7 @@ func TestFailuresAreFollowed(t *testing.T) {
 	tb.quiet(t)
 }
 
-// follow opens a timeline and unfolds one of its lines.
+// follow opens a timeline and expands one of its lines.
 func follow(t *testing.T, browser context.Context, address, id string) {
 	t.Helper()
 	tb := open(t, browser, address, looks[0])
@@ -146,7 +145,7 @@ func follow(t *testing.T, browser context.Context, address, id string) {
 	tb.quiet(t)
 }
 
-// lines reads a trace: each line is a JSON object.
+// lines checks that a trace is not empty and that each line is a JSON object.
 func lines(t *testing.T, address string) {
 	t.Helper()
 	u, err := url.Parse(address)
@@ -170,7 +169,7 @@ func lines(t *testing.T, address string) {
 	}
 }
 
-// again runs the command that the report gives, and meets the same failure.
+// again runs the command from the report, and checks that it reproduces the failure.
 func again(t *testing.T, j judged, id, command string) {
 	t.Helper()
 	args := strings.Fields(command)

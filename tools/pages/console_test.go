@@ -16,12 +16,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// soon is how long after a click the page has to show what came of it, by a stopwatch.
+// soon is the time, measured by a stopwatch, within which the page must show the result of a click.
 const soon = 2 * time.Second
 
 const topic = "orders"
 
-// watch opens the console of a development broker, and waits until it knows the topic.
+// watch opens the console of a development broker, and waits until it shows the topic.
 func watch(t *testing.T, args ...string) (*tab, broker) {
 	t.Helper()
 	browser := browse(t)
@@ -31,16 +31,16 @@ func watch(t *testing.T, args ...string) (*tab, broker) {
 	return tb, b
 }
 
-// toTell is what is left of a tab's time when a wait fails, to say what the page shows.
+// toTell is the part of a tab's time that is reserved for reporting the page's content when a wait fails.
 const toTell = 10 * time.Second
 
-// until waits for an expression to be true, which is to take no longer than a limit from now.
+// until waits until an expression is true. A wait that exceeds limit is recorded as late.
 func (tb *tab) until(t *testing.T, limit time.Duration, what, expression string) {
 	t.Helper()
 	tb.since(t, newStopwatch(), limit, what, expression)
 }
 
-// since is until with a limit that began earlier.
+// since is like until, but measures the limit with a stopwatch that was started earlier.
 func (tb *tab) since(t *testing.T, watch stopwatch, limit time.Duration, what, expression string) {
 	t.Helper()
 	end, _ := tb.ctx.Deadline()
@@ -53,7 +53,7 @@ func (tb *tab) since(t *testing.T, watch stopwatch, limit time.Duration, what, e
 	t.Logf("%s: after %v", what, time.Since(watch.began).Round(time.Millisecond))
 }
 
-// producer is a client of the broker that ends with the test.
+// producer returns a client of the broker that is closed when the test ends.
 func producer(t *testing.T, b broker, id string, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	client, err := kgo.NewClient(append([]kgo.Opt{
@@ -73,7 +73,7 @@ func send(ctx context.Context, t *testing.T, client *kgo.Client, value string) {
 	}
 }
 
-// TestAnOpenTransactionHoldsReaders sees the last stable offset stand still until a commit.
+// TestAnOpenTransactionHoldsReaders checks that the page shows the last stable offset held back until a commit.
 func TestAnOpenTransactionHoldsReaders(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t)
@@ -88,7 +88,7 @@ func TestAnOpenTransactionHoldsReaders(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestAZombieIsToldWhy starts a second instance of the same transactional id.
+// TestAZombieIsToldWhy checks that the page explains the fencing by a second instance of a transactional id.
 func TestAZombieIsToldWhy(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t)
@@ -103,7 +103,7 @@ func TestAZombieIsToldWhy(t *testing.T) {
 	tb.quiet(t)
 }
 
-// agree says where a state that was made of all events differs from the server's.
+// agree is a script that returns two outlines to compare: of the state built from all events, and of the server's state.
 const agree = `(async () => {
 	const { apply } = await import('/apply.js')
 	const now = await (await fetch('/api/state')).json()
@@ -121,8 +121,8 @@ const agree = `(async () => {
 	return [JSON.stringify(outline(made), null, 1), JSON.stringify(outline(now), null, 1)]
 })()`
 
-// TestEventsLeadToTheState does all that the page draws and compares what it makes of
-// the events alone with what the brokers hold.
+// TestEventsLeadToTheState causes everything that the page draws, and compares the state built from events alone with
+// the brokers' state.
 func TestEventsLeadToTheState(t *testing.T) {
 	t.Parallel()
 	b := dev(t, "--faults", "--topic", topic+":2")
@@ -134,7 +134,7 @@ func TestEventsLeadToTheState(t *testing.T) {
 	}
 }
 
-// TestKeysDoWhatClicksDo goes along a log by arrow keys, while the page is drawn anew.
+// TestKeysDoWhatClicksDo moves along a log with the arrow keys while the page is redrawn.
 func TestKeysDoWhatClicksDo(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t)
@@ -174,7 +174,7 @@ func TestKeysDoWhatClicksDo(t *testing.T) {
 	tb.until(t, soon, "a focus at the oldest batch that is drawn", moved)
 }
 
-// TestTheReaderGoesBack looks at what there was before the last record.
+// TestTheReaderGoesBack steps back to the state before the last record.
 func TestTheReaderGoesBack(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t)
@@ -194,8 +194,8 @@ func TestTheReaderGoesBack(t *testing.T) {
 	tb.quiet(t)
 }
 
-// consolePages are the console before anything was written, and with a bit of
-// everything that it draws, the latter from outside of the brokers, too.
+// consolePages returns three consoles: an empty one, one with everything that the page draws, and the latter as oncelog
+// console shows it from outside.
 func consolePages(t *testing.T) []page {
 	t.Helper()
 	empty, full := dev(t, "--topic", topic+":1"), dev(t, "--faults", "--brokers", "3", "--topic", topic+":2")
@@ -204,9 +204,8 @@ func consolePages(t *testing.T) []page {
 	return []page{{"console-empty", empty.HTTP}, {"console", full.HTTP}, {"console-outside", outside.Console}}
 }
 
-// everything is a bit of all that can happen: transactions commit, abort and stay open, an
-// older instance is fenced, an answer is lost to a producer without an id and to one with
-// it, and a group reads.
+// everything causes a sample of all events: transactions commit, abort and stay open, an older instance is fenced,
+// responses are lost to producers with and without an id, and a group reads.
 func everything(t *testing.T, b broker) {
 	t.Helper()
 	ctx := t.Context()
@@ -244,7 +243,7 @@ func everything(t *testing.T, b broker) {
 	}
 }
 
-// begin begins a transaction with one record.
+// begin starts a transaction and sends one record.
 func begin(ctx context.Context, t *testing.T, client *kgo.Client, value string) {
 	t.Helper()
 	if err := client.BeginTransaction(); err != nil {
@@ -253,7 +252,7 @@ func begin(ctx context.Context, t *testing.T, client *kgo.Client, value string) 
 	send(ctx, t, client, value)
 }
 
-// breaks puts a rule in force.
+// breaks adds a fault rule to the broker.
 func breaks(t *testing.T, b broker, rule string) {
 	t.Helper()
 	response, err := http.Post(b.HTTP+"/api/faults", "application/json", strings.NewReader(`{"rule": "`+rule+`"}`))
@@ -265,7 +264,8 @@ func breaks(t *testing.T, b broker, rule string) {
 	}
 }
 
-// Odd names stay text: a topic that begins like Kafka's own keeps its writers, and a name cannot reverse the words after it.
+// Odd names are shown as plain text: a topic with the prefix of Kafka's internal topics keeps its writers, and a name
+// cannot reverse the text after it.
 func TestOddNamesAreShownAsTheyAre(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t, "--topic", "__proto__:1")

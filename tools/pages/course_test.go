@@ -9,7 +9,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// choose sets a field of the form, as a reader does.
+// choose sets a field of the form, as a user does.
 func (tb *tab) choose(t *testing.T, id string, value any) {
 	t.Helper()
 	tb.until(t, soon, id, fmt.Sprintf(`document.getElementById(%q)`, id))
@@ -22,8 +22,7 @@ func (tb *tab) choose(t *testing.T, id string, value any) {
 // lessonTime is how long a step of a lesson may take, by a stopwatch.
 const lessonTime = 15 * time.Second
 
-// A learner does a lesson: first the usual mistakes, each of which brings a hint, and then what
-// the lesson asks for.
+// A learner does a lesson: first the usual mistakes, each of which shows a hint, and then the correct steps.
 type learner struct {
 	*testing.T
 	*tab
@@ -42,7 +41,7 @@ func (l learner) press(buttons ...string) {
 
 func (l learner) choose(id string, value any) { l.Helper(); l.tab.choose(l.T, id, value) }
 
-// lose has the next request or its answer lost.
+// lose presses a button that loses the next request or its response, and waits for the rule to appear.
 func (l learner) lose(button string) {
 	l.Helper()
 	l.press(button)
@@ -54,13 +53,13 @@ func (l learner) hint(words string) {
 	l.until(l.T, lessonTime, "hint: "+words, fmt.Sprintf(`document.querySelector('.hint')?.innerText.includes(%q)`, words))
 }
 
-// steps waits until so many steps are green.
+// steps waits until n steps are green.
 func (l learner) steps(n int) {
 	l.Helper()
 	l.until(l.T, lessonTime, fmt.Sprintf("%d green steps", n), fmt.Sprintf(`document.querySelectorAll('.todo [data-state="done"]').length === %d`, n))
 }
 
-// lessons do what the lessons of lessons.js ask for, in their order.
+// lessons holds the solution of each lesson in lessons.js, in the same order.
 var lessons = []struct {
 	id string
 	do func(l learner)
@@ -127,7 +126,8 @@ var lessons = []struct {
 		l.press("Send")
 	}},
 	{"transactions", func(l learner) {
-		await[int](l.T, l.tab, `(async () => { `+inServer+` await ask('POST', 'api/faults', { rule: 'delay for=1s api=EndTxn' }); return 0 })()`) // till then, it looks like one that was left open
+		// until EndTxn arrives, the transaction looks as if it was left open
+		await[int](l.T, l.tab, `(async () => { `+inServer+` await ask('POST', 'api/faults', { rule: 'delay for=1s api=EndTxn' }); return 0 })()`)
 		l.choose("send-transaction", "commit")
 		l.press("Send")
 		l.hint("This transaction has ended already")
@@ -217,8 +217,8 @@ func TestEachLessonTurnsGreen(t *testing.T) {
 	}
 }
 
-// TestALessonInAnotherPage shows the lesson and what it needs, and nothing else. Its demo comes
-// onto the stage, and goes again. All of it can be done on a phone.
+// TestALessonInAnotherPage checks that an embedded lesson shows only the panels that it needs, that its demo can be
+// opened and left, and that all of this works on a phone.
 func TestALessonInAnotherPage(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t, "--faults").HTTP+"/#lesson=duplicates&only", look{390, true})
@@ -238,7 +238,8 @@ func TestALessonInAnotherPage(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestANewVisitorIsInvited to the course, once. It goes on where they have stopped.
+// TestANewVisitorIsInvited checks that a new visitor is invited to the course until they decline, and that the course
+// resumes where they stopped.
 func TestANewVisitorIsInvited(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t).HTTP, looks[2])
@@ -262,7 +263,7 @@ func TestANewVisitorIsInvited(t *testing.T) {
 	tb.judge(t)
 }
 
-// TestLessonsLeaveNoTopics behind when the topics of demos are deleted, but for the lesson that is open.
+// TestLessonsLeaveNoTopics checks that deleting the topics of demos also deletes those of lessons, except for the open lesson.
 func TestLessonsLeaveNoTopics(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t)

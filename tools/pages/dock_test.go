@@ -23,7 +23,7 @@ func TestTheBarLeavesTheLogsAlone(t *testing.T) {
 	}
 }
 
-// TestWhoActsSeesWhatComesOfIt sends a record while the page shows the past.
+// TestWhoActsSeesWhatComesOfIt checks that sending a record while the page shows the past returns it to the present.
 func TestWhoActsSeesWhatComesOfIt(t *testing.T) {
 	t.Parallel()
 	tb, _ := watch(t)
@@ -35,7 +35,7 @@ func TestWhoActsSeesWhatComesOfIt(t *testing.T) {
 	tb.until(t, patience, "both batches", `document.querySelectorAll('.batch').length === 2`)
 }
 
-// TestAPhoneLetsRequestsGo finds the button for a request that is held, and closes what was read.
+// TestAPhoneLetsRequestsGo releases a held request and closes the consumer's output in a narrow window.
 func TestAPhoneLetsRequestsGo(t *testing.T) {
 	t.Parallel()
 	tb, _ := watch(t, "--faults")

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestConstantChangeIsDrawnRarely runs the page's store with a clock of its own. What the reader
-// does is drawn at once.
+// TestConstantChangeIsDrawnRarely runs the page's store with a fake clock. Constant changes are throttled, but the
+// user's actions are drawn immediately.
 func TestConstantChangeIsDrawnRarely(t *testing.T) {
 	t.Parallel()
 	browser, server := browse(t), httptest.NewServer(http.FileServer(http.Dir(filepath.Join(root(t), "dist", "site"))))

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestALostAnswerDoublesOneRecord breaks the same thing under two producers: one has
-// no id by which its second attempt could be known.
+// TestALostAnswerDoublesOneRecord loses a response for each of two producers. Only the one without a producer id, whose
+// retry cannot be recognized, stores a duplicate.
 func TestALostAnswerDoublesOneRecord(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -44,8 +44,8 @@ func TestALostAnswerDoublesOneRecord(t *testing.T) {
 	}
 }
 
-// lateAnswer keeps the first answer on the page's rules until let is called. late is true when the page
-// has read it.
+// lateAnswer is a script that holds the first response with the page's rules until window.let is called. It sets
+// window.late when the page has read it.
 const lateAnswer = `(real => {
 	let first = true
 	window.fetch = async (path, options) => {
@@ -59,7 +59,7 @@ const lateAnswer = `(real => {
 	}
 })(fetch), 0`
 
-// TestAnOlderAnswerHidesNoFault adds two, and the page hears of the first one after the second.
+// TestAnOlderAnswerHidesNoFault adds two faults, and delays the rule list for the first until after that for the second.
 func TestAnOlderAnswerHidesNoFault(t *testing.T) {
 	t.Parallel()
 	tb, _ := watch(t, "--faults")
@@ -77,7 +77,7 @@ func TestAnOlderAnswerHidesNoFault(t *testing.T) {
 	}
 }
 
-// TestARequestWaitsForNext holds a producer up until somebody lets it go on.
+// TestARequestWaitsForNext holds a producer's request until the user presses Next.
 func TestARequestWaitsForNext(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t, "--faults")
@@ -99,8 +99,8 @@ func TestARequestWaitsForNext(t *testing.T) {
 	}
 }
 
-// TestACopiedTestSeesTheSame clicks, copies what was clicked, and runs it against the same
-// broker. It fails where the producer that was hit has doubled a record.
+// TestACopiedTestSeesTheSame injects a fault, copies it as a test, and runs that test against the same broker. The
+// copied test must fail if the affected producer duplicated a record.
 func TestACopiedTestSeesTheSame(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -129,7 +129,7 @@ func TestACopiedTestSeesTheSame(t *testing.T) {
 	}
 }
 
-// runCopied runs a test with the modules of this folder and gives what it says.
+// runCopied runs a test with the module files of this directory, and returns its output.
 func runCopied(t *testing.T, tb *tab, content string) string {
 	t.Helper()
 	dir := t.TempDir()

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// beat sends the heartbeat of a member of the new protocol, which keeps what it has.
+// beat sends a ConsumerGroupHeartbeat for a member that keeps its assignment, and returns the member's new epoch.
 func beat(t *testing.T, tb *tab, b broker, name string, epoch int32) int32 {
 	t.Helper()
 	request := kmsg.NewPtrConsumerGroupHeartbeatRequest()
@@ -26,7 +26,7 @@ func beat(t *testing.T, tb *tab, b broker, name string, epoch int32) int32 {
 	return answer.MemberEpoch
 }
 
-// TestAGroupShowsWhoWaitsForWhom has a second member join a group whose first one has all partitions.
+// TestAGroupShowsWhoWaitsForWhom lets a second member join a group whose first member owns all partitions.
 func TestAGroupShowsWhoWaitsForWhom(t *testing.T) {
 	t.Parallel()
 	b := dev(t, "--topic", topic+":2", "--set", "group.consumer.assignment.interval.ms=0")

@@ -8,7 +8,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// TestThePageKeepsItsTopic chooses topics in the form, in the menu and in the address, and loads the page again.
+// TestThePageKeepsItsTopic chooses topics in the form, in the menu and in the address, and reloads the page.
 func TestThePageKeepsItsTopic(t *testing.T) {
 	t.Parallel()
 	tb, _ := watch(t)
@@ -42,8 +42,8 @@ func TestThePageKeepsItsTopic(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestAKilledBrokerStartsAgain by the Enter key. What happened is told once, and the head of the page has an
-// address that answers.
+// TestAKilledBrokerStartsAgain restarts a killed broker with the Enter key. The kill is reported once, and the page's
+// header shows the address of a running broker.
 func TestAKilledBrokerStartsAgain(t *testing.T) {
 	t.Parallel()
 	tb, _ := watch(t, "--faults", "--brokers", "3")

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 )
 
-// markup is a user whose name must stay text.
+// markup is a user name that must not be interpreted as HTML.
 const markup = `<img src=x> & alice`
 
 const password = "c0rrect-horse"
@@ -25,7 +25,7 @@ func uses(t *testing.T, b broker, name string, opts ...kgo.Opt) {
 	}
 }
 
-// saysWho looks at each place that names the client shop.
+// saysWho checks that each place that names the client shop also shows its user.
 func (tb *tab) saysWho(t *testing.T, user string) {
 	t.Helper()
 	for place, selector := range map[string]string{
@@ -39,7 +39,7 @@ func (tb *tab) saysWho(t *testing.T, user string) {
 	}
 }
 
-// TestThePageSaysWhoIsLoggedIn opens the page of a broker that wants a login, and what it saves.
+// TestThePageSaysWhoIsLoggedIn checks the page of a broker that requires a login, and the file that it saves.
 func TestThePageSaysWhoIsLoggedIn(t *testing.T) {
 	t.Parallel()
 	chromium := browse(t)
@@ -65,7 +65,7 @@ func TestThePageSaysWhoIsLoggedIn(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestThePageSaysNothingOfLoginsWithoutOne looks at the same places.
+// TestThePageSaysNothingOfLoginsWithoutOne checks that the page shows no user if the broker requires no login.
 func TestThePageSaysNothingOfLoginsWithoutOne(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t)

@@ -14,16 +14,16 @@ var readable string
 //go:embed axe.js
 var accessible string
 
-// A page is one that has to be readable; add yours to the list that makes it.
+// A page is a page that must be readable. Add a new one to the function that lists the pages of its kind.
 type page struct {
-	name string // of its pictures
+	name string // used in the names of its screenshots
 	url  string
 }
 
-// fileURL is the address of a file.
+// fileURL returns the URL of a file.
 func fileURL(path string) string { return (&url.URL{Scheme: "file", Path: path}).String() }
 
-// pictures is the folder of what the pages looked like.
+// pictures creates the directory for screenshots and returns its path.
 func pictures(t *testing.T) string {
 	t.Helper()
 	dir := filepath.Join(root(t), "out", "pages")
@@ -33,7 +33,7 @@ func pictures(t *testing.T) string {
 	return dir
 }
 
-// axe is the text of axe-core, which run.sh has fetched; "" where it could not.
+// axe returns the source of axe-core, which run.sh fetches, or "" if it is not available.
 func axe(t *testing.T) string {
 	t.Helper()
 	path := os.Getenv("AXE")
@@ -48,7 +48,7 @@ func axe(t *testing.T) string {
 	return string(text)
 }
 
-// judge says what keeps people from reading or using the page as it is now.
+// judge fails the test for each readability or accessibility problem of the page in its current state.
 func (tb *tab) judge(t *testing.T) {
 	t.Helper()
 	problems := eval[[]string](t, tb, readable)
@@ -63,9 +63,8 @@ func (tb *tab) judge(t *testing.T) {
 	}
 }
 
-// TestPagesAreReadable opens each page in each look: nothing is on the console,
-// nothing is cut off, too small or too pale, and axe-core finds nothing serious.
-// Pictures of all are in out/pages.
+// TestPagesAreReadable opens each page in each look. The browser's console must be empty, no text may be cut off, too
+// small or too pale, and axe-core must find nothing serious. Screenshots go to out/pages.
 func TestPagesAreReadable(t *testing.T) {
 	t.Parallel()
 	browser := browse(t)

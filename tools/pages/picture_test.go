@@ -12,12 +12,11 @@ import (
 	"slices"
 )
 
-// apart is how far two colors of a palette are from each other, at least: else shades of
-// text would take the places of what is rare, such as a green tick.
+// apart is the minimum distance between two colors of a palette. Without it, shades of text would crowd out rare
+// colors, such as that of a green tick.
 const apart = 6
 
-// smaller is the same PNG in 256 of its colors, which is a third of its bytes: a page
-// has few.
+// smaller returns the PNG reduced to 256 of its colors, which takes a third of the bytes. A page has few colors.
 func smaller(picture []byte) ([]byte, error) {
 	decoded, err := png.Decode(bytes.NewReader(picture))
 	if err != nil {
@@ -50,7 +49,7 @@ func smaller(picture []byte) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// stretches goes through the pixels: each color, and how many in a row have it. Most of a page is background.
+// stretches iterates over the runs of equal pixels, yielding each color and its run length. Most of a page is background.
 func stretches(of *image.RGBA) iter.Seq2[color.RGBA, int] {
 	return func(yield func(color.RGBA, int) bool) {
 		for rest := of.Pix; len(rest) > 0; {
@@ -66,7 +65,7 @@ func stretches(of *image.RGBA) iter.Seq2[color.RGBA, int] {
 	}
 }
 
-// distance is by how much two colors differ in the channel in which they differ most.
+// distance returns the largest difference between two colors in any channel.
 func distance(a, b color.RGBA) int {
 	apart := func(v, w uint8) int { return max(int(v)-int(w), int(w)-int(v)) }
 	return max(apart(a.R, b.R), apart(a.G, b.G), apart(a.B, b.B))

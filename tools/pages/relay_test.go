@@ -25,7 +25,7 @@ type relay struct {
 	cut     cut
 }
 
-// A cut is what the relay does to a search in place of its last event.
+// A cut is what the relay does to a search instead of sending its last event.
 type cut int
 
 const (
@@ -73,7 +73,7 @@ func (r *relay) requests(path string) int {
 	return r.seen[path]
 }
 
-// untilOpen waits until so many requests of a path are open.
+// untilOpen waits until exactly want requests for a path are open.
 func (r *relay) untilOpen(t *testing.T, path string, want int) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// save has the page save its session into a folder, and gives the file.
+// save makes the page save its session into dir, and returns the file's path.
 func (tb *tab) save(t *testing.T, dir string) string {
 	t.Helper()
 	if _, err := chromedp.Call(tb.ctx, browser.SetDownloadBehavior, browser.SetDownloadBehaviorParams{Behavior: browser.SetDownloadBehaviorBehaviorAllow, DownloadPath: dir}); err != nil {
@@ -95,7 +95,8 @@ func TestASavedSessionNeedsNoServer(t *testing.T) {
 	tb.quiet(t)
 }
 
-// bounded saves a store that does not fit, and gives what another store makes of it.
+// bounded is a script that saves a store that exceeds the size limit, restores it into another store, and returns the
+// results of its checks.
 const bounded = `(async () => {
 	const { Store } = await import('/store.js')
 	const old = new Store(), fresh = new Store()
@@ -111,7 +112,7 @@ const bounded = `(async () => {
 	return [cut, text.length <= 91000, first > 1, leo === first, fresh.events.at(-1).n === 1000, old.save(1e9).cut === false].join()
 })()`
 
-// TestASavedSessionIsBounded leaves out the oldest events, and the rest can be replayed.
+// TestASavedSessionIsBounded checks that a large session is saved without its oldest events, and that the rest can be replayed.
 func TestASavedSessionIsBounded(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t).HTTP, looks[2])

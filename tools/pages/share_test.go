@@ -26,14 +26,14 @@ func configureShipping(t *testing.T, b broker, name, value string) {
 	}
 }
 
-// worker is a member of the share group shipping that takes one record at a time, from the first one on.
+// worker returns a member of the share group shipping that fetches one record at a time, starting at the earliest.
 func worker(t *testing.T, b broker, id string) *kgo.Client {
 	t.Helper()
 	configureShipping(t, b, "share.auto.offset.reset", "earliest")
 	return producer(t, b, id, kgo.ShareGroup("shipping"), kgo.ConsumeTopics(topic), kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict())
 }
 
-// take has a worker take a record, and say what became of it. 0: nothing yet.
+// take makes a worker fetch a record and acknowledge it with how. If how is 0, the record stays unacknowledged.
 func take(t *testing.T, worker *kgo.Client, how kgo.AckStatus) {
 	t.Helper()
 	fetches := worker.PollRecords(t.Context(), 1)
@@ -47,7 +47,7 @@ func take(t *testing.T, worker *kgo.Client, how kgo.AckStatus) {
 	}
 }
 
-// deliver has a worker accept a record, reject one, release one, and keep it when it comes again.
+// deliver makes a worker accept a record, reject one, release one, and hold that one when it is redelivered. It returns the worker.
 func deliver(t *testing.T, b broker) *kgo.Client {
 	t.Helper()
 	w := worker(t, b, "worker-1")
@@ -57,7 +57,7 @@ func deliver(t *testing.T, b broker) *kgo.Client {
 	return w
 }
 
-// fates are what the log says of each batch in a share group, whatever the time.
+// fates is an expression for the share group state that the log shows for each batch, with durations masked.
 const fates = `[...document.querySelectorAll('[data-shared="shipping"] [data-of]')].map(e => e.textContent.replace(/\d+ s/, 'N s')).join()`
 
 // TestTheLogShowsWhatAShareGroupDid follows records from the first delivery until the worker has left.

@@ -60,7 +60,7 @@ func TestARunOfATryIsShown(t *testing.T) {
 	}
 }
 
-// unexplained are the requests and events that the page shows and the file does not explain.
+// unexplained is a script that returns the requests and events that the page shows and the file does not explain.
 const unexplained = `(async () => {
 	const { why } = JSON.parse(document.getElementById("session").textContent)
 	const said = new Set(Object.values(why).map(answer => answer.text)), unknown = []

@@ -19,8 +19,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// play opens the playground from a plain file server, which ends as soon as the brokers
-// answer: from then on the page needs nobody.
+// play opens the playground from a plain file server. The server stops as soon as the brokers respond, because the page
+// needs no server from then on.
 func play(t *testing.T, limit time.Duration, query string) *tab {
 	t.Helper()
 	browser := browse(t)
@@ -32,10 +32,10 @@ func play(t *testing.T, limit time.Duration, query string) *tab {
 	return tb
 }
 
-// inServer are the functions by which the page reaches its server.
+// inServer is a statement that imports the functions with which the page calls its server.
 const inServer = `const { ask, stream } = await import(new URL('server.js', document.querySelector('script[type=module]').src));`
 
-// TestThePlaygroundLosesAnAnswer has a retry store a record twice, without any server.
+// TestThePlaygroundLosesAnAnswer makes a retry store a record twice, without any server.
 func TestThePlaygroundLosesAnAnswer(t *testing.T) {
 	t.Parallel()
 	tb := play(t, patience, "")
@@ -53,7 +53,7 @@ func TestThePlaygroundLosesAnAnswer(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestThePlaygroundSuggestsWhatWorks there: no command in a terminal reaches its brokers.
+// TestThePlaygroundSuggestsWhatWorks checks that the playground suggests no terminal commands, which could not reach its brokers.
 func TestThePlaygroundSuggestsWhatWorks(t *testing.T) {
 	t.Parallel()
 	tb := play(t, patience, "")
@@ -89,7 +89,7 @@ func TestThePlaygroundElectsALeader(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestThePlaygroundRunsInAFrame of a teacher's page.
+// TestThePlaygroundRunsInAFrame embeds the playground in another page, as a teacher would.
 func TestThePlaygroundRunsInAFrame(t *testing.T) {
 	t.Parallel()
 	mux := http.NewServeMux()
@@ -135,19 +135,19 @@ func TestThePlaygroundTellsHowFarItIs(t *testing.T) {
 	tb.until(t, patience, "the reason", `document.documentElement.dataset.broker === 'failed' && document.querySelector('#place .bad')?.innerText.includes('could not be loaded')`)
 }
 
-// An outcome is what a scene of a demo came to.
+// An outcome is the result of one scene of a demo.
 type outcome struct {
 	Lost, Doubled, Dirty int
 }
 
-// varying are the scenes in which it depends on the moment of a fault how many records are hit.
+// varying lists the scenes in which the number of affected records depends on the timing of a fault.
 var varying = map[string]bool{
 	"cost: measurements over a connection that breaks, acks=0": true,
 	"ordering: five requests in flight, without idempotence":   true,
 	"unclean-election: an outdated replica is elected":         true,
 }
 
-// TestDemosEndInTheBrowserAsInTheBinary runs all that run in both.
+// TestDemosEndInTheBrowserAsInTheBinary compares the results of all demos that run both in the browser and in the binary.
 func TestDemosEndInTheBrowserAsInTheBinary(t *testing.T) {
 	t.Parallel()
 	const limit = 4 * time.Minute
@@ -185,7 +185,7 @@ func TestDemosEndInTheBrowserAsInTheBinary(t *testing.T) {
 	tb.quiet(t)
 }
 
-// inBinary runs all demos by the command, and lists their scenes.
+// inBinary runs all demos with the command, and returns the outcomes by demo and scene.
 func inBinary(t *testing.T) map[string]map[string]outcome {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), oncelog(t), "demo", "run", "all", "--assert-only", "-o", "json")

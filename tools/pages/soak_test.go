@@ -13,11 +13,10 @@ import (
 
 var soak = flag.Duration("soak", 0, "how long TestThePlaygroundStaysSmall runs demos and faults; 0: not at all")
 
-// maxTab is how many MB a tab may hold, all brokers included.
+// maxTab is the memory limit of a tab in MB, including all brokers.
 const maxTab = 400
 
-// TestThePlaygroundStaysSmall runs all demos again and again beside three brokers, whose clients
-// meet faults, and looks at the memory of the tab.
+// TestThePlaygroundStaysSmall repeatedly runs all demos beside three brokers with faults, and checks the tab's memory.
 func TestThePlaygroundStaysSmall(t *testing.T) {
 	t.Parallel()
 	if *soak == 0 {
@@ -65,7 +64,7 @@ func TestThePlaygroundStaysSmall(t *testing.T) {
 	}
 }
 
-// rendererMB is the private memory of the largest renderer that this test has started.
+// rendererMB returns the private memory, in MB, of the largest renderer that this test has started.
 func rendererMB(t *testing.T) (most int) {
 	t.Helper()
 	found, err := filepath.Glob("/proc/[0-9]*/cmdline")
@@ -90,7 +89,7 @@ func rendererMB(t *testing.T) (most int) {
 	return most
 }
 
-// ours says whether a process descends from this one.
+// ours reports whether a process descends from this one.
 func ours(pid string) bool {
 	for pid != "" && pid != "0" {
 		if pid == fmt.Sprint(os.Getpid()) {
@@ -101,7 +100,7 @@ func ours(pid string) bool {
 	return false
 }
 
-// status is a line of /proc/PID/status; "" once the process is gone.
+// status returns the named field of /proc/PID/status, or "" if the process is gone.
 func status(pid, name string) string {
 	text, err := os.ReadFile("/proc/" + pid + "/status")
 	if err != nil {

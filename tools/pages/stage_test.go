@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// run has the page run a demo: fast to its end, or slowly up to its first question.
+// run makes the page run a demo: to its end if fast is set, and otherwise up to its first question.
 func (tb *tab) run(t *testing.T, demo string, fast bool) {
 	t.Helper()
 	tb.until(t, patience, "button that runs a demo", `document.querySelector('[data-do="demo"]:not([aria-disabled])')`)
@@ -30,18 +30,18 @@ func (tb *tab) ended(t *testing.T, demo string) {
 	}
 }
 
-// unread says what of a lesson is not in the window.
+// unread is an expression for the parts of a lesson that are not visible in the window.
 const unread = `[...document.querySelectorAll('.moral li, .correction')].filter(e => {
 	const box = e.getBoundingClientRect()
 	return box.top < 0 || box.bottom > innerHeight || !e.contains(document.elementFromPoint(box.left + 5, box.bottom - 5))
 }).map(e => e.innerText)`
 
-// counted adds up what the demo has counted in its scenes.
+// counted is an expression for the sum of the counts of the demo's scenes.
 const counted = `[...document.querySelectorAll('.steps [data-counted]')].map(e => e.dataset.counted.split(' ').map(Number))
 	.reduce((sum, [lost, doubled]) => [sum[0] + lost, sum[1] + doubled], [0, 0]).join(' lost, ')`
 
-// TestEachLessonIsInSight plays all demos: at their ends, the lesson is on the screen, and the
-// headline says what the demo has counted, whatever the one before it came to.
+// TestEachLessonIsInSight runs all demos. At the end of each, its lesson must be on the screen, and the headline must
+// show its own counts, not those of the previous demo.
 func TestEachLessonIsInSight(t *testing.T) {
 	t.Parallel()
 	b := dev(t, "--brokers", "3", "--faults")
@@ -64,7 +64,7 @@ func TestEachLessonIsInSight(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestALostRecordLeavesAGhost sees what a demo did to its records, in its logs and on the wire.
+// TestALostRecordLeavesAGhost checks that a demo's lost and duplicated records are shown in its logs and on the wire.
 func TestALostRecordLeavesAGhost(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t).HTTP+"/?demo=lost-answer", looks[2])
@@ -86,7 +86,7 @@ func TestALostRecordLeavesAGhost(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestADemoIsPaced answers questions, stops the demo and goes on, while nothing on the page jumps.
+// TestADemoIsPaced answers questions, and pauses and resumes a demo, without layout shifts.
 func TestADemoIsPaced(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t).HTTP, looks[2])
@@ -119,7 +119,7 @@ func TestADemoIsPaced(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestADemoIsStopped leaves one in its middle, and another one plays at once.
+// TestADemoIsStopped leaves a running demo, and checks that another can start immediately.
 func TestADemoIsStopped(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t).HTTP, looks[2])
@@ -153,7 +153,7 @@ func TestAPhoneShowsAllOfADemo(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestAClientKeepsItsColor looks at the same batches through a filter, and in other windows.
+// TestAClientKeepsItsColor checks that a client's batches keep their color under a filter and in other windows.
 func TestAClientKeepsItsColor(t *testing.T) {
 	t.Parallel()
 	b := dev(t, "--topic", topic+":1", "--topic", "payments:1")
@@ -199,7 +199,7 @@ func TestAClientKeepsItsColor(t *testing.T) {
 	}
 }
 
-// TestALinkOffersFaults follows one that names a topic, a demo and two faults.
+// TestALinkOffersFaults follows a link that names a topic, a demo and two faults.
 func TestALinkOffersFaults(t *testing.T) {
 	t.Parallel()
 	b := dev(t, "--faults", "--topic", topic+":1")

@@ -9,15 +9,15 @@ import (
 	"time"
 )
 
-// waits are all that the tests of one run waited for within a limit. A slow disk or a busy host can hold
-// up any one of them, so they are judged together, when the tests have ended.
+// waits collects the time-limited waits of all tests in a run. A slow disk or a busy host can delay any one of them, so
+// they are checked together after the tests have ended.
 var waits struct {
 	sync.Mutex
 	count int
 	late  []string
 }
 
-// waited notes how long one of them took. A limit of patience judges nothing.
+// waited records the duration of a wait. A wait whose limit is patience is not counted.
 func waited(test, what string, took, limit time.Duration) {
 	if limit == patience {
 		return
@@ -30,7 +30,7 @@ func waited(test, what string, took, limit time.Duration) {
 	}
 }
 
-// mostLate is how many of so many waits may take longer than their limits: a tenth, and two in a run of few tests.
+// mostLate returns how many of count waits may exceed their limits: a tenth, but at least two.
 func mostLate(count int) int { return max(2, count/10) }
 
 func TestMain(m *testing.M) {
@@ -43,9 +43,8 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// A stopwatch measures how long a user waits for the page on a machine that does nothing else: it
-// subtracts the time in which programs had to wait for a processor. Where the system does not tell that
-// time, nothing can be judged, and it always shows 0.
+// A stopwatch measures how long a user would wait for the page on an idle machine: it subtracts the time that programs
+// spent waiting for a CPU. If the system does not report that time, it always shows 0.
 type stopwatch struct {
 	began  time.Time
 	queued time.Duration
@@ -64,8 +63,8 @@ func (w stopwatch) elapsed() time.Duration {
 	return time.Since(w.began) - (queued - w.queued)
 }
 
-// queued is for how long programs have waited for a processor since the machine was started. Some
-// systems do not tell (psi=0).
+// queued returns the total time that programs have waited for a CPU since boot, and whether the system reports it. Some
+// do not (psi=0).
 func queued() (time.Duration, bool) {
 	text, err := os.ReadFile("/proc/pressure/cpu")
 	if err != nil {

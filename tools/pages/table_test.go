@@ -15,7 +15,7 @@ import (
 // rowNames is an expression for the records in the table, from the top, as in orders:0@12.
 const rowNames = `[...document.querySelectorAll('#rows tbody tr')].map(row => row.dataset.key)`
 
-// untilRows waits until the table begins with one record and has so many rows.
+// untilRows waits until the table starts with the record first and has the given number of rows.
 func (tb *tab) untilRows(t *testing.T, first string, rows int) {
 	t.Helper()
 	shown := fmt.Sprintf(`%s[0] === %q && %[1]s.length === %[3]d`, rowNames, first, rows)
@@ -28,7 +28,7 @@ func (tb *tab) untilText(t *testing.T, selector, text string) {
 	tb.until(t, patience, selector+" with "+text, fmt.Sprintf(`document.querySelector(%q)?.innerText.includes(%q)`, selector, text))
 }
 
-// enter types into a field in place of its text, and presses Enter.
+// enter replaces the text of a field, and presses Enter.
 func (tb *tab) enter(t *testing.T, selector, text string) {
 	t.Helper()
 	tb.hit(t, selector)
@@ -53,7 +53,7 @@ func numbered(count int) []*kgo.Record {
 	return records
 }
 
-// filled starts a broker whose topic has so many numbered records, and returns a client of it.
+// filled starts a broker whose topic has count numbered records, and returns it with a client.
 func filled(t *testing.T, count int) (broker, *kgo.Client) {
 	t.Helper()
 	b := dev(t, "--topic", topic+":2")

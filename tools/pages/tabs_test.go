@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestManyTabs opens more tabs than a browser has connections to one server. Those that
-// are put behind another give theirs up, and catch up when they are looked at again.
+// TestManyTabs opens more tabs than a browser has connections to one server. Hidden tabs release their connections, and
+// catch up when they are shown again.
 func TestManyTabs(t *testing.T) {
 	t.Parallel()
 	b, browser := dev(t, "--topic", topic+":1"), browse(t)
@@ -22,7 +22,7 @@ func TestManyTabs(t *testing.T) {
 	tabs[0].until(t, soon, `the record`, `document.querySelector('[data-partition="orders-0"]').textContent.includes('HW LEO 1')`)
 }
 
-// hide puts a tab behind another, or in front. In a headless browser all tabs are in front.
+// hide simulates hiding or showing a tab. In a headless browser all tabs are visible.
 func (tb *tab) hide(t *testing.T, hidden bool) {
 	t.Helper()
 	eval[bool](t, tb, fmt.Sprintf(`Object.defineProperty(document, 'hidden', { value: %v, configurable: true }),

@@ -12,7 +12,7 @@ import (
 
 var shopRecords = flag.Int("records", 2000, "how many records the shop of TestEverydayTasks has")
 
-// tasks are what people do all day. Each begins at the page's plain address, and uses only what the page shows.
+// tasks lists everyday tasks of users. Each starts at the page's plain address, and uses only what the page shows.
 var tasks = []struct {
 	name string
 	do   func(*testing.T, *tab, broker)

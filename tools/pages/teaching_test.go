@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestASuccessorHasItsOwnMarker sees who committed, after another instance had been fenced.
+// TestASuccessorHasItsOwnMarker checks that a commit marker is attributed to the instance that committed, after another was fenced.
 func TestASuccessorHasItsOwnMarker(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t).HTTP, looks[2])
@@ -39,7 +39,7 @@ func TestTheLastGuessIsJudged(t *testing.T) {
 	tb.until(t, soon, "the last verdict", `document.querySelector('.headline').innerText.includes('You were right in the last scene.')`)
 }
 
-// TestADemoThatFailsTeachesNothing shows a run whose brokers were too slow.
+// TestADemoThatFailsTeachesNothing checks that a run whose brokers were too slow shows an error instead of the moral.
 func TestADemoThatFailsTeachesNothing(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t).HTTP, looks[2])
@@ -62,7 +62,7 @@ func TestADemoThatFailsTeachesNothing(t *testing.T) {
 	}
 }
 
-// TestACopyIsNews reads what happened after a lost answer.
+// TestACopyIsNews checks that the page reports the duplicate after a lost response.
 func TestACopyIsNews(t *testing.T) {
 	t.Parallel()
 	tb, _ := watch(t, "--faults")
@@ -89,7 +89,7 @@ func TestALessonWithoutItsBrokersSaysWhatToDo(t *testing.T) {
 	}
 }
 
-// TestTheLogsComeFirst measures where the first log begins, and that the head of the page is one line.
+// TestTheLogsComeFirst checks that the first log is near the top, and that the page's header is one line.
 func TestTheLogsComeFirst(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t, "--faults", "--brokers", "3")
@@ -109,7 +109,7 @@ func TestTheLogsComeFirst(t *testing.T) {
 	}
 }
 
-// TestAPhoneShowsALessonAtOnce sees the task, its form and its log without scrolling.
+// TestAPhoneShowsALessonAtOnce checks that a phone shows the task, its form and its log without scrolling.
 func TestAPhoneShowsALessonAtOnce(t *testing.T) {
 	t.Parallel()
 	tb := open(t, browse(t), dev(t, "--faults").HTTP+"#lesson=duplicates", look{390, false})

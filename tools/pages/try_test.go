@@ -9,12 +9,12 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// billing is the program in the pictures of docs/try.md. It loses records and doubles others.
+// billing is the program in the pictures of docs/try.md. It loses some records and duplicates others.
 const billing = `oncelog consume orders --group billing --format '%k paid\n' -b "$KAFKA_BOOTSTRAP_SERVERS" |
   oncelog produce receipts -b "$KAFKA_BOOTSTRAP_SERVERS"
 `
 
-// tries runs oncelog try in a folder that has billing.sh, which finds oncelog in its path.
+// tries writes billing.sh to dir, runs oncelog try there with oncelog in PATH, and returns its output.
 func tries(t *testing.T, dir string, args ...string) []byte {
 	t.Helper()
 	if err := os.WriteFile(filepath.Join(dir, "billing.sh"), []byte(billing), 0o600); err != nil {
@@ -30,7 +30,7 @@ func tries(t *testing.T, dir string, args ...string) []byte {
 	return out
 }
 
-// tried writes the report about billing.
+// tried tries billing and returns the page of its HTML report.
 func tried(t *testing.T) page {
 	t.Helper()
 	dir := t.TempDir()
@@ -63,7 +63,7 @@ func TestATryIsReadable(t *testing.T) {
 	}
 }
 
-// keepUntil writes a picture of the page down to the end of an element.
+// keepUntil writes a screenshot of the page down to the end of an element.
 func (tb *tab) keepUntil(t *testing.T, selector, file string) {
 	t.Helper()
 	size := eval[[]int64](t, tb, `[innerWidth, Math.ceil(document.querySelector("`+selector+`").getBoundingClientRect().bottom + scrollY) + 4]`)

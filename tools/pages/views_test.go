@@ -71,7 +71,7 @@ func TestEachPlaceHasAnAddress(t *testing.T) {
 	tb.quiet(t)
 }
 
-// Neither the view that is not shown nor a tab that is hidden holds one of the browser's six connections.
+// Neither a view that is not shown nor a hidden tab holds one of the browser's six connections.
 func TestOnlyWhatIsSeenIsFollowed(t *testing.T) {
 	t.Parallel()
 	b, client := filled(t, 250)

@@ -10,7 +10,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestTheFirstWalk does what docs/demos/README.md begins with, and takes its pictures.
+// TestTheFirstWalk follows the walkthrough at the start of docs/demos/README.md, and takes its screenshots.
 func TestTheFirstWalk(t *testing.T) {
 	t.Parallel()
 	b := dev(t, "--faults")
@@ -42,15 +42,15 @@ func TestTheFirstWalk(t *testing.T) {
 	tb.until(t, patience, "the retry", `document.querySelector('[data-resent="1"]')`)
 	tb.until(t, patience, "the copy", `document.querySelector('[data-offset="6"][data-twin="3"]')`)
 	tb.until(t, patience, "the open transaction", `document.querySelector('.mark.held[data-offset="9"]')`)
-	tb.choose(t, "topic", topic) // the requests of the demo are another story
+	tb.choose(t, "topic", topic) // hide the demo's requests
 	tb.until(t, patience, "its requests alone", `!document.querySelector('#wire').textContent.includes('LeaveGroup')`)
 	tb.keepWindow(t, "lost-answer.png")
 }
 
-// keepWindow writes a picture of what the window shows.
+// keepWindow writes a screenshot of the window.
 func (tb *tab) keepWindow(t *testing.T, name string) {
 	t.Helper()
-	tb.hit(t, "h1") // so that no button looks chosen
+	tb.hit(t, "h1") // so that no button looks selected
 	eval[bool](t, tb, `document.activeElement.blur(), document.getAnimations().forEach(moving => moving.finish()), true`)
 	picture, err := chromedp.Run(tb.ctx, chromedp.CaptureScreenshot())
 	if err == nil {

@@ -18,10 +18,10 @@ func (tb *tab) click(t *testing.T, selector string) {
 	eval[bool](t, tb, fmt.Sprintf(`[...document.querySelectorAll(%q)].at(-1).dispatchEvent(new MouseEvent('click', { bubbles: true }))`, selector))
 }
 
-// asked is the page's newest question about what was clicked.
+// asked is an expression for the subject of the page's newest request to /api/why.
 const asked = `new URL(performance.getEntriesByType('resource').map(e => e.name).filter(n => n.includes('/api/why?')).at(-1)).searchParams.get('about')`
 
-// saysSame wants the details to contain a text, and `oncelog why` to print the same as they do.
+// saysSame checks that the details contain want, and that `oncelog why` prints the same text.
 func (tb *tab) saysSame(t *testing.T, b broker, want string) {
 	t.Helper()
 	tb.until(t, soon, want, fmt.Sprintf(`document.getElementById('why')?.innerText.includes(%q)`, want))
@@ -31,11 +31,11 @@ func (tb *tab) saysSame(t *testing.T, b broker, want string) {
 		t.Fatalf("oncelog why %s: %v", question, err)
 	}
 	said, _, _ := strings.Cut(string(out), "\n")
-	// The page begins with words of its own.
+	// The page first shows a placeholder of its own.
 	tb.until(t, soon, "what oncelog why says", fmt.Sprintf(`document.getElementById('why').innerText === %q`, said))
 }
 
-// TestAClickSaysWhy clicks what goes wrong, and what puts it right.
+// TestAClickSaysWhy clicks failures and their resolutions, and checks the explanations.
 func TestAClickSaysWhy(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t, "--faults")
@@ -71,7 +71,7 @@ func TestAClickSaysWhy(t *testing.T) {
 	tb.quiet(t)
 }
 
-// TestAClickSaysWhyALeaderChanged kills a leader.
+// TestAClickSaysWhyALeaderChanged kills a leader, and checks the explanation of the leader change.
 func TestAClickSaysWhyALeaderChanged(t *testing.T) {
 	t.Parallel()
 	tb, b := watch(t, "--faults", "--brokers", "3")

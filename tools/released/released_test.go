@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// What disappears is told; what is new, or has only another Go name, is not.
+// Removed items are reported. New items, and items that only have another Go name, are not.
 func TestMissing(t *testing.T) {
 	then := []string{"command oncelog dev", "json cmd.row.id number", "json cmd.row.name string", "setting of topics: segment.ms"}
 	for name, test := range map[string]struct{ now, gone []string }{
@@ -24,7 +24,7 @@ func TestMissing(t *testing.T) {
 	}
 }
 
-// A flag that has another default is told with it.
+// A flag whose default has changed is reported with the new default.
 func TestDefaultHasChanged(t *testing.T) {
 	got := missing([]string{"flag of oncelog dev: --port, by default 9092"}, []string{"flag of oncelog dev: --port, by default 1"})
 	if want := []string{`flag of oncelog dev: --port, by default 9092 (now 1)`}; !slices.Equal(got, want) {

@@ -24,7 +24,7 @@ var (
 	again   = flag.Int("again", 0, "how often to repeat each run that failed")
 )
 
-// quick is how many failures are enough to judge the samples in Go.
+// quick is the number of failures that suffices to judge the samples in Go.
 const quick = "16"
 
 // A sample is a line of samples.txt.
@@ -38,15 +38,15 @@ type sample struct {
 // A result is what oncelog try -o json prints.
 type result struct {
 	Learned struct {
-		Share float64 `json:"cpu_share"` // of one processor that the program took
+		Share float64 `json:"cpu_share"` // the share of one CPU that the program used
 	}
 	Effects []struct{ Name, Guarantee, Cause string }
 	Tried   []tried
 }
 
-// atOnce is how many repetitions of a run go on beside each other. They mostly wait, but all
-// of them start at the same time.
-func (r *result) atOnce() int {
+// concurrency returns how many repetitions of a run may execute concurrently. They mostly wait, but all of them start
+// at the same time.
+func (r *result) concurrency() int {
 	return min(max(int(0.4*float64(runtime.GOMAXPROCS(0))/max(r.Learned.Share, 0.01)), 1), *again)
 }
 
@@ -62,7 +62,7 @@ type tried struct {
 	}
 }
 
-// kinds says what went wrong with which output.
+// kinds describes the losses and duplicates of the run, for each output.
 func (r *tried) kinds() (all []string) {
 	for _, e := range r.Effects {
 		if len(e.Lost) > 0 {
@@ -137,7 +137,7 @@ func samples(t *testing.T) (all []sample) {
 	return all
 }
 
-// try has oncelog judge the sample, and compares.
+// try runs oncelog try on the sample, and compares the verdict with the expected one.
 func (s *sample) try(t *testing.T, oncelog string, seed int) {
 	dir := t.TempDir()
 	began := time.Now()
@@ -157,13 +157,12 @@ func (s *sample) try(t *testing.T, oncelog string, seed int) {
 	}
 	for _, one := range r.Tried {
 		if one.Outcome == "broken" {
-			repeat(t, oncelog, dir, &one, r.atOnce())
+			repeat(t, oncelog, dir, &one, r.concurrency())
 		}
 	}
 }
 
-// located is the program's command with the path of its source made absolute, as the
-// program starts in another folder.
+// located returns the program's command with absolute paths, since the program starts in another directory.
 func (s *sample) located(t *testing.T) string {
 	words := strings.Fields(s.program)
 	for i, word := range words {
@@ -175,7 +174,7 @@ func (s *sample) located(t *testing.T) string {
 }
 
 // repeat expects the same failure in nine of ten repetitions of a run.
-func repeat(t *testing.T, oncelog, dir string, first *tried, atOnce int) {
+func repeat(t *testing.T, oncelog, dir string, first *tried, concurrency int) {
 	t.Helper()
 	if *again == 0 {
 		t.Logf("run %d failed: %s", first.Run, first.What)
@@ -183,11 +182,11 @@ func repeat(t *testing.T, oncelog, dir string, first *tried, atOnce int) {
 	}
 	var same atomic.Int32
 	var running sync.WaitGroup
-	turns := make(chan struct{}, atOnce)
+	semaphore := make(chan struct{}, concurrency)
 	for range *again {
-		turns <- struct{}{}
+		semaphore <- struct{}{}
 		running.Go(func() {
-			defer func() { <-turns }()
+			defer func() { <-semaphore }()
 			if failsAgain(t, oncelog, dir, first) {
 				same.Add(1)
 			}
@@ -200,7 +199,8 @@ func repeat(t *testing.T, oncelog, dir string, first *tried, atOnce int) {
 	}
 }
 
-// failsAgain repeats a run in a copy of the folder, as the files of a repetition have one name.
+// failsAgain repeats a run and reports whether it fails in the same way. It uses a copy of dir, since all repetitions
+// write to the same file names.
 func failsAgain(t *testing.T, oncelog, dir string, first *tried) bool {
 	cmd := exec.Command(oncelog, "try", "again", "-o", "json", fmt.Sprint(first.Run))
 	cmd.Dir = t.TempDir()
@@ -208,7 +208,7 @@ func failsAgain(t *testing.T, oncelog, dir string, first *tried) bool {
 		t.Error(err)
 		return false
 	}
-	out, _ := cmd.Output() // it fails as the run does
+	out, _ := cmd.Output() // it exits with an error if the run fails again
 	var r tried
 	if err := json.Unmarshal(out, &r); err != nil {
 		t.Errorf("try again %d: %v: %s", first.Run, err, out)
@@ -221,8 +221,7 @@ func failsAgain(t *testing.T, oncelog, dir string, first *tried) bool {
 	return same
 }
 
-// run runs a command of the shell. It gives what it prints, and the most memory that its
-// process had.
+// run runs a shell command in dir, and returns its output and its peak memory in bytes.
 func run(t *testing.T, dir, command string) (out []byte, peak int) {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
@@ -248,7 +247,7 @@ func run(t *testing.T, dir, command string) (out []byte, peak int) {
 	}
 }
 
-// load says how many processes want the processors, where the system tells it.
+// load returns the load average as a suffix for a log line, or "" if it is unknown.
 func load() string {
 	text, err := os.ReadFile("/proc/loadavg")
 	if err != nil {
@@ -257,7 +256,7 @@ func load() string {
 	return ", load " + strings.Fields(string(text))[0]
 }
 
-// memory is the most that a process has had so far, where the system tells it.
+// memory returns the peak memory of a process in bytes, or 0 if it is unknown.
 func memory(pid int) int {
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {

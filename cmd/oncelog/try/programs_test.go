@@ -21,7 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// asProgram makes the test binary one of the programs below, written as people write them.
+// asProgram is the argument that makes the test binary run one of the programs below, which imitate users' programs.
 const asProgram = "as-program"
 
 func TestMain(m *testing.M) {
@@ -64,7 +64,7 @@ func receipt(order *kgo.Record) *kgo.Record {
 
 func after(ctx context.Context) error { return commitAfterWork(ctx) }
 
-// latest begins where other clients do unless they are told otherwise.
+// latest starts at the end of the topic, as other clients do by default.
 func latest(ctx context.Context) error {
 	return commitAfterWork(ctx, kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
 }
@@ -85,7 +85,7 @@ func ownTopic(ctx context.Context) error {
 	return commitAfterWork(ctx, kgo.RecordPartitioner(third))
 }
 
-// slower takes a while for its first record when it is started again, as on a busy machine.
+// slower is slow on its first record after a restart, as on a busy machine.
 func slower(ctx context.Context) error {
 	if err := os.Mkdir("started", 0o700); err != nil {
 		slowly = 1500 * time.Millisecond
@@ -93,7 +93,7 @@ func slower(ctx context.Context) error {
 	return commitAfterWork(ctx)
 }
 
-// slowly is how long the next record takes.
+// slowly is the processing time of the next record.
 var slowly time.Duration
 
 func commitAfterWork(ctx context.Context, opts ...kgo.Opt) error {
@@ -115,7 +115,7 @@ func commitAfterWork(ctx context.Context, opts ...kgo.Opt) error {
 	}
 }
 
-// racing commits an order while it writes the receipt, but for the first one.
+// racing commits each order concurrently with writing its receipt, except for the first order.
 func racing(ctx context.Context) error {
 	c, err := client(kgo.DisableAutoCommit())
 	if err != nil {
@@ -137,7 +137,7 @@ func racing(ctx context.Context) error {
 	}
 }
 
-// textbook commits after each poll, also if there was nothing to do.
+// textbook commits after each poll, even if the poll was empty.
 func textbook(ctx context.Context) error {
 	c, err := client(kgo.DisableAutoCommit())
 	if err != nil {
@@ -160,7 +160,7 @@ func textbook(ctx context.Context) error {
 	}
 }
 
-// sharerClient reads with a share group.
+// sharerClient returns a client that consumes orders in a share group.
 func sharerClient() (*kgo.Client, error) {
 	return kgo.NewClient(kgo.SeedBrokers(strings.Split(os.Getenv("KAFKA_BOOTSTRAP_SERVERS"), ",")...),
 		kgo.ShareGroup("payments"), kgo.ConsumeTopics("orders"), kgo.FetchMaxWait(500*time.Millisecond))
@@ -182,7 +182,7 @@ func sharer(ctx context.Context) error {
 	}
 }
 
-// hastySharer does so before.
+// hastySharer acknowledges orders before it writes their receipts.
 func hastySharer(ctx context.Context) error {
 	c, err := sharerClient()
 	if err != nil {
@@ -204,7 +204,7 @@ func hastySharer(ctx context.Context) error {
 	}
 }
 
-// sharingPrinter prints each order, and asks for more.
+// sharingPrinter prints each order that it gets from a share group, and polls again.
 func sharingPrinter(ctx context.Context) error {
 	c, err := sharerClient()
 	if err != nil {
@@ -275,7 +275,7 @@ func autoCommitAsync(ctx context.Context) error {
 	}
 }
 
-// endless never comes to rest.
+// endless never stops sending requests.
 func endless(ctx context.Context) error {
 	c, err := client()
 	if err != nil {
@@ -293,7 +293,7 @@ func endless(ctx context.Context) error {
 
 func fails(context.Context) error { return errors.New("DATABASE_URL is not set") }
 
-// elsewhere asks a broker that its configuration names, and that is not there.
+// elsewhere waits forever without connecting, like a program that is configured for another broker.
 func elsewhere(ctx context.Context) error {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -304,14 +304,14 @@ func elsewhere(ctx context.Context) error {
 	return err
 }
 
-// deaf ends only when it is killed.
+// deaf ignores SIGTERM.
 func deaf(ctx context.Context) error {
 	signal.Ignore(syscall.SIGTERM)
 	fmt.Printf("process %d\n", os.Getpid())
 	return commitAfterWork(ctx)
 }
 
-// parent starts a child, which outlives it if nobody cares.
+// parent starts a child process, which outlives it unless it is killed too.
 func parent(ctx context.Context) error {
 	child := exec.Command(os.Args[0], asProgram, "idle")
 	if err := child.Start(); err != nil {
@@ -326,7 +326,7 @@ func idle(context.Context) error {
 	return nil
 }
 
-// random writes something else each time.
+// random writes a different subset of receipts in each run.
 func random(ctx context.Context) error {
 	c, err := client(kgo.DisableAutoCommit())
 	if err != nil {
@@ -346,7 +346,7 @@ func random(ctx context.Context) error {
 	}
 }
 
-// oncelog tries parent until it is killed.
+// oncelog runs a try of the program parent until it is killed.
 func oncelog(ctx context.Context) error {
 	_, err := Do(ctx, Options{Store: Store{os.Args[3]}, Settings: Settings{
 		Program: []string{os.Args[0], asProgram, "parent"}, Inputs: []string{"orders"}, Partitions: 1, Brokers: 1, Quiet: time.Hour, Timeout: 2 * time.Hour, Budget: time.Hour,
@@ -354,10 +354,10 @@ func oncelog(ctx context.Context) error {
 	return err
 }
 
-// producer writes orders and ends.
+// producer writes ten orders and exits.
 func producer(ctx context.Context) error { return produceOrders(ctx) }
 
-// careless does so without idempotence.
+// careless is like producer, but without idempotence.
 func careless(ctx context.Context) error { return produceOrders(ctx, kgo.DisableIdempotentWrite()) }
 
 func produceOrders(ctx context.Context, opts ...kgo.Opt) error {
@@ -390,7 +390,7 @@ func printer(ctx context.Context) error {
 	}
 }
 
-// server opens the port that it is given, so it cannot run twice at once.
+// server listens on the given address, so two instances cannot run concurrently.
 func server(ctx context.Context) error {
 	l, err := net.Listen("tcp", os.Args[3])
 	if err != nil {
@@ -400,7 +400,7 @@ func server(ctx context.Context) error {
 	return commitAfterWork(ctx)
 }
 
-// once does not start again when it has left its lock behind.
+// once fails to start if a previous run has left its lock directory behind.
 func once(ctx context.Context) error {
 	if err := os.Mkdir(os.Args[3], 0o700); err != nil {
 		return err
@@ -408,7 +408,7 @@ func once(ctx context.Context) error {
 	return commitAfterWork(ctx)
 }
 
-// hasty ends if its topic is not there at once.
+// hasty exits if its topic does not exist on the first attempt.
 func hasty(ctx context.Context) error {
 	return commitAfterWork(ctx, kgo.UnknownTopicRetries(0))
 }
@@ -423,7 +423,7 @@ func chattyPrinter(ctx context.Context) error {
 	return printer(ctx)
 }
 
-// chat prints whether there is work or not, as many programs do.
+// chat prints constantly, even while idle, as many programs do.
 func chat() {
 	for {
 		fmt.Println("Waiting for orders ...")
@@ -432,7 +432,7 @@ func chat() {
 	}
 }
 
-// ledger keeps its offsets in the file that has its results, and writes both at once.
+// ledger stores its offsets and results in one file, which it replaces atomically.
 func ledger(ctx context.Context) error {
 	next, results := map[int32]kgo.Offset{0: kgo.NewOffset().At(0), 1: kgo.NewOffset().At(0)}, []string{}
 	text, err := os.ReadFile("ledger")
@@ -465,8 +465,8 @@ func ledger(ctx context.Context) error {
 	}
 }
 
-// refused commits an offset again and again until the broker takes it, and prints the errors. It asks for the
-// coordinator only after the second one.
+// refused retries an offset commit until the broker accepts it, and prints the error codes. It looks up the coordinator
+// only from the second error on.
 func refused(ctx context.Context) error {
 	c, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(os.Getenv("KAFKA_BOOTSTRAP_SERVERS"), ",")...))
 	if err != nil {
@@ -504,7 +504,7 @@ func refused(ctx context.Context) error {
 	}
 }
 
-// forgetful has no result for the second order.
+// forgetful writes no result for the second order.
 func forgetful(ctx context.Context) error {
 	c, err := client(kgo.DisableAutoCommit())
 	if err != nil {
@@ -525,7 +525,7 @@ func forgetful(ctx context.Context) error {
 	}
 }
 
-// blind cannot read what it gets.
+// blind prints an error for every record that it gets.
 func blind(ctx context.Context) error {
 	c, err := client()
 	if err != nil {

@@ -11,7 +11,8 @@ import (
 	"testing"
 )
 
-// What real programs show. The advice is about records whose offset is committed too early.
+// Clients are recognized from the ids and software names that real programs send. The advice checked here is for
+// offsets that are committed too early.
 func TestRecognise(t *testing.T) {
 	for _, c := range []struct {
 		shown         string
@@ -46,7 +47,7 @@ func TestRecognise(t *testing.T) {
 	}
 }
 
-// Whoever reads an advice must find its names in the client. A program that writes to no topic has nothing to flush.
+// Advice uses only API names of the program's client. A program that writes to no topic is not told to flush.
 func TestAdviceFitsTheProgram(t *testing.T) {
 	ofJava := regexp.MustCompile(`sendOffsetsToTransaction|commitSync`)
 	ofProducers := regexp.MustCompile(`(?i)produce|flush|send|publish|emit|WriteMessages|delivery report`)
@@ -81,7 +82,8 @@ func TestAdviceFitsAProgramThatCommitsByItself(t *testing.T) {
 	}
 }
 
-// kafka-go's Writer sends an empty client.id, and no name. What a program only links does not count if it names another client.
+// kafka-go's Writer sends an empty client.id and no software name, so it is recognized from the linked libraries. These
+// do not count if the program identifies itself as another client.
 func TestAProgramHasLibraries(t *testing.T) {
 	linksBoth := libraries(&buildinfo.BuildInfo{Deps: []*debug.Module{
 		{Path: "github.com/klauspost/compress", Version: "v1.20.4"}, {Path: "github.com/segmentio/kafka-go", Version: "v0.4.51"},

@@ -11,7 +11,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// openEarlier has a try of an earlier release, which told in sentences what happened to a program.
+// openEarlier opens a try stored by an earlier release, which recorded the events of a program only as sentences.
 func openEarlier(t *testing.T) (Store, *Result) { return openRelease(t, "2a4c054") }
 
 func openRelease(t *testing.T, release string) (Store, *Result) {
@@ -88,7 +88,7 @@ func TestARunOfAnEarlierReleaseIsRepeated(t *testing.T) {
 	}
 }
 
-// That release stored only how many results each record has.
+// Release 4ee7413 stored only the number of results of each record, not their values.
 func TestATryWithoutValuesIsShownAndRepeated(t *testing.T) {
 	t.Parallel()
 	store, r := openRelease(t, "4ee7413")

@@ -9,7 +9,7 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 )
 
-// readOrder is a fetch of two orders, and paid a receipt for the second one.
+// readOrder returns a Fetch of two orders.
 func readOrder(program int, ms float64) Line {
 	return Line{Ms: ms, AnsweredMs: ms, Program: program, API: "Fetch", Parts: []Part{{Topic: "orders", Keys: []string{"order-1", "order-12"}, Records: 2}}}
 }

@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// What keeps a program from being judged is told in words.
+// If a program cannot be judged, the error says why.
 func TestProgramsThatCannotBeJudged(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]string{
@@ -28,7 +28,7 @@ func TestProgramsThatCannotBeJudged(t *testing.T) {
 			t.Parallel()
 			s := settingsOf(t, name)
 			s.Runs = 1
-			if name == "endless" || name == "elsewhere" { // all of it; enough to start, and to read the input
+			if name == "endless" || name == "elsewhere" { // these use the whole timeout, which must suffice to start and read the input
 				s.Timeout = 30 * time.Second
 			}
 			r, err := Do(t.Context(), Options{Store: Store{t.TempDir()}, Settings: s})
@@ -39,8 +39,8 @@ func TestProgramsThatCannotBeJudged(t *testing.T) {
 	}
 }
 
-// goneSoon says whether a process ends. One that has ended may wait for its parent, which
-// is the first process of a container and may not care.
+// goneSoon reports whether a process exits before the timeout. A zombie counts as exited, since its parent may be the
+// first process of a container and never reap it.
 func goneSoon(pid int) bool {
 	for began := time.Now(); time.Since(began) < hangs; {
 		if errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) {
@@ -54,7 +54,7 @@ func goneSoon(pid int) bool {
 	return false
 }
 
-// started lists the processes that a program has printed.
+// started returns the process ids that a program has printed to file.
 func started(t *testing.T, file string) (pids []int) {
 	t.Helper()
 	out, err := os.ReadFile(file)
@@ -101,7 +101,7 @@ func TestNothingIsLeftRunning(t *testing.T) {
 	}
 }
 
-// awaitStarted waits until the first run of the only try has printed its processes.
+// awaitStarted blocks until the first run of the only try has printed its process ids, and returns them.
 func awaitStarted(t *testing.T, store Store) (pids []int) {
 	t.Helper()
 	for began := time.Now(); len(pids) < 2; {
@@ -149,7 +149,7 @@ func TestKilledOncelogLeavesNothing(t *testing.T) {
 	if err := oncelog.Start(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = oncelog.Process.Kill() }) // if it has not started anything
+	t.Cleanup(func() { _ = oncelog.Process.Kill() }) // in case it starts nothing
 	pids := awaitStarted(t, store)
 	if err := oncelog.Process.Kill(); err != nil {
 		t.Error(err)

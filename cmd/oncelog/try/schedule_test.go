@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// freeAddress is one that nobody listens on.
+// freeAddress returns a loopback address with an unused port.
 func freeAddress(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -39,7 +39,7 @@ func TestAProgramWithAPortRunsAlone(t *testing.T) {
 	}
 }
 
-// Nothing more is tried with a program that works only once, and its user learns why.
+// A try stops early for a program that works only once, and the error says why.
 func TestAProgramThatWorksOnce(t *testing.T) {
 	t.Parallel()
 	s := settingsOf(t, "once")

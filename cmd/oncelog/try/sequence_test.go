@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A sentBatch is what a Produce request has for one partition of receipts, and the error code that it gets.
+// A sentBatch is the batch of a Produce request for one partition of receipts, and the error code that it gets.
 type sentBatch struct {
 	record.BuilderOptions
 	partition int32
@@ -21,7 +21,7 @@ type sentBatch struct {
 	act       fault.Act
 }
 
-// produce shows a request and its answer to the traffic. All records have the same key.
+// produce passes a Produce request and its response to traffic. All records have the same key.
 func produce(traffic *traffic, timestamp int64, batches []sentBatch) {
 	request, response := kmsg.NewPtrProduceRequest(), kmsg.NewPtrProduceResponse()
 	request.Version, response.Version = 7, 7

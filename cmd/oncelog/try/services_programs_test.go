@@ -40,7 +40,7 @@ const (
 	bankPassword = "s3cr3t/pw"
 )
 
-// eachOrder commits each order after its work.
+// eachOrder calls work for each order, and then commits it.
 func eachOrder(ctx context.Context, work func(*kgo.Client, *kgo.Record) error, opts ...kgo.Opt) error {
 	c, err := client(append(opts, kgo.DisableAutoCommit(), kgo.AllowAutoTopicCreation(), kgo.ProducerLinger(0))...)
 	if err != nil {
@@ -76,7 +76,7 @@ func bank(command string, failed func(context.Context, *kgo.Client, *kgo.Record)
 	}
 }
 
-// checksFirst asks whether the bank has an order, and adds it if not.
+// checksFirst checks whether the bank has an order, and adds it if not.
 func checksFirst(ctx context.Context) error {
 	return eachOrder(ctx, func(_ *kgo.Client, order *kgo.Record) error {
 		if askBank(fmt.Sprintf("exists %s 0 0", order.Key)) != nil {
@@ -107,7 +107,8 @@ func askBank(line string) error {
 	return nil
 }
 
-// startBank starts a server that keeps balances in a file, and begins anew when that is removed. It sets bankVariable.
+// startBank starts a server that stores balances in a file, and resets them when that file is removed. It sets
+// bankVariable and returns the file's path.
 func startBank(t *testing.T) (file string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -193,7 +194,7 @@ func timer(ctx context.Context) error {
 	return err
 }
 
-// retriesLater writes a receipt that failed once more, after the others.
+// retriesLater sends an order whose receipt failed to a retry topic, so that it is processed after the others.
 func retriesLater(ctx context.Context) error {
 	return eachOrder(ctx, func(c *kgo.Client, order *kgo.Record) error {
 		if c.ProduceSync(ctx, &kgo.Record{Topic: "receipts", Key: order.Key, Value: order.Value}).FirstErr() == nil {
@@ -203,7 +204,7 @@ func retriesLater(ctx context.Context) error {
 	}, kgo.ConsumeTopics("orders", "retry"))
 }
 
-// outbox sends five orders, and marks each with a directory "before" or "after" that.
+// outbox sends five orders. It marks each as sent by creating a directory, "before" or "after" sending as its argument specifies.
 func outbox(ctx context.Context) error {
 	c, err := kgo.NewClient(withBrokers(nil)[0], kgo.AllowAutoTopicCreation())
 	for n := 1; n <= 5 && err == nil; n++ {

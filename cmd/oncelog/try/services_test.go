@@ -21,7 +21,7 @@ import (
 	"github.com/oncelog/oncelog/broker/registry/serde"
 )
 
-// tryThese is Do with the given failures, and six records unless the options have others.
+// tryThese is like Do, but runs only the given failures. It uses six records unless the options provide others.
 func tryThese(t *testing.T, o Options, failures ...Failure) (*Result, Store) {
 	t.Helper()
 	o.Store = Store{t.TempDir()}
@@ -47,7 +47,7 @@ func tryThese(t *testing.T, o Options, failures ...Failure) (*Result, Store) {
 	return s.result, o.Store
 }
 
-// says checks that the verdict has some texts.
+// says checks that the verdict contains each of the given texts.
 func says(t *testing.T, r *Result, want ...string) {
 	t.Helper()
 	var text strings.Builder
@@ -75,7 +75,7 @@ func TestProgramsWithADatabase(t *testing.T) {
 	for _, c := range []struct {
 		program, word string
 		act           Act
-		passes        Guarantee // the best that --expect accepts
+		passes        Guarantee // the strongest guarantee that --expect accepts
 		want          []string
 	}{
 		{"adds", "ADD", KillApplied, AtLeastOnce, []string{"AT LEAST ONCE", "order-1 is 200 in balances, but 100 without a failure"}},

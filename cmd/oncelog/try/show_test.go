@@ -13,7 +13,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// readPage gives what a page shows.
+// readPage returns the session data embedded in a page.
 func readPage(t *testing.T, file string) (s shown) {
 	t.Helper()
 	text, err := os.ReadFile(file)
@@ -27,7 +27,7 @@ func readPage(t *testing.T, file string) (s shown) {
 	return s
 }
 
-// shows checks the page of a run that proves a guarantee; 0 is none.
+// shows checks the page of run n, which proves a guarantee. It does nothing if n is 0.
 func shows(t *testing.T, r *Result, n int, store Store) {
 	t.Helper()
 	if n == 0 {

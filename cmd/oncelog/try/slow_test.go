@@ -2,7 +2,7 @@ package try
 
 import "testing"
 
-// What a program has not done yet is not lost.
+// Records that a slow program has not processed yet do not count as lost.
 func TestSlowIsNotLost(t *testing.T) {
 	t.Parallel()
 	s := settingsOf(t, "slower")

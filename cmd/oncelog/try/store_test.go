@@ -39,7 +39,7 @@ func TestStore(t *testing.T) {
 			t.Errorf("%s: %v", wrong, err)
 		}
 	}
-	if err := s.trim(5 << 19); err != nil { // room for two and a half
+	if err := s.trim(5 << 19); err != nil { // space for two and a half tries
 		t.Fatal(err)
 	}
 	if all, err := s.List(); err != nil || len(all) != 2 || all[0].Try != names[2] || all[1].Try != names[1] {

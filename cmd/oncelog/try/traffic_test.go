@@ -11,8 +11,8 @@ import (
 	"github.com/oncelog/oncelog/broker/proxy"
 )
 
-// A run must not end while a client still tries to send a request that was lost: to end the
-// program then is another failure, and its duplicates would be blamed on the first.
+// A run must not end while a client is still retrying a lost request. Stopping the program then would be a second
+// failure, whose duplicates would be blamed on the first.
 func TestLookingForACoordinatorKeepsARunGoing(t *testing.T) {
 	for next, want := range map[kmsg.Request]time.Duration{
 		kmsg.NewPtrFindCoordinatorRequest(): 0,
@@ -33,7 +33,7 @@ func TestLookingForACoordinatorKeepsARunGoing(t *testing.T) {
 	}
 }
 
-// On a busy machine, a program may need longer to start than it may stand still later.
+// On a busy machine, a program may take longer to start than the stall timeout allows later.
 func TestAProgramThatConnectsLateIsNotStuck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		traffic := newTraffic()
@@ -49,7 +49,7 @@ func TestAProgramThatConnectsLateIsNotStuck(t *testing.T) {
 	})
 }
 
-// Other records that were on their way when one was refused do not say that it is settled.
+// A rejected record stays pending until it is resent, even if other records that were in flight arrive.
 func TestARefusedRecordIsOwedUntilItIsSentAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		traffic := newTraffic()

@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// hangs bounds what a test waits for, and judges nothing: other programs may keep the machine busy.
+// hangs is the timeout after which a test is considered hung. It is not a performance bound: the machine may be busy.
 const hangs = 4 * time.Minute
 
-// settingsOf run one of the programs of this test.
+// settingsOf returns the settings that run the named test program. It skips the test with -short.
 func settingsOf(t *testing.T, program string) Settings {
 	t.Helper()
 	if testing.Short() {
@@ -26,7 +26,7 @@ func settingsOf(t *testing.T, program string) Settings {
 	}
 }
 
-// tell logs all runs.
+// tell logs the result and all its runs.
 func tell(t *testing.T, r *Result) {
 	t.Helper()
 	r.Write(t.Output())
@@ -62,13 +62,13 @@ func TestGuarantees(t *testing.T) {
 func TestShareGroups(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		effect string // "": in the topic receipts
+		effect string // "" for the topic receipts
 		want   Guarantee
 		cause  string
 		shows  Act // a failure that duplicates or loses records
 	}{
 		"sharer":          {"", AtLeastOnce, "output-and-acknowledgement-apart", "expire-locks"},
-		"hasty sharer":    {"", None, "acknowledged-early", KillApplied}, // it also goes on with records that it no longer has
+		"hasty sharer":    {"", None, "acknowledged-early", KillApplied}, // it also processes records whose lock it has lost
 		"sharing printer": {"stdout", AtLeastOnce, "effect-and-acknowledgement-apart", "expire-locks"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -96,7 +96,7 @@ func TestShareGroups(t *testing.T) {
 	}
 }
 
-// Programs that only produce, or whose results are elsewhere than in a topic.
+// A try works for programs that only produce, and for those whose results are not in a topic.
 func TestOtherEffects(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

@@ -85,7 +85,8 @@ func TestTheLastErrorIsNoStackFrame(t *testing.T) {
 	}
 }
 
-// With TLS, a transaction's commit is only a number, behind the handshake and the login.
+// With TLS, the commit of a database transaction is only a step number after the handshake and the login, so every
+// early step is tried.
 func TestEveryStepOfTheFirstRecordFails(t *testing.T) {
 	var story []Line
 	for nth := 1; nth <= 100; nth++ {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestThePageHasTheClients compares docs/works-with.md with clients.txt: who adds a client, or takes a newer version, runs make interop.
+// TestThePageHasTheClients compares docs/works-with.md with clients.txt. After adding or upgrading a client, run make interop.
 func TestThePageHasTheClients(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "works-with.md"))
 	if err != nil {
@@ -43,7 +43,7 @@ func TestThePageHasTheClients(t *testing.T) {
 	}
 }
 
-// firstColumns are the language, the name and the versions of each client.
+// firstColumns returns the language, name and versions of each client in table.
 func firstColumns(table string) string {
 	var b strings.Builder
 	for line := range strings.Lines(table) {

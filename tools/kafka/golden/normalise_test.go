@@ -2,7 +2,8 @@ package main
 
 import "testing"
 
-// A busy machine decides in which of these ways Kafka's Admin client says that time is over, on Apache Kafka, too.
+// On a busy machine, Kafka's Admin client reports a timeout in any of these ways, against Apache Kafka too. They must
+// normalize to the same line.
 func TestTimeoutsAreAlike(t *testing.T) {
 	n := newNormalizer(nil)
 	want := n.line("2 Call(callName=describeProducers(api=METADATA), deadlineMs=1797731588511, tries=19, nextAllowedTryMs=1797731589511) timed out at 1797731588511 after 19 attempt(s). Enable debug logging")

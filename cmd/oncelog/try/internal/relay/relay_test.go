@@ -54,7 +54,7 @@ func TestNames(t *testing.T) {
 	}
 }
 
-// A gate lets a step pass, or cuts it before or after the server has it.
+// A gate lets a step pass, or cuts it off before or after it reaches the server.
 type gate struct {
 	send, respond bool
 	hang          bool
@@ -69,7 +69,8 @@ func (g gate) Send(ctx context.Context) bool {
 func (gate) Names(string)                   {}
 func (g gate) Respond(context.Context) bool { return g.respond }
 
-// relayed opens a relay in front of a server that responds to each line. A channel gets the lines of each connection when it ends.
+// relayed opens a relay in front of a server that responds to each line. The returned channel receives the lines of
+// each connection when it ends.
 func relayed(t *testing.T, begin func(Step) Exchange) (*Relay, <-chan []string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

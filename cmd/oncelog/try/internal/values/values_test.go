@@ -82,7 +82,7 @@ func TestCompare(t *testing.T) {
 	}
 }
 
-// Whatever the amounts are, a record that is added twice or not at all is never overlooked, or taken for the opposite.
+// For any amounts, a record that is added twice or not at all is always detected, and never mistaken for the opposite.
 func TestRandomBalances(t *testing.T) {
 	random := rand.New(rand.NewPCG(testseed.Get(t), 1))
 	for range 300 {
