@@ -13,8 +13,8 @@ type instantMarkers struct{}
 
 func (instantMarkers) WriteMarker(context.Context, Marker) error { return nil }
 
-// BenchmarkTransaction is the coordinator's part of a transaction of KIP-890 over
-// one partition, with its two waits for the markers of the one before.
+// BenchmarkTransaction measures the coordinator's part of a KIP-890 transaction over one partition, including its two
+// waits for the previous transaction's markers.
 func BenchmarkTransaction(b *testing.B) {
 	w := newWorld(b, func(c *Config) {
 		c.Markers = instantMarkers{}
@@ -36,7 +36,7 @@ func BenchmarkTransaction(b *testing.B) {
 	}
 }
 
-// BenchmarkEnsure is the question of a further batch of an open transaction.
+// BenchmarkEnsure measures the check for a further batch of an open transaction.
 func BenchmarkEnsure(b *testing.B) {
 	w := newWorld(b, func(c *Config) { c.Events = event.Sink{} })
 	p := w.init("a")

@@ -15,10 +15,9 @@ import (
 	"github.com/oncelog/oncelog/replication/shard/shardtest"
 )
 
-// TestChaos runs producers of both protocols while appends fail or end in doubt,
-// leaders change and markers are lost. Each producer is alone with its
-// transactional id, so every transaction must end as its producer asked, with all
-// of its markers, and none after the next transaction has begun.
+// TestChaos runs producers of both protocols while appends fail or have an unknown outcome, leaders change and markers
+// are lost. Each producer has its own transactional id, so every transaction must end as its producer requested, with
+// all of its markers, and with no marker after the next transaction has started.
 func TestChaos(t *testing.T) {
 	for seed := range uint64(8) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -47,7 +46,7 @@ func TestChaos(t *testing.T) {
 	}
 }
 
-// disturb does something bad every few milliseconds.
+// disturb injects a random fault every few milliseconds until stop is closed.
 func disturb(w *world, r *rand.Rand, stop <-chan struct{}) {
 	epoch := int32(1)
 	for {
@@ -84,7 +83,7 @@ func disturb(w *world, r *rand.Rand, stop <-chan struct{}) {
 	}
 }
 
-// A chaosProducer ends 30 transactions, one after the other.
+// A chaosProducer runs 30 transactions, one after the other.
 type chaosProducer struct {
 	t       *testing.T
 	w       *world
@@ -118,7 +117,7 @@ func (c *chaosProducer) run() {
 			c.p = next
 			stamp.Epoch++
 		}
-		// Asked again and again until the next transaction may begin.
+		// Retry until the next transaction can start.
 		c.retry("add", func() error { return c.add(parts[:1]) })
 		c.check(c.markers()[len(before):], parts, stamp, commit)
 		c.retry("end", func() (err error) {
@@ -138,7 +137,7 @@ func (c *chaosProducer) add(parts []Participant) error {
 	return errors.Join(c.w.c.AddOrVerify(c.t.Context(), AddOrVerifyRequest{c.id, c.p.ID, c.p.Epoch, parts, kmsg.TxnOffsetCommit, 5})...)
 }
 
-// retry repeats a request while the answer allows it.
+// retry repeats a request while it fails with a retriable error.
 func (c *chaosProducer) retry(what string, do func() error) {
 	for range 10_000 {
 		err := do()
@@ -160,7 +159,7 @@ func (c *chaosProducer) retry(what string, do func() error) {
 	c.t.Errorf("%s: %s never succeeds", c.id, what)
 }
 
-// markers are those that were written for the transactional id.
+// markers returns the markers that were written for this producer's transactions.
 func (c *chaosProducer) markers() []Marker {
 	c.w.markers.mu.Lock()
 	defer c.w.markers.mu.Unlock()
@@ -173,7 +172,7 @@ func (c *chaosProducer) markers() []Marker {
 	return own
 }
 
-// check wants a marker for every participant, all alike.
+// check verifies that every participant has a marker, and that all markers have the given producer, epoch and outcome.
 func (c *chaosProducer) check(written []Marker, parts []Participant, stamp ProducerIDAndEpoch, commit bool) {
 	missing := map[Participant]bool{}
 	for _, p := range parts {
@@ -190,7 +189,7 @@ func (c *chaosProducer) check(written []Marker, parts []Participant, stamp Produ
 	}
 }
 
-// A completion that cannot be stored is tried until it can.
+// A completion that cannot be stored is retried until it succeeds.
 func TestCompletionIsRetried(t *testing.T) {
 	bubble(t, nil, func(t *testing.T, w *world) {
 		p := w.init("a")

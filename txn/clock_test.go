@@ -15,8 +15,7 @@ import (
 	"github.com/oncelog/oncelog/replication/shard/shardtest"
 )
 
-// The abort of a transaction whose time is over does not hang on one
-// read of the log that failed at that moment.
+// A timed-out transaction is aborted even if a read of the log fails at that moment.
 func TestTimeoutOutlivesAFailedRead(t *testing.T) {
 	bubble(t, nil, func(t *testing.T, w *world) {
 		p := w.init("a")
@@ -37,7 +36,7 @@ func TestTimeoutOutlivesAFailedRead(t *testing.T) {
 	})
 }
 
-// A slowPartition takes its time for each append.
+// A slowPartition delays each append.
 type slowPartition struct {
 	*shardtest.Partition
 	delay time.Duration
@@ -62,7 +61,7 @@ func TestExpiryHoldsNoTimeoutUp(t *testing.T) {
 		for i := range 500 {
 			w.init(fmt.Sprint("idle", i))
 		}
-		time.Sleep(time.Until(began.Add(2*time.Hour + time.Second - time.Minute))) // the second turn of the expiry lasts 5 s
+		time.Sleep(time.Until(began.Add(2*time.Hour + time.Second - time.Minute))) // the second expiry pass lasts 5 s
 		if err := w.add("a", w.init("a"), orders(0)); err != nil {
 			t.Fatal(err)
 		}
@@ -81,11 +80,11 @@ func TestExpiryHoldsNoTimeoutUp(t *testing.T) {
 	})
 }
 
-// After a load, a transaction has the time that the wall clock leaves it, but no more than its timeout.
+// After a load, a transaction has the time that remains by the wall clock, but no more than its timeout.
 func TestTimeoutAfterALoad(t *testing.T) {
 	for _, c := range []struct {
 		name   string
-		stored time.Duration // start time, from the time of the load
+		stored time.Duration // start time, relative to the load
 		want   time.Duration
 	}{
 		{"the rest of it", -20 * time.Second, 40 * time.Second},
@@ -140,7 +139,7 @@ func TestManyTransactionsTimeOutTogether(t *testing.T) {
 	})
 }
 
-// A transactional id that nobody used for 7 days is forgotten within the hour.
+// A transactional id that is unused for 7 days expires within the next hour.
 func TestTransactionalIDExpiresAfterSevenDays(t *testing.T) {
 	bubble(t, nil, func(t *testing.T, w *world) {
 		p := w.init("idle")
@@ -178,7 +177,7 @@ func TestTransactionalIDExpiresAfterSevenDays(t *testing.T) {
 	})
 }
 
-// The days before a restart count, those of a wrong clock do not.
+// The days before a restart count toward expiry. A last update in the future does not delay it.
 func TestExpiryCountsFromTheLastUpdate(t *testing.T) {
 	bubble(t, nil, func(t *testing.T, w *world) {
 		w.init("a")

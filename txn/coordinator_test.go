@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// bubble runs a test in virtual time over a world.
+// bubble runs a test on a new world in virtual time. change, if not nil, adjusts the configuration.
 func bubble(t *testing.T, change func(*Config), test func(t *testing.T, w *world)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, change)
@@ -102,8 +102,7 @@ func TestNoBlockOfProducerIDs(t *testing.T) {
 	})
 }
 
-// The next block is there before the present one is used up, so that a controller
-// which goes away is not missed at once.
+// The next block is fetched before the current one is used up, so that the loss of the controller has no immediate effect.
 func TestBlocksOfProducerIDsAreFetchedAhead(t *testing.T) {
 	bubble(t, nil, func(t *testing.T, w *world) {
 		for i := range int64(6) {
@@ -121,8 +120,8 @@ func TestBlocksOfProducerIDsAreFetchedAhead(t *testing.T) {
 	})
 }
 
-// Whoever asks while a block is long in coming is told to ask again, soon: its
-// connection answers nothing else meanwhile. The block is not lost by that.
+// If a block is slow to arrive, the client quickly gets a retriable error, because its connection is blocked meanwhile.
+// The block is not lost.
 func TestWaitForABlockOfProducerIDsIsShort(t *testing.T) {
 	bubble(t, nil, func(t *testing.T, w *world) {
 		held := make(chan struct{})
@@ -137,13 +136,13 @@ func TestWaitForABlockOfProducerIDsIsShort(t *testing.T) {
 			}
 		}
 		close(held)
-		if p, err := w.c.NewProducerID(t.Context()); err != nil || p.ID != 1000 || w.ids.req != 1 {
-			t.Errorf("%v, %v after %d questions, want the first id and one question", p, err, w.ids.req)
+		if p, err := w.c.NewProducerID(t.Context()); err != nil || p.ID != 1000 || w.ids.requests != 1 {
+			t.Errorf("%v, %v after %d questions, want the first id and one question", p, err, w.ids.requests)
 		}
 	})
 }
 
-// A request of the next transaction goes on as soon as the markers are written.
+// A request of the next transaction proceeds as soon as the markers are written.
 func TestNextTransactionIsWokenByCompletion(t *testing.T) {
 	bubble(t, nil, func(t *testing.T, w *world) {
 		p := w.init("a")
@@ -171,7 +170,7 @@ func TestNextTransactionIsWokenByCompletion(t *testing.T) {
 	})
 }
 
-// While a move is being stored, the id is held: others wait 100 ms at most.
+// While a state change is being stored, the id is locked. Other requests wait for at most 100 ms.
 func TestAHeldIdIsConcurrent(t *testing.T) {
 	bubble(t, nil, func(t *testing.T, w *world) {
 		p := w.init("a")
@@ -216,7 +215,7 @@ func TestRefusedAppendChangesNothing(t *testing.T) {
 	})
 }
 
-// A coordinator that loads parks requests, then says so.
+// A loading coordinator delays requests, and then returns COORDINATOR_LOAD_IN_PROGRESS.
 func TestLoadingCoordinator(t *testing.T) {
 	bubble(t, nil, func(t *testing.T, w *world) {
 		p := w.init("a")
@@ -242,8 +241,7 @@ func TestAnotherNodesTransactionalID(t *testing.T) {
 	})
 }
 
-// A topic that was deleted gets no marker, and does not hold the
-// transaction up.
+// A deleted topic gets no marker, and does not block the transaction.
 func TestMarkersOfDeletedTopicsAreDropped(t *testing.T) {
 	var mu sync.Mutex
 	deleted := false
@@ -284,8 +282,8 @@ func TestMarkersOfDeletedTopicsAreDropped(t *testing.T) {
 	})
 }
 
-// An old leadership's markers must have ended before the next sends any: a late
-// copy would end the next transaction of a TV1 producer.
+// The marker writes of an old leadership must end before the next one sends any, because a late copy would end the next
+// transaction of a TV1 producer.
 func TestMarkersOfTheLeadershipBeforeEndFirst(t *testing.T) {
 	bubble(t, nil, func(t *testing.T, w *world) {
 		p := w.init("a")
@@ -330,7 +328,7 @@ func TestSessionsRefuseTheOlder(t *testing.T) {
 	}
 }
 
-// The coordinator epochs of a topic that is made again begin again.
+// The coordinator epochs start over when the coordinator's topic is recreated.
 func TestSessionsOfADeletedTopicFenceNobody(t *testing.T) {
 	var s Sessions
 	for _, m := range []Marker{
@@ -372,8 +370,8 @@ func TestResignAndCloseEndEverything(t *testing.T) {
 	})
 }
 
-// KAFKA-14884: verified, then ended: the next verification says so; what lies
-// between is for the partition's guard.
+// KAFKA-14884: if a transaction ends after a verification, the next verification fails. The partition's guard covers
+// the time in between.
 func TestKafka14884VerificationIsOfThisMoment(t *testing.T) {
 	bubble(t, nil, func(t *testing.T, w *world) {
 		p := w.init("a")

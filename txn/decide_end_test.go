@@ -109,8 +109,8 @@ func step(t *testing.T, got outcome, err error) *Transaction {
 	return got.next
 }
 
-// KAFKA-18660: the transaction of the last epoch ends with markers of the epoch
-// that nobody holds, and the client goes on with a new producer id.
+// KAFKA-18660: the transaction of the last epoch ends with markers of an epoch that no producer holds, and the client
+// continues with a new producer id.
 func TestKafka18660EpochOverflow(t *testing.T) {
 	got, err := decideEnd(inState(Ongoing, LastEpoch), endV2(5, LastEpoch, commit))
 	wants{nil, PrepareCommit, 77, 0}.check(t, got, err)
@@ -150,8 +150,8 @@ func fenced(version int16, newID int64) fenceRequest {
 	return fenceRequest{newID: newID, serverVersion: version, now: start}
 }
 
-// KAFKA-19367: fencing bumps the epoch once, not once for the fence and once for
-// the abort; and the holder's own abort afterwards counts as a repeat.
+// KAFKA-19367: fencing bumps the epoch once, not once for the fence and once for the abort. The producer's own abort
+// afterward counts as a retry.
 func TestKafka19367FenceBumpsOnce(t *testing.T) {
 	for version, level := range map[string]int16{"TV1": TV1, "TV2": TV2} {
 		n := step2(t)(decideFence(inState(Ongoing, 3), fenced(level, NoProducerID)))
@@ -166,8 +166,7 @@ func TestKafka19367FenceBumpsOnce(t *testing.T) {
 	}
 }
 
-// KAFKA-9666, KAFKA-19367: a fence whose append failed bumps to the same epoch
-// when it is decided again, however often.
+// KAFKA-9666, KAFKA-19367: retrying a fence whose append failed always bumps to the same epoch.
 func TestKafka9666FailedFenceDoesNotBumpAgain(t *testing.T) {
 	open := inState(Ongoing, 3)
 	for range 5 {
@@ -179,8 +178,8 @@ func TestKafka9666FailedFenceDoesNotBumpAgain(t *testing.T) {
 	}
 }
 
-// KAFKA-20090: a transaction that times out at the last epoch rotates the id, and
-// the late abort of its producer is told the new one.
+// KAFKA-20090: a transaction that times out at the last epoch rotates the producer id, and the response to its
+// producer's late abort contains the new one.
 func TestKafka20090TimeoutAtTheLastEpochRotates(t *testing.T) {
 	open := inState(Ongoing, LastEpoch)
 	if _, err := decideFence(open, fenced(TV2, NoProducerID)); err != errNeedProducerID {
@@ -199,8 +198,7 @@ func TestKafka20090TimeoutAtTheLastEpochRotates(t *testing.T) {
 	}
 }
 
-// KAFKA-20090: a transactional id that an older coordinator left at the largest
-// epoch still gets out of it.
+// KAFKA-20090: a transactional id that an older coordinator left at the largest epoch can still recover.
 func TestKafka20090RecoversFromTheLargestEpoch(t *testing.T) {
 	for version, level := range map[string]int16{"TV1": TV1, "TV2": TV2} {
 		n := step2(t)(decideFence(inState(Ongoing, math.MaxInt16), fenced(level, 77)))
@@ -217,8 +215,8 @@ func TestKafka20090RecoversFromTheLargestEpoch(t *testing.T) {
 	wants{err: kerr.ProducerFenced, state: nothing}.check(t, got, err)
 }
 
-// KAFKA-19999: the markers of a prepared transaction carry its epoch and always
-// the same, so a coordinator that repeats them after a failover is recognised.
+// KAFKA-19999: the markers of a prepared transaction always carry the same epoch, so that partitions recognize them
+// when a coordinator repeats them after a failover.
 func TestKafka19999RepeatedMarkersCarryTheSameEpoch(t *testing.T) {
 	prepared := step2(t)(decideEnd(inState(Ongoing, 3), endV2(5, 3, commit)))
 	id, back, err := Decode(encode("a", prepared, start))
@@ -227,8 +225,8 @@ func TestKafka19999RepeatedMarkersCarryTheSameEpoch(t *testing.T) {
 	}
 }
 
-// KAFKA-20785: in 4.3.1, a commit that comes after the coordinator aborted at the
-// timeout is INVALID_TXN_STATE, an abort is answered like the first.
+// KAFKA-20785: in 4.3.1, a commit that arrives after the coordinator aborted at the timeout gets INVALID_TXN_STATE, and
+// an abort succeeds as a retry.
 func TestKafka20785EndAfterTimeout(t *testing.T) {
 	n := step2(t)(decideFence(inState(Ongoing, 3), fenced(TV2, NoProducerID)))
 	n = step2(t)(decideComplete(n, start))
@@ -256,7 +254,7 @@ func TestCompleteNeedsAPreparedTransaction(t *testing.T) {
 	}
 }
 
-// An empty abort of KIP-890 has no start time of its own: Kafka wants one.
+// An empty KIP-890 abort is given a start time, because Kafka requires one.
 func TestEmptyAbortHasAStartTime(t *testing.T) {
 	n := step2(t)(decideEnd(inState(Empty, 3), endV2(5, 3, abort)))
 	if n.StartTime != start.Add(time.Second).UnixMilli() {

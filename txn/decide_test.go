@@ -15,7 +15,7 @@ var (
 	orders1 = Participant{Topic: "orders", TopicID: [16]byte{1}, Partition: 1}
 )
 
-// inState is a transactional id that another test step has brought to s.
+// inState returns a transaction of producer 5 in state s with the given epoch.
 func inState(s State, epoch int16) *Transaction {
 	t := &Transaction{
 		State: s, ProducerID: 5, ProducerEpoch: epoch, LastProducerEpoch: NoProducerEpoch,
@@ -36,11 +36,11 @@ func initBy(id int64, epoch int16) initRequest {
 
 func anyone() initRequest { return initBy(NoProducerID, NoProducerEpoch) }
 
-// wants is what an outcome should be; a nil error is checked too.
+// wants is the expected outcome of a decision. A nil err means that no error is expected.
 type wants struct {
 	err   error
-	state State // of what is stored; -1: nothing is
-	id    int64 // told to the client
+	state State // the stored state; -1 if nothing is stored
+	id    int64 // returned to the client
 	epoch int16
 }
 
@@ -132,7 +132,7 @@ func TestInitProducerIDAsksForAnID(t *testing.T) {
 	}
 }
 
-// A lost answer of a rotation is given again as often as it is asked for.
+// If the response to a producer id rotation is lost, every retry gets the same response.
 func TestRepeatedRotationAnswer(t *testing.T) {
 	now := inState(Empty, LastEpoch)
 	first, err := decideInit(now, initBy(5, LastEpoch))

@@ -69,7 +69,7 @@ func TestTimeoutsFollowTheClock(t *testing.T) {
 	})
 }
 
-// An id whose transaction would have timed out days ago expires with it.
+// An id whose transaction should have timed out days ago expires in the same clock jump.
 func TestAnIDExpiresWithItsTransaction(t *testing.T) {
 	var ahead atomic.Int64
 	moved := func(c *Config) { c.Ahead = func() time.Duration { return time.Duration(ahead.Load()) } }
@@ -77,7 +77,7 @@ func TestAnIDExpiresWithItsTransaction(t *testing.T) {
 		if err := w.add("a", w.init("a"), orders(0)); err != nil {
 			t.Fatal(err)
 		}
-		synctest.Wait() // the begin has woken watchTimeouts, which must not find the clock moved
+		synctest.Wait() // the transaction's start has woken watchTimeouts, which must not see the clock move
 		ahead.Store(int64(8 * 24 * time.Hour))
 		w.c.FollowClock(t.Context())
 		if _, err := w.c.Describe(t.Context(), "a"); !errors.Is(err, kerr.TransactionalIDNotFound) {
@@ -97,11 +97,11 @@ func TestAnIDExpiresWithItsTransaction(t *testing.T) {
 	})
 }
 
-// What Hold holds is neither marked nor complete; without it the transaction ends.
+// While Config.Hold blocks, the transaction stays prepared. It completes when Hold returns.
 func TestHoldKeepsATransactionPrepared(t *testing.T) {
 	for _, c := range []struct {
 		name    string
-		at      Participant // what is held
+		at      Participant // the step that is held
 		markers int
 	}{{"completion", Participant{}, 1}, {"marker", orders(0), 0}} {
 		t.Run(c.name, func(t *testing.T) {
@@ -133,7 +133,7 @@ func TestHoldKeepsATransactionPrepared(t *testing.T) {
 				if n := len(w.markers.news()); n != c.markers {
 					t.Errorf("%d markers, want %d", n, c.markers)
 				}
-				w.restart() // who is held hears the end of the leadership
+				w.restart() // the end of the leadership cancels the context of Hold
 				close(let)
 				synctest.Wait()
 				if s := w.state("a"); s != CompleteCommit {

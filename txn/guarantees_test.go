@@ -5,8 +5,8 @@ import (
 	"testing/synctest"
 )
 
-// Section 4: EndTxn answers when the end is decided; the markers are under way
-// then, all of them together, and the transaction completes after the last.
+// EndTxn responds once the outcome is stored. All markers are then written concurrently, and the transaction completes
+// after the last.
 func TestMarkersGoTogetherBehindTheAnswer(t *testing.T) {
 	bubble(t, nil, func(t *testing.T, w *world) {
 		p := w.init("a")

@@ -14,14 +14,13 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestModel sends random requests, in virtual time, with markers held back and
-// coordinators replaced, and compares every answer with a model that knows only
-// what a client may see; in the end the markers with what the model decided.
+// TestModel sends random requests in virtual time, while markers are held back and coordinators are replaced. It
+// compares every response with a model of the client-visible state, and finally compares the markers with the model's.
 func TestModel(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		var failure any
 		synctest.Test(t, func(t *testing.T) {
-			defer func() { failure = recover() }() // rapid's own, on its way out of the bubble
+			defer func() { failure = recover() }() // carries rapid's panic out of the bubble
 			m := &model{r: r, ids: map[string]*modelled{"a": {}, "b": {}}, markers: map[string]bool{}}
 			m.w = newWorld(bubbled{r, t}, nil)
 			defer func() { m.w.c.Close() }()
@@ -29,8 +28,8 @@ func TestModel(t *testing.T) {
 			synctest.Wait()
 			m.play()
 		})
-		// rapid shrinks to the same place of a panic: keep apart that the test
-		// failed, and that rapid asked for more than the random bytes at hand.
+		// rapid identifies a failure by the place of its panic when it shrinks. Panic in separate places for a failed test
+		// and for exhausted random input.
 		switch fmt.Sprintf("%T", failure) {
 		case "<nil>":
 		case "rapid.stopTest":
@@ -41,7 +40,7 @@ func TestModel(t *testing.T) {
 	})
 }
 
-// bubbled is rapid's test with the context of the bubble it runs in.
+// bubbled is a rapid.T with the context of the bubble that it runs in.
 type bubbled struct {
 	*rapid.T
 	bubble *testing.T
@@ -69,16 +68,16 @@ func (m *model) play() {
 	m.checkMarkers()
 }
 
-// modelled is what the clients of one transactional id may see of it.
+// modelled is the client-visible state of one transactional id.
 type modelled struct {
 	known    bool
-	holder   ProducerIDAndEpoch // who may act
-	own      int16              // epoch that the same producer held before, -1: another did
+	holder   ProducerIDAndEpoch // the current producer
+	own      int16              // the same producer's previous epoch; -1 if another producer held it
 	open     bool
 	parts    map[Participant]bool
 	since    time.Time
 	inFlight bool
-	ended    *bool // how the transaction before ended: commit or not; nil: there is none
+	ended    *bool // whether the previous transaction committed; nil if there is none
 }
 
 type model struct {
@@ -86,11 +85,11 @@ type model struct {
 	w       *world
 	ids     map[string]*modelled
 	held    bool
-	emitted []ProducerIDAndEpoch // every producer that was ever told to a client
+	emitted []ProducerIDAndEpoch // every producer id and epoch that was returned to a client
 	markers map[string]bool      // that must have been written
 }
 
-// draw chooses a transactional id, and a producer that some client is or was.
+// draw chooses a transactional id, and a current or former producer.
 func (m *model) draw() (string, *modelled, ProducerIDAndEpoch) {
 	id := rapid.SampledFrom([]string{"a", "b"}).Draw(m.r, "id")
 	x, p := m.ids[id], noProducer
@@ -107,7 +106,7 @@ func (m *model) draw() (string, *modelled, ProducerIDAndEpoch) {
 	return id, x, p
 }
 
-// expect compares an answer's code with the model's.
+// expect compares a response's error with the model's.
 func (m *model) expect(what string, err error, want *kerr.Error) {
 	m.r.Helper()
 	m.r.Logf("%s: %v", what, err)
@@ -116,9 +115,8 @@ func (m *model) expect(what string, err error, want *kerr.Error) {
 	}
 }
 
-// tell notes what a client was told, and that it was told to nobody before,
-// unless it is the answer to a repeat.
-func (m *model) tell(x *modelled, got ProducerIDAndEpoch, repeat bool) {
+// recordProducer checks and records the producer that a response returned. It must be new, unless the request was a retry.
+func (m *model) recordProducer(x *modelled, got ProducerIDAndEpoch, repeat bool) {
 	if x.known && got != x.holder {
 		m.r.Fatalf("told %v, want %v", got, x.holder)
 	}
@@ -130,7 +128,7 @@ func (m *model) tell(x *modelled, got ProducerIDAndEpoch, repeat bool) {
 	}
 }
 
-// finish ends the open transaction, or an empty one.
+// finish ends the model's open transaction, or an empty one.
 func (m *model) finish(x *modelled, commit, bump bool) {
 	if bump {
 		x.own = x.holder.Epoch
@@ -159,7 +157,7 @@ func (m *model) init(*rapid.T) {
 		if x.known {
 			x.holder.Epoch++
 		}
-		m.tell(x, got, false)
+		m.recordProducer(x, got, false)
 		x.known = true
 		x.holder = got
 		x.own = -1
@@ -167,7 +165,7 @@ func (m *model) init(*rapid.T) {
 	}
 }
 
-// bump is InitProducerId of KIP-360.
+// bump sends a KIP-360 InitProducerId request, which bumps the epoch.
 func (m *model) bump(*rapid.T) {
 	id, x, p := m.draw()
 	if p == noProducer || !x.known {
@@ -190,12 +188,12 @@ func (m *model) bump(*rapid.T) {
 			x.own = x.holder.Epoch
 			x.holder.Epoch++
 		}
-		m.tell(x, got, repeat)
+		m.recordProducer(x, got, repeat)
 		x.ended = nil
 	}
 }
 
-// judge is what every request of a producer meets first.
+// judge returns the error of the checks that come first for every request of a producer, or nil.
 func (x *modelled) judge(p ProducerIDAndEpoch) *kerr.Error {
 	switch {
 	case x.known && x.inFlight:
@@ -275,7 +273,7 @@ func (m *model) end(version int16) {
 
 func (m *model) endV1(what string, x *modelled, p ProducerIDAndEpoch, commit bool, err error) {
 	want := x.judge(p)
-	if x.inFlight { // the old protocol looks at the producer first
+	if x.inFlight { // the old protocol checks the producer first
 		switch {
 		case p.ID != x.holder.ID:
 			want = kerr.InvalidProducerIDMapping
@@ -299,7 +297,7 @@ func (m *model) endV2(what string, x *modelled, p ProducerIDAndEpoch, commit boo
 	switch {
 	case repeat && *x.ended == commit:
 		m.expect(what, err, nil)
-		m.tell(x, got, true)
+		m.recordProducer(x, got, true)
 		return
 	case repeat, want == nil && !x.open && commit:
 		want = kerr.InvalidTxnState
@@ -307,7 +305,7 @@ func (m *model) endV2(what string, x *modelled, p ProducerIDAndEpoch, commit boo
 	m.expect(what, err, want)
 	if want == nil {
 		m.finish(x, commit, true)
-		m.tell(x, got, false)
+		m.recordProducer(x, got, false)
 	}
 }
 
@@ -330,8 +328,7 @@ func (m *model) advance(*rapid.T) {
 	}
 }
 
-// checkMarkers compares what was written with what the model decided. A marker
-// may have been written again by another coordinator.
+// checkMarkers compares the written markers with the model's. Another coordinator may have repeated a marker.
 func (m *model) checkMarkers() {
 	written := map[string]bool{}
 	for _, k := range m.w.markers.all {

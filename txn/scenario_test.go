@@ -20,8 +20,8 @@ import (
 
 var golden = flag.Bool("golden", false, "rewrite the golden files")
 
-// TestScenarios plays testdata/*.txt in bubbles, where time is free. What follows from a command is the answer, the
-// records stored, the markers sent and the events.
+// TestScenarios runs testdata/*.txt in virtual time. Each command is followed by the response, the stored records, the
+// markers and the events.
 func TestScenarios(t *testing.T) {
 	scenario.Run(t, "testdata/*.txt", *golden, func(t *testing.T, steps []*scenario.Step) {
 		synctest.Test(t, func(t *testing.T) {
@@ -40,7 +40,7 @@ func TestScenarios(t *testing.T) {
 	})
 }
 
-// A command is a line that was cut into words.
+// A command is a parsed line of a scenario.
 type command struct {
 	t    tester
 	name string
@@ -71,7 +71,7 @@ func (c command) duration(key string, fallback time.Duration) time.Duration {
 	return d
 }
 
-// producer is the "p=id/epoch" of a command.
+// producer parses the command's "p=id/epoch" argument.
 func (c command) producer() ProducerIDAndEpoch {
 	p := noProducer
 	if s, ok := c.args["p"]; ok {
@@ -82,7 +82,7 @@ func (c command) producer() ProducerIDAndEpoch {
 	return p
 }
 
-// client is the context of a request: "as=NAME" says whose.
+// client returns the context of a request from the client that the "as=NAME" argument names.
 func (c command) client() context.Context {
 	name, ok := c.args["as"]
 	if !ok {
@@ -98,7 +98,7 @@ func (c command) client() context.Context {
 	return protocol.WithRequest(c.t.Context(), protocol.Request{Key: key.Int16(), ClientID: &name, Conn: &protocol.Conn{ID: int64(len(name))}})
 }
 
-// participants is the "parts=topic-0,topic-1" of a command.
+// participants parses the command's "parts=topic-0,topic-1" argument.
 func (c command) participants() []Participant {
 	var ps []Participant
 	for _, name := range strings.Split(c.args["parts"], ",") {
@@ -112,7 +112,7 @@ func (c command) participants() []Participant {
 	return ps
 }
 
-// run does one command and returns the answer.
+// run executes one command, and returns the response.
 func (w *world) run(line string) string {
 	c := command{t: w.t}
 	c.name, c.args = scenario.Args(line)
@@ -120,11 +120,12 @@ func (w *world) run(line string) string {
 	p, version := c.producer(), int16(c.number("v", 5))
 	switch c.name {
 	case "init":
-		return answer(w.c.InitProducerID(ctx, InitProducerIDRequest{id, c.duration("timeout", time.Minute), p.ID, p.Epoch, version}))
+		return formatResponse(w.c.InitProducerID(ctx, InitProducerIDRequest{id, c.duration("timeout", time.Minute), p.ID, p.Epoch, version}))
 	case "add":
-		return answer(noProducer, w.c.AddPartitions(ctx, AddPartitionsRequest{id, p.ID, p.Epoch, c.participants(), int16(c.number("v", 3))}))
+		req := AddPartitionsRequest{id, p.ID, p.Epoch, c.participants(), int16(c.number("v", 3))}
+		return formatResponse(noProducer, w.c.AddPartitions(ctx, req))
 	case "end":
-		return answer(w.c.EndTxn(ctx, EndTxnRequest{id, p.ID, p.Epoch, c.args["1"] == "commit", version}))
+		return formatResponse(w.c.EndTxn(ctx, EndTxnRequest{id, p.ID, p.Epoch, c.args["1"] == "commit", version}))
 	case "produce", "offsets":
 		api := kmsg.Produce
 		if c.name == "offsets" {
@@ -132,13 +133,13 @@ func (w *world) run(line string) string {
 		}
 		var emitted []string
 		for _, err := range w.c.AddOrVerify(ctx, AddOrVerifyRequest{id, p.ID, p.Epoch, c.participants(), api, version}) {
-			emitted = append(emitted, answer(noProducer, err))
+			emitted = append(emitted, formatResponse(noProducer, err))
 		}
 		return strings.Join(emitted, ", ")
 	case "describe":
 		t, err := w.c.Describe(ctx, id)
 		if err != nil {
-			return answer(noProducer, err)
+			return formatResponse(noProducer, err)
 		}
 		return show(&t)
 	default:
@@ -146,7 +147,7 @@ func (w *world) run(line string) string {
 	}
 }
 
-// control runs what no client can ask for.
+// control executes a command that manipulates the test environment, rather than a client request.
 func (w *world) control(c command) string {
 	switch c.name {
 	case "advance":
@@ -169,7 +170,7 @@ func (w *world) control(c command) string {
 		w.p.Fail(shardtest.Refused)
 	case "doubt":
 		w.p.Fail(map[string]shardtest.Fault{"lost": shardtest.Lost, "stored": shardtest.Stored}[c.args["0"]])
-	case "epoch": // as if the id had been initialised very often
+	case "epoch": // as if the id had been initialized very often
 		w.jump(c.args["0"], int16(c.number("1", 0)))
 	default:
 		w.t.Fatalf("unknown command %q", c.name)

@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// TestEveryPairOfStates checks the table of allowed changes of state, as Kafka 4.3.1 has
-// it.
+// TestEveryPairOfStates checks the valid state transitions against those of Kafka 4.3.1.
 func TestEveryPairOfStates(t *testing.T) {
 	states := []State{Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit, CompleteAbort, Dead, PrepareEpochFence}
 	legal := strings.Fields(`

@@ -13,7 +13,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// What TransactionLog of Kafka 4.3.1 writes (valueToBytes and keyToBytes).
+// The bytes that TransactionLog of Kafka 4.3.1 writes (valueToBytes and keyToBytes).
 const (
 	kafkaKey      = "0000" + "0004" + "62616e6b"
 	kafkaPrepared = "0001" + "0000000000000005" + "7fff" + "0000ea60" + "02" +
@@ -70,8 +70,7 @@ func TestStoredFormVersion0IsRead(t *testing.T) {
 	}
 }
 
-// Whatever a state is, it comes back, our own fields too, and kmsg's codec of the
-// same form agrees byte for byte.
+// Every state survives encoding and decoding, including oncelog's own fields, and kmsg's codec produces the same bytes.
 func TestStoredFormRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		tx := &Transaction{

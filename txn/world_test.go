@@ -17,7 +17,7 @@ import (
 	"github.com/oncelog/oncelog/replication/shard/shardtest"
 )
 
-// A tester is what a world needs of *testing.T and *rapid.T.
+// A tester is the subset of *testing.T and *rapid.T that a world needs.
 type tester interface {
 	Helper()
 	Cleanup(func())
@@ -26,8 +26,8 @@ type tester interface {
 	Fatalf(format string, args ...any)
 }
 
-// A world is a coordinator of one partition, over a log in memory, with
-// participants that only take notes. It lives in a synctest bubble.
+// A world is a coordinator of one partition over an in-memory log, with participants that only record their markers. It
+// runs in a synctest bubble.
 type world struct {
 	t       tester
 	cfg     Config
@@ -60,8 +60,7 @@ func (w *world) start() {
 	w.c.Lead(0, w.p)
 }
 
-// restart is a new process, or the leader of the next epoch: nothing but the log
-// is left.
+// restart replaces the coordinator with a new one in the next leader epoch. Only the log is kept.
 func (w *world) restart() {
 	w.c.Close()
 	w.epoch++
@@ -69,14 +68,14 @@ func (w *world) restart() {
 	w.start()
 }
 
-// put stores a state that no request leads to.
+// put stores a state directly in the log, without a request.
 func (w *world) put(id string, t *Transaction) {
 	b := record.NewBuilder(record.BuilderOptions{ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1})
 	b.Append(encode(id, t, time.Now()))
 	w.p.Put(b.Build())
 }
 
-// news are the records stored since the last call.
+// news returns the records stored since the last call.
 func (w *world) news() []string {
 	var lines []string
 	batches := w.p.Batches()
@@ -96,12 +95,11 @@ func (w *world) news() []string {
 	return lines
 }
 
-// heard is what the coordinator has told since the last call. Markers go
-// together, so those behind each other are sorted. Refusals are last: clients are
-// refused while the coordinator goes on.
+// heard returns the events that the coordinator has emitted since the last call. Consecutive marker events are sorted,
+// because markers are written concurrently. Rejections come last, because they race with the coordinator's other work.
 func (w *world) heard() []string {
 	var refused, lines []string
-	markers := 0 // at the end of lines
+	markers := 0 // number of marker events at the end of lines
 	for {
 		var some [64]event.Event
 		n, dropped := w.events.Read(w.emitted, some[:])
@@ -164,18 +162,18 @@ func show(t *Transaction) string {
 	return s
 }
 
-// fakeIDs grants blocks of three.
+// fakeIDs grants blocks of three producer ids.
 type fakeIDs struct {
-	mu   sync.Mutex
-	next int64
-	fail error
-	req  int
-	held chan struct{} // not nil: granting waits until it is closed
+	mu       sync.Mutex
+	next     int64
+	fail     error
+	requests int
+	held     chan struct{} // if not nil, granting waits until it is closed
 }
 
 func (f *fakeIDs) AllocateProducerIDs(ctx context.Context) (int64, int32, error) {
 	f.mu.Lock()
-	f.req++
+	f.requests++
 	held := f.held
 	f.mu.Unlock()
 	if held != nil {
@@ -194,21 +192,21 @@ func (f *fakeIDs) AllocateProducerIDs(ctx context.Context) (int64, int32, error)
 	return f.next - 3, 3, nil
 }
 
-// set changes what it does from now on.
+// set replaces the error and the hold channel for future requests.
 func (f *fakeIDs) set(fail error, held chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.fail, f.held = fail, held
 }
 
-// fakeMarkers notes the markers it is asked to write.
+// fakeMarkers records the markers that the coordinator writes.
 type fakeMarkers struct {
 	mu      sync.Mutex
 	notes   []string
 	all     []Marker
-	written []Marker      // of all, those that did not fail
-	held    chan struct{} // not nil: writing waits until it is closed
-	fails   int           // the next so many fail
+	written []Marker      // those of all that did not fail
+	held    chan struct{} // if not nil, writing waits until it is closed
+	fails   int           // number of upcoming writes that fail
 	open    int           // markers being written now
 }
 
@@ -274,7 +272,7 @@ func (f *fakeMarkers) WriteMarker(ctx context.Context, m Marker) error {
 	return nil
 }
 
-// news are the notes since the last call, in no order of their own.
+// news returns the notes since the last call, sorted.
 func (f *fakeMarkers) news() []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -284,8 +282,8 @@ func (f *fakeMarkers) news() []string {
 	return notes
 }
 
-// answer shows what a client was told.
-func answer(p ProducerIDAndEpoch, err error) string {
+// formatResponse describes the response to a client.
+func formatResponse(p ProducerIDAndEpoch, err error) string {
 	var code *kerr.Error
 	switch {
 	case err == nil && p == noProducer:
@@ -299,7 +297,7 @@ func answer(p ProducerIDAndEpoch, err error) string {
 	}
 }
 
-// orders is a partition of the topic of most tests.
+// orders returns a partition of the topic that most tests use.
 func orders(partition int32) Participant {
 	return Participant{Topic: "orders", TopicID: [16]byte{1}, Partition: partition}
 }

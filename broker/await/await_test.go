@@ -21,7 +21,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// A stage is a broker with the topic orders, in virtual time.
+// A stage is a test fixture: a broker with the topic orders, running in virtual time.
 type stage struct {
 	*testing.T
 	server *brokertest.Server
@@ -48,7 +48,7 @@ func (s stage) client(options ...kgo.Opt) *kgo.Client {
 	return client
 }
 
-// produce writes records, each with its own key.
+// produce writes count records to orders, each with its own key.
 func (s stage) produce(client *kgo.Client, count int) {
 	s.Helper()
 	for i := range count {
@@ -59,7 +59,7 @@ func (s stage) produce(client *kgo.Client, count int) {
 	}
 }
 
-// transaction leaves a transaction with some records open.
+// transaction starts a transaction, writes count records, and returns the producer with the transaction still open.
 func (s stage) transaction(id string, count int) *kgo.Client {
 	s.Helper()
 	client := s.client(kgo.TransactionalID(id))
@@ -86,7 +86,7 @@ func (s stage) commit(group string, offset int64) {
 	}
 }
 
-// within waits for a second at most, and says what is missing; "" for nothing.
+// within runs wait with a timeout of one second. It returns the text of the MissingError, or "" if the wait succeeded.
 func (s stage) within(wait func(ctx context.Context) error) string {
 	s.Helper()
 	ctx, cancel := context.WithTimeout(s.Context(), time.Second)
@@ -110,12 +110,12 @@ func (s stage) hasRead(group string) string {
 	return s.within(func(ctx context.Context) error { return s.server.WaitFor(ctx, group, "orders") })
 }
 
-// What no consumer gets does not count, whatever the offset that the group has committed.
+// Records that no consumer receives do not count, regardless of the group's committed offset.
 func TestAGroupHasReadAllThatIsCommitted(t *testing.T) {
 	for _, test := range []struct {
 		name  string
 		write func(s stage)
-		at    int64 // where the group has read all that counts
+		at    int64 // the committed offset at which the group has read all visible records
 	}{
 		{"records", func(s stage) { s.produce(s.client(), 3) }, 3},
 		{"a marker at the end", func(s stage) { s.end(s.transaction("pay", 2), kgo.TryCommit) }, 2},
@@ -156,7 +156,7 @@ func TestAGroupHasReadAllThatIsCommitted(t *testing.T) {
 	}
 }
 
-// The wait ends milliseconds after the commit, and records that come meanwhile do not prolong it.
+// The wait ends milliseconds after the commit, and records that arrive meanwhile do not prolong it.
 func TestAWaitEndsAtOnce(t *testing.T) {
 	onStage(t, func(s stage) {
 		producer := s.client()
@@ -224,7 +224,7 @@ func TestWhatIsMissingIsSaid(t *testing.T) {
 	})
 }
 
-// A transaction counts from the moment in which its commit is acknowledged, although its markers come later.
+// A transaction counts as soon as its commit is acknowledged, although its markers are written later.
 func TestACommitWithoutMarkersCounts(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -245,7 +245,7 @@ func TestACommitWithoutMarkersCounts(t *testing.T) {
 	})
 }
 
-// Share groups have no committed offsets, but records that are acknowledged.
+// A share group has no committed offsets, so the wait looks at its acknowledged records.
 func TestAShareGroupIsWaitedFor(t *testing.T) {
 	onStage(t, func(s stage) {
 		fromStart := kmsg.NewPtrIncrementalAlterConfigsRequest()
@@ -274,7 +274,7 @@ func TestAShareGroupIsWaitedFor(t *testing.T) {
 	})
 }
 
-// A slowConn needs a while for each request.
+// A slowConn delays each write by 100 ms.
 type slowConn struct{ net.Conn }
 
 func (c slowConn) Write(b []byte) (int, error) {
@@ -282,7 +282,7 @@ func (c slowConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// When the time is over before a broker has answered, nothing is known of the members.
+// If the timeout expires before a broker responds, the wait must not conclude that the group has no members.
 func TestMembersThatNobodyDescribesAreNotGone(t *testing.T) {
 	onStage(t, func(s stage) {
 		s.produce(s.client(), 1)
@@ -306,7 +306,7 @@ func TestMembersThatNobodyDescribesAreNotGone(t *testing.T) {
 	})
 }
 
-// A group need not read what a test has deleted since.
+// A group need not read records that were deleted during the wait.
 func TestDeletedRecordsAreNotWaitedFor(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "shop.jsonl")
 	text := `{"topic": "orders", "value": "new"}` + "\n" + `{"group": "billing", "topic": "orders"}`

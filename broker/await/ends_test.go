@@ -138,7 +138,7 @@ func TestAShareGroupNeedNotAcknowledgeCompactedRecords(t *testing.T) {
 				s.Fatal(err)
 			}
 		}
-		s.commit("audit", 0) // the coordinator is ready then
+		s.commit("audit", 0) // makes sure that the coordinator is ready
 		send(&kmsg.ShareGroupHeartbeatRequest{GroupID: "workers", MemberID: *fetch.MemberID, SubscribedTopicNames: []string{"orders"}})
 		time.Sleep(time.Second)
 		send(fetch)
@@ -206,7 +206,7 @@ func TestAShareGroupWithADeadLetterTopicIsExplained(t *testing.T) {
 	})
 }
 
-// outcome waits for the transaction pay, and returns "committed", "aborted" or what is missing.
+// outcome waits for the transaction pay, and returns "committed", "aborted" or the text of the MissingError.
 func (s stage) outcome() string {
 	s.Helper()
 	committed := false

@@ -22,7 +22,7 @@ import (
 
 var protocols = []string{"classic", "consumer", "share"}
 
-// member starts a consumer of orders that begins at the end.
+// member starts a group member that consumes orders from its end, using the given group protocol.
 func (s stage) member(protocol, group string, options ...kgo.Opt) *kgo.Client {
 	options = append(options, kgo.ConsumeTopics("orders"), kgo.FetchMaxWait(500*time.Millisecond))
 	if protocol == "share" {
@@ -50,7 +50,7 @@ type changingConn struct {
 
 func (c changingConn) Write(b []byte) (int, error) { return c.Conn.Write(c.change(b)) }
 
-// late delays the requests with which a consumer gets its position: ListOffsets and ShareFetch.
+// late returns an option that delays the requests with which a consumer finds its position: ListOffsets and ShareFetch.
 func (s stage) late(by time.Duration) kgo.Opt {
 	return s.writing(func(request []byte) []byte {
 		if key := request[5]; key == 2 || key == 78 {
@@ -63,7 +63,7 @@ func (s stage) late(by time.Duration) kgo.Opt {
 	})
 }
 
-// members waits for members, and returns the notes and how long that took.
+// members waits until group has count members, and returns the wait's notes and its duration.
 func (s stage) members(group string, count int, options ...kgo.Opt) (notes string, took time.Duration) {
 	s.Helper()
 	began := time.Now()
@@ -74,7 +74,7 @@ func (s stage) members(group string, count int, options ...kgo.Opt) (notes strin
 	return notes, time.Since(began)
 }
 
-// receivesNext writes to each partition, and requires that a consumer gets all of that.
+// receivesNext writes one record to each partition, and checks that consumer receives all of them.
 func (s stage) receivesNext(consumer *kgo.Client, partitions int32) {
 	s.Helper()
 	producer := s.client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
@@ -197,7 +197,7 @@ func (s stage) get(ctx context.Context, target string) *httptest.ResponseRecorde
 	return response
 }
 
-// otherTag makes oncelog ignore the tagged field, as other brokers do.
+// otherTag returns an option that changes the tag of oncelog's tagged field, so that oncelog ignores it, as other brokers do.
 func (s stage) otherTag() kgo.Opt {
 	return s.writing(func(request []byte) []byte {
 		return bytes.Replace(request, []byte{0xce, 0x9e, 0x01, 0}, []byte{0xcf, 0x9e, 0x01, 0}, 1)
@@ -214,7 +214,7 @@ func TestAnotherBrokerIsNotChecked(t *testing.T) {
 	})
 }
 
-// Brokers call these groups stable although a member, or a partition, is left out until the next heartbeat.
+// Brokers report these groups as stable although a member or a partition has no assignment until the next heartbeat.
 func TestAllPartitionsAreAssigned(t *testing.T) {
 	for _, protocol := range []string{"consumer", "share"} {
 		t.Run(protocol, func(t *testing.T) {
@@ -259,7 +259,7 @@ func TestAMissingTopicIsNoted(t *testing.T) {
 		join := kmsg.NewPtrShareGroupHeartbeatRequest()
 		join.GroupID, join.MemberID = "workers", "member"
 		join.SubscribedTopicNames = []string{"later"}
-		s.commit("audit", 0) // the coordinator is ready then
+		s.commit("audit", 0) // makes sure that the coordinator is ready
 		if response, err := join.RequestWith(s.Context(), s.client()); err != nil || response.ErrorCode != 0 {
 			s.Fatal(response, err)
 		}

@@ -59,7 +59,7 @@ func TestOnlyCommittedRecordsAreReturned(t *testing.T) {
 	})
 }
 
-// The topic has 200 MB, which compression makes so small that one Fetch response has all of it. The test is not parallel, because
+// The topic holds 200 MB, which compress so well that they fit in one Fetch response. The test is not parallel, because
 // it measures the whole process.
 func TestRecordsTakeBoundedMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -21,7 +21,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// guarded are the settings of a broker where admin may do everything, and alice nothing yet.
+// guarded returns the settings of a broker with an authorizer, where admin is a super user and alice has no permissions yet.
 func guarded() map[string]string {
 	return map[string]string{
 		"listeners": "SASL_PLAINTEXT://127.0.0.1:9092", "sasl.enabled.mechanisms": "PLAIN", "listener.name.sasl_plaintext.plain.sasl.jaas.config": users,
@@ -60,8 +60,8 @@ func revoke(t *testing.T, admin *kadm.Client, b *kadm.ACLBuilder) {
 	}
 }
 
-// A transaction whose producer loses a permission can still be aborted. Without the one for the
-// transactional id, the coordinator aborts it when it times out, and readers go on.
+// A transaction whose producer loses a topic permission can still be aborted. If the producer loses the permission for
+// the transactional id, the coordinator aborts the transaction at its timeout, and consumers continue.
 func TestPermissionLostWithinTransaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ring := event.NewRing(event.DefaultSize)
@@ -135,7 +135,7 @@ func anyEvent(ring *event.Ring, wanted func(event.Event) bool) bool {
 	return slices.ContainsFunc(events[:n], wanted)
 }
 
-// ACLs outlive the broker, and without the setting nobody is asked for them.
+// ACLs survive a restart, and are not enforced without authorizer.class.name.
 func TestACLsAreKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewMem()
@@ -171,7 +171,7 @@ func TestACLsAreKept(t *testing.T) {
 	})
 }
 
-// What would leave nobody in charge stops the start, with an error that says what to write.
+// Invalid authorizer settings prevent the start, with an error that shows the correct value.
 func TestWrongAuthorizerSettingsStopTheStart(t *testing.T) {
 	for _, wrong := range []struct{ name, value, want string }{
 		{"authorizer.class.name", "com.example.Authorizer", "StandardAuthorizer"},
@@ -187,7 +187,7 @@ func TestWrongAuthorizerSettingsStopTheStart(t *testing.T) {
 	}
 }
 
-// An operator sees which permissions are missing, and a client that tries again and again does not fill the log.
+// Missing permissions are logged, at a limited rate so that a retrying client does not flood the log.
 func TestMissingPermissionsAreLogged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, settings := new(journal), guarded()
@@ -225,7 +225,7 @@ func TestMissingPermissionsAreLogged(t *testing.T) {
 	})
 }
 
-// A rule is checked before it is stored; one that is there already is no error.
+// An ACL is validated before it is stored. A duplicate is not an error.
 func TestACLsAreChecked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := brokertest.Start(t, brokertest.Options{Properties: guarded()})
@@ -268,7 +268,7 @@ func TestACLsAreChecked(t *testing.T) {
 	})
 }
 
-// A filter with a code that is not known selects nothing, and deletes nothing.
+// A filter with an unknown code matches nothing and deletes nothing.
 func TestUnknownCodesInFilters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := brokertest.Start(t, brokertest.Options{Properties: guarded()})
@@ -308,7 +308,7 @@ func TestUnknownCodesInFilters(t *testing.T) {
 	})
 }
 
-// Bytes that are no batch are refused like any others.
+// A malformed batch from an unauthorized user gets the same authorization error as a valid one.
 func TestMalformedBatchWithoutPermission(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startGuarded(t)
@@ -324,7 +324,7 @@ func TestMalformedBatchWithoutPermission(t *testing.T) {
 	})
 }
 
-// A broker that everybody can use says so, and names the setting that changes it.
+// A broker with an unprotected listener logs a warning that names the setting to change.
 func TestOpenListenersAreWarnedOf(t *testing.T) {
 	nodes := map[string]string{"cluster.id": "c", "controller.listener.names": "CONTROLLER"}
 	for name, c := range map[string]struct {
@@ -351,7 +351,7 @@ func TestOpenListenersAreWarnedOf(t *testing.T) {
 	}
 }
 
-// A misspelled word must not open the listener between brokers to everybody. Source: AbstractKafkaConfig.
+// A misspelled setting must not leave the inter-broker listener unprotected. Source: AbstractKafkaConfig.
 func TestMisspelledProtocolsStopTheStart(t *testing.T) {
 	for _, wrong := range []struct{ name, value, want string }{
 		{"listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_SLS", "CONTROLLER must be one of PLAINTEXT, SSL"},

@@ -15,7 +15,7 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// newClient is a franz-go client of s, closed when the test ends.
+// newClient returns a franz-go client of s, which is closed when the test ends.
 func newClient(t *testing.T, s *brokertest.Server, options ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(s.Address()), kgo.Dialer(s.Dial)}, options...)...)
@@ -26,8 +26,7 @@ func newClient(t *testing.T, s *brokertest.Server, options ...kgo.Opt) *kgo.Clie
 	return client
 }
 
-// A transaction that its producer leaves alone is aborted after its time-out:
-// readers of committed data wait for 60 s, and never see its record.
+// An abandoned transaction is aborted at its timeout: read_committed consumers wait for 60 s, and never see its record.
 func TestTransactionTimesOutAfterVirtualTime(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -63,8 +62,7 @@ func TestTransactionTimesOutAfterVirtualTime(t *testing.T) {
 	})
 }
 
-// A static member that comes back within its session has its partitions again
-// and the group no new generation (KIP-345).
+// A static member that returns within its session timeout gets its partitions back without a new generation (KIP-345).
 func TestStaticMemberReturnsWithinItsSession(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -111,8 +109,7 @@ func TestStaticMemberReturnsWithinItsSession(t *testing.T) {
 	})
 }
 
-// A transactional id that nobody uses is forgotten after seven days, and not
-// before (transactional.id.expiration.ms).
+// An unused transactional id expires after seven days, and not before (transactional.id.expiration.ms).
 func TestTransactionalIDExpiresAfterSevenVirtualDays(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -144,8 +141,7 @@ func TestTransactionalIDExpiresAfterSevenVirtualDays(t *testing.T) {
 	})
 }
 
-// What was acked is there when a broker starts again over the same files, and
-// the offsets that a group committed are too.
+// Acknowledged records and committed offsets survive a restart on the same files.
 func TestRestartKeepsRecordsAndOffsets(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 
 const day = 24 * time.Hour
 
-// passTime moves the clock of a cluster, by one of its brokers, and checks that this takes no time.
+// passTime advances the cluster's clock by d through its last broker, and checks that this takes at most a second.
 func passTime(t *testing.T, c *brokertest.Cluster, d time.Duration) {
 	t.Helper()
 	began := time.Now()
@@ -24,7 +24,7 @@ func passTime(t *testing.T, c *brokertest.Cluster, d time.Duration) {
 	}
 }
 
-// Records go when their retention is over, and each stays for its whole time, whatever the clock of its client says. A reset sets
+// Records are deleted when their retention expires, and never earlier, regardless of the client's clock. A reset sets
 // the clock back.
 func TestRecordsAgeByTheClock(t *testing.T) {
 	onOneAndThree(t, func(t *testing.T, c *brokertest.Cluster) {

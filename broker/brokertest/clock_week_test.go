@@ -14,16 +14,16 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// A busyCluster has 100 topics and 20 groups, of which some must be gone after 8 days.
+// A busyCluster has 100 topics and 20 groups. Some of their records and groups must expire within 8 days.
 type busyCluster struct {
 	*testing.T
 	c       *brokertest.Cluster
 	client  *kgo.Client
 	admin   *kadm.Client
-	members map[string]*kgo.Client // by group: those that are alive
+	members map[string]*kgo.Client // the live members, by group
 }
 
-// topicKinds are the settings of the topics, and whether a record is there after 8 days.
+// topicKinds lists the topic configurations, and whether a record survives 8 days under each.
 var topicKinds = []struct {
 	name  string
 	set   map[string]string
@@ -40,7 +40,7 @@ const busyTopics, busyGroups = 100, 20
 
 func busyTopic(i int) string { return fmt.Sprintf("%s-%d", topicKinds[i%len(topicKinds)].name, i) }
 
-// write writes a record to each topic, twice the same key.
+// write writes one record to each topic, always with the same key.
 func (b *busyCluster) write(value string) {
 	b.Helper()
 	var all []*kgo.Record
@@ -52,7 +52,7 @@ func (b *busyCluster) write(value string) {
 	}
 }
 
-// prepare makes topics with a record each, groups of all kinds, and transactional ids.
+// prepare creates topics with one record each, groups of all kinds, and transactional ids.
 func (b *busyCluster) prepare() {
 	b.Helper()
 	for kind := range topicKinds {
@@ -68,7 +68,7 @@ func (b *busyCluster) prepare() {
 			b.Fatal(err, made.Error())
 		}
 	}
-	// Otherwise franz-go waits for the id while it holds a mutex that it needs for each broker, and virtual time stands still.
+	// Otherwise franz-go waits for the id while it holds a mutex that it needs for each broker, which stops virtual time.
 	if _, _, err := b.client.ProducerID(b.Context()); err != nil {
 		b.Fatal(err)
 	}
@@ -93,8 +93,9 @@ func (b *busyCluster) prepare() {
 	}
 }
 
-// addGroup makes a group with a committed offset. The one of a group that has left has no members, that of a dead one has lost its
-// process, and the others have a member that is alive, by the classic or the next protocol.
+// addGroup creates a group with a committed offset. The name's prefix selects the kind: "left" has no members, "dead"
+// has a member whose process is gone, and "alive" and "next" have a live member, of the classic and the consumer
+// protocol respectively.
 func (b *busyCluster) addGroup(name string) {
 	b.Helper()
 	if strings.HasPrefix(name, "left") {
@@ -127,7 +128,8 @@ func (b *busyCluster) addGroup(name string) {
 	b.members[name] = member
 }
 
-// check compares what is there with what must be. records are those of each topic that stays, and of one that expires.
+// check verifies the cluster's groups, transactional ids, committed offsets and record counts. staying is the expected
+// count for a topic whose records are kept, and expiring for a topic whose records expire.
 func (b *busyCluster) check(when string, groups, txids []string, staying, expiring int64) {
 	b.Helper()
 	starts, err := b.admin.ListStartOffsets(b.Context())
@@ -165,7 +167,7 @@ func (b *busyCluster) check(when string, groups, txids []string, staying, expiri
 	}
 }
 
-// openTransaction begins a transaction after the clock was moved, and checks what clients hear of its start.
+// openTransaction starts a transaction after the clock was advanced, and checks the start time that clients see.
 func (b *busyCluster) openTransaction() {
 	b.Helper()
 	producer := clusterClient(b.T, b.c, kgo.TransactionalID("pay-late"))
@@ -182,7 +184,7 @@ func (b *busyCluster) openTransaction() {
 	}
 }
 
-// After 8 days, all is gone that Kafka would have deleted, and nothing else.
+// After the clock advances by 8 days, everything that Kafka would have deleted is gone, and nothing else.
 func TestAWeekGoesByAtOnce(t *testing.T) {
 	onOneAndThree(t, func(t *testing.T, c *brokertest.Cluster) {
 		client := clusterClient(t, c)

@@ -10,8 +10,8 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// A coordinator has lost its majority: what it has stored can neither be committed
-// nor fail. A broker that is killed does not wait for that, nor for the client.
+// A coordinator has lost its majority, so its pending write can neither commit nor fail. A broker that is killed waits
+// neither for that write nor for the client.
 func TestAKilledCoordinatorWaitsForNoMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})

@@ -14,8 +14,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// produceOnce writes the first batch of a producer to a partition, in a transaction,
-// and returns the error code. Nothing asks again.
+// produceOnce writes a producer's first transactional batch to a partition, without retries, and returns the response's error.
 func produceOnce(t *testing.T, broker *kgo.Broker, topic kadm.TopicDetail, partition int32, transactionalID string, producerID int64, epoch int16) error {
 	t.Helper()
 	batch := record.NewBuilder(record.BuilderOptions{ProducerID: producerID, ProducerEpoch: epoch, Transactional: true})
@@ -34,7 +33,7 @@ func produceOnce(t *testing.T, broker *kgo.Broker, topic kadm.TopicDetail, parti
 	return kerr.ErrorForCode(resp.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode)
 }
 
-// coordinated asks for a producer id of a transactional id, and for the coordinator that gave it.
+// coordinated initializes a transactional id, and returns the response and the node id of its coordinator.
 func coordinated(t *testing.T, client *kgo.Client, id string) (*kmsg.InitProducerIDResponse, int32) {
 	t.Helper()
 	begin, find := kmsg.NewPtrInitProducerIDRequest(), kmsg.NewPtrFindCoordinatorRequest()
@@ -57,8 +56,8 @@ func coordinated(t *testing.T, client *kgo.Client, id string) (*kmsg.InitProduce
 	return producer, found.Coordinators[0].NodeID
 }
 
-// sarama gives a batch up after three refusals in 300 ms: a produce waits for a
-// transaction coordinator that has just died until there is another.
+// If the transaction coordinator has just died, a Produce request waits for the next one, because sarama drops a batch
+// after three errors in 300 ms.
 func TestProduceWaitsForTheNextTransactionCoordinator(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})
@@ -87,8 +86,8 @@ func TestProduceWaitsForTheNextTransactionCoordinator(t *testing.T) {
 	})
 }
 
-// Before anybody has looked for a transaction coordinator there is none. A produce
-// makes it, so that a producer of the broker's former life is told what is wrong.
+// The transaction coordinator is created on first use. A Produce request also creates it, so that a producer from an
+// earlier run of the broker gets the correct error.
 func TestProduceIsTheFirstToNeedATransactionCoordinator(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := brokertest.Start(t, brokertest.Options{})

@@ -14,9 +14,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// While one of three nodes has a full disk the others serve, whatever
-// it led; with room again it comes back by itself, and nothing that was
-// acknowledged is lost.
+// While one of three nodes has a full disk, the others serve all partitions. The node recovers by itself once it has
+// free space, and no acknowledged record is lost.
 func TestFullDiskOnOneOfThree(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})

@@ -18,13 +18,13 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// owners says which member of a group uses which partition of a topic.
+// owners tracks which member of a group owns each partition of a topic.
 type owners struct {
 	mu sync.Mutex
 	of map[int32]string
 }
 
-// change lets a member use exactly these partitions. It returns an error if another one still uses one of them.
+// change sets the partitions that member owns. It returns an error if another member still owns one of them.
 func (o *owners) change(member string, has []int32) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -42,7 +42,7 @@ func (o *owners) change(member string, has []int32) error {
 	return nil
 }
 
-// takePart is a member of the new protocol until ctx ends, and then leaves.
+// takePart runs a member of the consumer group protocol until ctx is done, and then leaves the group.
 func takePart(ctx context.Context, t *testing.T, c *kgo.Client, name string, o *owners) {
 	r := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	r.Group, r.MemberID, r.RebalanceTimeoutMillis, r.SubscribedTopicNames = "g", name, 60_000, []string{"orders"}
@@ -85,7 +85,8 @@ func takePart(ctx context.Context, t *testing.T, c *kgo.Client, name string, o *
 	}
 }
 
-// A broker is killed every 10 s, each in turn, while members come and go: no member is fenced, and no partition has two owners.
+// The brokers are killed in rotation, one every 10 s, while members join and leave. No member is fenced, and no
+// partition has two owners.
 func TestGroupWhileBrokersDie(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})
@@ -117,7 +118,7 @@ func TestGroupWhileBrokersDie(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		time.Sleep(time.Minute) // more than a session: a member's farewell may have met a dead broker
+		time.Sleep(time.Minute) // longer than the session timeout: a member's leave request may have gone to a dead broker
 		o.mu.Lock()
 		if len(o.of) != 12 {
 			t.Errorf("want 12 partitions with an owner, got %v", o.of)

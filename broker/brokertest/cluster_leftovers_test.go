@@ -12,9 +12,8 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// A broker that was killed before it wrote down what it knew of the metadata
-// takes nobody's word but the controller's when it is back: a topic that is gone
-// meanwhile leaves no files.
+// A broker that was killed before it stored its metadata catches up with the controller when it restarts, and removes
+// the files of a topic that was deleted meanwhile.
 func TestTopicDeletedWhileABrokerIsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})

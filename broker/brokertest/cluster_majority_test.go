@@ -15,10 +15,9 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// Two of three brokers die. What the third leads it goes on leading to its
-// clients: metadata names it, what is committed is read, and a produce is refused
-// with NOT_ENOUGH_REPLICAS, as by a Kafka leader that is alone in its ISR; before
-// raft's lease ends and after. When one comes back it takes records again.
+// Two of three brokers die. The third still acts as the leader toward its clients, both before and after Raft's lease
+// expires: Metadata names it, committed records can be read, and Produce fails with NOT_ENOUGH_REPLICAS, as on a Kafka
+// leader that is alone in its ISR. When another broker returns, the partition accepts records again.
 func TestTheLastBrokerServesWhatIsCommitted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})
@@ -29,7 +28,7 @@ func TestTheLastBrokerServesWhatIsCommitted(t *testing.T) {
 		if err := producer.ProduceSync(t.Context(), kgo.StringRecord("before")).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(2 * time.Second) // all know that it is committed
+		time.Sleep(2 * time.Second) // all replicas learn that it is committed
 		was := metadataOf(t, c, 1).Topics["orders"].Partitions[0]
 		last := was.Leader
 		for _, node := range []int32{1, 2, 3} {
@@ -82,7 +81,7 @@ func TestTheLastBrokerServesWhatIsCommitted(t *testing.T) {
 	})
 }
 
-// fetchAt asks the seed broker for records of partition 0 of orders at an offset.
+// fetchAt fetches partition 0 of orders from the seed broker, starting at offset.
 func fetchAt(t *testing.T, client *kgo.Client, id kadm.TopicID, offset int64) kmsg.FetchResponseTopicPartition {
 	t.Helper()
 	fetch := kmsg.NewPtrFetchRequest()

@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// Metadata names the brokers that are there, and no leader that is gone.
+// Metadata lists only live brokers, and names no dead broker as a leader.
 func TestMetadataLeavesOutDeadBrokers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})
@@ -49,8 +49,7 @@ func TestMetadataLeavesOutDeadBrokers(t *testing.T) {
 	})
 }
 
-// A broker that is parted from the others still names them: a client that asks it
-// finds its way to where the leaders are.
+// A broker that is partitioned from the others still lists them, so that its clients can find the leaders.
 func TestAnIsolatedBrokerNamesTheOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})
@@ -64,8 +63,8 @@ func TestAnIsolatedBrokerNamesTheOthers(t *testing.T) {
 	})
 }
 
-// Who was told that a topic is made may ask any broker at once: each knows the
-// leaders, which are the first replicas. So does a broker that starts again.
+// As soon as CreateTopics has responded, every broker knows the leaders, which are the first replicas. A restarted
+// broker knows the leaders too.
 func TestLeadersOfANewTopicAreKnown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})
@@ -108,7 +107,7 @@ func TestLeadersOfANewTopicAreKnown(t *testing.T) {
 	})
 }
 
-// A broker without a replica knows the leaders and coordinators all the same.
+// A broker knows the leaders and coordinators even of partitions of which it has no replica.
 func TestMetadataOfPartitionsElsewhere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 5, brokertest.Options{})
@@ -116,7 +115,7 @@ func TestMetadataOfPartitionsElsewhere(t *testing.T) {
 		if _, err := kadm.NewClient(client).CreateTopic(t.Context(), 5, 3, nil, "orders"); err != nil {
 			t.Fatal(err)
 		}
-		kadm.NewClient(client).FindGroupCoordinators(t.Context(), "a") // makes the topic
+		kadm.NewClient(client).FindGroupCoordinators(t.Context(), "a") // creates the offsets topic
 		time.Sleep(3 * time.Second)
 		for node := int32(1); node <= 5; node++ {
 			for _, p := range metadataOf(t, c, node).Topics["orders"].Partitions {
@@ -135,7 +134,7 @@ func TestMetadataOfPartitionsElsewhere(t *testing.T) {
 	})
 }
 
-// metadataOf asks one broker.
+// metadataOf requests the metadata from the given broker.
 func metadataOf(t *testing.T, c *brokertest.Cluster, node int32) kadm.Metadata {
 	t.Helper()
 	client := clusterClient(t, c, kgo.SeedBrokers(c.Addresses()[node-1]))

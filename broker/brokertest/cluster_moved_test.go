@@ -16,8 +16,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// Whoever produces to or fetches from a node that does not lead is told who does and
-// where that is, whether the node has a replica or not (KIP-951).
+// A node that does not lead a partition responds to Produce and Fetch with the leader and its address, whether or not
+// the node has a replica (KIP-951).
 func TestLeadersAreNamedWithTheirAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 4, brokertest.Options{})
@@ -76,7 +76,7 @@ func TestLeadersAreNamedWithTheirAddress(t *testing.T) {
 	})
 }
 
-// moveRequests are a produce to and a fetch of all partitions of a topic.
+// moveRequests returns a Produce and a Fetch request for all partitions of a topic.
 func moveRequests(topic kadm.TopicDetail) (*kmsg.ProduceRequest, *kmsg.FetchRequest) {
 	builder := record.NewBuilder(record.BuilderOptions{ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1})
 	builder.Append(record.Record{Timestamp: time.Now().UnixMilli(), Value: []byte("a")})

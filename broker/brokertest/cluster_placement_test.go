@@ -11,8 +11,7 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// New topics are placed on brokers that answer, on those that do not only where
-// there are too few others, and serve at once.
+// New topics are placed on responsive brokers, and on unresponsive ones only if there are too few others. They serve immediately.
 func TestNewTopicsAvoidSilentBrokers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 4, brokertest.Options{})

@@ -18,7 +18,7 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// reassign moves partitions and waits until nothing moves any more.
+// reassign moves partitions to the target replicas, and waits until no reassignment is in progress.
 func reassign(t *testing.T, client *kgo.Client, topic string, targets map[int32][]int32) {
 	t.Helper()
 	var req kadm.AlterPartitionAssignmentsReq
@@ -46,7 +46,7 @@ func awaitStill(t *testing.T, client *kgo.Client) {
 	t.Fatal("partitions are still being reassigned after a minute")
 }
 
-// moving lists what is being reassigned, as a partition's adding and removing replicas.
+// moving returns the adding and the removing replicas of each partition that is being reassigned.
 func moving(t *testing.T, client *kgo.Client) map[int32][2][]int32 {
 	t.Helper()
 	resp, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(t.Context(), client)
@@ -62,8 +62,8 @@ func moving(t *testing.T, client *kgo.Client) map[int32][2][]int32 {
 	return all
 }
 
-// foldersOf counts the partitions of a topic on a node's disk.
-func foldersOf(t *testing.T, c *brokertest.Cluster, node int32, id kadm.TopicID) int {
+// countPartitionDirs counts the partition directories of a topic on a node's disk.
+func countPartitionDirs(t *testing.T, c *brokertest.Cluster, node int32, id kadm.TopicID) int {
 	t.Helper()
 	entries, err := c.Servers[node-1].FS.ReadDir("data")
 	if err != nil {
@@ -78,8 +78,8 @@ func foldersOf(t *testing.T, c *brokertest.Cluster, node int32, id kadm.TopicID)
 	return n
 }
 
-// A partition that was never used has no files. Moving it founds it, so that it outlives a
-// restart of the brokers at any time.
+// A partition that was never used has no files. A reassignment bootstraps it, so that it survives a restart of the
+// brokers at any time.
 func TestReassignUnusedPartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})
@@ -89,7 +89,7 @@ func TestReassignUnusedPartitions(t *testing.T) {
 			t.Fatal(err)
 		}
 		for node := range int32(3) {
-			if n := foldersOf(t, c, node+1, made.ID); n != 0 {
+			if n := countPartitionDirs(t, c, node+1, made.ID); n != 0 {
 				t.Errorf("node %d has %d folders of partitions that were never used", node+1, n)
 			}
 		}
@@ -97,7 +97,7 @@ func TestReassignUnusedPartitions(t *testing.T) {
 		away := func(p int32) int32 { return before[p].Leader%3 + 1 }
 		reassign(t, client, "unused", map[int32][]int32{0: {away(0)}, 1: {away(1), before[1].Leader}, 2: {1, 2, 3}})
 		for node := range int32(3) {
-			_ = c.Kill(node + 1) // it says that it was killed
+			_ = c.Kill(node + 1) // the error only reports the kill
 		}
 		if err := c.StartAll(t.Context()); err != nil {
 			t.Fatal(err)
@@ -109,7 +109,7 @@ func TestReassignUnusedPartitions(t *testing.T) {
 		}
 		total := 0
 		for node := range int32(3) {
-			total += foldersOf(t, c, node+1, made.ID)
+			total += countPartitionDirs(t, c, node+1, made.ID)
 		}
 		if total != 1+2+3+1 {
 			t.Errorf("%d folders, want one for each replica", total)
@@ -117,8 +117,7 @@ func TestReassignUnusedPartitions(t *testing.T) {
 	})
 }
 
-// Partitions move to other brokers with all that they hold; those that had them
-// keep nothing.
+// Partitions move to other brokers with all their records, and the former replicas keep no files.
 func TestReassignPartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 5, brokertest.Options{})
@@ -128,7 +127,7 @@ func TestReassignPartitions(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		// Else two goroutines of the client may wait for it with a mutex, while time stands still.
+		// Otherwise two goroutines of the client may wait for the id on a mutex, which stops virtual time.
 		if _, _, err := client.ProducerID(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -152,8 +151,8 @@ func TestReassignPartitions(t *testing.T) {
 			}
 		}
 		for node, want := range []int{0, 3, 3, 1, 2, 3} {
-			if node > 0 && foldersOf(t, c, int32(node), made.ID) != want {
-				t.Errorf("node %d holds %d partitions, want %d", node, foldersOf(t, c, int32(node), made.ID), want)
+			if node > 0 && countPartitionDirs(t, c, int32(node), made.ID) != want {
+				t.Errorf("node %d holds %d partitions, want %d", node, countPartitionDirs(t, c, int32(node), made.ID), want)
 			}
 		}
 		values := map[string]int{}
@@ -169,9 +168,8 @@ func TestReassignPartitions(t *testing.T) {
 	})
 }
 
-// A replica that is to go and is wanted again has a vote in the end, though it was
-// taken already and the controller, which waits for another partition's leader, has
-// not written so yet.
+// A replica is removed by one reassignment and added again by the next. It ends up as a voter, even if its vote was
+// already removed and the controller, which waits for another partition's leader, has not recorded that yet.
 func TestReplicasThatAreWantedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 4, brokertest.Options{})
@@ -194,7 +192,7 @@ func TestReplicasThatAreWantedAgain(t *testing.T) {
 		}
 		for wait := 100 * time.Millisecond; wait < 2*time.Second; wait += 100 * time.Millisecond {
 			reassign(t, client, "orders", map[int32][]int32{0: {away}, 1: {stays, controller, goes}})
-			time.Sleep(3 * time.Second) // every broker is heard and every leader is known
+			time.Sleep(3 * time.Second) // until all brokers are in contact and know all leaders
 			cutOff(c, away)
 			ask(map[int32][]int32{0: {away, controller}, 1: {stays, controller}})
 			time.Sleep(wait)
@@ -213,7 +211,7 @@ func TestReplicasThatAreWantedAgain(t *testing.T) {
 	})
 }
 
-// What a client may ask for, and what it is told.
+// Invalid reassignments are rejected with the proper error codes.
 func TestReassignmentsThatAreRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})
@@ -252,8 +250,7 @@ func TestReassignmentsThatAreRefused(t *testing.T) {
 	})
 }
 
-// A reassignment to a broker that is away is listed, and goes back when it is
-// cancelled; a deleted topic ends it.
+// A reassignment to a broker that is down is listed, and is rolled back when it is canceled. Deleting the topic ends it.
 func TestCancelReassignment(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 4, brokertest.Options{})
@@ -262,7 +259,7 @@ func TestCancelReassignment(t *testing.T) {
 		if resp, err := admin.CreateTopics(t.Context(), 2, 1, nil, "orders"); err != nil || resp.Error() != nil {
 			t.Fatal(err, resp.Error())
 		}
-		time.Sleep(3 * time.Second) // every broker is heard and every leader is known
+		time.Sleep(3 * time.Second) // until all brokers are in contact and know all leaders
 		before := metadataOf(t, c, 1).Topics["orders"].Partitions
 		away := int32(4)
 		for away == before[0].Leader || away == before[1].Leader || away == metadataOf(t, c, 1).Controller {
@@ -293,7 +290,7 @@ func TestCancelReassignment(t *testing.T) {
 		if answers, err := admin.AlterPartitionAssignments(t.Context(), cancel); err != nil || answers.Error() != nil {
 			t.Fatal(err, answers.Error())
 		}
-		time.Sleep(time.Second) // every broker has heard
+		time.Sleep(time.Second) // until every broker has the change
 		after := metadataOf(t, c, before[0].Leader).Topics["orders"].Partitions
 		if !slices.Equal(after[0].Replicas, before[0].Replicas) || after[0].Leader != before[0].Leader {
 			t.Errorf("after the cancellation: replicas %v, leader %d; want %v", after[0].Replicas, after[0].Leader, before[0].Replicas)
@@ -308,8 +305,7 @@ func TestCancelReassignment(t *testing.T) {
 	})
 }
 
-// Leaders are elected on demand, go back by themselves to the replicas that should
-// have them, and leave a broker before it stops.
+// Preferred leaders are elected on request and automatically, and a broker hands over its leadership before it stops.
 func TestPreferredLeaders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{Properties: map[string]string{"leader.imbalance.check.interval.seconds": "60"}})
@@ -346,7 +342,7 @@ func TestPreferredLeaders(t *testing.T) {
 		if err := c.Stop(2); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(100 * time.Millisecond) // far less than it takes to miss a node
+		time.Sleep(100 * time.Millisecond) // far less than it takes to detect a failed node
 		for p, d := range metadataOf(t, c, 1).Topics["orders"].Partitions {
 			if d.Leader < 0 || d.Leader == 2 {
 				t.Errorf("partition %d is led by %d after broker 2 stopped", p, d.Leader)

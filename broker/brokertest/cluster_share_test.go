@@ -13,12 +13,12 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// A confirming member of a share group accepts what it gets, and notes what the brokers have confirmed.
+// A confirming is a share group member that accepts every record, and tracks which acknowledgements the brokers have confirmed.
 type confirming struct {
 	client *kgo.Client
 
 	mu     sync.Mutex     // guards the field below
-	failed map[int32]bool // partitions whose last acknowledgements were refused
+	failed map[int32]bool // partitions whose last acknowledgements were rejected
 }
 
 func newConfirming(t *testing.T, cluster *brokertest.Cluster) *confirming {
@@ -37,7 +37,8 @@ func newConfirming(t *testing.T, cluster *brokertest.Cluster) *confirming {
 	return m
 }
 
-// work accepts records until ctx ends. confirmed has each record whose acceptance a broker has confirmed: none may come again.
+// work accepts records until ctx is done. It adds a record to confirmed when a broker confirms its acceptance, and
+// fails the test if such a record is delivered again.
 func (m *confirming) work(ctx context.Context, t *testing.T, confirmed *sync.Map) {
 	for ctx.Err() == nil {
 		records := m.client.PollRecords(ctx, 20).Records()
@@ -61,8 +62,8 @@ func (m *confirming) work(ctx context.Context, t *testing.T, confirmed *sync.Map
 	}
 }
 
-// While one broker after the other dies and comes back, with the leaders and coordinators that it has, each record of a share
-// group is accepted, and none comes again after that was confirmed.
+// The brokers, with their leaders and coordinators, are killed and restarted one after the other. Every record of a
+// share group is accepted, and none is delivered again after its acceptance was confirmed.
 func TestShareGroupOutlivesBrokers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -115,7 +116,8 @@ func TestShareGroupOutlivesBrokers(t *testing.T) {
 	})
 }
 
-// An acknowledgement can wait without end for a replica that min.insync.replicas requires. It must not keep the broker from closing.
+// An acknowledgement can wait indefinitely for a replica that min.insync.replicas requires. It must not keep the broker
+// from closing.
 func TestBrokerClosesWhileShareStateWaitsForAReplica(t *testing.T) {
 	t.Parallel()
 	settings := map[string]string{"share.coordinator.state.topic.min.isr": "3"}

@@ -14,10 +14,8 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// A leader that is cut off from the others, and has not noticed that another
-// leads, tells no reader that its offset is out of range or its log another: it
-// is the leader that knows too little. A consumer would start over, or take it
-// for lost data (KIP-320).
+// A leader that is cut off and has not noticed its successor must not report an offset as out of range or a log as
+// diverging, because its own log is stale. The consumer would reset its offset, or assume that data was lost (KIP-320).
 func TestStaleLeaderCallsNoOffsetOutOfRange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})
@@ -84,8 +82,8 @@ func TestStaleLeaderCallsNoOffsetOutOfRange(t *testing.T) {
 	})
 }
 
-// A broker that is cut off from the controller gives the producer ids it has, and
-// then has its clients ask again soon, at another broker.
+// A broker that is cut off from the controller hands out its remaining producer ids. After that it quickly returns a
+// retriable error, so that clients try another broker.
 func TestABrokerThatIsCutOffGivesProducerIDs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})
@@ -124,7 +122,7 @@ func TestABrokerThatIsCutOffGivesProducerIDs(t *testing.T) {
 	})
 }
 
-// cutOff parts a node from the others; clients reach it.
+// cutOff partitions a node from the other nodes. Clients can still reach it.
 func cutOff(c *brokertest.Cluster, node int32) {
 	for other := range int32(len(c.Servers)) {
 		if other+1 != node {

@@ -25,21 +25,20 @@ func clusterClient(t *testing.T, c *brokertest.Cluster, options ...kgo.Opt) *kgo
 	return client
 }
 
-// Three brokers: a transaction over partitions that different nodes lead is
-// whole, whoever coordinates it, and stays so when one broker after the other
-// is killed.
+// A transaction across partitions with different leaders is atomic, whichever of the three brokers coordinates it, even
+// while the brokers are killed one after the other.
 func TestTransactionsOnThreeBrokers(t *testing.T) {
 	transactWhile(t, func(*brokertest.Cluster, int32) {})
 }
 
-// Three brokers whose disks are emptied one after the other: each is given
-// everything again by the others, the metadata and the coordinators' logs too.
+// The disks of three brokers are wiped one after the other. Each broker recovers everything from the others, including
+// the metadata and the coordinators' logs.
 func TestEveryDiskEmptiedInTurn(t *testing.T) {
 	transactWhile(t, func(c *brokertest.Cluster, node int32) { c.Wipe(node) })
 }
 
-// transactWhile kills one broker after the other, and does something to it
-// before it starts again, between transactions that must all be whole.
+// transactWhile kills and restarts each of three brokers between transactions, and checks that all transactions are
+// atomic. It calls meanwhile while the broker is down.
 func transactWhile(t *testing.T, meanwhile func(*brokertest.Cluster, int32)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -48,7 +47,7 @@ func transactWhile(t *testing.T, meanwhile func(*brokertest.Cluster, int32)) {
 		if _, err := admin.CreateTopic(t.Context(), 6, -1, nil, "orders"); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(3 * time.Second) // every node has heard of every leader
+		time.Sleep(3 * time.Second) // until every node knows every leader
 		meta, err := admin.Metadata(t.Context(), "orders")
 		if err != nil {
 			t.Fatal(err)

@@ -16,9 +16,8 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// uncleanCluster is five brokers with a topic whose replicas are on the first
-// three, of which the third lacks the last ten of twenty records and the first
-// two are killed.
+// uncleanCluster starts five brokers and a topic with replicas on brokers 1 to 3. Broker 3 lacks the last ten of twenty
+// records, and brokers 1 and 2 are killed. allowed is the value of unclean.leader.election.enable.
 func uncleanCluster(t *testing.T, allowed string) (*brokertest.Cluster, *kgo.Client, *kadm.Client) {
 	t.Helper()
 	c := brokertest.StartCluster(t, 5, brokertest.Options{Properties: map[string]string{"auto.leader.rebalance.enable": "false"}})
@@ -61,7 +60,7 @@ func write(t *testing.T, client *kgo.Client, n int) {
 	}
 }
 
-// ending is the high watermark of orders-0, and its leader and epoch.
+// ending returns the high watermark of orders-0, and its metadata with the leader and epoch.
 func ending(t *testing.T, admin *kadm.Client) (end kadm.ListedOffset, detail kadm.PartitionDetail) {
 	t.Helper()
 	listed, err := admin.ListEndOffsets(t.Context(), "orders")
@@ -76,9 +75,9 @@ func ending(t *testing.T, admin *kadm.Client) (end kadm.ListedOffset, detail kad
 	return end, meta.Topics["orders"].Partitions[0]
 }
 
-// A partition that lost two of its three replicas goes on from the third one's
-// log where the topic allows it, without what that lacks, in a leader epoch far
-// above. The two come back, hold what the third brings them, and all take appends.
+// If the topic allows it, a partition that lost two of its three replicas continues from the third one's log, in a much
+// higher leader epoch, and loses the records that this log lacks. The other two return, copy that log, and all accept
+// appends.
 func TestUncleanRecovery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, client, admin := uncleanCluster(t, "true")
@@ -100,7 +99,7 @@ func TestUncleanRecovery(t *testing.T) {
 		if end.Offset != 20 || !slices.Equal(detail.Replicas, []int32{1, 2, 3}) || !slices.Equal(detail.ISR, []int32{1, 2, 3}) {
 			t.Errorf("after the return: end %d, replicas %v, in sync %v; want 20, all three", end.Offset, detail.Replicas, detail.ISR)
 		}
-		if err := c.Kill(3); err != nil { // the others have it all
+		if err := c.Kill(3); err != nil { // the others have the whole log
 			t.Fatal(err)
 		}
 		write(t, client, 1)
@@ -110,8 +109,7 @@ func TestUncleanRecovery(t *testing.T) {
 	})
 }
 
-// Where the topic does not allow it nothing is given up, until somebody asks for
-// an unclean election.
+// If the topic does not allow unclean recovery, no record is discarded until a client requests an unclean election.
 func TestUncleanElectionIsAskedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, client, admin := uncleanCluster(t, "false")

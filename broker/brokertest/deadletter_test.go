@@ -22,20 +22,20 @@ import (
 
 const letterTopic = "dlq.t"
 
-// A lettering is a scene in which the share group g reads topic t, and copies the records that it gives up to letterTopic.
-type lettering struct {
+// A deadLetterScene is a scene in which the share group g reads topic t, and copies the records that it gives up on to letterTopic.
+type deadLetterScene struct {
 	*scene
 	admin *kadm.Client
 }
 
-// withLetters plays a story on five brokers. Broker 1 leads t, which has the records a, b and c, and broker 2 is the share coordinator.
-// The dead-letter topic is on the given replicas.
-func withLetters(t *testing.T, replicas []int32, story func(l *lettering)) {
+// withLetters runs story on five brokers. Broker 1 leads t, which has the records a, b and c, and broker 2 is the share
+// coordinator. The dead-letter topic is on the given replicas.
+func withLetters(t *testing.T, replicas []int32, story func(l *deadLetterScene)) {
 	t.Parallel()
 	settings := map[string]string{"oncelog.fsync": "always", "oncelog.events": "1000"}
 	inSceneWith(t, settings, 5, []int32{1, 2, 3}, func(s *scene) {
 		client := clusterClient(s.T, s.Cluster)
-		l := &lettering{s, kadm.NewClient(client)}
+		l := &deadLetterScene{s, kadm.NewClient(client)}
 		s.create(1, "__share_group_state", 2, 3, 1)
 		s.create(1, "__consumer_offsets", 3, 1, 2)
 		s.create(1, letterTopic, replicas...)
@@ -52,8 +52,9 @@ func withLetters(t *testing.T, replicas []int32, story func(l *lettering)) {
 	})
 }
 
-// rejectB has a member fetch the three records from broker 1. After before has run, it rejects b, accepts the others, and leaves.
-func (l *lettering) rejectB(before func()) {
+// rejectB fetches the three records from broker 1 as a member. It then calls before, rejects b, accepts the others, and
+// closes the session.
+func (l *deadLetterScene) rejectB(before func()) {
 	l.Helper()
 	join := kmsg.NewPtrShareGroupHeartbeatRequest()
 	join.GroupID, join.MemberID = "g", "anna"
@@ -85,8 +86,8 @@ func (l *lettering) rejectB(before func()) {
 	l.must(kerr.ErrorForCode(acked.Topics[0].Partitions[0].ErrorCode))
 }
 
-// wantLag checks how many records the group is not done with.
-func (l *lettering) wantLag(want int64) {
+// wantLag checks the number of records that the group has not finished.
+func (l *deadLetterScene) wantLag(want int64) {
 	l.Helper()
 	groups, err := l.admin.DescribeShareGroupOffsets(l.Context(), "g")
 	for range 10 { // the client asks any broker for the coordinator, also one that was just killed
@@ -102,7 +103,7 @@ func (l *lettering) wantLag(want int64) {
 }
 
 // wantLetterOfB waits without any member, and checks that the topic has dead letters for b and for nothing else.
-func (l *lettering) wantLetterOfB() {
+func (l *deadLetterScene) wantLetterOfB() {
 	l.Helper()
 	time.Sleep(time.Minute)
 	l.wantLag(0)
@@ -123,13 +124,13 @@ func (l *lettering) wantLetterOfB() {
 
 // The dead-letter topic is down while b is rejected, and for two minutes. Meanwhile other brokers fail, and no member comes back.
 func TestDeadLetterOutlivesAFailover(t *testing.T) {
-	for name, fail := range map[string]func(l *lettering){
-		"of nothing else":    func(*lettering) {},
-		"of the leader":      func(l *lettering) { l.must(l.Kill(1)) },
-		"of the coordinator": func(l *lettering) { l.must(l.Kill(2)) },
-		"by a cut":           func(l *lettering) { l.link(l.Network.Cut, 1) },
-		"by a move":          func(l *lettering) { l.move(true, 2, 3, 5) },
-		"of all brokers": func(l *lettering) {
+	for name, fail := range map[string]func(l *deadLetterScene){
+		"of nothing else":    func(*deadLetterScene) {},
+		"of the leader":      func(l *deadLetterScene) { l.must(l.Kill(1)) },
+		"of the coordinator": func(l *deadLetterScene) { l.must(l.Kill(2)) },
+		"by a cut":           func(l *deadLetterScene) { l.link(l.Network.Cut, 1) },
+		"by a move":          func(l *deadLetterScene) { l.move(true, 2, 3, 5) },
+		"of all brokers": func(l *deadLetterScene) {
 			for _, node := range []int32{1, 2, 3, 5} {
 				l.Crash(node, vfs.Lost, 1)
 			}
@@ -137,7 +138,7 @@ func TestDeadLetterOutlivesAFailover(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withLetters(t, []int32{4}, func(l *lettering) {
+			withLetters(t, []int32{4}, func(l *deadLetterScene) {
 				l.rejectB(func() { l.must(l.Kill(4)) })
 				time.Sleep(time.Second)
 				l.wantLag(1)
@@ -154,7 +155,7 @@ func TestDeadLetterOutlivesAFailover(t *testing.T) {
 
 // The leader of the dead-letter topic stores the dead letter, but cannot replicate it, and never comes back.
 func TestDeadLetterOutlivesTheLeaderOfItsTopic(t *testing.T) {
-	withLetters(t, []int32{4, 5, 3}, func(l *lettering) {
+	withLetters(t, []int32{4, 5, 3}, func(l *deadLetterScene) {
 		l.rejectB(func() {
 			l.Network.Cut(brokertest.HostName(4), brokertest.HostName(5))
 			l.Network.Cut(brokertest.HostName(4), brokertest.HostName(3))
@@ -165,7 +166,7 @@ func TestDeadLetterOutlivesTheLeaderOfItsTopic(t *testing.T) {
 	})
 }
 
-// A cluster at share.version 1 is raised only while all its brokers confirm that they support level 2.
+// A cluster at share.version 1 is upgraded only if all its brokers confirm that they support level 2.
 func TestShareVersionIsRaisedOnlyWithAllBrokers(t *testing.T) {
 	t.Parallel()
 	inScene(t, 3, []int32{1}, func(s *scene) {
@@ -233,7 +234,7 @@ func TestDeadLettersWithLoginsAndACLs(t *testing.T) {
 
 // A delay is reported, and so are the pending dead letters of a topic that is deleted.
 func TestDroppedDeadLettersAreReported(t *testing.T) {
-	withLetters(t, []int32{4}, func(l *lettering) {
+	withLetters(t, []int32{4}, func(l *deadLetterScene) {
 		l.rejectB(func() { l.must(l.Kill(4)) })
 		time.Sleep(10 * time.Second)
 		_, err := l.admin.DeleteTopic(l.Context(), "t")

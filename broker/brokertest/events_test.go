@@ -16,14 +16,14 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// told are the events of some kinds about a topic, in order.
-func told(ring *event.Ring, topic string, kinds ...event.Kind) []event.Event {
+// eventsOf returns the ring's events of the given kinds about a topic, in order.
+func eventsOf(ring *event.Ring, topic string, kinds ...event.Kind) []event.Event {
 	all := make([]event.Event, 1<<12)
 	n, _ := ring.Read(0, all)
 	return slices.DeleteFunc(all[:n], func(e event.Event) bool { return e.Topic != topic || !slices.Contains(kinds, e.Kind) })
 }
 
-// A batch is told with who sent it, before the ends of the log move; a marker too.
+// The event of a batch names its sender, and precedes the event that advances the log's offsets. The same order holds for a marker.
 func TestATransactionIsToldFromItsBatchToItsMarker(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -39,9 +39,9 @@ func TestATransactionIsToldFromItsBatchToItsMarker(t *testing.T) {
 		if err := client.EndTransaction(t.Context(), kgo.TryCommit); err != nil {
 			t.Fatal(err)
 		}
-		synctest.Wait() // the marker follows the answer
+		synctest.Wait() // the marker is written after the response
 		var got []string
-		for _, e := range told(ring, "t", event.Leader, event.Append, event.Advance, event.Marker) {
+		for _, e := range eventsOf(ring, "t", event.Leader, event.Append, event.Advance, event.Marker) {
 			got = append(got, strings.TrimSpace(fmt.Sprintln(e.Kind, e.Client, e.TransactionalID, e.State, e.Offset, e.HighWatermark, e.LastStableOffset, e.LogEndOffset)))
 		}
 		want := []string{"leader    -1 -1 -1 -1", "advance    -1 0 0 0", "append app pay  0 -1 -1 -1", "advance    -1 1 0 1", "marker   commit 1 -1 -1 -1", "advance    -1 2 2 2", "marker  pay commit -1 -1 -1 -1"}
@@ -51,7 +51,7 @@ func TestATransactionIsToldFromItsBatchToItsMarker(t *testing.T) {
 	})
 }
 
-// A refused batch is told with what came, by whom and why.
+// The event of a rejected batch names the batch, its sender and the reason.
 func TestARefusedBatchIsToldWithItsReason(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -65,7 +65,7 @@ func TestARefusedBatchIsToldWithItsReason(t *testing.T) {
 		if !errors.Is(err, kerr.MessageTooLarge) {
 			t.Fatal(err)
 		}
-		all := told(ring, "t", event.Refused)
+		all := eventsOf(ring, "t", event.Refused)
 		if len(all) != 1 {
 			t.Fatalf("%d refusals: %+v", len(all), all)
 		}
@@ -75,8 +75,8 @@ func TestARefusedBatchIsToldWithItsReason(t *testing.T) {
 	})
 }
 
-// A leader that is parted from the others stores a batch that nobody else has. When
-// it is back it tells that it drops it, and each node who led.
+// A leader that is cut off stores a batch that no other replica has. When it returns, it emits an event for the
+// truncation. The leader events agree on one leader per epoch.
 func TestAReplicaTellsWhatItDrops(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -101,12 +101,12 @@ func TestAReplicaTellsWhatItDrops(t *testing.T) {
 			c.Network.Heal(brokertest.HostName(other), brokertest.HostName(old))
 		}
 		time.Sleep(time.Minute)
-		cut := told(ring, "t", event.Truncate)
+		cut := eventsOf(ring, "t", event.Truncate)
 		if len(cut) != 1 || cut[0].Node != old || cut[0].Offset != 1 || cut[0].LastOffset != 1 {
 			t.Errorf("dropped: %+v, want offset 1 on node %d", cut, old)
 		}
 		epochs := map[int32]int32{}
-		for _, e := range told(ring, "t", event.Leader) {
+		for _, e := range eventsOf(ring, "t", event.Leader) {
 			if e.Leader >= 0 {
 				if was, ok := epochs[e.LeaderEpoch]; ok && was != e.Leader {
 					t.Errorf("epoch %d is led by %d and %d", e.LeaderEpoch, was, e.Leader)

@@ -12,8 +12,7 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// A broker without ports or files; the client reaches it by the broker's own
-// network.
+// The broker uses no ports or files. The client connects through the broker's in-memory network.
 func Example() {
 	ctx := context.Background()
 	s, err := brokertest.Open(ctx, brokertest.Options{})
@@ -40,8 +39,8 @@ func Example() {
 	// Output: orders-0@0: one order
 }
 
-// In a synctest bubble time is virtual: the time-out of a transaction passes in
-// an instant. Broker and client are started in the bubble.
+// In a synctest bubble, time is virtual, so a transaction's timeout passes instantly. The broker and the client must be
+// started inside the bubble.
 func ExampleStart() {
 	_ = func(t *testing.T) { // in a test file: func TestTimeout(t *testing.T)
 		synctest.Test(t, func(t *testing.T) {

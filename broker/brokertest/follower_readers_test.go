@@ -15,7 +15,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// The readers behind wait, why and save take the end of a response for the end of the log, so a follower must not respond to them.
+// The readers that wait, why and save use treat the end of a response as the end of the log, so a follower must not serve them.
 func TestLogreadDoesNotReadFromAFormerLeader(t *testing.T) {
 	inRacks(t, threeReplicas, func(s rackScene) {
 		client := clusterClient(s.T, s.Cluster)
@@ -41,14 +41,14 @@ func TestLogreadDoesNotReadFromAFormerLeader(t *testing.T) {
 	})
 }
 
-// isFetching reports whether the broker sees the only member of a group fetch. If not, the wait ends after 5 s.
+// isFetching reports whether the broker sees the only member of a group fetch. If it does not, the call takes 5 s.
 func (s *scene) isFetching(group string) bool {
 	began := time.Now()
 	s.must(s.Servers[0].WaitForMembers(s.Context(), group, 1))
 	return time.Since(began) < 5*time.Second
 }
 
-// Two groups have a member each, with one client id. One fetches from a follower, and the other one does not fetch.
+// Two groups each have one member, with the same client id. One member fetches from a follower, and the other does not fetch.
 func TestMemberAtAFollowerCountsOnce(t *testing.T) {
 	inRacks(t, threeReplicas, func(s rackScene) {
 		idle := clusterClient(s.T, s.Cluster, kgo.ConsumerGroup("idle"), kgo.ConsumeTopics("t"))

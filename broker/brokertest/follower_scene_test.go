@@ -24,7 +24,7 @@ type rackScene struct {
 	events *event.Ring
 }
 
-// inRacks runs test with the partition on the given replicas, and on one more broker than the highest of them.
+// inRacks runs test with the partition on the given replicas. The cluster has one broker beyond the highest replica.
 func inRacks(t *testing.T, replicas []int32, test func(s rackScene)) {
 	t.Parallel()
 	brokers, ring := int(slices.Max(replicas))+1, event.NewRing(0)
@@ -38,10 +38,10 @@ func inRacks(t *testing.T, replicas []int32, test func(s rackScene)) {
 
 // A fetchCall is one Fetch request for the scene's partition.
 type fetchCall struct {
-	version   int16 // 0: the newest
+	version   int16 // 0 for the newest
 	rack      string
 	offset    int64
-	lastEpoch int32 // 0: none
+	lastEpoch int32 // 0 for none
 	committed bool
 	wait      time.Duration
 }
@@ -69,7 +69,7 @@ func (s *scene) fetchRequest(c fetchCall) *kmsg.FetchRequest {
 	return req
 }
 
-// connect returns a connection to a broker that sends Fetch in a version, 0 for the newest.
+// connect returns a connection to a broker that uses the given Fetch version, or the newest if version is 0.
 func (s *scene) connect(node int32, version int16) *kgo.Broker {
 	options := []kgo.Opt{kgo.SeedBrokers(s.Addresses()[node-1]), kgo.RequestRetries(0)}
 	if version > 0 {
@@ -115,7 +115,7 @@ func describeFetch(resp *kmsg.FetchResponse, c fetchCall) string {
 	return text
 }
 
-// backToLeader is how a follower sends a consumer with a rack to broker 1.
+// backToLeader describes the response with which a follower redirects a consumer with a rack to broker 1.
 const backToLeader = "NOT_LEADER_FOR_PARTITION, go to 1"
 
 func (s *scene) wantFetch(node int32, c fetchCall, want string) {
@@ -153,7 +153,8 @@ func (s rackScene) lastReading() (last string) {
 	return last
 }
 
-// A rackConsumer is franz-go with a rack. It reads committed records, and reports an error where it would reset its offset.
+// A rackConsumer is a franz-go consumer with a rack. It reads committed records, and reports an error instead of
+// resetting its offset.
 type rackConsumer struct {
 	mu     sync.Mutex // guards values
 	values []string
@@ -189,7 +190,7 @@ func (c *rackConsumer) read() []string {
 	return slices.Clone(c.values)
 }
 
-// wantRead waits for some virtual time, and checks what the consumer has read by then.
+// wantRead sleeps for within in virtual time, and checks the values that the consumer has read by then.
 func (s *scene) wantRead(c *rackConsumer, within time.Duration, want ...string) {
 	s.Helper()
 	time.Sleep(within)

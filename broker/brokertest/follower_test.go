@@ -50,7 +50,7 @@ func TestLeaderRedirectsToTheReplicaInTheRack(t *testing.T) {
 		if took := time.Since(began); took > 100*time.Millisecond {
 			s.Errorf("the responses took %v of virtual time, want no wait", took)
 		}
-		s.wantFetch(3, fetchCall{rack: "b"}, "[0=first]") // a follower redirects nobody
+		s.wantFetch(3, fetchCall{rack: "b"}, "[0=first]") // a follower does not redirect by rack
 		s.wantFetch(4, fetchCall{rack: "b", version: 11}, backToLeader)
 	})
 }
@@ -95,7 +95,7 @@ func TestUnknownSelectorIsLoggedAndIgnored(t *testing.T) {
 	})
 }
 
-// Two of five replicas have a record. It is not committed, and the next leader replaces it.
+// Only two of five replicas have a record, so it is not committed. The follower serves it only after the commit.
 func TestFollowerServesNothingAboveItsHighWatermark(t *testing.T) {
 	inRacks(t, []int32{1, 2, 3, 4, 5}, func(s rackScene) {
 		for _, node := range []int32{3, 4, 5} {
@@ -174,7 +174,7 @@ func TestCommitsAndMarkersReachAFollowerWithReadersAtOnce(t *testing.T) {
 	})
 }
 
-// followerFaults each make broker 2 useless for readers, and return what ends that.
+// followerFaults each make broker 2 unable to serve consumers, and return a function that ends the fault.
 var followerFaults = map[string]func(s rackScene) (end func()){
 	"cut off": func(s rackScene) func() {
 		s.link(s.Network.Cut, 2)
@@ -263,7 +263,7 @@ func TestFollowerOfADeposedLeaderStopsServing(t *testing.T) {
 	})
 }
 
-// After a power failure, the follower accepts no records until both other replicas have told it their terms.
+// After a power failure, the follower accepts no records until both other replicas have reported their terms.
 func TestForgetfulFollowerServesOnlyOnceItHasCaughtUp(t *testing.T) {
 	inRacks(t, threeReplicas, func(s rackScene) {
 		s.Crash(2, vfs.Lost, 1)
@@ -297,7 +297,7 @@ func TestConsumerInARackOutlivesEachBroker(t *testing.T) {
 	})
 }
 
-// An idle follower hears of a commit late, and a new log start does not move the high watermark.
+// An idle follower learns of a commit late, and a new log start does not move the high watermark.
 func TestFollowerServesNoDeletedRecordUnderANewLease(t *testing.T) {
 	inRacks(t, threeReplicas, func(s rackScene) {
 		s.write("second", 1)

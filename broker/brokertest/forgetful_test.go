@@ -14,8 +14,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// One of three replicas loses power soon after the partition grew from one replica while a producer wrote.
-// It must not believe again that it is the only voter.
+// One of three replicas loses power soon after the partition grew from one replica while a producer wrote. It must not
+// revert to the configuration in which it was the only voter.
 func TestGrownPartitionSurvivesAPowerFailure(t *testing.T) {
 	inScene(t, 3, []int32{1}, func(s *scene) {
 		s.write("old", 1)
@@ -37,7 +37,8 @@ func TestGrownPartitionSurvivesAPowerFailure(t *testing.T) {
 	})
 }
 
-// lagging has 1 and 2 acknowledge a record that 3 lacks, and stops 2 and 1. Brokers 4 and 5 keep the metadata alive.
+// lagging writes a record to brokers 1 and 2 while 3 is down, then stops 2, kills 1 and starts 3. Brokers 4 and 5 keep
+// the metadata available.
 func lagging(s *scene) {
 	s.write("on all", 1)
 	time.Sleep(3 * time.Second)
@@ -48,18 +49,18 @@ func lagging(s *scene) {
 	s.must(s.Start(s.Context(), 3))
 }
 
-// An operator removes the directory of one damaged partition, as one does with Kafka. Its term and vote stay.
+// An operator removes the directory of one damaged partition, as is common with Kafka. The replica's term and vote remain.
 func TestReplicaWithoutItsDirectoryDoesNotVote(t *testing.T) {
 	inScene(t, 5, []int32{1, 2, 3}, func(s *scene) {
 		lagging(s)
-		s.must(s.Faults(2).RemoveAll(s.folder()))
+		s.must(s.Faults(2).RemoveAll(s.partitionDir()))
 		s.must(s.Start(s.Context(), 2))
 		s.offer("later", 2, 3)
 		s.judge()
 	})
 }
 
-// On a new disk, the first attempt to create the directory fails. The second must not take the partition for new.
+// On a new disk, the first attempt to create the directory fails. The second must not treat the partition as new.
 func TestReplicaOnANewDiskDoesNotVoteAfterAFailedOpen(t *testing.T) {
 	for _, fails := range []bool{false, true} {
 		t.Run(fmt.Sprint(fails), func(t *testing.T) {
@@ -116,7 +117,7 @@ func TestPowerFailureWaitsForTheCompleteLog(t *testing.T) {
 	})
 }
 
-// Broker 2 runs but cannot write its replica. kafka-topics --describe must show that, whichever broker it asks.
+// Broker 2 runs but cannot write its replica. kafka-topics --describe must show that, whichever broker it queries.
 func TestEveryBrokerDescribesTheLeadersInSyncReplicas(t *testing.T) {
 	inScene(t, 3, []int32{1, 2, 3}, func(s *scene) {
 		s.Faults(2).SetRules(vfs.Rule{Op: vfs.OpWrite, Pattern: "*.log", Error: vfs.ENOSPC})

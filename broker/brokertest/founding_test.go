@@ -89,7 +89,7 @@ func TestFirstBrokerWithANewDiskJoinsItsCluster(t *testing.T) {
 	}
 }
 
-// The broker remembers its cluster, so it founds none even though it cannot reach the others.
+// The broker remembers its cluster, so it does not bootstrap a new one even though it cannot reach the others.
 func TestFirstBrokerThatKnowsOthersFoundsNoCluster(t *testing.T) {
 	for name, lose := range map[string]func(s *scene){
 		"its metadata directory was removed": func(s *scene) {
@@ -135,7 +135,7 @@ func (s *scene) wantNoStart(nodes ...int32) {
 	starts.Wait()
 }
 
-// foundSecondCluster gives broker 1 a new disk while the others cannot reach it.
+// foundSecondCluster restarts broker 1 with a new disk while the others cannot reach it, so that it bootstraps a second cluster.
 func (s *scene) foundSecondCluster() {
 	s.replaceDisk(1)
 	s.link(s.Network.Cut, 1)
@@ -156,7 +156,7 @@ func TestSecondClusterStopsServingWhenTheOlderOneReachesIt(t *testing.T) {
 		s.startProducer(2)
 		s.write("while broker 1 is refused", 2, 3)
 
-		s.must(s.Stop(2)) // a broker that refuses them does not keep the others from starting
+		s.must(s.Stop(2)) // a broker that rejects them does not keep the others from starting
 		s.must(s.Stop(3))
 		s.must(s.StartAll(s.Context()))
 
@@ -171,7 +171,7 @@ func TestSecondClusterStopsServingWhenTheOlderOneReachesIt(t *testing.T) {
 	})
 }
 
-// Broker 2 alone may be what is left of a cluster that was given up.
+// Broker 2 alone could be the remainder of an abandoned cluster, so it must not stop the second cluster.
 func TestClusterWithoutAControllerStopsNoOtherCluster(t *testing.T) {
 	inScene(t, 1, []int32{1}, func(s *scene) {
 		s.grow()
@@ -207,7 +207,7 @@ func TestFounderKeepsItsLogWhenTheOthersFoundedAgain(t *testing.T) {
 		}
 		s.wantView("2 brokers, topics [second]", 1, 2)
 
-		s.replaceDisk(1) // the operator gives up the second cluster
+		s.replaceDisk(1) // the operator abandons the second cluster
 		s.replaceDisk(2)
 		s.judge()
 		s.wantView("3 brokers, topics [t]", 1, 2, 3)

@@ -45,12 +45,13 @@ func TestTransactionAfterAPowerFailureOfASingleBroker(t *testing.T) {
 	})
 }
 
-// losePowerInATransaction leaves a record of a transaction of 10 s at offset 0, and one without a transaction after it.
+// losePowerInATransaction writes a record at offset 0 in a transaction with a 10 s timeout, simulates a power failure,
+// and writes a non-transactional record after the restart. It returns an admin client.
 func losePowerInATransaction(s *scene) *kadm.Client {
 	client := clusterClient(s.T, s.Cluster, kgo.TransactionalID("x"), kgo.TransactionTimeout(10*time.Second))
 	admin := kadm.NewClient(client)
 	_, err := admin.AlterTopicConfigs(s.Context(), []kadm.AlterConfig{{Name: "flush.messages", Value: kmsg.StringPtr("1")}}, "t")
-	s.must(err) // stands for the kernel, which writes one file before another
+	s.must(err) // simulates the kernel flushing one file before another
 	s.must(client.BeginTransaction())
 	s.must(client.ProduceSync(s.Context(), &kgo.Record{Topic: "t", Value: []byte("open")}).FirstErr())
 	s.Crash(1, vfs.Lost, 1)

@@ -20,10 +20,10 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// users is a JAAS line of a broker.
+// users is a broker's JAAS configuration with the users admin and alice.
 const users = `org.apache.kafka.common.security.plain.PlainLoginModule required user_admin="admin-secret" user_alice="alice-secret";`
 
-// A journal keeps the warnings that a broker logs.
+// A journal collects the warnings that a broker logs.
 type journal struct {
 	mu    sync.Mutex
 	lines strings.Builder
@@ -35,7 +35,7 @@ func (j *journal) Write(b []byte) (int, error) {
 	return j.lines.Write(b)
 }
 
-// take returns what was logged since the last call.
+// take returns the lines logged since the last call.
 func (j *journal) take() string {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -76,7 +76,7 @@ func testLogins(t *testing.T, protocol string) {
 	bob := func(password string) scram.Auth { return scram.Auth{User: "bob", Pass: password} }
 	for name, c := range map[string]struct {
 		mechanism sasl.Mechanism
-		log       string // empty: the login succeeds
+		log       string // empty if the login succeeds
 	}{
 		"PLAIN":                 {plain.Auth{User: "alice", Pass: "alice-secret"}.AsMechanism(), ""},
 		"SCRAM-SHA-256":         {bob("bob-secret").AsSha256Mechanism(), ""},

@@ -17,7 +17,7 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// roundTrip sends a request and decodes the answer.
+// roundTrip sends a request and decodes the response.
 func roundTrip(c net.Conn, r kmsg.Request) (kmsg.Response, error) {
 	if _, err := c.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("wire")).AppendRequest(nil, r, 1)); err != nil {
 		return nil, err
@@ -40,18 +40,18 @@ func readFrame(c net.Conn) ([]byte, error) {
 		return nil, err
 	}
 	if n := binary.BigEndian.Uint32(size); n > 1<<20 {
-		return nil, fmt.Errorf("an answer of %d bytes", n) // as a TLS alert looks
+		return nil, fmt.Errorf("an answer of %d bytes", n) // a TLS alert looks like this
 	}
 	body := make([]byte, binary.BigEndian.Uint32(size))
 	_, err := io.ReadFull(c, body)
 	return body, err
 }
 
-// steps are what a client does on one connection, and what it gets.
+// steps lists a client's actions on one connection, with the expected results.
 type steps []struct{ do, want string }
 
-// run does a step: "handshake VERSION MECHANISM", "authenticate TOKEN", "token TOKEN", "wait
-// DURATION", "versions" or "metadata". In tokens, | stands for a zero byte.
+// run performs a step and describes its result. A step is "handshake VERSION MECHANISM", "authenticate TOKEN", "token
+// TOKEN", "wait DURATION", "versions", "metadata" or "groups". In tokens, | stands for a zero byte.
 func run(c net.Conn, step string) string {
 	word, rest, _ := strings.Cut(step, " ")
 	token := strings.ReplaceAll(rest, "|", "\x00")
@@ -125,7 +125,7 @@ func run(c net.Conn, step string) string {
 	return "ok"
 }
 
-// The answers are those of Apache Kafka 4.3.1 to the same bytes.
+// The expected responses are those of Apache Kafka 4.3.1 to the same bytes.
 func TestLoginsOnTheWireAreKafkas(t *testing.T) {
 	const (
 		right   = "authenticate |alice|alice-secret"
@@ -156,7 +156,7 @@ func TestLoginsOnTheWireAreKafkas(t *testing.T) {
 	}
 }
 
-// Clients log in again before connections.max.reauth.ms is over (KIP-368).
+// Clients must reauthenticate before connections.max.reauth.ms expires (KIP-368).
 func TestClientsLogInAgain(t *testing.T) {
 	const (
 		alice   = "authenticate |alice|alice-secret"

@@ -16,7 +16,7 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// brokersOf lists the node ids that a broker's Metadata names.
+// brokersOf returns the node ids in a broker's Metadata response, formatted as a list.
 func brokersOf(t *testing.T, c *brokertest.Cluster, node int32) string {
 	t.Helper()
 	client := clusterClient(t, c, kgo.SeedBrokers(c.Addresses()[node-1]))
@@ -28,8 +28,7 @@ func brokersOf(t *testing.T, c *brokertest.Cluster, node int32) string {
 	return fmt.Sprint(meta.Brokers.NodeIDs())
 }
 
-// A load writes idempotently to a topic until it is stopped, and then reads back
-// what it was told was written.
+// A load writes idempotently to a topic until it is stopped, and then reads back the acknowledged records.
 type load struct {
 	client *kgo.Client
 	topic  string
@@ -45,7 +44,7 @@ func startLoad(t *testing.T, c *brokertest.Cluster, topic string) *load {
 }
 
 func (l *load) run(ctx context.Context) error {
-	if _, _, err := l.client.ProducerID(ctx); err != nil { // waited for under a lock of the client's otherwise, on which a bubble's time stands still
+	if _, _, err := l.client.ProducerID(ctx); err != nil { // otherwise the client waits for it under a mutex, which stops virtual time
 		return err
 	}
 	for {
@@ -62,7 +61,7 @@ func (l *load) run(ctx context.Context) error {
 	}
 }
 
-// finish stops the load and says what is lost or doubled.
+// finish stops the load, and fails the test if a record is lost or duplicated.
 func (l *load) finish(t *testing.T, c *brokertest.Cluster) {
 	t.Helper()
 	close(l.stop)
@@ -86,8 +85,8 @@ func (l *load) finish(t *testing.T, c *brokertest.Cluster) {
 	}
 }
 
-// A fourth broker joins three under load, holds replicas of a new topic, comes
-// back after a restart, and is taken off again once it holds none.
+// A fourth broker joins three under load, gets replicas of a new topic, returns after a restart, and is removed once it
+// holds no replica.
 func TestAFourthBrokerComesAndGoes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})
@@ -148,8 +147,7 @@ func TestAFourthBrokerComesAndGoes(t *testing.T) {
 	})
 }
 
-// A broker asks to be made known, and the answers come too late: it is a member, and
-// has not heard of whom.
+// A broker requests to join, but the responses arrive too late. It is then a member that does not know the other members yet.
 func TestABrokerJoinsWithoutAnAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})
@@ -158,7 +156,7 @@ func TestABrokerJoinsWithoutAnAnswer(t *testing.T) {
 				c.Network.Slow(brokertest.HostName(node), brokertest.HostName(4), delay)
 			}
 		}
-		slow(400 * time.Millisecond) // a second is waited for: connecting, greeting and the answer take longer
+		slow(400 * time.Millisecond) // the timeout is a second; the connection, handshake and response take longer
 		time.AfterFunc(10*time.Second, func() { slow(0) })
 		began := time.Now()
 		c.Add(t)
@@ -186,8 +184,8 @@ func heldBy(t *testing.T, admin *kadm.Client, node int32) (held int) {
 	return held
 }
 
-// One of the founders leaves for good: a broker that joined takes its vote, so
-// that another may fail.
+// One of the initial brokers is removed. A broker that joined later replaces it as a voter, so that the cluster still
+// tolerates a failure.
 func TestAFounderLeaves(t *testing.T) {
 	for founder := int32(1); founder <= 3; founder++ {
 		synctest.Test(t, func(t *testing.T) {
@@ -207,7 +205,7 @@ func TestAFounderLeaves(t *testing.T) {
 			if err := changeMetadata(t, admin); err != nil {
 				t.Errorf("founder %d left and %d was killed: %v, want a majority", founder, other, err)
 			}
-			if err := c.StartAll(t.Context()); err != nil { // the founder too, with the configuration it had
+			if err := c.StartAll(t.Context()); err != nil { // including the removed broker, with its old configuration
 				t.Fatal(err)
 			}
 			time.Sleep(5 * time.Second)
@@ -229,7 +227,7 @@ func changeMetadata(t *testing.T, admin *kadm.Client) error {
 	return answers[0].Err
 }
 
-// All brokers are stopped and start again, with one that joined as a voter.
+// All brokers stop and restart, including a voter that joined later.
 func TestRestartOfAllWithOneThatJoined(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})
@@ -244,7 +242,7 @@ func TestRestartOfAllWithOneThatJoined(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		// 1 and 4 are a majority of the voters 1, 2 and 4; both must find the other.
+		// 1 and 4 are a majority of the voters 1, 2 and 4. They must find each other.
 		started := make(chan error)
 		for _, node := range []int32{1, 4} {
 			go func() { started <- c.Start(t.Context(), node) }()
@@ -261,7 +259,7 @@ func TestRestartOfAllWithOneThatJoined(t *testing.T) {
 	})
 }
 
-// One broker alone grows to three, which then stand the loss of the first.
+// A single broker grows to a cluster of three, which then survives the loss of the first.
 func TestOneBrokerGrows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 1, brokertest.Options{})
@@ -282,8 +280,7 @@ func TestOneBrokerGrows(t *testing.T) {
 	})
 }
 
-// Who is of another cluster, or has the node id of a broker that is there, is
-// told so and does not start.
+// A broker with another cluster id, a node id that is in use, or invalid settings does not start, and its error names the cause.
 func TestStrangersAreRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})
@@ -315,8 +312,8 @@ func TestStrangersAreRefused(t *testing.T) {
 	})
 }
 
-// A fourth broker joins three under load, takes over all that one of the first
-// three holds, and that one leaves: nothing is lost, doubled or refused.
+// A fourth broker joins three under load and takes over all replicas of one of them, which is then removed. No record
+// is lost, duplicated or rejected.
 func TestAFounderIsReplacedUnderLoad(t *testing.T) {
 	for founder := int32(1); founder <= 3; founder++ {
 		synctest.Test(t, func(t *testing.T) {
@@ -337,7 +334,7 @@ func TestAFounderIsReplacedUnderLoad(t *testing.T) {
 			if got := brokersOf(t, c, 4); strings.Contains(got, fmt.Sprint(founder)) {
 				t.Errorf("brokers %s after %d left", got, founder)
 			}
-			if err := c.Kill(founder%3 + 1); err != nil { // what moved is whole without another
+			if err := c.Kill(founder%3 + 1); err != nil { // the moved partitions survive another failure
 				t.Error(err)
 			}
 			time.Sleep(5 * time.Second)
@@ -346,7 +343,7 @@ func TestAFounderIsReplacedUnderLoad(t *testing.T) {
 	}
 }
 
-// drain moves every replica from one broker to another and waits for it.
+// drain moves every replica from one broker to another, and waits until the moves are complete.
 func drain(t *testing.T, admin *kadm.Client, from, to int32) {
 	t.Helper()
 	meta, err := admin.Metadata(t.Context())

@@ -8,7 +8,7 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// A replica is to be dropped while the follower that stays is down.
+// A move would remove a replica while the remaining follower is down.
 func TestMoveWaitsForTheReplicasThatStay(t *testing.T) {
 	inScene(t, 5, []int32{1, 2, 3}, func(s *scene) {
 		s.write("on all", 1)
@@ -16,7 +16,7 @@ func TestMoveWaitsForTheReplicasThatStay(t *testing.T) {
 		s.write("on 1 and 3", 1)
 		s.move(false, 1, 2)
 		time.Sleep(10 * time.Second)
-		if _, err := s.Faults(3).Stat(s.folder()); err != nil {
+		if _, err := s.Faults(3).Stat(s.partitionDir()); err != nil {
 			s.Errorf("the replica of broker 3 is deleted; %v is on broker 1 alone", s.acked[1])
 		}
 		if s.offer("after the move", 1) == 0 {
@@ -45,7 +45,7 @@ func TestDeposedLeaderCannotEndAMove(t *testing.T) {
 				s.link(s.Network.Heal, 1)
 				time.Sleep(10 * time.Second)
 				s.judge()
-				if _, err := s.Faults(4).Stat(s.folder()); err != nil && s.Failed() {
+				if _, err := s.Faults(4).Stat(s.partitionDir()); err != nil && s.Failed() {
 					s.Errorf("broker 4 has deleted the only complete log")
 				}
 			})
@@ -53,7 +53,7 @@ func TestDeposedLeaderCannotEndAMove(t *testing.T) {
 	}
 }
 
-// As in Kafka, a move to fewer replicas waits until all that stay are in sync, although a majority of them is.
+// As in Kafka, a move to fewer replicas waits until all remaining replicas are in sync, not just a majority of them.
 func TestShrinkWaitsForEveryReplicaThatStays(t *testing.T) {
 	inScene(t, 5, []int32{1, 2, 3, 4}, func(s *scene) {
 		s.write("on all", 1)
@@ -62,7 +62,7 @@ func TestShrinkWaitsForEveryReplicaThatStays(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		s.move(false, 1, 2, 3)
 		time.Sleep(10 * time.Second)
-		if _, err := s.Faults(4).Stat(s.folder()); err != nil {
+		if _, err := s.Faults(4).Stat(s.partitionDir()); err != nil {
 			s.Errorf("the replica of broker 4 is deleted while broker 2 is down: %v", err)
 		}
 		s.must(s.Start(s.Context(), 2))
@@ -71,7 +71,7 @@ func TestShrinkWaitsForEveryReplicaThatStays(t *testing.T) {
 	})
 }
 
-// wantLeader checks that one of the brokers takes a record, and that nothing is lost.
+// wantLeader checks that one of the brokers accepts a record, and that no acknowledged record is lost.
 func (s *scene) wantLeader(nodes ...int32) {
 	s.Helper()
 	if s.offer("later", nodes...) == 0 {
@@ -144,8 +144,8 @@ func TestPowerFailureDuringAMoveToADeadBroker(t *testing.T) {
 	})
 }
 
-// The leader is cut off while the partition moves. When it returns, the voters that it knows have no replica any more, so they cannot
-// tell it of the newer term. It is needed for a majority all the same.
+// The leader is cut off while the partition moves. When it returns, the voters that it knows no longer have a replica,
+// so it cannot learn the newer term from them. It is still needed for a majority.
 func TestDeposedLeaderDoesNotDelayAnElection(t *testing.T) {
 	inScene(t, 5, []int32{1, 4, 5}, func(s *scene) {
 		s.write("on all", 1)

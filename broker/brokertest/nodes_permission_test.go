@@ -30,7 +30,7 @@ type guardedCluster struct {
 	servers [3]*brokertest.Server
 }
 
-// nodeSettings are those of a broker whose certificate has this name.
+// nodeSettings returns the settings of a broker whose certificate has the given common name.
 func (g *guardedCluster) nodeSettings(node int, name string) map[string]string {
 	certificate, key, err := g.ca.Issue(pkix.Name{CommonName: name}, year, "127.0.0.1")
 	if err != nil {
@@ -46,7 +46,7 @@ func (g *guardedCluster) nodeSettings(node int, name string) map[string]string {
 	})
 }
 
-// start starts the brokers; super are the super users.
+// start starts all brokers concurrently, with super as super.users and the additional settings in more.
 func (g *guardedCluster) start(ctx context.Context, super string, more map[string]string) error {
 	var all errgroup.Group
 	for i := range g.servers {
@@ -81,13 +81,13 @@ func newGuardedCluster(t *testing.T) *guardedCluster {
 
 const superNodes = "User:admin;User:CN=broker1;User:CN=broker2;User:CN=broker3"
 
-// connect connects to broker 1 as another broker does.
+// connect opens a mesh that poses as the broker with node id as, and connects with the given TLS configuration.
 func (g *guardedCluster) connect(t *testing.T, as int32, cluster string, config *tls.Config) *transport.Mesh {
 	t.Helper()
 	return g.connectWith(t, as, cluster, config, nil)
 }
 
-// connectWith is connect with the brokers' secret.
+// connectWith is like connect, but also presents the brokers' secret.
 func (g *guardedCluster) connectWith(t *testing.T, as int32, cluster string, config *tls.Config, secret []byte) *transport.Mesh {
 	t.Helper()
 	mesh, err := transport.Open(transport.Config{
@@ -109,7 +109,7 @@ func (g *guardedCluster) connectWith(t *testing.T, as int32, cluster string, con
 	return mesh
 }
 
-// visit asks broker 1 for something as a broker does.
+// visit sends an inter-broker call to broker 1 as the node as, and returns its error.
 func (g *guardedCluster) visit(t *testing.T, as int32, cluster string, config *tls.Config) error {
 	t.Helper()
 	mesh := g.connect(t, as, cluster, config)
@@ -118,8 +118,7 @@ func (g *guardedCluster) visit(t *testing.T, as int32, cluster string, config *t
 	return err
 }
 
-// refuses checks that only brokers get an answer on the listener between brokers, and that
-// the log says who else tried.
+// refuses checks that the inter-broker listener rejects peers that are not brokers, and that the log identifies them.
 func (g *guardedCluster) refuses(t *testing.T) {
 	t.Helper()
 	alice := g.ca.client(pkix.Name{CommonName: "alice"})
@@ -149,7 +148,7 @@ func (g *guardedCluster) refuses(t *testing.T) {
 	}
 }
 
-// The listener between brokers takes requests from brokers only, as Kafka's does.
+// The inter-broker listener accepts requests only from brokers, as Kafka's does.
 func TestNodesNeedClusterAction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGuardedCluster(t)
@@ -180,7 +179,7 @@ func TestNodesNeedClusterAction(t *testing.T) {
 	})
 }
 
-// A new cluster does not form if its brokers have no permission, and the error says what to set.
+// A new cluster does not form if its brokers lack the permission, and the error names the setting to change.
 func TestNewClusterNeedsThePermission(t *testing.T) {
 	for name, c := range map[string]struct {
 		settings map[string]string
@@ -206,8 +205,8 @@ func TestNewClusterNeedsThePermission(t *testing.T) {
 	}
 }
 
-// Brokers of a cluster from an earlier release have no permission. They are let in, though
-// nobody else is, until all have it.
+// The brokers of a cluster from an earlier release lack the permission. They are admitted without it until all of them
+// have it. Other peers are rejected.
 func TestClusterFromAnEarlierRelease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGuardedCluster(t)

@@ -21,13 +21,13 @@ const (
 	nodeLogin       = `org.apache.kafka.common.security.plain.PlainLoginModule required username="node" password="node-secret";`
 )
 
-// passwordAndTLS has the password on the controller listener, and TLS on the listener between brokers.
+// passwordAndTLS configures a password on the controller listener, and TLS on the inter-broker listener.
 var passwordAndTLS = map[string]string{
 	"listener.security.protocol.map": "SASL_PLAINTEXT:SASL_PLAINTEXT,CL:SSL,CONTROLLER:SASL_PLAINTEXT", "inter.broker.listener.name": "CL",
 	"sasl.mechanism.controller.protocol": "PLAIN", controllerLogin: nodeLogin, "authorizer.class.name": "",
 }
 
-// asOf4ee7413 gives the disks the format file of that release.
+// asOf4ee7413 writes the format file of release 4ee7413 to each disk.
 func (g *guardedCluster) asOf4ee7413(t *testing.T) {
 	t.Helper()
 	for i, disk := range g.disks {
@@ -63,7 +63,7 @@ func (g *guardedCluster) restart(t *testing.T, node int, more map[string]string)
 	return err
 }
 
-// Without the password in its settings, a broker of an upgraded cluster greets as release 4ee7413 does.
+// Without the password in its settings, a broker of an upgraded cluster uses the handshake of release 4ee7413.
 func TestUpgradedClusterRequiresBothListenersWhenAllBrokersMeetThem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGuardedCluster(t)
@@ -130,7 +130,7 @@ func TestBrokersShowTheCertificatesOfBothListeners(t *testing.T) {
 	})
 }
 
-// A broker that requires the second password sends nothing to one that cannot prove it.
+// A broker that requires the second password sends nothing to a peer that cannot prove that it knows the password.
 func TestNewBrokerDoesNotFallBackToOneListener(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGuardedCluster(t)
@@ -168,7 +168,7 @@ func TestWarningWhereAnonymousIsASuperUser(t *testing.T) {
 	})
 }
 
-// ownLogin gives a broker its own user on the controller listener.
+// ownLogin returns settings that give a broker its own user on the controller listener.
 func ownLogin(node int) map[string]string {
 	return merge(passwordAndTLS, map[string]string{controllerLogin: fmt.Sprintf(
 		`org.apache.kafka.common.security.plain.PlainLoginModule required username="k%d" password="p%[1]d";`, node)})

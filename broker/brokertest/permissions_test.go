@@ -24,17 +24,17 @@ import (
 	"github.com/oncelog/oncelog/protocol/scenario"
 )
 
-// permissionsFrom names a fresh Apache Kafka with an authorizer; tools/kafka/permissions.sh starts it.
+// permissionsFrom is the address of a fresh Apache Kafka with an authorizer. tools/kafka/permissions.sh starts it.
 var permissionsFrom = flag.String("kafka", "", "host:port of a Kafka whose answers to users without permissions are recorded")
 
-// permissionsFile has requests. The answer to each has a line for every user that sends it: what the user may do, an
-// arrow, and what the user is answered.
+// permissionsFile lists requests. The expected result of each has one line per user: the user's permissions, an arrow,
+// and the response.
 const permissionsFile = "testdata/permissions.txt"
 
-// everything is what a super user may do.
+// everything stands for the permissions of a super user.
 const everything = "everything"
 
-// Who lacks a permission is answered what Kafka answers, request by request.
+// For each request, a user who lacks a permission gets the same response as from Kafka.
 func TestPermissions(t *testing.T) {
 	scenario.Run(t, permissionsFile, *permissionsFrom != "", func(t *testing.T, steps []*scenario.Step) {
 		if *permissionsFrom != "" {
@@ -47,7 +47,7 @@ func TestPermissions(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := startGuarded(t)
 			c := &permissionCluster{dial: func() (net.Conn, error) {
-				synctest.Wait() // for the markers of a transaction that the user before has ended
+				synctest.Wait() // for the markers of the previous user's transaction
 				return s.Dial(t.Context(), "tcp", s.Address())
 			}}
 			for i, answer := range c.answers(t, steps) {
@@ -70,8 +70,7 @@ func startGuarded(t *testing.T) *brokertest.Server {
 	return brokertest.Start(t, brokertest.Options{Properties: settings})
 }
 
-// Whoever has no permissions at all changes nothing on the disk, whatever the request. Each API
-// that is served has such a request, except for those of the login.
+// No request from a user without permissions changes the disk. The test covers every supported API, except those used to log in.
 func TestNothingChangesWithoutPermission(t *testing.T) {
 	steps := scenario.Read(t, permissionsFile)
 	synctest.Test(t, func(t *testing.T) {
@@ -87,7 +86,7 @@ func TestNothingChangesWithoutPermission(t *testing.T) {
 		nobody := c.login(t, "u0")
 		defer nobody.Close()
 		for _, step := range steps {
-			synctest.Wait() // what was asked for before may still be written
+			synctest.Wait() // an earlier request may still be writing
 			before := s.FS.(*vfs.Mem).Mutations()
 			must(roundTrip(nobody, c.request(t, step.Command)))(t)
 			synctest.Wait()
@@ -106,14 +105,15 @@ func TestNothingChangesWithoutPermission(t *testing.T) {
 	})
 }
 
-// A permissionCluster is who is asked.
+// A permissionCluster is the broker under test, either oncelog or Kafka.
 type permissionCluster struct {
 	dial   func() (net.Conn, error)
-	values *strings.Replacer // of $NAMES in requests
+	values *strings.Replacer // expands $NAMES in requests
 	topics map[[16]byte]string
 }
 
-// answers sends the request of each step as each of its users.
+// answers sends the request of each step as each of its users. For each step, it returns one "permissions -> response"
+// line per user.
 func (c *permissionCluster) answers(t *testing.T, steps []*scenario.Step) [][]string {
 	t.Helper()
 	admin := c.login(t, "admin")
@@ -136,7 +136,7 @@ func (c *permissionCluster) answers(t *testing.T, steps []*scenario.Step) [][]st
 			t.Fatal(kerr.ErrorForCode(result.ErrorCode), *result.ErrorMessage)
 		}
 	}
-	time.Sleep(3 * time.Second) // Kafka's broker learns of them after the answer
+	time.Sleep(3 * time.Second) // Kafka's broker applies the ACLs after it responds
 	users = 0
 	for i, step := range steps {
 		for j, grants := range all[i] {
@@ -151,7 +151,7 @@ func (c *permissionCluster) answers(t *testing.T, steps []*scenario.Step) [][]st
 	return all
 }
 
-// answerTo sends a request as a user.
+// answerTo sends a request as the given user, and returns the formatted response.
 func (c *permissionCluster) answerTo(t *testing.T, user, request string) string {
 	t.Helper()
 	conn := c.login(t, user)
@@ -193,7 +193,7 @@ func (c *permissionCluster) login(t *testing.T, user string) net.Conn {
 	return conn
 }
 
-// prepare makes what the table's head says there is.
+// prepare creates the topics, groups and producer that the header of permissionsFile describes.
 func (c *permissionCluster) prepare(t *testing.T, admin net.Conn) {
 	t.Helper()
 	create := kmsg.NewPtrCreateTopicsRequest()
@@ -236,7 +236,7 @@ func (c *permissionCluster) prepare(t *testing.T, admin net.Conn) {
 	c.values = strings.NewReplacer(values...)
 }
 
-// ready asks for a coordinator until there is one.
+// ready sends FindCoordinator until a coordinator is available.
 func (c *permissionCluster) ready(t *testing.T, admin net.Conn, kind int8, key string) {
 	t.Helper()
 	c.until(t, func() int16 {
@@ -273,7 +273,7 @@ func inJSON(t *testing.T, v any) string {
 	return string(text)
 }
 
-// request reads a request such as: Heartbeat v4 {"Group":"g"}.
+// request parses a request such as: Heartbeat v4 {"Group":"g"}.
 func (c *permissionCluster) request(t *testing.T, text string) kmsg.Request {
 	t.Helper()
 	name, rest, _ := strings.Cut(text, " ")
@@ -303,14 +303,14 @@ func (c *permissionCluster) request(t *testing.T, text string) kmsg.Request {
 	return nil
 }
 
-// shownFields are what the table keeps of an answer: what is named, and what is refused.
+// shownFields lists the response fields that permissionsFile records in addition to error codes.
 var shownFields = map[string]bool{
 	"GroupID": true,
 	"Topic":   true, "Group": true, "TransactionalID": true, "Name": true, "ResourceName": true, "Key": true, "User": true, "State": true,
 	"Partition": true, "AuthorizedOperations": true, "ClusterAuthorizedOperations": true, "Principal": true, "NumPartitions": true,
 }
 
-// show writes an answer down without what differs from run to run.
+// show formats a response, omitting the fields that vary between runs.
 func (c *permissionCluster) show(v reflect.Value) string {
 	var all []string
 	for i := range v.NumField() {
@@ -343,7 +343,7 @@ func (c *permissionCluster) show(v reflect.Value) string {
 	return strings.Join(all, " ")
 }
 
-// grantsOf reads permissions such as: write topic t, deny read prefixed topic a.
+// grantsOf parses permissions such as "write topic t, deny read prefixed topic a" into ACLs for principal.
 func grantsOf(t *testing.T, text, principal string) (all []kmsg.CreateACLsRequestCreation) {
 	t.Helper()
 	for grant := range strings.SplitSeq(text, ", ") {

@@ -20,7 +20,7 @@ const (
 	adminJAAS       = "listener.name.sasl_plaintext.plain.sasl.jaas.config"
 )
 
-// Whoever has seen server.properties, which holds no secret, cannot log in with what stands there.
+// The text of a placeholder is not a valid password, so reading server.properties is not enough to log in.
 func TestPlaceholdersAreNoPasswords(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		files := vfs.NewMem()
@@ -63,7 +63,7 @@ func TestPlaceholdersAreNoPasswords(t *testing.T) {
 		}
 		for name, value := range map[string]string{
 			adminJAAS:                     line("third"),            // has no value
-			"log.retention.ms":            "${file:/secrets:first}", // as in Kafka, only text can have one
+			"log.retention.ms":            "${file:/secrets:first}", // as in Kafka, only string settings can contain placeholders
 			"config.providers.file.class": "org.apache.kafka.common.config.provider.FileConfigProvider",
 		} {
 			if alter(name, value) == nil {

@@ -19,13 +19,13 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// limit sets a quota of all clients without one of their own, or with typ "ip" of all addresses.
+// limit sets the default quota of an entity type, such as "client-id" or "ip".
 func limit(t *testing.T, admin *kadm.Client, typ, key string, value float64) {
 	t.Helper()
 	limitOne(t, admin, typ, nil, key, value)
 }
 
-// limitOne sets a quota of one client or address. Without a name, it is that of all without one of their own.
+// limitOne sets the quota of one client or address, or the default quota if name is nil.
 func limitOne(t *testing.T, admin *kadm.Client, typ string, name *string, key string, value float64) {
 	t.Helper()
 	answers, err := admin.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
@@ -36,7 +36,7 @@ func limitOne(t *testing.T, admin *kadm.Client, typ string, name *string, key st
 	}
 }
 
-// Clients of all kinds of quotas stay at about their limit, and go on afterwards.
+// Producers and consumers with a byte-rate quota stay near their limit, and keep making progress.
 func TestByteRates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := brokertest.Start(t, brokertest.Options{})
@@ -69,7 +69,7 @@ func TestByteRates(t *testing.T) {
 	})
 }
 
-// The answer says how long the client must rest, and its connection is not read from for so long.
+// The response contains the throttle time, and the broker does not read from the connection for that long.
 func TestThrottledConnectionIsMuted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := brokertest.Start(t, brokertest.Options{})
@@ -145,7 +145,7 @@ func TestRequestPercentage(t *testing.T) {
 		}
 		return must(roundTrip(conn, c.request(t, fetch)))(t).(*kmsg.FetchResponse).ThrottleMillis, time.Since(began)
 	}
-	synctest.Test(t, func(t *testing.T) { // where work takes no time
+	synctest.Test(t, func(t *testing.T) { // in virtual time, work takes no time
 		if told, took := ask(t, 1); told != 0 || took < 5*time.Second {
 			t.Errorf("after a wait of %v: throttle_time_ms %d, want 5s and 0", took, told)
 		}

@@ -123,7 +123,7 @@ var removals = map[string]func(s *scene, producer *kgo.Client){
 	},
 }
 
-// A read of the disk is slow, and the records that it reads are removed meanwhile.
+// A disk read is slow, and the records that it reads are removed meanwhile.
 func TestAbortedRecordsStayHiddenWhileTheyAreRemoved(t *testing.T) {
 	for reader, read := range committedReaders {
 		for removal, remove := range removals {

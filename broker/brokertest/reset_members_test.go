@@ -99,7 +99,7 @@ func (c liveConsumer) receives(offset int64) bool {
 	return len(got.RecordBatches) > 0 || got.ErrorCode != 0
 }
 
-// resetToOrders resets to two records, and an offset of the group stored.
+// resetToOrders resets the broker to a fixture with two records and a committed offset of the group "stored".
 func resetToOrders(t *testing.T, s *brokertest.Server) {
 	file := filepath.Join(t.TempDir(), "orders.jsonl")
 	const text = `{"topic": "orders", "value": "a"}
@@ -236,7 +236,7 @@ func TestAFormerMemberCannotCommitItsOldPositions(t *testing.T) {
 					former, reconnected := newLiveConsumer(t, s, "service"), newLiveConsumer(t, s, "service")
 					member := former.join(group)
 					resetToOrders(t, s)
-					if brokers == 1 { // else the coordinator may have moved, and learns of the member with its heartbeat
+					if brokers == 1 { // otherwise the coordinator may have moved, and learns of the member only from its heartbeat
 						expect("a former member", former, group, kerr.UnknownMemberID)
 					}
 					for _, c := range []liveConsumer{former, reconnected} {

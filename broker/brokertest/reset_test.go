@@ -18,7 +18,7 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// onOneAndThree runs a test against a broker and against a cluster, in virtual time.
+// onOneAndThree runs a test against a single broker and against a cluster of three, in virtual time.
 func onOneAndThree(t *testing.T, test func(t *testing.T, c *brokertest.Cluster)) {
 	for _, n := range []int{1, 3} {
 		t.Run(fmt.Sprint(n, " brokers"), func(t *testing.T) {
@@ -28,11 +28,11 @@ func onOneAndThree(t *testing.T, test func(t *testing.T, c *brokertest.Cluster))
 	}
 }
 
-// resetTime is how long a reset may wait for anything. Mostly it is 5 ms, but followers that are
-// being told of one commit may hear of the next only after 100 ms, and a reset may wait for two.
+// resetTime bounds the virtual time of a reset. It usually takes 5 ms, but a follower that is being notified of one
+// commit may learn of the next only after 100 ms, and a reset may wait for two such commits.
 const resetTime = 250 * time.Millisecond
 
-// reset resets the cluster and checks that it took no time, and that each broker lists no topic.
+// reset resets the cluster, and checks that this took at most resetTime and that no broker lists a topic.
 func reset(t *testing.T, c *brokertest.Cluster) {
 	t.Helper()
 	began := time.Now()
@@ -71,8 +71,8 @@ func newTopic(t *testing.T, c *brokertest.Cluster) {
 	}
 }
 
-// An idempotent producer hears that its topic is gone, as with Kafka. Told to forget the old
-// one, it writes to a new topic of the same name, which knows nothing of its sequence.
+// After a reset, an idempotent producer gets an error for its deleted topic, as with Kafka. Once it has purged that
+// topic, it can write to a new topic of the same name, which has no state for its sequence.
 func TestAnIdempotentProducerGoesOnAfterAReset(t *testing.T) {
 	onOneAndThree(t, func(t *testing.T, c *brokertest.Cluster) {
 		newTopic(t, c)
@@ -102,8 +102,7 @@ func TestAnIdempotentProducerGoesOnAfterAReset(t *testing.T) {
 	})
 }
 
-// A member of a group hears that the group does not know it, joins again, and finds no
-// committed offsets.
+// After a reset, a group member gets UNKNOWN_MEMBER_ID, rejoins, and finds no committed offsets.
 func TestAGroupMemberGoesOnAfterAReset(t *testing.T) {
 	onOneAndThree(t, func(t *testing.T, c *brokertest.Cluster) {
 		newTopic(t, c)
@@ -145,8 +144,8 @@ func TestAGroupMemberGoesOnAfterAReset(t *testing.T) {
 	})
 }
 
-// A transaction that was open cannot be committed, its next producer can, and nothing of the
-// old one holds readers back.
+// A transaction that was open during a reset cannot be committed. The next producer with its id can commit, and the old
+// transaction blocks no consumer.
 func TestATransactionEndsWithAReset(t *testing.T) {
 	onOneAndThree(t, func(t *testing.T, c *brokertest.Cluster) {
 		newTopic(t, c)
@@ -182,7 +181,7 @@ func TestATransactionEndsWithAReset(t *testing.T) {
 	})
 }
 
-// What a test has configured is gone too, and so are the faults of a test.
+// A reset also reverts dynamic configs and injected faults.
 func TestAResetTakesBackSettingsAndFaults(t *testing.T) {
 	onOneAndThree(t, func(t *testing.T, c *brokertest.Cluster) {
 		admin := kadm.NewClient(clusterClient(t, c))
@@ -223,7 +222,7 @@ func TestAResetIsRefusedWhereItIsOff(t *testing.T) {
 	})
 }
 
-// While one client goes first, all brokers answer it, and let others wait.
+// While one client has exclusive access, all brokers serve that client and block the others.
 func TestClientsWaitWhileOneGoesFirst(t *testing.T) {
 	onOneAndThree(t, func(t *testing.T, c *brokertest.Cluster) {
 		answers := make(chan error, len(c.Servers))
@@ -256,7 +255,7 @@ func TestClientsWaitWhileOneGoesFirst(t *testing.T) {
 	})
 }
 
-// Clients wait for as long as the broker that lets one go first needs, and no longer when it is gone.
+// Clients are blocked while the broker that granted exclusive access runs, and are released when it is killed.
 func TestClientsDoNotWaitForAKilledBroker(t *testing.T) {
 	for _, restart := range []bool{false, true} {
 		t.Run(fmt.Sprint("restart ", restart), func(t *testing.T) {

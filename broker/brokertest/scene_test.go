@@ -21,7 +21,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A scene is a cluster with the topic "t" of one partition, and the records that were acknowledged with acks=all.
+// A scene is a test cluster with the single-partition topic "t". It tracks the records that were acknowledged with acks=all.
 type scene struct {
 	*testing.T
 	*brokertest.Cluster
@@ -35,12 +35,12 @@ func inScene(t *testing.T, brokers int, replicas []int32, test func(s *scene)) {
 	inSceneWith(t, nil, brokers, replicas, test)
 }
 
-// inSceneWith is inScene with further settings for the brokers.
+// inSceneWith is like inScene, with additional broker settings.
 func inSceneWith(t *testing.T, settings map[string]string, brokers int, replicas []int32, test func(s *scene)) {
 	inSceneOf(t, brokertest.Options{Properties: settings}, brokers, replicas, test)
 }
 
-// inSceneOf is inScene with any options for the brokers.
+// inSceneOf is like inScene, with the given broker options.
 func inSceneOf(t *testing.T, given brokertest.Options, brokers int, replicas []int32, test func(s *scene)) {
 	synctest.Test(t, func(t *testing.T) {
 		options := given
@@ -56,7 +56,7 @@ func inSceneOf(t *testing.T, given brokertest.Options, brokers int, replicas []i
 	})
 }
 
-// ask sends one request to one broker.
+// ask sends one request to one broker, without retries.
 func (s *scene) ask(node int32, req kmsg.Request) (kmsg.Response, error) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(s.Addresses()[node-1]), kgo.Dialer(s.Network.Dial), kgo.RequestRetries(0))
 	s.must(err)
@@ -87,7 +87,7 @@ func (s *scene) create(node int32, name string, replicas ...int32) kadm.TopicID 
 	return made.TopicID
 }
 
-// produce sends a record with acks=all to one broker, once.
+// produce sends a record with acks=all to one broker, without retries, and adds it to acked if it is acknowledged.
 func (s *scene) produce(node int32, value string) error {
 	b := record.NewBuilder(s.as)
 	b.Append(record.Record{Timestamp: time.Now().UnixMilli(), Value: []byte(value)})
@@ -107,7 +107,7 @@ func (s *scene) produce(node int32, value string) error {
 	return kerr.ErrorForCode(p.ErrorCode)
 }
 
-// offer sends a record to the brokers in turn for half a minute. It returns the one that acknowledged it, or 0.
+// offer sends a record to the given brokers in rotation for up to 30 s. It returns the broker that acknowledged it, or 0.
 func (s *scene) offer(value string, nodes ...int32) int32 {
 	for began := time.Now(); time.Since(began) < 30*time.Second; time.Sleep(100 * time.Millisecond) {
 		for _, node := range nodes {
@@ -119,7 +119,7 @@ func (s *scene) offer(value string, nodes ...int32) int32 {
 	return 0
 }
 
-// write is offer for a record that must be acknowledged.
+// write is like offer, but fails the test if no broker acknowledges the record.
 func (s *scene) write(value string, nodes ...int32) int32 {
 	s.Helper()
 	node := s.offer(value, nodes...)
@@ -129,7 +129,7 @@ func (s *scene) write(value string, nodes ...int32) int32 {
 	return node
 }
 
-// read returns the records that a broker serves from an offset on.
+// read returns the records that a broker serves, starting at offset from, as "offset=value".
 func (s *scene) read(node int32, from int64) (held []string, err error) {
 	req, topic := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopic()
 	p := kmsg.NewFetchRequestTopicPartition()
@@ -172,7 +172,7 @@ func (s *scene) judge() {
 	}
 }
 
-// link cuts or heals the links between a broker and all other brokers.
+// link calls do, which cuts or heals a link, for both directions between node and every broker.
 func (s *scene) link(do func(from, to string), node int32) {
 	for other := range int32(len(s.Servers)) {
 		do(brokertest.HostName(node), brokertest.HostName(other+1))
@@ -202,5 +202,5 @@ func (s *scene) restart(node int32) {
 	time.Sleep(5 * time.Second)
 }
 
-// folder returns the partition's directory on each broker.
-func (s *scene) folder() string { return "data/" + hex.EncodeToString(s.id[:]) + "-0" }
+// partitionDir returns the partition's directory on each broker.
+func (s *scene) partitionDir() string { return "data/" + hex.EncodeToString(s.id[:]) + "-0" }

@@ -20,7 +20,7 @@ import (
 	"github.com/oncelog/oncelog/broker/registry"
 )
 
-// schemasAt is a registry that reaches the cluster through one of its brokers.
+// schemasAt returns a schema registry that reaches the cluster through the given broker.
 func schemasAt(c *brokertest.Cluster, node int32) http.Handler {
 	return registry.New(func() registry.Broker {
 		if s := c.Servers[node-1]; s != nil {
@@ -30,7 +30,7 @@ func schemasAt(c *brokertest.Cluster, node int32) http.Handler {
 	}, slog.New(slog.DiscardHandler))
 }
 
-// register stores a schema that is new, and returns its id.
+// register registers a new schema under the subject name, and returns its id.
 func register(t *testing.T, schemas http.Handler, name string) int {
 	t.Helper()
 	body := fmt.Sprintf(`{"schema":"{\"type\":\"enum\",\"name\":\"%s\",\"symbols\":[\"A\"]}"}`, name)
@@ -44,15 +44,15 @@ func register(t *testing.T, schemas http.Handler, name string) int {
 	return told.ID
 }
 
-// subjects is what a registry answers to GET /subjects.
+// subjects returns the body of a registry's response to GET /subjects.
 func subjects(schemas http.Handler) string {
 	recorder := httptest.NewRecorder()
 	schemas.ServeHTTP(recorder, httptest.NewRequest(http.MethodGet, "/subjects", nil))
 	return recorder.Body.String()
 }
 
-// Each broker of a cluster has a registry. Schemas that they register at the same time get different ids, and each registry
-// answers with all of them while brokers are killed one after the other.
+// Each broker of a cluster has a registry. Schemas that are registered concurrently get different ids, and each
+// registry returns all of them while the brokers are killed one after the other.
 func TestRegistriesOfACluster(t *testing.T) {
 	onOneAndThree(t, func(t *testing.T, c *brokertest.Cluster) {
 		var all sync.WaitGroup
@@ -103,7 +103,7 @@ func TestRegistriesOfACluster(t *testing.T) {
 	})
 }
 
-// A reset deletes the schemas. A registry that knew them does not give their ids again: programs that run may remember them.
+// A reset deletes the schemas. A registry that knew them does not reuse their ids, because running programs may have cached them.
 func TestResetDeletesSchemas(t *testing.T) {
 	onOneAndThree(t, func(t *testing.T, c *brokertest.Cluster) {
 		first := schemasAt(c, 1)
@@ -171,7 +171,7 @@ func TestWhoMayUseTheSchemas(t *testing.T) {
 	})
 }
 
-// The topic of schemas keeps them for ever, also if a client that only writes records creates it.
+// The topic _schemas is compacted, even if a producer creates it automatically.
 func TestTopicOfSchemasIsCompacted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := brokertest.Start(t, brokertest.Options{})
@@ -193,7 +193,7 @@ func TestTopicOfSchemasIsCompacted(t *testing.T) {
 	})
 }
 
-// Schemas outlive the retention time, whether the topic had a policy that deletes them from the start or gets one later.
+// Schemas outlive the retention time, whether the topic had cleanup.policy=delete from the start or gets it later.
 func TestSchemasNeverExpire(t *testing.T) {
 	onOneAndThree(t, func(t *testing.T, c *brokertest.Cluster) {
 		admin := kadm.NewClient(clusterClient(t, c))
@@ -225,7 +225,7 @@ func TestSchemasNeverExpire(t *testing.T) {
 	})
 }
 
-// After compaction has removed a schema and its tombstone, an idle registry forgets the schema, and no registry gives its id again.
+// After compaction has removed a schema and its tombstone, an idle registry forgets the schema, and no registry reuses its id.
 func TestSchemasAfterCompaction(t *testing.T) {
 	onOneAndThree(t, func(t *testing.T, c *brokertest.Cluster) {
 		client := clusterClient(t, c)

@@ -15,11 +15,11 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// worked counts what the members of a share group did with each record.
+// worked counts how often the members of a share group accepted each record.
 type worked struct {
 	mu       sync.Mutex
 	accepted map[string]int
-	most     int32 // deliveries of one record
+	most     int32 // the highest delivery count of an accepted record
 }
 
 func (w *worked) count() int {
@@ -44,7 +44,7 @@ func setGroup(t *testing.T, c *kgo.Client, group, name, value string) {
 	}
 }
 
-// work takes records until ctx ends. It releases each tenth one the first time, and accepts all others.
+// work consumes records until ctx is done. It releases every tenth record on its first delivery, and accepts all others.
 func (w *worked) work(ctx context.Context, t *testing.T, c *kgo.Client) {
 	for ctx.Err() == nil {
 		fetches := c.PollRecords(ctx, 50)
@@ -62,8 +62,8 @@ func (w *worked) work(ctx context.Context, t *testing.T, c *kgo.Client) {
 	}
 }
 
-// Members of a share group work on the same partitions. What one of them releases, or keeps when it is gone, comes again, and
-// no record is accepted twice.
+// The members of a share group work on the same partitions. Records that a member releases, or still holds when it
+// closes, are redelivered, and no record is accepted twice.
 func TestShareGroupWorksTogether(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -85,7 +85,7 @@ func TestShareGroupWorksTogether(t *testing.T) {
 			t.Fatal(err)
 		}
 		member := func() *kgo.Client { return newClient(t, s, kgo.ConsumeTopics("t"), kgo.ShareGroup("g")) }
-		idler := member() // takes records, and is gone without a word of them
+		idler := member() // acquires records, and closes without acknowledging them
 		if got := idler.PollRecords(t.Context(), 100).NumRecords(); got == 0 {
 			t.Fatal("the first member gets nothing")
 		}

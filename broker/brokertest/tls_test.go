@@ -26,7 +26,7 @@ import (
 
 const year = 365 * 24 * time.Hour
 
-// A ca is an authority of a test.
+// A ca is a certificate authority for tests.
 type ca struct {
 	*auth.Authority
 	t *testing.T
@@ -41,7 +41,7 @@ func newCA(t *testing.T) ca {
 	return ca{a, t}
 }
 
-// server is a listener's certificate, as settings.
+// server issues a certificate for hosts, and returns the settings of a listener that uses it.
 func (c ca) server(valid time.Duration, hosts ...string) map[string]string {
 	c.t.Helper()
 	certificate, key, err := c.Issue(pkix.Name{CommonName: "broker"}, valid, hosts...)
@@ -54,7 +54,7 @@ func (c ca) server(valid time.Duration, hosts ...string) map[string]string {
 	}
 }
 
-// client trusts the authority, and shows a certificate if subject has a name.
+// client returns a TLS configuration that trusts the authority. It includes a client certificate if subject has a common name.
 func (c ca) client(subject pkix.Name) *tls.Config {
 	c.t.Helper()
 	config := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "127.0.0.1"}
@@ -83,7 +83,7 @@ func merge(all ...map[string]string) map[string]string {
 	return merged
 }
 
-// connect makes a client, with TLS if secure is not nil.
+// connect creates a client, with TLS if secure is not nil, and with SASL if mechanism is not nil.
 func connect(t *testing.T, s *brokertest.Server, secure *tls.Config, mechanism sasl.Mechanism) *kgo.Client {
 	t.Helper()
 	dial := s.Dial
@@ -108,7 +108,7 @@ func ping(t *testing.T, s *brokertest.Server, secure *tls.Config, mechanism sasl
 	return client.Ping(t.Context())
 }
 
-// dialTLS dials a broker in memory with TLS.
+// dialTLS returns a dial function that connects to an in-memory broker with TLS.
 func dialTLS(s *brokertest.Server, config *tls.Config) func(context.Context, string, string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		raw, err := s.Dial(ctx, network, address)
@@ -147,8 +147,7 @@ func TestCertificatesNameClients(t *testing.T) {
 	})
 }
 
-// The file of a listener's certificate is replaced: by one of another CA, by one that cannot
-// be used, and by AlterConfigs.
+// A listener reloads its certificate file when it changes, and keeps the old certificate if the new file is invalid.
 func TestCertificatesAreReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		first, second, log, disk := newCA(t), newCA(t), new(journal), vfs.NewMem()
@@ -198,7 +197,7 @@ func TestCertificatesAreReplaced(t *testing.T) {
 	})
 }
 
-// A client that cannot connect learns that at once, and the broker's log says why in one line.
+// A client whose security settings do not match the listener fails immediately, and the broker logs the cause in one line.
 func TestMismatchesAreLogged(t *testing.T) {
 	for name, c := range map[string]struct {
 		protocol, host string
@@ -244,7 +243,7 @@ func TestMismatchesAreLogged(t *testing.T) {
 	}
 }
 
-// An alert that a client sends before it encrypts, as OpenSSL does, tells as much as others.
+// An unencrypted TLS alert, such as OpenSSL sends, is logged in as much detail as an encrypted one.
 func TestPlainAlertsAreLogged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		authority, log := newCA(t), new(journal)
@@ -270,8 +269,7 @@ func TestPlainAlertsAreLogged(t *testing.T) {
 	})
 }
 
-// A client may connect long before it begins with TLS, as on a busy machine. Once it has begun, it
-// must go on.
+// A client may connect long before it starts the TLS handshake, as on a busy machine. Once started, the handshake has a timeout.
 func TestHandshakesBeginLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		authority, log := newCA(t), new(journal)
@@ -304,8 +302,7 @@ func TestHandshakesBeginLate(t *testing.T) {
 	})
 }
 
-// AlterConfigs gives a listener another certificate, and takes it back. One that cannot be used
-// is refused.
+// AlterConfigs replaces a listener's certificate, and deleting the config restores the old one. An invalid certificate is rejected.
 func TestCertificatesAreAltered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		first, second := newCA(t), newCA(t)
@@ -361,7 +358,7 @@ func TestBrokersConnectWithTLS(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		// Nobody else takes part: without the password, or without TLS.
+		// A node without the password, or without TLS, cannot join.
 		for name, wrong := range map[string]map[string]string{
 			"another password": {"listener.name.controller.plain.sasl.jaas.config": `org.apache.kafka.common.security.plain.PlainLoginModule required username="node" password="guess";`},
 			"no TLS":           {"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT"},

@@ -74,7 +74,7 @@ func recoverWithOneIntact(s *scene, intact int32, automatic bool) {
 	}
 }
 
-// The only replica of a moved partition gets a new disk. It cannot tell that no other broker has the log.
+// The only replica of a moved partition gets a new disk. It cannot know that no other broker has the log.
 func TestUncleanElectionWhenNoReplicaHasALog(t *testing.T) {
 	inScene(t, 3, []int32{1}, func(s *scene) {
 		s.write("lost with the disk", 1)
@@ -105,7 +105,8 @@ func TestUncleanElectionYieldsToACleanOne(t *testing.T) {
 	})
 }
 
-// The leader and one follower of four replicas are left. The follower still hears its leader, and a record waits for its commit.
+// The leader and one follower of four replicas are left. The follower is still in contact with its leader, and a record
+// awaits its commit.
 func TestUncleanElectionWhenAFencedLeaderHasAFollower(t *testing.T) {
 	inScene(t, 5, []int32{1, 2, 4, 5}, func(s *scene) {
 		s.write("on all", 1)
@@ -164,7 +165,7 @@ func TestUncleanElectionDiscardsNoLogUnseen(t *testing.T) {
 	})
 }
 
-// Broker 3 is gone for good. Broker 2 discards its log after the unclean election, and must get the survivor's.
+// Broker 3 never returns. Broker 2 discards its log after the unclean election, and must get the survivor's.
 func TestRunningReplicaRejoinsAfterAnUncleanElection(t *testing.T) {
 	inScene(t, 5, []int32{1, 2, 3}, func(s *scene) {
 		s.write("a", 1)
@@ -198,7 +199,7 @@ func TestSurvivorAloneRefusesWritesThatNeedTwoReplicas(t *testing.T) {
 	})
 }
 
-// The steps of docs/operating.md for three brokers of which one never returns and another has an empty disk.
+// The recovery steps of docs/operating.md work for three brokers of which one never returns and another has an empty disk.
 func TestMetadataContinuesFromACopy(t *testing.T) {
 	inScene(t, 3, []int32{1, 2, 3}, func(s *scene) {
 		s.write("on all", 1)

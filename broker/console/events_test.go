@@ -24,8 +24,8 @@ func emit(to event.Sink, kind event.Kind, topic string) {
 	to.Add(&e)
 }
 
-// A reader takes what it is sent at a certain speed.
-type formatter struct {
+// A throttledReader is an http.ResponseWriter that simulates a client reading at a limited speed.
+type throttledReader struct {
 	header    http.Header
 	perSecond int
 
@@ -34,16 +34,16 @@ type formatter struct {
 	gaps    int
 	writes  int
 	newest  string
-	text    bytes.Buffer // of a fast reader
+	text    bytes.Buffer // only kept for a fast reader
 }
 
-func (r *formatter) Header() http.Header { return r.header }
-func (r *formatter) WriteHeader(int)     {}
-func (r *formatter) Flush()              {}
+func (r *throttledReader) Header() http.Header { return r.header }
+func (r *throttledReader) WriteHeader(int)     {}
+func (r *throttledReader) Flush()              {}
 
 var id = regexp.MustCompile(`(?m)^id: (\d+)$`)
 
-func (r *formatter) Write(b []byte) (int, error) {
+func (r *throttledReader) Write(b []byte) (int, error) {
 	if r.perSecond > 0 {
 		time.Sleep(time.Duration(len(b)) * time.Second / time.Duration(r.perSecond))
 	}
@@ -61,9 +61,9 @@ func (r *formatter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// follow has a reader read until the end of the test, or until stop is called.
-func follow(t *testing.T, page http.Handler, path string, perSecond int) (r *formatter, stop func()) {
-	r = &formatter{header: http.Header{}, perSecond: perSecond}
+// follow streams path to a new reader until the test ends or stop is called.
+func follow(t *testing.T, page http.Handler, path string, perSecond int) (r *throttledReader, stop func()) {
+	r = &throttledReader{header: http.Header{}, perSecond: perSecond}
 	ctx, cancel := context.WithCancel(t.Context())
 	request := httptest.NewRequestWithContext(ctx, http.MethodGet, path, nil)
 	request.Host = "localhost"
@@ -82,8 +82,8 @@ func heap() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// 10,000 events a second, and three readers that take a tenth of them: what is held
-// for them does not grow, they are told what they missed, and catch up.
+// Three readers consume a tenth of 10,000 events a second. The memory held for them does not grow, they are notified of
+// the gap, and they catch up.
 func TestSlowReadersFindAGapAndTakeNoMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ring := event.NewRing(1 << 12)
@@ -100,7 +100,7 @@ func TestSlowReadersFindAGapAndTakeNoMemory(t *testing.T) {
 		}
 		flood(1) // the ring is full
 		before := heap()
-		var readers []*formatter
+		var readers []*throttledReader
 		for range 3 {
 			r, stop := follow(t, page, "/api/events?after=9999", 100_000)
 			defer stop()
@@ -154,7 +154,7 @@ func TestEventsAreFilteredAndResumed(t *testing.T) {
 			"?topic=a&kind=marker,fence": "2 6",
 			"?after=4":                   "5 6",
 			"?after=1&node=1":            "3 5",
-			"?after=99":                  "1 2 3 4 5 6", // of the broker before this one
+			"?after=99":                  "1 2 3 4 5 6", // an id from an earlier run of the broker
 			"?pid=7":                     "",
 		} {
 			r, stop := follow(t, page, "/api/events"+path, 0)

@@ -9,7 +9,7 @@ import (
 	"github.com/oncelog/oncelog/broker/console"
 )
 
-// done stands for what changes something.
+// done is a stand-in for a handler that changes state.
 var done = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusCreated) })
 
 func TestOnlyThePageItselfAndProgramsAreServed(t *testing.T) {

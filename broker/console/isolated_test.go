@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/broker/console"
 )
 
-// cutOff looks into a cluster of which one broker is cut off.
+// cutOff gives the console access to the internals of a cluster in which one broker is cut off.
 type cutOff struct {
 	*brokertest.Cluster
 	node int32
@@ -34,8 +34,8 @@ func (c *cutOff) Replica(node int32, topic string, partition int32) console.Copy
 	return nil
 }
 
-// A leader that is cut off goes on for a while with acks=1. The page shows the log of its
-// successor, not what the old one alone has.
+// A leader that is cut off keeps accepting acks=1 writes for a while. The page shows the log of its successor, not the
+// records that only the old leader has.
 func TestTheLogIsThatOfTheNewLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &cutOff{Cluster: brokertest.StartCluster(t, 3, brokertest.Options{})}
@@ -44,7 +44,7 @@ func TestTheLogIsThatOfTheNewLeader(t *testing.T) {
 		defer page.Close()
 		partition := func() console.Partition {
 			t.Helper()
-			time.Sleep(time.Second) // longer than an answer is kept
+			time.Sleep(time.Second) // until the cached state expires
 			var s console.State
 			if w := get(page, "/api/state"); json.Unmarshal(w.Body.Bytes(), &s) != nil || len(s.Topics) != 1 {
 				t.Fatalf("state: %d %s", w.Code, w.Body)
@@ -73,8 +73,8 @@ func TestTheLogIsThatOfTheNewLeader(t *testing.T) {
 		c.node = old
 		send("lost")
 		time.Sleep(2 * time.Second) // the others elect a leader
-		if p := partition(); p.Leader == old || told(p) != "lso=1 hw=1 leo=1 0-0:plain =kept" {
-			t.Errorf("leader %d after %d: %s", p.Leader, old, told(p))
+		if p := partition(); p.Leader == old || formatPartition(p) != "lso=1 hw=1 leo=1 0-0:plain =kept" {
+			t.Errorf("leader %d after %d: %s", p.Leader, old, formatPartition(p))
 		}
 		c.Network.HealAll()
 	})

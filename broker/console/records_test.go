@@ -24,7 +24,7 @@ import (
 	"github.com/oncelog/oncelog/broker/proxy"
 )
 
-// A desk is a page that sends and reads, by a proxy before one broker.
+// A desk is a console that produces and consumes through a fault proxy in front of one broker.
 type desk struct {
 	*testing.T
 	broker *brokertest.Server
@@ -54,7 +54,7 @@ func newDesk(t *testing.T) *desk {
 	return d
 }
 
-// breaks puts a rule in force.
+// breaks adds a fault rule.
 func (d *desk) breaks(line string) {
 	d.Helper()
 	rule, err := fault.Parse(line)
@@ -66,7 +66,7 @@ func (d *desk) breaks(line string) {
 	}
 }
 
-// post sends a body and gives what was answered.
+// post sends body to path, and returns the decoded response, its status and its text.
 func (d *desk) post(path, body string) (sent console.Sent, status int, text string) {
 	d.Helper()
 	response, err := http.Post(d.url+path, "application/json", strings.NewReader(body))
@@ -86,7 +86,7 @@ func (d *desk) post(path, body string) (sent console.Sent, status int, text stri
 	return sent, response.StatusCode, string(answer)
 }
 
-// sends demands that a body is sent, and says where its records are.
+// sends posts records, fails the test on an HTTP error, and describes where they were stored.
 func (d *desk) sends(body string) (told string) {
 	d.Helper()
 	sent, status, text := d.post("/api/records", body)
@@ -99,7 +99,8 @@ func (d *desk) sends(body string) (told string) {
 	return told + sent.Transaction + sent.Error
 }
 
-// reads begins to read, and gives what comes next as text: a record, or why it has ended.
+// reads starts a consumer, and returns a function that describes its next event: a record, a worker's number, or the
+// reason why it ended.
 func (d *desk) reads(query string) (next func() string) {
 	d.Helper()
 	ctx, cancel := context.WithTimeout(d.Context(), time.Minute)
@@ -173,7 +174,7 @@ func TestEachWayToSend(t *testing.T) {
 	}
 }
 
-// A record is sent again when its answer is lost. Only with a producer id is it known.
+// A record is resent when its response is lost. The broker detects the duplicate only if the record has a producer id.
 func TestFaultsHitWhatThePageSends(t *testing.T) {
 	d := newDesk(t)
 	d.sends(`{"topic":"orders","partition":0,"value":"before"}`)
@@ -247,7 +248,7 @@ func TestATransactionThatTimedOutMakesRoomForAnother(t *testing.T) {
 	}
 }
 
-// The producer has forgotten nothing of the topic; the brokers have.
+// After a reset, the producer still has state for the topic, but the brokers do not.
 func TestSendingGoesOnAfterAReset(t *testing.T) {
 	d := newDesk(t)
 	d.sends(`{"topic":"orders","value":"a","partition":0}`)
@@ -391,7 +392,7 @@ func TestAProducerThatThePageLeftIsClosed(t *testing.T) {
 	})
 }
 
-// sendOne sends a record without a network.
+// sendOne posts a record directly to the handler, and returns the response body.
 func sendOne(page http.Handler) string {
 	w := httptest.NewRecorder()
 	r := httptest.NewRequest(http.MethodPost, "/api/records", strings.NewReader(`{"topic":"orders","value":"a"}`))
@@ -400,7 +401,7 @@ func sendOne(page http.Handler) string {
 	return w.Body.String()
 }
 
-// Nobody answers: the page is told, and the next record has a producer of its own.
+// If no broker responds, the page gets an error, and the next record uses a new producer.
 func TestAProducerGivesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := brokertest.Start(t, brokertest.Options{})
@@ -432,10 +433,10 @@ func TestAProducerGivesUp(t *testing.T) {
 	})
 }
 
-// Two readers of one group share the partitions of a new topic, and what they have read is committed.
+// Two readers of one group share the partitions of a new topic.
 func TestReadersOfAGroupShareATopic(t *testing.T) {
 	d := newDesk(t)
-	for range 2 { // the second finds the topic there
+	for range 2 { // the second request finds that the topic exists
 		if _, status, text := d.post("/api/topics", `{"topic":"shared","partitions":4}`); status != http.StatusNoContent {
 			t.Fatalf("create: %d %s", status, text)
 		}

@@ -15,7 +15,7 @@ import (
 	"github.com/oncelog/oncelog/conformance/sharegroup"
 )
 
-// shared says in a line how far a share group has come, and what it has delivered.
+// shared describes a share group's progress and its delivered records in one line.
 func shared(t *testing.T, s *console.State, group string) string {
 	t.Helper()
 	for _, g := range s.Groups {
@@ -41,7 +41,7 @@ func shared(t *testing.T, s *console.State, group string) string {
 	return "no such group"
 }
 
-// What a share group has done with each record is told, as long as it has members.
+// The state shows the delivery state of each record of a share group, as long as the group has members.
 func TestTheRecordsOfAShareGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
@@ -96,7 +96,7 @@ func TestTheRecordsOfAShareGroup(t *testing.T) {
 	})
 }
 
-// A worker of a share group takes a record when it is told to, and says what it is told.
+// A share group worker acquires and acknowledges records on command, and reports the broker's responses.
 func TestAWorkerIsDriven(t *testing.T) {
 	d := newDesk(t)
 	if told := d.sends(`{"topic":"queue","partition":0,"value":"a"}`); told != "a 0@0, " {
@@ -124,7 +124,7 @@ func TestAWorkerIsDriven(t *testing.T) {
 	}
 	do("accept", http.StatusConflict, "too late")
 	take("0@0 =a x2")
-	take("0@0 =a x3") // it releases what it had
+	take("0@0 =a x3") // it releases the record that it held
 	do("reject", http.StatusNoContent, "")
 	do("take", http.StatusNoContent, "")
 	do("take", http.StatusConflict, "waits")

@@ -24,7 +24,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// A rig is a broker, and a console beside it.
+// A rig is a broker with a console.
 type rig struct {
 	*testing.T
 	broker *brokertest.Server
@@ -43,7 +43,7 @@ func (r *rig) client(more ...kgo.Opt) []kgo.Opt {
 	return append([]kgo.Opt{kgo.SeedBrokers(r.broker.Address()), kgo.Dialer(r.broker.Dial), kgo.AllowAutoTopicCreation()}, more...)
 }
 
-// within looks into the one broker.
+// within gives the console access to the internals of a single broker.
 type within struct{ *brokertest.Server }
 
 func (within) State(int32) string { return "" }
@@ -57,7 +57,7 @@ func (w within) Replica(node int32, topic string, partition int32) console.Copy 
 	return nil
 }
 
-// get asks the console for a path.
+// get sends a GET request for path to the console.
 func get(page http.Handler, path string) *httptest.ResponseRecorder {
 	w := httptest.NewRecorder()
 	r := httptest.NewRequest(http.MethodGet, path, nil)
@@ -68,7 +68,7 @@ func get(page http.Handler, path string) *httptest.ResponseRecorder {
 
 func (r *rig) state() (s console.State) {
 	r.Helper()
-	time.Sleep(time.Second) // longer than an answer is kept
+	time.Sleep(time.Second) // until the cached state expires
 	w := get(r.page, "/api/state")
 	if err := json.Unmarshal(w.Body.Bytes(), &s); err != nil || w.Code != http.StatusOK || len(s.Warnings) > 0 {
 		r.Fatalf("state: %d, %v, %s", w.Code, err, w.Body)
@@ -76,8 +76,8 @@ func (r *rig) state() (s console.State) {
 	return s
 }
 
-// told is a partition in one line, then its batches.
-func told(p console.Partition) string {
+// formatPartition describes a partition's offsets and batches in one line.
+func formatPartition(p console.Partition) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "lso=%d hw=%d leo=%d", p.LastStableOffset, p.HighWatermark, p.LogEndOffset)
 	for _, batch := range p.Batches {
@@ -112,7 +112,7 @@ func TestATransactionHoldsTheLastStableOffsetUntilItsMarker(t *testing.T) {
 			}
 			s := r.state()
 			topic := s.Topics[slices.IndexFunc(s.Topics, func(t console.Topic) bool { return t.Name == "orders" })]
-			if got := told(topic.Partitions[0]); got != step.open {
+			if got := formatPartition(topic.Partitions[0]); got != step.open {
 				t.Errorf("open:\n%s, want\n%s", got, step.open)
 			}
 			if got := s.Transactions; len(got) != 1 || got[0].State != "Ongoing" || len(got[0].Partitions) != 1 {
@@ -127,14 +127,14 @@ func TestATransactionHoldsTheLastStableOffsetUntilItsMarker(t *testing.T) {
 			}
 			s = r.state()
 			topic = s.Topics[slices.IndexFunc(s.Topics, func(t console.Topic) bool { return t.Name == "orders" })]
-			if got := told(topic.Partitions[0]); got != step.done {
+			if got := formatPartition(topic.Partitions[0]); got != step.done {
 				t.Errorf("ended:\n%s, want\n%s", got, step.done)
 			}
 		}
 	})
 }
 
-// A negative offset says where to begin, not how far the group has come.
+// A negative committed offset selects where to start, and is not shown as the group's position.
 func TestANegativeOffsetIsNoPosition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
@@ -158,7 +158,7 @@ func TestANegativeOffsetIsNoPosition(t *testing.T) {
 	})
 }
 
-// Ten pages cost as much as one, and none costs nothing.
+// Ten open pages cause as many requests as one, and without a page there are no connections.
 func TestReadersShareAnAnswerAndConnectionsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := brokertest.Start(t, brokertest.Options{})
@@ -199,7 +199,7 @@ func TestReadersShareAnAnswerAndConnectionsEnd(t *testing.T) {
 	})
 }
 
-// A counted connection counts requests, and itself while it is open.
+// A counted is a connection that counts its requests, and counts itself while it is open.
 type counted struct {
 	net.Conn
 	open, req *atomic.Int32
@@ -215,8 +215,7 @@ func (c counted) Close() error {
 	return c.Conn.Close()
 }
 
-// A leader that dies: the page goes on at once, shows the log as it was, and soon the
-// next leader in a newer epoch.
+// When a leader dies, the page stays responsive, shows the same log, and soon shows the next leader in a newer epoch.
 func TestALeaderDies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})
@@ -248,8 +247,8 @@ func TestALeaderDies(t *testing.T) {
 		}
 		for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(250 * time.Millisecond) {
 			p, nodes := now()
-			if told(p) != told(before) {
-				t.Fatalf("%s, want %s", told(p), told(before))
+			if formatPartition(p) != formatPartition(before) {
+				t.Fatalf("%s, want %s", formatPartition(p), formatPartition(before))
 			}
 			if p.LeaderEpoch > before.LeaderEpoch && strings.Count(nodes, "up") == 2 && strings.Count(nodes, "down") == 1 {
 				break
@@ -261,7 +260,7 @@ func TestALeaderDies(t *testing.T) {
 	})
 }
 
-// However much there is, the newest batches are shown, without a gap, and cheaply.
+// For a log of any size, the newest batches are shown without a gap, in a response of bounded size.
 func TestTheEndOfALongLogIsShown(t *testing.T) {
 	for name, size := range map[string]int{"small records": 10, "large ones": 5000, "one batch larger than an answer": 300_000} {
 		t.Run(name, func(t *testing.T) {

@@ -10,8 +10,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// A rule that waits for no request acts when it is put in force, and what it does lasts
-// until its time is over or it is taken out of force.
+// A rule that needs no request acts when it is added. Its effect lasts until its duration expires or the rule is removed.
 func TestARuleThatActsAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, ring := new(Set), event.NewRing(0)
@@ -62,7 +61,7 @@ func TestARuleThatActsAtOnce(t *testing.T) {
 	})
 }
 
-// Rules that have acted make room for others.
+// Rules that have acted no longer count toward MaxRules.
 func TestSpentRulesMakeRoom(t *testing.T) {
 	s := new(Set)
 	for range 2 * MaxRules {
@@ -81,9 +80,9 @@ func TestSpentRulesMakeRoom(t *testing.T) {
 	}
 }
 
-// So do rules that have struck as many requests as they may, when all of that is over.
+// A rule that has hit its maximum number of requests no longer counts toward MaxRules, once those faults have ended.
 func TestRulesThatStruckMakeRoom(t *testing.T) {
-	for line, makesRoom := range map[string]bool{
+	for line, isEvicted := range map[string]bool{
 		"drop":                  true,
 		"drop per=all chance=1": false, // all requests, by default
 		"drop nth=2":            false,
@@ -112,7 +111,7 @@ func TestRulesThatStruckMakeRoom(t *testing.T) {
 			}
 			hit.Over("let go")
 		}
-		if _, err := s.Add(parse(t, line)); (err == nil) != makesRoom {
+		if _, err := s.Add(parse(t, line)); (err == nil) != isEvicted {
 			t.Errorf("%s: one rule more: %v", line, err)
 		}
 		if hit != nil && len(s.Hits(id)) != 1 {

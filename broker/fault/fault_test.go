@@ -109,7 +109,7 @@ func TestAMatchIsReadAlone(t *testing.T) {
 	}
 }
 
-// A client can acknowledge records of a share group when it asks for more.
+// A ShareFetch request can acknowledge records, too.
 func TestRequestsThatAcknowledge(t *testing.T) {
 	m, err := ParseMatch("group=workers topic=orders acknowledges=yes")
 	if err != nil {
@@ -165,7 +165,7 @@ func produced(client, topic string, partition int32) Event {
 	return Event{Key: 0, ClientID: client, Node: 1, ProducerID: 7, Parts: []Part{{Topic: topic, Partition: partition, ProducerID: 7}}}
 }
 
-// hits are the numbers of the events, from 1, that a rule acts on.
+// hits returns the 1-based numbers of the events that a rule acts on.
 func hits(t *testing.T, line string, events ...Event) string {
 	t.Helper()
 	var s Set
@@ -211,12 +211,12 @@ func TestARuleCountsWhatItMatches(t *testing.T) {
 	}
 }
 
-// A share is chosen by what each client does, not by how clients take turns.
+// The events that chance selects depend on each client's own sequence, not on how the clients interleave.
 func TestChanceChoosesTheSameEventsInEveryOrder(t *testing.T) {
 	one, two := produced("one", "orders", 0), produced("two", "orders", 0)
-	var turns, after []Event
+	var interleaved, after []Event
 	for range 50 {
-		turns = append(turns, one, two)
+		interleaved = append(interleaved, one, two)
 	}
 	for range 50 {
 		after = append(after, one)
@@ -238,14 +238,14 @@ func TestChanceChoosesTheSameEventsInEveryOrder(t *testing.T) {
 		}
 		return chosen
 	}
-	x, y := count(turns, "drop chance=0.3 seed=1"), count(after, "drop chance=0.3 seed=1")
+	x, y := count(interleaved, "drop chance=0.3 seed=1"), count(after, "drop chance=0.3 seed=1")
 	if x["one"] != y["one"] || x["two"] != y["two"] || x["one"] == x["two"] {
 		t.Errorf("in turns %v, one after the other %v", x, y)
 	}
 	if n := len(strings.Fields(x["one"])); n < 5 || n > 25 {
 		t.Errorf("%d of 50 chosen with chance 0.3", n)
 	}
-	if z := count(turns, "drop chance=0.3 seed=2"); z["one"] == x["one"] {
+	if z := count(interleaved, "drop chance=0.3 seed=2"); z["one"] == x["one"] {
 		t.Errorf("another seed chooses the same: %v", z)
 	}
 }
@@ -383,7 +383,7 @@ func FuzzParse(f *testing.F) {
 			}
 			return
 		}
-		if len(r.String()) > MaxRule { // quoting may make it longer than may be read
+		if len(r.String()) > MaxRule { // quoting may make it longer than Parse accepts
 			return
 		}
 		again, err := Parse(r.String())

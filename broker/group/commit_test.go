@@ -62,7 +62,7 @@ func TestZombieCannotCommit(t *testing.T) {
 		w.settle()
 		zombie := *a
 		want(t, "a joins again", a.enter(), nil)
-		wantAnswer(t, "b", joining, nil)
+		wantResult(t, "b", joining, nil)
 		want(t, "commit of the old generation", zombie.commit(0, 99), kerr.IllegalGeneration)
 		w.wantFetch("g", 0, true, 10, nil)
 	})
@@ -112,7 +112,8 @@ func TestCommitRefusals(t *testing.T) {
 			want       []*kerr.Error
 		}{
 			{"g", -1, []*kerr.Error{unknown, unknown, unknown, kerr.OffsetMetadataTooLarge, nil}},
-			{"none", 5, []*kerr.Error{unknown, unknown, unknown, kerr.GroupIDNotFound, kerr.GroupIDNotFound}}, // as Apache Kafka 4.3.1 answered
+			// as recorded from Apache Kafka 4.3.1
+			{"none", 5, []*kerr.Error{unknown, unknown, unknown, kerr.GroupIDNotFound, kerr.GroupIDNotFound}},
 		} {
 			req.Group, req.Generation = test.group, test.generation
 			if err := w.c.OffsetCommit(context.Background(), req, resp); err != nil {
@@ -126,8 +127,7 @@ func TestCommitRefusals(t *testing.T) {
 	})
 }
 
-// kafkajs commits -2 or -1 when its position is out of range, and asks for it when it
-// starts again.
+// kafkajs commits -2 or -1 when its position is out of range, and fetches that offset when it restarts.
 func TestNegativeOffsetsAreStored(t *testing.T) {
 	bubble(t, Config{}, func(w *world) {
 		c := w.client()
@@ -292,8 +292,8 @@ func TestTxnOffsetCommitRefusals(t *testing.T) {
 	})
 }
 
-// As Apache Kafka 4.4.0 answered: version 6 names topics by id, and has errors of its own for
-// an unknown group and an old member epoch (KIP-1319). Classic members get the same as before.
+// As recorded from Apache Kafka 4.4.0: version 6 identifies topics by id, and has its own errors for an unknown group
+// and a stale member epoch (KIP-1319). Classic members get the same errors as before.
 func TestTxnOffsetCommitByTopicID(t *testing.T) {
 	newProtocol(t, func(w *world) {
 		w.config.Verify = verifyAny
@@ -340,7 +340,7 @@ func TestTombstonesWhenATopicIsRecreated(t *testing.T) {
 		w.mark(7, 0, true)
 		w.wantFetch("g", 1, true, -1, nil)
 		w.wantFetch("g", 2, true, 1, nil)
-		w.topics.dead = map[[16]byte]bool{} // the log alone says it
+		w.topics.dead = map[[16]byte]bool{} // now only the log records the deletion
 		w.restart()
 		w.wantFetch("g", 0, true, -1, nil)
 		w.wantFetch("g", 1, true, -1, nil)
@@ -386,7 +386,7 @@ func TestCommitWaitsForABusyGroupOnlySoLong(t *testing.T) {
 			t.Errorf("answered after %v", took)
 		}
 		release()
-		wantAnswer(t, "first commit", first, nil)
+		wantResult(t, "first commit", first, nil)
 		w.wantFetch("g", 0, false, 1, nil)
 	})
 }

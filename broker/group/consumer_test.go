@@ -14,7 +14,7 @@ import (
 	"github.com/oncelog/oncelog/replication/shard/shardtest"
 )
 
-// consumerTopics are the topics of a test as groups of the new protocol see them.
+// consumerTopics adapts a test's topics to the interface that groups of the new protocol use.
 type consumerTopics struct{ *topics }
 
 func (t consumerTopics) ByName(name string) (consumer.Topic, bool) {
@@ -44,26 +44,26 @@ func newProtocol(t *testing.T, f func(w *world)) {
 	})
 }
 
-// consumer is a classic client whose assignments are those of consumers.
+// consumer returns a classic client whose assignments are in the consumer protocol's format.
 func (w *world) consumer() *client {
 	c := w.client()
 	c.gives = func(string) []byte { return (&kmsg.ConsumerMemberAssignment{}).AppendTo(nil) }
 	return c
 }
 
-// A modern client uses the new protocol.
+// A modern is a client of the new (KIP-848) protocol.
 type modern struct {
 	w        *world
 	id       string
 	instance *string
 	epoch    int32
-	has      int // partitions that it was told to have
-	report   int // those that it has told of
+	has      int // number of partitions assigned to it
+	report   int // number of partitions that it last reported
 }
 
 func (w *world) modern(id string) *modern { return &modern{w: w, id: id} }
 
-// beat sends a heartbeat; a member names its partitions when they have changed.
+// beat sends a heartbeat, which includes the member's partitions if they have changed.
 func (c *modern) beat() *kerr.Error {
 	req, resp := kmsg.NewPtrConsumerGroupHeartbeatRequest(), kmsg.NewPtrConsumerGroupHeartbeatResponse()
 	req.Version = 1
@@ -118,7 +118,7 @@ func (w *world) members() []kmsg.ConsumerGroupDescribeResponseGroupMember {
 	return w.describeConsumer().Members
 }
 
-// wantConsumer checks state, epoch and number of members of group g.
+// wantConsumer checks the state, epoch and number of members of group g.
 func (w *world) wantConsumer(state consumer.State, epoch int32, members int) {
 	w.t.Helper()
 	if g := w.describeConsumer(); g.ErrorCode != 0 || g.State != state.String() || g.Epoch != epoch || len(g.Members) != members {
@@ -151,7 +151,7 @@ func TestMembersAreRemovedInTime(t *testing.T) {
 		want(t, "a names its partitions", a.beat(), nil)
 		time.Sleep(2 * time.Second)
 		want(t, "b joins", b.beat(), nil)
-		// a is told to give partitions back, and only says that it lives.
+		// a must revoke partitions, but sends heartbeats without confirming that.
 		want(t, "a learns of b", a.beat(), nil)
 		a.report = a.has
 		time.Sleep(9 * time.Second)
@@ -197,7 +197,7 @@ func TestFailedAppendChangesNothing(t *testing.T) {
 	})
 }
 
-// A classic group is upgraded by the first member of the new protocol, and downgraded when that leaves.
+// A classic group is upgraded when the first member of the new protocol joins, and downgraded when that member leaves.
 func TestGroupChangesItsProtocolAndBack(t *testing.T) {
 	newProtocol(t, func(w *world) {
 		old, a := w.consumer(), w.modern("a")
@@ -227,8 +227,8 @@ func TestGroupChangesItsProtocolAndBack(t *testing.T) {
 	})
 }
 
-// While an upgrade is stored, a classic member joins, and another leaves: the first is told to join again, the
-// second is no member any more.
+// While an upgrade is being stored, one classic member joins and another leaves. The first must rejoin, and the second
+// is no longer a member.
 func TestClassicMembersMoveDuringAnUpgrade(t *testing.T) {
 	newProtocol(t, func(w *world) {
 		stays := w.consumer()
@@ -243,8 +243,8 @@ func TestClassicMembersMoveDuringAnUpgrade(t *testing.T) {
 		joining := later(joins.join)
 		wantNone(t, "join", joining)
 		release()
-		wantAnswer(t, "upgrade", upgraded, nil)
-		wantAnswer(t, "join", joining, kerr.RebalanceInProgress)
+		wantResult(t, "upgrade", upgraded, nil)
+		wantResult(t, "join", joining, kerr.RebalanceInProgress)
 		w.settle()
 		time.Sleep(100 * time.Millisecond)
 		if got := w.members(); len(got) != 2 {
@@ -255,8 +255,8 @@ func TestClassicMembersMoveDuringAnUpgrade(t *testing.T) {
 	})
 }
 
-// A static member takes the place that it had in the classic group. Its session begins with that: it is
-// not taken for a classic member that had left.
+// A static member takes over its place in the classic group. Its session starts then, so it is not mistaken for a
+// classic member that has left.
 func TestStaticMemberUpgradesItsGroup(t *testing.T) {
 	newProtocol(t, func(w *world) {
 		old := w.consumer()
@@ -298,7 +298,7 @@ func TestStaticMemberUpgradesItsGroup(t *testing.T) {
 	})
 }
 
-// Offsets of topics that nobody subscribes to expire, and an empty group with them.
+// Offsets of topics without subscribers expire, and an empty group expires with them.
 func TestConsumerGroupExpires(t *testing.T) {
 	newProtocol(t, func(w *world) {
 		a := w.modern("a")
@@ -322,7 +322,7 @@ func TestConsumerGroupExpires(t *testing.T) {
 	})
 }
 
-// 500 members that join at once get their partitions within three heartbeat intervals.
+// 500 members that join together get their partitions within three heartbeat intervals.
 func TestManyMembersSettle(t *testing.T) {
 	newProtocol(t, func(w *world) {
 		w.topics.partitions = 1000
@@ -330,7 +330,7 @@ func TestManyMembersSettle(t *testing.T) {
 		for i := range members {
 			members[i] = w.modern(fmt.Sprintf("m%03d", i))
 		}
-		for round := range 4 { // the first joins
+		for round := range 4 { // they join in the first round
 			for _, m := range members {
 				if err := m.beat(); err != nil {
 					t.Fatalf("%s in round %d: %v", m.id, round, err)
@@ -347,8 +347,8 @@ func TestManyMembersSettle(t *testing.T) {
 	})
 }
 
-// What a classic member says is read last: it is first given a member id, and an unknown or fenced
-// one is told so. The answers to a member that the group refuses name no member id.
+// A classic member's protocol metadata is validated last: first it gets a member id, or an error if it is unknown or
+// fenced. The response to a rejected member contains no member id.
 func TestRefusedClassicMember(t *testing.T) {
 	newProtocol(t, func(w *world) {
 		want(t, "a member of the new protocol", w.modern("m").beat(), nil)

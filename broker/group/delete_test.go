@@ -93,7 +93,7 @@ func TestDeleteGroups(t *testing.T) {
 func TestDeleteGroupWithManyOffsets(t *testing.T) {
 	bubble(t, Config{}, func(w *world) {
 		c := w.client()
-		c.group = string(make([]byte, 30000)) // few tombstones fill a batch
+		c.group = string(make([]byte, 30000)) // so that a few tombstones fill a batch
 		for i := range int32(3) {
 			want(t, "commit", c.commit(i, 1), nil)
 		}

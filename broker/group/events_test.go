@@ -15,8 +15,7 @@ import (
 
 var golden = flag.Bool("golden", false, "rewrite the golden files")
 
-// A consumer that hangs for longer than its session finds its commit refused, and
-// the events say what happened to it meanwhile.
+// The commit of a consumer that hung for longer than its session is rejected, and the events show what happened to it meanwhile.
 func TestTheStoryOfAConsumerThatHangsIsTold(t *testing.T) {
 	ring := event.NewRing(0)
 	bubble(t, Config{Events: ring.Sink(1), InitialRebalanceDelay: -1}, func(w *world) {
@@ -44,7 +43,7 @@ func TestTheStoryOfAConsumerThatHangsIsTold(t *testing.T) {
 	})
 }
 
-// In a group of the new protocol, the events say which partitions move from whom to whom.
+// In a group of the new protocol, the events show which partitions move between which members.
 func TestTheStoryOfAGroupOfTheNewProtocolIsTold(t *testing.T) {
 	ring := event.NewRing(0)
 	newProtocol(t, func(w *world) {
@@ -53,7 +52,7 @@ func TestTheStoryOfAGroupOfTheNewProtocolIsTold(t *testing.T) {
 		first, second := w.modern("FIRST"), w.modern("SECOND")
 		want(t, "join", first.beat(), nil)
 		want(t, "join", second.beat(), nil)
-		time.Sleep(2 * time.Second) // the shortest time between two assignments is over
+		time.Sleep(2 * time.Second) // longer than the minimum interval between two assignments
 		for range 2 {
 			want(t, "heartbeat", second.beat(), nil)
 			want(t, "heartbeat", first.beat(), nil)

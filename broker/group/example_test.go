@@ -10,7 +10,7 @@ import (
 	"github.com/oncelog/oncelog/replication/shard/shardtest"
 )
 
-// oneTopic is metadata that knows the topic "orders" with one partition.
+// oneTopic is metadata with a single topic, "orders", of one partition.
 type oneTopic struct{}
 
 func (oneTopic) ByName(name string) ([16]byte, int32, bool) {
@@ -19,7 +19,7 @@ func (oneTopic) ByName(name string) ([16]byte, int32, bool) {
 func (oneTopic) ByID(id [16]byte) (string, int32, bool) { return "orders", 1, id == [16]byte{1} }
 func (oneTopic) Deleted([16]byte) bool                  { return false }
 
-// A standalone consumer commits an offset and finds it again.
+// A standalone consumer commits an offset and fetches it.
 func Example() {
 	ctx := context.Background()
 	c, err := group.New(group.Config{Partitions: func() int32 { return 1 }, Topics: oneTopic{}})
@@ -44,7 +44,7 @@ func Example() {
 	}
 
 	fetch := kmsg.NewPtrOffsetFetchRequest()
-	fetch.Version, fetch.Groups = 9, []kmsg.OffsetFetchRequestGroup{{Group: "billing"}} // null topics: all
+	fetch.Version, fetch.Groups = 9, []kmsg.OffsetFetchRequestGroup{{Group: "billing"}} // nil Topics requests all topics
 	fetched := kmsg.NewPtrOffsetFetchResponse()
 	if err := c.OffsetFetch(ctx, fetch, fetched); err != nil {
 		fmt.Println(err)

@@ -117,8 +117,8 @@ func TestGroupsThatNeverWereAreForgotten(t *testing.T) {
 	})
 }
 
-// Replay ends where the living coordinator did: a group that only held offsets
-// is gone with the last of them.
+// Replaying the log gives the same state as the running coordinator had: a group that only held offsets is gone with
+// the last of them.
 func TestStandaloneGroupIsGoneAfterARestart(t *testing.T) {
 	bubble(t, Config{OffsetsRetentionCheckInterval: time.Hour}, func(w *world) {
 		want(t, "commit", w.client().commit(0, 5), nil)
@@ -134,8 +134,7 @@ func TestStandaloneGroupIsGoneAfterARestart(t *testing.T) {
 	})
 }
 
-// A group that only held offsets outlives their topic, over a restart too, until the
-// next cleanup or until somebody deletes it.
+// A group that only held offsets outlives their topic, even across a restart, until the next cleanup or until it is deleted.
 func TestGroupOutlivesTheTopicOfItsOffsets(t *testing.T) {
 	bubble(t, Config{OffsetsRetentionCheckInterval: time.Hour}, func(w *world) {
 		for _, group := range []string{"g", "cleaned"} {

@@ -12,8 +12,7 @@ func TestCommitBeyondTheLogEnd(t *testing.T) {
 	})
 }
 
-// What a commit refuses leaves the offset where it was, and what it
-// accepts is there after a restart.
+// A rejected commit leaves the offset unchanged, and an accepted one survives a restart.
 func TestOffsetsMoveOnlyWhenAsked(t *testing.T) {
 	bubble(t, Config{InitialRebalanceDelay: -1}, func(w *world) {
 		m := w.client()

@@ -14,8 +14,8 @@ import (
 	"github.com/oncelog/oncelog/replication/shard/shardtest"
 )
 
-// A guarded partition takes transactional batches under its newest guard only,
-// as a replica does when a marker has destroyed the others.
+// A guarded is a partition that accepts transactional batches only under its newest guard, like a replica on which a
+// marker has invalidated the older guards.
 type guarded struct {
 	*shardtest.Partition
 	newest int
@@ -30,13 +30,13 @@ func (g *guarded) Append(ctx context.Context, b record.Batch, o shard.AppendOpti
 	return g.Partition.Append(ctx, b, o)
 }
 
-// When a marker comes between the coordinator's answer and the append,
-// a client of KIP-890 is verified again; an older one is told.
+// If a marker arrives between the coordinator's response and the append, a KIP-890 client is verified again. An older
+// client gets an error.
 func TestGuardGoneBeforeTheAppend(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		version  int16
-		markers  int // that come after so many verifications
+		markers  int // number of verifications that a marker follows
 		verified int
 		want     *kerr.Error
 	}{

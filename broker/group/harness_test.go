@@ -17,7 +17,7 @@ import (
 	"github.com/oncelog/oncelog/replication/shard/shardtest"
 )
 
-// A world is a coordinator over one partition in memory, inside a bubble.
+// A world is a coordinator of one in-memory partition, inside a synctest bubble.
 type world struct {
 	t      *testing.T
 	c      *Coordinator
@@ -47,7 +47,7 @@ func bubble(t *testing.T, config Config, f func(w *world)) {
 	})
 }
 
-// start makes a coordinator for the partition; its log stays.
+// start creates a coordinator that leads the partition, with its existing log.
 func (w *world) start() {
 	w.t.Helper()
 	c, err := New(w.config)
@@ -70,7 +70,7 @@ func (w *world) restart() {
 // settle waits until every goroutine of the bubble is blocked.
 func (w *world) settle() { synctest.Wait() }
 
-// A topics is the metadata of a test: topic "orders" has three partitions.
+// A topics is the cluster metadata of a test. The topic "orders" has three partitions.
 type topics struct {
 	mu         sync.Mutex
 	partitions int32
@@ -106,7 +106,7 @@ func (t *topics) Deleted(id [16]byte) bool {
 	return t.dead[id]
 }
 
-// recreate deletes a topic and makes it again under the same name.
+// recreate deletes a topic and creates it again with the same name and a new id.
 func (t *topics) recreate(name string, id [16]byte) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -128,10 +128,10 @@ type client struct {
 	protocols  []string // in order of preference
 	topic      string   // subscribed
 	leader     bool
-	members    []string // as the leader was told
+	members    []string // from the leader's JoinGroup response
 	skip       bool
-	kind, name *string                // protocol type and protocol, as a sync tells them; nil: none
-	gives      func(id string) []byte // what a leader assigns to a member
+	kind, name *string                // protocol type and protocol to send in SyncGroup; nil for none
+	gives      func(id string) []byte // returns the assignment that a leader gives a member
 }
 
 func (w *world) client() *client {
@@ -148,24 +148,24 @@ func (w *world) static(instance string) *client {
 	return c
 }
 
-// subscription is a ConsumerProtocolSubscription v0.
+// subscription encodes a ConsumerProtocolSubscription v0 for topic.
 func subscription(topic string) []byte {
 	m := kmsg.NewConsumerMemberMetadata()
 	m.Topics = []string{topic}
 	return m.AppendTo(nil)
 }
 
-// An answer is an error or nil for success, delivered later.
+// A result delivers the error of an asynchronous request, or nil for success.
 type result <-chan *kerr.Error
 
-// later runs f in a goroutine of the bubble.
+// later runs f in a new goroutine, and returns its result.
 func later(f func() *kerr.Error) result {
 	ch := make(chan *kerr.Error, 1)
 	go func() { ch <- f() }()
 	return ch
 }
 
-// errOf turns a code into an error.
+// errOf converts an error code to an error, or to nil for 0.
 func errOf(code int16) *kerr.Error {
 	if code == 0 {
 		return nil
@@ -173,7 +173,7 @@ func errOf(code int16) *kerr.Error {
 	return kerr.TypedErrorForCode(code)
 }
 
-// join sends JoinGroup as often as a client would: once more when it is given an id.
+// join sends JoinGroup and, as a client would, repeats it after MEMBER_ID_REQUIRED.
 func (c *client) join() *kerr.Error {
 	err := c.joinOnce()
 	if err == kerr.MemberIDRequired {
@@ -220,7 +220,7 @@ func (c *client) joinOnce() *kerr.Error {
 	return errOf(resp.ErrorCode)
 }
 
-// sync sends SyncGroup; a leader assigns each member its own id as bytes, unless gives says otherwise.
+// sync sends SyncGroup, and returns the member's assignment. A leader assigns each member the result of c.gives.
 func (c *client) sync() (assignment string, err *kerr.Error) {
 	req := kmsg.NewPtrSyncGroupRequest()
 	req.Version = 5
@@ -243,7 +243,7 @@ func (c *client) sync() (assignment string, err *kerr.Error) {
 	return string(resp.MemberAssignment), errOf(resp.ErrorCode)
 }
 
-// enter joins and syncs, and wants to succeed.
+// enter joins and syncs, and checks the assignment. It returns the first error.
 func (c *client) enter() *kerr.Error {
 	if err := c.join(); err != nil {
 		return err
@@ -308,7 +308,7 @@ func (c *client) commitInTxn(producerID int64, epoch int16, index int32, offset 
 	return c.commitInTxnAt(5, producerID, epoch, index, offset)
 }
 
-// commitInTxnAt is commitInTxn in a version of TxnOffsetCommit.
+// commitInTxnAt is like commitInTxn, with the given version of TxnOffsetCommit.
 func (c *client) commitInTxnAt(version int16, producerID int64, epoch int16, index int32, offset int64) *kerr.Error {
 	req, resp := kmsg.NewPtrTxnOffsetCommitRequest(), kmsg.NewPtrTxnOffsetCommitResponse()
 	req.Version = version
@@ -339,7 +339,7 @@ func (w *world) mark(producerID int64, epoch int16, commit bool) {
 	w.p.Put(record.NewMarker(producerID, epoch, record.Control{Commit: commit}, time.Now().UnixMilli()))
 }
 
-// fetch is the committed offset of a partition of orders.
+// fetch returns a group's committed offset for a partition of orders. stable sets RequireStable.
 func (w *world) fetch(group string, index int32, stable bool) (int64, *kerr.Error) {
 	w.t.Helper()
 	req, resp := kmsg.NewPtrOffsetFetchRequest(), kmsg.NewPtrOffsetFetchResponse()
@@ -360,7 +360,7 @@ func (w *world) fetch(group string, index int32, stable bool) (int64, *kerr.Erro
 	return p.Offset, errOf(p.ErrorCode)
 }
 
-// wantFetch checks fetch.
+// wantFetch checks the offset and the error that fetch returns.
 func (w *world) wantFetch(group string, index int32, stable bool, offset int64, err *kerr.Error) {
 	w.t.Helper()
 	if got, gotErr := w.fetch(group, index, stable); got != offset || gotErr != err {
@@ -368,7 +368,7 @@ func (w *world) wantFetch(group string, index int32, stable bool, offset int64, 
 	}
 }
 
-// describe is the group's description, version 6.
+// describe returns the group's entry in a DescribeGroups v6 response.
 func (w *world) describe(group string) kmsg.DescribeGroupsResponseGroup {
 	req, resp := kmsg.NewPtrDescribeGroupsRequest(), kmsg.NewPtrDescribeGroupsResponse()
 	req.Version, req.Groups = 6, []string{group}
@@ -378,7 +378,7 @@ func (w *world) describe(group string) kmsg.DescribeGroupsResponseGroup {
 	return resp.Groups[0]
 }
 
-// wantState checks state and number of members of group g.
+// wantState checks the state and number of members of group g.
 func (w *world) wantState(state State, members int) {
 	w.t.Helper()
 	g := w.describe("g")
@@ -387,7 +387,7 @@ func (w *world) wantState(state State, members int) {
 	}
 }
 
-// want checks an error of the wire.
+// want checks a protocol error.
 func want(t *testing.T, what string, got, want *kerr.Error) {
 	t.Helper()
 	if !errors.Is(got, want) {
@@ -395,13 +395,13 @@ func want(t *testing.T, what string, got, want *kerr.Error) {
 	}
 }
 
-// wantAnswer waits for an answer and checks it.
-func wantAnswer(t *testing.T, what string, a result, wanted *kerr.Error) {
+// wantResult waits for a result and checks it.
+func wantResult(t *testing.T, what string, a result, wanted *kerr.Error) {
 	t.Helper()
 	want(t, what, <-a, wanted)
 }
 
-// wantNone checks that an answer has not come yet.
+// wantNone checks that a result has not arrived yet.
 func wantNone(t *testing.T, what string, a result) {
 	t.Helper()
 	synctest.Wait()
@@ -420,11 +420,11 @@ func (w *world) stable(clients ...*client) {
 		results[i] = later(c.enter)
 	}
 	for i, a := range results {
-		wantAnswer(w.t, fmt.Sprintf("client %d enters", i), a, nil)
+		wantResult(w.t, fmt.Sprintf("client %d enters", i), a, nil)
 	}
 }
 
-// beat sends heartbeats of all clients once a second for a time, in order.
+// beat sends a heartbeat from each client, in order, once a second for the duration d.
 func beat(d time.Duration, clients ...*client) {
 	for end := time.Now().Add(d); time.Now().Before(end); {
 		time.Sleep(time.Second)

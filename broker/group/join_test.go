@@ -75,7 +75,7 @@ func TestJoinRefusals(t *testing.T) {
 	})
 }
 
-// From version 5 on a sync says which protocol its member means (KIP-559).
+// From version 5 on, SyncGroup must name the member's protocol (KIP-559).
 func TestSyncNamesItsProtocol(t *testing.T) {
 	bubble(t, Config{}, func(w *world) {
 		c := w.client()
@@ -148,7 +148,7 @@ func TestSecondMemberStartsARebalance(t *testing.T) {
 		}
 		want(t, "commit of a before the assignment", a.commit(0, 6), kerr.RebalanceInProgress)
 		want(t, "sync of a", second(a.sync()), nil)
-		wantAnswer(t, "b", joining, nil)
+		wantResult(t, "b", joining, nil)
 		if a.generation != 2 || b.generation != 2 {
 			t.Errorf("generations %d and %d, want 2", a.generation, b.generation)
 		}
@@ -165,7 +165,7 @@ func TestRebalanceTimeoutRemovesTheSilent(t *testing.T) {
 		joining := later(w.client().enter)
 		w.settle()
 		start := time.Now()
-		silent, other := a, b // the leader is the one that stays away
+		silent, other := a, b // the leader is the member that does not rejoin
 		if b.leader {
 			silent, other = b, a
 		}
@@ -177,7 +177,7 @@ func TestRebalanceTimeoutRemovesTheSilent(t *testing.T) {
 			t.Error("leadership did not pass on")
 		}
 		want(t, "sync", second(other.sync()), nil)
-		wantAnswer(t, "third", joining, nil)
+		wantResult(t, "third", joining, nil)
 		want(t, "heartbeat of the silent one", silent.heartbeat(), kerr.UnknownMemberID)
 		w.wantState(Stable, 2)
 	})
@@ -208,8 +208,8 @@ func TestMemberThatDoesNotSyncIsRemoved(t *testing.T) {
 	bubble(t, Config{}, func(w *world) {
 		a, b := w.client(), w.client()
 		ja, jb := later(a.join), later(b.join)
-		wantAnswer(t, "a", ja, nil)
-		wantAnswer(t, "b", jb, nil)
+		wantResult(t, "a", ja, nil)
+		wantResult(t, "b", jb, nil)
 		leader, other := a, b
 		if b.leader {
 			leader, other = b, a
@@ -230,8 +230,8 @@ func TestCooperativeSecondRound(t *testing.T) {
 		a, b := w.client(), w.client()
 		a.protocols, b.protocols = []string{"cooperative-sticky"}, []string{"cooperative-sticky"}
 		w.stable(a, b)
-		// The leader gives up a partition: with changed metadata it joins again,
-		// while the other keeps its assignment until its heartbeat tells it.
+		// The leader revokes a partition and rejoins with changed metadata. The other member keeps its assignment until its
+		// heartbeat reports the rebalance.
 		leader, other := a, b
 		if b.leader {
 			leader, other = b, a
@@ -243,7 +243,7 @@ func TestCooperativeSecondRound(t *testing.T) {
 		want(t, "commit between the rounds", other.commit(1, 7), nil)
 		want(t, "other joins", other.join(), nil)
 		want(t, "other syncs", second(other.sync()), nil)
-		wantAnswer(t, "second round", round, nil)
+		wantResult(t, "second round", round, nil)
 		if leader.generation != 2 || other.generation != 2 {
 			t.Errorf("generations %d, %d, want 2", leader.generation, other.generation)
 		}
@@ -330,7 +330,7 @@ func TestWaitersHearOfAnotherCoordinator(t *testing.T) {
 		joining := later(w.static("a").join)
 		wantNone(t, "join", joining)
 		w.p.Follow(2)
-		wantAnswer(t, "join", joining, kerr.NotCoordinator)
+		wantResult(t, "join", joining, kerr.NotCoordinator)
 		want(t, "heartbeat", w.client().heartbeat(), kerr.NotCoordinator)
 	})
 }

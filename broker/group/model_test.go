@@ -12,18 +12,17 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A modelled group is driven by random requests, deadlines and ends of appends,
-// in any order, without a coordinator around it.
+// A modelled is a group without a coordinator, driven by random requests, deadlines and append completions in any order.
 type modelled struct {
 	*rapid.T
 	g      *group
 	config Config
 	now    time.Time
 
-	stores []*pendingRecord // wanted by transitions, not reported yet
+	stores []*pendingRecord // appends that transitions have requested, not yet completed
 	joins  []*joining
 	syncs  []*syncing
-	known  []identity // whoever was given a member id, most of them gone by now
+	known  []identity // all members that ever got an id; most are gone by now
 }
 
 type identity struct {
@@ -44,14 +43,14 @@ type syncing struct {
 
 func (m *modelled) transition() transition { return transition{m.g, &m.config, m.now} }
 
-// did notes the record that a transition returns.
+// did queues the record that a transition returns, if any.
 func (m *modelled) did(s *pendingRecord) {
 	if s != nil {
 		m.stores = append(m.stores, s)
 	}
 }
 
-// anyone is somebody who has been in the group, or a stranger.
+// anyone draws the identity of a recent member of the group, or of an unknown one.
 func (m *modelled) anyone() identity {
 	if len(m.known) == 0 || rapid.IntRange(0, 9).Draw(m.T, "stranger") == 0 {
 		return identity{id: "stranger", generation: m.g.generation}
@@ -68,7 +67,7 @@ func (m *modelled) join(*rapid.T) {
 	req.RebalanceTimeoutMillis = int32(rapid.IntRange(0, 20).Draw(m.T, "rebalance")) * 1000
 	switch rapid.IntRange(0, 3).Draw(m.T, "as") {
 	case 0: // a new member
-	case 1: // a static one that lost its id, perhaps
+	case 1: // a static member, which may have lost its id
 		req.InstanceID = new(rapid.SampledFrom([]string{"x", "y", "z"}).Draw(m.T, "instance"))
 	default:
 		who := m.anyone()
@@ -128,7 +127,7 @@ func (m *modelled) pass(*rapid.T) {
 	}
 }
 
-// appended reports any of the wanted appends, not the oldest first.
+// appended completes a random pending append, not necessarily the oldest. It may fail.
 func (m *modelled) appended(*rapid.T) {
 	if len(m.stores) == 0 {
 		return
@@ -150,7 +149,7 @@ func (m *modelled) finish(i int, err error) {
 	m.did(m.transition().recordAppended(s, err))
 }
 
-// check holds after every step.
+// check verifies the invariants that must hold after every step.
 func (m *modelled) check(*rapid.T) {
 	m.collect()
 	g := m.g
@@ -204,7 +203,7 @@ func (m *modelled) noEarlier(what string, deadline time.Time) {
 	}
 }
 
-// collect takes the answers that have come.
+// collect receives the responses that have arrived.
 func (m *modelled) collect() {
 	var joins []*joining
 	for _, j := range m.joins {
@@ -243,7 +242,7 @@ func TestAnyOrderOfEvents(t *testing.T) {
 			"join": m.join, "join again": m.join, "sync": m.sync, "sync again": m.sync, "heartbeat": m.heartbeat,
 			"leave": m.leave, "pass": m.pass, "appended": m.appended, "": m.check,
 		})
-		// Everybody goes away: whoever waits is answered, and the group ends.
+		// All clients go away. Every waiting request must get a response, and the group must become empty.
 		for range 1000 {
 			for len(m.stores) > 0 {
 				m.finish(0, nil)

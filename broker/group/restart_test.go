@@ -30,7 +30,7 @@ func TestMembersAreThereAfterARestart(t *testing.T) {
 		if diff := cmp.Diff(before, after, cmp.Comparer(func(_, _ kmsg.Tags) bool { return true })); diff != "" || len(after.Members) != 2 {
 			t.Errorf("the group is not as it was (-before +after):\n%s", diff)
 		}
-		time.Sleep(9 * time.Second) // sessions are fresh
+		time.Sleep(9 * time.Second) // the restart has renewed the sessions
 		want(t, "heartbeat of a", a.heartbeat(), nil)
 		want(t, "commit of a", a.commit(0, 8), nil)
 		w.wantFetch("g", 0, true, 8, nil)
@@ -122,8 +122,7 @@ func TestReplayIsRobust(t *testing.T) {
 	}
 }
 
-// A value that says 2^32 tags would be counted through, and one of a newer version
-// is not understood.
+// Decoding rejects a value that claims 2^32 tags, which would take long to iterate, and a value of a newer version.
 func TestValuesThatAreRefused(t *testing.T) {
 	now := time.UnixMilli(1)
 	r, err := offsetRecord("g", partition{"t", 1}, committed{offset: 7, metadata: "of mine", expireMs: -1}, now)
@@ -159,7 +158,7 @@ func TestValuesThatAreRefused(t *testing.T) {
 	}
 }
 
-// kmsg encodes what does not fit to nil, which would be a tombstone.
+// kmsg encodes an oversized value as nil, which would be a tombstone.
 func TestWhatDoesNotFitDeletesNothing(t *testing.T) {
 	now, long := time.UnixMilli(1), strings.Repeat("x", math.MaxInt16+1)
 	if r, err := offsetRecord("g", partition{"t", 1}, committed{metadata: long, expireMs: -1}, now); !errors.Is(err, protocol.ErrTooLong) {

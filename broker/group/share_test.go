@@ -15,17 +15,17 @@ import (
 	"github.com/oncelog/oncelog/broker/group/consumer"
 )
 
-// heldStates is a share coordinator in memory.
+// heldStates is an in-memory share coordinator.
 type heldStates struct {
 	mu        sync.Mutex
 	starts    map[consumer.Partition]int64
-	failed    error         // what it answers instead
+	failed    error         // if not nil, requests fail with this error
 	slow      time.Duration // how long it takes to store
 	requested int
 }
 
 func (h *heldStates) Initialize(_ context.Context, _ string, _ int32, starts []ShareStart) []error {
-	time.Sleep(h.slow) // in a bubble
+	time.Sleep(h.slow) // in virtual time
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.requested++
@@ -105,7 +105,7 @@ func (c *sharer) leave() *kerr.Error {
 	return c.beat()
 }
 
-// wantShare checks state and number of members of the share group g.
+// wantShare checks the state and number of members of the share group g.
 func (w *world) wantShare(state string, members int) {
 	w.t.Helper()
 	req, resp := kmsg.NewPtrShareGroupDescribeRequest(), kmsg.NewPtrShareGroupDescribeResponse()
@@ -181,11 +181,11 @@ func TestShareGroupIsThereAfterARestart(t *testing.T) {
 		for range 100 * 24 { // longer than offsets.retention.minutes
 			time.Sleep(time.Hour)
 		}
-		w.wantShare("Empty", 0) // its place on the partitions does not expire
+		w.wantShare("Empty", 0) // a share group's position does not expire
 	})
 }
 
-// Members that join together wait for the state of the partitions that only one of them has stored.
+// Members that join together wait for the partitions' state, which only one of them stores.
 func TestStateIsStoredOnceForAllMembers(t *testing.T) {
 	shareGroups(t, func(w *world, states *heldStates) {
 		states.slow = time.Second
@@ -195,7 +195,7 @@ func TestStateIsStoredOnceForAllMembers(t *testing.T) {
 			results[one] = later(one.beat)
 		}
 		for one, a := range results {
-			wantAnswer(t, one.id+" joins", a, nil)
+			wantResult(t, one.id+" joins", a, nil)
 		}
 		if states.requested != 1 {
 			t.Errorf("the share coordinator was asked %d times, want once", states.requested)
@@ -222,7 +222,7 @@ func TestMembersWaitForTheShareCoordinator(t *testing.T) {
 	})
 }
 
-// What the share coordinator keeps ends with the group, or with the topic.
+// The share coordinator's state is deleted with the group, or with the topic.
 func TestStateIsDeletedWithItsGroupOrTopic(t *testing.T) {
 	shareGroups(t, func(w *world, states *heldStates) {
 		a := w.sharer("a")

@@ -110,8 +110,8 @@ func TestStaticMemberReturnsDuringTheJoinPhase(t *testing.T) {
 		back := later(again.enter)
 		wantNone(t, "return", back)
 		want(t, "b joins", b.enter(), nil)
-		wantAnswer(t, "return", back, nil)
-		wantAnswer(t, "third", joining, nil)
+		wantResult(t, "return", back, nil)
+		wantResult(t, "third", joining, nil)
 		w.wantState(Stable, 3)
 	})
 }
@@ -127,8 +127,8 @@ func TestStaticMemberThatDidNotRejoinKeepsItsPlace(t *testing.T) {
 		c.rebalance = 20 * time.Second
 		joining := later(c.enter)
 		w.settle()
-		want(t, "b joins", b.enter(), nil) // after the rebalance timeout: a did not come
-		wantAnswer(t, "third", joining, nil)
+		want(t, "b joins", b.enter(), nil) // returns after the rebalance timeout, because a did not rejoin
+		wantResult(t, "third", joining, nil)
 		w.wantState(Stable, 3)
 	})
 }
@@ -138,13 +138,13 @@ func TestSecondProcessOfAStaticMemberFencesTheFirst(t *testing.T) {
 		first := later(w.static("a").join)
 		wantNone(t, "first", first)
 		secondProcess := later(w.static("a").enter)
-		wantAnswer(t, "first", first, kerr.FencedInstanceID)
-		wantAnswer(t, "second", secondProcess, nil)
+		wantResult(t, "first", first, kerr.FencedInstanceID)
+		wantResult(t, "second", secondProcess, nil)
 	})
 }
 
-// A static member of the new protocol that stops for a while (epoch -2) keeps its place for
-// its session, also if it had to give partitions back within a shorter time.
+// A static member of the new protocol that leaves temporarily (epoch -2) keeps its place for its session timeout, even
+// if it had to revoke partitions within a shorter time.
 func TestStaticMemberStopsWhileItRevokes(t *testing.T) {
 	newProtocol(t, func(w *world) {
 		instance := "i"

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// A movedWorld has a clock that can be moved.
+// A movedWorld is a world whose clock can be advanced.
 type movedWorld struct {
 	*world
 	ahead *atomic.Int64
@@ -22,7 +22,7 @@ func moved(t *testing.T, config Config, f func(w movedWorld)) {
 	bubble(t, config, func(w *world) { f(movedWorld{w, ahead}) })
 }
 
-// pass lets time go by at once.
+// pass advances the coordinator's clock by d without sleeping.
 func (w movedWorld) pass(d time.Duration) {
 	w.t.Helper()
 	w.ahead.Add(int64(d))
@@ -32,7 +32,7 @@ func (w movedWorld) pass(d time.Duration) {
 	w.settle()
 }
 
-// connected is a client with a connection of its own, and what closes that.
+// connected returns a client with its own connection, and a function that closes the connection.
 func (w movedWorld) connected() (*client, context.CancelFunc) {
 	c := w.client()
 	var end context.CancelFunc
@@ -40,7 +40,7 @@ func (w movedWorld) connected() (*client, context.CancelFunc) {
 	return c, end
 }
 
-// Members that are alive stay in their generation, however long the clock jumps and however short their sessions are.
+// Live members stay in their generation, however far the clock jumps and however short their sessions are.
 func TestMembersThatAreAliveStay(t *testing.T) {
 	for _, silence := range []time.Duration{0, 3 * time.Second} { // since they have joined
 		moved(t, Config{}, func(w movedWorld) {
@@ -59,8 +59,8 @@ func TestMembersThatAreAliveStay(t *testing.T) {
 	}
 }
 
-// A member whose process has died is removed in an instant, also if the broker only hears of that after the jump. One that hangs has
-// the time of two heartbeats.
+// A member whose process has died is removed immediately, even if the broker only notices that after the jump. A member
+// that hangs gets two heartbeat intervals.
 func TestMembersThatAreGoneAreRemoved(t *testing.T) {
 	moved(t, Config{}, func(w movedWorld) {
 		dead, kill := w.connected()
@@ -83,13 +83,13 @@ func TestMembersThatAreGoneAreRemoved(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		w.wantState(PreparingRebalance, 2)
 		time.Sleep(time.Second)
-		wantAnswer(w.t, "it joins again", again, nil)
+		wantResult(w.t, "it joins again", again, nil)
 		w.wantState(Stable, 1)
 	})
 }
 
-// The offsets of a group whose last member has died expire as if its session had ended in time, and the group goes with them.
-// Those of a group with a member stay.
+// The offsets of a group whose last member has died expire as if its session had ended on time, and the group expires
+// with them. A group with a member keeps its offsets.
 func TestOffsetsExpireWithTheClock(t *testing.T) {
 	moved(t, Config{}, func(w movedWorld) {
 		dead, kill := w.connected()
@@ -113,7 +113,7 @@ func TestOffsetsExpireWithTheClock(t *testing.T) {
 	})
 }
 
-// The offsets of a group whose members hang expire as if their sessions had ended in time, unless another member was there since.
+// The offsets of a group whose members hang expire as if their sessions had ended on time, unless a member has been active since.
 func TestOffsetsOfMembersThatHangExpireWithTheClock(t *testing.T) {
 	for _, test := range []struct {
 		name string

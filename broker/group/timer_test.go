@@ -11,7 +11,7 @@ import (
 	"github.com/oncelog/oncelog/replication/shard"
 )
 
-// A session ends in time although a read of the log failed at that moment.
+// A session expires on time although a read of the log failed at that moment.
 func TestSessionOutlivesAFailedRead(t *testing.T) {
 	bubble(t, Config{InitialRebalanceDelay: -1}, func(w *world) {
 		c := w.client()
@@ -25,8 +25,8 @@ func TestSessionOutlivesAFailedRead(t *testing.T) {
 	})
 }
 
-// A guard comes from a leader alone: a TxnOffsetCommit right after a start is
-// verified when the partition is loaded, not told that its transaction is over.
+// Only a leader issues guards. A TxnOffsetCommit right after a start is verified once the partition is loaded, instead
+// of failing as if its transaction had ended.
 func TestTxnOffsetCommitIsVerifiedUnderALeader(t *testing.T) {
 	var w *world
 	verify := func(ctx context.Context, req *kmsg.TxnOffsetCommitRequest, index int32, guard func(int64) shard.Guard) (shard.Guard, error) {
@@ -42,6 +42,6 @@ func TestTxnOffsetCommitIsVerifiedUnderALeader(t *testing.T) {
 		a := later(func() *kerr.Error { return w.client().commitInTxn(7, 0, 1, 6) })
 		wantNone(t, "commit", a)
 		w.p.Barrier()
-		wantAnswer(t, "commit", a, nil)
+		wantResult(t, "commit", a, nil)
 	})
 }

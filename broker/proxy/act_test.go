@@ -21,7 +21,7 @@ import (
 
 var golden = flag.Bool("golden", false, "rewrite the golden files")
 
-// outcome waits for one hit of a rule, and tells what came of it.
+// outcome waits for the first hit of a rule, and returns its outcome.
 func (s *stand) outcome(id string) string {
 	s.Helper()
 	ctx, cancel := context.WithTimeout(s.Context(), time.Hour)
@@ -39,8 +39,7 @@ func (s *stand) want(what, got, want string) {
 	}
 }
 
-// ready is a client without idempotence that has produced once, so that it need not ask
-// for anything when faults begin.
+// ready returns a non-idempotent client that has produced once, so that it needs no metadata requests when the faults start.
 func (s *stand) ready(opts ...kgo.Opt) *kgo.Client {
 	s.Helper()
 	client := s.client(append(opts, kgo.DisableIdempotentWrite())...)
@@ -51,7 +50,7 @@ func (s *stand) ready(opts ...kgo.Opt) *kgo.Client {
 func TestActsOnARequest(t *testing.T) {
 	stored := map[string]string{
 		"drop":                   "first a b",
-		"close":                  "", // what the broker does then is not known
+		"close":                  "", // it is undefined whether the broker stores the record
 		"close at=answer":        "first a a b",
 		"lose-answer":            "first a a b",
 		"delay for=1s":           "first a b",
@@ -82,7 +81,7 @@ func TestActsOnARequest(t *testing.T) {
 	scenario.Compare(t, "testdata/outcomes.txt", outcomes.String(), *golden)
 }
 
-// A request that is held is overtaken by one of another connection.
+// A held request is overtaken by a request on another connection.
 func TestReorderAcrossConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStand(t)
@@ -102,8 +101,7 @@ func TestReorderAcrossConnections(t *testing.T) {
 	})
 }
 
-// A copy that comes late, on another connection, is what idempotence knows for a
-// duplicate.
+// Idempotence detects a late copy on another connection as a duplicate.
 func TestALateCopyIsKnownToIdempotence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStand(t)
@@ -117,7 +115,7 @@ func TestALateCopyIsKnownToIdempotence(t *testing.T) {
 	})
 }
 
-// An error takes the place that the answer has for it, whatever the API.
+// An injected error goes into the error field that the response has, whatever the API.
 func TestAnErrorIsAnswered(t *testing.T) {
 	coordinator := kmsg.NewPtrFindCoordinatorRequest()
 	coordinator.CoordinatorKeys = []string{"g"}
@@ -172,7 +170,7 @@ func TestAnErrorIsAnswered(t *testing.T) {
 	}
 }
 
-// The end of a client's connection ends what its request waits for.
+// Closing the proxy ends a request that is being delayed.
 func TestClosingEndsWhatWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStand(t)
@@ -190,7 +188,7 @@ func TestClosingEndsWhatWaits(t *testing.T) {
 	})
 }
 
-// Requests that are held go on one by one, and together when the rule goes.
+// Held requests are released one by one, and all together when the rule is removed.
 func TestHoldLetsGoOneByOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStand(t)
@@ -226,7 +224,7 @@ func TestHoldLetsGoOneByOne(t *testing.T) {
 	})
 }
 
-// An observer is told of each request and answer before the other side is.
+// An observer sees each request and response before its recipient does.
 func TestObserve(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStand(t)

@@ -40,7 +40,7 @@ func TestBumpEpochMakesAZombie(t *testing.T) {
 	}
 }
 
-// lasting is an Inside whose acts last.
+// lasting is an Inside whose faults last until they are ended.
 type lasting struct{ log chan string }
 
 func (l lasting) Check(r fault.Rule) error {
@@ -58,12 +58,11 @@ func (l lasting) Do(_ context.Context, r fault.Rule, e fault.Event) (string, End
 	}, nil
 }
 
-// What lasts ends when its time is over, or with its rule; a rule of the kind may wait for
-// a request, or for its answer.
+// A lasting fault ends when its duration expires or its rule is removed. A request or its response can trigger such a rule.
 func TestWhatIsDoneApartLasts(t *testing.T) {
 	for line, want := range map[string]string{
 		"pause for=1s":                      "pause , ended, produced",
-		"pause for=1h":                      "pause , produced, ended", // when the rule goes
+		"pause for=1h":                      "pause , produced, ended", // when the rule is removed
 		"kill api=Produce for=1s":           "kill Produce, produced, ended",
 		"kill api=Produce at=answer for=1s": "kill Produce, produced, ended",
 	} {

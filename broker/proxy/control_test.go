@@ -19,7 +19,7 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// A standIn is a broker that answers ApiVersions and no more, over TCP.
+// standIn starts a fake broker on TCP that responds only to ApiVersions, and returns its address.
 func standIn(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -84,7 +84,7 @@ func openTCP(t *testing.T, token string) (*Proxy, *Control) {
 	return p, c
 }
 
-// call sends one request, with changes, and gives the status and the body.
+// call sends an HTTP request, modified by change if that is not nil, and returns the status and the body.
 func call(t *testing.T, c *Control, method, path, body string, change func(*http.Request)) (int, string) {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), method, "http://"+c.Address()+path, strings.NewReader(body))
@@ -167,7 +167,7 @@ func TestControlIsForProgramsOfThisMachine(t *testing.T) {
 	}
 }
 
-// ask sends one ApiVersions and gives the answer.
+// ask sends one ApiVersions request through the proxy, and returns the response.
 func ask(t *testing.T, p *Proxy, version int16, client string) *kmsg.ApiVersionsResponse {
 	t.Helper()
 	c, err := net.Dial("tcp", p.Address())
@@ -198,7 +198,7 @@ func ask(t *testing.T, p *Proxy, version int16, client string) *kmsg.ApiVersions
 	return response.(*kmsg.ApiVersionsResponse)
 }
 
-// What brokers of the future serve is not told to clients: it could not be parsed.
+// The proxy does not advertise versions that are newer than it can parse.
 func TestVersionsAreCapped(t *testing.T) {
 	p, _ := openTCP(t, "")
 	response := ask(t, p, 3, "app")
@@ -257,7 +257,7 @@ func TestMonitorShowsWhatPasses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	response, err := http.DefaultClient.Do(r) // returns when it watches
+	response, err := http.DefaultClient.Do(r) // returns once the monitor is registered
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -279,7 +279,7 @@ func TestMonitorShowsWhatPasses(t *testing.T) {
 	}
 }
 
-// A stuck is a caller that accepts nothing, as far as its deadline tells.
+// A stuck is a ResponseWriter that simulates a client that never reads.
 type stuck struct {
 	*httptest.ResponseRecorder
 	until time.Time
@@ -294,7 +294,7 @@ func (s *stuck) Write(b []byte) (int, error) {
 	return 0, os.ErrDeadlineExceeded
 }
 
-// A monitor that stands still gives up its place.
+// A stalled monitor is unregistered.
 func TestAStuckMonitorGoes(t *testing.T) {
 	p, _ := openTCP(t, "")
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -314,7 +314,7 @@ func TestAStuckMonitorGoes(t *testing.T) {
 	}
 }
 
-// A monitor that does not read is told how much it missed, and holds nobody up.
+// A monitor that does not read learns how many messages it missed, and blocks no client.
 func TestASlowMonitorMissesMessages(t *testing.T) {
 	p, _ := openTCP(t, "")
 	w, err := p.Watch(matching(t, "api=ApiVersions"))

@@ -14,8 +14,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/memnet"
 )
 
-// A broker in memory and a proxy before it, which loses one answer: the client sends
-// its record again and, without idempotence, there are two.
+// A proxy in front of an in-memory broker loses one response. The client resends its record, and without idempotence
+// the record is stored twice.
 func Example() {
 	ctx, network := context.Background(), memnet.New()
 	b, err := broker.Open(ctx, broker.Config{Properties: map[string]string{"auto.create.topics.enable": "true"}, FS: vfs.NewMem(), Listen: network.Listen, Dial: network.Dial})
@@ -51,7 +51,7 @@ func Example() {
 		fmt.Println(err)
 	}
 	for _, hit := range faults.Hits(id) {
-		fmt.Println(hit.Act, hit.API) // hit.Outcome says what came of it
+		fmt.Println(hit.Act, hit.API) // hit.Outcome describes the result
 	}
 	client.Close()
 	fmt.Println(p.Close(), b.Close(ctx))

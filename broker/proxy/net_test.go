@@ -10,13 +10,13 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 )
 
-// network is what memnet has.
+// network is the part of memnet that the tests use.
 type network interface {
 	Listen(network, address string) (net.Listener, error)
 	Dial(ctx context.Context, network, address string) (net.Conn, error)
 }
 
-// onlyProxy refuses to dial a broker: its address must not reach a client.
+// onlyProxy dials only the proxy's addresses, because a broker's address must never reach a client.
 func (s *stand) onlyProxy(ctx context.Context, network, address string) (net.Conn, error) {
 	if !strings.HasPrefix(address, "127.0.0.1:1909") {
 		return nil, fmt.Errorf("a client dials %s, want the proxy only", address)

@@ -15,7 +15,7 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 )
 
-// A stand is a broker in memory and a proxy before it.
+// A stand is an in-memory broker with a proxy in front of it.
 type stand struct {
 	*testing.T
 	broker *brokertest.Server
@@ -30,7 +30,7 @@ func newStand(t *testing.T) *stand {
 	return s
 }
 
-// openBefore puts a proxy on the brokers' network, and closes it when the test ends.
+// openBefore opens a proxy in front of upstream on the brokers' network, and closes it when the test ends.
 func openBefore(t *testing.T, faults *fault.Set, network network, upstream string) *Proxy {
 	t.Helper()
 	config := Config{Upstream: []string{upstream}, Listen: "127.0.0.1:19092", Faults: faults, Listener: network.Listen, Dial: network.Dial}
@@ -49,7 +49,7 @@ func openBefore(t *testing.T, faults *fault.Set, network network, upstream strin
 	return p
 }
 
-// client reaches nothing but the proxy's ports.
+// client returns a client that can reach only the proxy's ports.
 func (s *stand) client(opts ...kgo.Opt) *kgo.Client {
 	s.Helper()
 	opts = append([]kgo.Opt{kgo.SeedBrokers(s.proxy.Address()), kgo.Dialer(s.onlyProxy), kgo.AllowAutoTopicCreation(), kgo.ClientID("app")}, opts...)
@@ -74,7 +74,7 @@ func (s *stand) rule(line string) string {
 	return id
 }
 
-// stored reads a topic to its end.
+// stored returns the values of a topic up to offset end, read directly from the broker.
 func (s *stand) stored(topic string, end int64) (values []string) {
 	s.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(s.broker.Address()), kgo.Dialer(s.broker.Dial), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
@@ -128,7 +128,7 @@ func TestFranzGoRunsThroughTheProxy(t *testing.T) {
 	})
 }
 
-// What the article calls at least once: the broker has it, the producer does not know.
+// This is at-least-once delivery: the broker has stored the record, but the producer does not know that.
 func TestALostAnswerDoublesWithoutIdempotenceOnly(t *testing.T) {
 	for idempotent, want := range map[bool]string{false: "a a b", true: "a b"} {
 		for range 20 {

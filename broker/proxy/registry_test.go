@@ -12,7 +12,8 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 )
 
-// seenBy sends a request to a registry that has rules, and returns what the client sees and whether the registry got it.
+// seenBy sends a request to a registry behind a fault rule. It returns what the client sees, and whether the request
+// reached the registry.
 func seenBy(t *testing.T, path, rule string, patience time.Duration) (answer string, reached bool) {
 	t.Helper()
 	faults := new(fault.Set)
@@ -57,7 +58,7 @@ func TestFaultsOfARegistry(t *testing.T) {
 		{"/subjects", "lose-answer api=SchemaRegistry", "closed", true, 0},
 		{"/subjects", "delay api=SchemaRegistry for=2s", "stored", true, 2 * time.Second},
 		{"/subjects", "hold api=SchemaRegistry for=3s", "stored", true, 3 * time.Second},
-		{"/subjects", "unknown-id", "stored", true, 0}, // asks for no id
+		{"/subjects", "unknown-id", "stored", true, 0}, // the request is not for an id
 		{"/schemas/ids/7", "unknown-id", unknown, false, 0},
 		{"/schemas/ids/7", "unknown-id api=SchemaRegistry client=other", "stored", true, 0},
 	} {

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Whatever answer names a broker, a client that follows it must stay with the proxy.
+// Every broker address in a response is rewritten, so that clients stay with the proxy.
 func TestEveryAnswerNamesTheProxy(t *testing.T) {
 	const host, port = "broker.test", 9092
 	synctest.Test(t, func(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// A client takes an end without a word for a broker that wants TLS, and gives up; a
-// broker that was killed it asks again.
+// The proxy resets the connection if the broker is down. A client interprets a clean close as a broker that requires
+// TLS, and gives up, but it retries after a reset.
 func TestABrokerThatIsNotThereResets(t *testing.T) {
 	refused := func(context.Context, string, string) (net.Conn, error) { return nil, syscall.ECONNREFUSED }
 	p, err := Open(Config{Upstream: []string{"127.0.0.1:9092"}, Listen: "127.0.0.1:0", Dial: refused})
@@ -18,7 +18,7 @@ func TestABrokerThatIsNotThereResets(t *testing.T) {
 	}
 	defer p.Close()
 	c, err := net.Dial("tcp", p.Address())
-	if err == nil { // else the reset was faster
+	if err == nil { // otherwise the reset arrived first
 		defer c.Close()
 		_, err = c.Read(make([]byte, 1))
 	}

@@ -8,7 +8,7 @@ import (
 
 var window = Window{Samples: 11, Size: time.Second}
 
-// Kafka looks for a limit in this order; a default limit is one for each client.
+// Kafka looks up a limit in this order. A default limit applies to each client separately.
 func TestPrecedence(t *testing.T) {
 	c := Client{User: "alice", ID: "app", IP: "10.0.0.1"}
 	order := []Entity{
@@ -35,7 +35,7 @@ func TestPrecedence(t *testing.T) {
 	}
 }
 
-// A client that rests as long as it is told stays at its limit.
+// A client that waits for its throttle time stays at its limit.
 func TestRestKeepsTheRate(t *testing.T) {
 	const limit = 1000
 	l, m := Limits{}, new(Meter)
@@ -84,7 +84,7 @@ func TestTokensAllowBursts(t *testing.T) {
 	}
 }
 
-// Clients can have any number of names: what is over is forgotten, but no debt.
+// Clients can use any number of names, so expired entries are removed, unless they have a debt.
 func TestMeterForgets(t *testing.T) {
 	l, m, now := Limits{}, new(Meter), time.Unix(1000, 0)
 	l.Set(ProducerBytes, Entity{ClientID: Default}, 1)

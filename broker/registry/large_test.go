@@ -29,20 +29,21 @@ func repeated(text string, size int) string {
 	return all.String()
 }
 
-// largeBodies are close to the limits, and take much memory for their size.
+// largeBodies returns request bodies that are close to the limits, and need much memory for their size.
 func largeBodies(t *testing.T) map[string]string {
-	const maxItems = maxBody - 1000
+	const size = maxBody - 1000
 	return map[string]string{
-		"references": `{"schema":"\"int\"","references":[` + repeated(`{},`, maxItems) + `{}]}`,
-		"metadata":   `{"schema":"\"int\"","metadata":{"tags":{` + repeated(`"N":[""],`, maxItems) + `"":[]}}}`,
-		"settings":   `{"defaultMetadata":{"sensitive":[` + repeated(`"",`, maxItems/2) + `""]},` + repeated(`"N":0,`, maxItems/2) + `"":0}`,
-		"values":     bodyOf(t, `json {"allOf":[`+repeated(`{},`, maxItems)+`{}]}`),
+		"references": `{"schema":"\"int\"","references":[` + repeated(`{},`, size) + `{}]}`,
+		"metadata":   `{"schema":"\"int\"","metadata":{"tags":{` + repeated(`"N":[""],`, size) + `"":[]}}}`,
+		"settings":   `{"defaultMetadata":{"sensitive":[` + repeated(`"",`, size/2) + `""]},` + repeated(`"N":0,`, size/2) + `"":0}`,
+		"values":     bodyOf(t, `json {"allOf":[`+repeated(`{},`, size)+`{}]}`),
 		"objects":    bodyOf(t, `json {"allOf":[`+strings.Repeat(`{"minProperties":1,"minItems":1,"minLength":1},`, 24_000)+`{}]}`),
-		"patterns":   bodyOf(t, `json {"patternProperties":{`+repeated(`"N`+strings.Repeat(`\\pL{999}`, 2000)+`":{},`, maxItems/2)+`"":{}}}`),
+		"patterns":   bodyOf(t, `json {"patternProperties":{`+repeated(`"N`+strings.Repeat(`\\pL{999}`, 2000)+`":{},`, size/2)+`"":{}}}`),
 	}
 }
 
-// A discarder is a ResponseWriter that counts the bytes of the body. With a channel, it is a client that reads nothing until then.
+// A discarder is a ResponseWriter that counts the bytes of the body. If until is set, it blocks writes until that
+// channel is closed.
 type discarder struct {
 	httptest.ResponseRecorder
 	size  int
@@ -57,12 +58,12 @@ func (d *discarder) Write(part []byte) (int, error) {
 	return len(part), nil
 }
 
-// addressOf fills in the names in the path of a route.
+// addressOf returns a route's path with its placeholders filled in.
 func addressOf(to route) string {
 	return "/" + strings.NewReplacer("{subject}", "a", "{version}", "1", "{id}", "1", "{", "", "}", "").Replace(to.path)
 }
 
-// Each route gets concurrent requests with the largest body, and each that reads a body gets those that are expensive to decode.
+// Each route gets concurrent requests with the largest body, and with bodies that are expensive to decode.
 func TestMemoryOfAllRoutes(t *testing.T) {
 	const limit = 300 << 20
 	bodies, concurrent := largeBodies(t), slots+2
@@ -97,7 +98,7 @@ func TestMemoryOfAllRoutes(t *testing.T) {
 	t.Logf("the process has taken %d MB", memory.Sys>>20)
 }
 
-// Schemas of all types that are expensive for their size are stored and compared, or refused, within the same memory.
+// Schemas of all types that are expensive for their size are stored and compared, or rejected, within the same memory limit.
 func TestMemoryOfLargeSchemas(t *testing.T) {
 	if testing.Short() {
 		t.Skip("parses megabytes of schemas")
@@ -122,11 +123,11 @@ func TestMemoryOfLargeSchemas(t *testing.T) {
 	}
 }
 
-// A heapWatcher is a ResponseWriter that records the most live memory while a body is written.
+// A heapWatcher is a ResponseWriter that records the peak live heap while a body is written.
 type heapWatcher struct {
 	discarder
-	writes   int
-	maxItems uint64
+	writes int
+	peak   uint64
 }
 
 func (h *heapWatcher) Write(part []byte) (int, error) {
@@ -134,7 +135,7 @@ func (h *heapWatcher) Write(part []byte) (int, error) {
 		runtime.GC()
 		var memory runtime.MemStats
 		runtime.ReadMemStats(&memory)
-		h.maxItems = max(h.maxItems, memory.HeapAlloc)
+		h.peak = max(h.peak, memory.HeapAlloc)
 	}
 	h.writes++
 	return h.discarder.Write(part)
@@ -148,8 +149,8 @@ func TestTheListOfSchemasIsStreamed(t *testing.T) {
 	}
 	response := new(heapWatcher)
 	w.registry.ServeHTTP(response, httptest.NewRequest(http.MethodGet, "/schemas", nil))
-	if response.size < 100e6 || response.maxItems > 50e6 {
-		t.Errorf("a response of %d bytes took %d bytes of memory", response.size, response.maxItems)
+	if response.size < 100e6 || response.peak > 50e6 {
+		t.Errorf("a response of %d bytes took %d bytes of memory", response.size, response.peak)
 	}
 }
 
@@ -187,7 +188,7 @@ func TestSlowClientsHoldOnlyTheSlots(t *testing.T) {
 	})
 }
 
-// An endingContext is canceled after it was asked a number of times whether it is.
+// An endingContext reports that it is canceled after a given number of checks.
 type endingContext struct {
 	context.Context
 	left int
@@ -265,7 +266,7 @@ func TestLoadingGrowsInProportion(t *testing.T) {
 	}
 }
 
-// The registry refuses these JSON Schemas as new ones, and serves them if an earlier release stored them.
+// The registry rejects these JSON Schemas as new ones, but serves them if an earlier release stored them.
 func TestStoredMistakesStayReadable(t *testing.T) {
 	for _, text := range []string{`{"pattern":"("}`, `{"minLength":"1"}`} {
 		w := newWorld(t)

@@ -23,8 +23,8 @@ import (
 
 var golden = flag.Bool("golden", false, "overwrite the responses, which were recorded from Confluent's registry; make golden does not")
 
-// TestScenarios plays testdata/*.txt: requests, the answers to them, and the records that were stored. The answers are those of
-// Confluent's registry 8.3.1, unless a comment says otherwise. Only oncelog stores a value with the key NOOP.
+// TestScenarios runs testdata/*.txt: requests, their responses, and the records that were stored. The responses are
+// those of Confluent's registry 8.3.1, unless a comment says otherwise. Only oncelog stores a value with the key NOOP.
 //
 // A body can be written as a kind, references (name=subject:version) and a schema: avro com.Address=address:1 {"type": ...}.
 func TestScenarios(t *testing.T) {
@@ -38,15 +38,15 @@ func TestScenarios(t *testing.T) {
 	})
 }
 
-// A world is a topic in memory, and a registry.
+// A world is a registry with an in-memory topic.
 type world struct {
 	*testing.T
 	registry  *Registry
 	leader    *store.Leader
 	p         *shardtest.Partition
-	topic     byte // 0: there is none
+	topic     byte // 0 if there is no topic
 	seen      int64
-	refused   error // what every request gets
+	refused   error // if not nil, every request fails with this error
 	interfere func()
 }
 
@@ -57,7 +57,7 @@ func newWorld(t *testing.T) *world {
 	return w
 }
 
-// restart has another registry answer, which knows only what is stored.
+// restart replaces the registry with a new one, which knows only the stored records.
 func (w *world) restart() {
 	w.registry = New(func() Broker { return w }, slog.New(slog.DiscardHandler))
 }
@@ -94,7 +94,7 @@ func (w *world) ExchangeSchemas(ctx context.Context, r store.Request) (store.Ans
 	return w.leader.Do(ctx, r)
 }
 
-// run does one command.
+// run executes one command, and returns the response.
 func (w *world) run(command string) string {
 	switch command {
 	case "restart":
@@ -131,10 +131,10 @@ func ask(registry http.Handler, method, path, body string) (status int, resp str
 	return recorder.Code, recorder.Body.String()
 }
 
-// reference finds one in the short form of a body.
+// reference matches a reference in the short form of a body.
 var reference = regexp.MustCompile(`^(\S+)=(\S+):(-?\d+) `)
 
-// bodyOf writes the body of a request about a schema.
+// bodyOf expands the short form of a schema request into its JSON body. Other text is returned unchanged.
 func bodyOf(t *testing.T, short string) string {
 	kind, text, _ := strings.Cut(short, " ")
 	kinds := map[string]schema.Kind{"avro": schema.Avro, "json": schema.JSON, "protobuf": schema.Protobuf}
@@ -162,7 +162,7 @@ func bodyOf(t *testing.T, short string) string {
 	return string(body)
 }
 
-// news are the records stored since the last call.
+// news returns the records stored since the last call.
 func (w *world) news() (lines []string) {
 	if w.p == nil {
 		return nil
@@ -182,7 +182,7 @@ func (w *world) news() (lines []string) {
 	return lines
 }
 
-// Two registries that give an id at the same time do not give the same one.
+// Two registries that assign ids concurrently do not assign the same one.
 func TestRegistriesShareTheTopic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)

@@ -15,8 +15,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/memnet"
 )
 
-// The broker dies when it has stored a record and before its client hears of it. It comes
-// back as a process does that was killed, and knows that the record is there.
+// The broker is killed after it has stored a record, but before the client gets a response. It restarts like a killed
+// process, and recognizes the retry as a duplicate.
 func Example() {
 	ctx, network, brokers := context.Background(), memnet.New(), new(rig.Rig)
 	b, err := brokers.Open(ctx, broker.Config{Properties: map[string]string{"auto.create.topics.enable": "true"}, FS: vfs.NewMem(), Listen: network.Listen, Dial: network.Dial})
@@ -51,7 +51,7 @@ func Example() {
 	sent, err := client.ProduceSync(ctx, &kgo.Record{Topic: "orders", Value: []byte("one order")}).First()
 	fmt.Println("acknowledged at offset", sent.Offset, err)
 	for _, hit := range faults.Hits("") {
-		fmt.Println(hit.Act) // hit.Outcome says what came of it
+		fmt.Println(hit.Act) // hit.Outcome describes the result
 	}
 	client.Close()
 	fmt.Println(p.Close(), brokers.Close(ctx))

@@ -9,8 +9,7 @@ import (
 	"time"
 )
 
-// What arrives while a gate is shut is there when it opens, whoever gave up waiting
-// meanwhile.
+// Data that arrives while a gate is shut is delivered when it opens, even if reads have timed out meanwhile.
 func TestAShutGateKeepsWhatArrives(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		far, near := net.Pipe()
@@ -24,7 +23,7 @@ func TestAShutGateKeepsWhatArrives(t *testing.T) {
 			n, err := c.Read(b)
 			return string(b[:n]), err
 		}
-		time.AfterFunc(time.Second, func() { g.shut() }) // while somebody reads
+		time.AfterFunc(time.Second, func() { g.shut() }) // during a read
 		time.AfterFunc(2*time.Second, func() {
 			if _, err := far.Write([]byte("abcd")); err != nil {
 				t.Error(err)
@@ -47,7 +46,7 @@ func TestAShutGateKeepsWhatArrives(t *testing.T) {
 	})
 }
 
-// Who waits at a gate hears that its time is over, or its connection.
+// A read or write that waits at a gate ends when its deadline expires or its connection is closed.
 func TestAShutGateHoldsNobodyForEver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for want, end := range map[error]func(net.Conn) error{

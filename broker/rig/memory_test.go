@@ -10,7 +10,7 @@ import (
 	"github.com/oncelog/oncelog/broker"
 )
 
-// Brokers in memory serve clients by TCP, and come back at their addresses with their data.
+// In-memory brokers serve clients over TCP, and restart at the same addresses with their data.
 func TestOpenMemory(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		r := new(Rig)

@@ -16,8 +16,8 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 )
 
-// The leader is killed where it answers, or at once; another one takes over, and the dead
-// one comes back with all that was acknowledged.
+// The leader is killed immediately, at a request, or at its response. Another broker takes over, and the killed one
+// restarts with all acknowledged records.
 func TestKillAndComeBack(t *testing.T) {
 	for _, line := range []string{"kill topic=orders", "kill api=Produce topic=orders", "kill api=Produce topic=orders at=answer"} {
 		t.Run(line, func(t *testing.T) {
@@ -60,7 +60,7 @@ func TestOneBrokerComesBackByItself(t *testing.T) {
 	})
 }
 
-// While a broker is paused its clients wait; it goes on where it was.
+// While a broker is paused, its clients wait. Then it resumes where it was.
 func TestPause(t *testing.T) {
 	standing(t, 1, func(s *stand) {
 		client := s.client()
@@ -76,8 +76,7 @@ func TestPause(t *testing.T) {
 	})
 }
 
-// A leader that is parted from the others stops being one, and clients that reach it find
-// the new one.
+// A leader that is partitioned from the others is replaced, and its clients find the new one.
 func TestIsolate(t *testing.T) {
 	standing(t, 3, func(s *stand) {
 		client := s.client()
@@ -101,8 +100,7 @@ func TestIsolate(t *testing.T) {
 	})
 }
 
-// A leader whose bytes reach no follower is replaced. Each link is cut, slowed and healed by
-// itself.
+// A leader whose bytes reach no follower is replaced. Each link is cut, slowed and healed separately.
 func TestLinks(t *testing.T) {
 	standing(t, 3, func(s *stand) {
 		client := s.client()
@@ -258,7 +256,7 @@ func TestWhatCannotBeDone(t *testing.T) {
 				s.Errorf("%s is possible", line)
 			}
 		}
-		s.begin(s.client(kgo.TransactionalID("pay"))) // which makes a coordinator
+		s.begin(s.client(kgo.TransactionalID("pay"))) // which creates a coordinator
 		if _, err := s.rig.expire(s.Context(), "nobody"); !errors.Is(err, kerr.TransactionalIDNotFound) {
 			s.Errorf("expire of nobody: %v", err)
 		}
@@ -270,8 +268,8 @@ func TestWhatCannotBeDone(t *testing.T) {
 	})
 }
 
-// Whatever is done to a leader, the others go on with what was acknowledged, and when it is
-// over the broker is in sync again by itself.
+// After any fault of the leader, the others continue with all acknowledged records. When the fault ends, the broker
+// catches up by itself.
 func TestALeaderIsReplacedAndHeals(t *testing.T) {
 	for _, act := range []string{"kill", "pause", "isolate", "slow-disk by=3s", "fail-disk", "fail-disk as=full"} {
 		t.Run(act, func(t *testing.T) {
@@ -304,8 +302,8 @@ func TestALeaderIsReplacedAndHeals(t *testing.T) {
 	}
 }
 
-// A broker that is paused, parted and on a disk that takes an hour dies at once, and serves
-// again when all of that is over, in whatever order.
+// A broker that is paused, isolated and on a disk with an hour's delay is killed immediately, and serves again when all
+// these faults have ended, in any order.
 func TestFaultsOnTopOfEachOther(t *testing.T) {
 	standing(t, 3, func(s *stand) {
 		client := s.client()
@@ -330,7 +328,7 @@ func TestFaultsOnTopOfEachOther(t *testing.T) {
 		if state := s.rig.State(leader); state != "" {
 			s.Errorf("it is %q when all is over", state)
 		}
-		s.do(fmt.Sprintf("kill node=%d", leader%3+1)) // so that it is needed
+		s.do(fmt.Sprintf("kill node=%d", leader%3+1)) // so that the recovered broker is needed
 		s.produce(client, "c")
 		if got := s.read(3); got != "a b c" {
 			s.Errorf("stored %s", got)
@@ -338,7 +336,7 @@ func TestFaultsOnTopOfEachOther(t *testing.T) {
 	})
 }
 
-// A killed broker cannot start on a disk that fails. It does once that is over.
+// A killed broker cannot start on a failing disk. It starts once that fault has ended.
 func TestAKilledBrokerWaitsForItsDisk(t *testing.T) {
 	standing(t, 1, func(s *stand) {
 		broken := s.do("fail-disk")

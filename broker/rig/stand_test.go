@@ -19,7 +19,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/memnet"
 )
 
-// A stand is brokers of a rig on a network in memory, and the proxy before them.
+// A stand is a rig's brokers on an in-memory network, with a proxy in front of them.
 type stand struct {
 	*testing.T
 	rig     *Rig
@@ -28,7 +28,7 @@ type stand struct {
 	faults  *fault.Set
 }
 
-// standing runs a test with n brokers in virtual time, each with the topic orders.
+// standing runs a test in virtual time with n brokers and the topic orders.
 func standing(t *testing.T, n int, test func(s *stand)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -106,7 +106,7 @@ func (s *stand) client(opts ...kgo.Opt) *kgo.Client {
 	return client
 }
 
-// produce sends one record and tells how long it took.
+// produce sends one record, and returns how long that took.
 func (s *stand) produce(client *kgo.Client, value string) time.Duration {
 	s.Helper()
 	began := time.Now()
@@ -118,7 +118,7 @@ func (s *stand) produce(client *kgo.Client, value string) time.Duration {
 	return time.Since(began)
 }
 
-// do puts a rule in force and waits for its hit.
+// do adds a rule, waits for its first hit, and returns its id.
 func (s *stand) do(line string) (id string) {
 	s.Helper()
 	id = s.add(line)
@@ -153,7 +153,7 @@ func (s *stand) hit(id string) {
 	}
 }
 
-// heal takes a rule out of force and waits until what it did is over.
+// heal removes a rule, and waits until its effect has ended.
 func (s *stand) heal(id string) {
 	s.Helper()
 	if err := s.faults.Remove(id); err != nil {
@@ -173,7 +173,7 @@ func (s *stand) leader() int32 {
 	return -1
 }
 
-// read gives the values of the topic up to offset end.
+// read returns the values of the topic up to offset end, separated by spaces.
 func (s *stand) read(end int64) string {
 	s.Helper()
 	reader := s.client(kgo.ConsumeTopics("orders"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))

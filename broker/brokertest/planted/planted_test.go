@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// An edit that does not fit its file any more is mended with the change of the file,
-// not when somebody runs make planted.
+// Every planted edit must still match its source file, so that it is updated together with that file and not only when
+// make planted is run.
 func TestBugsFitTheCode(t *testing.T) {
 	files, err := plant(filepath.Join("..", "..", ".."))
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// goOn does what the clients of then would do next.
+// goOn continues the work of the clients that wrote the data directory.
 func (c *cluster) goOn(t *testing.T) {
 	t.Helper()
 	c.retry(t)
@@ -24,7 +24,7 @@ func (c *cluster) goOn(t *testing.T) {
 	c.transact(t)
 }
 
-// topic describes one, and its only partition.
+// topic returns the metadata of a topic and of its only partition.
 func (c *cluster) topic(t *testing.T, name string) (kadm.TopicDetail, kadm.PartitionDetail) {
 	t.Helper()
 	topics, err := kadm.NewClient(c.client).ListTopics(t.Context(), name)
@@ -34,7 +34,7 @@ func (c *cluster) topic(t *testing.T, name string) (kadm.TopicDetail, kadm.Parti
 	return topics[name], topics[name].Partitions[0]
 }
 
-// last is the newest batch of a topic's only partition.
+// last returns the newest batch of a topic's only partition.
 func (c *cluster) last(t *testing.T, name string) record.Batch {
 	t.Helper()
 	topic, partition := c.topic(t, name)
@@ -55,14 +55,14 @@ func (c *cluster) last(t *testing.T, name string) record.Batch {
 	}
 }
 
-// send produces a batch as its producer would, and returns the offset that the broker answers.
+// send produces a batch as its producer would, and returns the base offset from the response.
 func (c *cluster) send(t *testing.T, name string, transaction *string, batch record.Batch) int64 {
 	t.Helper()
 	topic, partition := c.topic(t, name)
 	request, to, in := kmsg.NewPtrProduceRequest(), kmsg.NewProduceRequestTopic(), kmsg.NewProduceRequestTopicPartition()
 	request.Acks, request.TimeoutMillis, request.TransactionID = -1, 10_000, transaction
 	sent := record.Batch(bytes.Clone(batch))
-	sent.SetBaseOffset(0) // that of a stored one was set by the broker
+	sent.SetBaseOffset(0) // the broker set the base offset of a stored batch
 	in.Partition, in.Records = partition.Partition, sent
 	to.Topic, to.TopicID, to.Partitions = topic.Topic, topic.ID, append(to.Partitions, in)
 	request.Topics = append(request.Topics, to)
@@ -77,7 +77,7 @@ func (c *cluster) send(t *testing.T, name string, transaction *string, batch rec
 	return got.BaseOffset
 }
 
-// next is the batch that the producer of another sends after it.
+// next builds the batch that the producer of last would send after it.
 func next(last record.Batch, value string) record.Batch {
 	b := record.NewBuilder(record.BuilderOptions{
 		ProducerID: last.ProducerID(), ProducerEpoch: last.ProducerEpoch(), BaseSequence: record.AddSequence(last.BaseSequence(), last.Count()), Transactional: last.IsTransactional(),
@@ -86,7 +86,7 @@ func next(last record.Batch, value string) record.Batch {
 	return b.Build()
 }
 
-// retry has an idempotent producer send its last batch again, and then the next one.
+// retry resends the idempotent producer's last batch, checks that it is deduplicated, and then sends the next one.
 func (c *cluster) retry(t *testing.T) {
 	t.Helper()
 	last := c.last(t, idempotentTopic)
@@ -98,7 +98,7 @@ func (c *cluster) retry(t *testing.T) {
 	}
 }
 
-// commitOpen has the producer of the open transaction add a record to it and commit.
+// commitOpen adds a record to the open transaction as its producer, and commits it.
 func (c *cluster) commitOpen(t *testing.T) {
 	t.Helper()
 	last, id := c.last(t, openTopic), openTransaction
@@ -116,7 +116,7 @@ func (c *cluster) commitOpen(t *testing.T) {
 	c.expect(t, reader, openTopic, 0, int(last.NextOffset())+1)
 }
 
-// expect polls until n records were read, and wants the first at an offset.
+// expect polls until it has read n records, and checks that they have consecutive offsets starting at first.
 func (c *cluster) expect(t *testing.T, reader *kgo.Client, topic string, first int64, n int) {
 	t.Helper()
 	for want := first; want < first+int64(n); {
@@ -133,8 +133,7 @@ func (c *cluster) expect(t *testing.T, reader *kgo.Client, topic string, first i
 	}
 }
 
-// consumeRest has a group go on behind what it had committed, and the member that was
-// away come back.
+// consumeRest checks that a group resumes at its committed offset, and that the absent static member can return.
 func (c *cluster) consumeRest(t *testing.T) {
 	t.Helper()
 	end := int(c.last(t, readTopic).NextOffset())
@@ -169,7 +168,7 @@ func (c *cluster) append(t *testing.T) {
 	})
 }
 
-// transact uses a transactional id of then again.
+// transact commits a transaction with a transactional id that the old release has stored.
 func (c *cluster) transact(t *testing.T) {
 	t.Helper()
 	producer := c.connect(t, kgo.TransactionalID("aborted"))

@@ -12,11 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// askAgain is the pause between two looks at what a broker is still doing.
-const askAgain = 20 * time.Millisecond
+// pollInterval is the pause between two checks of a broker's background work.
+const pollInterval = 20 * time.Millisecond
 
-// A reader collects all that a client can read of a cluster, a line for each fact.
-// Times and epochs that a restart may change are left out.
+// A reader collects everything that a client can read from a cluster, one line per fact. It omits times and epochs that
+// a restart may change.
 type reader struct {
 	client *kgo.Client
 	admin  *kadm.Client
@@ -27,7 +27,7 @@ func (r *reader) add(format string, args ...any) {
 	r.facts = append(r.facts, fmt.Sprintf(format, args...))
 }
 
-// readAll reads everything once no transaction is between its end and its markers.
+// readAll waits until all ended transactions have their markers, and returns all facts of the cluster.
 func readAll(ctx context.Context, client *kgo.Client) ([]string, error) {
 	r := &reader{client: client, admin: kadm.NewClient(client)}
 	for _, read := range []func(context.Context) error{r.transactions, r.topics, r.groups, r.brokers} {
@@ -47,7 +47,7 @@ func (r *reader) transactions(ctx context.Context) error {
 		if len(ending) == 0 {
 			break
 		}
-		time.Sleep(askAgain)
+		time.Sleep(pollInterval)
 	}
 	all, err := r.admin.DescribeTransactions(ctx)
 	if err != nil {
@@ -83,7 +83,7 @@ func (r *reader) topics(ctx context.Context) error {
 	return r.producers(ctx, topics)
 }
 
-// configs are those that were set by one source.
+// configs adds the configs of a resource that come from one of the given sources.
 func (r *reader) configs(of string, c kadm.ResourceConfig, sources ...kmsg.ConfigSource) {
 	for _, one := range c.Configs {
 		if slices.Contains(sources, one.Source) {
@@ -115,12 +115,12 @@ func (r *reader) partition(ctx context.Context, t kadm.TopicDetail, p kadm.Parti
 		if !visible[record.Offset] {
 			reaches = "hidden"
 		}
-		r.add("record %s-%d %d: %s, %s", t.Topic, p.Partition, record.Offset, reaches, tell(record))
+		r.add("record %s-%d %d: %s, %s", t.Topic, p.Partition, record.Offset, reaches, formatRecord(record))
 	}
 	return nil
 }
 
-// newest leaves the last record of each key: each replica compacts when it sees fit.
+// newest keeps only the last record of each key, because each replica compacts at its own time.
 func newest(all []*kgo.Record) []*kgo.Record {
 	last := make(map[string]int64)
 	for _, r := range all {
@@ -129,9 +129,9 @@ func newest(all []*kgo.Record) []*kgo.Record {
 	return slices.DeleteFunc(all, func(r *kgo.Record) bool { return r.Offset != last[string(r.Key)] })
 }
 
-// tell is a record in words. Markers may be written after the restart: their time and
-// leader epoch are of then.
-func tell(r *kgo.Record) string {
+// formatRecord describes a record in one line. It omits the time and leader epoch of a marker, which may be written
+// after the restart.
+func formatRecord(r *kgo.Record) string {
 	if r.Attrs.IsControl() {
 		return fmt.Sprintf("marker %x of producer %d epoch %d", r.Key, r.ProducerID, r.ProducerEpoch)
 	}
@@ -179,7 +179,7 @@ func (r *reader) fetch(ctx context.Context, t kadm.TopicDetail, p kadm.Partition
 	}
 }
 
-// fetchFrom is one fetch from a partition's leader.
+// fetchFrom sends one Fetch request to a partition's leader.
 func fetchFrom(ctx context.Context, client *kgo.Client, t kadm.TopicDetail, p kadm.PartitionDetail, offset int64, level kgo.IsolationLevel) (*kmsg.FetchResponseTopicPartition, error) {
 	request, topic, partition := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopic(), kmsg.NewFetchRequestTopicPartition()
 	if level == kgo.ReadCommitted() {
@@ -232,7 +232,7 @@ func (r *reader) groups(ctx context.Context) error {
 	return nil
 }
 
-// brokers are the cluster's id, what was set of brokers while they ran, and quotas.
+// brokers adds the cluster id, the dynamic broker configs and the quotas.
 func (r *reader) brokers(ctx context.Context) error {
 	metadata, err := r.admin.BrokerMetadata(ctx)
 	if err != nil {

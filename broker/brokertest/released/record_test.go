@@ -28,20 +28,20 @@ var (
 	release = flag.String("release", "", "name of the release whose folders TestRecord makes")
 )
 
-// folders are what is kept of each release.
+// folders lists the data directories that are archived for each release.
 var folders = map[string]struct {
 	brokers int
-	killed  bool // under load; the others are stopped
+	killed  bool // killed under load; otherwise stopped cleanly
 }{
 	"stopped": {brokers: 1},
 	"killed":  {brokers: 1, killed: true},
 	"three":   {brokers: 3},
 }
 
-// readFile is the entry that says what a client read.
+// readFile is the archive entry that lists the facts that a client read.
 const readFile = "read.txt"
 
-// TestRecord makes the folders of a release by that release's own program.
+// TestRecord creates the data directories of a release with that release's own binary.
 func TestRecord(t *testing.T) {
 	if *program == "" || *release == "" {
 		t.Skip("makes new folders: it needs -program and -release")
@@ -63,7 +63,7 @@ func TestRecord(t *testing.T) {
 	}
 }
 
-// pack keeps a folder, and what is read when the release's program serves it again.
+// pack archives a data directory, together with the facts that a client reads when the release's binary serves it again.
 func pack(t *testing.T, name, dir string, brokers int) {
 	t.Helper()
 	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
@@ -96,7 +96,7 @@ func pack(t *testing.T, name, dir string, brokers int) {
 	}
 }
 
-// A process is the release's program, serving a folder.
+// A process is the release's binary, serving a data directory.
 type process struct {
 	t       *testing.T
 	cmd     *exec.Cmd
@@ -104,7 +104,7 @@ type process struct {
 	client  *kgo.Client
 }
 
-// settings keep the folders small.
+// settings keep the data directories small.
 var settings = map[string]string{
 	"offsets.topic.num.partitions": "2", "transaction.state.log.num.partitions": "2", "log.cleaner.backoff.ms": "50", "group.initial.rebalance.delay.ms": "0",
 }
@@ -124,7 +124,7 @@ func launch(t *testing.T, dir string, brokers int) *process {
 	if err := p.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = p.cmd.Process.Kill() }) // an error says that it has ended
+	t.Cleanup(func() { _ = p.cmd.Process.Kill() }) // an error means that it has already exited
 	line, err := bufio.NewReader(out).ReadBytes('\n')
 	if err != nil {
 		t.Fatalf("%s says no address: %v", *program, err)
@@ -150,7 +150,7 @@ func (p *process) end(signal os.Signal) {
 	}
 }
 
-// loadUntil has producers at work, calls kill once enough is acknowledged, and ends them.
+// loadUntil runs transactional producers, calls kill once enough records are acknowledged, and then stops the producers.
 func (w *writer) loadUntil(t *testing.T, kill func()) {
 	t.Helper()
 	const producers, enough = 4, 400
@@ -165,7 +165,7 @@ func (w *writer) loadUntil(t *testing.T, kill func()) {
 	for i := range producers {
 		working.Go(func() error {
 			return w.with(func(client *kgo.Client) error {
-				context.AfterFunc(ctx, client.Close) // a record under way ends only with its client
+				context.AfterFunc(ctx, client.Close) // only closing the client fails a record in flight
 				for n := 0; ctx.Err() == nil; n++ {
 					if err := client.BeginTransaction(); err != nil {
 						return err

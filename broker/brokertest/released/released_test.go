@@ -24,12 +24,12 @@ import (
 	"github.com/oncelog/oncelog/protocol/memnet"
 )
 
-// TestReleasedFolders serves each folder of each release: clients read what they read
-// then, go on where they were, and all of that is there after another restart.
+// TestReleasedFolders serves each data directory of each release. Clients must read the same data as from that release
+// and continue where they stopped, and everything must survive another restart.
 func TestReleasedFolders(t *testing.T) {
 	forEach(t, func(t *testing.T, dir string, then time.Time, facts []string) {
 		synctest.Test(t, func(t *testing.T) {
-			time.Sleep(time.Until(then)) // open transactions and members are as old as they were
+			time.Sleep(time.Until(then)) // so that open transactions and members keep their age
 			c := serve(t, dir)
 			same(t, "what clients read", c.read(t), facts)
 			c.goOn(t)
@@ -42,7 +42,7 @@ func TestReleasedFolders(t *testing.T) {
 	})
 }
 
-// TestProgramServesFolders has the program itself serve them, years later.
+// TestProgramServesFolders serves the data directories with the real binary, at the current time, which may be years later.
 func TestProgramServesFolders(t *testing.T) {
 	if *program == "" || *release != "" {
 		t.Skip("runs a program: it needs -program, as make released gives it")
@@ -58,15 +58,14 @@ func TestProgramServesFolders(t *testing.T) {
 	})
 }
 
-// ages says whether a fact is another one years later: open transactions are aborted
-// by then, members gone and offsets forgotten.
+// ages reports whether a fact may change with time: open transactions are aborted, and members and offsets expire.
 func ages(fact string) bool {
 	kind, _, _ := strings.Cut(fact, " ")
 	return !slices.Contains([]string{"topic", "config", "quota", "cluster", "record"}, kind) || strings.Contains(fact, ": hidden, ") || strings.Contains(fact, ", marker ")
 }
 
-// forEach runs a test for each folder, unpacked: with the moment when it was last
-// written to, and what a client read from it then.
+// forEach unpacks each archived data directory and runs test on it, passing the time of its last write and the facts
+// that a client read from it then.
 func forEach(t *testing.T, test func(t *testing.T, dir string, then time.Time, facts []string)) {
 	t.Helper()
 	archives, err := filepath.Glob("testdata/*/*.zip")
@@ -84,7 +83,7 @@ func forEach(t *testing.T, test func(t *testing.T, dir string, then time.Time, f
 	}
 }
 
-// unpack makes a folder again.
+// unpack extracts an archive into dir, and returns the time of its last write and the recorded facts.
 func unpack(t *testing.T, archive, dir string) (then time.Time, facts []string) {
 	t.Helper()
 	packed, err := zip.OpenReader(archive)
@@ -117,14 +116,14 @@ func same(t *testing.T, what string, got, want []string) {
 	}
 }
 
-// A cluster is today's brokers on a folder of then.
+// A cluster runs the current brokers on the data directory of an earlier release.
 type cluster struct {
 	network *memnet.Network
 	servers []*brokertest.Server
 	client  *kgo.Client
 }
 
-// brokersIn lists the folders of brokers: dir itself, or those in it.
+// brokersIn returns the brokers' data directories: dir itself, or its numbered subdirectories.
 func brokersIn(t *testing.T, dir string) []string {
 	t.Helper()
 	_, found, err := broker.ReadFolder(dir)
@@ -141,7 +140,7 @@ func brokersIn(t *testing.T, dir string) []string {
 	return dirs
 }
 
-// serve starts a broker on each of the folders.
+// serve starts a broker on each data directory in dir, and waits until all are ready.
 func serve(t *testing.T, dir string) *cluster {
 	t.Helper()
 	dirs := brokersIn(t, dir)
@@ -157,7 +156,7 @@ func serve(t *testing.T, dir string) *cluster {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.stop(t) })
-	var known int64 // to one of them: where all brokers are now
+	var known int64 // the highest metadata offset, which has the current addresses of all brokers
 	for _, s := range c.servers {
 		known = max(known, s.MetadataOffset())
 	}
@@ -170,7 +169,7 @@ func serve(t *testing.T, dir string) *cluster {
 	return c
 }
 
-// properties are those with which a broker of n is started on its folder.
+// properties returns the settings for the broker on dir, in a cluster of n brokers.
 func properties(t *testing.T, dir string, n int) map[string]string {
 	t.Helper()
 	all := map[string]string{"log.dirs": dir}
@@ -212,7 +211,7 @@ func (c *cluster) read(t *testing.T) []string {
 	return facts
 }
 
-// stop ends the brokers cleanly. It may be called again.
+// stop shuts the brokers down cleanly. It may be called more than once.
 func (c *cluster) stop(t *testing.T) {
 	t.Helper()
 	var stopping errgroup.Group

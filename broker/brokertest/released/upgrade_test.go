@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A cluster that c8d0345 or 2a4c054 created has no share groups until somebody upgrades share.version. Then it keeps them.
+// A cluster that c8d0345 or 2a4c054 created has no share groups until share.version is upgraded. The upgrade survives a restart.
 func TestShareGroupsComeWithAnUpgrade(t *testing.T) {
 	forEach(t, func(t *testing.T, dir string, then time.Time, _ []string) {
 		var want error // later releases have share groups from their first start

@@ -12,23 +12,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Names that the test of a folder goes on with.
+// Names that both the writer and the later test of a data directory use.
 const (
 	openTopic, openTransaction = "open", "left-open"
 	readTopic, readGroup       = "codecs", "readers"
-	readBefore                 = 4 // records of it
+	readBefore                 = 4 // records that readGroup has committed
 	staticGroup                = "static"
 	idempotentTopic            = "idempotent"
 	openFor                    = 15 * time.Minute // transaction.max.timeout.ms
 )
 
-// A writer fills a broker with something of everything that lasts.
+// A writer fills a broker with a sample of every kind of persistent state.
 type writer struct {
 	brokers []string
 	admin   *kadm.Client
 }
 
-// topics and their configs; none loses records by age. Small segments give many files.
+// topics lists the topics and their configs. None loses records by age. Small segments result in many files.
 var topics = []struct {
 	name       string
 	partitions int32
@@ -50,7 +50,7 @@ const (
 	cleanableRatio = "min.cleanable.dirty.ratio"
 )
 
-// everything writes it all.
+// everything runs all steps of the writer.
 func (w *writer) everything(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
 		w.createTopics, w.codecs, w.idempotent, w.transactions, w.transform, w.segments, w.compact, w.consume, w.change,
@@ -62,7 +62,7 @@ func (w *writer) everything(ctx context.Context) error {
 	return nil
 }
 
-// with runs do with a client that is closed behind it.
+// with calls do with a new client, and closes the client afterward.
 func (w *writer) with(do func(*kgo.Client) error, options ...kgo.Opt) error {
 	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(w.brokers...), kgo.RecordPartitioner(kgo.ManualPartitioner())}, options...)...)
 	if err != nil {
@@ -93,7 +93,7 @@ func (w *writer) createTopic(ctx context.Context, name string, partitions int32,
 	return nil
 }
 
-// codecs sends a batch in each, of records with and without key, value and headers.
+// codecs sends one batch with each compression codec, of records with and without key, value and headers.
 func (w *writer) codecs(ctx context.Context) error {
 	for name, codec := range map[string]kgo.CompressionCodec{
 		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
@@ -112,7 +112,7 @@ func (w *writer) codecs(ctx context.Context) error {
 	return nil
 }
 
-// one sends records one by one, each a batch.
+// one sends records one by one, each in its own batch.
 func one(ctx context.Context, client *kgo.Client, records ...*kgo.Record) error {
 	for _, r := range records {
 		if err := client.ProduceSync(ctx, r).FirstErr(); err != nil {
@@ -122,7 +122,7 @@ func one(ctx context.Context, client *kgo.Client, records ...*kgo.Record) error 
 	return nil
 }
 
-// numbered makes n records; their keys repeat after every keys of them.
+// numbered returns n records that cycle through the given number of keys.
 func numbered(topic string, n, keys int) []*kgo.Record {
 	all := make([]*kgo.Record, n)
 	for i := range all {
@@ -131,12 +131,12 @@ func numbered(topic string, n, keys int) []*kgo.Record {
 	return all
 }
 
-// idempotent sends more batches than a partition remembers of a producer.
+// idempotent sends more batches than a partition remembers per producer.
 func (w *writer) idempotent(ctx context.Context) error {
 	return w.with(func(client *kgo.Client) error { return one(ctx, client, numbered(idempotentTopic, 7, 7)...) })
 }
 
-// transactions leaves one committed, one aborted and one open.
+// transactions writes one committed, one aborted and one open transaction.
 func (w *writer) transactions(ctx context.Context) error {
 	for id, end := range map[string]kgo.TransactionEndTry{"committed": kgo.TryCommit, "aborted": kgo.TryAbort} {
 		err := w.with(func(client *kgo.Client) error {
@@ -180,7 +180,7 @@ func (w *writer) transform(ctx context.Context) error {
 	return nil
 }
 
-// segments fills two topics of many, and moves the start of one.
+// segments fills two topics with many segments, and raises the log start of one.
 func (w *writer) segments(ctx context.Context) error {
 	return w.with(func(client *kgo.Client) error {
 		if err := errors.Join(one(ctx, client, numbered("segments", 60, 60)...), one(ctx, client, numbered("trimmed", 60, 60)...)); err != nil {
@@ -193,8 +193,8 @@ func (w *writer) segments(ctx context.Context) error {
 	})
 }
 
-// compact waits until the broker has compacted, and then has it compact no more: what
-// is read later would depend on the moment.
+// compact waits until the broker has compacted the topic, and then turns compaction off, so that later reads do not
+// depend on timing.
 func (w *writer) compact(ctx context.Context) error {
 	const sent, keys = 200, 10
 	return w.with(func(client *kgo.Client) error {
@@ -204,7 +204,7 @@ func (w *writer) compact(ctx context.Context) error {
 			return err
 		}
 		r := &reader{client: client, admin: w.admin}
-		for left := sent; left > sent/2; time.Sleep(askAgain) {
+		for left := sent; left > sent/2; time.Sleep(pollInterval) {
 			topics, err := w.admin.ListTopics(ctx, compacted)
 			if err != nil {
 				return err
@@ -227,7 +227,7 @@ func (w *writer) configure(ctx context.Context, topic, name, value string) error
 	return changed[0].Err
 }
 
-// staticMember is a member that does not leave its group when it ends (KIP-345).
+// staticMember returns the options of a member that does not leave its group when it closes (KIP-345).
 func staticMember() []kgo.Opt {
 	return []kgo.Opt{
 		kgo.ConsumerGroup(staticGroup), kgo.InstanceID("stays"), kgo.SessionTimeout(openFor),
@@ -235,8 +235,7 @@ func staticMember() []kgo.Opt {
 	}
 }
 
-// consume leaves a group in the middle of a topic, one whose member is only away, and one
-// that has never had any.
+// consume creates three groups: one in the middle of a topic, one with an absent static member, and one that never had a member.
 func (w *writer) consume(ctx context.Context) error {
 	err := w.with(func(client *kgo.Client) error {
 		fetches := client.PollRecords(ctx, readBefore)
@@ -258,7 +257,7 @@ func (w *writer) consume(ctx context.Context) error {
 	return errors.Join(err, answer.Error())
 }
 
-// change alters what was made: partitions, a topic under its old name, settings, quotas.
+// change alters existing state: it adds partitions, recreates a topic under the same name, and sets a broker config and a quota.
 func (w *writer) change(ctx context.Context) error {
 	if _, err := w.admin.UpdatePartitions(ctx, 3, "extended"); err != nil {
 		return err

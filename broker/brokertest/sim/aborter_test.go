@@ -18,22 +18,22 @@ import (
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
-// abortedTopic has transactions, and loses its oldest records all the time.
+// abortedTopic has transactions, and continually loses its oldest records.
 const abortedTopic = "sim-aborted"
 
-// An aborter writes transactions and aborts half of them. Retention or DeleteRecords, or both, remove them soon, while a
-// read_committed consumer reads the topic from its start again and again.
+// An aborter writes transactions and aborts half of them. Retention or DeleteRecords, or both, remove them soon, while
+// a read_committed consumer repeatedly reads the topic from its start.
 type aborter struct {
 	options []kgo.Opt
 	random  *rand.Rand
 	deletes bool
 	racks   []string // the reader is in the last one, if there are any
 
-	// The writer's, by value.
-	sent      map[string]bool  // true: a commit was requested
+	// The writer's state, by record value.
+	sent      map[string]bool  // true if a commit was requested
 	committed map[string]int64 // the offset, if the commit was confirmed
 
-	read map[string]int64 // the reader's: the offset by value
+	read map[string]int64 // the reader's state: offsets by record value
 }
 
 func newAborter(ctx context.Context, seed uint64, options []kgo.Opt) (*aborter, error) {
@@ -48,7 +48,7 @@ func newAborter(ctx context.Context, seed uint64, options []kgo.Opt) (*aborter, 
 	return a, createTopic(ctx, abortedTopic, configs, options)
 }
 
-// run works until ctx ends.
+// run writes and reads until ctx is done.
 func (a *aborter) run(ctx context.Context) error {
 	options := append(a.options, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(200*time.Millisecond))
 	if len(a.racks) > 0 {
@@ -116,7 +116,7 @@ func (a *aborter) readFromStart(ctx context.Context, reader *kgo.Client) {
 	reader.RemoveConsumePartitions(map[string][]int32{abortedTopic: {0}})
 }
 
-// judge reads what is left of the topic, and checks it and all that was read before.
+// judge reads the rest of the topic, and checks it together with all records that were read before.
 func (a *aborter) judge(ctx context.Context) ([]verify.Anomaly, error) {
 	time.Sleep(transactionTimeout) // the last transaction may be open
 	start, left, err := readAgain(ctx, abortedTopic, kgo.ReadCommitted(), a.options)
@@ -126,7 +126,8 @@ func (a *aborter) judge(ctx context.Context) ([]verify.Anomaly, error) {
 	return a.check(start, left), nil
 }
 
-// check requires that no record was read without a request to commit it, and that the committed ones above the log start are left.
+// check verifies that no record was read unless its commit was requested, and that all committed records from the log
+// start on remain.
 func (a *aborter) check(start int64, left map[int64]*kgo.Record) (found []verify.Anomaly) {
 	for offset, r := range left {
 		a.read[string(r.Value)] = offset
@@ -144,7 +145,7 @@ func (a *aborter) check(start int64, left map[int64]*kgo.Record) (found []verify
 	return found
 }
 
-// deleteRecords raises the log start of a topic's only partition; -1 is the high watermark.
+// deleteRecords raises the log start of a topic's only partition to upTo, or to the high watermark if upTo is -1.
 func deleteRecords(ctx context.Context, client *kgo.Client, topic string, upTo int64) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()

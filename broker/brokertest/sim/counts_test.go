@@ -14,7 +14,7 @@ import (
 	"github.com/oncelog/oncelog/conformance/verify"
 )
 
-// counts are how often things happened, by name. Each kind of fault is counted under its own name.
+// counts maps the name of an event to how often it occurred. Each kind of fault is counted under its own name.
 type counts map[string]int
 
 const (
@@ -26,7 +26,7 @@ const (
 	probes             = "probes"
 )
 
-// logged are the things that are counted by a message in the brokers' log.
+// logged maps the name of a count to the broker log message that it counts.
 var logged = map[string]string{
 	"snapshots installed":            "installed the leader's boundary",
 	"log starts raised by retention": "retention raised the log start",
@@ -54,7 +54,7 @@ func (c counts) addFigures(f verify.Figures) {
 	})
 }
 
-// countEvents counts the world, and what the brokers have logged.
+// countEvents counts the shape of the cluster, and the messages in the brokers' log.
 func (o *outcome) countEvents() {
 	o.counts[worldsWith("brokers", o.plan.brokers)]++
 	o.counts[worldsWith("replicas", o.plan.replicas)]++
@@ -74,10 +74,10 @@ func (c counts) String() string {
 	return s.String()
 }
 
-// conclusiveSeeds is how many seeds it takes until even the rarest thing can be expected to happen.
+// conclusiveSeeds is the number of seeds in which even the rarest event is expected to occur.
 const conclusiveSeeds = 150
 
-// missing returns what happened too rarely in so many seeds for them to prove anything.
+// missing returns the names of the events that occurred too rarely for a run of so many seeds to be conclusive.
 func (c counts) missing(seeds int) (names []string) {
 	least := counts{"acknowledged records": seeds, "committed transactions": seeds, "records through a pipeline": seeds}
 	if seeds >= conclusiveSeeds {
@@ -91,7 +91,7 @@ func (c counts) missing(seeds int) (names []string) {
 	return names
 }
 
-// everything returns a count of 1 for each thing that must happen.
+// everything returns a count of 1 for each event that must occur.
 func everything() counts {
 	all := counts{}
 	all.addFigures(verify.Figures{})

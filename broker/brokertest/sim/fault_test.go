@@ -10,7 +10,7 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// A kind is one way in which a cluster is disturbed.
+// A kind is a type of fault.
 type kind string
 
 const (
@@ -20,10 +20,10 @@ const (
 	parted    kind = "parted"            // nothing passes between the node and one other
 	split     kind = "split"             // nothing passes between two random groups of nodes
 	stalled   kind = "stalled"           // the node is cut off from clients too
-	slow      kind = "slow link"         // all that the node sends arrives late
+	slow      kind = "slow link"         // everything that the node sends arrives late
 	restarted kind = "restarted"         // the node is shut down, and started again
 	killed    kind = "killed"            // the node's process is killed, and started again
-	unplugged kind = "power failure"     // likewise, and what was not synced is gone
+	unplugged kind = "power failure"     // likewise, and unsynced data is lost
 	wiped     kind = "new disk"          // likewise, and everything is gone
 	removed   kind = "directory removed" // likewise, and the directories of some partitions are gone
 	killedAll kind = "all killed"        // every process
@@ -38,7 +38,7 @@ const (
 	elected   kind = "election"          // of the preferred leaders
 )
 
-// kinds are all of them, with their weights in an average world.
+// kinds lists all kinds of faults, with their weights in an average world.
 var kinds = []struct {
 	kind   kind
 	weight int
@@ -49,7 +49,7 @@ var kinds = []struct {
 	{moved, 6}, {movedBack, 3}, {canceled, 2}, {elected, 1},
 }
 
-// isRequest reports whether the kind is a request of an operator, which no later step ends.
+// isRequest reports whether the kind is an operator's request, rather than a fault that a later step ends.
 func (k kind) isRequest() bool { return k == moved || k == movedBack || k == canceled || k == elected }
 
 // needsPeers reports whether the kind requires more than one broker.
@@ -59,16 +59,16 @@ func (k kind) needsPeers() bool {
 
 // A fault is one step of a plan. Faults may overlap, also on one node.
 type fault struct {
-	at       time.Duration // since the first one could begin
+	at       time.Duration // since the start of the plan
 	kind     kind
 	node     int32
-	length   time.Duration // of a request: until it is taken back
-	delay    time.Duration // of what is slow
-	rule     vfs.Rule      // of faulty and full
-	mode     vfs.CrashMode // of a power failure
-	seed     uint64        // of the remaining choices, such as partitions, replicas and links
+	length   time.Duration // for a request, the time until it is reverted
+	delay    time.Duration // for the slow kinds
+	rule     vfs.Rule      // for faulty and full
+	mode     vfs.CrashMode // for a power failure
+	seed     uint64        // for the remaining choices, such as partitions, replicas and links
 	oneByOne bool          // links heal, and nodes start, at different times
-	asked    bool          // of cutOff: at its end, a client asks the node for the offsets of groups
+	asked    bool          // for cutOff: when it ends, a client fetches group offsets from the node
 }
 
 func (f fault) String() string {
@@ -122,7 +122,7 @@ func faultOf(r *rand.Rand, k kind, brokers, longest int) fault {
 	return f
 }
 
-// between draws a time from least to most milliseconds.
+// between draws a duration from least to most milliseconds.
 func between(r *rand.Rand, least, most int) time.Duration {
 	return time.Duration(least+r.IntN(most-least+1)) * time.Millisecond
 }

@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// newest returns the running node among some that has applied the most metadata, and that offset. The node is 0 if none runs.
+// newest returns the running node in among that has applied the most metadata, and its metadata offset. The node is 0 if none runs.
 func (n *nemesis) newest(among []int32) (node int32, offset int64) {
 	for _, candidate := range among {
 		if s := n.machines[candidate].server(); s != nil && (node == 0 || s.MetadataOffset() > offset) {
@@ -18,7 +18,7 @@ func (n *nemesis) newest(among []int32) (node int32, offset int64) {
 	return node, offset
 }
 
-// look asks one of some nodes for the state of all partitions, and enters into the ledger which moves have ended.
+// look returns the state of all partitions from the newest node in among, and records completed moves in the ledger.
 func (n *nemesis) look(ctx context.Context, among []int32) (map[partition]state, error) {
 	node, offset := n.newest(among)
 	if node == 0 {
@@ -41,8 +41,9 @@ func (n *nemesis) look(ctx context.Context, among []int32) (map[partition]state,
 	return states, nil
 }
 
-// updateLedger enters which moves have ended, and which replicas have recovered: all brokers report them in sync when it is calm.
-// What cannot be found out stays as it is, which errs on the safe side.
+// updateLedger records which moves have completed, and which replicas have recovered. A replica has recovered if the
+// cluster is calm and all brokers report it in sync. Entries that cannot be checked stay unchanged, which errs on the
+// safe side.
 func (n *nemesis) updateLedger(ctx context.Context) {
 	if _, err := n.look(ctx, n.nodes()); err != nil || !n.isCalm() {
 		return
@@ -64,8 +65,9 @@ func (n *nemesis) updateLedger(ctx context.Context) {
 	}
 }
 
-// permitted returns a fault as the conditions of the guarantees permit it now, and the directories that it removes. If too many
-// replicas would have lost entries, the fault strikes the next node that can afford it, or becomes a kill.
+// permitted adjusts a fault so that it stays within the conditions of the guarantees, and returns it with the
+// directories that it removes. If too many replicas would have lost entries, the fault moves to the next node that can
+// tolerate it, or becomes a kill.
 func (n *nemesis) permitted(ctx context.Context, f fault) (_ fault, directories []string) {
 	if forgets := f.kind == wiped || f.kind == removed || f.kind == unplugged && !n.synced; !forgets {
 		return f, nil
@@ -88,7 +90,7 @@ func (w world) wipesFounder(f fault) bool { return f.kind == wiped && w.grown &&
 
 func (n *nemesis) isDown(node int32) bool { return n.machines[node].server() == nil }
 
-// lose enters into the ledger what a fault loses, and reports whether that is permitted.
+// lose records a fault's data loss in the ledger. It returns the directories to remove, and reports whether the loss is permitted.
 func (n *nemesis) lose(f fault) (directories []string, ok bool) {
 	all := sorted(n.ledger.partitions)
 	if n.wipesFounder(f) && (n.lasting > 0 || slices.ContainsFunc(n.nodes(), n.isDown)) {

@@ -81,7 +81,7 @@ func (o *outcome) report(t *testing.T) {
 // frozenTime is the real time after which a run counts as frozen. Most runs take a second.
 const frozenTime = 3 * time.Minute
 
-// reportFrozen keeps the plan and the log of a run that does not end, and ends the process with the stacks of all goroutines.
+// reportFrozen saves the plan and the log of a run that hangs, and panics with the stacks of all goroutines.
 func (o *outcome) reportFrozen() {
 	directory, err := o.keep(*keepIn)
 	debug.SetTraceback("all")
@@ -89,7 +89,7 @@ func (o *outcome) reportFrozen() {
 		"or waits for a mutex: look for one in a bubble that is not durably blocked", o.plan.seed, directory, err))
 }
 
-// namesOf lists the different names of anomalies.
+// namesOf returns the distinct names of the anomalies, sorted and separated by commas.
 func namesOf(anomalies []verify.Anomaly) string {
 	var names []string
 	for _, a := range anomalies {

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// A partition is named as clients name it.
+// A partition identifies a partition by topic name and index.
 type partition struct {
 	topic string
 	index int32
@@ -24,9 +24,10 @@ func sorted[V any](all map[partition]V) []partition {
 	})
 }
 
-// A group is what is known of the voters of a partition, or of the metadata.
+// A group is the ledger's view of the voters of a partition, or of the metadata.
 type group struct {
-	// sets are the replicas when the group was last seen at rest, and the target of each move since. The voters are a mix of them.
+	// sets holds the replicas from when the group was last seen without a move, and the target of each move since. The
+	// voters are a mix of them.
 	sets   [][]int32
 	forgot []int32 // nodes that may have lost entries, and were not seen in sync since
 }
@@ -38,7 +39,8 @@ func (g group) holders() []int32 {
 
 func (g group) target() []int32 { return g.sets[len(g.sets)-1] }
 
-// isSafe reports whether the guarantees hold: fewer than a majority of the voters have forgotten, by the smallest of the sets.
+// isSafe reports whether the guarantees hold: fewer than a majority of the voters have lost entries, measured against
+// the smallest set.
 func (g group) isSafe() bool {
 	return !slices.ContainsFunc(g.sets, func(set []int32) bool { return len(g.forgot) > len(set)/2 })
 }
@@ -64,12 +66,13 @@ func (g group) atRest(replicas []int32) group {
 	return g
 }
 
-// isHealthy reports whether a node is an intact voter, however far the moves have come.
+// isHealthy reports whether a node is an intact voter, regardless of the progress of the moves.
 func (g group) isHealthy(node int32) bool {
 	return !slices.Contains(g.forgot, node) && !slices.ContainsFunc(g.sets, func(set []int32) bool { return !slices.Contains(set, node) })
 }
 
-// hasMajority reports whether the healthy ones among some nodes are a majority of the voters, however far the moves have come.
+// hasMajority reports whether the healthy nodes among the given ones are a majority of the voters, regardless of the
+// progress of the moves.
 func (g group) hasMajority(nodes []int32) bool {
 	healthy := 0
 	for _, node := range nodes {
@@ -89,8 +92,8 @@ type ledger struct {
 	unsure      bool  // a request for a move got no clear response, and may still take effect
 }
 
-// lose records that a node loses entries of some partitions, and perhaps of the metadata. If the guarantees would not hold then,
-// it records nothing and returns false.
+// lose records that a node loses entries of the given partitions, and of the metadata if metadata is true. If that
+// would void the guarantees, it records nothing and returns false.
 func (l *ledger) lose(node int32, partitions []partition, metadata bool) bool {
 	unsafe := func(p partition) bool { return !l.partitions[p].afterLoss(node).isSafe() }
 	if slices.ContainsFunc(partitions, unsafe) || metadata && !l.metadata.afterLoss(node).isSafe() {

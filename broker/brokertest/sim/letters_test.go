@@ -27,7 +27,7 @@ type letterJudge struct {
 	counts   counts
 }
 
-// newLetterJudge gives the share group a dead-letter topic.
+// newLetterJudge creates a dead-letter topic for the share group, and returns its judge.
 func (n *nemesis) newLetterJudge(ctx context.Context, options []kgo.Opt) (*letterJudge, error) {
 	if err := createTopic(ctx, letterTopic, map[string]string{"errors.deadletterqueue.group.enable": "true"}, options); err != nil {
 		return nil, err
@@ -44,7 +44,7 @@ func (n *nemesis) newLetterJudge(ctx context.Context, options []kgo.Opt) (*lette
 
 func (*letterJudge) run(context.Context) error { return nil } // the brokers write the topic
 
-// judge is called when the group has no lag.
+// judge checks the dead-letter topic against the history. The group must have no lag.
 func (j *letterJudge) judge(ctx context.Context) ([]verify.Anomaly, error) {
 	_, records, err := readAgain(ctx, letterTopic, kgo.ReadUncommitted(), j.options)
 	if err != nil {
@@ -79,13 +79,13 @@ func letterOf(r *kgo.Record) letter {
 // A sharedRecord is a committed record of a topic that the share group reads.
 type sharedRecord struct {
 	value     string
-	limit     string          // of deliveries
+	limit     string          // the delivery limit
 	asked     map[string]bool // the acknowledgements that workers have sent
 	hasLetter bool
 }
 
-// checkLetters requires a dead letter for each record that no worker has tried to accept, and for each
-// dead letter a committed record with that value, which a worker has rejected or which has reached the delivery limit.
+// checkLetters verifies that each record that no worker has tried to accept has a dead letter. Each dead letter must
+// match a committed record with the same value, which a worker has rejected or which has reached the delivery limit.
 func checkLetters(history verify.History, letters []letter) (found []verify.Anomaly) {
 	records := sharedRecords(history)
 	for _, l := range letters {
@@ -104,7 +104,7 @@ func checkLetters(history verify.History, letters []letter) (found []verify.Anom
 	return found
 }
 
-// sharedRecords returns the records by their places.
+// sharedRecords returns the share group's records, keyed by "topic-partition@offset".
 func sharedRecords(history verify.History) map[string]*sharedRecord {
 	placeOf := func(e *verify.Event) string { return fmt.Sprintf("%s-%d@%d", e.Topic, e.Partition, e.Offset) }
 	limits, records := map[string]int32{}, map[string]*sharedRecord{}

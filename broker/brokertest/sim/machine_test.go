@@ -21,15 +21,15 @@ import (
 // dataDirectory is where a broker of brokertest keeps its partitions.
 const dataDirectory = "data"
 
-// A machine is the process and the disk of one broker. A start can take long, so it runs in the background, and is repeated until it
-// succeeds, as a service manager would do it.
+// A machine is the process and the disk of one broker. A start can take long, so it runs in the background and is
+// retried until it succeeds, as by a service manager.
 type machine struct {
 	node    int32
 	cluster *brokertest.Cluster
 	logger  *slog.Logger
-	holds   int         // faults that keep the broker down
-	rules   []*vfs.Rule // of the disk's faults
-	delays  []vfs.Rule  // of the disk without a fault
+	holds   int         // number of faults that keep the broker down
+	rules   []*vfs.Rule // the disk's active faults
+	delays  []vfs.Rule  // the disk's normal latencies
 	badDisk bool        // the disk has had a fault since the broker was started
 
 	cancelStart context.CancelFunc
@@ -75,13 +75,13 @@ func (m *machine) start(ctx context.Context) {
 	}()
 }
 
-// abortStart ends a start that is under way.
+// abortStart cancels a start that is in progress, and waits for it to end.
 func (m *machine) abortStart() {
 	m.cancelStart()
 	<-m.startEnded
 }
 
-// shutDown stops the broker in order. It may fail to do so on a bad disk, which is no error.
+// shutDown stops the broker cleanly. If that fails on a faulty disk, it kills the broker and returns nil.
 func (m *machine) shutDown() error {
 	if m.abortStart(); m.server() == nil {
 		return nil
@@ -95,9 +95,9 @@ func (m *machine) shutDown() error {
 	return err
 }
 
-// crash ends the broker at once, also in the middle of its start.
+// crash kills the broker immediately, even during its start.
 func (m *machine) crash(mode vfs.CrashMode, seed uint64) {
-	if m.server() == nil { // a start that is aborted must not tidy up
+	if m.server() == nil { // an aborted start must not clean up
 		var frozen []vfs.Rule
 		for _, op := range []vfs.Op{vfs.OpOpen, vfs.OpWrite, vfs.OpTruncate, vfs.OpRename, vfs.OpRemove, vfs.OpMkdir} {
 			frozen = append(frozen, vfs.Rule{Op: op, Error: vfs.ErrCrashed})
@@ -106,7 +106,7 @@ func (m *machine) crash(mode vfs.CrashMode, seed uint64) {
 	}
 	m.abortStart()
 	disk := m.cluster.Faults(m.node)
-	hurry := time.AfterFunc(time.Nanosecond, func() { disk.SetRules() }) // what waits for the disk fails, and does not delay the kill
+	hurry := time.AfterFunc(time.Nanosecond, func() { disk.SetRules() }) // pending disk operations fail, and do not delay the kill
 	m.cluster.Crash(m.node, mode, seed)
 	hurry.Stop()
 	synctest.Wait()
@@ -129,7 +129,7 @@ func (m *machine) remove(name string) error {
 	return nil
 }
 
-// addRule gives the disk a fault until the returned function is called.
+// addRule injects a disk fault until the returned function is called.
 func (m *machine) addRule(rule vfs.Rule) (end func()) {
 	m.rules = append(m.rules, &rule)
 	m.badDisk = true

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestMain has memory collected less often: seeds are many and small.
+// TestMain makes garbage collection less frequent, because there are many short runs.
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(400)
 	os.Exit(m.Run())

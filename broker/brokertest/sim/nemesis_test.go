@@ -14,7 +14,7 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// A nemesis carries out a plan. One goroutine begins and ends all faults, so it needs no mutex.
+// A nemesis carries out a plan. One goroutine starts and ends all faults, so it needs no mutex.
 type nemesis struct {
 	plan
 	cluster  *brokertest.Cluster
@@ -26,26 +26,26 @@ type nemesis struct {
 	operator *operator
 	ledger   *ledger
 
-	now      time.Duration // in the plan; it stands still while an action runs
-	actions  []action      // that are to come, the next one first
+	now      time.Duration // the time in the plan; it does not advance while an action runs
+	actions  []action      // pending, earliest first
 	lasting  int           // faults, or parts of them, that have not ended
-	lastEnd  time.Time     // of a fault
+	lastEnd  time.Time     // when the last fault ended
 	problems []verify.Anomaly
 }
 
-// An action is the beginning or the end of a fault.
+// An action is the start or the end of a fault.
 type action struct {
 	at time.Duration
 	do func()
 }
 
-// after schedules an action.
+// after schedules do to run d later in the plan.
 func (n *nemesis) after(d time.Duration, do func()) {
 	n.actions = append(n.actions, action{n.now + d, do})
 	slices.SortStableFunc(n.actions, func(a, b action) int { return cmp.Compare(a.at, b.at) })
 }
 
-// run carries out the faults up to the end of the plan. Some may still last then.
+// run carries out the faults up to the end of the plan. Some may still be active when it returns.
 func (n *nemesis) run(ctx context.Context) {
 	for _, f := range n.faults {
 		n.after(f.at, func() { n.begin(ctx, f) })
@@ -63,14 +63,15 @@ func (n *nemesis) runNext() {
 	next.do()
 }
 
-// endAll ends the faults that still last.
+// endAll ends the faults that are still active.
 func (n *nemesis) endAll() {
 	for len(n.actions) > 0 {
 		n.runNext()
 	}
 }
 
-// sleepUntil waits for a time of the plan. In the middle of a long pause clients get a slow network, which saves CPU time.
+// sleepUntil sleeps until the given time in the plan. In the middle of a long pause, clients get a slow network, which
+// saves CPU time.
 func (n *nemesis) sleepUntil(at time.Duration) {
 	const edge = 2 * time.Second
 	pause := at - n.now
@@ -86,7 +87,7 @@ func (n *nemesis) sleepUntil(at time.Duration) {
 	time.Sleep(edge)
 }
 
-// hold counts a fault as lasting until the returned function is called.
+// hold counts a fault as active until the returned function is called.
 func (n *nemesis) hold() (release func()) {
 	if n.lasting++; n.lasting == 1 {
 		n.recorder.Add(verify.Event{Kind: verify.Kill})
@@ -99,7 +100,7 @@ func (n *nemesis) hold() (release func()) {
 	}
 }
 
-// begin begins a fault, and schedules its end.
+// begin starts a fault, and schedules its end.
 func (n *nemesis) begin(ctx context.Context, f fault) {
 	if f.kind.isRequest() {
 		n.logger.Info("begin", "fault", f)
@@ -136,7 +137,7 @@ func (n *nemesis) begin(ctx context.Context, f fault) {
 	})
 }
 
-// endAlone ends a fault that has taken a broker down, and waits for that broker. The rest of the plan waits too.
+// endAlone ends a fault that has taken a broker down, and waits for that broker to start. The rest of the plan is paused meanwhile.
 func (n *nemesis) endAlone(f fault, end func()) {
 	time.Sleep(f.length)
 	end()
@@ -178,7 +179,7 @@ func (n *nemesis) inject(ctx context.Context, f fault, directories []string) (en
 	return ends
 }
 
-// takeDown ends a broker as a fault says. The returned function starts it again, unless another fault keeps it down.
+// takeDown stops a broker in the way that f specifies. The returned function restarts it, unless another fault keeps it down.
 func (n *nemesis) takeDown(ctx context.Context, m *machine, f fault, directories []string) (end func()) {
 	switch f.kind {
 	case restarted:
@@ -202,14 +203,14 @@ func (n *nemesis) takeDown(ctx context.Context, m *machine, f fault, directories
 	}
 }
 
-// check records an error as the anomaly broken.
+// check records a non-nil err as the anomaly "broken".
 func (n *nemesis) check(what string, err error) {
 	if err != nil {
 		n.problems = append(n.problems, anomaly("broken", "%s: %v", what, err))
 	}
 }
 
-// calmTime is how long all brokers must have run without a fault before an operator believes what they report.
+// calmTime is how long all brokers must have run without a fault before the operator trusts their reports.
 const calmTime = 3 * time.Second
 
 // isCalm reports whether all brokers have run without a fault for calmTime.

@@ -10,13 +10,13 @@ import (
 	"github.com/oncelog/oncelog/protocol/memnet"
 )
 
-// Hosts in the cluster's network, beside those of the brokers.
+// Hosts in the cluster's network, besides those of the brokers.
 const (
 	outside      = ""         // of the clients
 	operatorHost = "operator" // no fault cuts it off
 )
 
-// Latencies between clients and brokers. Without one, a client that retries at once would keep virtual time from passing.
+// Latencies between clients and brokers. Without latency, a client that retries immediately would keep virtual time from advancing.
 const (
 	latency     = 4 * time.Millisecond
 	idleLatency = 700 * time.Millisecond
@@ -25,10 +25,10 @@ const (
 // A direction leads from one host to another.
 type direction struct{ from, to string }
 
-// A link is the directions between two hosts that are cut and healed together.
+// A link is a set of directions between two hosts that are cut and healed together.
 type link []direction
 
-// A network adds up the faults of each direction.
+// A network combines the overlapping faults of each direction.
 type network struct {
 	net           *memnet.Network
 	nodes         []int32
@@ -37,7 +37,7 @@ type network struct {
 	clientLatency time.Duration
 }
 
-// newNetwork draws the delays between brokers.
+// newNetwork returns a network with random delays between the brokers.
 func newNetwork(net *memnet.Network, p plan) *network {
 	n := &network{net: net, nodes: p.nodes(), cuts: map[direction]int{}, delays: map[direction]time.Duration{}}
 	random := rand.New(rand.NewPCG(p.seed, 7))
@@ -67,7 +67,7 @@ func (n *network) setClientLatency(to time.Duration) {
 	n.clientLatency = to
 }
 
-// slow delays all that a node sends to brokers and clients, until the returned function is called.
+// slow delays everything that a node sends to brokers and clients, until the returned function is called.
 func (n *network) slow(node int32, delay time.Duration) (end func()) {
 	add := func(delay time.Duration) {
 		n.addDelay(direction{brokertest.HostName(node), outside}, delay)

@@ -30,7 +30,7 @@ type operator struct {
 }
 
 func newOperator(c *brokertest.Cluster) (*operator, error) {
-	versions := kversion.Stable() // those that name topics, and have one group
+	versions := kversion.Stable() // limited to versions with topic names and a single group
 	versions.SetMaxKeyVersion(kmsg.Produce.Int16(), 11)
 	versions.SetMaxKeyVersion(kmsg.OffsetCommit.Int16(), 8)
 	versions.SetMaxKeyVersion(kmsg.OffsetFetch.Int16(), 7)
@@ -44,7 +44,8 @@ func (o *operator) close() {
 	o.client.Close()
 }
 
-// ask sends a request to a node. It repeats the request if that fails at once, as on a connection to a broker's last process.
+// ask sends a request to a node. Except for Produce, it retries once if the request fails before the timeout, as it
+// does on a connection to a broker's previous process.
 func ask[R kmsg.Response](ctx context.Context, o *operator, node int32, req kmsg.Request) (resp R, err error) {
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
@@ -59,7 +60,7 @@ func ask[R kmsg.Response](ctx context.Context, o *operator, node int32, req kmsg
 	return got.(R), nil
 }
 
-// A state is what a broker reports of a partition.
+// A state is a broker's report of a partition.
 type state struct {
 	directory        string
 	leader           int32
@@ -67,7 +68,7 @@ type state struct {
 	moving           bool
 }
 
-// describe asks a node for the state of all partitions.
+// describe requests the state of all partitions from a node.
 func (o *operator) describe(ctx context.Context, node int32) (map[partition]state, error) {
 	moves, err := ask[*kmsg.ListPartitionReassignmentsResponse](ctx, o, node, kmsg.NewPtrListPartitionReassignmentsRequest())
 	if err != nil {
@@ -93,7 +94,7 @@ func (o *operator) describe(ctx context.Context, node int32) (map[partition]stat
 	return all, nil
 }
 
-// metadataVoters asks a node for the voters of the metadata.
+// metadataVoters requests the voters of the metadata from a node.
 func (o *operator) metadataVoters(ctx context.Context, node int32) (voters []int32, err error) {
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}

@@ -14,13 +14,13 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// A world is the cluster of a run.
+// A world describes the cluster of a run.
 type world struct {
 	brokers       int
-	grown         bool // it began as one broker
+	grown         bool // the cluster started as one broker
 	replicas      int  // of new topics
 	coordinators  int  // replicas of the coordinators' topics
-	fewest        int  // replicas that a move leaves
+	fewest        int  // the fewest replicas after a move
 	minInSync     int
 	synced        bool // oncelog.fsync=always
 	smallSegments bool // of the coordinators' topics, so that replicas of these need snapshots
@@ -28,10 +28,10 @@ type world struct {
 	maxDelay      int  // in milliseconds, between two brokers; each direction has its own
 	readDelay     int  // in milliseconds, of each disk
 	syncDelay     int  // likewise
-	racks         int  // broker n is in rack n modulo this; 0: there are none
+	racks         int  // broker n is in rack n modulo this; 0 for no racks
 }
 
-// A workload is the clients of a run.
+// A workload describes the clients of a run.
 type workload struct {
 	clients  []string // processes of package verify
 	tidies   bool     // there is a tidier
@@ -41,14 +41,14 @@ type workload struct {
 	mishaps  verify.Mishaps
 }
 
-// A plan is all that a seed decides. The same seed gives the same plan, but not the same run: Go's scheduler orders what happens at
-// the same moment, and brokers and clients have random numbers of their own.
+// A plan contains everything that a seed determines. The same seed gives the same plan, but not the same run: Go's
+// scheduler orders simultaneous events, and brokers and clients have their own random numbers.
 type plan struct {
 	seed uint64
 	world
 	workload
 	faults []fault
-	end    time.Duration // when the faults end that still last, and a healthy majority is left alone
+	end    time.Duration // when the remaining faults end, and a healthy majority must make progress alone
 }
 
 func (p plan) String() string {
@@ -69,9 +69,9 @@ func planIn(w world, seed uint64) plan {
 	r := rand.New(rand.NewPCG(seed, 5))
 	p := plan{seed: seed, world: w, workload: workloadOf(r)}
 	p.drawFaults(r)
-	if seed%4 == 0 { // in turn, so that any range of seeds has its share of the longest, which are few because they are costly
-		turns := []int{0, 1, 2, 0, 1, 3, 0, 1, 2}
-		p.prolong(r, timers[turns[seed/4%uint64(len(turns))]])
+	if seed%4 == 0 { // in rotation, so that any range of seeds has its share of the longest pauses, which are rare because they are costly
+		rotation := []int{0, 1, 2, 0, 1, 3, 0, 1, 2}
+		p.prolong(r, timers[rotation[seed/4%uint64(len(rotation))]])
 	}
 	return p
 }
@@ -137,7 +137,7 @@ func (w world) properties() map[string]string {
 	return all
 }
 
-// busy is much to happen to clients.
+// busy is a high rate of client-side faults.
 var busy = verify.Mishaps{Lifetime: 4 * time.Second, Zombies: 1.0 / 10, Late: 1.0 / 20, Lost: 1.0 / 30}
 
 func workloadOf(r *rand.Rand) workload {
@@ -154,8 +154,8 @@ func workloadOf(r *rand.Rand) workload {
 	return w
 }
 
-// enabledKinds draws the kinds of a run. Each is listed as often as its rate says. Many kinds are missing, so that the others meet
-// more often than they would in a mix of all.
+// enabledKinds draws the kinds of faults for a run, each repeated in proportion to its rate. Many kinds are omitted, so
+// that the others coincide more often than they would in a mix of all.
 func (w world) enabledKinds(r *rand.Rand) (enabled []kind) {
 	oneIn := 1 + r.IntN(4)
 	for len(enabled) == 0 {
@@ -169,7 +169,7 @@ func (w world) enabledKinds(r *rand.Rand) (enabled []kind) {
 	return enabled
 }
 
-// drawFaults sets the faults and the end. A fault begins during the ones before it, or after their end.
+// drawFaults draws the plan's faults and its end. A fault starts either during the earlier ones or after they have ended.
 func (p *plan) drawFaults(r *rand.Rand) {
 	enabled, overlap := p.enabledKinds(r), oneOf(r, 0.2, 0.5, 0.7, 0.9)
 	longest := oneOf(r, 1000, 2500, 2500, 5000)
@@ -191,11 +191,12 @@ func (p *plan) drawFaults(r *rand.Rand) {
 	p.end = at + between(r, 0, 3000)
 }
 
-// timers are the brokers' times that long faults outlast: the wait for missing voters, the session of a broker,
+// timers lists the broker timeouts that long faults outlast: the wait for missing voters, the session of a broker,
 // replica.lag.time.max.ms, and the lease of a leader.
 var timers = []time.Duration{5 * time.Second, 9 * time.Second, 30 * time.Second, 72 * time.Second}
 
-// prolong pauses the plan after one of its faults for longer than a timer. All faults that last at that moment become so much longer.
+// prolong inserts a pause longer than timer after one of the plan's faults. All faults that are active at that moment
+// are extended by the pause.
 func (p *plan) prolong(r *rand.Rand, timer time.Duration) {
 	lasting := slices.DeleteFunc(slices.Clone(p.faults), func(f fault) bool { return f.kind.isRequest() })
 	if len(lasting) == 0 {

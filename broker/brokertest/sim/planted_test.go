@@ -15,11 +15,10 @@ import (
 
 var countedBug = flag.String("bug", "", "the planted bug for TestHowOftenABugIsFound")
 
-// plantedSeeds bounds how many seeds a bug may need to show. So many are expected to find the rarest one ten times.
+// plantedSeeds is the maximum number of seeds for finding a bug. That many are expected to find the rarest bug ten times.
 const plantedSeeds = 500
 
-// TestPlantedBugsAreFound plants one bug after the other and wants the
-// simulation to find it, and none where none is planted.
+// TestPlantedBugsAreFound checks that the simulation finds each planted bug, and finds none if no bug is planted.
 func TestPlantedBugsAreFound(t *testing.T) {
 	defer planted.Choose("")
 	planted.Choose("none")
@@ -46,7 +45,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 	}
 }
 
-// TestHowOftenABugIsFound counts the seeds that find the bug named by -bug with their plain plans.
+// TestHowOftenABugIsFound counts the seeds whose unmodified plans find the bug named by -bug.
 func TestHowOftenABugIsFound(t *testing.T) {
 	if *countedBug == "" {
 		t.Skip("it needs -bug")
@@ -69,7 +68,7 @@ func TestHowOftenABugIsFound(t *testing.T) {
 	}
 }
 
-// planFor is a plan in which a bug shows soon: three brokers, and the workload that the bug breaks.
+// planFor returns a plan that exposes the named bug quickly: usually three brokers, and the workload that the bug breaks.
 func planFor(name string, seed uint64) plan {
 	w := worldOf(seed)
 	p := planIn(world{brokers: 3, replicas: 3, coordinators: 3, fewest: 3, minInSync: 2, synced: w.synced, maxDelay: w.maxDelay}, seed)
@@ -110,7 +109,8 @@ func planFor(name string, seed uint64) plan {
 	return p
 }
 
-// deposeEach cuts off each node in turn, for so long that groups commit at another coordinator, and then asks it for their offsets.
+// deposeEach cuts off each node in turn, long enough for groups to commit at another coordinator, and then fetches
+// their offsets from that node.
 func (p *plan) deposeEach() {
 	p.workload = workload{clients: []string{"idempotent-0", "tv2-0", "etl-0", "member-0"}, mishaps: busy}
 	p.faults, p.end = nil, 0
@@ -120,8 +120,8 @@ func (p *plan) deposeEach() {
 	}
 }
 
-// minorityPlan parts the broker in the rack of the read_uncommitted reader, and some other one, from the rest, again and again. If the
-// other one leads, the follower stores records that are never committed.
+// minorityPlan returns a plan that repeatedly partitions two brokers from the rest: the one in the rack of the
+// read_uncommitted reader, and a random one. If the latter leads, the follower stores records that are never committed.
 func minorityPlan(seed uint64) plan {
 	p := planIn(world{brokers: 5, replicas: 5, coordinators: 5, fewest: 5, minInSync: 2, racks: 5}, seed)
 	p.workload = workload{clients: []string{"idempotent-0", "idempotent-1", "tv2-0", "etl-0"}}

@@ -24,8 +24,8 @@ const (
 	sharesTopic       = "__share_group_state"
 )
 
-// progressTime is how long a partition may be stuck although a healthy majority runs. Raft retries a follower that was away for
-// long only after ten seconds.
+// progressTime is how long a partition may be stuck while a healthy majority runs. Raft retries a follower that was
+// down for long only after ten seconds.
 const progressTime = 30 * time.Second
 
 // drawCore returns nodes that include a healthy majority of the metadata's voters, or all nodes if there is none.
@@ -77,8 +77,8 @@ func (n *nemesis) leaveMajorityAlone(ctx context.Context) []verify.Anomaly {
 	return stuck
 }
 
-// awaitProgress waits until each of the required partitions has accepted a write on one of some nodes, and returns their number.
-// The others are the anomaly stuck.
+// awaitProgress waits until each required partition has accepted a write on one of the given nodes. It returns the
+// number of those that did, and a "stuck" anomaly for each that did not within progressTime.
 func (n *nemesis) awaitProgress(ctx context.Context, nodes []int32, required func(group) bool) (int, []verify.Anomaly) {
 	served, since := map[partition]bool{}, map[partition]time.Time{}
 	for {
@@ -143,7 +143,7 @@ func (n *nemesis) probe(ctx context.Context, p partition, leader int32, nodes []
 	return n.produce(ctx, p, leader)
 }
 
-// probePrefix begins the values of the records that probe writes.
+// probePrefix is the prefix of the record values that probe writes.
 const probePrefix = "probe/"
 
 func isProbe(value string) bool { return strings.HasPrefix(value, probePrefix) }
@@ -182,7 +182,7 @@ func (n *nemesis) produce(ctx context.Context, p partition, leader int32) error 
 // settleTime bounds the wait until all brokers run, all moves have ended and all replicas are in sync.
 const settleTime = time.Minute
 
-// settle waits for that, and returns what is missing then.
+// settle waits until the cluster has recovered, for at most settleTime. It returns an anomaly for each remaining problem.
 func (n *nemesis) settle(ctx context.Context) (missing []verify.Anomaly) {
 	for began := time.Now(); ; time.Sleep(500 * time.Millisecond) {
 		if missing = n.unsettled(ctx); len(missing) == 0 || time.Since(began) > settleTime {

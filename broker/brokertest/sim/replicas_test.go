@@ -18,15 +18,16 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// compareReplicas ends all brokers at one moment and compares the replicas of every partition: replica-differs, replica-behind for
-// one that does not reach the end of the log, and replica-misplaced if other nodes hold it than the metadata says.
+// compareReplicas kills all brokers at the same moment and compares the replicas of every partition. It reports
+// replica-differs, replica-behind for a replica that does not reach the end of the log, and replica-misplaced if the
+// nodes that hold a partition differ from the metadata.
 func (n *nemesis) compareReplicas(ctx context.Context) (found []verify.Anomaly, err error) {
 	states, err := n.look(ctx, n.nodes())
 	if err != nil {
 		return nil, err
 	}
-	n.cluster.Network.HealAll() // without delays, no entry is on its way at the end
-	time.Sleep(2 * time.Second) // followers learn of the last commit within one
+	n.cluster.Network.HealAll() // without delays, no entry is in flight at the end
+	time.Sleep(2 * time.Second) // followers learn of the last commit within a second
 	synctest.Wait()
 	for _, node := range n.nodes() {
 		n.cluster.Crash(node, vfs.Killed, 0)

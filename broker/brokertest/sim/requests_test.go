@@ -13,7 +13,7 @@ import (
 	"github.com/oncelog/oncelog/conformance/verify"
 )
 
-// request does what an operator does to a cluster. A request may fail, as the cluster may have no controller.
+// request carries out an operator's request. It may fail, because the cluster may have no controller.
 func (n *nemesis) request(ctx context.Context, f fault) {
 	if f.kind == elected {
 		n.elect(ctx)
@@ -72,7 +72,8 @@ func (n *nemesis) drawTargets(random *rand.Rand) map[partition][]int32 {
 	return targets
 }
 
-// move requests moves, except those after which too many replicas of a partition would have lost entries. It counts them as a kind.
+// move requests moves, except those after which too many replicas of a partition would have lost entries. It counts the
+// request under k.
 func (n *nemesis) move(ctx context.Context, k kind, targets map[partition][]int32) {
 	node, _ := n.newest(n.nodes())
 	if node == 0 {
@@ -107,8 +108,8 @@ func shuffled(random *rand.Rand, nodes []int32) []int32 {
 	return nodes
 }
 
-// cancelMoves cancels all moves. That leads back to replicas which the ledger lists already. The response comes only when they
-// have their partitions again, so faults go on meanwhile.
+// cancelMoves cancels all moves, which restores replicas that the ledger already lists. The response arrives only when
+// these replicas have their partitions again, so the request runs in the background while faults continue.
 func (n *nemesis) cancelMoves(ctx context.Context) {
 	states, err := n.look(ctx, n.nodes())
 	if err != nil {
@@ -130,13 +131,14 @@ func (n *nemesis) cancelMoves(ctx context.Context) {
 	})
 }
 
-// askForOffsets is a client that still takes a node for the coordinator of its group. The node's responses go into the history.
+// askForOffsets acts as a client that still believes node to be the coordinator of its group. The node's responses go
+// into the history.
 func (n *nemesis) askForOffsets(ctx context.Context, node int32) {
 	for _, group := range []string{"sim-readers", "sim-etl"} {
 		asked := n.recorder.Now()
 		resp, err := ask[*kmsg.OffsetFetchResponse](ctx, n.operator, node, &kmsg.OffsetFetchRequest{Group: group, RequireStable: true})
 		if err != nil || resp.ErrorCode != 0 {
-			continue // the node is down, or knows better
+			continue // the node is down, or knows that it is not the coordinator
 		}
 		for _, t := range resp.Topics {
 			for _, p := range t.Partitions {

@@ -47,7 +47,7 @@ func simulate(t *testing.T, p plan) *outcome {
 	t.Helper()
 	o := &outcome{plan: p, counts: counts{}}
 	var out io.Writer = &o.log
-	if *oneSeed != 0 { // at once, because a broker that panics ends the process
+	if *oneSeed != 0 { // print immediately, because a broker that panics ends the process
 		fmt.Println(p)
 		out = io.MultiWriter(out, os.Stdout)
 	}
@@ -128,7 +128,7 @@ func (n *nemesis) play(ctx context.Context) (found []verify.Anomaly) {
 // finishTime bounds how long the clients may take to finish in a cluster without faults.
 const finishTime = 10 * time.Minute
 
-// judge ends the clients, and checks what they saw.
+// judge stops the clients, and checks their observations.
 func (n *nemesis) judge(ctx context.Context, c *clients) (found []verify.Anomaly) {
 	n.check("stop the clients", c.stopSides())
 	n.check("finish the load", c.load.Finish(ctx))
@@ -152,7 +152,7 @@ type side interface {
 	judge(context.Context) ([]verify.Anomaly, error)
 }
 
-// clients are all workloads of a run.
+// clients holds all workloads of a run.
 type clients struct {
 	options   []kgo.Opt
 	load      *verify.Load
@@ -160,8 +160,8 @@ type clients struct {
 	stopSides func() error
 }
 
-// dialOutside connects a client. A refusal takes time: franz-go retries some requests without a pause, which would stop
-// virtual time while all brokers are down.
+// dialOutside connects a client. A failed dial takes 10 ms, because franz-go retries some requests without a pause,
+// which would stop virtual time while all brokers are down.
 func (n *nemesis) dialOutside(ctx context.Context, network, address string) (net.Conn, error) {
 	c, err := n.cluster.Network.Host(outside).Dial(ctx, network, address)
 	if err != nil {

@@ -5,7 +5,7 @@
 // guarantees (nemesis_test.go, ledger_test.go). Then a healthy majority must make progress alone (progress_test.go). At last all
 // faults end, the history is judged, and the replicas are compared (run_test.go).
 //
-// It needs the build tag synctests, with which franz-go's locks let virtual time pass: make sim.
+// It requires the build tag synctests, which makes franz-go's locks compatible with virtual time. Run it with make sim.
 package sim_test
 
 import (

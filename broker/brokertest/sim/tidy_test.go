@@ -16,7 +16,7 @@ import (
 	"github.com/oncelog/oncelog/conformance/verify"
 )
 
-// Topics of which parts go away: by compaction, and by DeleteRecords.
+// Topics that lose records, through compaction and DeleteRecords respectively.
 const (
 	compacted = "sim-compacted"
 	trimmed   = "sim-trimmed"
@@ -30,21 +30,20 @@ var tidyTopics = map[string]map[string]string{
 	trimmed: {"internal.segment.bytes": "600"},
 }
 
-// A written is a record that was handed to the client.
+// A written is a record that was passed to the client.
 type written struct {
 	topic, key, value string
-	offset            int64 // -1: not acknowledged
+	offset            int64 // -1 if not acknowledged
 }
 
-// A tidier writes one record after the other to topics that are cleaned
-// meanwhile, and has records deleted. It goes on through whatever happens.
+// A tidier writes records one by one to topics that are being cleaned, and deletes records. It continues after any error.
 type tidier struct {
-	client  *kgo.Client
-	options []kgo.Opt
-	random  *rand.Rand
-	written []*written
-	asked   int64 // the highest log start of trimmed that was asked for
-	told    int64 // and that was told
+	client    *kgo.Client
+	options   []kgo.Opt
+	random    *rand.Rand
+	written   []*written
+	requested int64 // the highest log start of trimmed that was requested
+	confirmed int64 // the highest that was confirmed
 }
 
 func newTidier(ctx context.Context, seed uint64, options []kgo.Opt) (*tidier, error) {
@@ -74,7 +73,7 @@ func createTopic(ctx context.Context, topic string, configs map[string]string, o
 	return nil
 }
 
-// run works until ctx ends.
+// run writes and deletes records until ctx is done.
 func (w *tidier) run(ctx context.Context) error {
 	context.AfterFunc(ctx, w.client.Close) // which fails the records that are in flight
 	for n := 0; ctx.Err() == nil; n++ {
@@ -100,7 +99,7 @@ func (w *tidier) write(ctx context.Context, topic, key, value string, tombstone 
 	}
 }
 
-// trim has records deleted up to one of the newest that were acknowledged.
+// trim deletes the records before a recently acknowledged one.
 func (w *tidier) trim(ctx context.Context) {
 	upTo := int64(0)
 	for _, one := range w.written[w.random.IntN(len(w.written)):] {
@@ -108,13 +107,13 @@ func (w *tidier) trim(ctx context.Context) {
 			upTo = max(upTo, one.offset)
 		}
 	}
-	w.asked = max(w.asked, upTo)
+	w.requested = max(w.requested, upTo)
 	if deleteRecords(ctx, w.client, trimmed, upTo) == nil {
-		w.told = max(w.told, upTo)
+		w.confirmed = max(w.confirmed, upTo)
 	}
 }
 
-// judge compares what is left with what was written.
+// judge compares the remaining records with the written ones.
 func (w *tidier) judge(ctx context.Context) (found []verify.Anomaly, err error) {
 	for topic := range tidyTopics {
 		start, seen, err := readAgain(ctx, topic, kgo.ReadUncommitted(), w.options)
@@ -134,8 +133,8 @@ func anomaly(name, format string, args ...any) verify.Anomaly {
 	return verify.Anomaly{Name: name, Detail: fmt.Sprintf(format, args...)}
 }
 
-// judgeCompacted wants of each key the newest record that was acknowledged, or a
-// newer one, or nothing if that is a tombstone.
+// judgeCompacted checks that each key has its newest acknowledged record or a newer one. If that record is a tombstone,
+// the key may be absent.
 func (w *tidier) judgeCompacted(seen map[int64]*kgo.Record) (found []verify.Anomaly) {
 	sent, acked := make(map[string]bool), make(map[string]*written)
 	newest := make(map[string]int64)
@@ -166,11 +165,11 @@ func (w *tidier) judgeCompacted(seen map[int64]*kgo.Record) (found []verify.Anom
 	return found
 }
 
-// judgeTrimmed wants every acknowledged record above the log start, and the log
-// start where it was asked for.
+// judgeTrimmed checks that every acknowledged record from the log start on is present, and that the log start lies
+// between the confirmed and the requested offset.
 func (w *tidier) judgeTrimmed(start int64, seen map[int64]*kgo.Record) (found []verify.Anomaly) {
-	if start < w.told || start > w.asked {
-		found = append(found, anomaly("log-start-moved", "%s begins at %d, want %d to %d", trimmed, start, w.told, w.asked))
+	if start < w.confirmed || start > w.requested {
+		found = append(found, anomaly("log-start-moved", "%s begins at %d, want %d to %d", trimmed, start, w.confirmed, w.requested))
 	}
 	where := make(map[string]int64)
 	for offset, r := range seen {
@@ -196,7 +195,7 @@ func (w *tidier) judgeTrimmed(start int64, seen map[int64]*kgo.Record) (found []
 	return found
 }
 
-// readAgain reads a topic whose leader may change, or whose log start may rise.
+// readAgain calls readWhole up to ten times, because the topic's leader may change or its log start may rise.
 func readAgain(ctx context.Context, topic string, level kgo.IsolationLevel, options []kgo.Opt) (int64, map[int64]*kgo.Record, error) {
 	for attempt := 1; ; attempt++ {
 		start, seen, err := readWhole(ctx, topic, level, options)

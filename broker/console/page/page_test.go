@@ -43,8 +43,8 @@ func TestABrowserIsToldWhatDidNotChange(t *testing.T) {
 	}
 }
 
-// A module that is not there leaves the page empty, and an inline script or style does
-// nothing under its policy.
+// Every imported file must exist, because a missing module leaves the page empty. Inline scripts and styles are not
+// allowed, because the content security policy disables them.
 func TestEachFileFindsWhatItNeeds(t *testing.T) {
 	h := Handler()
 	needs := regexp.MustCompile(`(?m)(?:^import .* from '|src="|href=")([^'"#]+)['"]`)

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// recorded are keys and values that Apache Kafka 4.3.1 has written.
+// recorded returns keys and values that Apache Kafka 4.3.1 has written.
 func recorded(t testing.TB) (records [][2][]byte) {
 	text, err := os.ReadFile("testdata/records/kafka-4.3.1.txt")
 	if err != nil {
@@ -47,7 +47,7 @@ func TestRecordsAreThoseOfKafka(t *testing.T) {
 	}
 }
 
-// Whatever is in the log, it is read without a panic, and what was read can be written.
+// Decoding arbitrary bytes never panics, and a decoded record can be encoded again.
 func FuzzDecode(f *testing.F) {
 	for _, r := range recorded(f) {
 		f.Add(r[0], r[1])

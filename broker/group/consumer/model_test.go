@@ -12,8 +12,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A modelled group has honest members: each uses only what it was given, and gives back what it is
-// asked for, some time later.
+// A modelled is a group with well-behaved members: each uses only the partitions assigned to it, and eventually
+// releases the revoked ones.
 type modelled struct {
 	*rapid.T
 	w       *world
@@ -28,13 +28,13 @@ type modelMember struct {
 	epoch    int32
 	classic  bool
 	topics   []string
-	uses     map[Partition]bool // what it reads from right now
-	told     map[Partition]bool // what it has told the group that it reads from
-	wants    map[Partition]bool // what it was told to have; nil: nothing new
+	uses     map[Partition]bool // partitions that it currently reads
+	told     map[Partition]bool // partitions that it last reported to the group
+	wants    map[Partition]bool // its new assignment; nil if there is none
 	away     bool               // a static member that will come back
 }
 
-// anyone is one of the members; somebody joins if there is none.
+// anyone draws a member. If the group is empty, a member joins first.
 func (m *modelled) anyone() *modelMember {
 	if len(m.members) == 0 {
 		m.enter(m.T)
@@ -61,7 +61,7 @@ func (m *modelled) enter(*rapid.T) {
 	m.beat(one)
 }
 
-// beat lets a member send a heartbeat, or join as a classic one.
+// beat sends a member's heartbeat, or rejoins if it is a classic member.
 func (m *modelled) beat(one *modelMember) {
 	if one.away {
 		return
@@ -136,7 +136,7 @@ func (m *modelled) rejoin(one *modelMember) {
 
 func (m *modelled) heartbeat(*rapid.T) { m.beat(m.anyone()) }
 
-// settle lets a member stop to read what it lost, and then begin to read what it got.
+// settle makes a random member stop reading its revoked partitions and start reading its new ones.
 func (m *modelled) settle(*rapid.T) { m.anyone().settle() }
 
 func (one *modelMember) settle() {
@@ -145,7 +145,7 @@ func (one *modelMember) settle() {
 	}
 }
 
-// stop lets a member only stop to read what it lost.
+// stop makes a random member stop reading its revoked partitions, without starting on new ones.
 func (m *modelled) stop(*rapid.T) {
 	one := m.anyone()
 	for p := range one.uses {
@@ -181,8 +181,8 @@ func (m *modelled) subscribe(*rapid.T) {
 	}
 }
 
-// leave removes a member, by its own wish or because it is not heard of. The last one of the new protocol
-// stays, so that the group stays one.
+// leave removes a random member, as if it had left or timed out. The last member of the new protocol stays, so that the
+// group is not downgraded.
 func (m *modelled) leave(*rapid.T) {
 	one := m.anyone()
 	others := 0
@@ -198,7 +198,7 @@ func (m *modelled) leave(*rapid.T) {
 	m.w.commit(m.w.group.Remove(map[string]string{one.id: "it is gone"}, m.w.env()))
 }
 
-// depart lets a static member leave for a while, or come back under another member id.
+// depart makes a static member leave temporarily, or return under a new member id.
 func (m *modelled) depart(*rapid.T) {
 	one := m.anyone()
 	if one.instance == nil || one.classic {
@@ -220,7 +220,7 @@ func (m *modelled) depart(*rapid.T) {
 	m.comeBack(one)
 }
 
-// comeBack lets a static member join again under another member id.
+// comeBack makes a static member rejoin under a new member id.
 func (m *modelled) comeBack(one *modelMember) {
 	delete(m.members, one.id)
 	m.made++
@@ -242,7 +242,7 @@ func (m *modelled) grow(*rapid.T) {
 	}
 }
 
-// check says what must always be true.
+// check verifies the invariants.
 func (m *modelled) check(*rapid.T) {
 	reads := map[Partition]string{}
 	for _, one := range m.members {
@@ -267,7 +267,7 @@ func (m *modelled) check(*rapid.T) {
 	}
 }
 
-// holders says who has each partition, or has not given it back yet.
+// holders returns the member that owns each partition, or has not released it yet.
 func (m *modelled) holders() map[Partition]string {
 	has := map[Partition]string{}
 	for _, member := range m.w.group.Members() {
@@ -281,8 +281,7 @@ func (m *modelled) holders() map[Partition]string {
 	return has
 }
 
-// finish lets everybody go on until nothing changes: then every subscribed partition is read by
-// exactly one member that subscribes to it.
+// finish runs all members until the group is stable, and checks that exactly one subscriber reads each subscribed partition.
 func (m *modelled) finish() {
 	for _, one := range m.members {
 		if one.away {
@@ -343,7 +342,7 @@ func TestGroupModel(t *testing.T) {
 	})
 }
 
-// Every member gets the same number of partitions, or one more, and keeps what it had as far as possible.
+// The members' partition counts differ by at most one, and each member keeps as many of its partitions as possible.
 func TestUniformAssignment(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(t.Fatalf)
@@ -397,7 +396,7 @@ func TestUniformAssignment(t *testing.T) {
 		if limit-least > 1 {
 			t.Fatalf("members have %d to %d partitions", least, limit)
 		}
-		keep := 0 // nobody can keep more than the larger share
+		keep := 0 // no member can keep more than the larger share
 		for _, m := range members {
 			keep += min(len(m.has), least)
 		}

@@ -19,9 +19,9 @@ import (
 
 var golden = flag.Bool("golden", false, "rewrite the golden files")
 
-// TestScenarios plays testdata/*.txt. A file is a list of steps: a command, a line "----", and what
-// follows from it: the answer, and the records. What Kafka answers to the same commands is in
-// broker/testdata/groups. The group of share.txt is a share group.
+// TestScenarios runs testdata/*.txt. A file is a list of steps: a command, a line "----", and the expected response and
+// records. Kafka's responses to the same commands are in broker/testdata/groups. The group of share.txt is a share
+// group.
 //
 //	topic NAME PARTITIONS                  creates a topic, or adds partitions
 //	beat MEMBER epoch=0 topics=a,b         a heartbeat; has=a:0,1 pattern= instance= assignor=
@@ -46,7 +46,7 @@ func TestScenarios(t *testing.T) {
 
 type player struct {
 	*world
-	epochs map[string]int32 // of each member, as it was last told
+	epochs map[string]int32 // the last epoch that each member received
 }
 
 func (p player) run(name string, args map[string]string) string {
@@ -96,7 +96,7 @@ func (p player) number(s string) int {
 	return n
 }
 
-// parse reads a:0,1;b:2.
+// parse parses a list of partitions such as a:0,1;b:2.
 func (p player) parse(text string) (list []Partition) {
 	for part := range strings.SplitSeq(text, ";") {
 		if topic, indexes, ok := strings.Cut(part, ":"); ok {

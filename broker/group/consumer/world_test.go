@@ -10,8 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A world is a group with its clock and the cluster's topics. Whatever is decided goes through
-// the bytes of its records.
+// A world is a group with its clock and the cluster's topics. Every change is encoded as records and decoded again.
 type world struct {
 	fatal  func(format string, args ...any)
 	group  *Group
@@ -19,7 +18,7 @@ type world struct {
 	topics topics
 	seen   int64 // the version of the topics that the group has seen
 	config Config
-	news   []string // what the log got since it was last asked
+	news   []string // descriptions of the records stored since the last reset
 }
 
 type topics struct {
@@ -75,7 +74,7 @@ func (w *world) env() Env {
 	return Env{Now: w.now, Topics: w.topics, Config: w.config, TopicsChanged: w.seen != w.topics.version}
 }
 
-// commit stores the records of an outcome and applies what is read back.
+// commit encodes the records of an outcome, decodes them, and applies them to the group.
 func (w *world) commit(out Outcome) {
 	if out.TopicsCompared {
 		w.seen = w.topics.version
@@ -107,7 +106,7 @@ func (w *world) commit(out Outcome) {
 	}
 }
 
-// show writes a record down.
+// show formats a record.
 func (w *world) show(r Record) string {
 	name := map[Kind]string{
 		KindGroup:   "group",
@@ -166,7 +165,7 @@ func (w *world) partitions(list []Partition) string {
 	return strings.Join(parts, ";")
 }
 
-// heartbeat sends a heartbeat; owned is nil if the member does not name its partitions.
+// heartbeat validates and handles a heartbeat, and commits its outcome.
 func (w *world) heartbeat(req *kmsg.ConsumerGroupHeartbeatRequest) (kmsg.ConsumerGroupHeartbeatResponse, error) {
 	req.Group, req.Version = "g", 1
 	if err := CheckHeartbeat(req, w.config.Assignors); err != nil {
@@ -179,7 +178,7 @@ func (w *world) heartbeat(req *kmsg.ConsumerGroupHeartbeatRequest) (kmsg.Consume
 	return resp, err
 }
 
-// wirePartitions are partitions as a heartbeat names them.
+// wirePartitions converts partitions to their form in a heartbeat request.
 func wirePartitions(list []Partition) []kmsg.ConsumerGroupHeartbeatRequestTopic {
 	topics := []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 	for _, of := range byTopic(slices.SortedFunc(slices.Values(list), comparePartitions)) {
@@ -188,7 +187,7 @@ func wirePartitions(list []Partition) []kmsg.ConsumerGroupHeartbeatRequestTopic 
 	return topics
 }
 
-// subscription is the metadata of a classic member.
+// subscription encodes the metadata of a classic member.
 func (w *world) subscription(topics []string, owned []Partition) []byte {
 	reported := kmsg.ConsumerMemberMetadata{Version: 1, Topics: topics}
 	for _, of := range byTopic(slices.SortedFunc(slices.Values(owned), comparePartitions)) {

@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A fakeLog has batches in order, or an error.
+// A fakeLog returns the given batches in order, or an error.
 type fakeLog struct {
 	batches []record.Batch
 	err     error
@@ -55,7 +55,7 @@ func describe(t *testing.T, l Letters) string {
 }
 
 func TestBuild(t *testing.T) {
-	var reader Reader // one for all cases: what it keeps must not change a result
+	var reader Reader // shared by all cases: its cache must not change a result
 	defer reader.Reset()
 	large := strings.Repeat("x", 600<<10)
 	compacted, err := batchAt(10, record.CodecZstd, "d", "e", "f").Retain(func(r record.Record) bool { return r.Offset != 11 }, 0, nil)
@@ -87,7 +87,7 @@ func TestBuild(t *testing.T) {
 	}
 }
 
-// A read that may succeed later must not cost the dead letter its value.
+// After a transient read error, the dead letter must not be written without its value.
 func TestBuildWithALogThatFails(t *testing.T) {
 	build := func(err error) (Letters, error) {
 		return new(Reader).Build(fakeLog{err: err}, Source{}, Target{MaxBytes: 1000, Copy: true}, []Span{{}}, Options{})

@@ -9,7 +9,7 @@ import (
 
 var orders = Partition{"orders", 0}
 
-// at is a time in seconds.
+// at converts seconds to a Stamp.
 func at(seconds float64) Stamp { return Stamp{At: int64(seconds * 1e9)} }
 
 func streamOf(began, last float64) Stream {
@@ -126,7 +126,7 @@ func TestMemoryIsBounded(t *testing.T) {
 	}
 }
 
-// Collecting the evidence takes time, above all while the coordinators load.
+// Collecting the evidence takes time, especially while the coordinators load.
 func TestAFetchFromBeforeTheRejoinStaysHeld(t *testing.T) {
 	e := NewEvidence(View{Now: at(20), Claims: []Claim{claimOf("billing", 19, orders)}, Survivors: []string{"c"}})
 	if e.MayRelease(&Fetch{Client: "c", at: at(18)}, orders) || !e.MayRelease(&Fetch{Client: "c", at: at(19.5)}, orders) {

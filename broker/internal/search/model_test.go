@@ -39,7 +39,7 @@ type row struct {
 
 func (r row) place() partitionName { return partitionName{r.topic, r.partition} }
 
-// A history writes random records, and knows the state of each.
+// A history writes random records, and tracks the transaction state of each.
 type history struct {
 	*world
 	random   *rand.Rand
@@ -124,7 +124,7 @@ func (h *history) read() map[partitionName][]row {
 	}
 }
 
-// merge is the model of the table: it always takes the newest of the partitions' last records.
+// merge is the model of the table: it repeatedly takes the newest of the partitions' last records.
 func merge(logs map[partitionName][]row, keep func(row) bool) (table []row) {
 	var left [][]row
 	for _, log := range logs {

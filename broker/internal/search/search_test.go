@@ -327,7 +327,7 @@ func TestFollowReportsDeletions(t *testing.T) {
 		_, err := w.admin.DeleteTopic(w.Context(), "t")
 		w.must(err)
 		w.same(events(), "deleted t")
-		for range 2 { // the second time, no poll sees that the topic is missing
+		for range 2 { // the second time, no poll observes that the topic is missing
 			w.create("t", 1)
 			w.write(w.newClient(), "t", "new")
 			if got := events(); strings.TrimPrefix(got, "deleted t, ") != "new" {

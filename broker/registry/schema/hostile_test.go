@@ -77,7 +77,7 @@ func TestBadRecords(t *testing.T) {
 	}
 }
 
-// Changed texts of schemas must never stop the program. Those that can still be read are compatible with themselves.
+// Mutated schema texts must never cause a panic. Those that still parse are compatible with themselves.
 func TestChangedTexts(t *testing.T) {
 	seeds := map[Kind]string{
 		Avro: record(`{"name":"a","type":["null","order",{"type":"map","values":"long"}],"default":null},` +

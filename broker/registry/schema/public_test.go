@@ -13,7 +13,8 @@ import (
 
 var folder = flag.String("folder", "", "a folder with .json files of pairs of schemas, and what Confluent's registry says about them")
 
-// A publicPair has the names that two public collections use: that of confluentinc/schema-registry, and doze-dev/doze-kafka.
+// A publicPair is a pair of schemas, with the field names of two public collections: confluentinc/schema-registry and
+// doze-dev/doze-kafka.
 type publicPair struct {
 	Name, Description string
 	Old, New          string
@@ -24,7 +25,7 @@ type publicPair struct {
 	Compatible        bool
 	Backward, Forward string // "yes", "no" or "invalid"
 
-	unvalidated bool // the registry that answered did not check defaults, as with validateNewSchemas=false today
+	unvalidated bool // the recorded registry did not check defaults, as with validateNewSchemas=false today
 }
 
 type publicFile struct {

@@ -6,12 +6,12 @@ import (
 	"testing"
 )
 
-// record is an Avro record with the fields.
+// record returns an Avro record schema with the given fields.
 func record(fields string) string {
 	return `{"type":"record","name":"order","fields":[` + fields + `]}`
 }
 
-// message is a Protobuf file with one message.
+// message returns a Protobuf file with one message that has the given fields.
 func message(fields string) string {
 	return "syntax = \"proto3\";\n\nmessage Order {\n  " + fields + "\n}\n"
 }
@@ -30,7 +30,7 @@ func TestBackward(t *testing.T) {
 		name      string
 		kind      Kind
 		old, next string
-		backward  string // the types of what stops a reader with the next schema
+		backward  string // the types of the differences for a reader with the next schema
 		forward   string // the same for a reader with the old one
 	}{
 		{"avro: a new field has a default", Avro, record(``), record(`{"name":"id","type":"int","default":0}`), "", ""},
@@ -81,7 +81,7 @@ func TestCheck(t *testing.T) {
 	tests := []struct {
 		level   Level
 		next    *Schema
-		version string // the version that the next schema does not fit to
+		version string // the version with which the next schema is incompatible
 	}{
 		{None, parsed(t, Avro, `"string"`), ""},
 		{BackwardLatest, first, "{oldSchemaVersion: 2}"},
@@ -152,7 +152,7 @@ func TestUnknownFieldsAreRefused(t *testing.T) {
 	}
 }
 
-// With validateNewSchemas=false, a default need not fit. These mistakes are refused then, too.
+// With validateNewSchemas=false, a default need not match its type, but duplicate names are still rejected.
 func TestAvroNamesThatRepeatAreAlwaysRefused(t *testing.T) {
 	for text, want := range map[string]string{
 		record(`{"name":"id","type":"int"},{"name":"id","type":"long"}`): `the field "id" is there twice`,

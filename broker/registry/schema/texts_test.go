@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// The expected texts are the answers of Confluent's registry.
+// The expected texts are the responses of Confluent's registry.
 func TestTexts(t *testing.T) {
 	const shop = `// An order.
 syntax = 'proto3';
@@ -262,14 +262,14 @@ func TestReferences(t *testing.T) {
 	}
 }
 
-// Clients such as Confluent's one for Python register Protobuf as a descriptor.
+// Clients such as Confluent's Python client register Protobuf as a descriptor.
 func TestDescriptor(t *testing.T) {
 	text := message("int32 id = 1;\n  Item item = 2;\n\n  message Item {\n    string name = 1;\n  }")
 	descriptor := parsed(t, Protobuf, text).Formatted("serialized")
 	if got := parsed(t, Protobuf, descriptor).Formatted(""); !strings.Contains(got, "string name = 1") {
 		t.Errorf("got %s, want %s", got, text)
 	}
-	// The record has the first message in the first message of the file.
+	// The record's message indexes select the first nested message of the file's first message.
 	got, err := parsed(t, Protobuf, descriptor).Decode([]byte("\x04\x00\x00\x0a\x02hi"))
 	if want := `{"name":"hi"}`; err != nil || string(got) != want {
 		t.Errorf("got %s, %v; want %s", got, err, want)

@@ -8,20 +8,20 @@ import (
 	"time"
 )
 
-// A judge knows of each offset what a group may see, and checks what a partition does.
+// A judge models the delivery state of each offset, and checks a partition's behavior against it.
 type judge struct {
 	*world
 	*rand.Rand
-	locks map[int64]string // who has a record; its change is stored before anybody else may get it
+	locks map[int64]string // the member that holds a record; its change is stored before another member may get it
 	count map[int64]int16  // how often it was delivered, as far as this leader knows
 	done  map[int64]bool   // accepted or given up, and stored
 }
 
 var members = []string{"anna", "bert", "carl"}
 
-// TestNoRecordIsLost plays random histories with stores that fail and leaders that change: no record is locked by two members,
-// none is delivered after it was done with, counts only rise, and in the end all are done with. With a dead-letter topic, a record
-// that is given up is archived only after that intention was stored.
+// TestNoRecordIsLost runs random histories with failing stores and leader changes. No record is locked by two members,
+// none is delivered after it was completed, delivery counts only rise, and in the end all records are complete. With a
+// dead-letter topic, a record that is given up is archived only after that intention was stored.
 func TestNoRecordIsLost(t *testing.T) {
 	for seed := range uint64(300) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -67,7 +67,7 @@ func (j *judge) step() {
 	}
 }
 
-// check judges what a member has got.
+// check verifies the batches that a member has acquired.
 func (j *judge) check(member string, got []Batch) {
 	for _, b := range got {
 		for offset := b.First; offset <= b.Last; offset++ {
@@ -84,7 +84,7 @@ func (j *judge) check(member string, got []Batch) {
 	}
 }
 
-// acknowledge says something of some records that a member has, and perhaps of one that it does not have.
+// acknowledge sends random acknowledgements for some of the records that a member holds.
 func (j *judge) acknowledge(member string) {
 	var acks []Ack
 	for _, r := range j.p.Ranges() {
@@ -119,7 +119,7 @@ func (j *judge) settleOldest(ok bool) {
 	j.settle(changes, ok)
 }
 
-// note remembers what is stored.
+// note checks stored changes, and records them in the model.
 func (j *judge) note(changes []Change) {
 	for _, b := range changes {
 		for offset := b.First; offset <= b.Last; offset++ {
@@ -135,7 +135,7 @@ func (j *judge) note(changes []Change) {
 	}
 }
 
-// failover has another leader go on. Nobody knows of locks any more, and the oldest change under way may be stored or not.
+// failover switches to a new leader. All locks are lost, and the oldest pending change may or may not be stored.
 func (j *judge) failover() {
 	if j.IntN(2) == 0 {
 		j.settleOldest(true)
@@ -148,7 +148,7 @@ func (j *judge) failover() {
 	}
 }
 
-// finish has one member accept all that is left.
+// finish makes one member accept all remaining records, and checks that none is lost.
 func (j *judge) finish() {
 	for range 10_000 {
 		j.archiveDue(100)

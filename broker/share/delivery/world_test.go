@@ -13,14 +13,14 @@ type world struct {
 	now    time.Time
 	limits Limits
 	log    []Found // all batches
-	below  int64   // the end of what may be read
+	below  int64   // the end of the readable range
 	p      *Partition
 	held   [][]Change // changes that are being stored, if holds is set
 	holds  bool
 	why    []string // the reasons of the last command
 
 	start  int64
-	stored map[int64]Batch // the state of each offset, one to a batch
+	stored map[int64]Batch // the stored state of each offset, as a batch of one
 }
 
 const lockTime = 30 * time.Second
@@ -31,7 +31,7 @@ func newWorld(t testing.TB) *world {
 	return w
 }
 
-// lead begins with what is stored, as a new leader does.
+// lead rebuilds the partition from the stored state, as a new leader does.
 func (w *world) lead() {
 	s := Snapshot{StateEpoch: 7, Start: w.start}
 	for offset := range w.below {
@@ -46,7 +46,7 @@ func (w *world) lead() {
 	w.p, w.held = p, nil
 }
 
-// change stores changes, unless the store holds them.
+// change stores changes, or queues them if holds is set.
 func (w *world) change(changes []Change) {
 	if len(changes) == 0 {
 		return
@@ -74,7 +74,7 @@ func (w *world) settle(changes []Change, ok bool) {
 	w.p.Settle(changes, ok)
 }
 
-// fetch reads what is planned, as many batches as it takes, and acquires it. Then it goes on behind that, until the member has enough.
+// fetch repeatedly plans, reads and acquires batches, until the member's demand is met or nothing is left.
 func (w *world) fetch(member string, d Demand) (all []Batch) {
 	d.Limits, d.Below = w.limits, w.below
 	for d.Records > 0 {

@@ -8,7 +8,7 @@ import (
 	"github.com/oncelog/oncelog/broker/share/delivery"
 )
 
-// Whatever updates come, and in whatever order, each offset has its latest fate, and the list stays short and in order.
+// After any updates in any order, each offset has its latest state, and the list stays merged and sorted.
 func TestLatestFateCounts(t *testing.T) {
 	type fate struct {
 		state      delivery.RecordState

@@ -12,8 +12,8 @@ import (
 	"github.com/oncelog/oncelog/replication/shard/shardtest"
 )
 
-// A change that was answered is in every later answer, whatever happens to the coordinator. A change that ended in an error is
-// there as a whole or not at all.
+// An acknowledged change is in every later response, whatever happens to the coordinator. A change that failed is
+// applied completely or not at all.
 func TestAnsweredChangesStay(t *testing.T) {
 	key := delivery.Key{Group: "workers"}
 	rapid.Check(t, func(r *rapid.T) {

@@ -19,8 +19,7 @@ import (
 
 var golden = flag.Bool("golden", false, "rewrite the golden files")
 
-// TestScenarios plays testdata/*.txt in bubbles, where time is free. What follows from a command is the answer and the
-// records stored.
+// TestScenarios runs testdata/*.txt in virtual time. Each command is followed by the response and the stored records.
 func TestScenarios(t *testing.T) {
 	scenario.Run(t, "testdata/*.txt", *golden, func(t *testing.T, steps []*scenario.Step) {
 		synctest.Test(t, func(t *testing.T) {
@@ -34,7 +33,7 @@ func TestScenarios(t *testing.T) {
 	})
 }
 
-// A world is a coordinator of one partition, over a log in memory.
+// A world is a coordinator of one partition, over an in-memory log.
 type world struct {
 	*testing.T
 	p       *shardtest.Partition
@@ -42,8 +41,8 @@ type world struct {
 	epoch   int32
 	seen    int64 // the offset after the records already shown
 	deleted map[[16]byte]bool
-	sent    map[string]Request     // the last one of each command
-	known   map[delivery.Key]int64 // Created, as the leader of the partition has read it last
+	sent    map[string]Request     // the last request of each command
+	known   map[delivery.Key]int64 // Created, as the partition's leader last read it
 	calls   chan string            // of Resume and Dropped
 }
 
@@ -73,7 +72,8 @@ var kinds = map[string]Kind{
 	"initialize": Initialize, "reset": Reset, "forget": Forget, "read": Read, "write": Write, "delete": Delete, "summary": Summary,
 }
 
-// run does one command. The first words are the group, then the topic, whose first letter is its id.
+// run executes one command, and returns the response. Its first arguments are the group and the topic, whose first
+// letter is its id.
 func (w *world) run(command string) string {
 	name, args := scenario.Args(command)
 	if kind, ok := kinds[name]; ok {
@@ -99,7 +99,7 @@ func (w *world) run(command string) string {
 			w.Fatal(err)
 		}
 		time.Sleep(d)
-		synctest.Wait() // for what is due at this moment
+		synctest.Wait() // for the work that is due now
 		return fmt.Sprintf("the log starts at %d", w.p.StartOffset())
 	case "repeat":
 		_, rest, _ := strings.Cut(command, ": ")
@@ -115,7 +115,8 @@ func (w *world) run(command string) string {
 	return "done"
 }
 
-// request names the state that there is now; one of a leader names what that has read.
+// request builds a request. A leader's request refers to the state that the leader last read, and an administrative one
+// to the current state.
 func (w *world) request(kind Kind, args map[string]string) Request {
 	r := Request{Kind: kind, Key: delivery.Key{Group: args["0"], Topic: topicID(args["1"])}}
 	r.StateEpoch = int32(w.number(args, "state", 0))
@@ -169,7 +170,7 @@ var states = map[string]delivery.RecordState{
 	"archiving": delivery.Archiving,
 }
 
-// batches reads 0-4/acknowledged/1,5-5/available/2: offsets, state and deliveries.
+// batches parses text such as 0-4/acknowledged/1,5-5/available/2: offsets, state and deliveries.
 func (w *world) batches(text string) (all []delivery.Batch) {
 	for _, one := range strings.FieldsFunc(text, func(r rune) bool { return r == ',' }) {
 		var b delivery.Batch
@@ -183,7 +184,7 @@ func (w *world) batches(text string) (all []delivery.Batch) {
 	return all
 }
 
-// news are the records that were stored since the last call, and the calls of Resume and Dropped.
+// news returns the records stored and the calls of Resume and Dropped since the last call.
 func (w *world) news() (lines []string) {
 	for _, b := range w.p.Batches() {
 		for r, err := range b.Records(new(record.Buffers)) {

@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// What ShareCoordinatorRecordSerde of Kafka 4.3.1 writes.
+// The bytes that ShareCoordinatorRecordSerde of Kafka 4.3.1 writes.
 const (
 	keyEnd        = "0007" + "776f726b657273" + "000102030405060708090a0b0c0d0e0f" + "00000003"
 	kafkaSnapshot = "0000" + "00000004" + "00000002" + "00000005" + "000000000000000a" + "0000018bcfe56800" + "0000018bcfe56800" + "03" +
@@ -58,7 +58,7 @@ func TestStoredFormIsKafkas(t *testing.T) {
 	}
 }
 
-// The partition of a key is the one that Kafka 4.3.1 asks, of 50 (ShareCoordinatorService.partitionFor).
+// A key maps to the same one of 50 partitions as in Kafka 4.3.1 (ShareCoordinatorService.partitionFor).
 func TestPartitionIsKafkas(t *testing.T) {
 	other := delivery.Key{Group: "g", Topic: someKey.Topic}
 	c := New(Config{})
@@ -68,7 +68,7 @@ func TestPartitionIsKafkas(t *testing.T) {
 	}
 }
 
-// Bytes that are no record of ours or Kafka's are an error, and what is read can be written again.
+// Decoding arbitrary bytes returns either an error or a record that can be encoded again.
 func FuzzDecode(f *testing.F) {
 	for _, value := range []string{kafkaSnapshot, kafkaUpdate, ""} {
 		for _, kind := range []string{"0000", "0001", "0002"} {
@@ -95,7 +95,7 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// Release 4ee7413 refuses the state 3 and skips tagged fields, so it reads a record that waits for its dead letter as available.
+// Release 4ee7413 rejects state 3 and skips tagged fields, so it reads a record that waits for its dead letter as available.
 func TestArchivingIsStoredAsAvailableWithATag(t *testing.T) {
 	waiting := delivery.Batch{First: 1, Last: 2, State: delivery.Archiving, Deliveries: 5}
 	s := Stored{Update: &delivery.Update{Complete: -1, Batches: []delivery.Batch{waiting}}}

@@ -27,7 +27,7 @@ type request struct {
 }
 
 type response struct {
-	Error  string // why the schema is refused
+	Error  string // why the schema is rejected
 	Text   string
 	Values []struct {
 		Same            bool // the payload decodes to the value

@@ -13,7 +13,7 @@ func decimalOf(attributes string) string {
 	return `{"type":"bytes","logicalType":"decimal"` + attributes + `}`
 }
 
-// verdicts are those of Apache Avro; TestApacheAvro confirms them.
+// verdicts lists Apache Avro's verdicts on schemas. TestApacheAvro confirms them.
 var verdicts = []struct {
 	text    string
 	stored  string // if it is not the same text

@@ -47,7 +47,7 @@ var (
 	twins  = union(record("a.Created", id), record("a.Deleted", id))
 )
 
-// A conversion is a value as it is typed, its bytes in hexadecimal, and how they are shown.
+// A conversion holds a value as JSON input, as bytes in hexadecimal, and as JSON output.
 type conversion struct {
 	schema, typed, payload, shown string
 }

@@ -27,7 +27,8 @@ type sample struct {
 	whole *ordered.Value
 }
 
-// A generator makes random schemas and values. It uses few names, so that many values fit several branches or look like the name of one.
+// A generator creates random schemas and values. It uses few names, so that many values fit several branches or look
+// like the name of one.
 type generator struct {
 	*rand.Rand
 	named    []shape

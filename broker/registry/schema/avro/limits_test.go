@@ -36,7 +36,7 @@ func stored(t *testing.T, text string) *Schema {
 	return s
 }
 
-// allocatesAtMost fails the test if it allocates more from now on, which also bounds its time.
+// allocatesAtMost fails the test if it allocates more than the given megabytes from now on, which also bounds its time.
 func allocatesAtMost(t *testing.T, megabytes uint64) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -55,7 +55,7 @@ func wantError(t *testing.T, err error, want string) {
 	}
 }
 
-// chain is a union of records, each of which contains the next one.
+// chain returns a union of records, each of which contains the next one.
 func chain(count int) string {
 	return union(list(count, record("R%[1]d", `{"name":"a","type":"R%[2]d"}`)), record(fmt.Sprint("R", count), ""))
 }
@@ -153,7 +153,7 @@ func TestNestedUnionsTakeLittleWork(t *testing.T) {
 	}
 }
 
-// A value that is too long to try with the other branches is named, which is always right.
+// A value that is too long to try against the other branches is shown with its branch name, which is always correct.
 func TestLongValueIsNamed(t *testing.T) {
 	s := parsed(t, `["string","bytes"]`)
 	value := `{"string":"` + strings.Repeat("x", maxBareBytes) + `"}`

@@ -36,7 +36,7 @@ func newTrial(t *testing.T, seed uint64, number int) trial {
 	return one
 }
 
-// checkDecode checks that a payload is shown as a value, and that what is shown is written as the bytes want.
+// checkDecode checks that payload decodes to value, and that the output encodes to the bytes want.
 func (one trial) checkDecode(t *testing.T, payload []byte, value sample, want []byte) {
 	t.Helper()
 	text, err := one.schema.Decode(payload)
@@ -62,7 +62,7 @@ func TestRandomRoundTrips(t *testing.T) {
 	}
 }
 
-// Whatever Decode shows of damaged bytes can be typed again, and is shown in the same way.
+// Any output of Decode for damaged bytes can be encoded again, and then decodes to the same output.
 func TestDamagedRecords(t *testing.T) {
 	shown := 0
 	seed := testseed.Get(t)

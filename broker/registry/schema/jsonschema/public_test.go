@@ -76,7 +76,7 @@ func runSuiteFile(t *testing.T, file, draft string, remotes map[string]string) (
 	for _, group := range groups {
 		text := string(group.Schema)
 		if strings.HasPrefix(text, "{") && text != "{}" {
-			text = `{"$schema":"` + draft + `",` + text[1:] // the schema's own comes later, and counts
+			text = `{"$schema":"` + draft + `",` + text[1:] // the schema's own $schema comes later, and takes precedence
 		}
 		s, mistake := Parse(text, remotes)
 		for _, test := range group.Tests {

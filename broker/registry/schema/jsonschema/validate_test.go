@@ -29,7 +29,7 @@ func mustParse(t *testing.T, text string, references map[string]string) *Schema 
 	return s
 }
 
-// expect checks that a schema accepts one record, and refuses another with a message.
+// expect checks that a schema accepts the valid record, and rejects the invalid one with the given message.
 func expect(t *testing.T, s *Schema, valid, invalid, message string) {
 	t.Helper()
 	if got, err := s.Encode([]byte(valid)); err != nil || string(got) != valid {

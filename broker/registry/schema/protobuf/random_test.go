@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/testseed"
 )
 
-// samples has values for each type, as Decode writes them.
+// samples lists values of each type, as Decode writes them.
 var samples = []struct {
 	kind   string
 	values []any
