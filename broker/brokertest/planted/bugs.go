@@ -376,7 +376,7 @@ var brokerBugs = []Bug{
 }`,
 				Becomes: `	}
 	if BUG {
-		answer.Configs = nil
+		result.Configs = nil
 	}
 }`},
 		},
