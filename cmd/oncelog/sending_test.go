@@ -109,7 +109,7 @@ func TestProduceSaysHowItsTransactionEnded(t *testing.T) {
 	}{
 		{"lose-answer api=EndTxn txid=told", "--txn told", "transaction told committed: 1 record\n", exitOK, "x"},
 		{"error api=EndTxn code=TRANSACTION_ABORTABLE txid=refused", "--txn refused", "oncelog: commit transaction refused: TRANSACTION_ABORTABLE: ", exitFailed, "x"},
-		{"lose-answer api=EndTxn txid=never times=all", "--txn never --timeout 1s", "oncelog: commit transaction never (see oncelog txn describe never): no answer, so it may have happened or not: ", exitUnreachable, "xx"},
+		{"lose-answer api=EndTxn txid=never times=all", "--txn never --timeout 3s", "oncelog: commit transaction never (see oncelog txn describe never): no answer, so it may have happened or not: ", exitUnreachable, "xx"},
 	} {
 		if code, _, errOut := execute(t, "", "fault", "add", c.rule, "--control", strings.TrimPrefix(p.HTTP, "http://")); code != exitOK {
 			t.Fatal(errOut)

@@ -49,7 +49,12 @@ func TestAnOpenTransactionIsExplainedAndEnded(t *testing.T) {
 				t.Errorf("%s: exit %d, %s; want %d, %s", test.args, code, errOut, test.code, test.want)
 			}
 		}
-		if s := explained(t, p, "pay"); s.State != "CompleteAbort" || len(s.Held) != 0 || !strings.Contains(s.History[len(s.History)-1].Text, "every marker is written") {
+		s = explained(t, p, "pay")
+		// The markers are written concurrently with the rejection of InitProducerId, so either can come last.
+		steps := slices.DeleteFunc(slices.Clone(s.History), func(step explain.Step) bool {
+			return strings.Contains(step.Text, "CONCURRENT_TRANSACTIONS")
+		})
+		if s.State != "CompleteAbort" || len(s.Held) != 0 || !strings.Contains(steps[len(steps)-1].Text, "every marker is written") {
 			t.Errorf("after %s: %+v", end, s)
 		}
 	}
