@@ -3,11 +3,11 @@
 const pause = 1000
 let told = -1, timer = 0
 
-// announce says what is new since it last spoke.
+// announce tells screen readers about the events since its last announcement.
 export function announce(view) {
   const story = view.story()
   const newest = story.at(-1)
-  if (told < 0) told = newest?.n ?? 0 // what was before the page opened is no news
+  if (told < 0) told = newest?.n ?? 0 // skip events from before the page was opened
   if (timer || !newest || newest.n <= told) return
   timer = setTimeout(() => {
     const news = story.filter(e => e.n > told)

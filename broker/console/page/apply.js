@@ -1,15 +1,14 @@
-// What one event changes in a State (broker/console/state.go). The next snapshot
-// corrects whatever an event does not tell.
+// Applies single events to a State (broker/console/state.go). The next snapshot corrects anything that events do not cover.
 import { deliver, lagOf } from './deliveries.js'
 import { isInternal } from './words.js'
 
-// windowSize is how many batches of a producer a partition remembers, as Kafka does.
+// windowSize is the number of batches per producer that a partition remembers, as in Kafka.
 const windowSize = 5
 
-// maxBatches is how many of a partition are kept while a producer is quicker than snapshots.
+// maxBatches limits the batches kept per partition when a producer outpaces the snapshots.
 const maxBatches = 200
 
-// apply changes state as the event says.
+// apply updates state with the event.
 export function apply(state, event) {
   moves[event.kind]?.(state, event)
   state.event = event.n
@@ -64,7 +63,7 @@ const moves = {
   },
   commit(state, e) {
     const g = groupOf(state, e)
-    if (e.offset < 0) { // as /api/state has it: the group has no position there
+    if (e.offset < 0) { // as in /api/state, the group has no position in that partition
       g.offsets = g.offsets.filter(o => !samePartition(o, e))
       return
     }
@@ -107,7 +106,7 @@ const groupOf = (state, e) => named(state.groups, 'id', e.group, { state: 'Empty
 
 const samePartition = (a, b) => a.topic === b.topic && a.partition === b.partition
 
-// offsetOf is what a group has of the partition of an event.
+// offsetOf returns the group's offset entry for the event's partition, creating it if necessary.
 function offsetOf(group, e) {
   let found = group.offsets.find(o => samePartition(o, e))
   if (found) return found
@@ -116,15 +115,15 @@ function offsetOf(group, e) {
   return found
 }
 
-// begin has a share group deliver a partition from an offset on.
+// begin sets the start offset from which a share group delivers a partition.
 function begin(state, g, e) {
   g.type = 'share'
   const o = Object.assign(offsetOf(g, e), { committed: e.offset, records: [] })
   o.lag = lagOf(o, partitionOf(state, e).hw)
 }
 
-// complete adds to a state that was made of events what they do not tell, and what is
-// the same today: who the nodes are, where replicas lie, what a batch holds.
+// complete fills a state that was built from events with data from today's state that events lack and that has not changed: the nodes,
+// the replica assignments and the records of batches.
 export function complete(state, today) {
   state.software ||= today.software
   if (state.nodes.length === 0) state.nodes = today.nodes
@@ -141,7 +140,7 @@ export function complete(state, today) {
   }
 }
 
-// remember notes a batch in what the partition knows of its producer.
+// remember adds a batch to the partition's state for its producer.
 function remember(p, e, txn) {
   const producer = named(p.producers, 'pid', e.pid, { epoch: e.epoch, txn_start: -1, window: [] })
   if (producer.epoch !== e.epoch) Object.assign(producer, { epoch: e.epoch, window: [] })
@@ -150,7 +149,7 @@ function remember(p, e, txn) {
   if (txn && !(producer.txn_start >= 0)) producer.txn_start = e.offset
 }
 
-// named is the element of a list by what names it; one that is not there yet is made.
+// named returns the element of list whose property key equals name. If there is none, it appends one with the properties of fresh.
 function named(list, key, name, fresh) {
   let found = list.find(x => x[key] === name)
   if (!found) list.push(found = { [key]: name, ...structuredClone(fresh) })

@@ -1,15 +1,14 @@
-// "Copy as test": what was clicked, as a Go test that does the same to the same broker.
+// "Copy as test": turns the faults that the user injected into a Go test that injects them into the same broker.
 
 const quote = JSON.stringify
 
-// withoutID finds a producer without a producer id among those that the rules hit, by
-// the id that its batches had.
+// withoutID returns a hit of the clicked rules on a producer whose batches had no producer id, if there is one.
 function withoutID(clicks, hits) {
   return hits.find(hit => clicks.some(c => c.id === hit.rule) && hit.event.parts?.some(part => hit.api === 'Produce' && part.pid === -1))
 }
 
-// asTest is the text for the clipboard. Its first lines are the rules as a file, too. Its
-// client is idempotent, as the default is, unless a rule hit one that was not.
+// asTest returns the test's source for the clipboard. Its first lines list the rules in the format of a rule file. Its client is
+// idempotent, as by default, unless a rule hit a client that was not.
 export function asTest(clicks, hits, topic, bootstrap, page) {
   const plain = withoutID(clicks, hits)
   return `// The faults, as rules for a file that --faults reads:

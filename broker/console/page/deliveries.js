@@ -1,20 +1,20 @@
-// What share groups have done with records. A range of records that have the same state is
-// {first, last, state, deliveries, member, until_ms}, as in the State of the server. Events add `letter` to records that were given up
-// by a group with a dead-letter topic: the event that says where their dead letters are, or why there are none.
+// The delivery state of records in share groups. A range of records with the same state is {first, last, state, deliveries, member,
+// until_ms}, as in the server's State. Events add `letter` to records that were given up by a group with a dead-letter topic: the event
+// that reports where their dead letters are, or why there are none.
 import { partitionName } from './words.js'
 
-// isDone says that no worker gets these records any more.
+// isDone reports whether the records of a range will not be delivered again.
 export const isDone = r => ['acknowledged', 'archived', 'done', 'before'].includes(r.state)
 
-// rangeOf is what an event says. The renewal of a lock does not tell the count.
+// rangeOf returns the range that a delivery event describes. The event of a lock renewal has no delivery count.
 function rangeOf(e) {
   const range = { first: e.offset, last: e.last_offset, state: e.state, deliveries: e.deliveries ?? 0 }
   if (e.action === 'dead-letter') range.letter = e
-  if (e.action === 'gap') range.deliveries = 0 // nobody has got what is not there
+  if (e.action === 'gap') range.deliveries = 0 // a gap has no records to deliver
   return e.state === 'acquired' ? { ...range, member: e.member, until_ms: Date.parse(e.at) + (e.lock_ms ?? 0) } : range
 }
 
-// deliver changes what a group has of a partition as an event says.
+// deliver applies a delivery event to a group's offset entry for a partition.
 export function deliver(offset, e) {
   const said = rangeOf(e)
   if (e.action === 'renew') said.deliveries = offset.records?.find(r => r.last >= said.first)?.deliveries ?? 1
@@ -24,7 +24,7 @@ export function deliver(offset, e) {
   }
 }
 
-// place puts a range in the place of what was known of its records, and joins neighbors that are alike.
+// place returns ranges with next replacing the records that it covers, and merges adjacent ranges that are alike.
 function place(ranges, next) {
   const others = ranges.flatMap(r => [
     { ...r, last: Math.min(r.last, next.first - 1) },
@@ -41,24 +41,24 @@ function place(ranges, next) {
 
 const alike = (a, b) => ['state', 'deliveries', 'member', 'until_ms', 'letter'].every(name => a[name] === b[name])
 
-// lagOf counts the records that a group still has to do.
+// lagOf returns the number of records that a share group has not finished yet.
 export function lagOf(offset, highWatermark) {
   const done = (offset.records ?? []).filter(isDone).reduce((n, r) => n + r.last - r.first + 1, 0)
   return Math.max(0, highWatermark - offset.committed - done)
 }
 
-// hasLocks says that time changes a state.
+// hasLocks reports whether any record is locked, in which case the state changes with time.
 export const hasLocks = state => state.groups.some(g => g.offsets.some(o => o.records?.some(r => r.state === 'acquired')))
 
-// tells says that an event is about the records of a share group.
+// tells reports whether an event concerns the records of a share group.
 const tells = e => e.kind === 'delivery' || e.kind === 'group' && e.topic
 
-// byGroup sorts events by the group and the partition that they are about.
+// byGroup groups share group events by their group and partition.
 export const byGroup = events => Map.groupBy(events.filter(tells), e => `${e.group} ${partitionName(e)}`)
 
-// fatesOf says what became of the records from first to last: ranges in order, without gaps. The server knows those that are
-// not done yet. Of the others, the newest event tells. Where nobody does, the state is "done", or "before" for records that are
-// older than the group.
+// fatesOf returns the states of the records from first to last, as ordered ranges without gaps. The server's state covers the records
+// that are not done yet; for the others, the newest event is used. If neither covers a record, its state is "done", or "before" if it
+// is older than the group.
 export function fatesOf(offset, events, first, last) {
   const found = []
   let open = [[first, last]]
@@ -70,12 +70,12 @@ export function fatesOf(offset, events, first, last) {
       return [[from, begin - 1], [end + 1, to]].filter(([a, b]) => a <= b)
     })
   }
-  const told = offset.records || events.length > 0 // other brokers only tell up to where a group is done
+  const told = offset.records || events.length > 0 // other brokers report only the group's start offset
   const undelivered = { first: offset.committed, last: Infinity, state: told ? 'available' : 'unknown', deliveries: 0 }
-  const begun = events.findLastIndex(e => e.kind === 'group') // there, the group has forgotten what it had delivered before
+  const begun = events.findLastIndex(e => e.kind === 'group') // at that event, the group forgot its earlier deliveries
   const letters = events.slice(begun + 1).filter(e => e.action === 'dead-letter' && e.state === 'archived').reverse()
   for (const r of offset.records ?? []) {
-    for (const e of r.state === 'archived' ? letters : []) { // the server does not say where the dead letters are
+    for (const e of r.state === 'archived' ? letters : []) { // the server's state does not locate dead letters
       paint({ ...rangeOf(e), first: Math.max(e.offset, r.first), last: Math.min(e.last_offset, r.last) })
     }
     paint(r)

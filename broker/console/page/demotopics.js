@@ -1,24 +1,24 @@
-// What the name of a topic, a group or a transactional id says of the demo or the lesson that made it.
+// Derives from the name of a topic, a group or a transactional id which demo or lesson created it.
 import { lessons } from './lessons.js'
 
 const made = /^oncelog-demo-(.+?)-(\d+)-([0-9a-f]{4})(?:-(.+))?$/
 
-// demoOf is null for what no demo has made.
+// demoOf returns the run, scene and part encoded in a name, or null if no demo created it.
 export function demoOf(name) {
   const [, demo, scene, run, part] = made.exec(name ?? '') ?? []
   return demo ? { run: `${demo} ${run}`, scene: Number(scene), part: part ?? '' } : null
 }
 
-// topicOf is the topic of a lesson, and the group of its consumers.
+// topicOf returns the name of a lesson's topic, which is also the group of its consumers.
 export const topicOf = lesson => `lesson-${lesson.id}`
 
 export const lessonOf = name => lessons.find(l => topicOf(l) === name) ?? null
 
-// makerOf is the run of a demo, or the lesson; '' for what people have named themselves.
+// makerOf returns the demo run or the lesson that created a name, or '' for a name that the user chose.
 export function makerOf(name) {
   if (makers.size > 5000) makers.clear()
   if (!makers.has(name)) makers.set(name, demoOf(name)?.run ?? (lessonOf(name) ? name : ''))
   return makers.get(name)
 }
 
-const makers = new Map() // by name: each redraw asks for that of every event
+const makers = new Map() // a cache by name: each redraw looks up every event

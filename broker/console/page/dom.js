@@ -1,32 +1,30 @@
-// Elements, and how they come onto the page. Whatever a client has sent is put here
-// as text: no string is ever read as markup.
+// Describes elements and renders them into the page. Data from clients is always inserted as text: no string is ever parsed as markup.
 
 const SVG = 'http://www.w3.org/2000/svg'
 
 // h describes an HTML element: h('p', {class: 'soft'}, 'Hello ', h('b', {}, name)).
 // Attributes and children that are null, undefined or false are left out.
 //
-// It makes no element: most redraws change little, and unlike plain objects, elements that
-// nobody shows stay in memory for long.
+// It creates no DOM element: most redraws change little, and unlike plain objects, detached elements stay in memory for a long time.
 export const h = (tag, attributes, ...children) => describe(null, tag, attributes, children)
 
-// s describes an SVG element likewise.
+// s is like h, but describes an SVG element.
 export const s = (tag, attributes, ...children) => describe(SVG, tag, attributes, children)
 
 const describe = (space, tag, attributes, children) => ({ space, tag, attributes: attributes ?? {}, children })
 
 const there = value => value !== null && value !== undefined && value !== false
 
-// textOf is the value of an attribute. Those of ARIA say true in words.
+// textOf returns the text of an attribute's value. ARIA attributes spell out true.
 function textOf(name, value) {
   if (name === 'title' || name === 'aria-label') return inOrder(value)
   return value === true && !name.startsWith('aria-') ? '' : String(value)
 }
 
-// inOrder spells out the characters that change the direction of the text after them, such as the page's own words after a name.
+// inOrder escapes the characters that change the direction of the following text, such as the page's own words after a name.
 const inOrder = text => String(text).replace(/[\u202a-\u202e\u2066-\u2069]/g, c => `\\u${c.charCodeAt(0).toString(16)}`)
 
-// flat lists children without the arrays around them.
+// flat flattens nested arrays of children, and drops null, undefined and false.
 function flat(children, all = []) {
   for (const child of children) {
     if (Array.isArray(child)) flat(child, all)
@@ -35,9 +33,8 @@ function flat(children, all = []) {
   return all
 }
 
-// show gives parent these children. What is alike stays as it is, so that focus,
-// selected text and running animations outlive a redraw. An element with a data-key
-// is found again wherever it has moved to.
+// show sets the children of parent. Matching nodes are updated in place, so that focus, selected text and running animations survive a
+// redraw. An element with a data-key is matched even if it has moved.
 export function show(parent, ...children) {
   let old = parent.firstChild, keyed = null
   for (const next of flat(children)) {
@@ -68,7 +65,7 @@ function byKey(parent) {
 
 const alike = (node, next) => next.tag ? node.localName === next.tag : node.nodeType === Node.TEXT_NODE
 
-// make makes what is described.
+// make creates the DOM node for a description.
 export function make(next) {
   if (!next.tag) return document.createTextNode(inOrder(next))
   const element = next.space ? document.createElementNS(next.space, next.tag) : document.createElement(next.tag)
@@ -76,8 +73,7 @@ export function make(next) {
   return element
 }
 
-// update makes a node of the page as it is described. Whether details are open is the
-// reader's choice.
+// update makes a DOM node match a description. It leaves the open attribute alone, which the user controls.
 function update(node, next) {
   if (!next.tag) {
     const text = inOrder(next)
@@ -94,7 +90,7 @@ function update(node, next) {
   show(node, next.children)
 }
 
-// widthOf is how wide a text is in a drawing, in pixels.
+// widthOf returns the width of a text in a drawing, in pixels.
 export function widthOf(text, size, weight = 400) {
   const key = `${weight} ${size} ${text}`
   if (widths.size > 5000) widths.clear()

@@ -1,10 +1,10 @@
-// A broker that a fault kills, pauses or isolates tells so itself. The event of the fault tells it again.
+// A broker that a fault kills, pauses or isolates emits an event for that, and so does the fault. This file finds such duplicates.
 
-// outages are the states of a broker when such a fault has begun, and when it has ended.
+// outages maps each such fault to the broker's states after it starts and after it ends.
 const outages = { kill: ['killed', 'started'], pause: ['paused', 'resumed'], isolate: ['isolated', 'rejoined'] }
 
-// echoesOf finds the events that need not be told, as another one says the same. A fault that changed nothing is
-// no echo. Of a fault that met a request, its own event says more.
+// echoesOf returns the events that need not be shown, because another event reports the same change. A fault that changed nothing is
+// not an echo. If a fault hit a request, the fault's event is kept, since it has more detail.
 export function echoesOf(events) {
   const newest = new Map(), begun = new Set(), echoes = new Set()
   for (const e of events) {

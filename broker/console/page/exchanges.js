@@ -1,11 +1,11 @@
-// Events of one request, put together: who asked what of which node, and what came back.
+// Groups the events of each request into an exchange: its client, API, node and outcome.
 
-const newest = 2000 // events that are looked at
+const newest = 2000 // number of events examined
 const fetches = [1, 78] // Fetch, ShareFetch
-const memberIdRequired = 79 // how each member of a group begins, and no failure
-const onTheWay = ['hold', 'delay', 'reorder'] // faults that a request meets before the broker has it
+const memberIdRequired = 79 // part of every group join, not a failure
+const onTheWay = ['hold', 'delay', 'reorder'] // faults that hit a request before it reaches the broker
 
-// exchangesOf are the requests that events tell of, oldest first.
+// exchangesOf returns the exchanges in events, oldest first.
 export function exchangesOf(events) {
   const requests = new Map()
   for (let i = events.length - 1; i >= Math.max(0, events.length - newest); i--) {
@@ -24,19 +24,19 @@ export function exchangesOf(events) {
   return [...requests.values()].reverse().map(finish)
 }
 
-// requestOf is where an event keeps the name of its request: each redraw needs it again.
+// requestOf is the property in which an event caches the key of its request, which each redraw needs.
 const requestOf = Symbol('request')
 
-// begins says that an event stands for a request of its own. Consumers fetch all the time.
+// begins reports whether an event warrants an exchange. Successful fetches do not, since consumers fetch constantly.
 const begins = e => e.kind === 'request' ? (!fetches.includes(e.api) || e.code) && e.code !== memberIdRequired : ['append', 'duplicate', 'refused', 'fault'].includes(e.kind)
 
-// finish says what became of the request and of its answer.
+// finish sets the outcome of an exchange's request and response, and returns the exchange.
 function finish(x) {
   const fault = x.events.find(e => e.kind === 'fault')
   x.n = x.events[0].n
   x.at = x.events[0].at
   x.fault = fault?.reason
-  x.principal = x.events.find(e => e.principal)?.principal // a fault on the way does not know it
+  x.principal = x.events.find(e => e.principal)?.principal // the event of a fault in transit has none
   x.requestLost = fault?.state === 'drop'
   x.held = fault && onTheWay.includes(fault.state) && x.events.every(e => e.kind === 'fault')
   x.answerLost = x.requestLost || ['lose-answer', 'close'].includes(fault?.state)

@@ -1,11 +1,11 @@
-// What has happened to the topic of a lesson since it began, for the checks of lessons.js.
+// Collects what has happened to a lesson's topic since the lesson started, for the checks in lessons.js.
 import { partitionName, range } from './words.js'
 
-const passing = ['commit', 'abort'] // a transaction that ends at once is open for a moment, too
+const passing = ['commit', 'abort'] // even a transaction that ends immediately is briefly open
 const failures = ['killed', 'paused', 'isolated']
 
-// factsOf looks at a view of the topic alone. since is the newest event before the lesson, answers
-// are what the page's producers were told, and reader is the page's consumer.
+// factsOf returns the facts for a view of only the lesson's topic. since is the number of the last event before the lesson, answers are
+// the responses to the page's producers, and reader is the page's consumer.
 export function factsOf(view, since, answers, reader) {
   const partitions = view.partitions()
   const events = view.events.filter(e => e.n > since), own = events.filter(e => e.topic === view.topic)
@@ -29,29 +29,29 @@ export function factsOf(view, since, answers, reader) {
   }
 }
 
-// keyOf is '' for a record without a key, null as long as it is not known.
+// keyOf returns the key of the first record of an appended batch: '' if it has no key, and null if it is not known yet.
 const keyOf = (partitions, e) => partitions.find(p => p.partition === e.partition)?.batches.find(b => b.base === e.offset)?.records?.[0].key ?? null
 
-// keysOf are the keys of records, and where those went.
+// keysOf returns, for each key, the number of records and the partitions that they went to.
 const keysOf = stored => [...Map.groupBy(stored.filter(e => e.key), e => e.key).values()].map(all => ({
   count: all.reduce((n, e) => n + e.last_offset - e.offset + 1, 0),
   places: [...new Set(all.map(partitionName))],
 }))
 
-// sentOf says of each answer whether a request was lost before it came. One that is still to come
-// counts in so far as what happens from then on is not about those before.
+// sentOf returns, for each completed send, its acks, its offset and whether a request was lost during it. A pending send is omitted,
+// but losses after its start are not attributed to earlier sends.
 const sentOf = (answers, lost) => answers.toReversed().flatMap((a, i, all) => a.sent ? [{
   acks: a.acks, offset: a.sent.records[0]?.offset ?? -1,
   lost: lost.some(x => x.n > a.after && x.n <= (all[i + 1]?.after ?? Infinity)),
 }] : [])
 
-// openOf are the partitions in which a transaction is open.
+// openOf returns the partitions that have an open transaction.
 const openOf = partitions => partitions.flatMap(p => {
   const open = p.batches.filter(b => b.outcome === 'open')
   return open.length > 0 ? [{ topic: p.topic, partition: p.partition, base: open[0].base, records: open.length }] : []
 })
 
-// sharesOf are how many partitions each member of the topic's group has, where it is stable.
+// sharesOf returns the number of partitions assigned to each member of the topic's group.
 function sharesOf(view) {
   const group = view.state.groups.find(g => g.id === view.topic)
   return (group?.members ?? []).map(m => (m.assignment ?? []).filter(a => a.topic === view.topic).length)

@@ -1,17 +1,17 @@
-// What the newest failure of a broker did to the partitions, in words: from the events, and
-// from the logs as they are.
+// Describes the effect of the newest broker failure on the partitions, based on the events and the current logs.
 import { partitionName, plural } from './words.js'
 
 const failures = { killed: 'was killed', paused: 'was paused', isolated: 'was isolated' }
 const ends = ['started', 'resumed', 'rejoined']
 
-// brokersUp says how many brokers are up. ok: all are.
+// brokersUp returns a text with the number of brokers that are up, and ok, which is true if all are.
 export function brokersUp(nodes) {
   const up = nodes.filter(n => n.state === 'up').length
   return { ok: up === nodes.length, text: up === nodes.length ? plural(up, 'broker') : `${up} of ${plural(nodes.length, 'broker')} up` }
 }
 
-// effectOf is null as long as no broker has failed. bad: something is lost, or cannot be used.
+// effectOf returns the description of the newest failure, or null if no broker has failed. Its field bad is true if records were lost
+// or a partition is unavailable.
 export function effectOf(state, events, exchanges) {
   const began = events.findLast(e => e.kind === 'broker' && failures[e.state])
   if (!began) return null
@@ -23,7 +23,7 @@ export function effectOf(state, events, exchanges) {
   const moved = led.filter(x => x.next), waiting = led.filter(x => !x.next && !up(x.p.leader)).map(x => x.p)
   const acked = Map.groupBy(acknowledged(exchanges).filter(e => e.node === began.node), partitionName)
   const lost = moved.map(x => ({ p: x.p, n: lostOf(x.p, acked.get(x.p.name) ?? []) })).filter(x => x.n > 0)
-  const known = moved.every(x => state.told >= x.next.n) // the logs are those of the new leaders
+  const known = moved.every(x => state.told >= x.next.n) // the logs come from the new leaders
   return {
     node: began.node, bad: stopped.length > 0 || lost.length > 0 && known,
     text: [
@@ -39,8 +39,8 @@ export function effectOf(state, events, exchanges) {
   }
 }
 
-// successor says whether the broker led a partition when it failed, and which event named
-// the next leader. Where the election before is no longer known, neither is.
+// successor returns whether the broker led a partition when it failed, and the event that named the next leader. Both are unknown if
+// the previous election is no longer among the events.
 function successor(elections, began) {
   const before = elections.findLast(e => e.n < began.n)
   return { led: before?.leader === began.node, next: elections.find(e => e.n > began.n && e.leader_epoch > before?.leader_epoch) }
@@ -52,7 +52,7 @@ function move(moved, began) {
   return `${names(moved.map(x => x.p))} moved from broker ${began.node} to ${to.size > 1 ? 'other brokers' : `broker ${[...to][0]}`} in ${took < 10000 ? `${took} ms` : `${Math.round(took / 1000)} s`}.`
 }
 
-// stops says what partitions without a majority cannot do. A leader that still runs takes no records.
+// stops returns the phrase for partitions that have lost their majority. A leader that is still running accepts no records.
 function stops(partitions, up) {
   if (partitions.some(p => up(p.leader))) return partitions.length > 1 ? 'accept no records' : 'accepts no records'
   return partitions.length > 1 ? 'have no leader' : 'has no leader'
@@ -66,18 +66,18 @@ function missing(p, nodes) {
   return p.replicas.length === 1 ? `its only replica is ${how}` : `${away.length} of its ${p.replicas.length} replicas are ${how}`
 }
 
-// acknowledged are the batches that were stored and whose answer has arrived.
+// acknowledged returns the append events of the batches whose response reached the client.
 const acknowledged = exchanges => exchanges.filter(x => !x.answerLost && x.events.some(e => e.kind === 'request' && !e.code)).flatMap(x => x.events.filter(e => e.kind === 'append'))
 
-// lostOf counts the records of acknowledged batches that the log does not hold. Where its batches are not
-// known, only those are lost for sure that lie behind its end.
+// lostOf returns the number of acknowledged records that the log does not contain. If its batches are unknown, only records past its
+// end count as lost.
 function lostOf(p, acked) {
   const oldest = p.batches[0]?.base ?? p.leo
   return acked.filter(e => e.offset >= oldest && !p.batches.some(b => b.base === e.offset && b.leader_epoch === e.leader_epoch))
     .reduce((n, e) => n + e.last_offset - e.offset + 1, 0)
 }
 
-// back says that the broker is there again, and whether it has all records.
+// back returns a sentence that the broker is back and whether it has caught up, or null if it is not back.
 function back(events, began, partitions, up) {
   if (!up(began.node) || !events.some(e => e.n > began.n && e.kind === 'broker' && e.node === began.node && ends.includes(e.state))) return null
   const behind = partitions.some(p => {

@@ -1,16 +1,15 @@
-// How the page learns what the cluster does: one snapshot, then events on top of it.
+// Keeps the page's state current: it loads a snapshot, and then applies events to it.
 import { showsRecords } from './records/address.js'
 import { ask, listen as listenTo } from './server.js'
 
-// refreshAfter is how long after an event the next snapshot is asked for. Events show
-// at once what has moved; a snapshot adds what they do not say, such as records. While
-// events never pause, snapshots come as rarely as the page is drawn.
+// refreshAfter is the delay in ms between an event and the request for the next snapshot. Events show changes immediately; a snapshot
+// adds what they lack, such as records. During a constant stream of events, snapshots are throttled like redraws.
 const refreshAfter = 250
 
-// restAfter is how long a cluster without events, one behind `oncelog console`, is left alone.
+// restAfter is the polling interval in ms for a cluster without events, such as one behind `oncelog console`.
 const restAfter = 2000
 
-// history is how many events before the first snapshot are asked for.
+// history is the number of events before the first snapshot to request.
 const history = 3000
 
 // follow keeps a store up to date while the view of logs is shown.
@@ -56,13 +55,13 @@ export async function follow(store) {
       if (store.add(event)) soon()
     }
     source.addEventListener('gap', () => later(0))
-    source.addEventListener('restart', () => { // another broker's events, numbered anew
+    source.addEventListener('restart', () => { // another broker, whose event numbers start again
       store.forget()
       later(0)
     })
     source.onopen = source.onerror = () => later(0)
   }
-  // A browser has six connections to a server, for all tabs: logs that nobody sees do without.
+  // A browser has six connections to a server for all tabs, so the stream is closed while the logs are not visible.
   function listenIfSeen() {
     if (!document.hidden && !showsRecords()) return source ?? listen()
     source?.close()
@@ -73,7 +72,7 @@ export async function follow(store) {
   addEventListener('hashchange', listenIfSeen)
 }
 
-// catchesUp says that a replica is behind, of which no event tells when it is not any more.
+// catchesUp reports whether a replica is behind. No event reports when it has caught up.
 const catchesUp = state => state.topics.some(t => t.partitions.some(p => p.raft?.some(r => r.role === 'follower' && r.leo < p.leo)))
 
 const rest = () => new Promise(done => setTimeout(() => done(true), restAfter))

@@ -1,5 +1,4 @@
-// What the browser keeps of the course between two visits. A browser may forbid it; then each
-// visit is the first.
+// Stores the progress of the course between visits. If the browser forbids storage, each visit starts afresh.
 const place = 'oncelog-course'
 
 export function kept() {
@@ -14,5 +13,5 @@ export function kept() {
 export function keep(progress) {
   try {
     localStorage.setItem(place, JSON.stringify(progress))
-  } catch { /* the visit goes on without it */ }
+  } catch { /* the course works without storage */ }
 }

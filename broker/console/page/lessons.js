@@ -1,11 +1,10 @@
-// The lessons of the course, in the order in which people learn. Each step says what to do, and
-// done judges whether it has really happened, by what facts.js knows of the brokers. In
-// texts, *stars* mark buttons and fields of the page, and `backticks` what people type.
+// The lessons of the course, in teaching order. Each step has an instruction, and done checks the facts from facts.js for whether it
+// was carried out. In texts, *stars* mark buttons and fields of the page, and `backticks` mark what the user types.
 import { partitionName, range } from './words.js'
 
 const leftOpen = '*Leave open* is a choice of the field *Transaction*.'
 
-// shows names the panels that a lesson needs beside the logs, and the fields of the form.
+// shows lists the panels that a lesson needs beside the logs, and the fields of the form.
 export const lessons = [{
   id: 'partitions', name: 'Partitions and offsets', partitions: 3, shows: ['send', 'key'], demo: 'ordering',
   text: 'A topic holds records. It is split into partitions, and each partition is a log: a new record always goes to its end. The position of a record in its partition is its offset: 0, 1, 2, and so on.',
@@ -167,11 +166,11 @@ export const lessons = [{
   insight: 'With `acks=all`, a record is acknowledged when all in-sync replicas have it. So the next leader has it, too.',
 }]
 
-// moved are the events by which something has happened to records of a share group.
+// moved returns the share group events with the given action.
 const moved = (f, action) => f.deliveries.filter(e => e.action === action)
 
-// again are the deliveries of records that had come back because of that.
+// again returns the redeliveries of records that had become available again through the given action.
 const again = (f, action) => moved(f, 'fetch').filter(e => moved(f, action).some(back => back.n < e.n && back.offset === e.offset))
 
-// givenUp are the records that came back from their last delivery.
+// givenUp returns the events of records that were archived after their last allowed delivery.
 const givenUp = f => f.deliveries.filter(e => e.state === 'archived' && !['reject', 'gap'].includes(e.action))

@@ -1,6 +1,6 @@
-// What a link chooses: #demo=lost-answer&topic=orders&faults=lose-answer%20api%3DProduce, or
-// the same behind a question mark. Faults may be repeated; they are only offered. #lesson=acks
-// opens a lesson, and with &only nothing else. #record=orders:0@12 chooses the batch with that record.
+// linked returns the choices in a link, such as #demo=lost-answer&topic=orders&faults=lose-answer%20api%3DProduce, or the same after a
+// question mark. faults may be repeated; they are offered, not injected. #lesson=acks opens a lesson, and with &only hides everything
+// else. #record=orders:0@12 selects the batch with that record.
 export function linked(location) {
   const all = [new URLSearchParams(location.hash.slice(1)), new URLSearchParams(location.search)]
   const one = name => all.map(given => given.get(name)).find(Boolean) ?? ''

@@ -1,5 +1,4 @@
-// Where the page begins: a store that follows the cluster, panels that are drawn from
-// it, and what happens when something is clicked.
+// The page's entry point: a store that follows the cluster, the panels that are drawn from it, and the click handlers.
 import { asTest } from './copytest.js'
 import { h, show } from './dom.js'
 import { follow } from './feed.js'
@@ -36,8 +35,7 @@ import { View } from './view.js'
 const store = new Store()
 const byId = id => document.getElementById(id)
 
-// What the reader has chosen, and what the server has said beyond the state. A link may
-// choose, too.
+// The user's choices, and server data that is not part of the state. A link may preset choices.
 const link = linked(location)
 const page = {
   topic: link.topic, chosen: null, rules: [], offered: link.faults, demos: [], clicks: [], trouble: '', test: '', copied: false, ready: false,
@@ -47,8 +45,8 @@ const page = {
 
 const panels = { counts, lanes, memory, transactions, groups, readers, wire, story }
 
-// parts are panels that have buttons of their own. Each draws itself from the view and the
-// page; a click on data-do="name" calls its action of that name.
+// parts are the panels with their own buttons. Each draws itself from the view and the page; a click on data-do="name" calls its action
+// of that name.
 const parts = { cluster, sending, course, saving }
 
 function draw() {
@@ -74,8 +72,9 @@ function draw() {
   document.body.classList.toggle('back-then', store.at !== null)
   document.body.classList.toggle('untold', store.loaded && !store.live.live)
   if (page.ready) document.body.removeAttribute('aria-busy')
-  if (!run) announce(view) // a demo speaks for itself
-  // The browser takes the focus from an element that is moved. A batch that is no longer drawn leaves it to the oldest one of its log.
+  if (!run) announce(view) // a demo has its own narration
+  // The browser removes the focus from an element that is moved. If the focused batch is no longer drawn, the oldest batch of its log
+  // gets the focus.
   const heir = focused.isConnected ? focused : log?.querySelector('[data-do]')
   if (heir && heir !== document.activeElement) heir.focus({ preventScroll: true })
 }
@@ -98,9 +97,9 @@ function chooseRecord() {
 }
 
 function drawPanels(view) {
-  const wide = byId('views').clientWidth // that of each panel below it, of which one is shown
+  const wide = byId('views').clientWidth // also that of its panels, of which one is shown
   const all = [...Object.keys(panels), ...Object.keys(parts)]
-  const widths = new Map(all.map(id => [id, byId(id).clientWidth || wide])) // before the first change: each one after it would lay out the page anew
+  const widths = new Map(all.map(id => [id, byId(id).clientWidth || wide])) // read first: a change forces a new layout
   for (const [id, panel] of Object.entries(panels)) show(byId(id), panel(view, widths.get(id)))
   for (const [id, part] of Object.entries(parts)) show(byId(id), part.draw(view, page, widths.get(id)))
   show(byId('views'), views(page.view, store.live.live))
@@ -118,22 +117,22 @@ function drawPanels(view) {
   show(byId('followed'), followed(view))
 }
 
-// more has a button for what is not needed every day.
+// more returns the button that shows or hides the less common controls.
 const more = ({ live }, acting) => (live.records || live.faults) &&
   h('button', { type: 'button', 'data-do': 'more', 'aria-expanded': String(acting) }, acting ? 'Less' : 'More')
 
-// drawStage shows the run, with its newest step, log and request in sight.
+// drawStage shows the run, scrolled to its newest step, log and request.
 function drawStage(run) {
   const width = id => (byId(id) ?? byId('stage')).clientWidth
   const begins = run && !byId('scenes')
   show(byId('stage'), run && stage(new View(store, '', page.chosen, run), { logs: width('scenes'), wire: width('requests'), height: byId('requests')?.clientHeight ?? 0 }))
-  if (begins) store.changed() // now its columns have a width
+  if (begins) store.changed() // redraw now that its columns have a width
   if (!run || run.seen === run.shown) return
   run.seen = run.shown
   for (const id of ['told', 'scenes']) byId(id).scrollTop = byId(id).scrollHeight
 }
 
-// does is what a click on an element with data-do="name" does.
+// does maps each name to the handler for a click on an element with data-do="name".
 const does = {
   choose(what) { page.chosen = page.chosen === what ? null : what },
   unchoose() {
@@ -160,7 +159,8 @@ const does = {
   async copy() {
     const view = new View(store, page.topic)
     const { hits } = await ask('GET', 'api/hits')
-    const [address, origin] = reach(store) === 'tab' ? ['localhost:9092', 'http://localhost:10092'] : [bootstrap(store.live).address, location.origin] // oncelog dev is there
+    // For the playground, use the default addresses of oncelog dev.
+    const [address, origin] = reach(store) === 'tab' ? ['localhost:9092', 'http://localhost:10092'] : [bootstrap(store.live).address, location.origin]
     page.test = asTest(page.clicks, hits, view.anyTopic(), address, `${origin}/`)
     page.copied = await navigator.clipboard?.writeText(page.test).then(() => true, () => false)
   },
@@ -190,28 +190,28 @@ const does = {
   unfold() { page.unfolded = !page.unfolded },
 }
 
-// begin puts a demo on the stage, until the reader leaves it.
+// begin runs a demo on the stage, where it stays until the user leaves it.
 async function begin(demo) {
   const run = page.running = page.played = new Run(demo, { fast: byId('fast').checked, asking: page.asking, speed: page.speed }, () => store.changed())
   Object.assign(page, { chosen: null, unfolded: false })
   store.changed()
   try {
-    await page.closing // the server plays one at a time
+    await page.closing // the server runs one demo at a time
     if (page.running === run) await run.play()
   } finally {
-    if (run.steps.length === 0 && page.running === run) page.running = null // it never began
+    if (run.steps.length === 0 && page.running === run) page.running = null // it never started
   }
 }
 
 for (const part of Object.values(parts)) Object.assign(does, part.actions)
 
-// act does what an element says. A reader who sends or breaks something sees the cluster as it is now.
+// act runs the action of an element. Sending a record or injecting a fault returns the page from the past to the present.
 function act(element) {
   if (store.at !== null && !page.running && element.closest('.dock')) store.seek(null)
   return attempt(() => does[element.dataset.do](element.dataset.arg, page, store))
 }
 
-// attempt does something and keeps why it could not be done, for the reader.
+// attempt calls an action, stores its error message for display, and schedules a redraw.
 async function attempt(what, rest) {
   page.trouble = ''
   try {
@@ -222,7 +222,7 @@ async function attempt(what, rest) {
   store.changed(rest)
 }
 
-// askFaults learns which rules are in force. An answer that a newer one has overtaken is outdated.
+// askFaults fetches the active fault rules. It ignores a response if a newer one has already arrived.
 async function askFaults() {
   const n = ++asked
   const { rules } = await ask('GET', 'api/faults')
@@ -231,14 +231,14 @@ async function askFaults() {
   page.rules = rules
 }
 
-let asked = 0, answered = 0 // questions of askFaults
+let asked = 0, answered = 0 // sequence numbers of the requests of askFaults
 
 document.addEventListener('click', click => {
   const element = click.target.closest('[data-do]')
   if (element && !element.hasAttribute('aria-disabled')) act(element)
 })
 
-// What is drawn as a button is pressed like one, and arrow keys go along a row of them.
+// SVG buttons respond to Enter and Space like real buttons, and the arrow keys move along a row of them.
 document.addEventListener('keydown', key => {
   const element = key.target.closest('g[data-do]')
   if (!element) return
@@ -255,7 +255,7 @@ function beside(element, way) {
   return element
 }
 
-// chooseTopic shows one topic, or all. The form that sends records follows.
+// chooseTopic shows one topic, or all topics, and selects it in the form that sends records.
 function chooseTopic(topic) {
   page.topic = topic
   remember('topic', topic)
@@ -275,7 +275,7 @@ addEventListener('hashchange', () => {
   if (showsRecords()) {
     page.lesson = ''
     drawAroundRecords()
-    return attempt(() => course.open(page, store)) // which ends the consumers of a lesson
+    return attempt(() => course.open(page, store)) // this stops the consumers of a lesson
   }
   const { demo, topic, faults, lesson, only, record } = linked(location)
   Object.assign(page, { topic, offered: faults, lesson, only, sought: parseRecord(record) })
@@ -291,7 +291,7 @@ addEventListener('hashchange', () => {
 
 let started = false
 
-// startLogs begins to follow the cluster, when the view of logs is shown for the first time.
+// startLogs starts following the cluster. It is called when the view of logs is first shown.
 async function startLogs() {
   started = true
   await follow(store)
@@ -310,7 +310,7 @@ await chooseFirstView()
 store.onChange(draw)
 store.onEvent(event => { if (event.kind === 'fault' && store.live.faults) attempt(askFaults, store.rest()) })
 addEventListener('resize', () => store.changed())
-new ResizeObserver(() => store.changed(store.rest())).observe(document.body) // which each drawing may resize
+new ResizeObserver(() => store.changed(store.rest())).observe(document.body) // each redraw may resize it
 setInterval(() => {
   if (store.state.transactions.some(t => t.state === 'Ongoing') || hasLocks(store.state)) store.changed(store.rest())
 }, 1000)

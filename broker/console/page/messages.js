@@ -1,5 +1,4 @@
-// messages reads server-sent events from the body of an answer. It does without the body's own
-// iterator, which Safari lacks.
+// messages yields the server-sent events in a response body. It avoids the body's own iterator, which Safari lacks.
 export async function* messages(body) {
   const reader = body.pipeThrough(new TextDecoderStream()).getReader()
   let rest = ''

@@ -1,12 +1,10 @@
-// The network between the page and its server. The playground, whose brokers run in the same
-// tab, puts another file in the place of this one.
+// The transport between the page and its server. The playground, whose brokers run in the same tab, replaces this file.
 
-// request is fetch.
+// request sends a request, like fetch.
 export const request = (path, options) => fetch(path, options)
 
-// listen follows server-sent events, as an EventSource does, until it is closed.
+// listen returns an EventSource that follows server-sent events until it is closed.
 export const listen = path => new EventSource(path)
 
-// place is what the head of the page says of where the brokers run. Here they are where the
-// page comes from, which needs no words.
+// place returns the header's note on where the brokers run. Here it is null, since they run on the page's own server.
 export const place = () => null

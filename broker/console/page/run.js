@@ -1,35 +1,34 @@
-// Running a demo. The server plays it up to the next explanation, and waits there until the
-// reader has read on; the page shows what happened at the reader's own pace. So what a
-// demo measures is never the reader's pause.
+// Runs a demo. The server runs it up to the next explanation, and waits there until the user continues; the page replays the steps at
+// the user's pace. So a demo's measurements never include the user's pauses.
 import { ask, stream } from './server.js'
 import { exact } from './store.js'
 
-const soonest = 220, longest = 800 // milliseconds for a step that is not explained
-const passage = 4500 // for all steps between two explanations, about
+const soonest = 220, longest = 800 // milliseconds for a step without an explanation
+const passage = 4500 // approximate total for the steps between two explanations
 const perWord = 230, fewest = 2500 // for an explanation
 const ledgerTime = 3000
 export const speeds = [0.25, 0.5, 1, 2, 4, 8]
 
-// A Run is one demo as the reader sees it.
+// A Run is one run of a demo, as the user sees it.
 export class Run {
-  steps = [] // as the server has told them
-  shown = 0 // of the steps
-  scenes = [] // those that have begun: their names, topics and results
-  picked = null // the scene whose requests are shown; null: the newest
-  ended = false // the server says no more
+  steps = [] // as received from the server
+  shown = 0 // number of steps shown
+  scenes = [] // the scenes that have started, with their names, topics and results
+  picked = null // the scene whose requests are shown, or null for the newest
+  ended = false // whether the server's stream has ended
   paused = false
-  question = null // the step that asks, until the reader has answered
-  guess = null // what the reader has answered in this scene
+  question = null // the step with a question, until the user has answered
+  guess = null // the user's answer in this scene
   #played
   #timer = 0
-  #told = null // the last message to the server that the reader has read on
-  #due = false // the newest step has been read, and the next one has not come
+  #told = null // promise of the last request that lets the server continue
+  #due = false // whether the next step is due but has not arrived
 
   constructor(demo, { fast, asking, speed }, changed) {
     Object.assign(this, { demo, name: demo.name, fast, asking, speed, changed })
   }
 
-  // play returns when the demo has ended.
+  // play runs the demo, and returns a promise that settles when it has ended.
   play() { return this.#played = this.#play() }
 
   async #play() {
@@ -45,16 +44,16 @@ export class Run {
     }
   }
 
-  // done says that the reader has seen all.
+  // done reports whether the demo has ended and all steps have been shown.
   get done() { return this.ended && this.shown === this.steps.length }
 
-  // newest is the step that is looked at.
+  // newest returns the last step shown.
   get newest() { return this.steps[this.shown - 1] }
 
-  // sentBy names the record that a client sent last before a time.
+  // sentBy returns the name of the last record that a client sent up to a time.
   sentBy(client, at) { return this.steps.findLast(s => s.who === client && s.record && exact(s.time) <= exact(at))?.record ?? '' }
 
-  // moment is the time that is looked at; null: now.
+  // moment returns the time of the last step shown, or null if the page should show the present.
   get moment() { return this.shown < this.steps.length && this.newest ? this.newest.time : null }
 
   #next() {
@@ -84,12 +83,13 @@ export class Run {
     return Math.min(longest, Math.max(soonest, passage / (ahead < 0 ? 1 : ahead + 1)))
   }
 
-  // forward goes on to the next step, also from a question that is not answered.
+  // forward moves on to the next step, skipping an unanswered question.
   forward() {
     this.question = null
     const read = this.newest
     if (read?.kind === 'explain' && !this.ended) {
-      this.#told = ask('POST', `api/demos/${encodeURIComponent(this.name)}/next?step=${read.n}`).catch(() => {}) // the demo has ended meanwhile, which its own answer tells
+      // A failure means that the demo has ended, which its own stream reports.
+      this.#told = ask('POST', `api/demos/${encodeURIComponent(this.name)}/next?step=${read.n}`).catch(() => {})
     }
     this.#next()
   }
@@ -112,16 +112,16 @@ export class Run {
     if (!this.question && !this.#due) this.forward()
   }
 
-  // change makes it faster (1) or slower (-1).
+  // change makes the run faster (1) or slower (-1).
   change(by) {
     this.speed = speeds[Math.min(speeds.length - 1, Math.max(0, speeds.indexOf(this.speed) + by))]
   }
 
-  // close ends the demo, wherever it is, so that another one can play.
+  // close stops the demo at any point, so that another one can run.
   async close() {
     this.pause()
-    await this.#told // the server refuses it after the end
-    if (!this.ended) await ask('POST', `api/demos/${encodeURIComponent(this.name)}/stop`).catch(() => {}) // it has ended meanwhile
-    await this.#played?.catch(() => {}) // whoever began it tells why it failed
+    await this.#told // the server would reject it after the stop
+    if (!this.ended) await ask('POST', `api/demos/${encodeURIComponent(this.name)}/stop`).catch(() => {}) // it has already ended
+    await this.#played?.catch(() => {}) // the caller of play reports the error
   }
 }

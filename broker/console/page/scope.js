@@ -1,8 +1,7 @@
-// Which events belong to the topics that are looked at.
+// Decides which events belong to the topics that are shown.
 
-// A Scope judges events. Those that name a topic are easy. A request about a transaction, a
-// group or a producer id names none: it belongs to the client, the transaction or the group
-// that also has to do with a topic in sight.
+// A Scope filters events. An event that names a topic is matched by that topic. A request about a transaction, a group or a producer id
+// names none: it matches if its client, transaction or group is also involved with a visible topic.
 export class Scope {
   #view
   #related = new Set()
@@ -15,7 +14,7 @@ export class Scope {
 
   hasEvent(e) { return e.topic ? this.#inSight(e.topic) : this.#concerns(e) }
 
-  // has judges the events of one request.
+  // has reports whether the events of one request are in scope.
   has(events) {
     let named = false
     for (const { topic } of events) {
@@ -39,11 +38,11 @@ export class Scope {
     if (run && (Date.parse(e.at) < run.scenes[0]?.began || e.client === 'demo')) return false
     if (run && names.length) return names.some(name => run.scenes.some(scene => name === scene.topic || name.startsWith(`${scene.topic}-`)))
     const keys = keysOf(e)
-    return keys.length === 0 ? !run : keys.some(key => this.#related.has(key)) // what happens to a broker concerns every topic
+    return keys.length === 0 ? !run : keys.some(key => this.#related.has(key)) // broker events concern every topic
   }
 }
 
-// keysOf are what relates an event to others: the narrowest that it names.
+// keysOf returns the key that relates an event to others: its transactional id, or else its group, or else its client.
 function keysOf(e) {
   if (e.txid) return [`txid ${e.txid}`]
   if (e.group) return [`group ${e.group}`]

@@ -1,4 +1,4 @@
-// How the page talks with its server.
+// The page's requests to its server.
 import { listen, request as send } from './network.js'
 import { messages } from './messages.js'
 
@@ -6,8 +6,8 @@ export { listen, place } from './network.js'
 
 const maxRead = 100
 
-// read has a consumer of the server read, and keeps its newest records. ended says why it reads no
-// more; it does not begin again by itself.
+// read starts a consumer on the server, and returns an object with its newest records. Its field ended is the reason why it stopped; it
+// does not restart by itself.
 export function read(asked, store, closed) {
   const reader = { ...asked, source: listen(`api/records?${new URLSearchParams(asked)}`), records: [], count: 0, ended: '' }
   const end = why => {
@@ -28,14 +28,14 @@ export function read(asked, store, closed) {
   return reader
 }
 
-// ask sends a request, and returns what the JSON of its answer says.
+// ask sends a request, and returns its decoded JSON response.
 export async function ask(method, path, body) {
   const answer = await request(method, path, body)
   const text = await answer.text()
   return text ? JSON.parse(text) : null
 }
 
-// stream sends a request that server-sent events answer, and calls back for each. signal ends it.
+// stream sends a request whose response is a stream of server-sent events, and calls each for every event. signal aborts it.
 export async function stream(method, path, each, signal) {
   const answer = await request(method, path, undefined, signal)
   for await (const { data } of messages(answer.body)) if (data) each(JSON.parse(data))
@@ -48,7 +48,7 @@ async function request(method, path, body, signal) {
   return answer
 }
 
-// reason is what a refusal says, be it JSON or text.
+// reason returns the message in an error response, whether it is JSON or text.
 function reason(text) {
   try {
     return JSON.parse(text).error ?? text

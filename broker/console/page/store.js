@@ -1,58 +1,58 @@
-// What the page knows: the cluster as it is, and enough of the past to go back.
+// The page's data: the current state of the cluster, and enough history to go back in time.
 import { apply, complete } from './apply.js'
 import { meet } from './producers.js'
 import { isInternal } from './words.js'
 
 const maxEvents = 6000
 const maxSnapshots = 40
-const restFactor = 5 // of five parts of the time, one is for drawing
-const leastRest = 200 // milliseconds from one drawing to the next: nobody reads faster
-const mostRest = 2000 // likewise, while news come without a pause: each drawing leaves garbage, for which the browser takes memory
+const restFactor = 5 // drawing may take at most a fifth of the time
+const leastRest = 200 // minimum milliseconds between redraws: users cannot read faster
+const mostRest = 2000 // the same under a constant stream of events: each redraw leaves garbage, which costs memory
 const pause = 1000 // milliseconds
 
 const nothing = { event: 0, at: '', software: '', nodes: [], topics: [], transactions: [], groups: [] }
 
-// A Store holds the newest State (live) and the one that is shown (state): the same,
-// unless the reader went back to an earlier event.
+// A Store holds the newest State (live) and the one that is shown (state). They are the same unless the user went back to an earlier
+// event.
 export class Store {
   live = structuredClone(nothing)
   state = this.live
-  events = [] // by number, without holes but where the server could not keep up
-  at = null // the event that is looked at; null: now
-  lost = '' // why the server does not answer
+  events = [] // ordered by number, with gaps only where the server could not keep up
+  at = null // the event that is shown, or null for the present
+  lost = '' // the error if the server does not respond
   loaded = false
   fresh = false // whether a snapshot came since the view of logs was last left
-  finding = null // what a saved page is to show: what went wrong, and where
+  finding = null // the problem that a saved page presents, and where it is
   #snapshots = [{ event: 0, state: nothing }]
   #listeners = []
   #eventListeners = []
-  #ahead = 0 // of the server's clock before this machine's
-  #drawn = 0 // when that began last
-  #rested = 0 // when the page may be drawn again
-  #due = Infinity // when it will be
+  #ahead = 0 // milliseconds that the server's clock is ahead of this machine's
+  #drawn = 0 // start of the last redraw
+  #rested = 0 // earliest time for the next redraw
+  #due = Infinity // time of the scheduled redraw
   #timer = 0
-  #heard = 0 // when the last event came
-  #since = 0 // when the first one came that no pause is behind
-  #ages = new Map() // by topic: after how many others it was seen
+  #heard = 0 // arrival time of the last event
+  #since = 0 // arrival time of the first event since the last pause
+  #ages = new Map() // by topic: the number of topics seen before it
 
-  // onChange calls back before the next frame in which something has changed.
+  // onChange registers a listener that is called before each frame in which something has changed.
   onChange(listener) { this.#listeners.push(listener) }
 
-  // onEvent calls back for each event that is news.
+  // onEvent registers a listener that is called for each event newer than the state.
   onEvent(listener) { this.#eventListeners.push(listener) }
 
-  // now is the time of the moment that is looked at, on the server's clock.
+  // now returns the time of the moment that is shown, on the server's clock.
   now() { return this.at === null && !this.live.saved ? Date.now() + this.#ahead : Date.parse(this.state.at) }
 
-  // rest is how many milliseconds lie between two drawings of news: a fifth of the time for which
-  // they have come without a pause.
+  // rest returns the interval in milliseconds between redraws for events: a fifth of the time for which they have arrived without a
+  // pause, within leastRest and mostRest.
   rest() {
     const lasted = performance.now() - this.#heard > pause ? 0 : this.#heard - this.#since
     return Math.min(mostRest, Math.max(leastRest, lasted / 5))
   }
 
-  // changed has the page drawn anew, at least so many milliseconds after the last time. Under
-  // load it is drawn less often, so that most of the time is left for reading.
+  // changed schedules a redraw at least rest milliseconds after the last one. Under load the page is redrawn less often, so that most
+  // of the time is left for reading.
   changed(rest = leastRest) {
     const due = Math.max(this.#rested, this.#drawn + rest)
     if (due >= this.#due) return
@@ -68,30 +68,29 @@ export class Store {
     const began = this.#drawn = performance.now()
     this.#due = Infinity
     for (const listener of this.#listeners) listener(this)
-    setTimeout(() => { this.#rested = began + (performance.now() - began) * restFactor }) // the browser's own part is done then
+    setTimeout(() => { this.#rested = began + (performance.now() - began) * restFactor }) // runs after the browser has rendered
   }
 
-  // snapshot takes a State from the server; events that are newer come on top.
+  // snapshot installs a State from the server, and reapplies any newer events.
   snapshot(state) {
     for (const list of ['nodes', 'topics', 'transactions', 'groups']) state[list] ??= []
     for (const t of state.topics) for (const p of t.partitions ?? []) { p.batches ??= []; p.producers ??= []; p.replicas ??= []; p.isr ??= [] }
     for (const t of state.transactions) t.partitions ??= []
     for (const g of state.groups) { g.members ??= []; g.offsets ??= [] }
     for (const t of state.topics) if (!this.#ages.has(t.name)) this.#ages.set(t.name, this.loaded ? this.#ages.size : 0)
-    state.told = state.event // events move the latter on
+    state.told = state.event // events advance only state.event
     this.#snapshots.push({ event: state.event, state: structuredClone(state) })
     if (this.#snapshots.length > maxSnapshots) this.#snapshots.splice(1, 1)
     for (const e of this.events) if (e.n > state.event) apply(state, e)
     this.live = state
     this.#ahead = (Date.parse(state.at) || Date.now()) - Date.now()
     this.loaded = this.fresh = true
-    this.state = this.at === null ? state : this.#before(this.at) // it tells what records held that were new when the reader went back
+    this.state = this.at === null ? state : this.#before(this.at) // this adds the records of batches that were new when the user went back
     this.changed()
   }
 
-  // add takes an event; true says that it is news. What happens to Kafka's own topics
-  // is left to snapshots: there is much of it, and it would bury the rest, as would
-  // what the server asks for this page.
+  // add stores an event, and returns true if it is newer than the state. It ignores events of Kafka's internal topics, which snapshots
+  // cover, and of the server's own requests for this page: there are so many that they would bury the rest.
   add(event) {
     if (isInternal(event.topic) || event.client === 'oncelog-console') return false
     if (event.n <= (this.events.at(-1)?.n ?? 0)) return false
@@ -108,7 +107,7 @@ export class Store {
     return true
   }
 
-  // forget drops the past, whose numbers are those of a broker that has gone.
+  // forget drops the history, whose event numbers belong to a broker that has gone.
   forget() {
     this.events = []
     this.#snapshots = [{ event: 0, state: nothing }]
@@ -116,8 +115,8 @@ export class Store {
     this.seek(null)
   }
 
-  // save is what restore takes, in so many characters at most. If not all fits, one snapshot and the
-  // events behind it are kept; cut says that there were older ones.
+  // save returns data for restore, in at most the given number of characters. If not everything fits, it keeps one snapshot and the
+  // events after it, and cut is true if older ones were dropped.
   save(most) {
     const size = (...parts) => parts.reduce((sum, part) => sum + JSON.stringify(part).length, 0)
     const since = base => this.events.filter(e => e.n > base.event)
@@ -126,7 +125,7 @@ export class Store {
     return { kept: { live: this.live, snapshots: whole ? all : base ? [base] : [], events: base ? since(base) : [], ages: [...this.#ages] }, cut: base !== all[0] }
   }
 
-  // restore takes what another page has saved.
+  // restore loads the data that another page has saved.
   restore({ live, snapshots, events, ages }) {
     this.#snapshots = snapshots
     this.#ages = new Map(ages)
@@ -141,14 +140,14 @@ export class Store {
     this.lost = lost
   }
 
-  // seek shows the cluster as it was after an event; null: as it is now.
+  // seek shows the cluster as it was after event n, or the present if n is null.
   seek(n) {
     this.at = n
     this.state = n === null ? this.live : this.#before(n)
     this.changed()
   }
 
-  // seekTime shows the cluster as it was at a time of the server's clock; null: as it is now.
+  // seekTime shows the cluster as it was at a time on the server's clock, or the present if time is null.
   seekTime(time) {
     const at = time === null ? null : this.events.findLast(e => exact(e.at) <= exact(time))?.n ?? null
     if (at !== this.at) this.seek(at)
@@ -162,12 +161,12 @@ export class Store {
     return state
   }
 
-  // age counts topics in the order in which they came up since the page was opened.
+  // age returns a topic's rank in the order in which topics appeared since the page was opened.
   age(topic) { return this.#ages.get(topic) ?? 0 }
 
-  // seen are the events up to the one that is looked at.
+  // seen returns the events up to the one that is shown.
   seen() { return this.at === null ? this.events : this.events.filter(e => e.n <= this.at) }
 }
 
-// exact is a time in seconds. Events of one request are microseconds apart, which Date drops.
+// exact returns a timestamp in fractional seconds. Events of one request are microseconds apart, which Date would drop.
 export const exact = at => Math.floor(Date.parse(at) / 1000) + Number(/\.\d+/.exec(at)?.[0] ?? 0)

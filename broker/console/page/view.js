@@ -1,5 +1,5 @@
-// What the panels are drawn from: the state that is looked at, narrowed to the topic
-// that the reader has chosen, or to a demo, and what several panels want to know of it.
+// The data that panels are drawn from: the shown state, narrowed to the selected topic or to a demo, and derived values that several
+// panels share.
 import { byGroup } from './deliveries.js'
 import { makerOf } from './demotopics.js'
 import { echoesOf } from './echoes.js'
@@ -20,7 +20,7 @@ export class View {
   #scope
   #newestMaker
 
-  // run is the demo whose topics and clients alone are looked at, if any.
+  // If run is set, the view is limited to that demo's topics and clients.
   constructor(store, topic, chosen, run = null) {
     this.store = store
     this.state = store.state
@@ -32,8 +32,8 @@ export class View {
     this.state = { ...store.state, transactions: ownFirst(store.state.transactions), groups: ownFirst(store.state.groups) }
   }
 
-  // topics are those that a reader cares for: his choice, or all but Kafka's own, new ones
-  // first. People's own topics come before those of the newest demo or lesson.
+  // topics returns the selected topic, or else all but Kafka's internal ones, newest first. The user's own topics come before those of
+  // the newest demo or lesson.
   topics() {
     return this.state.topics.filter(t => this.sees(t)).sort((a, b) => Boolean(makerOf(a.name)) - Boolean(makerOf(b.name)) || this.store.age(b.name) - this.store.age(a.name) || (a.name < b.name ? -1 : 1))
   }
@@ -43,7 +43,7 @@ export class View {
     return this.topic ? t.name === this.topic : !t.internal && !this.isOld(t.name)
   }
 
-  // isOld says that a name is of a demo or a lesson that is neither the newest nor chosen.
+  // isOld reports whether a name belongs to a demo or a lesson that is neither the newest nor selected.
   isOld(name) {
     if (this.#newestMaker === undefined) {
       const left = this.state.topics.map(t => t.name).filter(makerOf)
@@ -57,14 +57,14 @@ export class View {
     return this.topics().flatMap(t => [...t.partitions].sort((a, b) => a.partition - b.partition).map(p => ({ ...p, topic: t.name, name: `${t.name}-${p.partition}` })))
   }
 
-  // anyTopic is one to write into.
+  // anyTopic returns a topic to write to.
   anyTopic() { return this.topics()[0]?.name ?? 'orders' }
 
-  // now is the cluster's clock, which faults may have moved.
+  // now returns the time on the cluster's clock, which faults may have moved.
   now() { return this.store.now() }
 
-  // story is what is worth telling. Each replica tells who leads: once is enough. That a record came
-  // into a log is told if the log had it already.
+  // story returns the events worth showing. Every replica reports a new leader, but it is included once. An append is included only if
+  // it created a duplicate.
   story() {
     if (this.#story) return this.#story
     const copies = this.#copies(), echoes = echoesOf(this.events)
@@ -72,7 +72,7 @@ export class View {
     return this.#story = this.events.flatMap(e => copies.get(e) ?? (tells(e) ? [e] : []))
   }
 
-  // copies has for each event that brought a copy what to tell of it.
+  // copies maps each event that appended a duplicate to its entry in the story.
   #copies() {
     const copies = new Map()
     let appends = null // by partition and offset
@@ -94,7 +94,7 @@ export class View {
   #inScope() { return this.#scope ??= new Scope(this) }
 
   #knownLeader(e) {
-    if (e.leader === undefined) return true // a replica that has just started does not know it yet
+    if (e.leader === undefined) return true // a replica that has just started does not know the leader yet
     const now = `${e.leader} ${e.leader_epoch}`, known = this.#leaders.get(partitionName(e)) === now
     this.#leaders.set(partitionName(e), now)
     return known
@@ -102,25 +102,25 @@ export class View {
 
   exchanges() { return this.#exchanges ??= exchangesOf(this.events).filter(x => this.#inScope().has(x.events)) }
 
-  // userOf is who a client is logged in as. Programs of several users may go by one name.
+  // userOf returns the users that a client id has logged in as. Programs of several users may share a client id.
   userOf(client) {
     this.#users ??= Map.groupBy(this.events.filter(e => e.principal && e.client), e => e.client)
     return [...new Set(this.#users.get(client)?.map(e => e.principal))].join(', ')
   }
 
-  // deliveries are the events about a partition in a share group.
+  // deliveries returns the events of a share group for a partition.
   deliveries(group, p) {
     this.#deliveries ??= byGroup(this.events)
     return this.#deliveries.get(`${group.id} ${partitionName(p)}`) ?? []
   }
 
-  // memberOf is the client id of a member of a share group, which may have left.
+  // memberOf returns the client id of a member of a share group, even if it has left.
   memberOf(group, id) {
     const client = group.members.find(m => m.id === id)?.client
     return client || this.events.findLast(e => e.member === id && e.client)?.client || id || 'a worker'
   }
 
-  // lost are the batches of a partition that were acknowledged, and that its new leader does not have.
+  // lost returns the events of a partition's batches that were acknowledged, but that its new leader does not have.
   lost(p) {
     const dropped = this.events.filter(e => e.kind === 'truncate' && partitionName(e) === p.name)
     if (dropped.length === 0) return []
@@ -128,16 +128,16 @@ export class View {
     return this.exchanges().filter(x => !x.code && !x.answerLost).flatMap(stores).filter(gone)
   }
 
-  // resent is how often a batch came again and was recognized.
+  // resent returns how often a batch was resent and recognized as a duplicate.
   resent(p, b) {
     this.#resent ??= Map.groupBy(this.events.filter(e => e.kind === 'duplicate'), e => `${partitionName(e)}/${e.offset}`)
     return this.#resent.get(`${p.name}/${b.base}`)?.length ?? 0
   }
 
-  // mark says what went wrong with a batch, where that was found out.
+  // mark returns the finding's note on a batch, if there is one.
   mark(p, b) { return this.store.finding?.marks[`${p.name}/${b.base}`] }
 
-  // twin is the earlier copy of a batch that was stored twice.
+  // twin returns the earlier copy of a batch that was stored twice.
   twin(p, b) {
     if (!this.#twins.has(p.name)) {
       const first = new Map(), twins = new Map()
@@ -152,8 +152,8 @@ export class View {
   }
 }
 
-// stores are the events by which a request's records came into a log, or were there.
+// stores returns the events in which a request's records were appended to a log, or found to be there already.
 export const stores = x => x.events.filter(e => e.kind === 'append' || e.kind === 'duplicate')
 
-// belongs says that a topic is a scene's: the first, or one of those that its name begins.
+// belongs reports whether a topic belongs to a scene: it is the scene's first topic, or has that name as a prefix.
 const belongs = (name, first) => first !== '' && (name === first || name.startsWith(`${first}-`))

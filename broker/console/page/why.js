@@ -1,12 +1,11 @@
-// What the server says of the things that can be clicked: a sentence on what each is, and why.
+// Fetches and caches the server's explanations of clickable items: what each is, and why.
 import { ask } from './server.js'
 
-const answers = new Map() // by thing
+const answers = new Map() // by item
 const maxAnswers = 200
 
-// why is the server's answer to a question about a thing, null as long as there is none. It is
-// asked again when the question changes, or what the page knows about the thing. The answer
-// before that stays until then.
+// why returns the server's answer to a question about an item, or null until there is one. It sends a new request when the question or
+// known changes, and returns the previous answer until the new one arrives.
 export function why(store, thing, question, known = '') {
   let one = answers.get(thing)
   if (!one) {
@@ -19,7 +18,7 @@ export function why(store, thing, question, known = '') {
     ask('GET', `api/why?about=${encodeURIComponent(question)}`).then(([said]) => {
       if (one.asked === asked && said.text) one.said = said
       store.changed()
-    }, () => {}) // what the page says itself stays
+    }, () => {}) // the page's own text stays
   }
   return one.said
 }

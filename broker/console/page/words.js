@@ -1,4 +1,4 @@
-// The short forms that all panels share. What an event says is in its text, which the server writes.
+// Formatting helpers that all panels share. The description of an event is in its field text, which the server writes.
 import { apis, errors } from './names.js'
 
 export const plural = (n, one, many = one + 's') => `${n} ${n === 1 ? one : many}`
@@ -13,10 +13,10 @@ export const clock = at => at.slice(11, 23)
 
 const longestName = 18 // characters
 
-// short cuts a text that is longer than so many characters.
+// short truncates a text to the given number of characters, with an ellipsis.
 export const short = (text, most) => text.length > most ? text.slice(0, Math.max(3, most - 1)) + '…' : text
 
-// nameOf is what people call a batch: the key or value of its first record, and how many there are.
+// nameOf returns the label of a batch: the key or value of its first record, and the number of records.
 export function nameOf(b) {
   const first = b.records?.[0], n = b.last - b.base + 1
   const name = short((first?.key || first?.value) ?? '', longestName)
@@ -25,20 +25,20 @@ export function nameOf(b) {
 
 export const firstOf = (name, n) => n > 1 ? `${name} … (${n})` : name
 
-// records counts the records from one offset to another.
+// records returns the number of records from one offset to another, in words.
 export const records = (first, last) => last > first ? `${last - first + 1} records` : 'one record'
-// as says who a client has logged in as.
+// as returns the suffix that names a client's user, or '' without a login.
 export const as = user => user ? ` as ${user}` : ''
 
-// notable says that an event belongs into the story, which everyday ones would bury. Of
-// a marker, the coordinator tells, too; the partition knows where it lies.
+// notable reports whether an event belongs in the story, which routine events would bury. Both the coordinator and the partition report
+// a marker; only the partition's event, which has the offset, counts.
 export const notable = e => !['request', 'append', 'advance', 'commit'].includes(e.kind) && !usual(e) &&
   !(e.kind === 'marker' && e.offset === undefined)
 
-// usual says that a share group does what it is for. That records come back, or are given up, is worth telling.
+// usual reports whether an event is routine for a share group. Records that are released or given up are worth showing.
 const usual = e => ['fetch', 'renew', 'accept', 'gap'].includes(e.action)
 
-// waits says which members of a group wait for which others, a sentence for each pair.
+// waits returns one sentence for each pair of group members in which one waits for the other's partitions.
 export function waits(group) {
   const members = new Map(group.members.map(m => [m.id, m]))
   const clients = Map.groupBy(group.members, m => m.client)

@@ -1,10 +1,10 @@
-// The brokers: how each is, and on a card what it leads, how far its replicas are, and buttons that break it.
+// The brokers: the state of each, and a card with its leaderships, its replicas' lag and buttons that inject faults.
 import { h, s } from '../dom.js'
 import { plural } from '../words.js'
 
 const fewRows = 3, maxRows = 100
 
-// breaks are what a button does to a broker, and what ends it.
+// breaks lists the fault buttons of a broker, each with the label of the button that ends the fault.
 const breaks = [
   { act: 'kill', name: 'Kill', end: 'Start again', what: 'The broker ends at once, as after kill -9.' },
   { act: 'pause', name: 'Pause', end: 'Resume', what: 'The broker does nothing until you resume it. Its clients and the other brokers wait for answers.' },
@@ -12,7 +12,7 @@ const breaks = [
   { act: 'slow-disk by=200ms', name: 'Slow disk', end: 'Normal disk', what: 'Each write to the disk takes 200 ms longer.' },
 ]
 
-let all = false // partitions are listed
+let all = false // whether all partitions are listed
 let open = null // the broker whose card is shown
 
 export const actions = {
@@ -23,8 +23,7 @@ export const actions = {
 document.addEventListener('keydown', key => { if (key.key === 'Escape') close()?.focus() })
 document.addEventListener('click', click => { if (!click.target.closest('#cluster')) close() }, { capture: true })
 
-// close hides the card before the page is drawn anew, so that it does not cover what is clicked. It returns the
-// button that opens it.
+// close hides the card without waiting for a redraw, so that it does not cover a clicked element. It returns the card's button.
 function close() {
   open = null
   const shown = document.querySelector('#cluster .open'), button = shown?.querySelector('.pill')
@@ -44,7 +43,7 @@ export function draw(view, page) {
   ]
 }
 
-// card has a button that is always there, and says how the broker is. What it shows and breaks is behind it.
+// card returns a button that shows the broker's state, and the card that it opens, with replicas and fault buttons.
 function card(view, page, node, shown, partitions) {
   const many = view.state.nodes.length > 1, more = partitions.length - fewRows
   const leads = partitions.some(p => p.leader === node.id)
@@ -60,7 +59,7 @@ function card(view, page, node, shown, partitions) {
       canBreak && h('div', { class: 'breaks' }, breaks.filter(b => many || !b.many).map(b => button(b, node, page.rules)))))
 }
 
-// button breaks a broker, or ends that.
+// button returns the button that injects a broker fault, or ends it if it is active.
 function button(b, node, rules) {
   const act = b.act.split(' ')[0]
   const rule = rules.find(r => r.lasting > 0 && r.rule.startsWith(`${act} `) && r.rule.split(' ').includes(`node=${node.id}`))
@@ -68,7 +67,7 @@ function button(b, node, rules) {
   return h('button', { type: 'button', title: b.what, 'data-do': 'fault', 'data-arg': `${b.act} node=${node.id}`, 'data-key': act, 'aria-disabled': node.state === 'down' }, b.name)
 }
 
-// replica is one row: a crown for the leader, a bar for who follows it.
+// replica returns the row of one replica: a crown for the leader, or a lag bar for a follower.
 function replica(p, node, many) {
   const known = p.raft?.find(r => r.node === node.id)
   const leads = p.leader === node.id
@@ -83,7 +82,7 @@ function replica(p, node, many) {
   return row(bar(lag), h('span', { class: lag === 0 ? 'soft' : 'note' }, lag > 0 ? `${lag} behind` : lag < 0 ? `${-lag} only here` : 'in sync'))
 }
 
-const barWidth = 60, half = 4 // so many records behind empty half of the bar
+const barWidth = 60, half = 4 // half is the lag at which the bar is half empty
 
 const bar = lag => s('svg', { class: 'lag', width: barWidth, height: 8, viewBox: `0 0 ${barWidth} 8`, 'aria-hidden': 'true' },
   s('rect', { class: 'rest', width: barWidth, height: 8, rx: 3 }),

@@ -1,4 +1,4 @@
-// Consumers that stay: each is a member of a group until the reader stops it. Those of share groups have workers.js.
+// Long-running consumers: each is a member of a group until the user stops it. For share groups, see workers.js.
 import { h } from '../dom.js'
 import { read } from '../server.js'
 import { plural } from '../words.js'
@@ -8,7 +8,7 @@ export const most = 4 // a browser has six connections to a server
 export const running = []
 let started = 0
 
-// start has another one begin, with a number behind its name.
+// start starts another consumer, with a number appended to its name.
 export const start = (name, asked, store) =>
   running.push(read({ ...asked, client: `${name} ${++started}` }, store, 'The server has closed the connection.'))
 
@@ -20,13 +20,13 @@ export const actions = {
   },
 }
 
-// stopAll has all consumers leave their groups.
+// stopAll makes all consumers leave their groups.
 export function stopAll() {
   for (const one of running.splice(0)) one.source.close()
   started = 0
 }
 
-// A page that nobody sees needs its connections for the one that somebody sees.
+// A hidden page releases its connections, so that a visible one can use them.
 document.addEventListener('visibilitychange', () => { if (document.hidden) stopAll() })
 
 export function consumers(view, topic) {

@@ -1,5 +1,4 @@
-// The headline of the page: what the clients sent against what the logs hold, and what the newest
-// failure of a broker did.
+// The page's headline: the records that clients sent compared with those in the logs, and the effect of the newest broker failure.
 import { h } from '../dom.js'
 import { effectOf } from '../failure.js'
 import { stores } from '../view.js'
@@ -8,7 +7,7 @@ import { partitionName, plural } from '../words.js'
 export function counts(view) {
   if (!view.store.loaded) return null
   const c = count(view), effect = effectOf(view.state, view.events, view.exchanges())
-  const told = view.store.live.live // else it is not known what was sent
+  const told = view.store.live.live // without events, the sends are unknown
   const number = (name, n, what) => h('span', { 'data-count': name, 'data-value': n, title: what }, `${n} ${name}`)
   return [
     h('h2', { class: `verdict ${c.lost ? 'bad' : c.doubled ? 'note' : ''}`, 'data-lost': c.lost, 'data-doubled': c.doubled }, verdict(c, told)),
@@ -21,7 +20,7 @@ export function counts(view) {
   ]
 }
 
-// verdict says what went wrong, and no more than is known.
+// verdict returns the headline, which claims no more than is known.
 function verdict(c, told) {
   const are = n => n === 1 ? 'is' : 'are'
   if (c.sent === 0) return 'No records yet'
@@ -31,8 +30,8 @@ function verdict(c, told) {
   return told ? 'Each acknowledged record is stored once' : 'No record is stored twice'
 }
 
-// count adds up the partitions that are looked at. Logs say what is stored; events say
-// what was sent and is not there, and whose answer never arrived.
+// count returns the totals of the selected partitions. The logs give the stored records; the events give the lost ones, and those whose
+// response never arrived.
 export function count(view) {
   const c = { sent: 0, acked: 0, stored: 0, readable: 0, doubled: 0, lost: 0, unknown: 0 }
   const untold = unanswered(view)
@@ -55,10 +54,10 @@ export function count(view) {
   return c
 }
 
-// unanswered are the batches of which no answer has reached the client.
+// unanswered returns the set of batches for which no response has reached the client.
 function unanswered(view) {
   const untold = new Set(), exchanges = view.exchanges()
-  const lost = new Set(exchanges.filter(x => x.answerLost).flatMap(stores).map(e => e.offset)) // spares most events the text
+  const lost = new Set(exchanges.filter(x => x.answerLost).flatMap(stores).map(e => e.offset)) // saves building most keys
   for (const x of exchanges) {
     for (const e of stores(x)) {
       if (!lost.has(e.offset)) continue

@@ -1,5 +1,5 @@
-// The course: short lessons, each with something to do on the brokers of this page. A lesson has
-// a topic of its own, and the page shows that topic's logs and what the lesson needs.
+// The course: short lessons, each with a task on this page's brokers. Each lesson has its own topic, and the page shows that topic's
+// logs and the panels that the lesson needs.
 import { lessonOf, topicOf } from '../demotopics.js'
 import { h } from '../dom.js'
 import { factsOf } from '../facts.js'
@@ -14,13 +14,13 @@ import { answers, reading } from './sending.js'
 import { actions as working, workers } from './workers.js'
 
 const progress = kept()
-let current = null // the lesson that is open, how many of its steps are done, and what is said of the last one
-let unread = null // until the name of a new lesson has the focus; null before the first
+let current = null // the open lesson, its number of completed steps, and the feedback for the last one
+let unread = null // true until the title of a new lesson has the focus; null before the first lesson
 
 export const actions = {
   ...consuming,
   ...working,
-  // clean keeps the topic of the lesson that is open.
+  // clean deletes the topics of demos and lessons, except that of the open lesson.
   clean(_, page, store) {
     const left = store.live.topics.map(t => lessonOf(t.name)).filter(l => l && l !== current?.lesson)
     return ask('DELETE', `api/demos/topics?${new URLSearchParams(left.map(l => ['lesson', l.id]))}`)
@@ -31,7 +31,7 @@ export const actions = {
   },
 }
 
-// open begins the lesson that the page's address names, or closes the one that was open.
+// open starts the lesson that the page's address names, or closes the open one.
 export async function open(page, store) {
   stopAll()
   const lesson = page.lesson && (lessons.find(l => l.id === page.lesson) ?? next())
@@ -39,7 +39,7 @@ export async function open(page, store) {
   unread = Boolean(lesson)
   current = lesson ? { lesson, since: store.live.event, step: 0, said: '' } : null
   if (!lesson) return
-  if (page.lesson !== lesson.id) remember('lesson', lesson.id) // #lesson=next is another one for each reader
+  if (page.lesson !== lesson.id) remember('lesson', lesson.id) // #lesson=next depends on the user's progress
   page.topic = topicOf(lesson)
   page.chosen = null
   store.seek(null)
@@ -49,7 +49,7 @@ export async function open(page, store) {
   await ask('POST', 'api/topics', { topic: page.topic, partitions: lesson.partitions })
 }
 
-// focused lets keys and screen readers begin at the name of the lesson.
+// focused moves the focus to the lesson's title, for keyboards and screen readers. It returns false if that is not drawn yet.
 function focused() {
   const name = document.querySelector(`[data-lesson="${current?.lesson.id}"] h2`)
   name?.focus()
@@ -58,7 +58,7 @@ function focused() {
 
 const next = () => lessons.find(l => !progress.done.includes(l.id)) ?? lessons[0]
 
-// arrange tells the styles what a lesson shows.
+// arrange sets the classes and attributes of body that select the panels of a lesson.
 export function arrange(body, page) {
   body.classList.toggle('taught', Boolean(current) && !page.running)
   body.classList.toggle('alone', Boolean(current) && page.only)
@@ -85,7 +85,7 @@ export function draw(view, page) {
     h('div', { class: 'onward' }, onward(lesson, page, done)))
 }
 
-// advance goes on behind each step that has happened.
+// advance returns the lesson's state after all steps that the facts show as done.
 function advance(from, facts) {
   const { steps } = from.lesson
   let { step, said } = from
@@ -129,7 +129,7 @@ const contents = lesson => h('nav', { 'aria-label': 'Lessons' }, h('ol', {}, les
   return h('li', {}, h('a', { href: `#lesson=${l.id}`, title: l.name, class: done && 'done', 'aria-current': l === lesson && 'page', 'aria-label': `${i + 1}. ${l.name}${done ? ' (done)' : ''}` }, done ? '✓' : i + 1))
 })))
 
-// invitation is for those who are new, until they have begun or said no.
+// invitation returns the link to start or continue the course, or null once the user has finished or declined it.
 function invitation(view, page) {
   if (progress.hidden || !view.store.live.records || progress.done.length === lessons.length) return null
   const begun = progress.done.length > 0
@@ -138,7 +138,7 @@ function invitation(view, page) {
     h('button', { type: 'button', class: 'plain', 'data-do': 'notNow' }, 'Not now'))
 }
 
-// lack says what a lesson needs that is not here, and how to get it.
+// lack returns a message about what a lesson needs and how to get it, or null if nothing is missing.
 function lack(lesson, state) {
   const faults = lesson.shows.some(panel => ['faults', 'cluster'].includes(panel)), brokers = lesson.brokers ?? 1
   if (state.records && (!faults || state.faults) && state.nodes.length >= brokers) return null
@@ -147,5 +147,5 @@ function lack(lesson, state) {
   return [h('p', {}, `This lesson needs ${what}. Start them in a terminal, and open this page again:`), h('p', {}, h('code', {}, `${program({ live: state })} dev --brokers 3 --faults`))]
 }
 
-// marked writes *buttons* in bold, and what people type as code.
+// marked renders *buttons* in bold, and `typed text` as code.
 const marked = text => text.split(/(\*[^*]+\*|`[^`]+`)/).map(part => part[0] === '*' ? h('b', {}, part.slice(1, -1)) : part[0] === '`' ? h('code', {}, part.slice(1, -1)) : part)

@@ -1,5 +1,5 @@
-// The choice of demos: small programs with real clients that lose, double and keep records
-// on this cluster. The stage shows the one that runs.
+// The menu of demos: small programs with real clients that lose, duplicate and keep records on this cluster. The stage shows the
+// running demo.
 import { h } from '../dom.js'
 
 export function demos(list, run, asked, asking) {

@@ -1,8 +1,8 @@
-// The fault bar: each button puts a rule in force, in the same words as `oncelog fault add`.
+// The fault bar: each button adds a rule, in the syntax of `oncelog fault add`.
 import { h } from '../dom.js'
 import { plural } from '../words.js'
 
-// buttons are what can be broken. Brokers have buttons of their own (cluster.js).
+// buttons lists the faults of the bar. Brokers have their own buttons (cluster.js).
 const buttons = [
   { title: 'The next produce request', actions: [
     ['Lose its answer', 'lose-answer api=Produce', 'The broker stores the records, but the client gets no answer and retries.'],
@@ -38,14 +38,14 @@ export function faults(view, rules, clicked) {
   ]
 }
 
-// ofBroker is like a rule that the button of a broker ends.
+// ofBroker matches the rules that a broker's own button ends.
 const ofBroker = /^(kill|pause|isolate|slow-disk) node=\d+( by=200ms)?$/
 
 const tag = r => h('span', {
   class: r.lasting ? 'tag hit' : 'tag', 'data-key': r.id, 'data-rule': r.rule, 'data-hits': r.hits, title: r.rule,
 }, sentence(r), h('button', { type: 'button', class: 'plain', 'data-do': 'heal', 'data-arg': r.id }, r.lasting ? 'End it' : 'Remove'))
 
-// sentence says what a rule will do, or does.
+// sentence describes what a rule does, and whether it is active or has been hit.
 function sentence(r) {
   const does = r.does[0].toUpperCase() + r.does.slice(1)
   return `${does}${r.lasting ? ' (active)' : r.hits ? ` (${plural(r.hits, 'time')} so far)` : ''}`
@@ -53,7 +53,7 @@ function sentence(r) {
 
 const isStep = r => r.rule.startsWith('hold ')
 
-// spent says that a rule has done all that it was to do.
+// spent reports whether a rule has reached its number of hits.
 function spent(r) {
   const times = /\btimes=(\w+)/.exec(r.rule)?.[1] ?? '1'
   return times !== 'all' && r.hits >= Number(times)
@@ -62,13 +62,13 @@ function spent(r) {
 const choice = transactions => h('select', { id: 'choose-txid', 'aria-label': 'Which transactional id' },
   transactions.length ? transactions.map(t => h('option', { value: t.id }, t.id)) : h('option', { value: '' }, 'none yet'))
 
-// fill puts the transactional id that the reader has chosen into a rule.
+// fill inserts the selected transactional id into a rule.
 export function fill(rule) {
   const id = document.getElementById('choose-txid').value
   return rule.replace('{txid}', /^[\w.-]+$/.test(id) ? id : JSON.stringify(id))
 }
 
-// test shows what was copied, for who wants to read it first.
+// test shows the copied test, so that the user can read it first.
 export function test(text, copied, reached) {
   return text && [
     h('h2', {}, 'Your faults as a test'),

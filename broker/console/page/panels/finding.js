@@ -1,4 +1,4 @@
-// What went wrong in a run of a program, which a saved page was made to show (oncelog try show).
+// The problem found in a run of a program, which a saved page from oncelog try show presents.
 import { h } from '../dom.js'
 
 export function finding({ store: { finding } }) {
@@ -10,7 +10,7 @@ export function finding({ store: { finding } }) {
   ]
 }
 
-// followed has the steps of one record that was lost, and of one that was doubled.
+// followed draws the steps of one lost record and of one duplicated record.
 export function followed({ store: { finding, at } }) {
   if (!finding) return null
   return [

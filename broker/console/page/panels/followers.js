@@ -1,10 +1,10 @@
-// From which broker the consumers of a partition read. Only clusters with racks report it.
+// Shows which broker the consumers of a partition read from. Only clusters with racks report it.
 import { h } from '../dom.js'
 import { plural, short } from '../words.js'
 
 const most = 4, longestName = 40
 
-// sources lists the consumers of a partition. A broker that is down or paused serves nobody, whatever it reported last.
+// sources lists the consumers of a partition. It omits those of a broker that is down or paused, whatever that broker reported last.
 export function sources(view, p) {
   const serves = id => !['down', 'paused'].includes(view.state.nodes.find(n => n.id === id)?.state)
   const all = (p.readers ?? []).filter(r => serves(r.node)), more = all.length - most

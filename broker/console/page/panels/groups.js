@@ -1,4 +1,4 @@
-// Consumer groups: who reads what, how far they have said that they are, and how much is left.
+// Consumer groups: their members' assignments, their committed offsets and their lag.
 import { h } from '../dom.js'
 import { command, reach } from '../reach.js'
 import { as, partitionName, short, waits } from '../words.js'
@@ -6,7 +6,7 @@ import { longestUser } from './lanes.js'
 import { table } from './shares.js'
 
 const maxGroups = 8
-const maxWaits = 8 // sentences of one group
+const maxWaits = 8 // sentences per group
 
 export function groups(view) {
   const all = [...view.state.groups].sort((a, b) => b.members.length - a.members.length || (a.id < b.id ? -1 : 1))
@@ -28,12 +28,12 @@ const hasEpochs = g => ['consumer', 'share'].includes(g.type)
 
 const partitions = list => (list ?? []).map(partitionName).join(', ') || 'no partitions'
 
-// moves says that a member does not have yet what it will have.
+// moves reports whether a member's target assignment differs from its current one.
 const moves = m => m.target && partitions(m.target) !== partitions(m.assignment)
 
 const memberTitle = (g, m) => m.id + (g.type === 'consumer' && m.protocol === 'classic' ? ', which uses the classic protocol' : '') + (moves(m) ? `. It will have ${partitions(m.target)}` : '')
 
-// howTo says how to see a group.
+// howTo returns the instructions for creating a group, for each value of reach.
 const howTo = view => ({
   terminal: ['To see one, start a consumer: ', h('code', {}, command(view.store, `consume ${view.anyTopic()} -g billing`))],
   tab: ['To see one, start a consumer in the lesson ', h('a', { href: '#lesson=groups' }, 'Consumer groups'), '.'],

@@ -1,5 +1,5 @@
-// Partition logs: a lane for each partition, a box for each batch, a diamond for each
-// COMMIT or ABORT marker, and below them the offsets that decide what is read.
+// Partition logs: a lane for each partition, a box for each batch, a diamond for each COMMIT or ABORT marker, and below them the
+// offsets that limit what consumers read.
 import { demoOf, lessonOf, makerOf } from '../demotopics.js'
 import { h, s, widthOf } from '../dom.js'
 import { bands, lookOf, shade, swatch, userOf, writerOf } from '../producers.js'
@@ -9,9 +9,9 @@ import { below, cellOf, hasAccepted, roomFor, rowHeight, rowsOf, widthOfCell } f
 
 const gap = 6, top = 18, height = 48, diamond = 34, lineHeight = 15
 const maxLanes = 12, maxOfTopic = 100
-const side = 130, wideEnough = 800 // pixels: a title stands beside its log where there is room
+const side = 130, wideEnough = 800 // pixels: a title is placed beside its log if the panel is wide enough
 export const longestUser = 40 // a certificate's subject may be longer
-const smallest = 0.7 // how far a long log is drawn smaller before its oldest batches are left out
+const smallest = 0.7 // the minimum scale of a long log; beyond it, the oldest batches are omitted
 
 export function lanes(view, width) {
   const partitions = view.partitions()
@@ -29,14 +29,14 @@ export function lanes(view, width) {
   ]
 }
 
-// absence says why the topic that the reader has chosen has no logs. Those of an internal one are left out while they are empty.
+// absence explains why the selected topic has no logs. Those of an internal topic are omitted while they are empty.
 function absence({ topic, state, store }) {
   if (state.topics.some(t => t.name === topic)) return `The topic ${topic} is empty.`
   if (store.live.topics.some(t => t.name === topic)) return `The topic ${topic} did not exist at that time.`
   return `There is no topic ${topic}. ${store.live.records ? 'Press “Send” to create it, or choose another one above.' : 'Choose another one above.'}`
 }
 
-// signs explains what is drawn in another way than a stored batch, as far as there is some.
+// signs returns the key to the special styles of batches, limited to the styles in use.
 function signs(view, partitions) {
   const batches = partitions.flatMap(p => p.batches.map(b => ({ p, b, state: b.control ? 'marker' : stateOf(p, b) })))
   const letters = { again: h('b', { class: 'note' }, '↺'), accepted: h('b', { class: 'good' }, '✓') }
@@ -55,22 +55,22 @@ function signs(view, partitions) {
   return all.length > 0 && h('ul', { class: 'legend key', 'aria-label': 'Signs' }, all)
 }
 
-// legend names the clients that wrote what is in sight.
+// legend names the clients that wrote the visible batches.
 export function legend(partitions) {
   const written = partitions.flatMap(p => p.batches.filter(b => !b.control).map(b => ({ look: lookOf(p, b), client: clientName(p, b) })))
   return written.length > 0 && h('ul', { class: 'legend', 'aria-label': 'Clients' }, [...Map.groupBy(written, w => w.look)].map(([look, all]) =>
     h('li', { 'data-key': look }, swatch(look), [...new Set(all.map(w => w.client))].join(', '))))
 }
 
-// clientName tells programs apart that go by one name.
+// clientName returns the label of a batch's writer, with its user and producer id to distinguish programs with the same client id.
 function clientName(p, b) {
   const client = writerOf(p, b)
   if (demoOf(p.topic) && client) return client
   return `${client || 'unknown client'}${as(short(userOf(p, b), longestUser))} (${b.pid < 0 ? 'no producer id' : `producer id ${b.pid}`})`
 }
 
-// lane draws one partition. The stage of a demo adds what the ledger says: notes on
-// records, and ghosts, which are records that are not there. Its lanes keep their height.
+// lane draws one partition. On a demo's stage, it adds the ledger's notes on records and ghosts for missing records, and the lane has a
+// fixed height.
 export function lane(view, p, width, stage = null) {
   const title = stage ? stage.title : titleOf(p), ghosts = stage?.ghosts ?? ghostsOf(view, p)
   const attributes = { class: 'lane', 'data-key': p.name, 'data-partition': p.name }
@@ -101,10 +101,10 @@ const titleOf = p => h('h3', {}, p.name, ' ', p.leader >= 0
   ? h('span', { class: 'soft', title: `leader epoch ${p.leader_epoch}` }, `leader: broker ${p.leader}`)
   : h('span', { class: 'bad' }, 'no leader'))
 
-// ghostsOf are acknowledged batches that a new leader does not have.
+// ghostsOf returns a ghost for each acknowledged batch that a new leader does not have.
 const ghostsOf = (view, p) => view.lost(p).map(e => ({ after: e.offset - 1, name: plural(e.last_offset - e.offset + 1, 'record'), key: e.n }))
 
-// place gives each box its x; the newest ones that fit are drawn.
+// place returns the newest boxes that fit the width, each with its x set.
 function place(boxes, width) {
   const sorted = boxes.sort((a, b) => a.at - b.at)
   const placed = []
@@ -122,7 +122,7 @@ function place(boxes, width) {
   return placed
 }
 
-// measured adds to a batch what is written on it, and how wide it is.
+// measured returns a copy of a batch with its labels and its width.
 function measured(view, p, b, shared, noteOn) {
   if (b.control) return { ...b, at: b.base, width: diamond }
   const again = view.resent(p, b), twin = view.twin(p, b), mark = view.mark(p, b)
@@ -137,7 +137,7 @@ const measuredGhost = g => ({ ...g, ghost: true, at: g.after + 0.5, width: wides
 
 const widest = (...texts) => Math.ceil(Math.max(58, ...texts.map(text => widthOf(...text) + 14)))
 
-// stateOf is how a batch is drawn: what is known of its future.
+// stateOf returns the style of a batch: 'uncommitted' if it is not below the high watermark, and otherwise its outcome.
 function stateOf(p, b) {
   if (b.base >= p.hw) return 'uncommitted'
   return b.outcome
@@ -168,7 +168,7 @@ function box(view, p, b, last) {
     b.note && s('g', { class: `remark ${b.note.class}` }, s('rect', { width: b.width, height, rx: 4 }), s('text', { x: b.width / 2, y: -5 }, b.note.text)))
 }
 
-// ghost is a lost record, where it would be.
+// ghost draws a lost record at the position where it would be.
 const ghost = g => s('g', { class: g.why === 'deleted' ? 'ghost deleted' : 'ghost', 'data-key': `ghost ${g.key}`, 'data-ghost': g.name, role: 'img', 'aria-label': `${g.name}: ${g.why ?? 'lost'}`, transform: `translate(${g.x} ${top})` },
   s('rect', { width: g.width, height, rx: 4 }),
   s('text', { class: 'name', x: g.width / 2, y: 22 }, g.name),
@@ -186,14 +186,14 @@ function marker(view, p, b, last) {
     s('path', { class: 'sign', d: b.control === 'commit' ? `M${half - 6} ${half}l4 5l8 -10` : `M${half - 5} ${half - 5}l10 10m0 -10l-10 10` }))
 }
 
-// pressable makes a batch a button, whose name is its title. Of a lane, the tab key finds the newest one only;
-// arrow keys go on from there.
+// pressable returns the attributes that make a batch a button, named by its title. The Tab key reaches only the newest batch of a lane;
+// the arrow keys move on from there.
 const pressable = (view, p, b, last) => ({
   role: 'button', tabindex: last ? 0 : -1, 'aria-pressed': String(view.chosen === `batch ${p.name}/${b.base}`),
   'data-do': 'choose', 'data-arg': `batch ${p.name}/${b.base}`,
 })
 
-// ruler draws where the log starts, where readers stop and where it ends.
+// ruler draws the log start offset, the last stable offset, the high watermark and the log end offset.
 function ruler(p, boxes, width, bottom, stage) {
   const at = Map.groupBy([
     ['start', p.start, 'log start offset: older records were deleted'],
@@ -202,7 +202,8 @@ function ruler(p, boxes, width, bottom, stage) {
     ['LEO', p.leo, 'log end offset: the next record goes here'],
   ].filter(([, offset]) => offset >= 0), ([, offset]) => offset)
   const ends = []
-  const telling = m => !stage || (m.offset > 0 || p.leo === 0 ? at.size > (p.start > 0 ? 1 : 2) : false) // on a stage, not where all readers get all
+  // A stage hides marks if all consumers get all records.
+  const telling = m => !stage || (m.offset > 0 || p.leo === 0 ? at.size > (p.start > 0 ? 1 : 2) : false)
   const named = [...at].map(([offset, here]) => ({ offset, names: here.map(([name]) => name), titles: here.map(([, , title]) => title) }))
   const marks = named.filter(telling).sort((a, b) => a.offset - b.offset).map(m => {
     const x = edge(boxes, m.offset)
@@ -221,7 +222,7 @@ function ruler(p, boxes, width, bottom, stage) {
   return { marks, count: Math.max(1, ends.length) }
 }
 
-// edge is where an offset is: at the left of its batch, or behind the last one.
+// edge returns the x position of an offset: the left edge of its batch, or the right edge of the last one.
 function edge(boxes, offset) {
   const next = boxes.find(b => !b.ghost && b.last >= offset)
   if (next) return next.x - gap / 2

@@ -1,5 +1,4 @@
-// The dedup window: what a partition remembers of a producer, by which it tells a
-// batch that is sent again from a new one.
+// The deduplication window: a partition's state for each producer, with which it distinguishes a retried batch from a new one.
 import { h } from '../dom.js'
 import { look, shade } from '../producers.js'
 import { errorName, plural, range } from '../words.js'
@@ -22,14 +21,14 @@ export function memory(view) {
   ]
 }
 
-// remembered are the batches of the window. Where a broker does not tell, they are
-// the newest ones in the log: it remembers the same.
+// remembered returns the batches of the window. If the broker does not report them, it returns the newest ones in the log, which are
+// the same.
 function remembered(p, q) {
   const known = q.window?.length ? q.window : p.batches.filter(b => b.pid === q.pid && b.epoch === q.epoch && !b.control)
   return known.slice(-windowSize)
 }
 
-// slots show them, oldest first; unused ones are empty.
+// slots draws the batches of the window, oldest first. Unused slots are empty.
 function slots(p, q) {
   const kept = remembered(p, q)
   return Array.from({ length: windowSize }, (_, i) => {
@@ -38,7 +37,7 @@ function slots(p, q) {
   })
 }
 
-// next is the only new sequence that is accepted. Sequences wrap at 2^31.
+// next returns the only new sequence number that is accepted. Sequence numbers wrap at 2^31.
 const next = q => q.last_seq >= 0 ? (q.last_seq + 1) % 2 ** 31 : 0
 
 function verdict(view, p, q) {

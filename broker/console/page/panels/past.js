@@ -1,4 +1,4 @@
-// The scrubber: the cluster as it was after any event that is still known.
+// The scrubber, which shows the cluster as it was after any retained event.
 import { h } from '../dom.js'
 import { clock } from '../words.js'
 

@@ -24,8 +24,7 @@ export function readers(view) {
     h('tbody', {}, full.slice(0, maxRows / fewest).flatMap(p => recordsOf(p).slice(-each).map(r => row(p, r)))))
 }
 
-// recordsOf are a partition's records with the batch of each. Of long batches the first
-// few are known.
+// recordsOf returns a partition's records, each with its batch. For long batches, only the first few are known.
 function recordsOf(p) {
   return p.batches.filter(b => !b.control).flatMap(b => {
     const known = b.records ?? []
@@ -40,10 +39,10 @@ const row = (p, r) => h('tr', { 'data-key': `${p.name}/${r.offset}` },
 
 const cell = (r, why) => why ? h('td', { class: 'soft none' }, why) : h('td', { class: 'value' }, r.key && h('b', {}, r.key, ' '), r.value)
 
-// waits says why not even read_uncommitted gets a batch.
+// waits returns why not even read_uncommitted gets a batch, or false if it does.
 const waits = (p, b) => b.last >= p.hw && 'not yet: not replicated to a majority'
 
-// hidden says why read_committed does not get it.
+// hidden returns why read_committed does not get a batch, or false if it does.
 function hidden(p, b) {
   if (b.outcome === 'aborted') return 'never: aborted'
   if (b.outcome === 'open') return 'not yet: its transaction is open'

@@ -1,5 +1,5 @@
-// Saving the session: one HTML file that shows it again, without a server. It is this page with
-// other files in the place of feed.js and network.js (saved/), and with what the page knows.
+// Saves the session as one HTML file that replays it without a server. The file contains the page's data and this page, with feed.js
+// and network.js replaced by the files in saved/.
 import { h, make } from '../dom.js'
 import { ask } from '../server.js'
 import { View } from '../view.js'
@@ -8,9 +8,9 @@ import { notable } from '../words.js'
 const maxSize = 4e6 // characters of events and snapshots
 const maxQuestions = 600, atOnce = 100
 
-// The empty file comes with the page: later, there may be no server any more. A saved page has none.
+// The template is loaded with the page, because the server may be gone later. A saved page has none.
 let file = import.meta.url.startsWith('data:') ? null : load()
-file?.catch(() => {}) // whoever saves tries again, and is told
+file?.catch(() => {}) // save retries, and reports the error
 
 async function load() {
   const answer = await fetch(new URL('../saved.html', import.meta.url))
@@ -44,7 +44,7 @@ export function draw(view) {
 const stamp = date => `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())} ${two(date.getHours())}:${two(date.getMinutes())}`
 const two = n => String(n).padStart(2, '0')
 
-// sessionOf is all that the saved page needs.
+// sessionOf returns all data that the saved page needs.
 async function sessionOf(page, store, now) {
   const run = page.played
   const { kept, cut } = store.save(maxSize)
@@ -52,7 +52,7 @@ async function sessionOf(page, store, now) {
   return { saved: stamp(now), cut, store: { ...kept, live }, why: await answersOn(newest(store)), demo: run?.steps.length ? { about: run.demo, steps: run.steps } : null }
 }
 
-// newest is a view of today, wherever the reader looks.
+// newest returns a view of the present, even while the user looks at the past.
 function newest(store) {
   const { at } = store
   store.seek(null)
@@ -61,7 +61,7 @@ function newest(store) {
   return view
 }
 
-// answersOn are the server's sentences on what can be clicked, the newest first.
+// answersOn fetches the server's explanations of the newest clickable records, events and requests, keyed by question.
 async function answersOn(view) {
   const records = view.state.topics.filter(t => !t.internal).flatMap(t => t.partitions.flatMap(p => p.batches.map(b => `${t.name}:${p.partition}@${b.base}`)))
   const events = view.events.filter(notable).map(e => `event:${e.n}`)
@@ -70,14 +70,14 @@ async function answersOn(view) {
   const answers = {}
   for (let i = 0; i < questions.length; i += atOnce) {
     const some = questions.slice(i, i + atOnce)
-    const said = await ask('GET', `api/why?${new URLSearchParams(some.map(about => ['about', about]))}`).catch(() => []) // the page has words of its own
+    // The page falls back to its own text.
+    const said = await ask('GET', `api/why?${new URLSearchParams(some.map(about => ['about', about]))}`).catch(() => [])
     said.forEach((answer, n) => { answers[some[n]] = answer })
   }
   return answers
 }
 
-// written puts a session into the empty file, as Save does in saved.go. No text in it can end the
-// element that it is in.
+// written inserts a session into the template, as Save does in saved.go. The text is escaped so that it cannot end its element.
 function written(empty, session) {
   const text = JSON.stringify(session).replace(/[<\u2028\u2029]/g, c => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`)
   return empty.replace('{session}', () => text)

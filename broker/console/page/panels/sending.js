@@ -1,16 +1,16 @@
-// Records that the page sends and reads, by real clients of the server.
+// Sends and reads records from the page, through real clients that the server runs.
 import { makerOf } from '../demotopics.js'
 import { h } from '../dom.js'
 import { ask, read } from '../server.js'
 import { partitionName, plural, range } from '../words.js'
 
 const maxAnswers = 3, maxWaiting = 3
-const transaction = 'page' // its transactional id
+const transaction = 'page' // the page's transactional id
 
-export const answers = [] // what clients were told, newest first
+export const answers = [] // the results of sends, newest first
 let reader = null
 
-// reading is the page's consumer, null before the first.
+// reading returns the page's consumer, or null if there is none.
 export const reading = () => reader
 
 const field = name => document.getElementById(`send-${name}`)
@@ -34,7 +34,7 @@ export const actions = {
   closeReader() { reader = null },
 }
 
-// A browser has few connections to a server: a page that nobody sees does not read.
+// A browser has few connections to a server, so a hidden page stops reading.
 document.addEventListener('visibilitychange', () => { if (document.hidden) stop() })
 
 function stop() {
@@ -55,13 +55,14 @@ async function post(store, path, what, order) {
   }
 }
 
-// It is about the cluster as it is, also while the reader looks at the past.
+// draw always uses the current state of the cluster, even while the user looks at the past.
 export function draw(view) {
   const state = view.store.live
   if (!state.records) return null
   return [
     h('div', { class: 'side' },
-      h('form', { method: 'dialog', class: 'send', 'aria-label': 'Send records' }, form(view, state)), // the Enter key presses its button, and nothing else is sent
+      // Enter presses its button, without a real submit.
+      h('form', { method: 'dialog', class: 'send', 'aria-label': 'Send records' }, form(view, state)),
       open(state),
       answers.length > 0 && h('ul', { class: 'answers', 'aria-live': 'polite' }, shownAnswers().map(answer))),
     h('div', { class: reader ? 'side' : 'side more' },
@@ -74,7 +75,7 @@ export function draw(view) {
   ]
 }
 
-// simple are the fields that everybody needs; the others are behind “More”.
+// simple lists the fields that are always shown; the others are behind “More”.
 const simple = ['send-topic', 'send-value', 'send-idempotent', 'read-isolation', 'read-from']
 
 const labeled = (id, name, control, title) =>
@@ -104,20 +105,20 @@ function form(view, state) {
   ]
 }
 
-// aim has the form send to the topic that the reader has chosen, whatever was typed there before.
+// aim sets the form's topic to the selected one, replacing any typed text.
 export function aim(topic) {
   if (topic && field('topic')) field('topic').value = topic
 }
 
-// firstTopic is the one that is shown. Of several, it is the one that the reader has sent to, or that was there
-// first, so that a new one does not take its place in the form.
+// firstTopic returns the form's initial topic: the selected one, or else the one last sent to, or else the oldest, so that a new topic
+// does not replace it.
 function firstTopic(view, topics) {
   const own = topics.filter(t => !makerOf(t.name)).sort((a, b) => view.store.age(a.name) - view.store.age(b.name))
   const first = own.find(t => t.name === history.state?.sentTo) ?? own[0]
   return view.topic || (first?.name ?? 'orders')
 }
 
-// open has buttons for the transaction that was left open.
+// open draws the buttons that end the page's open transaction.
 function open(state) {
   const t = state.transactions.find(t => t.id === transaction && t.state === 'Ongoing')
   return t && h('p', { class: 'note', 'data-key': 'open' }, 'Your transaction is open: read_committed consumers wait for it. ',
@@ -125,7 +126,7 @@ function open(state) {
     h('button', { type: 'button', 'data-do': 'endTransaction', 'data-arg': 'abort' }, 'Abort'))
 }
 
-// shownAnswers are the newest, and all that are still to come.
+// shownAnswers returns the newest results, and all pending ones.
 const shownAnswers = () => answers.filter((a, i) => i < maxAnswers || !a.sent && !a.error)
 
 function answer(a) {
@@ -138,7 +139,7 @@ function answer(a) {
 
 const ended = { open: 'The transaction is open.', committed: 'The transaction was committed.', aborted: 'The transaction was aborted.' }
 
-// stored says where the records are, as the client was told.
+// stored describes where the records are stored, according to the responses that the client got.
 function stored(a) {
   const places = Map.groupBy(a.sent.records.filter(r => !r.error), r => r.partition)
   return [...places].map(([partition, records]) => {
@@ -148,7 +149,7 @@ function stored(a) {
   }).join(' ')
 }
 
-// got lists what the reader got, and says what it waits for.
+// got lists the records that the page's consumer received, and what it is waiting for.
 function got(state) {
   return h('div', { class: 'got', 'data-isolation': reader.isolation, 'data-records': reader.count },
     h('p', {}, h('b', {}, `${reader.isolation} got ${plural(reader.count, 'record')} of ${reader.topic}. `), h('span', { class: 'soft' }, reader.ended || waitsFor(state)),

@@ -1,4 +1,4 @@
-// Share groups: what became of each record, below the batches of a log and in the panel of groups.
+// Share groups: the state of each record, below the batches of a log and in the panel of groups.
 import { fatesOf, isDone } from '../deliveries.js'
 import { h, s, widthOf } from '../dom.js'
 import { partitionName, plural, range, short } from '../words.js'
@@ -8,7 +8,7 @@ const maxRanges = 8 // of a partition in a table
 const longestName = 18 // characters of a group or a client
 export const rowHeight = 18
 
-// rowsOf are the share groups that read a partition, with what became of the records that are drawn.
+// rowsOf returns the share groups that read a partition, each with the states of the records that are drawn.
 export function rowsOf(view, p) {
   if (p.batches.length === 0) return []
   const reads = view.state.groups.filter(g => g.type === 'share').flatMap(g => {
@@ -22,7 +22,7 @@ export function rowsOf(view, p) {
 
 export const hasAccepted = row => row.fates.some(f => f.state === 'acknowledged')
 
-// cellOf is what a row says of one batch: in short, in whole words, and what a change of it can be known by.
+// cellOf returns a row's cell for one batch: its class, a short text, a full description, and a key that changes with its state.
 export function cellOf(view, { group, fates }, b) {
   const here = fates.filter(f => f.last >= b.base && f.first <= b.last)
     .map(f => ({ ...f, first: Math.max(f.first, b.base), last: Math.min(f.last, b.last) }))
@@ -37,7 +37,7 @@ export function cellOf(view, { group, fates }, b) {
   }
 }
 
-// widthOfCell does not depend on the time that is left.
+// widthOfCell returns the width of a cell, which does not vary with the remaining lock time.
 export const widthOfCell = cell => widthOf(cell.text.replace(/\d+ s/, '00 s'), 12, 600)
 
 const lookOf = f => f.state === 'available' && f.deliveries > 0 ? 'again' : f.state === 'archived' && f.deliveries === 0 ? 'done' : f.state
@@ -67,7 +67,7 @@ function shortly(view, group, f) {
   return { before: 'not read', unknown: '' }[f.state] ?? 'done'
 }
 
-// stateOf leaves out the time that is left: a screen reader would read it again and again.
+// stateOf describes the state of a range. It omits the remaining time, which a screen reader would repeat constantly.
 function stateOf(view, group, f) {
   if (f.state === 'acquired') return `is locked for ${holder(view, group, f)}`
   if (f.state === 'archiving') return 'was given up, and its dead letter is not written yet'
@@ -77,7 +77,7 @@ function stateOf(view, group, f) {
   return { acknowledged: 'is acknowledged', before: 'is older than the group', done: 'is done', unknown: 'has no known state' }[f.state]
 }
 
-// below draws the rows under the batches. The name of a group stands behind the newest one.
+// below draws the rows under the batches. The name of a group follows the newest batch.
 export const below = (rows, boxes, top) => rows.map(({ group }, i) => {
   const y = top + i * rowHeight + 13, told = boxes.filter(b => b.cells?.[i]), last = boxes.at(-1)
   return told.length > 0 && s('g', { class: 'shared', 'data-key': `shared ${group.id}`, 'data-shared': group.id, 'aria-hidden': 'true' },
@@ -85,7 +85,7 @@ export const below = (rows, boxes, top) => rows.map(({ group }, i) => {
     s('text', { class: 'by', 'data-key': 'by', x: last.x + last.width + 8, y }, short(group.id, longestName)))
 })
 
-// roomFor is what the names of the groups need.
+// roomFor returns the width that the names of the groups need.
 export const roomFor = rows => Math.ceil(Math.max(0, ...rows.map(r => widthOf(short(r.group.id, longestName), 12) + 10)))
 
 // table lists the records of a group that are not done, partition by partition.

@@ -1,6 +1,5 @@
-// The stage: one demo, and nothing but what belongs to it. On top the verdict, below it what
-// the demo explains or asks, and at the end the lesson; then its steps, its logs and its
-// requests, side by side.
+// The stage shows one demo and nothing else: the verdict on top, below it the demo's explanation or question, or finally its lesson,
+// and then its steps, logs and requests side by side.
 import { demoOf } from '../demotopics.js'
 import { h } from '../dom.js'
 import { lookOfClient, swatch } from '../producers.js'
@@ -11,11 +10,11 @@ import { firstOf, plural } from '../words.js'
 import { lane, legend } from './lanes.js'
 import { rowsIn, wire } from './wire.js'
 
-const mostRows = 12, mostWrong = 5 // of a ledger, as on a terminal
-const comfortable = 640 // pixels of a log that is drawn in its own size
+const mostRows = 12, mostWrong = 5 // rows of a ledger, as on a terminal
+const comfortable = 640 // width in pixels at which a log is drawn at normal size
 const largest = 1.5
 
-// zoomIn is how much larger than usual a drawing is in a wide column.
+// zoomIn returns the scale factor of a drawing in a wide column.
 const zoomIn = (width, usual) => Math.min(largest, Math.max(1, width / usual))
 
 // stage draws a run. The widths are those of the columns of logs and requests, and the height is that of the requests.
@@ -31,7 +30,7 @@ export function stage(view, widths) {
   ]
 }
 
-// headline is the verdict: of the newest scene that was counted, and at the end of all.
+// headline draws the verdict of the newest counted scene or, at the end, of all scenes.
 function headline(run) {
   const results = run.scenes.map(scene => scene.result).filter(Boolean)
   const sum = totals(run.done ? results : results.slice(-1))
@@ -49,10 +48,10 @@ function headline(run) {
 
 const told = run => failure(run) ? failed(run) : run.done ? lesson(run) : explained(run)
 
-// failure is the step that ended a demo too early.
+// failure returns the step that ended a demo prematurely, if any.
 const failure = run => run.steps.slice(0, run.shown).findLast(step => step.kind === 'failed')
 
-// failed says so in the place of the lesson, which nobody has seen.
+// failed draws the error in place of the lesson, which the run did not demonstrate.
 const failed = run => [
   h('p', { class: 'said' }, /deadline exceeded|timed out/.test(failure(run).what)
     ? 'The brokers did not answer in time, so this run shows nothing. Is this computer busy with something else?'
@@ -63,7 +62,7 @@ const failed = run => [
 
 const moodOf = sum => sum.lost || sum.dirty ? 'bad' : sum.doubled ? 'note' : 'good'
 
-// guessed says whether the reader was right.
+// guessed shows whether the user's guess was right.
 function guessed(run) {
   const { result, guess } = run.scenes.at(-1) ?? {}
   const right = result && guess ? judge(result, guess.record, guess.guess) : null
@@ -86,7 +85,7 @@ function controls(run) {
     button('leave', run.done ? '✕ Close' : '✕ Stop'))
 }
 
-// explained is what the demo has said last, and its question.
+// explained draws the demo's latest explanation, and its question.
 function explained(run) {
   const said = run.steps.slice(0, run.shown).findLast(step => ['explain', 'scene'].includes(step.kind))
   const ask = run.question
@@ -100,10 +99,10 @@ function explained(run) {
   ]
 }
 
-// doing is the newest step, for the last row of a lecture room.
+// doing draws the newest step in large type, for the back of a lecture hall.
 const doing = run => ['do', 'break'].includes(run.newest?.kind) && h('p', { class: `doing step-${run.newest.kind}` }, line(run, run.newest))
 
-// lesson is what is to be learnt.
+// lesson draws the moral of the demo.
 const lesson = run => [
   h('ul', { class: 'moral' }, run.demo.moral.map(m => h('li', {}, withCode(m)))),
   run.demo.correction && h('p', { class: 'correction' }, h('b', {}, 'A common mistake: '), withCode(run.demo.correction)),
@@ -119,10 +118,10 @@ function line(run, step) {
   return [isClient && swatch(lookOfClient(step.who, demoOf(run.scenes[0]?.topic)?.run)), step.who && h('b', {}, partition ? `partition ${partition[1]}` : step.who, ' '), plain(step.what)]
 }
 
-// plain leaves out of a fault what the reader knows: its topic, and that it strikes once.
+// plain removes the obvious parts from a fault rule: its topic, and times=1.
 const plain = what => what.replace(/ topic=oncelog-demo-\S+/, '').replace(/ times=1$/, '')
 
-// ledger is what became of each record of a scene. Of many rows those are shown that went wrong.
+// ledger draws the outcome of each record of a scene. If there are many rows, only those that went wrong are shown.
 function ledger(result) {
   const wrong = result.rows.filter(row => row.fate)
   const all = [...wrong, ...result.rows.filter(row => !row.fate)]
@@ -139,7 +138,7 @@ function ledger(result) {
   ]
 }
 
-// scenes are the logs, scene by scene.
+// scenes draws the logs of each scene.
 function scenes(view, width) {
   const { run } = view
   if (run.scenes.length === 0) return h('p', { class: 'soft' }, 'The demo makes its topics.')
@@ -167,8 +166,8 @@ function titleOf(scene, p, logs) {
   return logs.some(q => q !== p && q.topic === p.topic) ? `${topic}, ${partition}` : topic
 }
 
-// asCounted is the log of a demo on brokers that the page does not reach, as its ledger has
-// read it: a batch for all records of one kind that lie side by side.
+// asCounted rebuilds a log from a scene's ledger, for a demo on brokers that the page cannot reach. In a long log, adjacent records of
+// one kind form one batch.
 function asCounted(scene) {
   const stored = scene.result.rows.flatMap(row => (row.offsets ?? []).map(offset => ({ offset, key: row.record, kind: row.record.replace(/-\d+$/, '') }))).sort((a, b) => a.offset - b.offset)
   const many = stored.length > 8, batches = []
@@ -181,8 +180,7 @@ function asCounted(scene) {
   return { name: `${scene.name}-0`, topic: scene.topic, partition: 0, leader: -1, start: 0, lso: end, hw: end, leo: end, batches }
 }
 
-// ghostsIn are the records that the ledger misses in a log: behind the one that was sent
-// before them.
+// ghostsIn returns ghosts for the ledger's records that are missing from a log, each placed after the record sent before it.
 function ghostsIn(scene, p, logs) {
   const { result } = scene
   if (!result || p.topic !== scene.topic) return []
@@ -209,8 +207,7 @@ function ghostsIn(scene, p, logs) {
   return found
 }
 
-// noteOn is what the ledger says of the record in a batch of one: what became of it, or
-// that it is a copy.
+// noteOn returns the ledger's note for a batch of one record: its outcome, or that it is a copy.
 function noteOn(scene, p, b) {
   const row = b.base === b.last && p.topic === scene.topic && scene.result?.rows.find(r => r.record === (b.records?.[0]?.key || b.records?.[0]?.value))
   if (!row) return null
@@ -219,17 +216,17 @@ function noteOn(scene, p, b) {
   return row.stored > 1 && b.base > first && original?.outcome !== 'aborted' ? { class: 'twin', text: `copy of ${first}` } : null
 }
 
-// effectOn says how often a record had its effect.
+// effectOn describes how often a record had its effect.
 const effectOn = ({ effect }, row) => row.fate === 'lost' ? `never ${effect}` : row.fate === 'doubled' ? `${effect} ${row.words}` : row.words
 
-// elsewhere says why the requests of a demo are not here, and how to see them.
+// elsewhere explains why the requests of a demo are not shown, and how to see them.
 function elsewhere({ store, run: { demo } }) {
   const brokers = demo.needs.brokers
   const howTo = { terminal: [' To watch them, start ', h('code', {}, `${program(store)} dev --brokers 3 --faults`), '.'], tab: [' To watch them: ', inTab(3, `#demo=${demo.name}`), '.'] }
   return h('p', { class: 'soft' }, `This demo breaks brokers, so it plays on ${plural(brokers, 'broker')} of its own, whose requests this page does not see.`, brokers <= 3 && howTo[reach(store)])
 }
 
-// requests are those of one scene.
+// requests draws the requests of the selected scene.
 function requests(view, { wire: width, height }) {
   const { scenes, picked } = view.run
   const i = picked ?? scenes.length - 1

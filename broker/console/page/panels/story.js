@@ -1,4 +1,4 @@
-// What happened, in words, newest first; and the details of what the reader has chosen.
+// The list of events in words, newest first, and the details of the selected item.
 import { h } from '../dom.js'
 import { userOf, writerOf } from '../producers.js'
 import { apiName, clock, errorMeaning, errorName, range, records } from '../words.js'
@@ -15,10 +15,10 @@ export function story(view) {
       h('time', {}, clock(e.at).slice(0, 8)), h('span', {}, e.text)))))
 }
 
-// aboutOf is what the reader chooses with a line.
+// aboutOf returns the item that a click on an event's line selects.
 const aboutOf = e => e.about ?? `event ${e.n}`
 
-// details say what a batch, a request or an event is, and why. The fields are below.
+// details explains the selected batch, request or event, with its fields below.
 export function details(view) {
   const [kind, ...rest] = (view.chosen ?? '').split(' ')
   return kinds[kind]?.(view, rest.join(' ')) ?? null
@@ -40,8 +40,8 @@ const kinds = {
   },
 }
 
-// batch asks the server about a batch as it is now, or about what went wrong with it. Of the past,
-// the page knows enough itself.
+// batch draws the details of a batch. It requests the server's explanation for the present, or for a batch that a finding marks; for
+// the past, the page uses its own text.
 function batch(view, p, b) {
   const copies = p.batches.filter(o => b.crc && o.crc === b.crc).length, shared = rowsOf(view, p).map(row => cellOf(view, row, b).key)
   const known = [p.leader_epoch, b.outcome, b.last < p.hw, b.last < p.lso, view.resent(p, b), copies, shared].join()
@@ -54,7 +54,7 @@ function batch(view, p, b) {
   ]
 }
 
-// short is how the server's answer begins.
+// short returns the page's own text for a batch, which matches the start of the server's explanation.
 function short(view, p, b) {
   const twin = view.twin(p, b)
   if (twin) return `A copy of offset ${range(twin.base, twin.last)}`
@@ -69,14 +69,14 @@ const words = (short, said) => [
   said?.do && h('p', {}, h('b', {}, 'What to do: '), said.do),
 ]
 
-// login says who the client is, if it has logged in.
+// login names the client's user, if it has logged in.
 const login = ({ client, principal }) => principal && h('p', { class: 'login' }, `${client || 'The client'} is logged in as `, h('b', {}, principal), '.')
 
 const fold = all => h('details', {}, h('summary', {}, 'All fields'), all.map(one => [all.length > 1 && h('h4', {}, one.kind), meaning(one), fields(one)]))
 
 const meaning = e => e.code > 0 && h('p', { class: 'bad' }, `${errorName(e.code)}: ${errorMeaning(e.code)}`)
 
-// names are what the fields of batches and events are called in words. The others are words.
+// names maps the fields of batches and events to their labels. Other fields are shown under their own names.
 const names = {
   n: 'event', at: 'time', node: 'broker', api: 'request', code: 'error', took_us: 'took (µs)', correlation: 'correlation id',
   base: 'first offset', last: 'last offset', offset: 'first offset', last_offset: 'last offset', pid: 'producer id', epoch: 'producer epoch',

@@ -1,13 +1,12 @@
-// The head of the page: which cluster this is, which topic is shown, and what to do
-// as long as nothing has happened.
+// The page's header: the cluster's status, the topic menu, and first steps as long as nothing has happened.
 import { makerOf } from '../demotopics.js'
 import { h } from '../dom.js'
 import { brokersUp } from '../failure.js'
 import { bootstrap, command, program, reach } from '../reach.js'
 import { isInternal } from '../words.js'
 
-// status leaves out the event that is looked at while a demo is on the stage: it changes all the time. In the
-// playground, the head of the page says how many brokers run, and nobody can use their addresses.
+// status draws the cluster's status. It omits the current event while a demo is on the stage, since that changes constantly. In the
+// playground, the header already shows the number of brokers, and their addresses are unusable.
 export function status(view, staged) {
   const { state, store } = view
   if (store.lost) return h('span', { class: 'bad' }, `✕ The server does not answer: ${store.lost}`)
@@ -29,12 +28,12 @@ export function topicChoice(view) {
     h('label', { for: 'topic' }, 'Topic'),
     h('select', { id: 'topic' },
       h('option', { value: '' }, 'all'),
-      view.topic && !names.includes(view.topic) && option(view.topic), // lanes.js says that it does not exist
+      view.topic && !names.includes(view.topic) && option(view.topic), // lanes.js reports that it does not exist
       names.filter(n => !isInternal(n) && !makerOf(n)).map(option), group('of demos and lessons', names.filter(makerOf)), group('internal', names.filter(isInternal))),
   ]
 }
 
-// offered are the faults that a link suggests.
+// offered draws the faults that a link suggests.
 export function offered(view, rules) {
   if (rules.length === 0) return null
   const can = view.store.live.faults
@@ -45,7 +44,7 @@ export function offered(view, rules) {
   ]
 }
 
-// welcome is there until the first record: what this page is, and how to make it move.
+// welcome explains the page and the first steps, until the first record is written.
 export function welcome(view, page) {
   const reached = reach(view.store)
   const written = view.state.topics.some(t => !t.internal && t.partitions.some(p => p.leo > 0))

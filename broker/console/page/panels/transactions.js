@@ -1,5 +1,4 @@
-// The state machine of each transactional id: where it is, how long it may stay, and
-// which partitions still wait for a marker.
+// The state machine of each transactional id: its state, the time until its timeout, and the partitions that still wait for a marker.
 import { h, s } from '../dom.js'
 import { look, shade } from '../producers.js'
 import { command, reach } from '../reach.js'
@@ -8,7 +7,7 @@ import { errorName, partitionName, plural } from '../words.js'
 const maxShown = 6
 const rank = t => t.state === 'Ongoing' || t.state.startsWith('Prepare') ? 1 : 0
 
-// nodes are Kafka's states where they are drawn, in a grid of columns and rows.
+// nodes maps Kafka's states to their column and row in the drawing.
 const nodes = {
   Empty: [0, 0.5], Ongoing: [1, 0.5],
   PrepareCommit: [2, 0], CompleteCommit: [3, 0],
@@ -26,7 +25,7 @@ export function transactions(view) {
   ]
 }
 
-// howTo says how to see a transactional id.
+// howTo returns the instructions for creating a transactional id, for each value of reach.
 const howTo = view => ({
   terminal: ['To see one, start a producer that sets transactional.id: ', h('code', {}, command(view.store, `produce ${view.anyTopic()} --txn pay-1 --hang`))],
   tab: 'To see one, choose a Transaction and press “Send”.',
@@ -56,14 +55,14 @@ function machine(t) {
     !(t.state in nodes) && s('text', { class: 'soft', x: 0, y: height - 4 }, t.state))
 }
 
-// timer is how long the transaction may stay open.
+// timer draws the time until an open transaction is aborted.
 function timer(view, t) {
   if (t.state !== 'Ongoing' || !(t.started_ms >= 0) || !t.timeout_ms) return null
   const left = Math.max(0, t.started_ms + t.timeout_ms - view.now())
   return h('span', { class: 'timer' }, h('meter', { min: 0, max: t.timeout_ms, value: left, 'aria-label': 'time until it is aborted' }), ` ${Math.ceil(left / 1000)} s until it is aborted`)
 }
 
-// part is a partition of the transaction; while it ends, whether its marker is written.
+// part draws a partition of the transaction and, while the transaction is ending, whether its marker is written.
 function part(view, t, p) {
   const ending = t.state.startsWith('Prepare')
   const done = ending && view.events.some(e => e.kind === 'marker' && e.pid === t.pid && e.topic === p.topic && e.partition === p.partition && e.n > began(view, t))

@@ -1,9 +1,9 @@
-// The choice of what is shown below the logs.
+// The buttons that select the panel below the logs.
 import { h } from '../dom.js'
 
 const names = { wire: 'Requests', readers: 'Readers', memory: 'Producers', transactions: 'Transactions', groups: 'Groups' }
 
-// views draws the buttons, and shows what the reader has chosen. Where nobody tells events, requests are not known.
+// views shows the selected panel and returns the buttons. Without events (told is false), there is no panel of requests.
 export function views(chosen, told) {
   const open = told || chosen !== 'wire' ? chosen : 'readers'
   for (const section of document.querySelectorAll('[data-view]')) section.classList.toggle('shown', section.dataset.view === open)

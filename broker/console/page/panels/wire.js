@@ -1,5 +1,5 @@
-// The wire timeline: time runs down, each client and each node has a line, and what
-// they say to each other are arrows between them. A lost one breaks off.
+// The wire timeline: time runs downward, each client and node has a line, and requests and responses are arrows between them. The arrow
+// of a lost message breaks off.
 import { demoOf } from '../demotopics.js'
 import { h, s } from '../dom.js'
 import { lookOfClient } from '../producers.js'
@@ -7,7 +7,7 @@ import { apiName, as, clock, errorName, nameOf, partitionName, range, short } fr
 
 const row = 42, headHeight = 30, userHeight = 14, timeWidth = 92
 
-// rowsIn is how many requests have room in a height.
+// rowsIn returns the number of requests that fit in a height.
 export const rowsIn = height => Math.max(5, Math.floor((height - headHeight - 8) / row))
 const maxRows = 14
 
@@ -15,7 +15,7 @@ export function wire(view, full, all = view.exchanges(), { rows = maxRows, zoom 
   const exchanges = all.slice(-rows), width = full / zoom
   if (exchanges.length === 0) return h('p', { class: 'soft' }, 'No requests yet. Successful fetches are not shown.')
   const ends = [...new Set(exchanges.map(x => x.client)), ...[...new Set(exchanges.map(x => x.node))].sort((a, b) => a - b)]
-  const times = view.run ? 8 : timeWidth // a demo has its steps beside
+  const times = view.run ? 8 : timeWidth // a demo shows its steps instead of times
   const column = (width - times) / ends.length
   const x = end => times + column * (ends.indexOf(end) + 0.5)
   const users = new Map(view.run ? [] : ends.map(end => [end, view.userOf(end)])) // a demo's clients are all one user
@@ -32,7 +32,7 @@ export function wire(view, full, all = view.exchanges(), { rows = maxRows, zoom 
 
 const runOf = view => demoOf(view.run.scenes[0]?.topic)?.run
 
-// subject is what a request is about: records by their name, else a transaction or a group.
+// subject returns what a request is about: the name of its records, or else its transaction or group.
 function subject(view, e) {
   if (e.batch) {
     const name = recordOf(view, e), where = view.run ? '' : ` ${partitionName(e.batch)}`
@@ -42,14 +42,13 @@ function subject(view, e) {
   return named && !view.run ? ` ${named.txid || named.group}` : ''
 }
 
-// recordOf names the batch that a request brought. One that never came into a log is known
-// to the demo that sent it.
+// recordOf returns the name of a request's batch. If the batch never reached a log, the name comes from the demo that sent it.
 function recordOf(view, e) {
   const batch = view.partitions().find(p => p.topic === e.batch.topic && p.partition === e.batch.partition)?.batches.find(b => b.base === e.batch.offset)
   return batch?.records ? nameOf(batch) : view.run?.sentBy(e.client, e.at) ?? ''
 }
 
-// held says where a request waits that somebody is to let go.
+// held lists the requests that are held until the user releases them.
 export function held(view) {
   const waiting = view.exchanges().filter(x => x.held && x.events.some(e => e.state === 'hold'))
   return waiting.map(x => h('p', { 'data-key': x.key }, h('b', {}, `${apiName(x.api)}${subject(view, x)}`), ` from ${x.client} waits on its way to broker ${x.node}. The broker has not seen it. `, h('b', {}, 'Next'), ' lets it go on.'))
@@ -70,7 +69,7 @@ function exchange(view, e, from, to, y, last, width) {
     !e.requestLost && !e.held && arrow(to, from, y + 37, answers, e.answerLost))
 }
 
-// waits draws a request that is on its way, and is held there.
+// waits draws a request that is held in transit.
 function waits(from, to, y, text) {
   const half = (from + to) / 2
   return s('g', { class: 'whole' },

@@ -1,9 +1,9 @@
-// Workers of a share group, which the reader drives: each takes a record, and waits until the reader says what became of it.
+// Workers of a share group that the user controls: each takes a record, and waits until the user accepts, releases or rejects it.
 import { h } from '../dom.js'
 import { ask } from '../server.js'
 import { most, running, start } from './consumers.js'
 
-// The group of a lesson has the shortest lock that Kafka allows, and gives up early.
+// A lesson's group has the shortest lock that Kafka allows, and a low delivery limit.
 const settings = { lock: '15s', deliveries: 3 }
 
 export const actions = {
@@ -41,10 +41,10 @@ export const workers = (view, topic) => h('div', { class: 'consumers', role: 'gr
 
 const button = (act, arg, text, more) => h('button', { type: 'button', 'data-do': act, 'data-arg': arg, 'data-key': text, ...more }, text)
 
-// has is the record that a worker has and has said nothing of.
+// has returns the record that a worker has taken and not yet acknowledged, or null.
 const has = w => w.count > (w.answered ?? 0) ? w.records.at(-1) : null
 
-// says what a worker does.
+// says describes the state of a worker.
 function says(view, topic, w) {
   const r = has(w), left = r && secondsLeft(view, topic, r)
   if (w.ended) return h('span', { class: 'bad' }, w.ended)
@@ -54,7 +54,7 @@ function says(view, topic, w) {
   return `has ${r.value}${left === null ? '' : `, locked for ${left} s`}`
 }
 
-// next are the buttons for what a worker can do now.
+// next returns the buttons for the actions that a worker can take now.
 function next(view, topic, w) {
   if (w.ended || !w.worker || w.waits && !has(w)) return []
   const take = button('take', w.client, 'Take a record')
@@ -63,7 +63,8 @@ function next(view, topic, w) {
   return secondsLeft(view, topic, has(w)) === 0 ? [...answers, take] : answers
 }
 
-// secondsLeft is for how long a worker still has a record, null if that is not known yet. The newest delivery may be another one.
+// secondsLeft returns the remaining lock time of a worker's record, or null if it is not known yet. It returns 0 if the record has been
+// redelivered.
 function secondsLeft(view, topic, r) {
   const all = view.deliveries({ id: topic }, { topic, partition: r.partition })
   const e = all.findLast(e => e.kind === 'delivery' && e.offset <= r.offset && r.offset <= e.last_offset)

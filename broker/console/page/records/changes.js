@@ -26,7 +26,7 @@ export const groupButtons = name => buttons(() => [opener('Read again or skip', 
 
 const ownState = (cluster, name) => name === '_schemas' || cluster.topics.some(topic => topic.name === name && topic.internal)
 
-// buttons returns an element with the buttons that only read. The others join them once it is known that the page may change things.
+// buttons returns an element with the read-only buttons. The others are added once it is known that the page may make changes.
 function buttons(changing, ...reading) {
   const element = make(h('div', { class: 'buttons' }))
   element.append(...reading)
@@ -34,7 +34,7 @@ function buttons(changing, ...reading) {
   return element
 }
 
-// opener returns a button that opens a dialog, or says why it cannot.
+// opener returns a button that opens a dialog, or shows the error if that fails.
 function opener(text, open, attributes) {
   const element = button(text, async () => {
     if (element.hasAttribute('aria-disabled')) return

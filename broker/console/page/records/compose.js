@@ -1,4 +1,4 @@
-// The dialog that sends a new record, or a stored one again.
+// The dialog that sends a new record, or resends a stored one.
 import { h } from '../dom.js'
 import { ask } from '../server.js'
 import { href } from './address.js'
@@ -7,7 +7,7 @@ import { checkbox, choice, labeled, openDialog, paragraph, row, setOptions } fro
 import { headersEditor, partEditor } from './editors.js'
 import { overview, refresh } from './nav.js'
 
-const maxHeaders = 1000 // as the server
+const maxHeaders = 1000 // the server's limit
 
 // sendNew opens the dialog for a new record.
 export async function sendNew(topic) {

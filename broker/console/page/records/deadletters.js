@@ -1,6 +1,6 @@
 // Recognizes dead letters, so that the page can send them back to the topic that they came from.
 
-// conventions has, for each kind of dead letter, the header with the original topic, and the prefixes of the headers that it adds.
+// conventions lists, for each kind of dead letter, the header with the original topic, and the prefixes of the headers that it adds.
 const conventions = [
   ['__dlq.errors.topic', '__dlq.errors.'], // share groups (KIP-1191)
   ['kafka_dlt-original-topic', 'kafka_dlt-'], // Spring for Apache Kafka

@@ -1,4 +1,4 @@
-// A modal dialog with a form. Its fields are made once, so nothing redraws what the user is typing.
+// A modal dialog with a form. Its fields are created once, so nothing redraws what the user is typing.
 import { h, make, show } from '../dom.js'
 
 // openDialog shows a title, fields and a button that calls submit. If submit throws, the dialog stays open and shows why.
@@ -44,7 +44,7 @@ export function openDialog({ title, fields, action, danger = false, submit }) {
   return dialog
 }
 
-// reasonOf words an error. fetch throws a TypeError when no response arrives.
+// reasonOf returns the message for an error. fetch throws a TypeError when no response arrives.
 function reasonOf(error) {
   const silent = error instanceof TypeError && /fetch|network|load/i.test(error.message)
   return silent ? 'The server did not respond. The change may or may not have been made.' : error.message

@@ -1,11 +1,11 @@
-// What the lists and details of topics, groups and subjects share: polling, and the words for numbers.
+// Helpers for the lists and details of topics, groups and subjects: polling, and number formatting.
 import { h, show } from '../dom.js'
 import { ask } from '../server.js'
 
 const polls = new Set()
 
-// poll requests path() again interval ms after each response, while the tab is visible, and calls back with the newest response
-// and the error of the newest request. It returns { now, stop }; now requests at once, and returns a promise.
+// poll requests path() again interval ms after each response, while the tab is visible, and calls each with the newest response and the
+// error of the newest request. It returns { now, stop }; now sends a request immediately, and returns a promise.
 export function poll(path, each, interval = 2000) {
   let timer, latest = null, turn = 0
   async function now() {
@@ -32,7 +32,7 @@ export function poll(path, each, interval = 2000) {
 // pollAll repeats all polls now.
 export const pollAll = () => Promise.all([...polls].map(now => now()))
 
-// draw is show, but keeps the focus on an element that has moved.
+// draw is like show, but keeps the focus on an element that has moved.
 export function draw(parent, ...children) {
   const focused = document.activeElement
   show(parent, children)
@@ -53,7 +53,7 @@ export function bytes(n) {
 
 export const byOffsets = 'Counted by offsets, so transaction markers, aborted records and compacted records can be included.'
 
-// progress describes how far a group has come. error is that of a later request, after which the old lag no longer counts.
+// progress describes a group's lag. If error is set, a later request has failed, and the lag is shown as unknown.
 export function progress(group, error) {
   if (error) return h('span', { class: 'note', title: error }, 'lag unknown')
   const uncommitted = group.uncommitted ? `No committed offset in ${counted(group.uncommitted, 'partition')} with records.` : ''
@@ -75,8 +75,8 @@ export function progress(group, error) {
 export const problem = (error, stale) => error &&
   h('p', { class: 'bad problem', role: 'alert', 'data-key': 'problem' }, stale ? `Not up to date: ${error}` : error)
 
-// table describes a table that scrolls sideways when it is too wide. A heading that ends in # is that of numbers.
-// Columns in which all cells are '' are left out.
+// table describes a table that scrolls sideways when it is too wide. A heading that ends in # marks a column of numbers. Columns in
+// which all cells are '' are omitted.
 export function table(label, headings, rows) {
   const filled = headings.map((_, i) => rows.some(cells => cells[i] !== '')), used = (_, i) => filled[i]
   return wide(label, headings.filter(used), rows.map(cells => cells.filter(used)))

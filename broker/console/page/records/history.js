@@ -7,7 +7,7 @@ import { onOverview } from './nav.js'
 import { marks } from './rows.js'
 import { dayOf, timeOf } from './text.js'
 
-const quietInterval = 10_000 // ms between requests while the overview shows no change, and the least between two searches for copies
+const quietInterval = 10_000 // ms between requests while the overview is unchanged; also the minimum between searches for copies
 const maxGroups = 100
 const maxSameKey = 30
 const maxKey = 1000 // characters that fit into an address
@@ -39,7 +39,7 @@ export function showHistory(element, record, brief, confirm) {
   }
 }
 
-// followHistory asks again when the topic or a group has changed. It looks for copies again only when the topic has.
+// followHistory requests the history again when the topic or a group has changed. It searches for copies again only when the topic has.
 function followHistory({ topic, partition, offset }, known, redraw, confirm) {
   const size = () => JSON.stringify(known.overview?.topics.find(t => t.name === topic))
   let compared = null, comparing = null, busy = false, seen = null, turn = 0

@@ -12,11 +12,11 @@ class Run {
   end = null
   error = '' // why the stream broke, before or after its end
   warnings = []
-  failures = new Set() // what cannot be followed for now
+  failures = new Set() // temporary warnings that are not resolved yet
   open = true
   #abort = new AbortController()
 
-  // on has the callbacks record, live, marker, deleted, outdated, end and change. None is called after close.
+  // on holds the callbacks record, live, marker, deleted, outdated, end and change. None is called after close.
   constructor(params, on) {
     const each = message => {
       if (!this.open) return
@@ -125,15 +125,15 @@ export class Listing {
     this.follower.close()
   }
 
-  // sleep closes the stream of a tab that nobody sees, since a browser has only six connections to a server.
-  // A search that still runs closes it at its end.
+  // sleep closes the stream of a hidden tab, since a browser has only six connections to a server. A running search closes it when it
+  // ends.
   sleep() {
     if (!document.hidden || !this.following) return
     this.follower.close()
     this.#asleep = true
   }
 
-  // wake follows again. It repeats the first request, and compares its records with the rows.
+  // wake resumes following. It repeats the first request, and compares its records with the rows.
   wake() {
     if (!this.#asleep) return
     const found = []
@@ -186,7 +186,7 @@ export class Listing {
     })
   }
 
-  // decide gives the open rows of a transaction the state that its marker has given them.
+  // decide sets the state of a transaction's open rows from its marker.
   #decide({ topic, partition, offset, producer_id: producer, state }) {
     const rows = this.rows.filter(row => row.state === 'open' && row.topic === topic && row.partition === partition)
     for (const row of rows) if (row.producer_id === producer && row.offset < offset) row.state = state

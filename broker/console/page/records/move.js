@@ -7,7 +7,7 @@ import { overview, refresh } from './nav.js'
 import { dayOf, timeOf } from './text.js'
 
 const minute = 60_000, maxRows = 50
-// A number is a span of time in ms. Those only move a group back, so that "read again" never skips a record.
+// A numeric target is a duration in ms. These only move a group back, so that "read again" never skips a record.
 const targets = [
   [`${15 * minute}`, 'Read the last 15 minutes again'], [`${60 * minute}`, 'Read the last hour again'],
   [`${24 * 60 * minute}`, 'Read the last 24 hours again'], ['start', 'Read everything again'],
@@ -20,7 +20,7 @@ const commit = (group, offsets) => ask('POST', 'api/group/offsets', { group, off
 export async function moveGroup(name) {
   const [group, cluster] = await Promise.all([describe(name), overview()])
   const form = moveForm(group, cluster), preview = make(h('div', { class: 'preview', 'aria-live': 'polite' }))
-  let asked = 0, skips = 0 // asked tells the newest request, so that a late response is not shown
+  let asked = 0, skips = 0 // asked numbers the requests, so that a stale response is not shown
 
   async function update() {
     const mine = ++asked

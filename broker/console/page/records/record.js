@@ -12,7 +12,7 @@ import { dayOf, hexDump, hexOf, highlighted, indented, patternOf, timeOf, visibl
 const maxText = 200_000 // characters that are drawn; Copy has all
 const maxHex = 16_384 // bytes
 const maxHeaders = 200
-const settleEvery = 2000 // milliseconds between two looks at an open transaction
+const settleEvery = 2000 // polling interval in ms for an open transaction
 
 const formats = { json: 'JSON', avro: 'Avro', protobuf: 'Protobuf', 'json-schema': 'JSON Schema', text: 'text', bytes: 'binary' }
 
@@ -33,7 +33,7 @@ export function showRecord(element, { topic, partition, offset }) {
       record && content(record, look))
   }
 
-  // load reads the record, and begins a new history if it has changed. It reports whether the record that is shown is stored.
+  // load reads the record, and starts a new history if it has changed. It reports whether the record that is shown is stored.
   async function load() {
     const path = `api/record?${new URLSearchParams({ topic, partition, offset })}`
     const [found, error] = await ask('GET', path).then(r => [r, null], e => [null, e.message])
@@ -148,7 +148,7 @@ function textOf(record, name, inHex) {
     : part.cut ? new TextDecoder().decode(Uint8Array.from(atob(part.base64 ?? ''), c => c.charCodeAt(0))) : part.text
 }
 
-// copy reports whether the text is in the clipboard. A page that is served over HTTP to another machine has no
+// copy copies text to the clipboard and reports whether that worked. A page that is served over HTTP to another machine has no
 // navigator.clipboard.
 async function copy(text) {
   if (navigator.clipboard) return navigator.clipboard.writeText(text).then(() => true, () => false)

@@ -65,7 +65,7 @@ export function headline(listing, { q, topic }, twins) {
   return `${text} is in ${least}${counted(rows.length + dropped, 'record')}${where}`
 }
 
-// extent states how much was searched. It calls a search complete only if the server has said so.
+// extent states how much was searched. It calls a search complete only if the server has confirmed that.
 export function extent(listing, { topic, partition }) {
   const { run, searched, total, warnings } = listing
   const of = partition !== null ? ` of partition ${partition}` : topic ? ` of ${topic}` : ' of all topics'

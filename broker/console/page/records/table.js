@@ -9,8 +9,8 @@ import { parseTime } from './text.js'
 import { pager, result, tools } from './tools.js'
 
 const drawEvery = 150 // milliseconds, while records stream in
-const aiming = 1500 // milliseconds for which the rows stand still after the mouse has moved over them
-const tickEvery = 500 // milliseconds between two checks whether the reader has let go of the rows
+const aiming = 1500 // milliseconds for which the rows stay in place after the mouse has moved over them
+const tickEvery = 500 // milliseconds between checks whether the user is still busy with the rows
 
 // showTable draws the records that the address selects into element. It returns a function that stops it.
 export function showTable(element) {
@@ -81,14 +81,14 @@ class Table {
     this.#draw()
   }
 
-  // holds reports whether the reader is busy with the rows, so that new records must not move them.
+  // holds reports whether the user is busy with the rows, so that new records must not move them.
   #holds() {
     const scrolled = this.#parts.tools.getBoundingClientRect().bottom > this.#parts.listed.getBoundingClientRect().top + 1
     return this.paused || this.where.record !== null || scrolled || performance.now() - this.#aimed < aiming ||
       this.#parts.listed.querySelector(':focus-visible') !== null || this.#parts.listed.contains(selectedNode())
   }
 
-  // tick shows what has waited for the reader.
+  // tick applies the updates that were held back while the user was busy.
   #tick() {
     const { listing } = this
     if (document.hidden || listing.rows.length > 0 && this.#holds()) return
@@ -96,7 +96,7 @@ class Table {
     else if (listing.held > 0 && listing.held === listing.from) this.#act('newest')
   }
 
-  // learn keeps the topics of an overview. Since the server responds, a plain table that has failed starts again.
+  // learn stores the topics of an overview. Since the server responds again, a failed table without a search or a jump is reloaded.
   #learn(all) {
     const { topic, partition, q } = this.where, { listing } = this
     this.topics = new Map(all.filter(t => topic ? t.name === topic : !t.internal).map(t => [t.name, t]))
@@ -148,7 +148,7 @@ class Table {
     this.#draw()
   }
 
-  // clickRow makes the whole row a link, unless the reader is selecting text in it.
+  // clickRow makes the whole row a link, unless the user is selecting text in it.
   #clickRow({ target }) {
     const link = target.closest('tbody tr')?.querySelector('a')
     if (!link || target.closest('a') || selectedNode()) return

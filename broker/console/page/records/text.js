@@ -1,5 +1,4 @@
-// The text of records as people read it. Values never pass through JSON.parse, which rounds large numbers
-// and reorders fields.
+// Formats the text of records for display. Values never pass through JSON.parse, which rounds large numbers and reorders fields.
 import { h } from '../dom.js'
 
 const pad = (n, digits = 2) => String(n).padStart(digits, '0')

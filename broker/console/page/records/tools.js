@@ -1,5 +1,5 @@
-// What stands around the rows of the table: the result of a search, the tools above them, and the pager below.
-// A click on data-table="name" runs that action of table.js.
+// The controls around the table's rows: the result of a search, the tools above them, and the pager below. A click on data-table="name"
+// runs that action of table.js.
 import { h } from '../dom.js'
 import { href } from './address.js'
 import { counted, number } from './glance.js'
@@ -8,7 +8,7 @@ import { dayOf, timeOf } from './text.js'
 
 const button = (action, text, more) => h('button', { type: 'button', 'data-table': action, 'data-key': action, ...more }, text)
 
-// result says what a search has found and how much it has read. Without a search, it says only what went wrong.
+// result shows what a search has found and how much it has read. Without a search, it shows only errors.
 export function result({ listing, where }, twins) {
   const { run, warnings } = listing, broken = !run.end && run.error
   const problems = warnings.length > 0 && h('ul', { class: 'note', 'data-key': 'warnings' }, warnings.map(text => h('li', {}, text)))
@@ -52,7 +52,7 @@ export function tools(table) {
   ]
 }
 
-// live says whether new records appear, and offers those that wait.
+// live shows whether new records appear, and a button for those that are held back.
 function live({ listing, where, paused, gone }) {
   const { follower, held, dropped, from } = listing, soft = text => h('span', { class: 'soft' }, text)
   if (gone) return soft('The topic was deleted')
@@ -75,7 +75,7 @@ function live({ listing, where, paused, gone }) {
   ]
 }
 
-// pager says which rows are shown, or why there are none.
+// pager shows which rows are displayed, or why there are none.
 export function pager({ listing, where, gone }) {
   const { page, run, hasOlder } = listing, first = listing.dropped + listing.from + 1
   if (page.length === 0 && listing.from === 0) return !where.q && !gone && h('p', { class: 'soft nothing' }, nothing(listing, where))
@@ -89,7 +89,7 @@ export function pager({ listing, where, gone }) {
   ]
 }
 
-// leftOut says why a table without warnings is not complete.
+// leftOut returns the reason why a table without warnings is incomplete, or ''.
 function leftOut({ run: { end }, warnings }, before) {
   return end?.why && !end.next && warnings.length === 0 ? `${before}${end.why[0].toUpperCase()}${end.why.slice(1)}.` : ''
 }

@@ -1,13 +1,13 @@
-// The head above the table: the size of a topic, the groups that read it, its partitions and settings.
+// The header above the table: the size of a topic, the groups that read it, its partitions and settings.
 import { h, make } from '../dom.js'
 import { href } from './address.js'
 import { topicButtons } from './changes.js'
 import { byOffsets, bytes, counted, draw, number, poll, problem, progress, query, table } from './glance.js'
 import { onOverview, total } from './nav.js'
 
-const maxGroups = 8 // in the head; the details list all
+const maxGroups = 8 // in the header; the details list all
 
-// showTopic draws the head of a topic, or of all topics if name is ''. It returns a function that stops it.
+// showTopic draws the header of a topic, or of all topics if name is ''. It returns a function that stops it.
 export function showTopic(element, name) {
   const title = make(h('div', { class: 'title' }, h('h2', {}, name || 'All topics'))), facts = make(h('div', { class: 'facts' }))
   if (name) title.append(topicButtons(name))

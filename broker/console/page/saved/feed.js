@@ -1,8 +1,8 @@
-// In a saved page, this file stands in the place of feed.js: the store gets all at once.
+// In a saved page, this file replaces feed.js: it fills the store in one step.
 import { session } from './session.js'
 
-// follow takes what another page knew (panels/saving.js), or what the server's API had answered
-// in the end, with what was found out about it (oncelog try show).
+// follow loads the store that another page saved (panels/saving.js), or the final responses of the server's API together with a finding
+// (oncelog try show).
 export async function follow(store) {
   const { saved, finding, state, events } = session
   document.title = finding ? `${finding.title} · oncelog` : `oncelog session, saved ${saved}`

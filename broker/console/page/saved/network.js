@@ -1,5 +1,4 @@
-// In a saved page, this file stands in the place of network.js, and answers what the server had
-// answered when the page was saved.
+// In a saved page, this file replaces network.js. It replays the server's responses from the time when the page was saved.
 import { h } from '../dom.js'
 import { session } from './session.js'
 
@@ -10,12 +9,12 @@ export async function request(path, { method = 'GET' } = {}) {
   return answer[2](searchParams)
 }
 
-// answerTo finds a request by all its events, or by the first one (oncelog try show).
+// answerTo returns the saved explanation of a request, keyed by all its events or by the first one (oncelog try show).
 const answerTo = about => session.why[about] ?? session.why[about.split(',')[0]] ?? {}
 
 const json = value => new Response(JSON.stringify(value))
 
-// A demo is played to the page at once, which shows it at the reader's pace.
+// All steps of a demo are sent to the page immediately, which shows them at the user's pace.
 const answers = [
   ['GET', /^\/api\/demos$/, () => json(session.demo ? [session.demo.about] : [])],
   ['POST', /^\/api\/demos\/[^/]+$/, () => new Response(session.demo.steps.map(step => `data: ${JSON.stringify(step)}\n\n`).join(''))],

@@ -1,2 +1,2 @@
-// The session that this file holds: what panels/saving.js has written into it.
+// The session that panels/saving.js has embedded in this file.
 export const session = JSON.parse(document.getElementById('session').textContent)
