@@ -7,8 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Consoles ask for ACLs first, and know SECURITY_DISABLED; the rest of what
-// they ask for does not depend on it.
+// Admin consoles request ACLs first and handle SECURITY_DISABLED. Their other requests do not depend on it.
 func TestACLsAreDisabled(t *testing.T) {
 	b, _ := open(t, nil)
 	want := kerr.SecurityDisabled.Code
@@ -34,8 +33,7 @@ func TestACLsAreDisabled(t *testing.T) {
 	}
 }
 
-// A page holds max.request.partition.size.limit partitions at most, whatever
-// the client would take.
+// A page holds at most max.request.partition.size.limit partitions, regardless of the client's limit.
 func TestPageOfPartitionsIsBounded(t *testing.T) {
 	b, _ := open(t, map[string]string{"max.request.partition.size.limit": "2"})
 	if err := b.EnsureTopic(t.Context(), "orders", 3); err != nil {
@@ -57,7 +55,7 @@ func TestPageOfPartitionsIsBounded(t *testing.T) {
 	}
 }
 
-// topicOrder has a place for each setting of a topic.
+// topicOrder lists each topic setting that is not internal, exactly once.
 func TestEveryTopicSettingHasItsPlace(t *testing.T) {
 	placed := map[string]bool{}
 	for _, name := range topicOrder {
@@ -73,7 +71,7 @@ func TestEveryTopicSettingHasItsPlace(t *testing.T) {
 	}
 }
 
-// Kafka tells both names of a broker's number, whichever was set.
+// Kafka reports both node.id and broker.id, whichever was set.
 func TestBrokerIDIsToldUnderBothNames(t *testing.T) {
 	for _, name := range []string{"node.id", "broker.id"} {
 		told := map[string]string{}

@@ -9,23 +9,23 @@ import (
 	"github.com/oncelog/oncelog/replication"
 )
 
-// allocations is the average of one call, those of other goroutines included.
+// allocations returns the average number of allocations per call of do, including those of other goroutines.
 func allocations(t *testing.T, do func()) float64 {
 	t.Helper()
 	if raceDetector {
 		t.Skip("the race detector allocates on its own")
 	}
 	for range 100 {
-		do() // pools are filled, lists have their room
+		do() // fills the pools and grows the slices
 	}
 	return testing.AllocsPerRun(500, do)
 }
 
-// TestProduceAllocates bounds what a Produce costs beyond the append itself, which
-// is raft's for the most part, and both together.
+// TestProduceAllocates bounds the allocations of a Produce request, both in total and beyond the append itself, which
+// is mostly Raft's work.
 func TestProduceAllocates(t *testing.T) {
 	t.Run("nobody listens", func(t *testing.T) { produceAllocates(t, onDisk(t)) })
-	t.Run("events are kept", func(t *testing.T) { produceAllocates(t, telling(t, 100)) })
+	t.Run("events are kept", func(t *testing.T) { produceAllocates(t, onDiskWithEvents(t, 100)) })
 }
 
 func produceAllocates(t *testing.T, b *Broker) {
@@ -48,8 +48,8 @@ func produceAllocates(t *testing.T, b *Broker) {
 	}
 }
 
-// TestFetchAllocates: in a session, a Fetch that names nothing allocates only its
-// context, and one that moves its partition on also kmsg's list of partitions.
+// In a session, a Fetch without partitions allocates only its context. A Fetch that advances its partition also
+// allocates kmsg's list of partitions.
 func TestFetchAllocates(t *testing.T) {
 	for _, isolation := range []int8{0, readCommitted} {
 		f := newFetcher(t, onDisk(t), 64, 16<<10, isolation)

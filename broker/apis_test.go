@@ -26,7 +26,7 @@ func open(t testing.TB, static map[string]string) (*Broker, *memnet.Network) {
 	return openOn(t, vfs.NewMem(), static)
 }
 
-// openOn is open on a disk of the caller's.
+// openOn is like open, on the given file system.
 func openOn(t testing.TB, disk vfs.FS, static map[string]string) (*Broker, *memnet.Network) {
 	t.Helper()
 	network := memnet.New()
@@ -48,15 +48,15 @@ func openOn(t testing.TB, disk vfs.FS, static map[string]string) (*Broker, *memn
 	return b, network
 }
 
-// connected is the context of a connection's requests.
+// connected returns ctx with a fake connection attached, as request handlers expect.
 func connected(ctx context.Context) context.Context {
 	return protocol.WithConn(ctx, &protocol.Conn{
 		ID: 1, Listener: "PLAINTEXT", Local: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 9092}, Remote: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 40000}, Host: "/127.0.0.1",
 	})
 }
 
-// Every version that is advertised is answered, whole and without bytes left
-// over; one above closes the connection, or is answered with 35 by ApiVersions.
+// Every advertised version gets a complete response without trailing bytes. The next higher version closes the
+// connection, or gets error 35 for ApiVersions.
 func TestEveryVersionIsAnswered(t *testing.T) {
 	b, _ := open(t, nil)
 	ctx := connected(t.Context())
@@ -92,7 +92,7 @@ func TestEveryVersionIsAnswered(t *testing.T) {
 	}
 }
 
-// The table in docs/apis.md is what the broker serves, no key more and no version less; -golden writes it.
+// The table in docs/apis.md lists exactly the APIs and versions that the broker serves. -golden rewrites it.
 func TestAPIPage(t *testing.T) {
 	b, _ := open(t, nil)
 	const name = "../docs/apis.md"

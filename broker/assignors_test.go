@@ -8,7 +8,7 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// server.properties may name an assignor by Kafka's class.
+// server.properties may name an assignor by its Kafka class.
 func TestAssignorIsNamedByItsClass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := client(t, brokertest.Start(t, brokertest.Options{Properties: map[string]string{

@@ -14,8 +14,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// Requests to a partition without a leader wait up to 500 ms for one. Then each is
-// answered in its own way. Here no vote can be stored, for a short time or for long.
+// Requests to a partition without a leader wait up to 500 ms for one. Then each API returns its own error. The test
+// prevents an election by failing the syncs of votes, briefly or for long.
 func TestRequestsWaitForALeader(t *testing.T) {
 	listing := func(version int16) func(*testing.T, *Broker, *topic) int16 {
 		return func(t *testing.T, b *Broker, _ *topic) int16 {
@@ -29,7 +29,7 @@ func TestRequestsWaitForALeader(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		ask  func(*testing.T, *Broker, *topic) int16
-		late int16 // what it is told after 500 ms
+		late int16 // the error code after 500 ms
 	}{
 		"Produce": {func(t *testing.T, b *Broker, _ *topic) int16 {
 			return put(t, b, "t", 0, batchOf(record.NoProducer(), "a"), nil).ErrorCode
@@ -62,11 +62,10 @@ func TestRequestsWaitForALeader(t *testing.T) {
 	}
 }
 
-// A topic of many partitions may take long to be led by all its leaders: who asks
-// for one waits as long as its request says. Then the topic is there all the same,
-// and the answer says so.
+// Electing all leaders of a large topic may take long, so CreateTopics waits for the request's timeout. After that the
+// topic exists anyway, and the response reports success.
 func TestCreateTopicsWaitsAsLongAsItIsAskedTo(t *testing.T) {
-	const led = 12 * time.Second // more than what is waited for without being asked
+	const led = 12 * time.Second // longer than the default wait
 	for _, test := range []struct {
 		timeout, want time.Duration
 	}{
@@ -89,12 +88,12 @@ func TestCreateTopicsWaitsAsLongAsItIsAskedTo(t *testing.T) {
 	}
 }
 
-// unknownFolders keeps the broker from seeing that a new partition has no folder. It then
-// cannot leave the partition without a log until it is used, and opens it at once.
-var unknownFolders = vfs.Rule{Op: vfs.OpStat, Pattern: "*-*", Error: vfs.EIO}
+// unknownDirs keeps the broker from seeing that a new partition has no directory. The broker then cannot defer creating
+// the log until its first use, and opens it immediately.
+var unknownDirs = vfs.Rule{Op: vfs.OpStat, Pattern: "*-*", Error: vfs.EIO}
 
-// withoutLeader starts a broker with a topic whose partition gets a leader only
-// after a time, when the disk takes votes again.
+// withoutLeader starts a broker with a topic whose partition gets a leader only after the duration back, when the disk
+// can store votes again.
 func withoutLeader(t *testing.T, back time.Duration) (*Broker, *topic) {
 	t.Helper()
 	disk, network := vfs.NewErr(vfs.NewMem()), memnet.New()
@@ -102,12 +101,12 @@ func withoutLeader(t *testing.T, back time.Duration) (*Broker, *topic) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	disk.SetRules(vfs.Rule{Op: vfs.OpSync, Pattern: "raft.slots", Error: vfs.EIO}, unknownFolders)
+	disk.SetRules(vfs.Rule{Op: vfs.OpSync, Pattern: "raft.slots", Error: vfs.EIO}, unknownDirs)
 	time.AfterFunc(back, func() { disk.SetRules() })
 	made := make(chan struct{})
 	go func() {
 		defer close(made)
-		_ = b.EnsureTopic(context.Background(), "t", 1) // it may say that nobody leads it
+		_ = b.EnsureTopic(context.Background(), "t", 1) // it may report that there is no leader
 	}()
 	t.Cleanup(func() {
 		disk.SetRules()

@@ -21,9 +21,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A wire is a connection's socket whose peer is the benchmark: what is asked
-// through it is served by the connection's own code, in the benchmark's
-// goroutine, with no socket in between.
+// A wire is a fake socket whose peer is the benchmark. Requests are served by the real connection code, in the
+// benchmark's goroutine.
 type wire struct {
 	net.Conn
 	conn   *conn
@@ -39,7 +38,7 @@ func newWire(tb testing.TB, b *Broker) *wire {
 	return w
 }
 
-// Read gives what was asked. Whoever reads ahead finds that nothing came in time.
+// Read returns the pending request bytes. If there are none, it returns a timeout.
 func (w *wire) Read(p []byte) (int, error) {
 	if len(w.asked) == 0 {
 		return 0, os.ErrDeadlineExceeded
@@ -57,7 +56,7 @@ func (w *wire) Write(p []byte) (int, error) {
 func (*wire) SetReadDeadline(time.Time) error  { return nil }
 func (*wire) SetWriteDeadline(time.Time) error { return nil }
 
-// ask is one turn of conn.run.
+// ask serves one request frame, like one iteration of conn.run.
 func (w *wire) ask(tb testing.TB, frame []byte) {
 	w.asked = frame
 	got, err := w.conn.nextRequest()
@@ -70,7 +69,7 @@ func (w *wire) ask(tb testing.TB, frame []byte) {
 	w.conn.server.buffers.put(got)
 }
 
-// decode reads the last answer.
+// decode decodes the last response into as.
 func decode[R kmsg.Response](tb testing.TB, w *wire, version int16, as R) R {
 	tb.Helper()
 	as.SetVersion(version)
@@ -95,17 +94,16 @@ func noError(tb testing.TB, code int16) {
 	}
 }
 
-// onDisk is a broker whose log lies on the disk, as that of a server does.
-func onDisk(tb testing.TB) *Broker { return telling(tb, 0) }
+// onDisk returns a broker whose log is on the real disk, as in production.
+func onDisk(tb testing.TB) *Broker { return onDiskWithEvents(tb, 0) }
 
-// telling is onDisk with a ring of so many events.
-func telling(tb testing.TB, events int) *Broker {
+// onDiskWithEvents is like onDisk, with an event ring of the given size.
+func onDiskWithEvents(tb testing.TB, events int) *Broker {
 	b, _ := openOn(tb, vfs.OS, map[string]string{"log.dirs": tb.TempDir(), "oncelog.events": strconv.Itoa(events)})
 	return b
 }
 
-// A producer asks to append one batch again and again, with the next sequence
-// each time where it is idempotent.
+// A producer sends the same batch repeatedly. If it is idempotent, it advances the sequence each time.
 type producer struct {
 	*wire
 	frame    []byte
@@ -113,10 +111,10 @@ type producer struct {
 	sequence int32
 }
 
-// Where the fields lie that change from one batch of a producer to the next.
+// Offsets of the fields that change between a producer's batches.
 const (
 	crcAt      = 17
-	checkedAt  = 21 // what the CRC covers
+	checkedAt  = 21 // start of the bytes that the CRC covers
 	producerAt = 43
 	epochAt    = 51
 	sequenceAt = 53
@@ -155,7 +153,7 @@ func (p *producer) check(tb testing.TB) {
 	noError(tb, decode(tb, p.wire, 13, kmsg.NewPtrProduceResponse()).Topics[0].Partitions[0].ErrorCode)
 }
 
-// producerID takes a producer id from the broker.
+// producerID requests a producer id from the broker, and returns batch options with it.
 func producerID(tb testing.TB, b *Broker, txid *string) record.BuilderOptions {
 	r := kmsg.NewPtrInitProducerIDRequest()
 	r.Version, r.TransactionalID, r.TransactionTimeoutMillis = 5, txid, 600_000
@@ -164,7 +162,7 @@ func producerID(tb testing.TB, b *Broker, txid *string) record.BuilderOptions {
 	return record.BuilderOptions{ProducerID: got.ProducerID, ProducerEpoch: got.ProducerEpoch, Transactional: txid != nil}
 }
 
-// BenchmarkProduce is a frame to its answer, acks=all, one voter, the log on disk.
+// BenchmarkProduce measures a request from frame to response, with acks=all, one voter and the log on disk.
 func BenchmarkProduce(b *testing.B) {
 	for _, size := range []int{1 << 10, 16 << 10} {
 		for _, idempotent := range []bool{false, true} {
@@ -185,11 +183,11 @@ func BenchmarkProduce(b *testing.B) {
 	}
 }
 
-// BenchmarkEvents is what a Produce costs more while events are kept.
+// BenchmarkEvents measures the extra cost of a Produce request while events are recorded.
 func BenchmarkEvents(b *testing.B) {
 	for _, events := range []int{0, event.DefaultSize} {
 		b.Run(fmt.Sprintf("kept=%d", events), func(b *testing.B) {
-			server := telling(b, events)
+			server := onDiskWithEvents(b, events)
 			p := newProducer(b, server, producerID(b, server, nil), 1<<10, nil)
 			b.ReportAllocs()
 			for b.Loop() {
@@ -200,7 +198,7 @@ func BenchmarkEvents(b *testing.B) {
 	}
 }
 
-// A fetcher asks in a session for the same records again and again.
+// A fetcher repeatedly fetches the same records in a session.
 type fetcher struct {
 	*wire
 	frame   []byte
@@ -210,7 +208,7 @@ type fetcher struct {
 
 const fetchVersion = 17
 
-// newFetcher writes so many batches and opens a session that reads them.
+// newFetcher writes the given number of batches, and opens a session that reads them.
 func newFetcher(tb testing.TB, b *Broker, batches, size int, isolation int8) *fetcher {
 	p := newProducer(tb, b, record.NoProducer(), size, nil)
 	for range batches {
@@ -232,8 +230,8 @@ func newFetcher(tb testing.TB, b *Broker, batches, size int, isolation int8) *fe
 	return f
 }
 
-// sessionEpochAt is where a Fetch holds it: after the prefix, the header with
-// the client id and no tags, max wait, min and max bytes, isolation and session id.
+// sessionEpochAt is the offset of the session epoch in a Fetch frame: after the length prefix, the header with the
+// client id and no tags, max wait, min and max bytes, isolation level and session id.
 const sessionEpochAt = 4 + 8 + 2 + len("bench") + 1 + 4 + 4 + 4 + 1 + 4
 
 func (f *fetcher) fetch(tb testing.TB) {
@@ -258,8 +256,8 @@ func (f *fetcher) check(tb testing.TB, least int) {
 	}
 }
 
-// BenchmarkFetch is a frame to its answer in a session: records from the disk's
-// cache, or at the end of the log nothing.
+// BenchmarkFetch measures a session's request from frame to response, with records from the page cache, or without
+// records at the end of the log.
 func BenchmarkFetch(b *testing.B) {
 	for _, c := range []struct{ batches, size, least int }{{1, 1 << 10, 1 << 10}, {64, 16 << 10, 1000 << 10}, {1, 0, 0}} {
 		for isolation, level := range []string{"uncommitted", "committed"} {
@@ -278,7 +276,7 @@ func BenchmarkFetch(b *testing.B) {
 	}
 }
 
-// BenchmarkListOffsets asks for the end of one partition.
+// BenchmarkListOffsets measures a request for the end of one partition.
 func BenchmarkListOffsets(b *testing.B) {
 	server := onDisk(b)
 	withTopic(b, server, "t", 1)
@@ -295,7 +293,7 @@ func BenchmarkListOffsets(b *testing.B) {
 	noError(b, decode(b, w, 8, kmsg.NewPtrListOffsetsResponse()).Topics[0].Partitions[0].ErrorCode)
 }
 
-// BenchmarkHeartbeat is of the only member of a group.
+// BenchmarkHeartbeat measures a heartbeat of the only member of a group.
 func BenchmarkHeartbeat(b *testing.B) {
 	server := onDisk(b)
 	if err := server.ensureInternal(b.Context(), offsetsTopic); err != nil {
@@ -324,7 +322,7 @@ func BenchmarkHeartbeat(b *testing.B) {
 	noError(b, decode(b, w, 4, kmsg.NewPtrHeartbeatResponse()).ErrorCode)
 }
 
-// BenchmarkConsumerJoin is of the first member of a new group of the new protocol, which gets all partitions of a topic.
+// BenchmarkConsumerJoin measures the join of the first member of a new KIP-848 group, which gets all partitions of a topic.
 func BenchmarkConsumerJoin(b *testing.B) {
 	for _, partitions := range []int{6, 100} {
 		b.Run(fmt.Sprintf("partitions=%d", partitions), func(b *testing.B) { benchmarkConsumerJoin(b, partitions) })
@@ -353,8 +351,8 @@ func benchmarkConsumerJoin(b *testing.B, partitions int) {
 	}
 }
 
-// BenchmarkTransaction is a Produce that joins its partition to the transaction
-// (KIP-890) and the EndTxn that commits it.
+// BenchmarkTransaction measures a Produce request that adds its partition to the transaction (KIP-890), and the EndTxn
+// that commits it.
 func BenchmarkTransaction(b *testing.B) {
 	server := onDisk(b)
 	if err := server.ensureInternal(b.Context(), txnTopic); err != nil {

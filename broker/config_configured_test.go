@@ -21,7 +21,7 @@ import (
 	"github.com/oncelog/oncelog/replication"
 )
 
-// A configured topic is alone on its broker.
+// A configured is a broker with the single topic t, on which the effect of a config is tested.
 type configured struct {
 	*testing.T
 	s     *brokertest.Server
@@ -29,7 +29,7 @@ type configured struct {
 	admin *kadm.Client
 }
 
-// write produces one record and returns what the broker said.
+// write produces one record, and returns the broker's error.
 func (w *configured) write(r kgo.Record) error {
 	r.Topic = "t"
 	if r.Value == nil && r.Key == nil {
@@ -38,7 +38,7 @@ func (w *configured) write(r kgo.Record) error {
 	return w.c.ProduceSync(w.Context(), &r).FirstErr()
 }
 
-// must produces one record.
+// must produces one record, and fails the test on an error.
 func (w *configured) must(r kgo.Record) {
 	w.Helper()
 	if err := w.write(r); err != nil {
@@ -46,7 +46,7 @@ func (w *configured) must(r kgo.Record) {
 	}
 }
 
-// refused says whether one record is refused for a reason.
+// refused produces a record, and reports whether it was rejected with why. Any other error fails the test.
 func (w *configured) refused(r kgo.Record, why *kerr.Error) bool {
 	w.Helper()
 	err := w.write(r)
@@ -56,22 +56,22 @@ func (w *configured) refused(r kgo.Record, why *kerr.Error) bool {
 	return err != nil
 }
 
-// segments lists the sizes of the partition's files with a suffix, by base offset.
+// segments returns the paths of the partition's files with the given suffix, ordered by base offset.
 func (w *configured) segments(suffix string) (names []string) {
 	w.Helper()
-	entries, err := w.s.FS.ReadDir(w.folder())
+	entries, err := w.s.FS.ReadDir(w.dir())
 	if err != nil {
 		w.Fatal(err)
 	}
 	for _, e := range entries {
 		if strings.HasSuffix(e.Name(), suffix) {
-			names = append(names, filepath.Join(w.folder(), e.Name()))
+			names = append(names, filepath.Join(w.dir(), e.Name()))
 		}
 	}
 	return names
 }
 
-func (w *configured) folder() string {
+func (w *configured) dir() string {
 	w.Helper()
 	topics, err := w.admin.ListTopics(w.Context(), "t")
 	if err != nil {
@@ -80,7 +80,7 @@ func (w *configured) folder() string {
 	return filepath.Join("data", replication.PartitionID{TopicID: topics["t"].ID}.String())
 }
 
-// stored reads the first batch as it lies on the disk.
+// stored reads the first batch directly from the disk.
 func (w *configured) stored() record.Batch {
 	w.Helper()
 	file, err := w.s.FS.OpenFile(w.segments(".log")[0], 0, 0)
@@ -99,7 +99,7 @@ func (w *configured) stored() record.Batch {
 	return b
 }
 
-// size is that of a file.
+// size returns the size of a file.
 func (w *configured) size(name string) int64 {
 	w.Helper()
 	info, err := w.s.FS.Stat(name)
@@ -109,7 +109,7 @@ func (w *configured) size(name string) int64 {
 	return info.Size()
 }
 
-// logStart is where the partition begins.
+// logStart returns the partition's log start offset.
 func (w *configured) logStart() int64 {
 	w.Helper()
 	offsets, err := w.admin.ListStartOffsets(w.Context(), "t")
@@ -120,7 +120,7 @@ func (w *configured) logStart() int64 {
 	return o.Offset
 }
 
-// offsets lists what a reader finds, up to the last record that was written.
+// offsets returns the offsets of all records that a consumer reads.
 func (w *configured) offsets() (list []int64) {
 	w.Helper()
 	ends, err := w.admin.ListEndOffsets(w.Context(), "t")
@@ -142,15 +142,15 @@ func (w *configured) offsets() (list []int64) {
 	return list
 }
 
-// roll lets the active segment be sealed, where segment.ms is a minute.
+// roll seals the active segment, provided that segment.ms is a minute.
 func (w *configured) roll() {
 	w.Helper()
 	time.Sleep(2 * time.Minute)
 	w.must(kgo.Record{Key: []byte("filler")})
 }
 
-// unverified says whether a transactional batch is stored in a partition that was
-// not added to the transaction, as Kafka before 3.6 stored it.
+// unverified reports whether the broker accepts a transactional batch for a partition that was not added to the
+// transaction, as Kafka before 3.6 did.
 func (w *configured) unverified() bool {
 	w.Helper()
 	c := client(w.T, w.s, kgo.MaxVersions(kversion.V3_7_0()))
@@ -188,8 +188,8 @@ func (w *configured) unverified() bool {
 	return err == nil
 }
 
-// superseded writes two records of a key, and says whether the first is gone ten
-// minutes after they were sealed.
+// superseded writes two records with the same key, and reports whether the first is gone ten minutes after their
+// segment was sealed.
 func (w *configured) superseded() bool {
 	w.Helper()
 	w.must(kgo.Record{Key: []byte("k"), Value: []byte("1")})

@@ -14,7 +14,7 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// New limits in server.properties change a dynamic setting that they exclude, and no other one.
+// New limits in server.properties adjust a dynamic setting that violates them, and no other setting.
 func TestDynamicSettingsOutliveNewLimits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewMem()
@@ -43,7 +43,8 @@ func TestDynamicSettingsOutliveNewLimits(t *testing.T) {
 	})
 }
 
-// A dynamic setting with limits has its nearest value, whichever it is, and one that a newer program accepted is left out alone.
+// Each dynamic setting with limits is clamped to them. A value that only a newer release accepts is dropped without
+// affecting the others.
 func TestDynamicSettingsAreMadeValid(t *testing.T) {
 	bounded := 0
 	for _, k := range brokerKeys.keys {
@@ -74,7 +75,7 @@ func TestDynamicSettingsAreMadeValid(t *testing.T) {
 	}
 }
 
-// A value that is too large for its field counts as a large one. It does not lose its highest bits.
+// A value that is too large for its field is clamped, not truncated.
 func TestLargeSettingsStayLarge(t *testing.T) {
 	stayLarge(t, brokerKeys, &settings{})
 	stayLarge(t, topicKeys, &topicSettings{})

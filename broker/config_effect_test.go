@@ -18,13 +18,13 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// An effect is what a topic config changes. topic is how it is set for a topic
-// and broker how for all topics; base is what the topic has besides.
+// An effect is the behavior that a topic config changes. topic is the config for one topic, and broker the equivalent
+// for all topics. base holds the topic's other configs.
 type effect struct {
 	name          string
 	base          string
 	topic, broker string
-	// seen says whether the effect is there; without the config it must not be.
+	// seen reports whether the effect occurs. Without the config, it must return false.
 	seen func(*configured) bool
 }
 
@@ -72,7 +72,7 @@ var effects = []effect{
 			time.Sleep(2 * time.Minute)
 		}
 		time.Sleep(10 * time.Minute)
-		return w.logStart() == 1 // the rest is no whole segment too much
+		return w.logStart() == 1 // the excess is less than a whole segment
 	}},
 	{"retention.bytes of nothing", minuteSegments, "retention.bytes=0", "log.retention.bytes=0", func(w *configured) bool {
 		w.must(kgo.Record{})
@@ -103,7 +103,7 @@ var effects = []effect{
 			w.must(kgo.Record{})
 		}
 		w.roll()
-		return w.size(w.segments(".index")[0]) == 4*8 // of each batch but the first
+		return w.size(w.segments(".index")[0]) == 4*8 // one entry for each batch but the first
 	}},
 	{"segment.index.bytes", "index.interval.bytes=1", "segment.index.bytes=48", "log.index.size.max.bytes=48", func(w *configured) bool {
 		for range 10 {
@@ -140,7 +140,7 @@ var effects = []effect{
 	{"max.compaction.lag.ms", minuteSegments + "cleanup.policy=compact min.cleanable.dirty.ratio=1", "max.compaction.lag.ms=60000", "log.cleaner.max.compaction.lag.ms=60000", (*configured).superseded},
 	{"delete.retention.ms", minuteSegments + "cleanup.policy=compact min.cleanable.dirty.ratio=0", "delete.retention.ms=1000", "log.cleaner.delete.retention.ms=1000", func(w *configured) bool {
 		w.must(kgo.Record{Key: []byte("k")})
-		for range 3 { // the first round gives the tombstone its time, the next takes it away
+		for range 3 { // the first pass sets the tombstone's delete horizon, and the next removes it
 			w.roll()
 			time.Sleep(2 * time.Minute)
 		}
@@ -158,7 +158,7 @@ var effects = []effect{
 	}},
 	{"transaction.partition.verification.enable", "", "", "transaction.partition.verification.enable=false", (*configured).unverified},
 	{"max.connections.per.ip", "", "", "max.connections.per.ip=8", func(w *configured) bool {
-		for range 9 { // one at least for each client
+		for range 9 { // each client needs at least one connection
 			ctx, cancel := context.WithTimeout(w.Context(), 2*time.Second)
 			err := client(w.T, w.s).Ping(ctx)
 			cancel()
@@ -178,10 +178,10 @@ var effects = []effect{
 	}},
 }
 
-// onlyStatic are the settings above that Kafka reads at its start only.
+// onlyStatic lists the settings above that Kafka reads only at startup.
 var onlyStatic = []string{"log.retention.hours", "log.retention.minutes", "log.roll.hours"}
 
-// storedAs says that a batch is stored in a codec.
+// storedAs returns a check that a batch is stored with the given codec.
 func storedAs(codec int8) func(*configured) bool {
 	return func(w *configured) bool {
 		w.must(kgo.Record{Value: []byte(strings.Repeat("some text ", 50))})
@@ -189,7 +189,7 @@ func storedAs(codec int8) func(*configured) bool {
 	}
 }
 
-// storedLarger says that a batch is stored in more bytes than at the codec's own level.
+// storedLarger returns a check that a stored batch is larger than at the codec's default level.
 func storedLarger(codec int8) func(*configured) bool {
 	return func(w *configured) bool {
 		var text strings.Builder
@@ -211,11 +211,11 @@ func storedLarger(codec int8) func(*configured) bool {
 			usual.Append(r)
 		}
 		size := len(usual.Build())
-		return len(b) > size || codec == record.CodecLZ4 && len(b) < size // lz4's own level is its fast one
+		return len(b) > size || codec == record.CodecLZ4 && len(b) < size // lz4's default level is its fast one
 	}
 }
 
-// olderThan says that a record is kept for as long and no longer.
+// olderThan returns a check that a record is kept for age, and no longer.
 func olderThan(age time.Duration) func(*configured) bool {
 	return func(w *configured) bool {
 		w.must(kgo.Record{})
@@ -226,8 +226,8 @@ func olderThan(age time.Duration) func(*configured) bool {
 	}
 }
 
-// Each config acts however it is set: with the topic, later, for all brokers or
-// for this one while it runs, or in server.properties.
+// Each config takes effect however it is set: at topic creation, later on the topic, dynamically for all brokers or for
+// one, or in server.properties.
 func TestConfigsAct(t *testing.T) {
 	for _, e := range effects {
 		t.Run(e.name, func(t *testing.T) {
@@ -254,7 +254,7 @@ func TestConfigsAct(t *testing.T) {
 	}
 }
 
-// try runs one effect, its config set in one way.
+// try checks one effect, with its config set in the given way.
 func (e effect) try(t *testing.T, way string, want bool, own map[string]string, alter func(*configured) (kadm.AlterConfigsResponses, error)) {
 	t.Run(way, func(t *testing.T) {
 		t.Parallel()
@@ -293,7 +293,7 @@ func (e effect) try(t *testing.T, way string, want bool, own map[string]string, 
 	})
 }
 
-// pairs reads a=1 b=2.
+// pairs parses text such as "a=1 b=2".
 func pairs(text string) map[string]string {
 	all := map[string]string{}
 	for pair := range strings.FieldsSeq(text) {

@@ -20,36 +20,36 @@ import (
 	"github.com/oncelog/oncelog/protocol/scenario"
 )
 
-// recordFrom names a fresh Apache Kafka, started by tools/kafka/up.sh with the
-// static settings of the one scenario that -run names; its replies are recorded.
+// recordFrom is the address of a fresh Apache Kafka whose responses are recorded. tools/kafka/up.sh starts it with the
+// static settings of the one scenario that -run selects.
 var recordFrom = flag.String("kafka", "", "host:port of a Kafka whose replies to the config scenarios are recorded")
 
-// A performer makes the request of a step and writes down the answer.
+// A performer sends the request of a step, and returns the formatted response.
 //
-// The steps of testdata/configs are requests about configs and the answers of Apache Kafka 4.3.1:
+// The steps of testdata/configs are requests about configs, with the responses of Apache Kafka 4.3.1:
 //
 //	static NAME=VALUE ...         server.properties, beside those of tools/kafka
 //	create TOPIC NAME=VALUE ...   CreateTopics
 //	describe KIND NAME CONFIG ... DescribeConfigs; the broker - is all of them, [] an empty list of configs
-//	compare KIND NAME             the same, and this broker's reply is told as what differs
+//	compare KIND NAME             the same, but only this broker's differences are recorded
 //	alter KIND NAME OP ... | ...  IncrementalAlterConfigs: a=1 -a a+=1 a-=1 a=null, a?=1 for an unknown operation
-//	validate KIND NAME OP ...     the same, to be judged only
+//	validate KIND NAME OP ...     the same, with ValidateOnly
 //	replace KIND NAME a=1 ...     AlterConfigs: these and no others
 type performer func(t *testing.T, c *kgo.Client, request string) string
 
-// kafkaStatic is what the server.properties of tools/kafka say of configs.
+// kafkaStatic holds the configs from the server.properties of tools/kafka.
 const kafkaStatic = "num.partitions=1 default.replication.factor=1 min.insync.replicas=1 auto.create.topics.enable=true log.retention.hours=168 " +
 	"log.segment.bytes=1073741824 log.retention.check.interval.ms=300000 socket.request.max.bytes=104857600 node.id=1 process.roles=broker,controller " +
 	"offsets.topic.replication.factor=1 transaction.state.log.replication.factor=1 transaction.state.log.min.isr=1 group.initial.rebalance.delay.ms=0 " +
 	"num.network.threads=3 num.io.threads=8 num.recovery.threads.per.data.dir=2 socket.send.buffer.bytes=102400 socket.receive.buffer.bytes=102400 " +
 	"share.coordinator.state.topic.replication.factor=1 share.coordinator.state.topic.min.isr=1"
 
-// ownStatic are settings of which the test's broker and Kafka need values of their own.
+// ownStatic lists the settings whose values must differ between the test's broker and Kafka.
 var ownStatic = []string{"listeners", "log.dirs", "offsets.topic.num.partitions", "transaction.state.log.num.partitions",
 	"share.coordinator.state.topic.num.partitions", "advertised.listeners",
 	"inter.broker.listener.name", "listener.security.protocol.map", "controller.listener.names", "controller.quorum.voters"}
 
-// staticOf are the server.properties of a scenario.
+// staticOf returns the server.properties of a scenario.
 func staticOf(steps []*scenario.Step) map[string]string {
 	static := map[string]string{}
 	settings := strings.Fields(kafkaStatic)
@@ -67,12 +67,12 @@ func staticOf(steps []*scenario.Step) map[string]string {
 	return static
 }
 
-// What is answered to requests about configs is what Apache Kafka answered.
+// The responses to requests about configs match those recorded from Apache Kafka.
 func TestConfigScenarios(t *testing.T) {
 	playScenarios(t, "testdata/configs/*.txt", perform)
 }
 
-// playScenarios checks the scenarios of these files, or records them from a Kafka.
+// playScenarios checks the scenarios in the files that match pattern, or records them from Kafka.
 func playScenarios(t *testing.T, pattern string, perform performer) {
 	scenario.Run(t, pattern, *broker.Golden || *recordFrom != "", func(t *testing.T, steps []*scenario.Step) {
 		if *recordFrom != "" {
@@ -83,7 +83,7 @@ func playScenarios(t *testing.T, pattern string, perform performer) {
 	})
 }
 
-// recordScenario asks Kafka, whose answers replace those of the file.
+// recordScenario sends the steps to Kafka, and replaces the file's responses with Kafka's.
 func recordScenario(t *testing.T, steps []*scenario.Step, perform performer) {
 	c, err := kgo.NewClient(kgo.SeedBrokers(*recordFrom))
 	if err != nil {
@@ -92,14 +92,14 @@ func recordScenario(t *testing.T, steps []*scenario.Step, perform performer) {
 	defer c.Close()
 	for _, s := range steps {
 		s.SetKafka(perform(t, c, s.Command))
-		time.Sleep(scenarioPause) // Kafka answers before its broker has seen the change; this test is a tool here
+		time.Sleep(scenarioPause) // Kafka responds before its broker has seen the change; the real sleep only happens while recording
 	}
 }
 
 // scenarioPause is the time between two requests.
 const scenarioPause = 300 * time.Millisecond
 
-// checkScenario asks this broker.
+// checkScenario sends the steps to oncelog, and notes where its responses differ from Kafka's.
 func checkScenario(t *testing.T, steps []*scenario.Step, perform performer) {
 	c := client(t, brokertest.Start(t, brokertest.Options{Properties: staticOf(steps)}))
 	for _, s := range steps {
@@ -116,7 +116,7 @@ func checkScenario(t *testing.T, steps []*scenario.Step, perform performer) {
 	}
 }
 
-// perform makes a request of a scenario and writes down the answer.
+// perform sends a request of a config scenario, and returns the formatted response.
 func perform(t *testing.T, c *kgo.Client, request string) string {
 	t.Helper()
 	fields := strings.Fields(request)
@@ -134,8 +134,7 @@ func perform(t *testing.T, c *kgo.Client, request string) string {
 	return ""
 }
 
-// differences tells how a description differs from Kafka's: the settings that
-// are absent, the lines that are otherwise and those that are added.
+// differences lists how a description differs from Kafka's: absent settings, changed lines and added lines.
 func differences(kafka, own string) string {
 	byName := map[string]string{}
 	for line := range strings.Lines(kafka) {
@@ -184,7 +183,7 @@ func answered[R kmsg.Response](t *testing.T, c *kgo.Client, r kmsg.Request, _ R)
 	return resp.(R)
 }
 
-// verdict writes an error down as its name and message.
+// verdict formats an error as its name and message.
 func verdict(code int16, message *string) string {
 	if code == 0 {
 		return "ok"
@@ -288,7 +287,7 @@ func describedLine(config kmsg.DescribeConfigsResponseResourceConfig) string {
 	return line
 }
 
-// op reads an operation: a=1, -a, a+=1, a-=1, a=null, a?=1.
+// op parses an operation: a=1, -a, a+=1, a-=1, a=null, a?=1.
 func op(text string) kmsg.IncrementalAlterConfigsRequestResourceConfig {
 	config := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
 	if name, ok := strings.CutPrefix(text, "-"); ok {

@@ -97,7 +97,7 @@ func TestStrongestSynonymWins(t *testing.T) {
 	}
 }
 
-// The verdicts and messages are those of Apache Kafka 4.3.1 to CreateTopics.
+// The results and messages are those of Apache Kafka 4.3.1 for CreateTopics.
 func TestTopicConfigsAreJudgedAsByKafka(t *testing.T) {
 	s := mustSettings(t, nil)
 	for _, c := range []struct{ configs, want string }{
@@ -139,7 +139,7 @@ func TestTopicConfigsAreJudgedAsByKafka(t *testing.T) {
 	}
 }
 
-// A wrong value is not quoted at length, and what no answer could tell is refused.
+// An error quotes only the start of a long value, and a value that is too long for a response is rejected.
 func TestLongValues(t *testing.T) {
 	k := topicKeys.byName["retention.ms"]
 	if _, err := k.parse(strings.Repeat("x", 30_000)); err == nil || len(err.Error()) > maxShown+200 || !strings.HasSuffix(err.Error(), "Not a number of type LONG") {
@@ -152,7 +152,7 @@ func TestLongValues(t *testing.T) {
 	}
 }
 
-// A value that was stored before its length was checked hides no other setting.
+// An oversized value that was stored before lengths were checked is shortened, so that the other settings can still be described.
 func TestLongStoredValueIsDescribed(t *testing.T) {
 	var replicas []string
 	for i := range 10_000 {
@@ -210,8 +210,8 @@ func TestListenerPlans(t *testing.T) {
 	}
 }
 
-// What DescribeConfigs tells of a topic without configs is, word for word, what
-// Apache Kafka 4.3.1 told, and the setting of 4.4.0 for dead-letter topics.
+// DescribeConfigs for a topic without configs returns exactly what Apache Kafka 4.3.1 did, plus the 4.4.0 setting for
+// dead-letter topics.
 func TestTopicConfigsAreThoseOfKafka(t *testing.T) {
 	want, err := os.ReadFile("testdata/topic-configs-kafka-4.3.1.txt")
 	if err != nil {
@@ -231,8 +231,8 @@ func TestTopicConfigsAreThoseOfKafka(t *testing.T) {
 	}
 }
 
-// As Apache Kafka 4.3.1 answered: a setting in another unit is in force, and is
-// told only where the one in milliseconds is set too.
+// As recorded from Apache Kafka 4.3.1: a setting in another unit takes effect, but is listed as a synonym only if the
+// one in milliseconds is set too.
 func TestRetentionInHoursIsToldAsByKafka(t *testing.T) {
 	for _, c := range []struct {
 		configs, static, dynamic map[string]string

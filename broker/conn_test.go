@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// startServer serves a table on an in-memory network.
+// startServer serves the given APIs on an in-memory network.
 func startServer(t *testing.T, static map[string]string, apis ...protocol.API) (*server, *memnet.Network) {
 	t.Helper()
 	return startLogging(t, slog.DiscardHandler, static, apis...)
@@ -51,7 +51,7 @@ func dial(t *testing.T, network *memnet.Network) net.Conn {
 	return c
 }
 
-// send writes a request with a correlation id of its own.
+// send writes a request with the given correlation id.
 func send(t *testing.T, c net.Conn, correlation int32, r kmsg.Request) {
 	t.Helper()
 	b := []byte{0, 0, 0, 0}
@@ -69,7 +69,7 @@ func send(t *testing.T, c net.Conn, correlation int32, r kmsg.Request) {
 	}
 }
 
-// receive reads one reply and returns its correlation id.
+// receive reads one response, and returns its correlation id.
 func receive(t *testing.T, r *bufio.Reader) int32 {
 	t.Helper()
 	head := make([]byte, 8)
@@ -116,7 +116,7 @@ func TestPipelinedRequestsAreAnsweredInOrder(t *testing.T) {
 	})
 }
 
-// A client may close its side after its last request and read on.
+// A client may half-close its connection after its last request, and still read the response.
 func TestRequestOfAHalfClosedConnectionIsAnswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, network := startServer(t, nil, heartbeat(func(ctx context.Context) error {
@@ -245,7 +245,7 @@ func TestIdleConnectionIsClosed(t *testing.T) {
 	})
 }
 
-// untilClosed is how long it takes until the peer closes a connection.
+// untilClosed waits until the peer closes a connection, and returns how long that took.
 func untilClosed(t *testing.T, c net.Conn) time.Duration {
 	t.Helper()
 	began := time.Now()
@@ -255,9 +255,9 @@ func untilClosed(t *testing.T, c net.Conn) time.Duration {
 	return time.Since(began)
 }
 
-// Clients connect long before they ask: a connection may rest before its first
-// request as before any other. Once that begins to arrive it has less time than
-// later ones. The log says who was too slow.
+// Clients connect long before they send a request, so a connection may be idle before its first request as before any
+// other. Once the first request starts to arrive, it has a shorter timeout than later ones. The log names the slow
+// peer.
 func TestFirstRequestComesSoon(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var lines bytes.Buffer
@@ -274,7 +274,7 @@ func TestFirstRequestComesSoon(t *testing.T) {
 		slow := dial(t, network)
 		began := time.Now()
 		for {
-			if _, err := slow.Write([]byte{0}); err != nil { // the length of 0 is whole with its fourth byte
+			if _, err := slow.Write([]byte{0}); err != nil { // the fourth byte completes a length of 0
 				break
 			}
 			time.Sleep(2 * time.Second)
@@ -303,8 +303,7 @@ func TestOversizedRequestClosesTheConnection(t *testing.T) {
 	})
 }
 
-// A connection that was quiet, in the middle of a frame or between two, is
-// served as any other.
+// A connection is served normally after being idle, within a frame or between two.
 func TestQuietConnectionIsServed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, network := startServer(t, nil, heartbeat(func(context.Context) error { return nil }))
@@ -318,7 +317,7 @@ func TestQuietConnectionIsServed(t *testing.T) {
 			time.Sleep(2 * quietAfter)
 		}
 		frame := kmsg.NewRequestFormatter().AppendRequest(nil, kmsg.NewPtrHeartbeatRequest(), 7)
-		for _, b := range frame { // a byte at a time, each after a rest
+		for _, b := range frame { // one byte at a time, with pauses
 			if _, err := c.Write([]byte{b}); err != nil {
 				t.Fatal(err)
 			}
@@ -356,7 +355,7 @@ func TestManyIdleConnectionsCostLittle(t *testing.T) {
 	})
 }
 
-// A connection has a reader of the size of its requests.
+// A connection's read buffer grows with the size of its requests.
 func TestReaderGrowsWithRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, network := startServer(t, nil, heartbeat(func(context.Context) error { return nil }))

@@ -17,7 +17,7 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// A judge compares a broker that was started again with a history.
+// A judge compares a restarted broker with a history.
 type judge struct {
 	t     *testing.T
 	h     *history
@@ -47,7 +47,7 @@ func (j *judge) run() {
 	}
 }
 
-// topics compares which topics there are and what they are set to.
+// topics checks which topics exist and their configs, and returns their ids.
 func (j *judge) topics() map[string]kadm.TopicID {
 	j.t.Helper()
 	details, err := j.admin.ListTopics(j.t.Context())
@@ -62,7 +62,7 @@ func (j *judge) topics() map[string]kadm.TopicID {
 		ids[name] = d.ID
 	}
 	for name := range crashTopics {
-		allowed, must := map[kadm.TopicID]bool{}, true // what it may be
+		allowed, must := map[kadm.TopicID]bool{}, true // the ids that the topic may have
 		allowed[kadm.TopicID{}] = true
 		for _, e := range j.h.topics {
 			if e.name != name || !e.mayBe(j.at) {
@@ -107,7 +107,7 @@ func (j *judge) retention(ids map[string]kadm.TopicID) {
 	}
 }
 
-// read reads a whole topic, read_committed; by now no transaction is open.
+// read returns the committed records of a topic by offset. No transaction may be open by now.
 func (j *judge) read(name string) map[int64]*kgo.Record {
 	j.t.Helper()
 	ends, err := j.admin.ListEndOffsets(j.t.Context(), name)
@@ -148,19 +148,19 @@ func (j *judge) read(name string) map[int64]*kgo.Record {
 	}
 }
 
-// records compares a topic with what was written to it.
+// records compares a topic's records with those that were written to it.
 func (j *judge) records(name string, id kadm.TopicID, seen map[int64]*kgo.Record) {
 	j.t.Helper()
-	since := 0 // when this topic was made
+	since := 0 // when this topic was created
 	for _, e := range j.h.topics {
 		if e.id == id {
-			since = e.asked
+			since = e.requested
 		}
 	}
 	start := j.logStart(name)
 	all := map[string]*ackedRecord{} // by key and value
 	for _, w := range j.h.records {
-		if w.topic == name && w.asked >= since && w.mayBe(j.at) {
+		if w.topic == name && w.requested >= since && w.mayBe(j.at) {
 			all[w.key+"="+w.value] = w
 		}
 	}
@@ -188,7 +188,7 @@ func (j *judge) records(name string, id kadm.TopicID, seen map[int64]*kgo.Record
 	}
 }
 
-// logStart checks that a log begins where it may.
+// logStart returns a topic's log start offset, and checks that it is in the allowed range.
 func (j *judge) logStart(name string) int64 {
 	j.t.Helper()
 	starts, err := j.admin.ListStartOffsets(j.t.Context(), name)
@@ -214,7 +214,7 @@ func (j *judge) logStart(name string) int64 {
 	return o.Offset
 }
 
-// transactions are there wholly or not at all, their offset included.
+// transactions checks that each transaction is atomic, including its offset commit.
 func (j *judge) transactions(ids map[string]kadm.TopicID, seen map[string]map[int64]*kgo.Record) {
 	j.t.Helper()
 	if _, ok := ids["plain"]; !ok {
@@ -251,7 +251,7 @@ func (j *judge) transactions(ids map[string]kadm.TopicID, seen map[string]map[in
 	}
 }
 
-// committed is the offset of a group in plain, -1 for none.
+// committed returns a group's committed offset for the topic plain, or -1 if there is none.
 func (j *judge) committed(group string) int64 {
 	j.t.Helper()
 	offsets, err := j.admin.FetchOffsets(j.t.Context(), group)
@@ -283,7 +283,7 @@ func (j *judge) offsets(ids map[string]kadm.TopicID) {
 	}
 }
 
-// producerIDs: what is given now was not given before.
+// producerIDs checks that new producer ids and epochs were not issued before the crash.
 func (j *judge) producerIDs() {
 	j.t.Helper()
 	for _, txid := range []*string{nil, kmsg.StringPtr("four")} {

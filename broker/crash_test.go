@@ -16,17 +16,16 @@ import (
 	"github.com/oncelog/oncelog/protocol/testseed"
 )
 
-// TestCrashSweep runs a workload of clients against a whole broker, and starts a
-// broker on what the disk holds at moments of it: each with ONCELOG_SWEEP=full,
-// else a sample by a seed. With oncelog.fsync=always the machine dies, in every
-// way; by default the process. What clients had been told by then must hold.
+// TestCrashSweep runs a client workload against a whole broker, and restarts a broker from snapshots of the disk: from
+// each with ONCELOG_SWEEP=full, otherwise from a seeded sample. With oncelog.fsync=always it simulates a machine crash
+// in every mode, and by default a process kill. Everything that was acknowledged by then must hold.
 func TestCrashSweep(t *testing.T) {
 	seed, passes, stride := testseed.Get(t), 1, 15
 	if testing.Short() {
 		stride = 150
 	}
 	if os.Getenv("ONCELOG_SWEEP") == "full" {
-		passes, stride = 8, 8 // each has its share: all at once are too many disks
+		passes, stride = 8, 8 // each pass takes a share, because all snapshots together need too much memory
 	}
 	for fsync, modes := range map[string][]vfs.CrashMode{"always": vfs.Modes, "never": {vfs.Killed}} {
 		t.Run("fsync="+fsync, func(t *testing.T) {
@@ -45,7 +44,7 @@ func TestCrashSweep(t *testing.T) {
 										continue
 									}
 									if passes == 1 && len(modes) > 1 && (i+n)%3 > 0 {
-										continue // the sample takes modes in turn
+										continue // the sample rotates through the modes
 									}
 									m.crash(t, h, fsync, mode)
 									points.Add(1)
@@ -63,13 +62,13 @@ func TestCrashSweep(t *testing.T) {
 	}
 }
 
-// A moment is the disk before one of its changes.
+// A moment is a snapshot of the disk before one of its changes.
 type moment struct {
 	at   int
 	disk *vfs.Mem
 }
 
-// filmBroker runs the workload and keeps every nth moment of it.
+// filmBroker runs the workload, and returns its history and every nth snapshot of the disk, starting at first.
 func filmBroker(t *testing.T, fsync string, every, first int) (h *history, moments []moment) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -95,7 +94,7 @@ func propertiesOf(fsync string) map[string]string {
 	return all
 }
 
-// crash starts a broker on the disk of a moment and checks it.
+// crash simulates a crash on the snapshot, starts a broker on it, and checks it against the history.
 func (m moment) crash(t *testing.T, h *history, fsync string, mode vfs.CrashMode) {
 	t.Helper()
 	defer func() {
@@ -104,7 +103,7 @@ func (m moment) crash(t *testing.T, h *history, fsync string, mode vfs.CrashMode
 		}
 	}()
 	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(h.took) // no clock goes back
+		time.Sleep(h.took) // so that the clock does not go backward
 		disk := m.disk.Clone()
 		disk.Crash(mode, uint64(m.at))
 		s := brokertest.Start(t, brokertest.Options{FS: disk, Properties: propertiesOf(fsync)})

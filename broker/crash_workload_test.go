@@ -14,7 +14,7 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// crashProperties make everything that a broker does by the clock come soon.
+// crashProperties shorten the intervals of all periodic work.
 var crashProperties = map[string]string{
 	"log.retention.check.interval.ms": "1000", "log.cleaner.backoff.ms": "500",
 	"producer.id.expiration.ms": "20000", "producer.id.expiration.check.interval.ms": "5000",
@@ -31,29 +31,29 @@ var crashTopics = map[string]map[string]string{
 	"gone":      {},
 }
 
-// A span is what a client asked for and was told: between the two, counted in
-// changes of the disk, it may have happened, and after the second it has.
+// A span is the time from a request to its response, counted in changes of the disk. Within the span the request may
+// have taken effect, and after it the request must have.
 type span struct {
-	asked int
-	told  int // forever: the client was not told
+	requested int
+	responded int // forever if the client got no response
 }
 
 const forever = 1 << 40
 
-func (s span) mayBe(at int) bool { return s.asked <= at }
+func (s span) mayBe(at int) bool { return s.requested <= at }
 func (s span) mustBe(at int) bool {
-	return s.told <= at
+	return s.responded <= at
 }
 
-// A acked record is one that a client produced.
+// An ackedRecord is a record that a client produced.
 type ackedRecord struct {
 	span
-	topic, key, value string // value "": a tombstone
+	topic, key, value string // an empty value is a tombstone
 	offset            int64
-	txn               *ended // nil: none
+	txn               *ended // nil outside a transaction
 }
 
-// An ended transaction wrote records, and an offset of the group "txn".
+// An ended is a transaction that wrote records and an offset of the group "txn".
 type ended struct {
 	end    span
 	commit bool
@@ -72,7 +72,7 @@ type topicSpan struct {
 	gone bool
 }
 
-// A history is what the clients of one run of the workload asked and were told.
+// A history records the requests and responses of one run of the workload.
 type history struct {
 	t      *testing.T
 	disk   *vfs.Mem
@@ -82,29 +82,29 @@ type history struct {
 	records  []*ackedRecord
 	txns     []*ended
 	offsets  []numbered // that the group "plain" committed
-	deleted  []numbered // log starts of "plain" that were asked for
+	deleted  []numbered // requested log starts of "plain"
 	topics   []topicSpan
-	retained []numbered // of the topic "both": its setting
+	retained []numbered // retention settings of the topic "both"
 	given    []given
-	starts   map[string]int64 // log starts in the end
+	starts   map[string]int64 // final log starts
 	producer *kgo.Client
 	admin    *kadm.Client
 	took     time.Duration // virtual
 	idle     int           // from this change on, offsets of groups may expire
 }
 
-// did runs a request and notes when it was asked and told.
+// did runs a request, and returns its span. An error fails the test.
 func (h *history) did(what string, do func() error) span {
 	h.t.Helper()
-	s := span{asked: h.disk.Mutations()}
+	s := span{requested: h.disk.Mutations()}
 	if err := do(); err != nil {
 		h.t.Fatalf("%s: %v", what, err)
 	}
-	s.told = h.disk.Mutations()
+	s.responded = h.disk.Mutations()
 	return s
 }
 
-// run is the workload.
+// run executes the workload.
 func (h *history) run() {
 	began := time.Now()
 	h.producer = client(h.t, h.server)
@@ -143,7 +143,7 @@ func (h *history) run() {
 	}
 	h.leaveOpen(two, "left open")
 	h.idle = h.disk.Mutations()
-	time.Sleep(30 * time.Second) // what is idle is forgotten, what is old deleted
+	time.Sleep(30 * time.Second) // idle state expires, and old records are deleted
 	h.write(h.producer, nil, "plain", "k", "afterwards")
 	h.transaction(client(h.t, h.server, kgo.TransactionalID("three"), kgo.TransactionTimeout(5*time.Second)), true, "last")
 	time.Sleep(70 * time.Second)
@@ -174,7 +174,7 @@ func (h *history) deleteTopic(name string) {
 		return err
 	})
 	h.topics = append(h.topics, topicSpan{span: s, name: name, gone: true})
-	h.producer.PurgeTopicsFromClient(name) // it knows the topic by id
+	h.producer.PurgeTopicsFromClient(name) // it has cached the topic's id
 }
 
 func (h *history) write(c *kgo.Client, txn *ended, topic, key, value string) {
@@ -281,7 +281,7 @@ func (h *history) newProducerID() {
 	}
 }
 
-// given is a producer id and epoch that a client was told.
+// given is a producer id and epoch that a client received.
 type given struct {
 	span
 	id    int64

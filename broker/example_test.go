@@ -11,8 +11,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/memnet"
 )
 
-// A broker inside of a program, here in memory altogether. Without FS and
-// Listen it keeps its files in log.dirs and listens on TCP.
+// This example embeds a broker that runs entirely in memory. Without FS and Listen, it keeps its files in log.dirs and
+// listens on TCP.
 func Example() {
 	ctx := context.Background()
 	network := memnet.New()

@@ -6,12 +6,11 @@ import (
 	"github.com/oncelog/oncelog/broker/share"
 )
 
-// Golden says that golden files are to be rewritten, to the tests outside of
-// the package.
+// Golden exposes the -golden flag to the external tests.
 var Golden = golden
 
-// DeletedTopics is how many deleted topics the metadata remembers.
+// DeletedTopics returns the number of deleted topics that the metadata remembers.
 func (b *Broker) DeletedTopics() int { return len(b.image().Unneeded(time.Now().Add(1 << 60))) }
 
-// ShareStore is what this broker asks as the leader of partitions that share groups read.
+// ShareStore returns the store that this broker uses as the leader of partitions that share groups read.
 func (b *Broker) ShareStore() share.Store { return shareStore{b} }

@@ -13,7 +13,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// KIP-227: a session answers what is new, and refuses what does not fit.
+// KIP-227: a session's responses contain only partitions with changes, and the client can forget partitions and close the session.
 func TestFetchSessions(t *testing.T) {
 	b, _ := open(t, nil)
 	topic := withTopic(t, b, "t", 3)
@@ -77,7 +77,7 @@ func TestFetchSessions(t *testing.T) {
 	}
 }
 
-// A session that has forgotten its last partition is over.
+// A session ends when its last partition is forgotten.
 func TestFetchSessionEndsWithItsLastPartition(t *testing.T) {
 	b, _ := open(t, nil)
 	topic := withTopic(t, b, "t", 1)
@@ -94,8 +94,7 @@ func TestFetchSessionEndsWithItsLastPartition(t *testing.T) {
 	}
 }
 
-// A session knows the name behind a topic id: it tells a topic that was deleted from
-// one that was made again.
+// A session knows the name of each topic id, so it distinguishes a deleted topic from a recreated one.
 func TestFetchSessionMeetsATopicMadeAgain(t *testing.T) {
 	b, _ := open(t, nil)
 	old := withTopic(t, b, "t", 2)
@@ -128,7 +127,7 @@ func TestFetchSessionMeetsATopicMadeAgain(t *testing.T) {
 	wantCodes("made again with one partition, which ends the wait", math.MaxInt32, kerr.InconsistentTopicID.Code, kerr.UnknownTopicOrPartition.Code)
 }
 
-// What does not fit a session is refused, and leaves it as it was.
+// A request that does not match its session is rejected, and leaves the session unchanged.
 func TestFetchSessionErrors(t *testing.T) {
 	b, _ := open(t, nil)
 	topic := withTopic(t, b, "t", 1)

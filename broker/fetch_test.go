@@ -19,7 +19,7 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// ask serves one request and decodes the answer.
+// ask serves one request without a network, and decodes the response into as.
 func ask[R kmsg.Response](t testing.TB, b *Broker, r kmsg.Request, as R) R {
 	t.Helper()
 	frame := kmsg.NewRequestFormatter().AppendRequest(nil, r, 1)
@@ -41,7 +41,7 @@ func ask[R kmsg.Response](t testing.TB, b *Broker, r kmsg.Request, as R) R {
 	return as
 }
 
-// batchOf makes one batch of the values.
+// batchOf builds one batch of the values.
 func batchOf(options record.BuilderOptions, values ...string) record.Batch {
 	builder := record.NewBuilder(options)
 	for i, value := range values {
@@ -50,7 +50,7 @@ func batchOf(options record.BuilderOptions, values ...string) record.Batch {
 	return builder.Build()
 }
 
-// put produces one batch and returns its partition's answer.
+// put produces one batch, and returns its partition's response.
 func put(t *testing.T, b *Broker, topic string, partition int32, batch record.Batch, txid *string) kmsg.ProduceResponseTopicPartition {
 	t.Helper()
 	r := kmsg.NewPtrProduceRequest()
@@ -64,7 +64,7 @@ func put(t *testing.T, b *Broker, topic string, partition int32, batch record.Ba
 	return ask(t, b, r, kmsg.NewPtrProduceResponse()).Topics[0].Partitions[0]
 }
 
-// getting is a Fetch of some partitions of one topic, each from an offset.
+// getting returns a Fetch request for a topic, in which partition i starts at offsets[i].
 func getting(version int16, topic *topic, offsets ...int64) *kmsg.FetchRequest {
 	r := kmsg.NewPtrFetchRequest()
 	r.Version, r.MaxBytes, r.MinBytes, r.SessionEpoch = version, 1<<20, 1, -1
@@ -93,8 +93,7 @@ func withTopic(t testing.TB, b *Broker, name string, partitions int32) *topic {
 	return found
 }
 
-// Our own encoder and kmsg's decoder agree at every version, with and without
-// records and aborted transactions.
+// oncelog's encoder and kmsg's decoder agree at every version, with and without records and aborted transactions.
 func TestFetchAnswersAtEveryVersion(t *testing.T) {
 	b, _ := open(t, nil)
 	topic := withTopic(t, b, "t", 2)
@@ -151,7 +150,7 @@ func TestFetchErrors(t *testing.T) {
 	}
 }
 
-// The first batch comes whole whatever the limits say, and only the first.
+// The first batch, and only the first, is returned whole regardless of the limits.
 func TestFetchLimits(t *testing.T) {
 	b, _ := open(t, nil)
 	topic := withTopic(t, b, "t", 2)
@@ -184,8 +183,8 @@ func TestFetchLimits(t *testing.T) {
 	}
 }
 
-// An answer is bounded whatever the client would take, unless it waits for more,
-// and is the smaller the more are on their way already.
+// A response is bounded regardless of the client's limits, unless MinBytes requires more. The bound shrinks while other
+// responses are being written.
 func TestFetchRepliesAreBounded(t *testing.T) {
 	b, _ := open(t, nil)
 	topic := withTopic(t, b, "t", 1)
@@ -214,7 +213,7 @@ func TestFetchRepliesAreBounded(t *testing.T) {
 	}
 }
 
-// A fetch that waits is woken by what it waits for, and by nothing else.
+// A waiting fetch returns when its condition is met, and not earlier.
 func TestFetchWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, _ := open(t, nil)
@@ -255,8 +254,7 @@ func TestFetchWaits(t *testing.T) {
 	})
 }
 
-// A commit shows records that were in the log before: they count for a fetch that waits
-// for more bytes, though the log has hardly grown.
+// A commit makes existing records visible. They count toward the MinBytes of a waiting fetch, although the log has hardly grown.
 func TestFetchWaitsForACommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, _ := open(t, nil)
@@ -307,7 +305,7 @@ func TestFetchWaitsOnManyPartitions(t *testing.T) {
 	})
 }
 
-// A waiting fetch of a topic that is deleted is answered at once.
+// A waiting fetch returns immediately when its topic is deleted.
 func TestFetchOfADeletedTopicIsAnswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, _ := open(t, nil)
@@ -330,8 +328,7 @@ func TestFetchOfADeletedTopicIsAnswered(t *testing.T) {
 	})
 }
 
-// A waiting fetch of several topics is answered as soon as one of them is deleted,
-// and not for one that was never there.
+// A waiting fetch of several topics returns as soon as one of them is deleted, but not because of a topic that never existed.
 func TestFetchOfSeveralTopicsIsAnsweredWhenOneGoes(t *testing.T) {
 	for _, version := range []int16{12, 18} {
 		synctest.Test(t, func(t *testing.T) {
@@ -360,8 +357,7 @@ func TestFetchOfSeveralTopicsIsAnsweredWhenOneGoes(t *testing.T) {
 	}
 }
 
-// The list of aborted transactions moves the records that follow it, at every
-// way of encoding it.
+// Inserting the list of aborted transactions shifts the records that follow it, in every encoding.
 func TestAbortedTransactionsStandBeforeTheRecords(t *testing.T) {
 	list := []log.AbortedTxn{{ProducerID: 7, FirstOffset: 1}, {ProducerID: 8, FirstOffset: 3}}
 	records := bytes.Repeat([]byte{9}, 300)
@@ -382,8 +378,7 @@ func TestAbortedTransactionsStandBeforeTheRecords(t *testing.T) {
 	}
 }
 
-// The length of records is written in as many bytes as it needs, whatever was
-// guessed.
+// The length of the records is encoded in the fewest bytes, regardless of the initial estimate.
 func TestRecordLengthIsMinimal(t *testing.T) {
 	for _, guess := range []int{0, 100, 1 << 14, 1 << 22} {
 		for _, length := range []int{0, 1, 126, 127, 128, 16382, 16383, 1 << 15} {
@@ -401,7 +396,7 @@ func TestRecordLengthIsMinimal(t *testing.T) {
 	}
 }
 
-// kmsgCompactBytes is how kmsg writes compact bytes.
+// kmsgCompactBytes returns kmsg's encoding of b as compact bytes.
 func kmsgCompactBytes(b []byte) []byte {
 	r := kmsg.NewPtrSASLAuthenticateRequest()
 	r.Version, r.SASLAuthBytes = 2, b

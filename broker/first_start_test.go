@@ -11,8 +11,7 @@ import (
 	"github.com/oncelog/oncelog/replication"
 )
 
-// docs/decisions/0103: how often a broker with a new folder waits for the disk until it has
-// acknowledged its first record.
+// A broker with a new data directory waits for six syncs until it has acknowledged its first record. See docs/decisions/0103.
 func TestFirstRecordWaitsSixTimesForTheDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk, network, began := vfs.NewErr(vfs.NewMem()), memnet.New(), time.Now()

@@ -11,7 +11,7 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// The ids of deleted topics are kept until no broker has files of them, also one that was down when they were deleted.
+// The ids of deleted topics are kept until no broker has their files, including a broker that was down during the deletion.
 func TestDeletedTopicsAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})
@@ -49,7 +49,7 @@ func TestDeletedTopicsAreForgotten(t *testing.T) {
 		if err := c.Kill(3); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(5 * time.Second) // the others hear of it
+		time.Sleep(5 * time.Second) // until the others notice
 		if err := c.Servers[0].Reset(t.Context()); err != nil {
 			t.Fatal(err)
 		}

@@ -17,7 +17,7 @@ func TestFolderIsRefused(t *testing.T) {
 		text    string
 		node    int32
 		cluster string
-		want    error // nil: any
+		want    error // nil for any error
 		ok      bool
 	}{
 		"its own":            {`{"version":1,"node.id":3}`, 3, "", nil, true},
@@ -40,7 +40,7 @@ func TestFolderIsRefused(t *testing.T) {
 		if _, err := f.WriteAt([]byte(c.text), 0); err != nil {
 			t.Fatal(err)
 		}
-		err = markFolder(files, "d", format{NodeID: c.node, ClusterID: c.cluster})
+		err = markDir(files, "d", format{NodeID: c.node, ClusterID: c.cluster})
 		if (err == nil) != c.ok || c.want != nil && !errors.Is(err, c.want) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -53,8 +53,8 @@ func TestFolderIsRefused(t *testing.T) {
 	}
 }
 
-// markFolder does what a broker does with its folder when it starts.
-func markFolder(files vfs.FS, dir string, want format) error {
+// markDir checks and writes the format file of a data directory, as a starting broker does.
+func markDir(files vfs.FS, dir string, want format) error {
 	_, mark, err := checkFormat(files, dir, want)
 	if err != nil {
 		return err
@@ -67,19 +67,19 @@ func TestNewFolderIsMarkedWhole(t *testing.T) {
 	if err := files.MkdirAll("d", 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := markFolder(files, "d", format{NodeID: 3}); err != nil {
+	if err := markDir(files, "d", format{NodeID: 3}); err != nil {
 		t.Fatal(err)
 	}
 	files.Crash(vfs.Lost, 0)
-	if err := markFolder(files, "d", format{NodeID: 3}); err != nil {
+	if err := markDir(files, "d", format{NodeID: 3}); err != nil {
 		t.Errorf("after a crash: %v", err)
 	}
-	if err := markFolder(files, "d", format{NodeID: 4}); err == nil {
+	if err := markDir(files, "d", format{NodeID: 4}); err == nil {
 		t.Error("another node's folder was accepted")
 	}
 }
 
-// docs/format/folder.md: what a broker keeps only its owner reads.
+// Only the owner can read a broker's files. See docs/format/folder.md.
 func TestFolderIsTheOwners(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("no permission bits")

@@ -17,18 +17,17 @@ import (
 )
 
 const (
-	// servedByOne is how many fuzzed requests one broker sees, so that what they
-	// leave behind has an end.
+	// servedByOne is the number of fuzzed requests per broker, which bounds the state that they leave behind.
 	servedByOne = 3000
-	// requestTime is when a fuzzed request that waits loses its peer.
+	// requestTime is the time after which a waiting fuzzed request is canceled.
 	requestTime = 10 * time.Millisecond
-	// fuzzedPartitions bounds what a request may create: a fuzzer that makes ten
-	// thousand raft groups finds nothing else.
+	// fuzzedPartitions bounds the partitions that a request may create, because creating ten thousand Raft groups would
+	// stall the fuzzer.
 	fuzzedPartitions = 20
 )
 
-// FuzzRequests gives requests to a whole broker in memory, one after the other:
-// no panic anywhere, each error closes the connection, each answer is whole.
+// FuzzRequests sends requests to a whole in-memory broker, one after the other. Nothing may panic, each error must
+// close the connection, and each response must be complete.
 func FuzzRequests(f *testing.F) {
 	b := fuzzedBroker(f)
 	for _, c := range sweep.Cases(b.table, nil) {
@@ -67,7 +66,7 @@ func FuzzRequests(f *testing.F) {
 	})
 }
 
-// checkReply demands a whole answer, with nothing left over.
+// checkReply checks that a response is complete and has no trailing bytes.
 func checkReply(t *testing.T, key, version int16, reply []byte) {
 	t.Helper()
 	if size := int(binary.BigEndian.Uint32(reply)); size != len(reply)-4 || binary.BigEndian.Uint32(reply[4:]) != 7 {
@@ -90,7 +89,7 @@ func checkReply(t *testing.T, key, version int16, reply []byte) {
 	}
 }
 
-// requestOf is a frame without its length.
+// requestOf returns a request frame without its length prefix.
 func requestOf(key, version int16, body []byte) []byte {
 	b := binary.BigEndian.AppendUint16(nil, uint16(key))
 	b = binary.BigEndian.AppendUint16(b, uint16(version))
@@ -103,8 +102,8 @@ func requestOf(key, version int16, body []byte) []byte {
 	return append(b, body...)
 }
 
-// creations counts the partitions that a request would create. Like the broker it
-// decodes only what it has walked: kmsg counts through 2^32 tags that are not there.
+// creations counts the partitions that a request would create. Like the broker, it decodes only requests whose
+// structure it has validated, because kmsg would iterate over 2^32 tags that do not exist.
 type creations struct {
 	table *protocol.Table
 	count int
@@ -127,7 +126,7 @@ func newCreations(f *testing.F) *creations {
 			return protocol.ErrClose
 		}),
 		protocol.On(0, 13, func(_ context.Context, r *kmsg.MetadataRequest, _ *kmsg.MetadataResponse) error {
-			c.count = len(r.Topics) // it may create, too
+			c.count = len(r.Topics) // Metadata can create topics, too
 			return protocol.ErrClose
 		}),
 	)
@@ -137,7 +136,7 @@ func newCreations(f *testing.F) *creations {
 	return c
 }
 
-// many says that a request would create more partitions than one is fuzzed with.
+// many reports whether a request would create more than fuzzedPartitions partitions.
 func (c *creations) many(key, version int16, body []byte) bool {
 	switch key {
 	case int16(kmsg.CreateTopics), int16(kmsg.CreatePartitions), int16(kmsg.Metadata):
@@ -149,7 +148,7 @@ func (c *creations) many(key, version int16, body []byte) bool {
 	return errors.Is(err, protocol.ErrClose) && c.count > fuzzedPartitions
 }
 
-// fruitful are requests that get beyond the first check: they name what exists.
+// fruitful returns requests that pass the first checks, because they name existing resources.
 func fruitful() []kmsg.Request {
 	produce := kmsg.NewPtrProduceRequest()
 	produce.Version, produce.Acks, produce.TimeoutMillis = 9, -1, 5
@@ -178,7 +177,7 @@ func fruitful() []kmsg.Request {
 	return []kmsg.Request{produce, fetch, join, commit, begin, add, end}
 }
 
-// fuzzedBroker has a topic t with two partitions, and its coordinators.
+// fuzzedBroker starts a broker with its coordinators and a topic t of two partitions.
 func fuzzedBroker(t testing.TB) *Broker {
 	t.Helper()
 	network := memnet.New()

@@ -14,8 +14,8 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// A worker consumes as a member of a group, and commits when it gives partitions back. Not in between: the client
-// holds a mutex while it joins, and a commit that waits for it stops the time of the bubble.
+// A worker consumes as a group member, and commits only when its partitions are revoked. The client holds a mutex while
+// it joins, so a commit at another time could wait for it and stop virtual time.
 type worker struct{ stop func() }
 
 // processed counts how often each record was read, by all workers.
@@ -56,7 +56,7 @@ func startWorker(t *testing.T, s *brokertest.Server, p *processed, modern bool) 
 	}}
 }
 
-// Five members change to the new protocol one by one, and back, while records come in: each is read.
+// Five members migrate to the new protocol one by one, and back, while records arrive. Every record is read.
 func TestGroupMigratesUnderLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := brokertest.Start(t, brokertest.Options{})

@@ -16,8 +16,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/scenario"
 )
 
-// What is answered to members of groups is what Apache Kafka 4.3.1 answered. The files have the form of
-// those about configs; see performer. A command is a name, a group, and words, most of them key=value:
+// The responses to group members match those recorded from Apache Kafka 4.3.1. The files have the same format as those
+// about configs; see performer. A command is a name, a group, and arguments, most of them key=value:
 //
 //	coordinator GROUP                      FindCoordinator, until the group can be used
 //	topic, grow NAME PARTITIONS            CreateTopics, CreatePartitions; drop NAME, DeleteTopics
@@ -33,8 +33,8 @@ import (
 //
 // share_scenario_test.go has the commands for share groups.
 //
-// A member keeps the id that it was given. The epoch and the generation are those of its last answer, unless
-// the command names others.
+// A member keeps the id that it was given. Its epoch and generation are those of its last response, unless the command
+// names others.
 func TestGroupScenarios(t *testing.T) {
 	members := map[string]*scenarioMember{}
 	playScenarios(t, "testdata/groups/*.txt", func(t *testing.T, c *kgo.Client, request string) string {
@@ -132,7 +132,7 @@ func errorName(c int16) string {
 
 func (s groupScenario) group() string { return s.args["0"] }
 
-// member is the member that the command names.
+// member returns the member that the command names.
 func (s groupScenario) member() *scenarioMember {
 	name := s.group() + "/" + s.args["1"]
 	if s.members[name] == nil {
@@ -169,7 +169,7 @@ func (s groupScenario) create() string {
 	return errorName(answered(s.T, s.c, req, new(kmsg.CreateTopicsResponse)).Topics[0].ErrorCode)
 }
 
-// coordinator makes __consumer_offsets and waits until the group's partition is served.
+// coordinator creates __consumer_offsets, and waits until the group's partition is served.
 func (s groupScenario) coordinator() string {
 	find := kmsg.NewPtrFindCoordinatorRequest()
 	find.CoordinatorKeys = []string{s.group()}
@@ -195,7 +195,7 @@ func (s groupScenario) topicIDs() (ids map[string][16]byte, names map[[16]byte]s
 	return ids, names
 }
 
-// partitions reads a:0,1;b:2, in which numbers may carry a value: a:0=5.
+// partitions parses a list of partitions such as a:0,1;b:2.
 func (s groupScenario) partitions(text string) map[string][]int32 {
 	found := map[string][]int32{}
 	for part := range strings.SplitSeq(text, ";") {
@@ -316,7 +316,7 @@ func (s groupScenario) classic() string {
 	req := kmsg.NewPtrSyncGroupRequest()
 	req.Group, req.MemberID, req.Generation, req.InstanceID = s.group(), m.id, generation, instance
 	req.ProtocolType, req.Protocol = new("consumer"), new(cmp.Or(s.args["protocol"], "range"))
-	if gives := s.args["gives"]; gives != "" { // the leader's assignment, of itself
+	if gives := s.args["gives"]; gives != "" { // the leader's assignment to itself
 		a := kmsg.ConsumerMemberAssignment{Version: 1}
 		for topic, list := range s.partitions(gives) {
 			a.Topics = append(a.Topics, kmsg.ConsumerMemberAssignmentTopic{Topic: topic, Partitions: list})

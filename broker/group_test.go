@@ -13,7 +13,7 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// consume polls until as many records were read as wanted.
+// consume polls until it has read at least want records, and returns their values.
 func consume(t *testing.T, c *kgo.Client, want int) (values []string) {
 	t.Helper()
 	for len(values) < want {

@@ -17,7 +17,7 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// again stops a broker and starts another over its files.
+// again stops a broker, and starts another on its files.
 func again(t *testing.T, s *brokertest.Server) *brokertest.Server {
 	t.Helper()
 	if err := s.Stop(); err != nil {
@@ -26,9 +26,8 @@ func again(t *testing.T, s *brokertest.Server) *brokertest.Server {
 	return brokertest.Start(t, brokertest.Options{FS: s.FS, Network: s.Network})
 }
 
-// While transactions come and go, neither the high watermark nor the
-// last stable offset is ever answered lower than before, and the second never
-// above the first.
+// During concurrent transactions, the reported high watermark and last stable offset never decrease, and the last
+// stable offset never exceeds the high watermark.
 func TestAnsweredWatermarksNeverFall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, brokertest.Options{})
@@ -71,8 +70,7 @@ func TestAnsweredWatermarksNeverFall(t *testing.T) {
 	})
 }
 
-// A full disk refuses produce with KAFKA_STORAGE_ERROR; fetch goes
-// on, and nothing that was acked is lost.
+// On a full disk, Produce fails with KAFKA_STORAGE_ERROR, Fetch continues, and no acknowledged record is lost.
 func TestFullDiskRefusesProduceOnly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewErr(vfs.NewMem())
@@ -80,7 +78,7 @@ func TestFullDiskRefusesProduceOnly(t *testing.T) {
 		send(t, client(t, s), "a", "b")
 		disk.SetRules(vfs.Rule{Op: vfs.OpWrite, Pattern: "*.log", Error: vfs.ENOSPC}, vfs.Rule{Op: vfs.OpPreallocate, Pattern: "*.log", Error: vfs.ENOSPC})
 		refused := client(t, s, kgo.RecordRetries(1), kgo.DisableIdempotentWrite())
-		for range 2 { // as it fails, and while it is offline
+		for range 2 { // first when the write fails, then while the partition is offline
 			err := refused.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte("lost")}).FirstErr()
 			if code := kerr.TypedErrorForCode(kerr.KafkaStorageError.Code); err == nil || err.Error() != code.Error() {
 				t.Errorf("produce to a full disk: %v, want %v", err, code)
@@ -98,9 +96,8 @@ func TestFullDiskRefusesProduceOnly(t *testing.T) {
 	})
 }
 
-// On a full disk, where writes store half or nothing, the coordinators answer no commit as
-// done. Once there is room again, the same transactional id and group continue, and
-// everything that was answered is there.
+// On a full disk, where writes are partial or fail, the coordinators acknowledge no commit. Once there is free space,
+// the same transactional id and group continue, and everything that was acknowledged is there.
 func TestFullDiskStopsCoordinators(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewErr(vfs.NewMem())
@@ -158,7 +155,7 @@ func TestFullDiskStopsCoordinators(t *testing.T) {
 	})
 }
 
-// A node that lost its files is another cluster.
+// A node that lost its files starts a new cluster.
 func TestClusterIDIsThatOfTheFiles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, brokertest.Options{})
@@ -193,7 +190,7 @@ func TestProducerIDsAreGivenOnceAcrossRestarts(t *testing.T) {
 	})
 }
 
-// initialised asks until the coordinator serves.
+// initialised retries InitProducerId until the coordinator is ready, and returns "id/epoch".
 func initialised(t *testing.T, s *brokertest.Server, req *kmsg.InitProducerIDRequest) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -75,7 +75,7 @@ func TestMetricsCountWhatWasDone(t *testing.T) {
 	}
 }
 
-// Each broker of a process tells of that process, too, also when both are asked at once.
+// Each broker in a process reports the process's metrics too, even when both are scraped concurrently.
 func TestMetricsOfTheProcess(t *testing.T) {
 	one, _ := open(t, nil)
 	other, _ := open(t, nil)
@@ -95,7 +95,7 @@ func TestMetricsOfTheProcess(t *testing.T) {
 	asked.Wait()
 }
 
-// Each bucket ends where the next begins, and holds what lies in it.
+// The buckets are contiguous, and each duration falls within the bounds of its bucket.
 func TestTimeBuckets(t *testing.T) {
 	for us := int64(4); us < 1<<20; us = us*9/8 + 1 {
 		took := time.Duration(us) * time.Microsecond
@@ -107,7 +107,7 @@ func TestTimeBuckets(t *testing.T) {
 	}
 }
 
-// The context of Open bounds the start: a broker serves on when it ends.
+// The context of Open bounds only the start. The broker keeps serving after it is canceled.
 func TestServesBeyondTheContextOfItsStart(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	network := memnet.New()

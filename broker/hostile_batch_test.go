@@ -25,7 +25,7 @@ const (
 	atCount           = 57
 )
 
-// produced is a Produce v8 of one good batch, changed.
+// produced returns a sender of a Produce v8 request with one valid batch, modified by change.
 func produced(change func(*kmsg.ProduceRequest)) func(*hostile) []byte {
 	return func(h *hostile) []byte {
 		r := h.produce(goodBatch())
@@ -34,7 +34,7 @@ func produced(change func(*kmsg.ProduceRequest)) func(*hostile) []byte {
 	}
 }
 
-// batched is a Produce of bytes.
+// batched returns a sender of a Produce request with b as its records.
 func batched(b []byte) func(*hostile) []byte {
 	return func(h *hostile) []byte { return frame(h.produce(b)) }
 }
@@ -64,7 +64,7 @@ func batchBy(o record.BuilderOptions, values ...string) record.Batch {
 	return builder.Build()
 }
 
-// bent changes a good batch and seals it again; spoiled does not seal it.
+// bent returns a sender of a valid batch that is modified by change and gets a new checksum. spoiled keeps the old checksum.
 func bent(change func(b []byte)) func(*hostile) []byte {
 	return func(h *hostile) []byte {
 		b := goodBatch()
@@ -90,14 +90,14 @@ func put32(at int, v int32) func([]byte) {
 	return func(b []byte) { binary.BigEndian.PutUint32(b[at:], uint32(v)) }
 }
 
-// A rawRecord is a record whose lengths may lie.
+// A rawRecord is a record whose length fields may be wrong.
 type rawRecord struct {
-	size         int64 // added to the right one
+	size         int64 // added to the correct size
 	delta        int64
 	key, headers int64
 }
 
-// holding is a batch of records as they stand.
+// holding returns a sender of a batch with exactly the given records.
 func holding(codec int8, records ...rawRecord) func(*hostile) []byte {
 	return func(h *hostile) []byte {
 		var body []byte
@@ -112,7 +112,7 @@ func holding(codec int8, records ...rawRecord) func(*hostile) []byte {
 	}
 }
 
-// around puts a batch header before encoded records.
+// around prepends a batch header to encoded records.
 func around(codec int8, count int32, body []byte) []byte {
 	b := append(bytes.Clone(goodBatch()[:record.HeaderSize]), body...)
 	b[atAttributes+1] = byte(codec)
@@ -122,7 +122,7 @@ func around(codec int8, count int32, body []byte) []byte {
 	return seal(b)
 }
 
-// at is a batch whose one record has this time, in milliseconds.
+// at returns a sender of a batch whose only record has the timestamp that ms returns.
 func at(ms func() int64) func(*hostile) []byte {
 	return func(h *hostile) []byte {
 		b := goodBatch()
@@ -137,7 +137,7 @@ func gzipped(size int) []byte {
 	w := gzip.NewWriter(&out)
 	zeros := make([]byte, 1<<20)
 	for range size >> 20 {
-		_, _ = w.Write(zeros) // a Buffer takes all
+		_, _ = w.Write(zeros) // writing to a Buffer cannot fail
 	}
 	_ = w.Close()
 	return out.Bytes()

@@ -9,11 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// wire is bytes as they stand.
+// wire returns a sender of raw bytes.
 func wire(b string) func(*hostile) []byte { return func(*hostile) []byte { return []byte(b) } }
 
-// sized is a frame of a key and version: the correlation id 7 and no client
-// id, then these bytes.
+// sized returns a sender of a frame with the given key and version, the correlation id 7, no client id, and rest as its body.
 func sized(key, version int16, rest string) func(*hostile) []byte {
 	return func(*hostile) []byte { return header(key, version, "\xff\xff"+rest) }
 }
@@ -25,10 +24,10 @@ func header(key, version int16, rest string) []byte {
 	return append(binary.BigEndian.AppendUint32(b, 7), rest...)
 }
 
-// asked is a request that kmsg can encode.
-func asked(r kmsg.Request) func(*hostile) []byte { return func(*hostile) []byte { return frame(r) } }
+// encoded returns a sender of a request that kmsg can encode.
+func encoded(r kmsg.Request) func(*hostile) []byte { return func(*hostile) []byte { return frame(r) } }
 
-// tlsHello begins a handshake of TLS 1.2.
+// tlsHello is the start of a TLS 1.2 handshake.
 const tlsHello = "\x16\x03\x01\x00\x4a\x01\x00\x00\x46\x03\x03"
 
 func TestHostileFrames(t *testing.T) {
@@ -47,7 +46,7 @@ func TestHostileFrames(t *testing.T) {
 		{number: 12, what: "ApiVersions 99", send: sized(18, 99, "\x00"), want: code(35), check: onlyItsOwnRange},
 		{number: 13, what: "client id length -2", send: func(*hostile) []byte { return header(3, 0, "\xff\xfe\x00\x00\x00\x00") }, want: closed, kafka: code(0)},
 		{number: 14, what: "client id of 32767 bytes that are not there", send: func(*hostile) []byte { return header(3, 0, "\x7f\xff") }, want: closed},
-		{number: 15, what: "WriteTxnMarkers of none", send: asked(markers()), want: code(0)}, // see 27_write_txn_markers.go for who may write which
+		{number: 15, what: "WriteTxnMarkers of none", send: encoded(markers()), want: code(0)}, // see 27_write_txn_markers.go for the permissions
 		{number: 15, what: "AlterPartition, an API between brokers", send: sized(56, 2, ""), want: closed},
 		{number: 16, what: "a request byte by byte", run: byteByByte},
 		{number: 17, what: "50 requests at once", run: pipelined},

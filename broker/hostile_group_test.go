@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// joined is a JoinGroup of a new member, changed.
+// joined returns a sender of a new member's JoinGroup request, modified by change.
 func joined(change func(*kmsg.JoinGroupRequest)) func(*hostile) []byte {
 	return func(h *hostile) []byte {
 		h.coordinator(0, h.topic)
@@ -18,7 +18,7 @@ func joined(change func(*kmsg.JoinGroupRequest)) func(*hostile) []byte {
 	}
 }
 
-// joining is of a version that needs no member id given before.
+// joining returns a JoinGroup request, of a version that requires no member id.
 func joining(group string) *kmsg.JoinGroupRequest {
 	r := kmsg.NewPtrJoinGroupRequest()
 	r.Version, r.Group, r.SessionTimeoutMillis, r.RebalanceTimeoutMillis, r.ProtocolType = 3, group, 30_000, 30_000, "consumer"
@@ -26,7 +26,7 @@ func joining(group string) *kmsg.JoinGroupRequest {
 	return r
 }
 
-// heartbeat is a ConsumerGroupHeartbeat of a new member, changed.
+// heartbeat returns a sender of a new member's ConsumerGroupHeartbeat request, modified by change.
 func heartbeat(change func(*kmsg.ConsumerGroupHeartbeatRequest)) func(*hostile) []byte {
 	return func(h *hostile) []byte {
 		h.coordinator(0, h.topic)
@@ -38,7 +38,7 @@ func heartbeat(change func(*kmsg.ConsumerGroupHeartbeatRequest)) func(*hostile) 
 	}
 }
 
-// committed is an OffsetCommit of a standalone consumer, changed.
+// committed returns a sender of a standalone consumer's OffsetCommit request, modified by change.
 func committed(change func(*kmsg.OffsetCommitRequest, *kmsg.OffsetCommitRequestTopicPartition)) func(*hostile) []byte {
 	return func(h *hostile) []byte {
 		h.coordinator(0, h.topic)
@@ -96,7 +96,7 @@ func TestHostileGroups(t *testing.T) {
 	})
 }
 
-// fullGroup has three members join at once; one is refused.
+// fullGroup joins three members concurrently, and checks that one is rejected.
 func fullGroup(h *hostile) {
 	h.coordinator(0, h.topic)
 	got := make(chan outcome, 3)
@@ -116,7 +116,7 @@ func fullGroup(h *hostile) {
 	}
 }
 
-// namesWithoutState: asking who coordinates a group does not make it.
+// namesWithoutState checks that FindCoordinator does not create a group.
 func namesWithoutState(h *hostile) {
 	h.coordinator(0, h.topic)
 	r := kmsg.NewPtrFindCoordinatorRequest()
@@ -134,7 +134,7 @@ func namesWithoutState(h *hostile) {
 	}
 }
 
-// idsWithoutState: a partition knows a producer once it has written.
+// idsWithoutState checks that a partition has state only for producers that have written to it.
 func idsWithoutState(h *hostile) {
 	var last int64
 	for range 1000 {
@@ -152,7 +152,7 @@ func idsWithoutState(h *hostile) {
 	}
 }
 
-// fetch is a Fetch v11 of one partition of the row's topic, changed.
+// fetch returns a Fetch v11 request for one partition of the row's topic, modified by change if that is not nil.
 func (h *hostile) fetch(change func(*kmsg.FetchRequest, *kmsg.FetchRequestTopicPartition)) *kmsg.FetchRequest {
 	r := kmsg.NewPtrFetchRequest()
 	partition := kmsg.NewFetchRequestTopicPartition()

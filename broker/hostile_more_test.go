@@ -42,7 +42,7 @@ func TestHostileFetchPositions(t *testing.T) {
 	})
 }
 
-// inTheMiddle writes a batch of three records and fetches a byte from an offset in it.
+// inTheMiddle returns a sender that writes a batch of three records, and fetches one byte from an offset within it.
 func inTheMiddle(offset int64) func(*hostile) []byte {
 	return func(h *hostile) []byte {
 		h.must(h.produce(goodBatch("a", "b", "c")))
@@ -78,7 +78,7 @@ func fromTheMarker(h *hostile) {
 	end.Version, end.TransactionalID, end.ProducerID, end.ProducerEpoch, end.Commit = 3, h.topic, id.ProducerID, id.ProducerEpoch, true
 	h.must(end)
 	var got record.Batch
-	for began := time.Now(); len(got) == 0 && time.Since(began) < patience; { // the marker is written after the answer
+	for began := time.Now(); len(got) == 0 && time.Since(began) < responseTimeout; { // the marker is written after the response
 		got = h.must(h.fetch(func(r *kmsg.FetchRequest, p *kmsg.FetchRequestTopicPartition) {
 			p.FetchOffset, r.MinBytes, r.MaxWaitMillis, r.IsolationLevel = 1, 1, 1000, 1
 		})).(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches
@@ -122,7 +122,7 @@ func zstdBomb(mib int) []byte {
 	}
 	zeros := make([]byte, 1<<20)
 	for range mib {
-		_, _ = w.Write(zeros) // a Buffer takes all
+		_, _ = w.Write(zeros) // writing to a Buffer cannot fail
 	}
 	_ = w.Close()
 	return out.Bytes()
@@ -151,8 +151,7 @@ func manyTopics(h *hostile) {
 	}
 }
 
-// halfOpen: what was sent before the end is answered or not, and the connection
-// is closed for good.
+// halfOpen checks that the broker closes a connection that the client has half-closed without a request.
 func halfOpen(h *hostile) {
 	c := h.dial()
 	half, ok := c.(interface{ CloseWrite() error })
@@ -167,8 +166,8 @@ func halfOpen(h *hostile) {
 	}
 }
 
-// slowLoris: the memory of a frame grows with the bytes that come, and the
-// connection ends when the frame is not whole in time.
+// slowLoris sends a large frame one byte per second, and checks that the connection is closed when the frame is not
+// complete in time.
 func slowLoris(h *hostile) {
 	c := h.dial()
 	if got, _ := h.outcome(c, frame(versionsRequest())); got != code(0) {
@@ -192,8 +191,7 @@ func slowLoris(h *hostile) {
 	}
 }
 
-// neverReads: answers that nobody takes stop the reading of requests, and then
-// end the connection.
+// neverReads checks that unread responses stop the broker from reading requests, and then close the connection.
 func neverReads(h *hostile) {
 	h.must(h.produce(goodBatch(string(make([]byte, 900_000)))))
 	c := h.dial()
@@ -218,7 +216,7 @@ func neverReads(h *hostile) {
 	}
 }
 
-// goesMeanwhile deletes the topic under a fetch that waits.
+// goesMeanwhile deletes the topic while a fetch waits.
 func goesMeanwhile(h *hostile) {
 	parked := h.dial()
 	waiting := frame(h.fetch(func(r *kmsg.FetchRequest, _ *kmsg.FetchRequestTopicPartition) { r.MinBytes, r.MaxWaitMillis = 1, 4000 }))

@@ -9,14 +9,14 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// producerID is one that was given to nobody else.
+// producerID requests a new producer id.
 func (h *hostile) producerID() int64 {
 	r := kmsg.NewPtrInitProducerIDRequest()
 	r.Version = 4
 	return h.must(r).(*kmsg.InitProducerIDResponse).ProducerID
 }
 
-// sequence writes n records as a producer, and returns the error and the offset.
+// sequence writes n records as a producer, and returns the error code and the base offset.
 func (h *hostile) sequence(id int64, epoch int16, first int32, n int) (int16, int64) {
 	h.Helper()
 	answer := h.ask(h.produce(producedBy(id, epoch, first, n))).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
@@ -29,8 +29,8 @@ func producedBy(id int64, epoch int16, first int32, n int) record.Batch {
 	return batchBy(o, make([]string, n)...)
 }
 
-// after writes batches of one record as a producer of its own, each of an epoch
-// and a sequence, and is the request for the last of them.
+// after returns a sender that writes one-record batches as a new producer, each with the given epoch and sequence. It
+// returns the request for the last batch instead of sending it.
 func after(batches ...[2]int32) func(*hostile) []byte {
 	return func(h *hostile) []byte {
 		id := h.producerID()
@@ -44,7 +44,7 @@ func after(batches ...[2]int32) func(*hostile) []byte {
 	}
 }
 
-// written is a batch of one record of a producer.
+// written returns a sender of a producer's batch of one record.
 func written(id int64, epoch int16, first int32) func(*hostile) []byte {
 	return func(h *hostile) []byte { return frame(h.produce(producedBy(id, epoch, first, 1))) }
 }
@@ -83,8 +83,7 @@ func wraps(h *hostile) {
 	}
 }
 
-// coordinator makes the internal topic of a kind of coordinator, as clients do
-// before they speak to it.
+// coordinator sends FindCoordinator, which creates the internal topic for that kind of coordinator.
 func (h *hostile) coordinator(kind int8, key string) {
 	h.Helper()
 	r := kmsg.NewPtrFindCoordinatorRequest()
@@ -92,7 +91,7 @@ func (h *hostile) coordinator(kind int8, key string) {
 	h.must(r)
 }
 
-// transactional sends a request to the coordinator of an id that it may name.
+// transactional returns a sender that finds the coordinator of a transactional id, and builds a request with that id.
 func transactional(build func(h *hostile, id string) kmsg.Request) func(*hostile) []byte {
 	return func(h *hostile) []byte {
 		h.coordinator(1, h.topic)

@@ -20,9 +20,8 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// What a hostile client sends, row by row. Each row has a broker of its own in a
-// bubble; what it must do is what Apache Kafka 4.3.1 was seen to do with the
-// same bytes, or stricter. To see what another broker does with them:
+// The hostile tests send invalid input, one row at a time. Each row has its own broker in a bubble, which must respond
+// as Apache Kafka 4.3.1 did to the same bytes, or more strictly. To run the rows against another broker:
 //
 //	go test ./broker -run TestHostile -hostile localhost:9092
 var hostileFlag = flag.String("hostile", "", "send the hostile rows to the broker at this address and expect what Apache Kafka answers")
@@ -31,18 +30,18 @@ var hostileFlag = flag.String("hostile", "", "send the hostile rows to the broke
 type hostileRow struct {
 	number int
 	what   string
-	// send builds the bytes for a fresh connection; check, where there is one,
-	// judges the answer further. run replaces both where one write is not enough.
+	// send builds the bytes for a fresh connection. check, if not nil, examines the response further. run replaces both if
+	// one write is not enough.
 	send  func(*hostile) []byte
 	check func(*hostile, kmsg.Response)
 	run   func(*hostile)
 	want  outcome
-	kafka outcome // where Kafka is more lenient
+	kafka outcome // set if Kafka is more lenient
 	set   map[string]string
 }
 
-// An outcome is what became of a connection: closed without an answer, still
-// open without one, or the first error code in the answer.
+// An outcome is the result of a request: the connection was closed without a response, it is still open without one, or
+// the first error code in the response.
 type outcome int
 
 const (
@@ -52,7 +51,7 @@ const (
 	firstCode
 )
 
-// code is the outcome of an answer with an error code; 0 has none.
+// code returns the outcome of a response with error code n, which is 0 for success.
 func code(n int16) outcome { return firstCode + outcome(n) + 1 } // -1 is UNKNOWN_SERVER_ERROR
 
 func (o outcome) String() string {
@@ -67,8 +66,8 @@ func (o outcome) String() string {
 	return kerr.ErrorForCode(int16(o - code(0))).Error()
 }
 
-// patience is how long an answer or the end of a connection may take.
-const patience = 5 * time.Second
+// responseTimeout bounds the wait for a response or for the end of a connection.
+const responseTimeout = 5 * time.Second
 
 // A hostile is the client of one row.
 type hostile struct {
@@ -76,14 +75,14 @@ type hostile struct {
 	connect func() (net.Conn, error)
 	address string
 	kafka   bool
-	server  *brokertest.Server // nil: another program
+	server  *brokertest.Server // nil for an external broker
 	topic   string             // exists, with one partition
 	topicID [16]byte
 	honest  net.Conn
 }
 
-// play runs rows, each in a bubble, or all against the broker of the flag. After
-// each row another connection, opened before, must still be served, and a new one.
+// play runs each row in its own bubble, or all against the broker that -hostile names. After each row, the broker must
+// still serve both an older and a new connection.
 func play(t *testing.T, rows []hostileRow) {
 	for _, row := range rows {
 		t.Run(fmt.Sprintf("%03d %s", row.number, row.what), func(t *testing.T) {
@@ -115,7 +114,7 @@ func (r *hostileRow) play(h *hostile) {
 		r.judge(h)
 	}
 	for what, c := range map[string]net.Conn{"opened before": bystander, "opened after": h.dial()} {
-		if c == bystander && time.Since(began) > patience {
+		if c == bystander && time.Since(began) > responseTimeout {
 			continue // it was idle for too long itself
 		}
 		if got, _ := h.outcome(c, frame(versionsRequest())); got != code(0) {
@@ -124,10 +123,10 @@ func (r *hostileRow) play(h *hostile) {
 	}
 }
 
-// settling are the errors of a partition or a coordinator that was made just now.
+// settling lists the transient errors of a partition or coordinator that was just created.
 var settling = []outcome{code(kerr.NotLeaderForPartition.Code), code(kerr.UnknownLeaderEpoch.Code), code(kerr.CoordinatorNotAvailable.Code), code(kerr.CoordinatorLoadInProgress.Code), code(kerr.NotCoordinator.Code)}
 
-// judge compares what becomes of the connection with what should.
+// judge sends the row's bytes, and compares the outcome with the expected one.
 func (r *hostileRow) judge(h *hostile) {
 	want := r.want
 	if h.kafka && r.kafka != asWanted {
@@ -159,10 +158,10 @@ func (h *hostile) dial() net.Conn {
 	return c
 }
 
-// outcome sends bytes and sees what becomes of them.
+// outcome sends bytes on c, and returns the outcome and the response, if any.
 func (h *hostile) outcome(c net.Conn, sent []byte) (outcome, kmsg.Response) {
 	h.Helper()
-	if err := c.SetDeadline(time.Now().Add(patience)); err != nil {
+	if err := c.SetDeadline(time.Now().Add(responseTimeout)); err != nil {
 		h.Fatal(err)
 	}
 	if _, err := c.Write(sent); err != nil && !gone(err) {
@@ -171,7 +170,7 @@ func (h *hostile) outcome(c net.Conn, sent []byte) (outcome, kmsg.Response) {
 	return h.result(c, sent)
 }
 
-// result waits for the answer to what was sent.
+// result waits for the response to the request in sent.
 func (h *hostile) result(c net.Conn, sent []byte) (outcome, kmsg.Response) {
 	h.Helper()
 	answer, err := readFrame(c)
@@ -191,12 +190,12 @@ func (h *hostile) result(c net.Conn, sent []byte) (outcome, kmsg.Response) {
 	return code(firstError(reflect.ValueOf(resp))), resp
 }
 
-// gone says whether the peer has closed the connection.
+// gone reports whether err means that the peer has closed the connection.
 func gone(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.ErrClosedPipe) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
-// ask is a request that must be answered, on a connection kept for such.
+// ask sends a valid request on a connection reserved for such requests, and fails the test if there is no response.
 func (h *hostile) ask(r kmsg.Request) kmsg.Response {
 	h.Helper()
 	if h.honest == nil {
@@ -209,7 +208,7 @@ func (h *hostile) ask(r kmsg.Request) kmsg.Response {
 	return resp
 }
 
-// must asks until there is no error.
+// must retries a request for up to a minute, until its response has no error.
 func (h *hostile) must(r kmsg.Request) kmsg.Response {
 	h.Helper()
 	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
@@ -232,10 +231,10 @@ func (h *hostile) createTopic() {
 	h.must(ready)
 }
 
-// frame encodes a request at the version set in it, with its length.
+// frame encodes a request at its version, with its length prefix.
 func frame(r kmsg.Request) []byte { return kmsg.NewRequestFormatter().AppendRequest(nil, r, 7) }
 
-// readFrame reads one answer without its length.
+// readFrame reads one response, and returns it without its length prefix.
 func readFrame(c net.Conn) ([]byte, error) {
 	var size [4]byte
 	if _, err := io.ReadFull(c, size[:]); err != nil {
@@ -246,7 +245,7 @@ func readFrame(c net.Conn) ([]byte, error) {
 	return answer, err
 }
 
-// decode reads an answer by the header of the request it belongs to.
+// decode decodes a response, using the key and version from the header of the request in sent.
 func decode(sent, answer []byte) (kmsg.Response, error) {
 	key, version := int16(binary.BigEndian.Uint16(sent[4:])), int16(binary.BigEndian.Uint16(sent[6:]))
 	resp := kmsg.ResponseForKey(key)
@@ -267,7 +266,7 @@ func decode(sent, answer []byte) (kmsg.Response, error) {
 	return resp, resp.ReadFrom(body)
 }
 
-// firstError finds the first error code other than 0, in the order of fields.
+// firstError returns the first nonzero error code in field order, or 0.
 func firstError(v reflect.Value) int16 {
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Interface:

@@ -15,7 +15,7 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// created is a CreateTopics of one topic, changed.
+// created returns a sender of a CreateTopics request for one topic, modified by change.
 func created(change func(*hostile, *kmsg.CreateTopicsRequestTopic)) func(*hostile) []byte {
 	return func(h *hostile) []byte {
 		r := creation(h.topic+"-new", 1)
@@ -53,7 +53,7 @@ func TestHostileTopics(t *testing.T) {
 	})
 }
 
-// A slowDisk takes its time to look for a partition's folder.
+// A slowDisk delays each Stat of a partition's directory.
 type slowDisk struct{ vfs.FS }
 
 func (d slowDisk) Stat(name string) (fs.FileInfo, error) {
@@ -63,9 +63,8 @@ func (d slowDisk) Stat(name string) (fs.FileInfo, error) {
 	return d.FS.Stat(name)
 }
 
-// One Metadata request makes topics for ten seconds; those it did not come to
-// are not made, so that nobody keeps a broker making topics by one request. The
-// client asks again.
+// One Metadata request creates topics for at most ten seconds, so that a single request cannot keep the broker busy.
+// The remaining topics are not created until the client retries.
 func TestMetadataCreatesForTenSeconds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := brokertest.Start(t, brokertest.Options{FS: slowDisk{vfs.NewMem()}})
@@ -94,7 +93,7 @@ func TestMetadataCreatesForTenSeconds(t *testing.T) {
 				t.Errorf("%s: %v", *topic.Topic, kerr.ErrorForCode(topic.ErrorCode))
 			}
 		}
-		time.Sleep(5 * time.Minute) // nothing goes on behind the answer
+		time.Sleep(5 * time.Minute) // no topics are created after the response
 		all := kmsg.NewPtrMetadataRequest()
 		all.Version = 8
 		if there := len(h.ask(all).(*kmsg.MetadataResponse).Topics); there == 0 || there == len(r.Topics) {

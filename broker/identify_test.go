@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// The log says whose certificate has expired: it may be that of a CA, and the client's is in order.
+// The log names the certificate that has expired, which may be the CA's while the client's is valid.
 func TestExpiredCertificatesAreNamed(t *testing.T) {
 	for want, ca := range map[string]bool{
 		"the client's certificate (CN=x) is valid only from 2020-01-01 to 2021-01-01":           false,

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A wrong timeout is refused before the coordinator is looked for, and an error carries no producer epoch.
+// An invalid timeout is rejected before the coordinator lookup, and an error response carries no producer epoch.
 func TestRefusedProducerIDHasNoEpoch(t *testing.T) {
 	b, _ := open(t, nil)
 	r := kmsg.NewPtrInitProducerIDRequest()

@@ -14,20 +14,19 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// Clean-up code deletes all topics that a list returns, the internal ones
-// too. What they held is gone, and their next use rebuilds them: their coordinator
-// epochs begin again, below those that partitions have seen.
+// Cleanup code deletes all listed topics, including the internal ones. Their contents are lost, and their next use
+// recreates them. Their coordinator epochs then start over, below those that partitions have seen.
 func TestInternalTopicsAreRecreated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, brokertest.Options{})
 		end(t, client(t, s, kgo.TransactionalID("shop")), kgo.TryCommit, "a")
 		for range 3 {
-			s = again(t, s) // each start is another coordinator epoch
+			s = again(t, s) // each start is a new coordinator epoch
 			end(t, client(t, s, kgo.TransactionalID("shop")), kgo.TryCommit, "b")
 		}
 		admin := kadm.NewClient(client(t, s))
 		commitOffset(t, admin, "readers", 2)
-		time.Sleep(time.Second) // markers follow the answer; what is deleted writes none
+		time.Sleep(time.Second) // markers follow the response, and a deleted coordinator writes none
 
 		deleted, err := admin.DeleteTopics(t.Context(), "__consumer_offsets", "__transaction_state")
 		if err != nil || deleted.Error() != nil {
@@ -51,7 +50,7 @@ func TestInternalTopicsAreRecreated(t *testing.T) {
 	})
 }
 
-// Groups and transactions would wait for ever, as with Kafka: the log says why.
+// Groups and transactions would wait forever, as with Kafka, so the log names the cause.
 func TestTooSmallSegmentsOfInternalTopicsAreLogged(t *testing.T) {
 	for setting, topic := range map[string]string{
 		"offsets.topic.segment.bytes": "__consumer_offsets", "transaction.state.log.segment.bytes": "__transaction_state",
@@ -68,8 +67,8 @@ func TestTooSmallSegmentsOfInternalTopicsAreLogged(t *testing.T) {
 	}
 }
 
-// A group stays on its partition when partitions are added to __consumer_offsets,
-// after a restart too: on another it would have no offsets.
+// A group stays on its partition when partitions are added to __consumer_offsets, even after a restart. On another
+// partition it would have no offsets.
 func TestGroupsStayWherePartitionsAreAdded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, brokertest.Options{})

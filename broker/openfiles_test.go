@@ -11,8 +11,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// A process that may open 256 files refuses partitions that need more, and keeps
-// some for connections. What is refused is not there.
+// A process with a limit of 256 open files rejects partitions that need more, and reserves some files for connections.
+// A rejected topic is not created.
 func TestPartitionsNeedOpenFiles(t *testing.T) {
 	b, _ := openOn(t, vfs.OS, map[string]string{"log.dirs": t.TempDir()})
 	b.openFiles = func() (open, limit int, err error) { return 20, 256, nil }
@@ -26,7 +26,7 @@ func TestPartitionsNeedOpenFiles(t *testing.T) {
 	if refused.ErrorCode != kerr.PolicyViolation.Code {
 		t.Errorf("200 partitions: %v", kerr.ErrorForCode(refused.ErrorCode))
 	}
-	for _, number := range []string{"200", "400", "204", "256"} { // partitions, files that they need, that are left, and of how many
+	for _, number := range []string{"200", "400", "204", "256"} { // partitions, files needed, files left, and the limit
 		if !strings.Contains(*refused.ErrorMessage, number) {
 			t.Errorf("200 partitions: %q does not say %s", *refused.ErrorMessage, number)
 		}
@@ -48,11 +48,11 @@ func TestPartitionsNeedOpenFiles(t *testing.T) {
 	}
 }
 
-// A topic of which a partition cannot be opened is not answered as created.
+// If a partition cannot be opened, CreateTopics does not report success.
 func TestTopicWithAPartitionThatDoesNotOpen(t *testing.T) {
 	disk := vfs.NewErr(vfs.NewMem())
 	b, _ := openOn(t, disk, nil)
-	disk.SetRules(vfs.Rule{Op: vfs.OpMkdir, Error: vfs.EIO}, unknownFolders)
+	disk.SetRules(vfs.Rule{Op: vfs.OpMkdir, Error: vfs.EIO}, unknownDirs)
 	t.Cleanup(func() { disk.SetRules() })
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Version, req.TimeoutMillis = 7, 5000

@@ -20,8 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A panic of a handler, or of what it runs beside itself, ends its connection,
-// and nothing that looked after the connection outlives it.
+// A panic in a handler, or in one of its parallel tasks, closes that connection and leaves none of its goroutines behind.
 func TestPanicEndsOneConnection(t *testing.T) {
 	for name, handle := range map[string]func(){
 		"in the handler": func() { panic("a bug") },
@@ -55,10 +54,10 @@ func TestPanicEndsOneConnection(t *testing.T) {
 	}
 }
 
-// Handlers start goroutines only through parallelTasks: a panic in another would end the
-// process.
+// Handlers start goroutines only through parallelTasks, because a panic in any other goroutine would end the process.
 func TestHandlersStartNoGoroutines(t *testing.T) {
-	owners := []string{"parallel_tasks.go", "server.go", "broker.go", "topics.go", "topics_replicas.go", "refusal_log.go"} // of goroutines that are no request's
+	// these start goroutines that belong to no request
+	owners := []string{"parallel_tasks.go", "server.go", "broker.go", "topics.go", "topics_replicas.go", "refusal_log.go"}
 	names, err := filepath.Glob("*.go")
 	if err != nil {
 		t.Fatal(err)

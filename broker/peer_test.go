@@ -10,8 +10,7 @@ import (
 	"github.com/oncelog/oncelog/txn"
 )
 
-// A transaction coordinator on another node that does not answer is one that
-// cannot be asked, in each request's own words: clients retry those.
+// If the transaction coordinator on another node does not respond, each API returns its own retriable error.
 func TestProduceWithASilentCoordinator(t *testing.T) {
 	b, _ := open(t, nil)
 	for api, want := range map[kmsg.Key]int16{kmsg.Produce: kerr.NotEnoughReplicas.Code, kmsg.TxnOffsetCommit: kerr.CoordinatorLoadInProgress.Code} {

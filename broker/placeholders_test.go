@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// secretFiles are a properties file and a folder with one file for each secret.
+// secretFiles creates a properties file, and a directory with one file for each secret.
 func secretFiles(t *testing.T) (file, folder string) {
 	t.Helper()
 	dir := t.TempDir()
@@ -51,7 +51,7 @@ func TestPlaceholdersHaveTheValuesOfTheirProviders(t *testing.T) {
 		"${dir:" + folder + ":password}": "fr0m-file",
 		"${env:PW}":                      "fr0m-variable",
 		`user_a="${env:PW}" user_b="${file:` + file + `:password}";`: `user_a="fr0m-variable" user_b="s3cret";`,
-		"${file:" + file + ":nested}":                                "${file:x:y}", // values are not searched again
+		"${file:" + file + ":nested}":                                "${file:x:y}", // values are not expanded again
 		"$5 {env:PW} ${PW":                                           "$5 {env:PW} ${PW",
 	} {
 		got, _, err := ResolveProperties(providersOf(map[string]string{"ssl.key.password": text}), nil, secretVariables)
@@ -65,7 +65,7 @@ func TestPlaceholdersHaveTheValuesOfTheirProviders(t *testing.T) {
 	}
 }
 
-// What has no value is never a value itself.
+// A placeholder without a value is an error, and is never used literally.
 func TestPlaceholdersWithoutAValueAreRefused(t *testing.T) {
 	file, folder := secretFiles(t)
 	for _, c := range []struct {
@@ -105,7 +105,7 @@ func TestPlaceholdersWithoutAValueAreRefused(t *testing.T) {
 	}
 }
 
-// Where a link leads is no way out of an allowed folder.
+// A symbolic link followed by ".." cannot lead out of an allowed directory.
 func TestALinkBeforeDotsStaysInTheAllowedFolder(t *testing.T) {
 	_, folder := secretFiles(t)
 	if err := os.Symlink(t.TempDir(), filepath.Join(folder, "link")); err != nil {

@@ -8,8 +8,7 @@ import (
 	"unsafe"
 )
 
-// Large buffers outlive garbage collections, which come often while they are in use,
-// but not a pause.
+// Large buffers survive garbage collections, which are frequent while they are in use, but are dropped after an idle period.
 func TestLargeBuffersAreKeptForAWhile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pool := new(bufferPool)
@@ -44,7 +43,7 @@ func TestLargeBuffersAreKeptForAWhile(t *testing.T) {
 	})
 }
 
-// A fetch whose first batch is larger than it asked for returns a buffer that the pool never lent.
+// A fetch whose first batch exceeds its limit returns a buffer that did not come from the pool.
 func TestPoolKeepsNoMoreThanWasAskedFor(t *testing.T) {
 	pool := new(bufferPool)
 	defer pool.close()

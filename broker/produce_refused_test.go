@@ -11,8 +11,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// As Apache Kafka 4.3.1 answered: the log start offset comes with what the log
-// says of a batch, and -1 with what is seen before.
+// As recorded from Apache Kafka 4.3.1: an error from the log includes the log start offset, and an error from the
+// earlier checks has -1.
 func TestRefusedProduceNamesTheLogStart(t *testing.T) {
 	b, _ := open(t, nil)
 	withTopic(t, b, "t", 1)
@@ -59,7 +59,7 @@ func TestRefusedProduceNamesTheLogStart(t *testing.T) {
 	}
 }
 
-// Kafka looks for the topic before it looks at the acks.
+// Kafka looks up the topic before it validates acks.
 func TestProduceWithUnknownAcks(t *testing.T) {
 	b, _ := open(t, nil)
 	withTopic(t, b, "t", 1)
@@ -73,9 +73,8 @@ func TestProduceWithUnknownAcks(t *testing.T) {
 	}
 }
 
-// A transactional batch without a producer id belongs to no transaction, so it
-// needs no coordinator and holds back no reader. Of a producer's epoch -1 any
-// sequence is stored, and a resend is known.
+// A transactional batch without a producer id belongs to no transaction, so it needs no coordinator and blocks no
+// consumer. With producer epoch -1, any sequence is accepted, and a retry is deduplicated.
 func TestProduceOfHalfAProducer(t *testing.T) {
 	b, _ := open(t, nil)
 	topic := withTopic(t, b, "t", 1)

@@ -14,8 +14,8 @@ import (
 	"github.com/oncelog/oncelog/replication"
 )
 
-// When the guard of a batch is gone by the time of its append, Produce
-// 12 verifies again with a new one, and older versions are told so.
+// If a batch's guard is invalid by the time of its append, Produce v12 and later verify again with a new guard, and
+// older versions get an error.
 func TestGuardGoneBeforeTheAppend(t *testing.T) {
 	for _, c := range []struct {
 		version int16
@@ -37,7 +37,7 @@ func TestGuardGoneBeforeTheAppend(t *testing.T) {
 			req.Version, req.Acks, req.TimeoutMillis, req.TransactionID = c.version, -1, 5000, init.TransactionalID
 			batch := batchOf(record.BuilderOptions{ProducerID: got.ProducerID, ProducerEpoch: got.ProducerEpoch, Transactional: true}, "a")
 			p := producePartition{topic: topic, partition: topic.partitions[0], batch: batch}
-			p.guard = p.partition.Guard(got.ProducerID + 1) // another's, as good as one that a marker destroyed
+			p.guard = p.partition.Guard(got.ProducerID + 1) // another producer's guard acts like one that a marker invalidated
 			b.appendOne(t.Context(), req, time.Time{}, &p)
 			if code := protocol.Code(p.err); code != c.want {
 				t.Errorf("v%d: %v, want code %d", c.version, p.err, c.want)
@@ -49,8 +49,8 @@ func TestGuardGoneBeforeTheAppend(t *testing.T) {
 	}
 }
 
-// As Apache Kafka 4.3.1 answered: each record that the topic rejects is named,
-// so that a client tells each of them why (KIP-467).
+// As recorded from Apache Kafka 4.3.1: the response lists each rejected record, so that a client can report a reason
+// for each (KIP-467).
 func TestProduceNamesEachRejectedRecord(t *testing.T) {
 	b, _ := open(t, nil)
 	withTopic(t, b, "t", 1)
@@ -76,8 +76,7 @@ func TestProduceNamesEachRejectedRecord(t *testing.T) {
 	}
 }
 
-// Our own encoder and kmsg's decoder agree at every version, with all that an
-// answer may hold.
+// oncelog's encoder and kmsg's decoder agree at every version, with all fields that a response can have.
 func TestProduceAnswersAtEveryVersion(t *testing.T) {
 	b, _ := open(t, nil)
 	topic := withTopic(t, b, "t", 1)

@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// The table has the faults that editors and other programs put into such files.
+// The table covers the irregularities that editors and other programs put into such files.
 func TestReadPropertiesAsPeopleSaveThem(t *testing.T) {
 	listeners := map[string]string{"listeners": "PLAINTEXT://:1,CONTROLLER://:2", "node.id": "7"}
 	for name, c := range map[string]struct {
@@ -48,7 +48,7 @@ func TestReadPropertiesAsPeopleSaveThem(t *testing.T) {
 	}
 }
 
-// java.txt is what Java 17 made of generated files: java testdata/properties/Load.java 400.
+// java.txt records how Java 17 parsed generated files: java testdata/properties/Load.java 400.
 func TestReadPropertiesAsJavaDoes(t *testing.T) {
 	recorded, err := os.ReadFile("testdata/properties/java.txt")
 	if err != nil {
@@ -76,7 +76,7 @@ func TestReadPropertiesAsJavaDoes(t *testing.T) {
 			name, value, _ := strings.Cut(pair, ":")
 			want[decode(name)] = decode(value)
 		}
-		delete(want, "") // a backslash alone at the end is one with no name to Java, and nothing here
+		delete(want, "") // Java reads a lone trailing backslash as a property with an empty name; oncelog ignores it
 		delete(got, "")
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%q (-Java +got):\n%s", file, diff)

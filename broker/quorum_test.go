@@ -19,7 +19,7 @@ func askQuorum(t *testing.T, b *Broker, topic string, partition int32) kmsg.Desc
 	return ask(t, b, req, kmsg.NewPtrDescribeQuorumResponse()).Topics[0].Partitions[0]
 }
 
-// One broker is its own quorum, and there is no other.
+// A single broker is its own metadata quorum, and no other partition has a quorum to describe.
 func TestQuorumOfOne(t *testing.T) {
 	b, _ := open(t, nil)
 	got := askQuorum(t, b, cluster.MetadataTopic, 0)
@@ -39,7 +39,7 @@ func TestQuorumOfOne(t *testing.T) {
 	}
 }
 
-// Levels are changed together or not at all, and coordinators go by the new one.
+// Feature levels are updated atomically.
 func TestUpdateFeatures(t *testing.T) {
 	b, _ := open(t, nil)
 	update := func(version int16, updates ...kmsg.UpdateFeaturesRequestFeatureUpdate) *kmsg.UpdateFeaturesResponse {
@@ -63,7 +63,7 @@ func TestUpdateFeatures(t *testing.T) {
 	}
 }
 
-// Quotas are answered by what a filter matches.
+// DescribeClientQuotas returns the entities that a filter matches.
 func TestClientQuotas(t *testing.T) {
 	b, _ := open(t, nil)
 	name := func(s string) *string { return &s }
@@ -95,7 +95,7 @@ func TestClientQuotas(t *testing.T) {
 		what   string
 		filter []kmsg.DescribeClientQuotasRequestComponent
 		strict bool
-		want   string // entities; "!" and a code
+		want   string // the entities, or "!" and an error code
 	}{
 		{"all", nil, false, "[client-id=c1,user=alice client-id=c1 client-id= user=alice]"},
 		{"none", nil, true, "[]"},

@@ -2,5 +2,5 @@
 
 package broker
 
-// raceDetector has pools drop what they are given, so counts of allocations do not hold.
+// raceDetector is true if the race detector is on. It makes pools drop items, so allocation counts are unreliable.
 const raceDetector = true

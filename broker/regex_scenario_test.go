@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// subscribe joins a group of its own with a regular expression, and lists the topics that it
-// matches. The command is "match" and the expression.
+// subscribe joins a new group with a regular expression, and returns the topics that it matches. The command is "match"
+// and the expression.
 func subscribe(t *testing.T, c *kgo.Client, expression string) string {
 	s := groupScenario{T: t, c: c}
 	_, names := s.topicIDs()
@@ -22,7 +22,7 @@ func subscribe(t *testing.T, c *kgo.Client, expression string) string {
 	if resp.ErrorCode != 0 {
 		return errorName(resp.ErrorCode)
 	}
-	time.Sleep(300 * time.Millisecond) // the topics are found after the answer; in a bubble this takes no time
+	time.Sleep(300 * time.Millisecond) // the topics are resolved after the response; in a bubble this takes no time
 	again := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	again.Group, again.MemberID, again.MemberEpoch = req.Group, req.MemberID, resp.MemberEpoch
 	resp = answered(t, c, again, new(kmsg.ConsumerGroupHeartbeatResponse))

@@ -18,8 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// largeHeartbeat is a request of a few bytes more than size, in a version whose
-// tags the decoder passes over.
+// largeHeartbeat returns a request that is slightly larger than size, padded with a tag that the decoder skips.
 func largeHeartbeat(size int) *kmsg.HeartbeatRequest {
 	r := kmsg.NewPtrHeartbeatRequest()
 	r.Version = 4
@@ -27,7 +26,7 @@ func largeHeartbeat(size int) *kmsg.HeartbeatRequest {
 	return r
 }
 
-// partly sends a request but for its last byte.
+// partly sends a request without its last byte.
 func partly(t *testing.T, c net.Conn, r kmsg.Request) {
 	t.Helper()
 	b := kmsg.NewRequestFormatter().AppendRequest(nil, r, 1)
@@ -45,9 +44,8 @@ func isClosed(c net.Conn) bool {
 	return errors.Is(err, io.EOF)
 }
 
-// When requests hold more than queued.max.request.bytes, the one that has been
-// arriving for longest goes; those that are being served stay, and small ones
-// are served in any case.
+// When requests hold more than queued.max.request.bytes, the connection with the oldest incomplete request is closed.
+// Requests that are being served stay, and small ones are always served.
 func TestSlowestRequestMakesRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var lines bytes.Buffer
@@ -68,7 +66,7 @@ func TestSlowestRequestMakesRoom(t *testing.T) {
 		if !isClosed(first) || isClosed(second) || isClosed(served) {
 			t.Errorf("closed: %v %v %v, want the first alone", isClosed(first), isClosed(second), isClosed(served))
 		}
-		last := dial(t, network) // finds the second arriving, and then itself
+		last := dial(t, network) // evicts the second, and then itself
 		partly(t, last, largeHeartbeat(700_000))
 		if !isClosed(second) || isClosed(served) || !isClosed(last) {
 			t.Errorf("closed: %v %v %v, want all but the one that is served", isClosed(second), isClosed(served), isClosed(last))
@@ -95,7 +93,7 @@ func TestSlowestRequestMakesRoom(t *testing.T) {
 	})
 }
 
-// A length alone holds nothing, and neither does a request that was served.
+// A length prefix alone reserves no memory, and a served request releases its memory.
 func TestLengthAloneHoldsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, network := startServer(t, nil, heartbeat(func(context.Context) error { return nil }))

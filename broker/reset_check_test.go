@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// The files of the topics that a reset deletes are free for the new ones, and no others.
+// The file descriptors of the topics that a reset deletes, and no others, count as free for the new topics.
 func TestFilesAreCountedAsAfterAReset(t *testing.T) {
 	properties := map[string]string{"log.dirs": t.TempDir(), "oncelog.reset.enable": "true", "offsets.topic.num.partitions": "10"}
 	b, _ := openOn(t, vfs.OS, properties)
@@ -23,7 +23,7 @@ func TestFilesAreCountedAsAfterAReset(t *testing.T) {
 	if err := b.EnsureTopic(t.Context(), "old", 5); err != nil {
 		t.Fatal(err)
 	}
-	if err := b.EnsureTopic(t.Context(), "unused", 50); err != nil { // it has no files to give back
+	if err := b.EnsureTopic(t.Context(), "unused", 50); err != nil { // it has no open files to release
 		t.Fatal(err)
 	}
 	write := kmsg.NewPtrProduceRequest()
@@ -46,7 +46,7 @@ func TestFilesAreCountedAsAfterAReset(t *testing.T) {
 	if i != 2 || err == nil || !strings.Contains(err.Error(), "110 partitions need 220 open files, but only 200 of 256") {
 		t.Errorf("110 partitions: topic %d, %v; want the last one to be refused", i, err)
 	}
-	b.openFiles = func() (open, limit int, err error) { return 230, 256, nil } // 6 of the files that are kept free are open
+	b.openFiles = func() (open, limit int, err error) { return 230, 256, nil } // 6 of the reserved files are open
 	if i, err := b.CheckAfterReset(t.Context(), rules, []NewTopic{{Name: "a", Partitions: 1}}); i != 0 || err == nil {
 		t.Errorf("without free files: topic %d, %v; want it to be refused", i, err)
 	}

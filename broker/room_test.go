@@ -12,16 +12,15 @@ import (
 	"github.com/oncelog/oncelog/replication"
 )
 
-// fullDiskLasts is how long the disk of TestStartOnAFullDisk is full, and lateAfterRoom how
-// long a broker may take then.
+// fullDiskLasts is how long the disk of TestStartOnAFullDisk is full, and recoveryTime how long a broker may take to
+// recover afterward.
 const (
 	fullDiskLasts = 30 * time.Second
-	lateAfterRoom = 15 * time.Second
+	recoveryTime  = 15 * time.Second
 )
 
-// A broker is killed, and the disk is full from one write of the next start on: from each in
-// turn. The start waits or serves, and once there is room, everything is served without
-// another start.
+// A broker is killed, and the disk becomes full at one write of the next start. The test tries each write. The broker
+// waits or serves, and once there is free space, it serves everything without another restart.
 func TestStartOnAFullDisk(t *testing.T) {
 	for _, fsync := range []string{"never", "always"} {
 		killed := vfs.NewMem()
@@ -50,7 +49,7 @@ func TestStartOnAFullDisk(t *testing.T) {
 	}
 }
 
-// What is in the place of the reserved room, and cannot be removed, ends no start.
+// A reserve file that cannot be removed does not prevent a start.
 func TestReserveThatCannotBeRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewErr(vfs.NewMem(), vfs.Rule{Op: vfs.OpRemove, Pattern: reserveName, Error: syscall.EPERM})
@@ -62,13 +61,13 @@ func TestReserveThatCannotBeRemoved(t *testing.T) {
 	})
 }
 
-// startFullAfter starts a broker whose disk takes so many writes, and later all. It reports
-// whether these were enough.
+// startFullAfter starts a broker whose disk is full after the given number of writes, and has free space again later.
+// It reports whether those writes were enough for the start.
 func startFullAfter(t *testing.T, disk *vfs.Mem, fsync string, writes int) (enough bool) {
 	faulty, began := vfs.NewErr(disk), time.Now()
 	faulty.SetRules(vfs.Rule{Op: vfs.OpWrite, After: writes, Error: vfs.ENOSPC, Short: 20}, vfs.Rule{Op: vfs.OpPreallocate, Pattern: reserveName, Error: vfs.ENOSPC})
-	room := time.AfterFunc(fullDiskLasts, func() { faulty.SetRules() })
-	defer room.Stop()
+	freeSpace := time.AfterFunc(fullDiskLasts, func() { faulty.SetRules() })
+	defer freeSpace.Stop()
 	b := openOnDisk(t, faulty, fsync)
 	defer func() {
 		faulty.SetRules()
@@ -82,7 +81,7 @@ func startFullAfter(t *testing.T, disk *vfs.Mem, fsync string, writes int) (enou
 		topic, _ := b.topics.load().names[name]
 		enough = enough && topic.partitions[0] != nil && topic.partitions[0].Leadership().Ready
 	}
-	time.Sleep(time.Until(began.Add(fullDiskLasts + lateAfterRoom)))
+	time.Sleep(time.Until(began.Add(fullDiskLasts + recoveryTime)))
 	for _, name := range []string{"a", "b"} {
 		topic, _ := b.topics.load().names[name]
 		p := topic.partitions[0]

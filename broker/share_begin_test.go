@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// leave ends the member's session and its connection. Then the member can come again.
+// leave ends the member's session and its connection. The member can then fetch again in a new session.
 func (s *sharer) leave() {
 	s.t.Helper()
 	s.pause()
@@ -30,8 +30,8 @@ func (s *sharer) pause() {
 	synctest.Wait()
 }
 
-// Where a group begins is settled when it has used its first record. Until then, share.auto.offset.reset counts whenever all members
-// have left and one comes again.
+// A group's start offset is fixed once it has used its first record. Until then, share.auto.offset.reset applies again
+// whenever all members have left and one returns.
 func TestShareGroupBeginsAnewUntilItHasRecords(t *testing.T) {
 	sharing(t, nil, []string{"abc"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
 		anna := member("anna")
@@ -65,7 +65,7 @@ func TestShareGroupBeginsAnewUntilItHasRecords(t *testing.T) {
 	})
 }
 
-// Members do not leave when their broker restarts: the group goes on where it began.
+// A broker restart does not count as members leaving, so the group keeps its start offset.
 func TestShareGroupKeepsItsStartInARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewMem()
@@ -91,7 +91,7 @@ func TestShareGroupKeepsItsStartInARestart(t *testing.T) {
 	})
 }
 
-// Whoever moves a group to offset -1 lets it begin where share.auto.offset.reset says, wherever it was before.
+// Moving a group to offset -1 makes it start according to share.auto.offset.reset, regardless of its previous position.
 func TestShareGroupIsMovedToItsBeginning(t *testing.T) {
 	sharing(t, nil, []string{"abc"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
 		find := kmsg.NewPtrFindCoordinatorRequest()
@@ -126,7 +126,8 @@ func TestShareGroupIsMovedToItsBeginning(t *testing.T) {
 	})
 }
 
-// A partition that is added to a topic of the group begins at offset 0. Another topic begins where share.auto.offset.reset says.
+// A partition that is added to one of the group's topics starts at offset 0. A new topic starts according to
+// share.auto.offset.reset.
 func TestAddedPartitionBeginsAtItsFirstRecord(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, _ := open(t, nil)

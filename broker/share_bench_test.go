@@ -10,8 +10,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// BenchmarkShareFetch is one member that accepts all it gets: 640 records of 100 bytes in batches of 16 KiB to a request, which
-// also acknowledges those before.
+// BenchmarkShareFetch measures one member that accepts every record. Each request fetches 640 records of 100 bytes in
+// batches of 16 KiB, and acknowledges the previous ones.
 func BenchmarkShareFetch(b *testing.B) {
 	const batch, each = 160, 4
 	server := onDisk(b)

@@ -204,7 +204,7 @@ func TestDeadLettersWithoutValues(t *testing.T) {
 	})
 }
 
-// A member is given the offsets of transaction markers. If it never acknowledges them, they get no dead letters.
+// A member also acquires the offsets of transaction markers. They get no dead letters.
 func TestMarkersGetNoDeadLetters(t *testing.T) {
 	sharing(t, nil, nil, func(t *testing.T, b *Broker, member func(string) *sharer) {
 		lettersTo(t, b, "dlq.t", map[string]string{})

@@ -18,7 +18,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/testseed"
 )
 
-// A member gets as many records as it takes, also if most records between them are with other members.
+// A member gets as many records as it requests, even if other members hold most of the records between them.
 func TestShareFetchReadsOnBehindRecordsOfOthers(t *testing.T) {
 	sharing(t, nil, nil, func(t *testing.T, b *Broker, member func(string) *sharer) {
 		large := strings.Repeat("x", 40_000)
@@ -39,7 +39,7 @@ func TestShareFetchReadsOnBehindRecordsOfOthers(t *testing.T) {
 	})
 }
 
-// slowWrites is a disk whose writes take a while, as long as on is set.
+// slowWrites is a disk that delays each write while on is set.
 type slowWrites struct {
 	vfs.FS
 	on atomic.Bool
@@ -62,7 +62,8 @@ func (f slowFile) WriteAt(b []byte, at int64) (int, error) {
 	return f.File.WriteAt(b, at)
 }
 
-// A record that a fetch releases does not come back with its answer if there are others: a member that fails goes on with those.
+// A record that a fetch releases is not redelivered in the same response if there are other records, so that a failing
+// member can continue with those.
 func TestReleasedRecordComesBackLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := &slowWrites{FS: vfs.NewMem()}
@@ -82,7 +83,7 @@ func TestReleasedRecordComesBackLater(t *testing.T) {
 	})
 }
 
-// One member that accepts everything gets each committed record once and in order, wherever aborted transactions and markers lie.
+// A member that accepts everything gets each committed record once and in order, wherever aborted transactions and markers are.
 func TestShareGroupDeliversInOrder(t *testing.T) {
 	random := rand.New(rand.NewPCG(testseed.Get(t), 0))
 	for range 20 {

@@ -70,7 +70,7 @@ func (s groupScenario) describeShared() string {
 	return strings.Join(lines, "\n")
 }
 
-// places describes, moves or deletes where a share group is. of are the partitions or topics, if the command names some.
+// places describes, alters or deletes a share group's offsets. of lists the partitions or topics, if the command names any.
 func (s groupScenario) places(of []string) string {
 	switch s.name {
 	case "move":

@@ -16,18 +16,19 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A member that takes few records gets some of each partition in turn, however many other requests its session has between fetches.
+// A member that requests few records is served from the partitions in round-robin order, however many other requests
+// its session has between fetches.
 func TestShareFetchTakesPartitionsInTurn(t *testing.T) {
 	for partitions := range int32(4) {
 		for between := range 3 {
 			t.Run(fmt.Sprintf("%d partitions, %d acknowledgements between", partitions+1, between), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) { takeTurns(t, partitions+1, between) })
+				synctest.Test(t, func(t *testing.T) { testRoundRobin(t, partitions+1, between) })
 			})
 		}
 	}
 }
 
-func takeTurns(t *testing.T, partitions int32, between int) {
+func testRoundRobin(t *testing.T, partitions int32, between int) {
 	const rounds = 3
 	b, _ := open(t, nil)
 	topic := withTopic(t, b, "t", partitions)
@@ -55,8 +56,8 @@ func takeTurns(t *testing.T, partitions int32, between int) {
 			anna.acknowledge(anna.epoch, 0, 0, delivery.Accept)
 		}
 	}
-	for turn := range slices.Chunk(gave, int(partitions)) {
-		if len(slices.Compact(slices.Sorted(slices.Values(turn)))) != int(partitions) {
+	for round := range slices.Chunk(gave, int(partitions)) {
+		if len(slices.Compact(slices.Sorted(slices.Values(round)))) != int(partitions) {
 			t.Fatalf("records came from the partitions %v, want each in turn", gave)
 		}
 	}
@@ -65,7 +66,8 @@ func takeTurns(t *testing.T, partitions int32, between int) {
 	}
 }
 
-// A fetch that waits does not keep the member from acknowledging on another connection. That ends its wait, as in Kafka.
+// A waiting fetch does not keep the member from acknowledging on another connection. The acknowledgement ends the wait,
+// as in Kafka.
 func TestShareSessionGoesOnWhileAFetchWaits(t *testing.T) {
 	sharing(t, nil, []string{"a"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
 		anna := member("anna")
@@ -95,7 +97,7 @@ func TestShareSessionGoesOnWhileAFetchWaits(t *testing.T) {
 	})
 }
 
-// Partitions without acknowledgements are named beside others, and then without an error.
+// A partition without acknowledgements appears in the response only together with others, and then without an error.
 func TestShareAcknowledgeWithoutRecords(t *testing.T) {
 	sharing(t, nil, []string{"a"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
 		anna := member("anna")

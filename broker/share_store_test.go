@@ -19,7 +19,7 @@ import (
 	"github.com/oncelog/oncelog/broker/share/delivery"
 )
 
-// shareKey is partition 0 of a topic in the group workers. It creates the topic.
+// shareKey creates a topic, and returns the key of its partition 0 in the group workers.
 func shareKey(t *testing.T, s *brokertest.Server, admin *kadm.Client, topic string) delivery.Key {
 	t.Helper()
 	if err := s.EnsureTopic(t.Context(), topic, 1); err != nil {
@@ -32,7 +32,7 @@ func shareKey(t *testing.T, s *brokertest.Server, admin *kadm.Client, topic stri
 	return delivery.Key{Group: "workers", Topic: topics[topic].ID}
 }
 
-// findShareCoordinator asks as Kafka's brokers do.
+// findShareCoordinator looks up the share coordinator of a key, as Kafka's brokers do.
 func findShareCoordinator(t *testing.T, c *kgo.Client, key string) (int32, error) {
 	t.Helper()
 	req := kmsg.NewPtrFindCoordinatorRequest()
@@ -45,8 +45,8 @@ func findShareCoordinator(t *testing.T, c *kgo.Client, key string) (int32, error
 	return found.NodeID, kerr.ErrorForCode(found.ErrorCode)
 }
 
-// Every broker can store the state of its partitions, wherever the coordinator is, and what was stored outlives the
-// coordinator. Before the first share group there is nothing.
+// Every broker can store the state of its partitions, wherever the coordinator is, and the state survives the
+// coordinator's failure. The state topic does not exist before the first share group.
 func TestShareStateOutlivesItsCoordinator(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})
@@ -103,8 +103,8 @@ func TestShareStateOutlivesItsCoordinator(t *testing.T) {
 	})
 }
 
-// The first member of the first share group waits until there is a topic for the state of such groups, and no longer. It is told of no
-// error, and has its partitions then.
+// The first member of the first share group waits until the state topic exists, and no longer. It then gets its
+// partitions without an error.
 func TestFirstShareGroupWaitsForItsTopic(t *testing.T) {
 	for _, brokers := range []int{1, 3} {
 		synctest.Test(t, func(t *testing.T) {
@@ -112,7 +112,7 @@ func TestFirstShareGroupWaitsForItsTopic(t *testing.T) {
 			c := brokertest.StartCluster(t, brokers, brokertest.Options{Properties: many})
 			client := client(t, c.Servers[0])
 			key := shareKey(t, c.Servers[0], kadm.NewClient(client), "orders")
-			if _, err := kadm.NewClient(client).FetchOffsets(t.Context(), key.Group); err != nil { // the coordinator of groups is there
+			if _, err := kadm.NewClient(client).FetchOffsets(t.Context(), key.Group); err != nil { // makes sure that the group coordinator exists
 				t.Fatal(err)
 			}
 			began := time.Now()
@@ -136,7 +136,7 @@ func TestFirstShareGroupWaitsForItsTopic(t *testing.T) {
 	}
 }
 
-// A coordinator that is cut off answers nobody, and its successor is found while a change waits.
+// A coordinator that is cut off serves no request, and a pending write finds its successor.
 func TestShareStateOfACoordinatorThatIsCutOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})
@@ -172,7 +172,7 @@ func TestShareStateOfACoordinatorThatIsCutOff(t *testing.T) {
 	})
 }
 
-// A broker that finds no coordinator says so after share.coordinator.write.timeout.ms.
+// A broker that finds no coordinator returns an error after share.coordinator.write.timeout.ms.
 func TestShareStateWithoutCoordinator(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{Properties: map[string]string{"share.coordinator.write.timeout.ms": "3000"}})
@@ -188,14 +188,14 @@ func TestShareStateWithoutCoordinator(t *testing.T) {
 		time.Sleep(time.Minute) // a leader without a majority resigns
 		began := time.Now()
 		_, err := c.Servers[0].ShareStore().Read(t.Context(), key, 1)
-		// The last attempt may be under way when the time is over.
+		// The last attempt may still be running when the timeout expires.
 		if took := time.Since(began); !errors.Is(err, kerr.CoordinatorNotAvailable) || took < 3*time.Second || took > 4*time.Second {
 			t.Errorf("%v after %v, want COORDINATOR_NOT_AVAILABLE after 3s to 4s", err, took)
 		}
 	})
 }
 
-// The topic keeps what is needed, and not much more; a restart finds it.
+// The state topic is trimmed to the newest snapshot, and the state survives a restart.
 func TestOldShareStateIsDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		often := map[string]string{"share.coordinator.snapshot.update.records.per.snapshot": "10"}
@@ -230,7 +230,7 @@ func TestOldShareStateIsDeleted(t *testing.T) {
 	})
 }
 
-// If somebody deletes the topic, everything in it is gone, and the next share group begins with a new one.
+// If the state topic is deleted, all state is lost, and the next share group recreates the topic.
 func TestShareStateIsRecreated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := brokertest.Start(t, brokertest.Options{})
@@ -281,7 +281,7 @@ func TestFindShareCoordinator(t *testing.T) {
 	})
 }
 
-// A share group whose state was deleted goes on when its offsets are reset.
+// A share group whose state was deleted continues once its offsets are reset.
 func TestShareGroupWhoseStateIsDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, brokertest.Options{})
@@ -296,7 +296,7 @@ func TestShareGroupWhoseStateIsDeleted(t *testing.T) {
 				r.Ack(kgo.AckAccept)
 				values = append(values, string(r.Value))
 			}
-			_ = c.FlushAcks(ctx) // what the brokers refuse is seen by what comes next
+			_ = c.FlushAcks(ctx) // a rejection shows in the next read
 			return values
 		}
 		first := worker()
@@ -319,7 +319,7 @@ func TestShareGroupWhoseStateIsDeleted(t *testing.T) {
 	})
 }
 
-// resetShareGroup has the group workers begin at an offset of partition 0 of orders.
+// resetShareGroup sets the start offset of the group workers on partition 0 of orders.
 func resetShareGroup(t *testing.T, c *kgo.Client, offset int64) {
 	t.Helper()
 	r := kmsg.NewPtrAlterShareGroupOffsetsRequest()

@@ -17,7 +17,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A sharer is a member of a share group that reads one topic by hand.
+// A sharer is a share group member that reads one topic with explicit requests.
 type sharer struct {
 	t             testing.TB
 	b             *Broker
@@ -27,7 +27,7 @@ type sharer struct {
 	acks          []kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch // for partition 0, with the next fetch
 }
 
-// shareFrom has the group g begin at the first record of a topic.
+// shareFrom initializes the group g to start at the first record of each partition of a topic.
 func shareFrom(t testing.TB, b *Broker, topic *topic) {
 	t.Helper()
 	for i := range topic.partitions {
@@ -68,7 +68,8 @@ func (s *sharer) send(r *kmsg.ShareFetchRequest) *kmsg.ShareFetchResponse {
 	return resp
 }
 
-// fetch says what the member gets, such as "0-4x1 9-9x2", and what became of its acknowledgements if they failed.
+// fetch sends a ShareFetch request. It returns the acquired ranges with their delivery counts, such as "0-4x1 9-9x2",
+// and any errors, including those of acknowledgements.
 func (s *sharer) fetch(change ...func(*kmsg.ShareFetchRequest)) string {
 	s.t.Helper()
 	r := s.request()
@@ -95,7 +96,7 @@ func (s *sharer) fetch(change ...func(*kmsg.ShareFetchRequest)) string {
 	return strings.Join(got, " ")
 }
 
-// ack notes what the next fetch says of records.
+// ack queues an acknowledgement for the next fetch.
 func (s *sharer) ack(first, last int64, typ int8) *sharer {
 	s.acks = append(s.acks, kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch{
 		FirstOffset: first, LastOffset: last, AcknowledgeTypes: []int8{typ},
@@ -103,7 +104,7 @@ func (s *sharer) ack(first, last int64, typ int8) *sharer {
 	return s
 }
 
-// acknowledge is a ShareAcknowledge for partition 0.
+// acknowledge sends a ShareAcknowledge request for partition 0.
 func (s *sharer) acknowledge(epoch int32, first, last int64, typ int8) *kmsg.ShareAcknowledgeResponse {
 	s.t.Helper()
 	r := kmsg.NewPtrShareAcknowledgeRequest()
@@ -124,7 +125,8 @@ func (s *sharer) acknowledge(epoch int32, first, last int64, typ int8) *kmsg.Sha
 	return resp
 }
 
-// sharing plays a story of some members of a group that reads topic t, which has a batch for each text.
+// sharing runs story in virtual time with a share group that reads topic t. The topic has one batch for each string in
+// batches, with one record per character.
 func sharing(t *testing.T, settings map[string]string, batches []string, story func(t *testing.T, b *Broker, member func(string) *sharer)) {
 	synctest.Test(t, func(t *testing.T) {
 		b, _ := open(t, settings)
@@ -144,7 +146,7 @@ func want(t *testing.T, what, got, wanted string) {
 	}
 }
 
-// A member gets stored batches as they are, and later answers name only partitions with news.
+// A member gets stored batches unchanged, and later responses contain only partitions with changes.
 func TestShareFetchAnswersStoredBatches(t *testing.T) {
 	for _, version := range []int16{1, 2} {
 		sharing(t, nil, []string{"abc", "de"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
@@ -197,7 +199,7 @@ func TestShareGroupDeliversUntilAccepted(t *testing.T) {
 	})
 }
 
-// A member that takes a number of records gets as many, also if they are in several batches, and however large these are.
+// A member that requests an exact number of records gets that many, even across batches of any size.
 func TestShareFetchReadsOnInTheNextBatch(t *testing.T) {
 	large := strings.Repeat("x", 300)
 	sharing(t, nil, []string{"abcde", "fghij", "k", "l", large, "m"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
@@ -215,7 +217,7 @@ func TestShareFetchReadsOnInTheNextBatch(t *testing.T) {
 	})
 }
 
-// A fetch waits for records of producers, and for those that other members do not keep.
+// A fetch waits for new records, and for records that other members release or lose.
 func TestShareFetchWaits(t *testing.T) {
 	sharing(t, nil, []string{"ab"}, func(t *testing.T, b *Broker, member func(string) *sharer) {
 		anna, bert := member("anna"), member("bert")
@@ -299,7 +301,7 @@ func TestShareRequestsAreChecked(t *testing.T) {
 	})
 }
 
-// What a group has done with records outlives the broker, but no lock does.
+// A group's acknowledgements survive a restart, but its locks do not.
 func TestShareStateSurvivesARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewMem()
@@ -339,7 +341,7 @@ func setShareGroup(t *testing.T, b *Broker, group, name, value string) {
 	}
 }
 
-// With share.isolation.level=read_committed, open transactions hold records back, and those of aborted ones are given up.
+// With share.isolation.level=read_committed, open transactions hold records back, and aborted records are skipped.
 func TestShareGroupReadsCommittedRecords(t *testing.T) {
 	for isolation, wanted := range map[string][2]string{
 		"read_uncommitted": {"0-2x1", "3-4x1"},

@@ -18,7 +18,7 @@ import (
 	"github.com/oncelog/oncelog/replication"
 )
 
-// withUsedTopic creates a topic whose partitions have a record each, and so a folder.
+// withUsedTopic creates a topic whose partitions each have a record, and therefore a directory.
 func withUsedTopic(t *testing.T, b *Broker, name string, partitions int32) *topic {
 	t.Helper()
 	made := withTopic(t, b, name, partitions)
@@ -30,8 +30,8 @@ func withUsedTopic(t *testing.T, b *Broker, name string, partitions int32) *topi
 	return made
 }
 
-// A folder that a crash left of a deleted topic is gone after the next start;
-// what the metadata knows nothing of stays.
+// The next start removes a deleted topic's directory that a crash left behind. Directories that the metadata does not
+// know are kept.
 func TestLeftoversOfDeletedTopicsAreRemoved(t *testing.T) {
 	files := vfs.NewMem()
 	start := func() *Broker {
@@ -62,7 +62,7 @@ func TestLeftoversOfDeletedTopicsAreRemoved(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	half := folder(kept) + ".removed" // by a removal that was cut short
+	half := folder(kept) + ".removed" // left by an interrupted removal
 	if err := files.MkdirAll(half, 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -78,12 +78,12 @@ func TestLeftoversOfDeletedTopicsAreRemoved(t *testing.T) {
 	}
 }
 
-// A partition that cannot be opened is tried again until it can.
+// Opening a partition is retried until it succeeds.
 func TestPartitionIsOpenedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewErr(vfs.NewMem())
 		b, _ := openOn(t, disk, nil)
-		disk.SetRules(vfs.Rule{Op: vfs.OpMkdir, Error: vfs.EIO}, unknownFolders)
+		disk.SetRules(vfs.Rule{Op: vfs.OpMkdir, Error: vfs.EIO}, unknownDirs)
 		if err := b.EnsureTopic(t.Context(), "t", 1); !errors.Is(err, kerr.KafkaStorageError) {
 			t.Fatalf("got %v, want KAFKA_STORAGE_ERROR", err)
 		}
@@ -98,7 +98,7 @@ func TestPartitionIsOpenedAgain(t *testing.T) {
 	})
 }
 
-// A slowRemoval takes its time with what was a partition's folder.
+// A slowRemoval delays the removal of a deleted partition's directory.
 type slowRemoval struct{ vfs.FS }
 
 func (d slowRemoval) RemoveAll(name string) error {
@@ -108,8 +108,8 @@ func (d slowRemoval) RemoveAll(name string) error {
 	return d.FS.RemoveAll(name)
 }
 
-// Removing the files of a deleted topic holds up neither the metadata nor the next
-// topic; its partitions go together, and Close waits for them.
+// Removing the files of a deleted topic blocks neither the metadata nor the next topic. Its partitions are removed
+// concurrently, and Close waits for them.
 func TestRemovalHoldsUpNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		files := vfs.NewMem()

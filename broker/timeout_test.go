@@ -11,9 +11,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A client that gives a request no time is told that nothing was done, and that
-// is true. One that gives it a moment gets what it asked for. So a client that
-// tries again after REQUEST_TIMED_OUT never meets its own topic.
+// A request with a timeout of zero or less gets REQUEST_TIMED_OUT and has no effect. With any positive timeout it
+// succeeds. So a client that retries after REQUEST_TIMED_OUT never finds that its own topic already exists.
 func TestShortTimeoutsAreAnsweredTruly(t *testing.T) {
 	for _, timeout := range []int32{-1, 0, 1} {
 		t.Run(fmt.Sprint(timeout, "_ms"), func(t *testing.T) {
@@ -52,7 +51,7 @@ func TestShortTimeoutsAreAnsweredTruly(t *testing.T) {
 	}
 }
 
-// Kafka deletes records before it looks at the timeout; librdkafka's tests send 0.
+// Kafka deletes records before it checks the timeout. librdkafka's tests send 0.
 func TestDeleteRecordsNeedsNoTimeout(t *testing.T) {
 	b, _ := open(t, nil)
 	if err := b.EnsureTopic(t.Context(), "t", 1); err != nil {
@@ -68,8 +67,8 @@ func TestDeleteRecordsNeedsNoTimeout(t *testing.T) {
 	}
 }
 
-// As Apache Kafka 4.3.1 answered: the timeout of a Produce is for other replicas, so one
-// without any time stores its batch, also where it is the first of its partition.
+// As recorded from Apache Kafka 4.3.1: the timeout of a Produce request applies only to replication. A request with no
+// timeout stores its batch, even if it is the first of its partition.
 func TestProduceNeedsNoTimeout(t *testing.T) {
 	b, _ := open(t, nil)
 	for i, timeout := range []int32{-1, 0, 1, 2} {

@@ -33,8 +33,8 @@ func TestMetadataAnswersATopicOnce(t *testing.T) {
 	}
 }
 
-// As Apache Kafka 4.3.1 answered: a client that lets Metadata create topics is never told why
-// one could not be created, and names compare only with those from before the request.
+// As recorded from Apache Kafka 4.3.1: a Metadata response does not explain why a topic could not be auto-created, and
+// name collisions are checked only against topics that existed before the request.
 func TestMetadataThatCreatesTopics(t *testing.T) {
 	named := func(names ...string) (topics []kmsg.MetadataRequestTopic) {
 		for _, name := range names {
@@ -89,8 +89,8 @@ func TestMetadataThatCreatesTopics(t *testing.T) {
 	}
 }
 
-// Kafka's topics have leaders from the beginning, and kafkajs throws a whole list
-// away in which one has none. A topic that stays without is listed in the end.
+// Kafka's topics have leaders from the start, and kafkajs discards a whole topic list if one topic has none. A topic
+// that stays without a leader is eventually listed anyway.
 func TestNewTopicsAreListedOnceTheyHaveLeaders(t *testing.T) {
 	for _, test := range []struct {
 		led, asked time.Duration
@@ -114,7 +114,7 @@ func TestNewTopicsAreListedOnceTheyHaveLeaders(t *testing.T) {
 	}
 }
 
-// Consumers take a topic that disappears from a list for deleted.
+// Consumers treat a topic that disappears from the list as deleted.
 func TestListedTopicsStayListed(t *testing.T) {
 	begin := &topicStart{since: time.Now()}
 	for i, test := range []struct{ led, want bool }{{false, false}, {true, true}, {false, true}} {
@@ -124,7 +124,7 @@ func TestListedTopicsStayListed(t *testing.T) {
 	}
 }
 
-// A topic that a deletion names twice stays, whichever way it is named.
+// A topic that a DeleteTopics request names twice, by name or by id, is not deleted.
 func TestDeleteTopicsRefusesATopicNamedTwice(t *testing.T) {
 	b, _ := open(t, nil)
 	if err := b.EnsureTopic(t.Context(), "a", 1); err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// client connects a client that is closed with the test.
+// client returns a client that is closed when the test ends.
 func client(t *testing.T, s *brokertest.Server, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	opts = append([]kgo.Opt{kgo.SeedBrokers(s.Address()), kgo.Dialer(s.Dial), kgo.RecordPartitioner(kgo.ManualPartitioner())}, opts...)
@@ -37,7 +37,7 @@ func send(t *testing.T, c *kgo.Client, values ...string) {
 	}
 }
 
-// end ends the client's transaction after values were written in it.
+// end writes values in a new transaction, and commits or aborts it.
 func end(t *testing.T, c *kgo.Client, how kgo.TransactionEndTry, values ...string) {
 	t.Helper()
 	if err := c.BeginTransaction(); err != nil {
@@ -49,8 +49,7 @@ func end(t *testing.T, c *kgo.Client, how kgo.TransactionEndTry, values ...strin
 	}
 }
 
-// read returns what there is to read at an isolation level: as many values as
-// wanted, and what comes with them.
+// read polls orders at an isolation level until it has at least want values, and returns them formatted as a list.
 func read(t *testing.T, s *brokertest.Server, level kgo.IsolationLevel, want int) string {
 	t.Helper()
 	c := client(t, s, kgo.ConsumeTopics("orders"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(level), kgo.FetchMaxWait(100*time.Millisecond))
@@ -78,8 +77,7 @@ func start(t *testing.T, o brokertest.Options) *brokertest.Server {
 	return s
 }
 
-// Both protocols of transactions, and a restart between: read_committed shows
-// what was committed, whatever wrote it.
+// With both transaction protocols, and across a restart, read_committed returns exactly the committed records.
 func TestTransactionsThroughAClient(t *testing.T) {
 	for _, level := range []int16{0, 1, 2} {
 		t.Run(fmt.Sprintf("transaction.version %d", level), func(t *testing.T) {
@@ -108,7 +106,7 @@ func TestTransactionsThroughAClient(t *testing.T) {
 	}
 }
 
-// A transaction left alone is aborted at its timeout: 60 virtual seconds.
+// An abandoned transaction is aborted at its timeout of 60 virtual seconds.
 func TestTransactionTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, brokertest.Options{})
@@ -158,7 +156,7 @@ func latest(t *testing.T, c *kgo.Client, isolation int8) int64 {
 	return resp.Topics[0].Partitions[0].Offset
 }
 
-// A transactional id that nobody used for 7 virtual days is forgotten.
+// A transactional id that is unused for 7 virtual days expires.
 func TestTransactionalIDExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, brokertest.Options{})
@@ -192,8 +190,7 @@ func describe(t *testing.T, s *brokertest.Server, id string) string {
 	return resp.TransactionStates[0].State
 }
 
-// Consume, transform, produce: the offsets of the group and the records it led to
-// are committed together, or neither.
+// In a consume-transform-produce loop, the group's offsets and the resulting records are committed atomically.
 func TestOffsetsInTransactions(t *testing.T) {
 	for _, level := range []int16{0, 2} {
 		t.Run(fmt.Sprintf("transaction.version %d", level), func(t *testing.T) {
@@ -223,7 +220,7 @@ func TestOffsetsInTransactions(t *testing.T) {
 	}
 }
 
-// pipe turns the orders that the group has not had into bills, in one transaction.
+// pipe transforms the group's unread orders into bills, in one transaction.
 func pipe(t *testing.T, s *brokertest.Server, how kgo.TransactionEndTry) {
 	t.Helper()
 	session, err := kgo.NewGroupTransactSession(kgo.SeedBrokers(s.Address()), kgo.Dialer(s.Dial), kgo.TransactionalID("pipe"),
@@ -252,9 +249,8 @@ func pipe(t *testing.T, s *brokertest.Server, how kgo.TransactionEndTry) {
 	}
 }
 
-// The next transaction's first request comes while the marker of the one
-// before is on its way to the same partition. It waits for it, and is not refused
-// because the marker destroyed the guard it was made with.
+// The next transaction's first request arrives while the previous transaction's marker is on its way to the same
+// partition. The request waits for the marker, and is not rejected because the marker invalidated its guard.
 func TestNextTransactionMeetsTheMarkerOfTheLast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, brokertest.Options{})

@@ -8,7 +8,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// BenchmarkAppend stores one batch a call on the operating system's disk.
+// BenchmarkAppend appends one batch per call, on the real disk.
 func BenchmarkAppend(b *testing.B) {
 	for _, size := range []int{1 << 10, 16 << 10, 100 << 10} {
 		b.Run(fmt.Sprintf("batch=%dKiB", size>>10), func(b *testing.B) {
@@ -27,7 +27,7 @@ func BenchmarkAppend(b *testing.B) {
 	}
 }
 
-// BenchmarkRead reads 1 MiB at a time, going on where the last read ended.
+// BenchmarkRead reads 1 MiB at a time, sequentially or not.
 func BenchmarkRead(b *testing.B) {
 	for _, size := range []int{1 << 10, 16 << 10} {
 		for _, sequential := range []bool{true, false} {
@@ -84,7 +84,7 @@ func benchLog(b *testing.B) *Log {
 	return l
 }
 
-// BenchmarkOpen reopens a log of the given number of batches, closed well or not.
+// BenchmarkOpen reopens a cleanly closed log with the given number of batches.
 func BenchmarkOpen(b *testing.B) {
 	for _, batches := range []int{0, 50_000} {
 		b.Run(fmt.Sprintf("batches=%d", batches), func(b *testing.B) {
@@ -110,7 +110,7 @@ func BenchmarkOpen(b *testing.B) {
 	}
 }
 
-// BenchmarkCreate makes a new log with its first two entries, as a new partition does.
+// BenchmarkCreate creates a log with its first two entries, as a new partition does.
 func BenchmarkCreate(b *testing.B) {
 	dir := b.TempDir()
 	n := 0
@@ -128,7 +128,7 @@ func BenchmarkCreate(b *testing.B) {
 	}
 }
 
-// BenchmarkRow looks rows up that are not in memory any more.
+// BenchmarkRow looks up rows that are no longer in memory.
 func BenchmarkRow(b *testing.B) {
 	l := benchLog(b)
 	for range 20_000 {

@@ -8,7 +8,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// How old a record is depends on whether it was written before or after the clock was moved, not on its timestamp alone.
+// A record's age depends on whether it was written before or after the clock was moved, not only on its timestamp.
 func TestRetentionAfterAMoveOfTheClock(t *testing.T) {
 	const week, day = 7 * 24 * time.Hour, 24 * time.Hour
 	now := time.UnixMilli(1_700_000_000_000)
@@ -23,8 +23,8 @@ func TestRetentionAfterAMoveOfTheClock(t *testing.T) {
 	for _, test := range []struct {
 		name     string
 		byBroker bool
-		old, new time.Duration // timestamps, after now; new is 0 for no second record
-		unknown  bool          // nobody knew where the log ended
+		old, new time.Duration // timestamps relative to now; new is 0 for no second record
+		unknown  bool          // the log end at the time of the move is unknown
 		passed   time.Duration // since the move
 		want     int64         // the log start
 	}{
@@ -60,7 +60,7 @@ func TestRetentionAfterAMoveOfTheClock(t *testing.T) {
 	}
 }
 
-// moveClock moves the clock of a log by d. now is the time of a clock that nobody moves.
+// moveClock advances a log's clock by d. now is the real time.
 func moveClock(l *Log, now time.Time, d time.Duration) {
 	cfg := l.Config()
 	cfg.Clock.Ahead += d
@@ -68,7 +68,8 @@ func moveClock(l *Log, now time.Time, d time.Duration) {
 	l.SetConfig(cfg)
 }
 
-// Kafka deletes whole segments. A record goes before the next one of its segment only if it had expired when that was written.
+// Kafka deletes whole segments. A record is deleted before the next one in its segment only if it had expired when that
+// one was written.
 func TestRetentionKeepsASegmentWhole(t *testing.T) {
 	const day = 24 * time.Hour
 	now := time.UnixMilli(1_700_000_000_000)
@@ -99,7 +100,7 @@ func TestRetentionKeepsASegmentWhole(t *testing.T) {
 	}
 }
 
-// A segment is as old as the clock says when the next batch comes, and only then begins another one.
+// A segment's age follows the moved clock, but the log rolls only when the next batch is appended.
 func TestTheClockRollsSegments(t *testing.T) {
 	l := mustOpen(t, newDisk(), Config{SegmentAge: time.Hour})
 	putKind(t, l, 1, KindNoop, nil)
@@ -129,7 +130,7 @@ func TestTheClockExpiresProducers(t *testing.T) {
 	}
 }
 
-// Compaction lags, and the time for which tombstones are kept, follow the clock.
+// The compaction lags and the retention of tombstones follow the moved clock.
 func TestTheClockLetsCompactionRun(t *testing.T) {
 	cfg := compactConfig
 	cfg.MinCompactionLag = time.Hour
@@ -159,14 +160,14 @@ func TestTheClockLetsCompactionRun(t *testing.T) {
 	}
 }
 
-// The retention of a tombstone begins when Kafka would have compacted it first, also if the clock jumps over that time.
+// The retention of a tombstone starts when Kafka would first have compacted it, even if the clock jumps over that time.
 func TestTombstonesAgeWhileTheClockJumps(t *testing.T) {
 	const h = time.Hour
 	for _, test := range []struct {
 		name           string
 		minLag, maxLag time.Duration
 		ratio          float64
-		sealed         bool // a record begins the next segment before the moves
+		sealed         bool // a record starts the next segment before the moves
 		moves          []time.Duration
 		stays          bool
 	}{

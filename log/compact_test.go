@@ -19,7 +19,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// compactConfig rolls often and compacts whatever is dirty.
+// compactConfig rolls often and compacts all dirty segments.
 var compactConfig = Config{
 	SegmentBytes:       2000,
 	IndexIntervalBytes: 200,
@@ -28,7 +28,7 @@ var compactConfig = Config{
 	DeleteRetention:    time.Hour,
 }
 
-// keyed makes a batch of records from "key=value" texts; "key" alone is a tombstone.
+// keyed builds a batch of records from "key=value" texts. A "key" without a value is a tombstone.
 func keyed(o record.BuilderOptions, timestamp int64, texts ...string) record.Batch {
 	b := record.NewBuilder(o)
 	for _, text := range texts {
@@ -46,7 +46,7 @@ func keyed(o record.BuilderOptions, timestamp int64, texts ...string) record.Bat
 	return b.Build()
 }
 
-// everything is what compaction may take: no more than what is closed and applied.
+// everything returns limits that let compaction process the whole log up to its last stable offset.
 func everything(l *Log, now time.Time) CompactLimits {
 	end := l.EndOffset()
 	return CompactLimits{HighWatermark: end, LastStableOffset: l.LastStableOffset(end), Applied: l.LastIndex(), Now: now}
@@ -81,8 +81,8 @@ func batchesOf(t testing.TB, l *Log) (list []record.Batch) {
 	return list
 }
 
-// committedView is what a read_committed consumer of a compacted topic ends with:
-// key -> "value@offset", tombstones left out.
+// committedView returns the final state that a read_committed consumer of a compacted topic sees, as key ->
+// "value@offset", without deleted keys.
 func committedView(t testing.TB, l *Log) map[string]string {
 	t.Helper()
 	aborted, err := l.Aborted(l.StartOffset(), l.EndOffset(), nil)
@@ -113,8 +113,7 @@ func committedView(t testing.TB, l *Log) map[string]string {
 	return seen
 }
 
-// keyedWorkload writes n batches: plain ones, tombstones, transactions that
-// commit or abort, of three producers.
+// keyedWorkload writes random batches: plain ones, tombstones, and committed or aborted transactions of three producers.
 type keyedWorkload struct {
 	rng  *rand.Rand
 	open map[int64]bool
@@ -163,7 +162,7 @@ func newKeyedWorkload(seed uint64) *keyedWorkload {
 func TestCompactionKeepsTheCommittedView(t *testing.T) {
 	for seed := range uint64(30) {
 		cfg := compactConfig
-		cfg.CompactionKeys = []int{0, 3, 9}[seed%3] // of 12: all at a time, in shares, in fewer segments
+		cfg.CompactionKeys = []int{0, 3, 9}[seed%3] // of 12 keys: all in one pass, in shares, or in fewer segments
 		w, l := newKeyedWorkload(seed), mustOpen(t, newDisk(), cfg)
 		putKind(t, l, 1, KindNoop, nil)
 		for round := range 5 {
@@ -197,10 +196,10 @@ func TestCompactionKeepsTheCommittedView(t *testing.T) {
 	}
 }
 
-// What a producer commits behind a transaction that it aborted counts: the older
-// record of the key goes, and does not come back when the tombstone is dropped.
+// A producer's commit that follows its aborted transaction counts: the key's older record is removed, and does not
+// reappear when the tombstone is dropped.
 func TestCommittedBehindAbortedCounts(t *testing.T) {
-	for _, keys := range []int{0, 1} { // all at a time, in shares
+	for _, keys := range []int{0, 1} { // in one pass, and in shares
 		cfg := compactConfig
 		cfg.CompactionKeys = keys
 		l := mustOpen(t, newDisk(), cfg)
@@ -228,7 +227,7 @@ func TestCommittedBehindAbortedCounts(t *testing.T) {
 	}
 }
 
-// checkEveryOffset reads from each offset: the first batch reaches it.
+// checkEveryOffset reads from each offset, and checks that the first batch does not end before it.
 func checkEveryOffset(t *testing.T, l *Log) {
 	t.Helper()
 	for from := l.StartOffset(); from < l.EndOffset(); from++ {
@@ -239,7 +238,7 @@ func checkEveryOffset(t *testing.T, l *Log) {
 	}
 }
 
-// checkAbortedKept: an aborted transaction whose data is still there is still listed.
+// checkAbortedKept checks that each aborted transaction in before is still listed if its data still exists.
 func checkAbortedKept(t *testing.T, l *Log, before []AbortedTxn) {
 	t.Helper()
 	after, err := l.Aborted(l.StartOffset(), l.EndOffset(), nil)
@@ -258,10 +257,10 @@ func checkAbortedKept(t *testing.T, l *Log, before []AbortedTxn) {
 	}
 }
 
-// compactionTime is when the rules below are tried.
+// compactionTime is the current time in the tests below.
 var compactionTime = time.UnixMilli(1_700_000_000_000)
 
-// sealAll writes until what was there before is in sealed segments.
+// sealAll appends filler until all earlier batches are in sealed segments.
 func sealAll(t *testing.T, l *Log) {
 	t.Helper()
 	for range 3 {
@@ -335,7 +334,7 @@ func testAbortedData(t *testing.T, l *Log) {
 	put(t, l, keyed(record.BuilderOptions{ProducerID: 5, BaseSequence: 1, Transactional: true}, now.UnixMilli(), "b=1"))
 	put(t, l, marker(5, 0, true, 1))
 	sealAll(t, l)
-	mustCompact(t, l, now) // data 0 goes; the marker ended a transaction with data in this round
+	mustCompact(t, l, now) // removes batch 0; the marker stays, because its transaction had data in this round
 	if got := baseOffsets(t, l); !slices.Equal(got[:3], []int64{1, 2, 3}) {
 		t.Fatalf("first round: %d", got)
 	}
@@ -403,7 +402,7 @@ func TestCrashDuringCompaction(t *testing.T) {
 			want := committedView(t, l)
 			fs.CrashAfter(n, uint64(n))
 			_, stopped := l.Compact(context.Background(), everything(l, w.now))
-			_ = l.Close() // of a dead machine
+			_ = l.Close() // the machine may have crashed
 			fs.Crash(mode, uint64(n))
 			l = mustOpen(t, fs, compactConfig)
 			if diff := cmp.Diff(want, committedView(t, l)); diff != "" {
@@ -416,7 +415,7 @@ func TestCrashDuringCompaction(t *testing.T) {
 	}
 }
 
-// TestReadersOutliveCompaction reads on while segments are replaced and deleted.
+// TestReadersOutliveCompaction keeps reading while segments are replaced and deleted.
 func TestReadersOutliveCompaction(t *testing.T) {
 	w, l := newKeyedWorkload(3), openOn(t, t.TempDir(), vfs.OS, compactConfig)
 	w.write(t, l, 50)

@@ -16,14 +16,13 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// sweepEach is how many recoveries go by for one that is crashed in its turn, at
-// each change it makes.
+// sweepEach selects the recoveries that are themselves crashed at each of their writes: one in this many.
 const sweepEach = 31
 
-// sweepAll says that no crash is left out (ONCELOG_SWEEP=full).
+// sweepAll reports whether all crash points are to be tested (ONCELOG_SWEEP=full).
 func sweepAll() bool { return os.Getenv("ONCELOG_SWEEP") == "full" }
 
-// contents reads everything by index, as text.
+// contents returns a description of every entry, in index order.
 func contents(t *testing.T, l *Log) (list []string) {
 	t.Helper()
 	for _, row := range rowsOf(t, l) {
@@ -52,10 +51,9 @@ func rowsOf(t *testing.T, l *Log) (rows []Row) {
 	return rows
 }
 
-// TestCrashAtEveryWrite stops the disk at each change of it that the workload
-// makes, in every way that a process or a machine dies; then once more at a
-// change that the recovery makes: of a process killed while it compacts always,
-// of the others each with ONCELOG_SWEEP=full.
+// TestCrashAtEveryWrite crashes at each disk change of the workload, in every crash mode. It then crashes again at each
+// change of the recovery: always for a process that was killed during compaction, and otherwise for a sample, or for
+// all with ONCELOG_SWEEP=full.
 func TestCrashAtEveryWrite(t *testing.T) {
 	crashes := filmWorkload(t)
 	var points, twice atomic.Int64
@@ -86,20 +84,19 @@ func TestCrashAtEveryWrite(t *testing.T) {
 	t.Logf("%d crashes at %d changes of the disk, and %d during the recovery from one", points.Load(), len(crashes), twice.Load())
 }
 
-// A crash is a moment of the workload, and what the log is judged by when it is
-// opened again.
+// A crash is a crash point of the workload, with the states that the reopened log is compared with.
 type crash struct {
 	disk   *vfs.Mem // at that moment
-	at     int      // how many changes of the disk were made
+	at     int      // number of disk changes so far
 	step   string
-	before picture // after the last step that was done
-	after  picture // after the one that is interrupted
+	before picture // after the last completed step
+	after  picture // after the interrupted step
 	mode   vfs.CrashMode
-	twice  bool // disk is of a moment of the recovery from such a crash
+	twice  bool // disk is a snapshot from the recovery after such a crash
 	again  vfs.CrashMode
 }
 
-// filmWorkload runs the workload and returns all the moments at which it may crash.
+// filmWorkload runs the workload, and returns all its crash points.
 func filmWorkload(t *testing.T) (crashes []crash) {
 	t.Helper()
 	r := &crashRun{fs: newDisk(), cfg: crashConfig, now: compactionTime}
@@ -135,7 +132,8 @@ func filmWorkload(t *testing.T) (crashes []crash) {
 	return crashes
 }
 
-// run crashes, opens and checks the log. It returns the moments of its recovery.
+// run simulates the crash, and opens and checks the log. For the sampled crashes, it returns snapshots of the disk
+// during the recovery.
 func (c crash) run(t *testing.T) (recovery []*vfs.Mem) {
 	t.Helper()
 	defer func() {
@@ -165,10 +163,9 @@ func (c crash) run(t *testing.T) (recovery []*vfs.Mem) {
 	return recovery
 }
 
-// judge compares what is left with the pictures before and behind the
-// interrupted step. The meta file changes wholly or not at all, and with it
-// boundary, log start and clean prefix. Entries are a prefix of one of the two;
-// all are there that were synced or, if only the process died, written.
+// judge compares the recovered log with the pictures before and after the interrupted step. The meta file changes
+// atomically, and with it the boundary, the log start and the clean prefix. The entries must be a prefix of one of the
+// two pictures. They must include all that were synced or, if only the process died, all that were written.
 func (c crash) judge(t *testing.T, l *Log) {
 	t.Helper()
 	p := c.before
@@ -200,8 +197,8 @@ func (c crash) judge(t *testing.T, l *Log) {
 	judgeReads(t, l)
 }
 
-// judgeState compares what follows from rows with what was recovered. Producers
-// may have been forgotten, and compaction drops transactions without data.
+// judgeState compares the recovered state with the state derived from rows. Producers may have expired, and compaction
+// drops transactions without data.
 func judgeState(t *testing.T, l *Log, rows []Row) {
 	t.Helper()
 	want := state{producers: newProducers()}
@@ -242,7 +239,7 @@ func judgeState(t *testing.T, l *Log, rows []Row) {
 	checkAbortedKept(t, l, aborted)
 }
 
-// judgeReads reads from every offset, and finds each timestamp.
+// judgeReads checks reads from every offset, and the lookup of each timestamp.
 func judgeReads(t *testing.T, l *Log) {
 	t.Helper()
 	if l.StartOffset() == l.EndOffset() {
@@ -272,7 +269,7 @@ func judgeReads(t *testing.T, l *Log) {
 	}
 }
 
-// checkUsable appends and reads back.
+// checkUsable checks that the log accepts an append and returns it.
 func checkUsable(t *testing.T, l *Log) {
 	t.Helper()
 	putKind(t, l, l.LastTerm()+1, KindNoop, nil)

@@ -12,15 +12,14 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// crashConfig rolls often and allows every way in which a log gets shorter.
+// crashConfig rolls often, and enables every way in which a log shrinks.
 var crashConfig = Config{SegmentBytes: 700, IndexIntervalBytes: 150, CleanupCompact: true, CleanupDelete: true, MinCleanableRatio: -1,
 	DeleteRetention: time.Hour, Retention: Unlimited, ProducerExpiration: time.Hour}
 
-// A crashRun is one life of a log under the workload. Its clock is the
-// workload's, so that every run writes the same bytes.
+// A crashRun is one run of the workload on a log. It has its own clock, so that every run writes the same bytes.
 type crashRun struct {
 	fs   *vfs.Mem
-	over vfs.FS // nil, or the way to fs
+	over vfs.FS // if not nil, a wrapper of fs that the log uses
 	log  *Log
 	cfg  Config
 	term uint64
@@ -36,17 +35,16 @@ func (r *crashRun) open() (err error) {
 	return err
 }
 
-// A crashStep changes the log once. sync says that everything lasts behind it.
+// A crashStep is one change of the log. sync is true if everything is durable after it.
 type crashStep struct {
 	name string
 	sync bool
 	run  func(r *crashRun) error
 }
 
-// crashWorkload does to a log all that is ever done to one: it rolls, changes
-// terms, truncates over a segment edge and through a marker, ends transactions
-// both ways, deletes records, retains, compacts with tombstones before and
-// behind their horizon, forgets producers, and is closed and opened.
+// crashWorkload returns steps that exercise every operation of a log: rolls, term changes, truncation across a segment
+// boundary and through a marker, commits and aborts, DeleteRecords, retention, compaction with tombstones before and
+// after their horizon, producer expiry, and reopening.
 func crashWorkload() []crashStep {
 	w := &crashScript{seq: map[int64]int32{}}
 	w.begin()
@@ -59,10 +57,10 @@ func crashWorkload() []crashStep {
 type crashScript struct {
 	steps []crashStep
 	seq   map[int64]int32
-	made  int64 // batches so far: their timestamps rise
+	made  int64 // batches so far, which gives them rising timestamps
 }
 
-// members is a payload that no row has room for.
+// members returns a configuration payload that is too large to be stored inline in a row.
 func members(list string) []byte { return []byte(list + strings.Repeat(" .", maxInline/2)) }
 
 func (w *crashScript) begin() {
@@ -89,8 +87,8 @@ func (w *crashScript) begin() {
 	w.sync()
 }
 
-// cleanTwice compacts with and without a clean prefix, aborted transactions,
-// tombstones and one transaction that is open over a roll.
+// cleanTwice adds compactions with and without a clean prefix, with aborted transactions, tombstones, and a transaction
+// that stays open across a roll.
 func (w *crashScript) cleanTwice() {
 	w.add("transaction", w.of(8, true, "a=10", "l=1"), w.of(8, true, "b=10"))
 	w.add("commit", w.marker(8, true))
@@ -115,7 +113,7 @@ func (w *crashScript) cleanTwice() {
 	w.compact()
 }
 
-// shorten truncates behind a clean prefix and lets retention take what is old.
+// shorten adds a truncation after a clean prefix, and a retention step.
 func (w *crashScript) shorten() {
 	w.add("configuration", Entry{Kind: KindConfiguration, Data: members("a b c d")})
 	w.fill(2)
@@ -136,8 +134,7 @@ func (w *crashScript) shorten() {
 	w.reopen()
 }
 
-// afterwards has other producers: of those before it is not known whether they
-// are forgotten.
+// afterwards adds steps with new producers, because the earlier ones may or may not have expired.
 func (w *crashScript) afterwards() {
 	w.add("transaction", w.of(18, true, "a=13"), w.of(19, true, "b=13"))
 	w.fill(2)
@@ -163,7 +160,7 @@ func (w *crashScript) step(name string, run func(r *crashRun) error) {
 	w.steps = append(w.steps, crashStep{name: name, run: run})
 }
 
-// add appends entries; a noop begins a term.
+// add adds a step that appends entries. A noop starts a new term.
 func (w *crashScript) add(name string, entries ...Entry) {
 	w.step(name, func(r *crashRun) error {
 		if entries[0].Kind == KindNoop {
@@ -178,7 +175,7 @@ func (w *crashScript) add(name string, entries ...Entry) {
 	})
 }
 
-// fill adds batches that go to segments of their own, almost.
+// fill adds n batches, each of which takes about half a segment.
 func (w *crashScript) fill(n int) {
 	for range n {
 		w.add("filler", w.plain(fmt.Sprintf("filler=%0300d", w.made)))
@@ -217,7 +214,7 @@ func (w *crashScript) later(d time.Duration) {
 	w.step("time goes by", func(r *crashRun) error { r.now = r.now.Add(d); return nil })
 }
 
-// time is that of the next batch, ms.
+// time returns the timestamp of the next batch, in milliseconds.
 func (w *crashScript) time() int64 {
 	w.made++
 	return compactionTime.UnixMilli() + w.made
@@ -237,21 +234,20 @@ func (w *crashScript) marker(pid int64, commit bool) Entry {
 	return Entry{Kind: KindBatch, Data: record.NewMarker(pid, 0, record.Control{Commit: commit, CoordinatorEpoch: 1}, w.time())}
 }
 
-// A picture is all that a log holds after a step.
+// A picture is the complete content of a log after a step.
 type picture struct {
 	boundary Boundary
 	start    int64
-	rows     []Row    // of every index, those below the boundary too
+	rows     []Row    // for every index, including those below the boundary
 	entries  []string // likewise, as text
 	clean    []string // the batches of the clean prefix
-	synced   int      // entries that a power cut must not take
+	synced   int      // number of entries that must survive a power failure
 }
 
-// last is the newest index.
+// last returns the last index.
 func (p picture) last() int { return len(p.entries) }
 
-// picture describes the log after a step; what lies below the boundary is known
-// from the picture before.
+// picture describes the log after a step. It takes the entries below the boundary from the previous picture.
 func (r *crashRun) picture(t *testing.T, before picture, step crashStep) picture {
 	t.Helper()
 	first := int(r.log.FirstIndex())

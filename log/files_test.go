@@ -17,7 +17,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// stamped is a batch of one record with a timestamp.
+// stamped returns a batch of one record with the given timestamp and value size.
 func stamped(ms int64, size int) record.Batch {
 	b := record.NewBuilder(record.NoProducer())
 	b.Append(record.Record{Timestamp: ms, Value: make([]byte, size)})
@@ -119,7 +119,7 @@ func TestRetention(t *testing.T) {
 		name string
 		cfg  Config
 		hw   int64
-		want int64 // 0: nothing
+		want int64 // 0 if nothing is deleted
 	}{
 		{"by time: one segment is old", Config{Retention: 7 * time.Minute}, 12, 5},
 		{"by time: the active one too", Config{Retention: time.Second}, 12, 12},
@@ -140,8 +140,8 @@ func TestRetention(t *testing.T) {
 	}
 }
 
-// Records dated before 1970 tell no age: as in Kafka their file's does, and no
-// time finds them. Source: LogSegment.largestTimestamp.
+// A timestamp before 1970 gives no age. As in Kafka, the file's modification time counts instead, and no lookup by time
+// finds such records. Source: LogSegment.largestTimestamp.
 func TestRecordsBefore1970(t *testing.T) {
 	l := mustOpen(t, newDisk(), Config{SegmentBytes: 1000, Retention: time.Hour})
 	for range 12 {
@@ -253,7 +253,7 @@ func TestResetToSnapshot(t *testing.T) {
 		l.tasks.Wait()
 		fs.CrashAfter(n, uint64(n))
 		stopped := l.ResetTo(snapshot)
-		_ = l.Close() // perhaps of a dead machine
+		_ = l.Close() // the machine may have crashed
 		fs.Crash(vfs.Lost, uint64(n))
 		l = mustOpen(t, fs, Config{SegmentBytes: 1000})
 		switch l.Boundary().Index {
@@ -298,7 +298,7 @@ func TestAppendIsAllOrNothing(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		rule vfs.Rule
-		stop bool // the log takes nothing more
+		stop bool // the log accepts no further appends
 	}{
 		{"disk full in a batch", vfs.Rule{Op: vfs.OpWrite, Pattern: "*.log", After: 2, Times: 1, Error: vfs.ENOSPC, Short: 40}, false},
 		{"disk full in the rows", vfs.Rule{Op: vfs.OpWrite, Pattern: "*.raft", After: 2, Times: 1, Error: vfs.ENOSPC, Short: 90}, false},
@@ -379,8 +379,7 @@ func TestFollowerEntriesMustMatch(t *testing.T) {
 	}
 }
 
-// A killedRemoval is a file system on which a process is killed while it removes a
-// log: one of the files is gone.
+// A killedRemoval is a file system that simulates a kill during the removal of a log, after its first file.
 type killedRemoval struct{ vfs.FS }
 
 var errKilled = errors.New("killed")
@@ -388,13 +387,13 @@ var errKilled = errors.New("killed")
 func (f killedRemoval) RemoveAll(name string) error {
 	entries, err := f.ReadDir(name)
 	if err != nil {
-		return f.FS.RemoveAll(name) // it is not there
+		return f.FS.RemoveAll(name) // it does not exist
 	}
 	return errors.Join(f.FS.RemoveAll(filepath.Join(name, entries[0].Name())), errKilled)
 }
 
-// A removal that was cut short leaves nothing that is taken for a log: the replica
-// may come back, and must not be held up by what is left of the one before.
+// An interrupted removal leaves nothing that is mistaken for a log, because the replica may return and must not be
+// blocked by leftovers.
 func TestRemovalIsCutShort(t *testing.T) {
 	files := newDisk()
 	l := openOn(t, "topic-0", killedRemoval{files}, compactConfig)

@@ -16,14 +16,12 @@ import (
 	"github.com/oncelog/oncelog/protocol/testseed"
 )
 
-// flipWindow is how many of a file's last bytes are damaged in turn.
+// flipWindow is the number of bytes at the end of a file that are damaged, one at a time.
 const flipWindow = 64 << 10
 
-// TestDamagedBytes damages a log that was closed, all of which is on the disk:
-// in every file each byte is changed once, and the file is cut there once. The
-// log then holds what it held, or says what is wrong and serves the rest; it
-// never serves anything else, and never less without a word. Of
-// larger files a sample is damaged, with ONCELOG_SWEEP=full all of them.
+// TestDamagedBytes damages a cleanly closed log: in every file, it changes each byte once and truncates the file there
+// once. The log must then hold the same content, or report the damage and serve the rest. It never serves wrong data,
+// and never drops data silently. Larger files are sampled, unless ONCELOG_SWEEP=full.
 func TestDamagedBytes(t *testing.T) {
 	disk, want := finishedLog(t)
 	tally := map[string]*[3]int{} // kind of file -> positions, recovered, reported
@@ -58,7 +56,7 @@ func TestDamagedBytes(t *testing.T) {
 	}
 }
 
-// finishedLog is a log with a file of each kind, closed.
+// finishedLog returns the disk and the content of a closed log that has a file of each kind.
 func finishedLog(t *testing.T) (*vfs.Mem, *contentOf) {
 	t.Helper()
 	r := &crashRun{fs: newDisk(), cfg: crashConfig, now: compactionTime}
@@ -105,7 +103,7 @@ func filesUnder(t *testing.T, disk vfs.FS, dir string) (names []string) {
 	return names
 }
 
-// kindOf is a file's name without its numbers.
+// kindOf returns a file's name without its numbers.
 func kindOf(name string) string {
 	kind := filepath.Base(name)
 	if ext := filepath.Ext(name); ext != "" {
@@ -117,11 +115,11 @@ func kindOf(name string) string {
 	return kind
 }
 
-// A damage is done to a file while the log is closed.
+// A damage is a corruption of a file while the log is closed.
 type damage struct {
 	name string
 	at   int64
-	flip byte // the byte there is changed by it; 0: the file ends there
+	flip byte // XORed into the byte; 0 truncates the file there
 }
 
 func (d damage) String() string {
@@ -131,8 +129,8 @@ func (d damage) String() string {
 	return fmt.Sprintf("%s byte %d xor %#02x", d.name, d.at, d.flip)
 }
 
-// about is what an error must name: the partition, and for a whole file the file.
-// What a segment's file lacks may show in the next segment only.
+// about returns the text that an error must contain: the file's name, or the partition for a segment file, whose damage
+// may show only in the next segment.
 func (d damage) about() string {
 	if base := filepath.Base(d.name); !strings.HasPrefix(base, "0000") {
 		return base
@@ -161,7 +159,7 @@ func (d damage) do(t *testing.T, disk vfs.FS) {
 	}
 }
 
-// judge damages the disk, opens the log and compares all that it says.
+// judge damages the disk, opens the log, and compares its content with want. It reports whether the log reported the damage.
 func (d damage) judge(t *testing.T, disk *vfs.Mem, want *contentOf) (reported bool) {
 	t.Helper()
 	d.do(t, disk)
@@ -192,13 +190,13 @@ func (d damage) judge(t *testing.T, disk *vfs.Mem, want *contentOf) (reported bo
 	return reported
 }
 
-// contentOf is everything that a log answers, as text by what was asked.
+// contentOf holds the results of all reads of a log, as text, keyed by the query.
 type contentOf struct {
 	answers map[string]string
 }
 
-// readContent asks a log everything. An answer that is an error goes to failed
-// and is left out.
+// readContent runs every query on a log. It passes errors to failed and omits their results. If failed is nil, it
+// returns the errors.
 func readContent(l *Log, failed func(error)) (*contentOf, error) {
 	c := &contentOf{answers: map[string]string{}}
 	var unexpected error
@@ -243,7 +241,7 @@ func readContent(l *Log, failed func(error)) (*contentOf, error) {
 	return c, unexpected
 }
 
-// differs tells which answers are not those of before.
+// differs describes the results in got that differ from those in c.
 func (c *contentOf) differs(got *contentOf) (list []string) {
 	for _, what := range slices.Sorted(maps.Keys(got.answers)) {
 		if want := c.answers[what]; got.answers[what] != want {
@@ -253,8 +251,7 @@ func (c *contentOf) differs(got *contentOf) (list []string) {
 	return list
 }
 
-// What was not synced may be damaged by a crash in any way: the log then ends
-// before it, or says that something was synced and is not there.
+// A crash may damage unsynced data in any way. The log then ends before the damage, or reports that synced data is missing.
 func TestDamagedTail(t *testing.T) {
 	r := &crashRun{fs: newDisk(), cfg: crashConfig, now: compactionTime}
 	if err := r.open(); err != nil {
@@ -270,7 +267,7 @@ func TestDamagedTail(t *testing.T) {
 		r.log.tasks.Wait()
 	}
 	want, active := contents(t, r.log), r.log.view.Load().active
-	whole := map[string]int64{active.files.log: 0, active.files.rows: 0} // a disk does not shorten what was synced
+	whole := map[string]int64{active.files.log: 0, active.files.rows: 0} // a crash does not truncate synced data
 	for i := active.firstIndex; i <= active.lastIndex(); i++ {
 		if row, err := r.log.Row(i); err != nil {
 			t.Fatal(err)
@@ -282,7 +279,7 @@ func TestDamagedTail(t *testing.T) {
 	if err := r.log.Close(); err != nil {
 		t.Fatal(err)
 	}
-	// The workload ends with a change of members, which syncs the tail. Without the note of that sync, it counts as unsynced.
+	// The workload ends with a membership change, which syncs the tail. Without the record of that sync, the tail counts as unsynced.
 	if err := writeFile(disk, r.log.flushName(), flushed{base: active.base}.encode(), false); err != nil {
 		t.Fatal(err)
 	}
@@ -322,8 +319,7 @@ func TestDamagedTail(t *testing.T) {
 	t.Logf("%d damages recovered to a prefix, %d were of what had been synced", opened, refused)
 }
 
-// The state of producers at the beginning of the log is in one file: without it
-// duplicates would pass, so damage of it is told.
+// The producer state at the start of the log is in one file. Without it duplicates would be accepted, so its damage is reported.
 func TestDamagedStateAtTheBoundary(t *testing.T) {
 	fs := newDisk()
 	l, err := Open(filepath.FromSlash(testDir), Config{}, Options{FS: fs})

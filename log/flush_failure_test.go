@@ -10,9 +10,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// A flush that fails has taken over the sealed segments; the next one must not
-// say that they are on the disk. Found by the append fuzz: a power cut after
-// that lost synced batches.
+// A failed flush has already taken the sealed segments off the list, so the next flush must not record them as durable.
+// The append fuzz found that a power failure then lost synced batches.
 func TestFailedFlushIsNotNotedByTheNext(t *testing.T) {
 	disk := newDisk()
 	faulty := vfs.NewErr(disk)
@@ -32,7 +31,7 @@ func TestFailedFlushIsNotNotedByTheNext(t *testing.T) {
 	}
 }
 
-// A slowError takes a second to be printed.
+// A slowError is an error whose Error method takes a second.
 type slowError struct{}
 
 func (slowError) Error() string {
@@ -40,16 +39,15 @@ func (slowError) Error() string {
 	return "disk full"
 }
 
-// An append that fails is taken back, which can remove segments. If that fails too, a flush
-// that waits for its turn must not note a removed segment as flushed: after a power cut the
-// log would not open. Found by the append fuzz.
+// A failed append is rolled back, which can remove segments. If the rollback fails too, a waiting flush must not record
+// a removed segment as flushed, or the log would not open after a power failure. The append fuzz found this.
 func TestFailedTruncationIsNotNotedAsFlushed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := newDisk()
 		faulty := vfs.NewErr(disk)
 		l := mustOpen(t, faulty, Config{SegmentBytes: 500})
 		put(t, l, plain(3, 100))
-		// The second roll fails after an hour, and taking back the first one an hour later.
+		// The second roll fails after an hour, and the rollback of the first one an hour later.
 		faulty.SetRules(vfs.Rule{Op: vfs.OpTruncate, Pattern: "*.log", After: 1, Error: slowError{}, Delay: time.Hour})
 		var flushed sync.WaitGroup
 		flushed.Go(func() {
@@ -71,9 +69,9 @@ func TestFailedTruncationIsNotNotedAsFlushed(t *testing.T) {
 	})
 }
 
-// The sync of an append fails on the rows, and Linux tells nobody else. A flush that syncs the
-// same file a moment later must not note these rows as flushed: the next Open would not write
-// them again, and after a power failure the log would be damaged.
+// The sync of an append fails on the rows, and Linux reports the error only once. A flush that syncs the same file a
+// moment later must not record these rows as flushed: the next Open would not rewrite them, and after a power failure
+// the log would be damaged.
 func TestFlushAfterAnAppendFailedToSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := newDisk()

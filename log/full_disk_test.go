@@ -9,9 +9,9 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// TestOpenOnAFullDisk kills the process at moments of the workload, and has the disk be full
-// at each write of the recovery in turn, then at each one of another try. What was written
-// by half is gone then, and with room the log opens with all that it had.
+// TestOpenOnAFullDisk kills the process at crash points of the workload, and fills the disk at each write of the
+// recovery, and again during a second attempt. No partial file may remain, and with free space the log must open with
+// all its content.
 func TestOpenOnAFullDisk(t *testing.T) {
 	points := 0
 	for n, c := range filmWorkload(t) {
@@ -33,7 +33,7 @@ func TestOpenOnAFullDisk(t *testing.T) {
 					l, err := open(after)
 					if err == nil { // it needs no more writes
 						full = full && after != writes
-						// What it writes in the background may have met the full disk.
+						// Its background writes may have hit the full disk.
 						if err := l.Close(); err != nil && !vfs.IsFull(err) {
 							t.Fatal(err)
 						}
@@ -63,7 +63,7 @@ func TestOpenOnAFullDisk(t *testing.T) {
 	t.Logf("the disk was full at %d writes", points)
 }
 
-// checkNothingHalf wants no temporary file.
+// checkNothingHalf checks that no temporary file is left.
 func checkNothingHalf(t *testing.T, disk vfs.FS) {
 	t.Helper()
 	entries, err := disk.ReadDir(filepath.FromSlash(testDir))
@@ -77,8 +77,7 @@ func checkNothingHalf(t *testing.T, disk vfs.FS) {
 	}
 }
 
-// A log that is synced after each append needs no room to be opened after a kill, whatever
-// its size, and little is written.
+// A log that is synced after each append needs no free space to be opened after a kill, regardless of its size.
 func TestOpenAfterAKillNeedsNoRoom(t *testing.T) {
 	for _, batches := range []int{1, 100, 20_000} {
 		t.Run(fmt.Sprintf("batches=%d", batches), func(t *testing.T) {

@@ -11,8 +11,7 @@ import (
 	"time"
 )
 
-// The decoders of every file: whatever the bytes, an error or a value that
-// encodes to the same bytes again.
+// For arbitrary bytes, each file decoder returns either an error or a value that encodes to the same bytes.
 
 func FuzzRow(f *testing.F) {
 	f.Add(appendRow(nil, Row{Index: 1, Term: 2, Kind: KindBatch, Size: 100, Count: 3, CRC: 9, ProducerID: 4, Commit: true}))
@@ -30,7 +29,7 @@ func FuzzRow(f *testing.F) {
 	})
 }
 
-// summed is a row with right checksums, which would keep everything else out.
+// summed returns the row in b with correct checksums, without which all fuzzed input would be rejected.
 func summed(b []byte) []byte {
 	if len(b) < rowSize {
 		return b
@@ -53,7 +52,7 @@ func FuzzMeta(f *testing.F) {
 		clean:      []cleanFile{{1, 2, 3, 4, 5}},
 		install:    &pendingInstall{producers: []byte("p"), epochs: epochs{{1, 2}}}}.encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if len(b) > 12 { // or the checksum would keep everything out
+		if len(b) > 12 { // otherwise the checksum would reject all input
 			b = binary.BigEndian.AppendUint32(b[:len(b)-4:len(b)-4], checksum(b[:len(b)-4]))
 		}
 		m, err := decodeMeta(b)
@@ -113,7 +112,7 @@ func FuzzSeal(f *testing.F) {
 	f.Add(seal{}.encode())
 	f.Add(seal{size: 900, rows: 3, next: 12, maxTimestamp: 5, maxOffset: 4, index: fileSum{8, 1}, epochs: epochs{{1, 2}, {4, 9}}}.encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if len(b) > 12 { // or the checksum would keep everything out
+		if len(b) > 12 { // otherwise the checksum would reject all input
 			b = binary.BigEndian.AppendUint32(b[:len(b)-4:len(b)-4], checksum(b[:len(b)-4]))
 		}
 		s, err := decodeSeal(b)
@@ -123,9 +122,8 @@ func FuzzSeal(f *testing.F) {
 	})
 }
 
-// FuzzIndex searches an index file of any content: an entry that is found is one
-// of the file and not above what was sought, and in a file that is in order the
-// same as in memory.
+// FuzzIndex searches an arbitrary index file. The result must be an entry of the file that is not above the target. For
+// a sorted file, it must match the search in memory.
 func FuzzIndex(f *testing.F) {
 	f.Add(encodeIndex([]indexEntry{{3, 100}, {9, 300}, {12, 500}}), int32(10))
 	f.Add(encodeIndex([]indexEntry{{9, 300}, {3, 100}, {-1, -5}}), int32(4))

@@ -15,13 +15,13 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A producer's age counts from its last append here, not from the time of its records.
-// After a restart it counts from the start. A producer with an open transaction stays.
+// A producer's age counts from its last local append, not from its records' timestamps. After a restart it counts from
+// the restart. A producer with an open transaction does not expire.
 func TestProducerExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs, cfg := newDisk(), Config{ProducerExpiration: time.Hour}
 		l := mustOpen(t, fs, cfg)
-		put(t, l, data(1, 0, 0, 1, 10, false)) // its records are of 1970
+		put(t, l, data(1, 0, 0, 1, 10, false)) // its records are dated 1970
 		put(t, l, data(2, 0, 0, 1, 10, true))
 		expire := func(after time.Duration, want ...int64) {
 			t.Helper()
@@ -48,8 +48,7 @@ func TestProducerExpiry(t *testing.T) {
 	})
 }
 
-// Transactions that ended long ago cost nothing: neither memory nor time at
-// each move of the high watermark.
+// Transactions that ended long ago cost neither memory nor time when the high watermark moves.
 func TestEndedTransactionsAreForgotten(t *testing.T) {
 	s := newProducers()
 	offset := int64(0)
@@ -76,8 +75,8 @@ func TestEndedTransactionsAreForgotten(t *testing.T) {
 	}
 }
 
-// An epoch begins at the log end at which its first entry of any kind was stored. It is
-// removed with truncated entries, moved to the log start, and there after a restart.
+// An epoch starts at the log end offset at which its first entry of any kind was stored. It is removed with truncated
+// entries, follows the log start, and survives a restart.
 func TestEpochsBeginWithTheirFirstEntry(t *testing.T) {
 	fs := newDisk()
 	l := mustOpen(t, fs, Config{})
@@ -87,7 +86,7 @@ func TestEpochsBeginWithTheirFirstEntry(t *testing.T) {
 	putKind(t, l, 5, KindNoop, nil)
 	put(t, l, plain(2, 10)) // 3-4
 	putKind(t, l, 7, KindNoop, nil)
-	ends := func(want ...EpochStart) { // by asked epoch, from 0
+	ends := func(want ...EpochStart) { // indexed by the requested epoch
 		t.Helper()
 		for asked, w := range want {
 			if epoch, end := l.EpochEnd(int32(asked)); (EpochStart{epoch, end}) != w {
@@ -118,8 +117,8 @@ func TestEpochsBeginWithTheirFirstEntry(t *testing.T) {
 	}
 }
 
-// A log start that the replicas agreed on only rises. It removes whole segments, moves the
-// boundary to the edge of a segment, and survives a restart.
+// A log start that the replicas agreed on only rises. It removes whole segments, moves the boundary to the edge of a
+// segment, and survives a restart.
 func TestAgreedLogStart(t *testing.T) {
 	fs, cfg := newDisk(), Config{SegmentBytes: 300}
 	l := mustOpen(t, fs, cfg)
@@ -182,7 +181,7 @@ func TestAgreedLogStart(t *testing.T) {
 	if got := l.StartOffset(); got != cut+1 {
 		t.Errorf("log start %d after a restart, want %d", got, cut+1)
 	}
-	// Retention does not take producers along.
+	// Retention does not remove producer state.
 	if verdict, err := l.TentativeProducers().Check(data(7, 0, 7, 1, 60, false), ProduceInfo{}); err != nil || !verdict.Duplicate {
 		t.Errorf("resend of a batch: %+v, %v", verdict, err)
 	}
@@ -241,8 +240,7 @@ func TestLookupsInTheCleanPrefix(t *testing.T) {
 	check(reopened(t, l))
 }
 
-// Bytes that changed on the disk after they were synced are
-// reported and not served, whichever of those that the checksum covers.
+// If any checksummed byte changes on the disk after it was synced, the log reports that and does not serve the batch.
 func TestChangedBytesAreNotServed(t *testing.T) {
 	fs := newDisk()
 	l := mustOpen(t, fs, Config{SegmentBytes: 500})
@@ -256,7 +254,7 @@ func TestChangedBytesAreNotServed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const covered = 21 // bytes of a batch from here on, its attributes, are in its checksum
+	const covered = 21 // a batch's checksum covers the bytes from its attributes on
 	for _, s := range l.view.Load().all() {
 		file, err := fs.OpenFile(s.files.log, os.O_RDWR, 0)
 		if err != nil {

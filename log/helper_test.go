@@ -13,7 +13,7 @@ import (
 
 const testDir = "data/topic-0"
 
-// newDisk is an empty disk with a lasting data directory.
+// newDisk returns an empty disk with a durable data directory.
 func newDisk() *vfs.Mem {
 	fs := vfs.NewMem()
 	if err := errors.Join(fs.MkdirAll("data", dirPerm), fs.SyncDir(".")); err != nil {
@@ -41,7 +41,7 @@ func openOn(t testing.TB, dir string, fs vfs.FS, cfg Config) *Log {
 	return l
 }
 
-// data makes a batch of n records with one value size.
+// data builds a batch of n records whose values have valueSize bytes.
 func data(pid int64, epoch int16, sequence int32, n, valueSize int, transactional bool) record.Batch {
 	b := record.NewBuilder(record.BuilderOptions{ProducerID: pid, ProducerEpoch: epoch, BaseSequence: sequence, Transactional: transactional})
 	for i := range n {
@@ -56,7 +56,7 @@ func marker(pid int64, epoch int16, commit bool, coordinatorEpoch int32) record.
 	return record.NewMarker(pid, epoch, record.Control{Commit: commit, CoordinatorEpoch: coordinatorEpoch}, time.Now().UnixMilli())
 }
 
-// put appends one batch as a leader of the log's last term, or of term 1.
+// put appends one batch as the leader of the log's last term, or of term 1, and returns its base offset.
 func put(t testing.TB, l *Log, b record.Batch) int64 {
 	t.Helper()
 	entries := []Entry{{Index: l.LastIndex() + 1, Term: max(l.LastTerm(), 1), Kind: KindBatch, Data: b, LeaderAppend: true}}

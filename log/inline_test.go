@@ -11,8 +11,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// A payload lies in its row if there is room, else in a file of its own; both are
-// there again after a restart, in order or not, and behind a truncation.
+// A payload is stored inline in its row if it fits, and otherwise in a separate file. Both forms survive a restart,
+// clean or not, and work after a truncation.
 func TestWhereAPayloadLies(t *testing.T) {
 	const inlineLimit = 28 // of docs/format/raft-sidecar.md
 	for _, size := range []int{0, 1, 16, 17, inlineLimit, inlineLimit + 1, 400} {
@@ -55,7 +55,7 @@ func TestWhereAPayloadLies(t *testing.T) {
 	}
 }
 
-// filed is what one payload takes of the file.
+// filed returns the number of bytes that a payload takes in the payload file.
 func filed(size, inlineLimit int) int {
 	if size > inlineLimit {
 		return size
@@ -73,7 +73,7 @@ func hexOf(b []byte) string {
 	return text.String()
 }
 
-// A file of payloads that is gone is not taken for one that never was.
+// A missing payload file is reported, and not mistaken for one that never existed.
 func TestMissingPayloadFileIsReported(t *testing.T) {
 	for _, closed := range []bool{true, false} {
 		fs := newDisk()
@@ -97,7 +97,7 @@ func TestMissingPayloadFileIsReported(t *testing.T) {
 	}
 }
 
-// A row that says it holds more than there is room for, or what no such row holds.
+// Decoding rejects a row whose inline payload is too long, inconsistent, or not allowed for its kind.
 func TestRowOfAnImpossiblePayload(t *testing.T) {
 	for name, r := range map[string]Row{
 		"too long":       {Index: 1, Kind: KindConfiguration, Size: maxInline + 1, CRC: checksum([]byte("a")), inline: "a"},
@@ -112,8 +112,8 @@ func TestRowOfAnImpossiblePayload(t *testing.T) {
 	}
 }
 
-// The folder testdata/older was written by a program that marked each partition's
-// folder, and put all payloads into a file; it was killed.
+// The directory testdata/older was left by a killed older release, which wrote a format file per partition and stored
+// all payloads in a file.
 func TestFolderOfAnOlderProgram(t *testing.T) {
 	fs := newDisk()
 	dir := filepath.FromSlash(testDir)

@@ -17,21 +17,21 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// modelEntry is what the model remembers of an entry.
+// modelEntry is the model's record of an entry.
 type modelEntry struct {
 	row   Row // without positions
 	bytes []byte
 }
 
-// logModel is the log as a slice, beside the real one.
+// logModel is a slice that models a log, next to the real log.
 type logModel struct {
 	fs      *vfs.Mem
 	log     *Log
 	cfg     Config
 	entries []modelEntry
-	synced  int   // entries that a power loss must not take
+	synced  int   // number of entries that must survive a power failure
 	applied int   // entries that were noted as applied
-	notes   []int // all such notes whose entry is there: a power cut may bring an older one back
+	notes   []int // all such notes whose entry still exists; a power failure may restore an older one
 	term    uint64
 	seq     map[int64]int32
 	epoch   map[int64]int16
@@ -72,7 +72,7 @@ func (m *logModel) Append(t *rapid.T) {
 		default:
 			e.Data = m.batch(t)
 		}
-		// As raft does, a term begins with an entry that is no batch.
+		// As in Raft, a term starts with an entry that is not a batch.
 		if i == 0 && e.Kind == KindBatch && (len(m.entries) == 0 || m.entries[len(m.entries)-1].row.Term != m.term) {
 			e.Kind, e.Data = KindNoop, nil
 		}
@@ -118,7 +118,7 @@ func (m *logModel) batch(t *rapid.T) record.Batch {
 	return b
 }
 
-// Truncate removes a suffix; the next term begins, as after a change of leader.
+// Truncate removes a suffix and starts the next term, as after a change of leader.
 func (m *logModel) Truncate(t *rapid.T) {
 	if len(m.entries) == 0 {
 		return
@@ -140,7 +140,7 @@ func (m *logModel) cut(keep int) {
 	}
 }
 
-// Note notes that entries are applied.
+// Note records a random index as applied.
 func (m *logModel) Note(t *rapid.T) {
 	index := rapid.IntRange(0, len(m.entries)).Draw(t, "applied")
 	if err := m.log.NoteApplied(uint64(index)); err != nil {
@@ -153,7 +153,7 @@ func (m *logModel) Note(t *rapid.T) {
 	}
 }
 
-// configuration finds the newest configuration up to an index, entry by entry.
+// configuration finds the newest configuration up to an index, by a linear scan.
 func (m *logModel) configuration(index int) (b Boundary) {
 	for _, e := range m.entries[:index] {
 		if e.row.Kind == KindConfiguration {
@@ -163,7 +163,7 @@ func (m *logModel) configuration(index int) (b Boundary) {
 	return b
 }
 
-// checkApplied compares what the next start would take as applied with the entries.
+// checkApplied compares the applied state that the next start would use with the entries.
 func (m *logModel) checkApplied(t *rapid.T) {
 	got := m.log.Applied()
 	if got.Index == 0 {
@@ -182,7 +182,7 @@ func (m *logModel) checkApplied(t *rapid.T) {
 	}
 }
 
-// Sync makes everything last.
+// Sync makes all entries durable.
 func (m *logModel) Sync(t *rapid.T) {
 	if err := m.log.Sync(); err != nil {
 		t.Fatalf("sync: %v", err)
@@ -190,7 +190,7 @@ func (m *logModel) Sync(t *rapid.T) {
 	m.synced = len(m.entries)
 }
 
-// Reopen closes and opens.
+// Reopen closes the log and opens it again.
 func (m *logModel) Reopen(t *rapid.T) {
 	if err := m.log.Close(); err != nil {
 		t.Fatalf("close: %v", err)
@@ -203,7 +203,7 @@ func (m *logModel) Reopen(t *rapid.T) {
 	}
 }
 
-// Crash takes unsynced bytes away; what is left must be a prefix with all that was synced.
+// Crash discards unsynced bytes, and checks that the log is a prefix that contains all synced entries.
 func (m *logModel) Crash(t *rapid.T) {
 	mode := rapid.SampledFrom([]vfs.CrashMode{vfs.Killed, vfs.Lost, vfs.Partly, vfs.Torn}).Draw(t, "mode")
 	m.log.tasks.Wait()
@@ -228,7 +228,7 @@ func (m *logModel) Crash(t *rapid.T) {
 	}
 }
 
-// Check compares everything readable.
+// Check compares everything readable with the model.
 func (m *logModel) Check(t *rapid.T) {
 	l := m.log
 	if got, want := l.LastIndex(), uint64(len(m.entries)); got != want {
@@ -276,7 +276,7 @@ func (m *logModel) checkRead(t *rapid.T, from int64) {
 	}
 }
 
-// checkState compares what follows from rows with what follows from the model.
+// checkState compares the log's producer, epoch and transaction state with the state derived from the model.
 func (m *logModel) checkState(t *rapid.T) {
 	want := state{producers: newProducers()}
 	var aborted []AbortedTxn
@@ -307,7 +307,7 @@ func (m *logModel) checkState(t *rapid.T) {
 	}
 }
 
-// describeAll is the whole producer state but for the local clock.
+// describeAll formats the whole producer state, except for local times.
 func describeAll(s *producers) string {
 	text := fmt.Sprintln(s.open)
 	for _, p := range s.describe() {

@@ -7,7 +7,7 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// Raft panics if a committed entry is not found, so an error of the disk must never look like that.
+// Raft panics if a committed entry is not found, so a disk error must never look like a missing entry.
 func TestFailedReadOfAPayloadIsNotAMissingEntry(t *testing.T) {
 	disk := vfs.NewErr(newDisk())
 	l := mustOpen(t, disk, Config{})

@@ -18,7 +18,7 @@ import (
 
 var golden = flag.Bool("golden", false, "rewrite the golden files")
 
-// sent is a batch of records with first sequence seq, as a client sends it.
+// sent returns a batch of n records with the first sequence seq, as a client sends it.
 func sent(epoch int16, seq int32, n int) record.Batch { return data(1, epoch, seq, n, 1, false) }
 
 func TestIdempotentProducer(t *testing.T) {
@@ -30,7 +30,7 @@ func TestIdempotentProducer(t *testing.T) {
 		stored    []record.Batch
 		batch     record.Batch
 		info      ProduceInfo
-		duplicate int64 // base offset of the original, -1: none
+		duplicate int64 // base offset of the original; -1 if not a duplicate
 		want      error
 	}{
 		{"newest of six batches resent: first offset again", six, six[5], ProduceInfo{}, 5, nil},

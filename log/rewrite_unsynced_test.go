@@ -10,10 +10,9 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// TestEverySyncFailsOnce runs the workload again and again, and each time another of
-// its syncs fails. The log opens with all that it had, in the same process or after a
-// kill; and what it then syncs outlives a power cut, though the bytes whose sync
-// failed are not on the disk.
+// TestEverySyncFailsOnce runs the workload repeatedly, and fails a different sync each time. The log must reopen with
+// all its entries, in the same process or after a kill. What it syncs afterward must survive a power failure, although
+// the bytes whose sync failed never reached the disk.
 func TestEverySyncFailsOnce(t *testing.T) {
 	n := 0
 	for ; ; n++ {
@@ -52,8 +51,7 @@ func (r *crashRun) untilFailure() (step string, err error) {
 	return "close", r.log.Close()
 }
 
-// afterFailedSync opens the log again, appends, syncs, cuts the power and wants
-// everything back.
+// afterFailedSync reopens the log, appends, syncs, simulates a power failure, and checks that nothing is lost.
 func (r *crashRun) afterFailedSync(t *testing.T, step string, mode vfs.CrashMode) {
 	var had []string
 	if r.log != nil && step != "close" && step != "reopen" && step != "truncate" {
@@ -63,7 +61,7 @@ func (r *crashRun) afterFailedSync(t *testing.T, step string, mode vfs.CrashMode
 		r.fs.Crash(vfs.Killed, 1)
 	}
 	if r.log != nil {
-		_ = r.log.Close() // it says again what failed, or that the process was killed
+		_ = r.log.Close() // it returns the earlier failure, or that the process was killed
 	}
 	left := leftBy(t, r.fs, vfs.Lost)
 	var moments []*vfs.Mem
@@ -102,7 +100,7 @@ func (r *crashRun) afterFailedSync(t *testing.T, step string, mode vfs.CrashMode
 	}
 }
 
-// leftBy is what a log holds after a crash at a moment.
+// leftBy returns the entries that a log holds after a crash on the given snapshot of the disk.
 func leftBy(t *testing.T, moment *vfs.Mem, mode vfs.CrashMode) []string {
 	t.Helper()
 	r := &crashRun{fs: moment.Clone(), cfg: crashConfig, now: compactionTime}

@@ -2,8 +2,7 @@ package log
 
 import "testing"
 
-// SizeBefore may leave out what lies between two entries of the index, and never
-// counts a byte too many.
+// SizeBefore may omit the bytes since the previous index entry, but never overcounts.
 func TestSizeBefore(t *testing.T) {
 	const interval = 200
 	l := mustOpen(t, newDisk(), Config{SegmentBytes: 1000, IndexIntervalBytes: interval})

@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// compactedSource is a log with a clean prefix of several segments and rows behind it.
+// compactedSource returns a log with a clean prefix of several segments, followed by rows.
 func compactedSource(t *testing.T) *Log {
 	t.Helper()
 	source := mustOpen(t, newDisk(), compactConfig)
@@ -30,7 +30,7 @@ func pullFrom(source *Log) func(context.Context, Piece) ([]byte, error) {
 	return func(_ context.Context, p Piece) ([]byte, error) { return source.ReadPiece(p) }
 }
 
-// copyRows appends the rows of one log above another's end to it.
+// copyRows appends the entries of from that lie beyond the end of to.
 func copyRows(t *testing.T, from, to *Log) {
 	t.Helper()
 	for index := to.LastIndex() + 1; index <= from.LastIndex(); index++ {
@@ -48,8 +48,7 @@ func copyRows(t *testing.T, from, to *Log) {
 	}
 }
 
-// A compacted log is sent with its files. A crash at any change of the disk leaves the
-// older log or the new one.
+// A compacted log is installed together with its files. A crash at any disk change leaves either the old log or the new one.
 func TestCompactedLogIsInstalled(t *testing.T) {
 	source := compactedSource(t)
 	snapshot, err := source.Snapshot()
@@ -75,7 +74,7 @@ func TestCompactedLogIsInstalled(t *testing.T) {
 		if stopped == nil {
 			stopped = l.ResetTo(snapshot)
 		}
-		_ = l.Close() // perhaps of a dead machine
+		_ = l.Close() // the machine may have crashed
 		fs.Crash(vfs.Lost, uint64(n))
 		l = mustOpen(t, fs, compactConfig)
 		if _, err := fs.Stat(filepath.Join(l.dir, installDir)); err == nil {
@@ -104,7 +103,7 @@ func TestCompactedLogIsInstalled(t *testing.T) {
 	}
 }
 
-// The same on a real disk, twice: the second replaces what the first installed.
+// A compacted log is installed twice on a real disk. The second installation replaces the first.
 func TestCompactedLogIsInstalledOnDisk(t *testing.T) {
 	source := compactedSource(t)
 	l := openOn(t, filepath.Join(t.TempDir(), "topic-0"), vfs.OS, compactConfig)
@@ -134,7 +133,7 @@ func TestCompactedLogIsInstalledOnDisk(t *testing.T) {
 	}
 }
 
-// What is not what the source has is not staged, and the log goes on as it was.
+// Files that differ from the source's are not staged, and the log stays unchanged.
 func TestStagedFilesAreChecked(t *testing.T) {
 	source := compactedSource(t)
 	snapshot, err := source.Snapshot()

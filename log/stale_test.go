@@ -10,8 +10,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A segment with more keys than are held at a time is compacted in shares of
-// them, and what is left is what one pass leaves.
+// A segment with more keys than fit in memory is compacted in shares of its keys, with the same result as a single pass.
 func TestCompactionOfManyKeys(t *testing.T) {
 	left := func(keys int) []byte {
 		cfg := compactConfig
@@ -46,8 +45,7 @@ func TestCompactionOfManyKeys(t *testing.T) {
 	}
 }
 
-// Segments of a dirty part that have too many keys together are compacted one
-// after the other.
+// If the dirty segments have too many keys together, they are compacted in several rounds.
 func TestCompactionEndsWhereKeysAreTooMany(t *testing.T) {
 	cfg := compactConfig
 	cfg.CompactionKeys = 100
@@ -66,8 +64,8 @@ func TestCompactionEndsWhereKeysAreTooMany(t *testing.T) {
 	}
 }
 
-// As in Kafka: the first record of a segment is the one that waits longest, and
-// a log that is wholly dirty is not more than wholly dirty.
+// As in Kafka, the maximum lag counts from a segment's first record, and the dirty ratio must exceed the threshold, so
+// a threshold of 1 is never reached.
 func TestWhenCompactionIsDue(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -95,8 +93,7 @@ func TestWhenCompactionIsDue(t *testing.T) {
 	}
 }
 
-// segment.ms rolls at an append only, by the records' own times, and
-// segment.jitter.ms makes it earlier.
+// segment.ms rolls only at an append, by the records' own timestamps. segment.jitter.ms makes the roll earlier.
 func TestSegmentsRollByAge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, jitter := range []time.Duration{0, 40 * time.Minute, 24 * time.Hour} {
@@ -126,8 +123,7 @@ func TestSegmentsRollByAge(t *testing.T) {
 	})
 }
 
-// The largest timestamp is looked for from the log start on, wherever in a
-// segment or a batch it lies.
+// The search for the largest timestamp starts at the log start, even within a segment or a batch.
 func TestMaxTimestampBehindTheLogStart(t *testing.T) {
 	l := mustOpen(t, newDisk(), Config{SegmentBytes: 1000})
 	putKind(t, l, 1, KindNoop, nil)

@@ -9,7 +9,7 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// prefixCases are workloads that end with a change of the members or the log start. None calls Sync.
+// prefixCases returns workloads that end with a change of the members or the log start. None calls Sync.
 func prefixCases() map[string][]crashStep {
 	cases := map[string][]crashStep{}
 	changes := map[string]Entry{
@@ -55,7 +55,7 @@ func filmSteps(t *testing.T, steps []crashStep) (r *crashRun, disks []*vfs.Mem) 
 	return r, append(disks, r.fs.Clone())
 }
 
-// afterCrash opens the log on a copy of the disk that has crashed.
+// afterCrash simulates a crash on a copy of the disk, and opens the log on that copy.
 func afterCrash(t *testing.T, disk *vfs.Mem, mode vfs.CrashMode, seed int) (*Log, *vfs.Mem) {
 	t.Helper()
 	disk = disk.Clone()
@@ -134,7 +134,7 @@ func TestFoundingSyncsNothing(t *testing.T) {
 	}
 }
 
-// An only voter loses entries that were noted as applied, and writes others under the same indexes and term.
+// A single voter loses entries that were noted as applied, and writes others with the same indexes and term.
 func TestAppliedNoteOfLostEntriesIsNotUsedAgain(t *testing.T) {
 	disk := newDisk()
 	l := mustOpen(t, disk, crashConfig)

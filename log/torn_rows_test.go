@@ -8,8 +8,7 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// rowsNotSynced is a log of 40 batches on a disk, whose rows are not synced. The batches
-// themselves may be.
+// rowsNotSynced returns a log of 40 batches whose rows are not synced. If syncBatches is true, the batches are.
 func rowsNotSynced(t *testing.T, syncBatches bool) (*vfs.Mem, *Log) {
 	t.Helper()
 	disk := newDisk()
@@ -32,9 +31,8 @@ func rowsNotSynced(t *testing.T, syncBatches bool) (*vfs.Mem, *Log) {
 	return disk, l
 }
 
-// The power fails while a row is synced that must not be lost. The disk may then hold this
-// row and lack older ones. This is no damage: the log opens, with all batches that were
-// synced.
+// The power fails during the sync of a row that must be durable. The disk may then hold this row and lack older ones.
+// That is not corruption: the log opens with all batches that were synced.
 func TestPowerCutWhileARowIsSynced(t *testing.T) {
 	for _, mode := range vfs.Modes {
 		for seed := range uint64(100) {
@@ -58,8 +56,8 @@ func TestPowerCutWhileARowIsSynced(t *testing.T) {
 	}
 }
 
-// A batch's row behind a row that was synced at once proves that all older rows were on the
-// disk. If one of them cannot be read, it was damaged later.
+// A batch's row after an immediately synced row proves that all older rows were on the disk. If one of them is
+// unreadable, it was damaged later.
 func TestDamagedRowBeforeASyncedOne(t *testing.T) {
 	disk, l := rowsNotSynced(t, true)
 	putKind(t, l, 1, KindVoid, nil)

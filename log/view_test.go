@@ -15,7 +15,7 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// racedHistory writes aborted and committed transactions over several segments; the last one is aborted.
+// racedHistory returns a script of aborted and committed transactions over several segments. The last one is aborted.
 func racedHistory() *crashScript {
 	w := &crashScript{seq: map[int64]int32{}}
 	w.add("founding", Entry{Kind: KindNoop}, Entry{Kind: KindConfiguration, Data: []byte("a")})
@@ -33,7 +33,7 @@ func racedHistory() *crashScript {
 // racedEnd is the log end offset after racedHistory.
 const racedEnd = 23
 
-// racedReaders each read once, and describe all that they got.
+// racedReaders each read once, and describe the result.
 var racedReaders = map[string]func(l *Log) (string, error){
 	"read committed":          func(l *Log) (string, error) { return readCommitted(l, 0, 1<<20) },
 	"read one aborted batch":  func(l *Log) (string, error) { return readCommitted(l, 7, 1) },
@@ -62,7 +62,7 @@ func readCommitted(l *Log, from int64, maxBytes int) (string, error) {
 	return fmt.Sprint(sumOf(b), aborted, v.StartOffset(), v.LastStableOffset(), v.HighWatermark(), v.EpochFor(v.StartOffset())), err
 }
 
-// racedChanges are all the ways in which records leave a log. Each adds its steps to the history.
+// racedChanges lists all the ways in which records leave a log. Each adds its steps to the history.
 var racedChanges = map[string]func(t *testing.T, w *crashScript){
 	"delete all records":  func(_ *testing.T, w *crashScript) { w.start("delete", func(*crashRun) int64 { return racedEnd }) },
 	"delete some records": func(_ *testing.T, w *crashScript) { w.start("delete", func(*crashRun) int64 { return 7 }) },
@@ -110,7 +110,7 @@ func installFrom(t *testing.T, w *crashScript, shorten func(*crashScript)) {
 	})
 }
 
-// startRun runs the steps on a new log, whose disk can be slowed down. The test fails if the log warns of anything.
+// startRun runs the steps on a new log, whose disk can be slowed down. The test fails if the log logs a warning.
 func startRun(t *testing.T, steps []crashStep) (*crashRun, *vfs.Err) {
 	t.Helper()
 	r := &crashRun{fs: newDisk(), cfg: crashConfig, now: compactionTime}
@@ -140,7 +140,7 @@ func runSteps(t *testing.T, r *crashRun, steps []crashStep, after func()) {
 	}
 }
 
-// outcomeOf is what a reader got, or the error that its client would see.
+// outcomeOf returns a reader's result, or the error that its client would see.
 func outcomeOf(got string, err error) string {
 	switch {
 	case errors.Is(err, ErrOutOfRange):
@@ -185,8 +185,8 @@ func (c *race) findAllowed(t *testing.T) {
 	}
 }
 
-// run holds up the reader, or the change, at its nth file operation, and runs the other meanwhile.
-// It reports whether there was such an operation.
+// run delays the reader, or the change, at its nth file operation, and runs the other meanwhile. It reports whether
+// there was such an operation.
 func (c *race) run(t *testing.T, slowReader bool, n int) (raced bool) {
 	r, faults, change := c.start(t)
 	l := r.log
@@ -217,8 +217,8 @@ func (c *race) run(t *testing.T, slowReader bool, n int) (raced bool) {
 	return true
 }
 
-// Whichever file operation of a reader or of a change is slow, the reader gets what it would get before the change or after it.
-// Only "read committed" meets every operation of a change, unless ONCELOG_SWEEP=full.
+// Whichever file operation of a reader or a change is slow, the reader sees the log either before or after the change.
+// Only "read committed" is raced against every operation of a change, unless ONCELOG_SWEEP=full.
 func TestReadersSeeOneConsistentLog(t *testing.T) {
 	for reader, read := range racedReaders {
 		for name, change := range racedChanges {

@@ -23,14 +23,13 @@ var (
 	fuzzSeed        = flag.Uint64("seed", 0, "run the append fuzz with this seed only")
 )
 
-// soloEvery is how often a bubble has one voter instead of three.
+// soloEvery selects the runs with one voter instead of three: one in this many.
 const soloEvery = 5
 
-// viaRaftEvery is how often a bubble with one voter appends through Raft, as while the
-// members change.
+// viaRaftEvery selects the single-voter runs that append through Raft, as during a membership change: one in this many.
 const viaRaftEvery = 2 * soloEvery
 
-// fuzzTime is how long the append fuzz runs.
+// fuzzTime returns how long the append fuzz runs.
 func fuzzTime() time.Duration {
 	if s, err := strconv.Atoi(os.Getenv("ONCELOG_FUZZ_SECONDS")); err == nil {
 		return time.Duration(s) * time.Second
@@ -62,7 +61,7 @@ type fuzzCount struct {
 	leaderships, acked, duplicates, kicks, cuts, transfers, diskErrors, reopened, powerCuts int
 
 	installs int // boundaries installed on followers
-	unseen   int // acked batches that retention deleted before anybody saw them
+	unseen   int // acked batches that retention deleted before they were observed
 }
 
 func (c *fuzzCount) add(o fuzzCount) {
@@ -85,21 +84,21 @@ func (c fuzzCount) String() string {
 		c.leaderships, c.acked, c.duplicates, c.kicks, c.cuts, c.transfers, c.diskErrors, c.reopened, c.powerCuts, c.installs, c.unseen)
 }
 
-// A fuzz is one bubble of the judge.
+// A fuzz is one run of the append fuzz, in its own bubble.
 type fuzz struct {
 	*cluster
 	seed uint64
-	ctx  context.Context // ends when the nemesis does
-	over chan struct{}   // closed when a producer that is stuck must give up
+	ctx  context.Context // canceled when the nemesis ends
+	over chan struct{}   // closed when a stuck producer must give up
 
-	said   lastLines   // what the nodes logged
-	ambush atomic.Bool // an election starts when the next proposal is about to be stored
+	logged lastLines   // the nodes' log output
+	ambush atomic.Bool // if set, an election starts just before the next proposal is stored
 
 	mu         sync.Mutex
 	count      fuzzCount
 	epochs     map[int32]bool
 	acked      map[ackKey]ackedBatch
-	seen       map[int64]seenBatch // by offset, what was committed
+	seen       map[int64]seenBatch // the committed batches, by offset
 	violations []string
 }
 
@@ -149,7 +148,7 @@ func (f *fuzz) violation(format string, args ...any) {
 	}
 }
 
-// runFuzz runs one bubble, in which nothing may be violated.
+// runFuzz runs one bubble, and fails the test on any violation.
 func runFuzz(t *testing.T, seed uint64, faulty func(*proposer) proposalTracker) fuzzCount {
 	count, violations := fuzzBubble(t, seed, faulty)
 	if len(violations) > 0 {
@@ -173,7 +172,7 @@ func fuzzBubble(t *testing.T, seed uint64, faulty func(*proposer) proposalTracke
 		if seed%3 == 0 {
 			f.cfg.Fsync = FsyncAlways
 		}
-		f.cfg.Logger = f.said.logger()
+		f.cfg.Logger = f.logged.logger()
 		if seed%2 == 0 {
 			f.keepLittle()
 		}
@@ -190,7 +189,7 @@ func fuzzBubble(t *testing.T, seed uint64, faulty func(*proposer) proposalTracke
 		}
 		crowd := 1 + f.intn(8)
 		if len(voters) == 1 {
-			crowd = 30 // rounds longer than what raft takes at once
+			crowd = 30 // so that rounds exceed Raft's batch size
 		}
 		for id := range int64(crowd) {
 			producers.Go(func() { (&fuzzProducer{f: f, id: id + 1, window: 1}).run() })
@@ -208,21 +207,22 @@ func fuzzBubble(t *testing.T, seed uint64, faulty func(*proposer) proposalTracke
 		for _, id := range f.members {
 			f.stop(id)
 		}
-		if f.said.losses > 0 { // the power is cut only with fsync=always
-			f.violation("%d times a replica missed entries that it had acknowledged", f.said.losses)
+		if f.logged.losses > 0 { // the power is cut only with fsync=always
+			f.violation("%d times a replica missed entries that it had acknowledged", f.logged.losses)
 		}
 		if len(f.violations) > 0 {
-			f.violations = append(f.violations, f.said.lines...)
+			f.violations = append(f.violations, f.logged.lines...)
 		}
 		count, violations = f.count, f.violations
 		count.leaderships = len(f.epochs)
 		count.acked = len(f.acked)
-		count.installs = f.said.installs
+		count.installs = f.logged.installs
 	})
 	return count, violations
 }
 
-// recover repairs everything and waits until all is acked and replicated.
+// recover ends all faults, and waits until everything is acknowledged and replicated. patience is the number of 10 s
+// waits for the producers.
 func (f *fuzz) recover(producers *sync.WaitGroup, patience int) {
 	f.heal()
 	for _, id := range f.members {
@@ -267,8 +267,7 @@ func (f *fuzz) recover(producers *sync.WaitGroup, patience int) {
 	f.violation("replicas do not become equal: %s", f.describe())
 }
 
-// level reports whether all replicas hold and have committed the same, and
-// retention has nothing left to delete.
+// level reports whether all replicas hold and have committed the same entries, and retention has nothing left to delete.
 func (f *fuzz) level() bool {
 	lead := f.leader()
 	if lead == nil {
@@ -308,7 +307,7 @@ func (f *fuzz) describe() string {
 	return s.String()
 }
 
-// raftStacks says where Raft's main goroutines are, which answer all requests of a group.
+// raftStacks returns the stacks of Raft's main goroutines, which handle all requests of a group.
 func raftStacks() string {
 	buf := make([]byte, 16<<20)
 	var found []string
@@ -320,8 +319,7 @@ func raftStacks() string {
 	return strings.Join(found, "\n\n")
 }
 
-// watch follows one node: its high watermark never falls within an epoch, and
-// what was once below it never changes.
+// watch checks one node until ctx is done: its high watermark must never fall, and the batches below it must never change.
 func (f *fuzz) watch(ctx context.Context, id int32) {
 	var last *Partition
 	var hw, from int64

@@ -19,7 +19,7 @@ func sizedBatch(size int) record.Batch {
 	return b.Build()
 }
 
-// BenchmarkLogAppend is the bare log: what BenchmarkAppend is measured against.
+// BenchmarkLogAppend measures the bare log, as the baseline for BenchmarkAppend.
 func BenchmarkLogAppend(b *testing.B) {
 	l, err := log.Open(b.TempDir(), log.Config{}, log.Options{})
 	if err != nil {
@@ -95,8 +95,7 @@ func benchPartition(b *testing.B, policy Fsync) (*Node, *Partition) {
 	return n, p
 }
 
-// BenchmarkOpenGroups is the start of a node with many single-voter groups:
-// created, and opened again.
+// BenchmarkOpenGroups measures the start of a node with many single-voter groups, when they are created and when they are reopened.
 func BenchmarkOpenGroups(b *testing.B) {
 	for _, groups := range []int32{1, 50, 1000} {
 		b.Run(fmt.Sprintf("groups=%d", groups), func(b *testing.B) {
@@ -121,7 +120,7 @@ func BenchmarkOpenGroups(b *testing.B) {
 	}
 }
 
-// openGroups opens partitions from 32 goroutines and waits until all lead.
+// openGroups opens partitions from 32 goroutines, and waits until all are ready as leaders.
 func openGroups(tb testing.TB, n *Node, groups int32) {
 	var next atomic.Int32
 	done := make(chan error, 32)
@@ -154,9 +153,8 @@ func openGroups(tb testing.TB, n *Node, groups int32) {
 	}
 }
 
-// BenchmarkStart is the start of a partition that was closed well, up to its first
-// commit, by how many small batches its log holds. The first start after the log was
-// written, by package log alone, is told apart.
+// BenchmarkStart measures the start of a cleanly closed partition up to its first commit, by the number of small
+// batches in its log. The first start, after package log alone has written the log, is reported separately.
 func BenchmarkStart(b *testing.B) {
 	for _, batches := range []int{100_000, 10_000_000} {
 		b.Run(fmt.Sprintf("batches=%d", batches), func(b *testing.B) {
@@ -174,7 +172,7 @@ func BenchmarkStart(b *testing.B) {
 
 var benchID = PartitionID{TopicID: [16]byte{1}}
 
-// writeLog makes the log of an only voter, with so many batches of a small record.
+// writeLog creates the log of a single voter, with the given number of small batches.
 func writeLog(b *testing.B, dir string, batches int) {
 	l, err := log.Open(filepath.Join(dir, benchID.String()), log.Config{}, log.Options{})
 	if err != nil {
@@ -200,8 +198,8 @@ func writeLog(b *testing.B, dir string, batches int) {
 	}
 }
 
-// benchStart starts a node with the partition, has it commit a batch and closes it. It
-// returns how long the start took, in ms.
+// benchStart starts a node with the partition, commits a batch, and closes the node. It returns the time until the
+// commit, in milliseconds.
 func benchStart(b *testing.B, dir string) float64 {
 	began := time.Now()
 	n, err := Open(Config{NodeID: 1, Dir: dir})

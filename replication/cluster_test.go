@@ -19,8 +19,7 @@ import (
 	"github.com/oncelog/oncelog/replication/transport"
 )
 
-// A cluster is three nodes in one process, joined by memory, on disks in
-// memory that can fail.
+// A cluster is a set of nodes in one process, connected in memory, on in-memory disks that can fail.
 type cluster struct {
 	t    testing.TB
 	spec Spec
@@ -28,17 +27,17 @@ type cluster struct {
 
 	members []int32      // the nodes, all of them voters
 	elects  bool         // the nodes start elections by themselves
-	delay   atomic.Int64 // of the network, at most this many us each way
+	delay   atomic.Int64 // the network's maximum one-way delay, in microseconds
 
 	mu      sync.Mutex
 	rng     *rand.Rand
 	nodes   map[int32]*Node
-	cut     map[[2]int32]bool                  // direction from, to
+	cut     map[[2]int32]bool                  // keyed by {from, to}
 	sent    map[[2]int32]chan struct{}         // closed when the newest request has arrived
-	resumed map[[2]int32]time.Time             // when a node heard another again
-	silent  map[int32]bool                     // a node hears no answers to its pings; all else goes on
-	passes  func(from, to int32, req any) bool // says which requests arrive; nil: all
-	changed wakeup                             // a node started, or a link changed
+	resumed map[[2]int32]time.Time             // when a node regained contact with another
+	silent  map[int32]bool                     // the node gets no responses to its pings; all other traffic continues
+	passes  func(from, to int32, req any) bool // reports whether a request is delivered; nil delivers all
+	changed wakeup                             // signaled when a node starts or a link changes
 	tasks   sync.WaitGroup
 	mem     map[int32]*vfs.Mem
 	disk    map[int32]*vfs.Err
@@ -81,7 +80,7 @@ func (c *cluster) startWith(id int32, spec Spec) error {
 	cfg.FS = c.disk[id]
 	cfg.links = memoryLinks{c, id}
 	cfg.manualElections = !c.elects
-	cfg.noteAppliedEvery = 5 // so that starts begin in the middle of the log
+	cfg.noteAppliedEvery = 5 // so that restarts resume in the middle of the log
 	n, err := Open(cfg)
 	if err != nil {
 		return err
@@ -105,7 +104,7 @@ func (c *cluster) stop(id int32) {
 	last := len(c.nodes) == 0
 	c.mu.Unlock()
 	if last {
-		defer c.tasks.Wait() // for the requests that are under way
+		defer c.tasks.Wait() // for the requests in flight
 	}
 	if n == nil {
 		return
@@ -121,7 +120,7 @@ func isDiskError(err error) bool {
 	return errors.Is(err, vfs.EIO) || errors.Is(err, vfs.ENOSPC) || errors.Is(err, log.ErrFailed) || errors.Is(err, vfs.ErrCrashed)
 }
 
-// partition is the replica on a node, nil while it is down.
+// partition returns the replica on a node, or nil while the node is down.
 func (c *cluster) partition(id int32) *Partition {
 	n := c.node(id)
 	if n == nil {
@@ -130,21 +129,21 @@ func (c *cluster) partition(id int32) *Partition {
 	return n.Partition(c.spec.ID)
 }
 
-// campaign has a replica start an election.
+// campaign makes a replica start an election.
 func (c *cluster) campaign(id int32) {
 	if p := c.partition(id); p != nil {
 		p.group.Load().campaign()
 	}
 }
 
-// silence has a node hear no answers to its pings, or hear them again.
+// silence sets whether a node misses the responses to its pings.
 func (c *cluster) silence(id int32, silent bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.silent[id] = silent
 }
 
-// leader is the ready leader of the highest epoch, nil if there is none.
+// leader returns the ready leader with the highest epoch, or nil if there is none.
 func (c *cluster) leader() *Partition {
 	var best *Partition
 	for _, id := range c.members {
@@ -162,7 +161,7 @@ func (c *cluster) intn(n int) int {
 	return c.rng.IntN(n)
 }
 
-// anyone is one of the nodes.
+// anyone returns a random node.
 func (c *cluster) anyone() int32 { return c.members[c.intn(len(c.members))] }
 
 func (c *cluster) chance(percent int) bool { return c.intn(100) < percent }
@@ -188,7 +187,7 @@ func (c *cluster) heal() {
 	c.passes = nil
 }
 
-// letPass has only those requests arrive for which passes returns true.
+// letPass delivers only those requests for which passes returns true.
 func (c *cluster) letPass(passes func(from, to int32, req any) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -202,8 +201,7 @@ func (c *cluster) isLost(from, to int32, req any) bool {
 	return passes != nil && !passes(from, to, req)
 }
 
-// memoryLinks joins the nodes of a cluster. Requests are copied, as a wire
-// would, and may take their time.
+// memoryLinks connects the nodes of a cluster. Requests are copied, as on a real network, and may be delayed.
 type memoryLinks struct {
 	c    *cluster
 	from int32
@@ -211,7 +209,8 @@ type memoryLinks struct {
 
 var errUnreachable = errors.New("unreachable")
 
-// up waits for the next change of the network only if the nodes elect by themselves. Other tests need Raft to keep trying.
+// up returns a channel that waits for the next network change if the node is unreachable, but only if the nodes start
+// elections by themselves. Other tests need Raft to keep retrying.
 func (m memoryLinks) up(to int32) <-chan struct{} {
 	m.c.mu.Lock()
 	changed := m.c.changed.next()
@@ -261,22 +260,22 @@ func (c *cluster) node(id int32) *Node {
 	return c.nodes[id]
 }
 
-// contact fences no leader by itself: that is tested on a real mesh.
+// contact fences a leader only if the test has silenced it. Fencing by lost contact is tested on a real mesh.
 func (m memoryLinks) contact(to int32) contact {
 	m.c.mu.Lock()
 	defer m.c.mu.Unlock()
 	return contact{recent: !m.c.silent[m.from], resumed: m.c.resumed[[2]int32{m.from, to}]}
 }
 
-// reachable is closed: requests to a node that is cut off take their time and fail.
+// reachable is a closed channel, so requests to a node that is cut off are sent, and fail after a delay.
 var reachable = func() chan struct{} {
 	c := make(chan struct{})
 	close(c)
 	return c
 }()
 
-// send keeps the order of the requests to a node, as a connection does, and takes
-// time to read their bytes, as one whose buffer is full.
+// send delivers the requests to a node in order, as a connection does. It pauses before it reads their bytes, like a
+// connection whose buffer is full.
 func (m memoryLinks) send(to int32, id PartitionID, generation uint32, req any, done func(any, error)) {
 	m.linger()
 	req = m.c.copyRequest(req)
@@ -348,7 +347,7 @@ func (c *cluster) copyRequest(req any) any {
 	}
 	a, ok := req.(*raft.AppendEntriesRequest)
 	if !ok {
-		return req // raft does not change the others
+		return req // Raft does not modify other requests
 	}
 	out := *a
 	out.Entries = make([]*raft.Log, len(a.Entries))

@@ -25,7 +25,7 @@ func TestStoredMembers(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		servers []raft.Server
-		short   int // bytes; 0: as raft encodes them
+		short   int // encoded size; 0 for Raft's own encoding
 	}{
 		{"one", []raft.Server{server(1, raft.Voter)}, 2},
 		{"none", nil, 1},
@@ -82,8 +82,7 @@ func FuzzMembers(f *testing.F) {
 	})
 }
 
-// A group that an older program founded has its members in raft's own form, in a
-// file beside the rows.
+// A group that an older release created has its members in Raft's own encoding, in a payload file.
 func TestGroupOfAnOlderProgramOpens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewMem()
@@ -106,8 +105,8 @@ func TestGroupOfAnOlderProgramOpens(t *testing.T) {
 	})
 }
 
-// What founds a partition is a folder and two files: an inode more for each of a
-// thousand partitions is what their creation takes longest with.
+// A new partition needs only a directory and two files. This matters because inodes dominate the time to create a
+// thousand partitions.
 func TestNewPartitionIsTwoFiles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewMem()

@@ -17,8 +17,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// With a full disk appends get KAFKA_STORAGE_ERROR,
-// reads go on, and with room again the partition comes back with all it had.
+// On a full disk, appends get KAFKA_STORAGE_ERROR and reads continue. With free space again, the partition recovers
+// with all its records.
 func TestFullDiskStopsAppendsOnly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewErr(vfs.NewMem())
@@ -48,8 +48,7 @@ func TestFullDiskStopsAppendsOnly(t *testing.T) {
 	})
 }
 
-// A node that stops while a partition is still offline, although its disk has room again, ends without the error of
-// then.
+// A node that stops while a partition is still offline, although its disk has free space again, does not return the old error.
 func TestStopAfterAFullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewErr(vfs.NewMem())
@@ -69,8 +68,7 @@ func TestStopAfterAFullDisk(t *testing.T) {
 	})
 }
 
-// A term or vote that cannot be stored is never acted on, and raft's panic on
-// it is not reached.
+// A term or vote that cannot be stored is never acted on, and does not make Raft panic.
 func TestSlotErrorTakesThePartitionOffline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewErr(vfs.NewMem())
@@ -94,8 +92,7 @@ func TestSlotErrorTakesThePartitionOffline(t *testing.T) {
 	})
 }
 
-// With fsync=always every acknowledged record is there after a power failure at any change
-// of the disk.
+// With fsync=always, every acknowledged record survives a power failure at any change of the disk.
 func TestFsyncAlwaysSurvivesPowerLoss(t *testing.T) {
 	for _, mode := range []vfs.CrashMode{vfs.Lost, vfs.Partly, vfs.Torn} {
 		for at := range 60 {
@@ -131,7 +128,7 @@ func TestFsyncAlwaysSurvivesPowerLoss(t *testing.T) {
 	}
 }
 
-// cutPower loses what n has not synced, and wants so much of partition 0 back.
+// cutPower discards the unsynced data of n, restarts the node, and checks the high watermark of partition 0.
 func cutPower(t *testing.T, disk *vfs.Mem, n *Node, highWatermark int64) {
 	t.Helper()
 	disk.Crash(vfs.Lost, 1)
@@ -169,7 +166,7 @@ func (d slowClean) MkdirAll(name string, perm fs.FileMode) error {
 	return d.FS.MkdirAll(name, perm)
 }
 
-// No compaction, however long, holds up the syncs that bound what is lost.
+// A long compaction does not delay the periodic syncs that bound data loss.
 func TestFsyncIntervalBesideACompaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewMem()
@@ -182,14 +179,14 @@ func TestFsyncIntervalBesideACompaction(t *testing.T) {
 		for range 3 {
 			mustAppend(t, p, Append{Batch: plainBatch(4), Acks: -1})
 		}
-		time.Sleep(time.Minute) // the compaction is under way
+		time.Sleep(time.Minute) // the compaction is running
 		mustAppend(t, p, Append{Batch: plainBatch(4), Acks: -1})
 		time.Sleep(1100 * time.Millisecond)
 		cutPower(t, disk, n, 16)
 	})
 }
 
-// flush.messages and flush.ms bound what a power cut may take.
+// flush.messages and flush.ms bound the loss in a power failure.
 func TestTopicFlushSettings(t *testing.T) {
 	for name, configs := range map[string][]log.Config{
 		"flush.messages=4":            {{FlushMessages: 4}},
@@ -217,7 +214,7 @@ func TestTopicFlushSettings(t *testing.T) {
 	}
 }
 
-// Settings that change while a partition comes back from a disk error count.
+// Settings that change while a partition recovers from a disk error take effect.
 func TestSettingsOfAReturningPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := openNode(t, vfs.NewMem())
@@ -264,7 +261,7 @@ func TestDeletedPartitionLeavesNothing(t *testing.T) {
 	})
 }
 
-// Retention is agreed, and the leader proposes it.
+// The leader proposes the new log start of retention through Raft.
 func TestRetentionRaisesTheLogStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := openNode(t, vfs.NewMem())
@@ -285,7 +282,7 @@ func TestRetentionRaisesTheLogStart(t *testing.T) {
 	})
 }
 
-// A restart above a moved boundary finds its log again.
+// A replica restarts correctly after its boundary has moved.
 func TestRestartAboveTheBoundary(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewMem()
@@ -315,8 +312,8 @@ func TestRestartAboveTheBoundary(t *testing.T) {
 	})
 }
 
-// The log start is only ever raised to what is committed, so a replica that starts
-// knows that much before any leader tells it; its boundary may lie further back.
+// The log start only rises to committed offsets, so a restarted replica knows that much is committed before any leader
+// contacts it. Its boundary may be lower.
 func TestReopenedReplicaIsCommittedUpToItsStart(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		for range 3 {
@@ -339,8 +336,8 @@ func TestReopenedReplicaIsCommittedUpToItsStart(t *testing.T) {
 	})
 }
 
-// goroutines counts those that have not ended. runtime.NumGoroutine may count dozens that have, while
-// the scheduler puts them aside.
+// goroutines counts the goroutines that have not exited. runtime.NumGoroutine may include dozens that have, until the
+// scheduler has recycled them.
 func goroutines() int {
 	buf := make([]byte, 16<<20)
 	return bytes.Count(buf[:runtime.Stack(buf, true)], []byte("\n\ngoroutine ")) + 1
@@ -368,7 +365,7 @@ func TestGoroutinesPerGroup(t *testing.T) {
 	})
 }
 
-// A week of an idle node is cheap: little ticks.
+// A week on an idle node is cheap, because few timers fire.
 func TestIdleWeek(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := openNode(t, vfs.NewMem())

@@ -2,7 +2,7 @@ package replication
 
 import "testing"
 
-// What a replica on node 2 of the voters 1, 2 and 3 decides from the others' answers.
+// The election decision of the replica on node 2, among voters 1, 2 and 3, follows from the others' responses.
 func TestDecideElection(t *testing.T) {
 	open := func(leader int32, index uint64) replicaStatus {
 		return replicaStatus{open: true, canVote: true, leader: leader, epoch: 3, lastTerm: 3, lastIndex: index}

@@ -19,25 +19,25 @@ import (
 	"github.com/oncelog/oncelog/replication/transport"
 )
 
-// A fleet is nodes in one bubble whose meshes meet on a network in memory.
+// A fleet is a set of nodes in one bubble, whose real meshes connect over an in-memory network.
 type fleet struct {
 	t       testing.TB
 	members []int32
 	network *memnet.Network
 	nodes   map[int32]*Node
 	disks   map[int32]*vfs.Mem
-	faults  map[int32]*vfs.Err // before the disks of running nodes
+	faults  map[int32]*vfs.Err // wrap the disks of running nodes
 	specs   []Spec
 	late    bool // a node that starts opens no partitions
-	existed bool // those that it opens were there before
-	said    lastLines
+	existed bool // the partitions that it opens existed before
+	logged  lastLines
 }
 
 func hostOf(id int32) string { return fmt.Sprint("node ", id) }
 
 func addressOf(id int32) string { return fmt.Sprintf("127.0.0.1:%d", 7000+id) }
 
-// inFleet runs a test in a bubble with three nodes that hold so many partitions.
+// inFleet runs a test in a bubble with three nodes and the given number of partitions.
 func inFleet(t *testing.T, partitions int, test func(t *testing.T, f *fleet)) {
 	t.Helper()
 	var replicas [][]int32
@@ -49,7 +49,7 @@ func inFleet(t *testing.T, partitions int, test func(t *testing.T, f *fleet)) {
 	inFleetOf(t, []int32{1, 2, 3}, replicas, test)
 }
 
-// inFleetOf is inFleet with the given nodes and the voters of each partition.
+// inFleetOf is like inFleet, with the given nodes and the voters of each partition.
 func inFleetOf(t *testing.T, members []int32, replicas [][]int32, test func(t *testing.T, f *fleet)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -86,7 +86,7 @@ func (f *fleet) start(id int32) {
 		f.t.Fatal(err)
 	}
 	f.faults[id] = vfs.NewErr(f.disks[id])
-	n, err := Open(Config{NodeID: id, Dir: "data", FS: f.faults[id], Logger: f.said.logger(), Mesh: &transport.Config{
+	n, err := Open(Config{NodeID: id, Dir: "data", FS: f.faults[id], Logger: f.logged.logger(), Mesh: &transport.Config{
 		ClusterID: "fleet", Listener: listener, Address: addressOf(id),
 		Dial: func(ctx context.Context, address string) (net.Conn, error) { return host.Dial(ctx, "tcp", address) },
 	}})
@@ -118,7 +118,7 @@ func (f *fleet) openAll(id int32) {
 	}
 }
 
-// stop ends a node as a killed process would: nothing is settled first.
+// stop closes a node without waiting for pending work, like a killed process.
 func (f *fleet) stop(id int32) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
@@ -128,7 +128,7 @@ func (f *fleet) stop(id int32) {
 	delete(f.nodes, id)
 }
 
-// isolate cuts a node off from the others, in one direction each or both.
+// isolate cuts a node's incoming links, its outgoing links, or both.
 func (f *fleet) isolate(id int32, in, out bool) {
 	for other := range f.disks {
 		if other != id && in {
@@ -147,8 +147,7 @@ func (f *fleet) heal(id int32) {
 	}
 }
 
-// write appends with acks=all wherever the leader is, as a client that retries,
-// and returns who took it.
+// write appends to partition i with acks=all, retrying like a client, and returns the replica that accepted the batch.
 func (f *fleet) write(i int) *Partition {
 	f.t.Helper()
 	return f.append(i, plainBatch(1))
@@ -213,7 +212,7 @@ func TestFailoverWhileAnotherNodeStarts(t *testing.T) {
 		f.stop(starting)
 		f.late = true
 		f.start(starting)
-		time.Sleep(5 * time.Second) // the nodes hear each other
+		time.Sleep(5 * time.Second) // until the nodes are in contact
 		f.stop(leader)
 		time.Sleep(2 * time.Second)
 		f.openAll(starting)
@@ -242,9 +241,9 @@ func TestLostElectionIsRepeated(t *testing.T) {
 	})
 }
 
-// A replica that campaigned while nobody heard it is many terms ahead. Its answers depose
-// every leader of an older term, and after an unclean shutdown it sends no vote requests,
-// which would tell the others its term. They must not need one election for each term.
+// A replica that campaigned while it was cut off is many terms ahead. Its responses depose every leader of an older
+// term, and after an unclean shutdown it sends no vote requests, from which the others would learn its term. They must
+// not need one election for each term.
 func TestLeaderMeetsAMuchNewerTerm(t *testing.T) {
 	inFleet(t, 1, func(t *testing.T, f *fleet) {
 		f.existed = true
@@ -273,8 +272,7 @@ func TestLeaderMeetsAMuchNewerTerm(t *testing.T) {
 	})
 }
 
-// A replica that starts knows the leader when it has asked, not when raft's next
-// heartbeat comes.
+// A restarted replica learns the leader from its own status query, without waiting for Raft's next heartbeat.
 func TestRestartedReplicaKnowsTheLeaderAtOnce(t *testing.T) {
 	inFleet(t, 1, func(t *testing.T, f *fleet) {
 		lead := f.write(0)
@@ -296,8 +294,7 @@ func TestRestartedReplicaKnowsTheLeaderAtOnce(t *testing.T) {
 	})
 }
 
-// A leader that is cut off must not take what it cannot keep: acks=1 stops
-// within a second.
+// A leader that is cut off must not accept records that it may lose, so even acks=1 fails within a second.
 func TestIsolatedLeaderIsFenced(t *testing.T) {
 	inFleet(t, 1, func(t *testing.T, f *fleet) {
 		old := f.write(0)
@@ -318,7 +315,7 @@ func TestIsolatedLeaderIsFenced(t *testing.T) {
 	})
 }
 
-// Restarted nodes find their leaders by asking, and no leader that is well is deposed.
+// Restarted nodes find their leaders by status queries, and no healthy leader is deposed.
 func TestRestarts(t *testing.T) {
 	inFleet(t, 6, func(t *testing.T, f *fleet) {
 		for i := range f.specs {

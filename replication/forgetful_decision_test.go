@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// What the forgetful replica on node 1 decides from the responses of the others.
+// The readmission decision of the forgetful replica on node 1 follows from the others' responses.
 func TestDecideReadmission(t *testing.T) {
 	type replies = map[int32]replicaStatus
 	three, five := []int32{1, 2, 3}, []int32{1, 2, 3, 4, 5}
@@ -73,7 +73,7 @@ func TestDecideReadmission(t *testing.T) {
 	}
 }
 
-// Only the first start of a cluster ends by a timer.
+// The wait for readmission ends by a timeout only at the first start of a cluster.
 func TestOnlyEmptyFoundersStopWaiting(t *testing.T) {
 	for quorum, want := range map[quorumKind][]bool{
 		noQuorum: {false, false, false}, intactMajority: {true, true, true}, allVoters: {true, true, true}, emptyMajority: {false, false, true},

@@ -39,7 +39,7 @@ func ledBy1(t *testing.T, synced bool, voters []int32, test func(t *testing.T, c
 	})
 }
 
-// crash ends a node, and takes from its disk what mode says.
+// crash stops a node, and discards data from its disk according to mode.
 func (c *cluster) crash(id int32, mode vfs.CrashMode, seed uint64) {
 	c.mem[id].CrashAfter(0, seed)
 	c.stop(id)
@@ -51,7 +51,7 @@ func (c *cluster) replaceDisk(id int32) {
 	c.disk[id] = vfs.NewErr(c.mem[id])
 }
 
-// reboot starts a node again after a crash, optionally with a new disk.
+// reboot crashes a node and starts it again, optionally with a new disk.
 func (c *cluster) reboot(id int32, mode vfs.CrashMode, newDisk bool) {
 	c.crash(id, mode, 1)
 	if newDisk {
@@ -62,14 +62,14 @@ func (c *cluster) reboot(id int32, mode vfs.CrashMode, newDisk bool) {
 	}
 }
 
-// wins reports whether a node wins one election.
+// wins starts an election on a node, and reports whether it is the leader 15 s later.
 func (c *cluster) wins(id int32) bool {
 	c.campaign(id)
 	time.Sleep(15 * time.Second)
 	return c.partition(id).Leadership().Ready
 }
 
-// sendOnlyTo lets only one node get entries, and only appends that begin before an index.
+// sendOnlyTo delivers only appends: those without entries, and those to node whose previous index is below before.
 func (c *cluster) sendOnlyTo(node int32, before uint64) {
 	c.letPass(func(_, to int32, req any) bool {
 		a, ok := req.(*raft.AppendEntriesRequest)
@@ -77,12 +77,12 @@ func (c *cluster) sendOnlyTo(node int32, before uint64) {
 	})
 }
 
-// Node 2 confirms a record and loses it in a power failure. Node 3 confirms it later. That makes two copies of five.
+// Node 2 confirms a record and loses it in a power failure. Node 3 confirms it later. That makes only two copies among five voters.
 func TestLostConfirmationDoesNotCount(t *testing.T) {
 	ledBy1(t, false, []int32{1, 2, 3, 4, 5}, func(t *testing.T, c *cluster) {
 		lead := c.partition(1)
 		c.sendOnlyTo(2, 1000)
-		fill(t, lead, 0, 100, 1) // more than one append takes
+		fill(t, lead, 0, 100, 1) // more than fit in one append
 		answered := make(chan error, 1)
 		go func() {
 			_, err := lead.Append(within(5*time.Minute), Append{Batch: plainBatch(1), Acks: -1})
@@ -221,7 +221,7 @@ func TestForgetfulReplicasVoteOnlyForTheMostCompleteLog(t *testing.T) {
 	})
 }
 
-// The controller has the old replicas deleted when SetVoters returns nil.
+// The controller deletes the old replicas when SetVoters returns nil, so the result must be confirmed.
 func TestSetVotersNeedsAConfirmedResult(t *testing.T) {
 	t.Run("a deposed leader", func(t *testing.T) {
 		ledBy1(t, false, []int32{1, 2, 3}, func(t *testing.T, c *cluster) {
@@ -247,8 +247,8 @@ func TestSetVotersNeedsAConfirmedResult(t *testing.T) {
 	})
 }
 
-// A leader that lacks committed records can only come from a fault beyond the guarantees. Here two nodes are told that their new
-// disks belong to a new partition. The third keeps its log, also after a restart.
+// A leader that lacks committed records can only result from a fault beyond the guarantees. Here two nodes with new
+// disks are started as if the partition were new. The third keeps its log, even after a restart.
 func TestFollowerKeepsCommittedRecordsThatItsLeaderLacks(t *testing.T) {
 	for _, snapshot := range []bool{false, true} {
 		t.Run(fmt.Sprint("snapshot ", snapshot), func(t *testing.T) {
@@ -329,8 +329,8 @@ func TestVotersDoNotWaitForTheTargetOfAMove(t *testing.T) {
 	}
 }
 
-// Only the leader has stored the promotion of an observer when it loses power. By its list, two of three voters are intact.
-// By their own list, they cannot elect a leader without it.
+// Only the leader has stored the promotion of an observer when it loses power. By its configuration, two of three
+// voters are intact. By their own configuration, they cannot elect a leader without it.
 func TestLeaderAfterAPromotionThatOnlyAForgetfulReplicaHas(t *testing.T) {
 	ledBy1(t, false, []int32{1, 2}, func(t *testing.T, c *cluster) {
 		c.spec.Replicas = []int32{1, 2, 3}

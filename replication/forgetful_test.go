@@ -9,10 +9,10 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// crash ends a node with its machine: what mode says is gone from the disk.
+// crash simulates a machine crash of a node, and discards data from its disk according to mode.
 func (f *fleet) crash(id int32, mode vfs.CrashMode) {
 	f.t.Helper()
-	f.disks[id].CrashAfter(0, 1) // the node must not write to the disk of after the crash
+	f.disks[id].CrashAfter(0, 1) // the node must not write to the disk after the crash
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	if err := f.nodes[id].Close(ctx); err != nil && !isDiskError(err) {
@@ -27,7 +27,7 @@ func (f *fleet) empty(id int32) {
 	f.disks[id] = vfs.NewMem()
 }
 
-// leads is the node that leads a partition, 0 if none does.
+// leads returns the node that leads a partition, or 0 if there is none.
 func (f *fleet) leads(i int) int32 {
 	for id, n := range f.nodes {
 		if n.Partition(f.specs[i].ID).Leadership().Ready {
@@ -50,8 +50,7 @@ func (f *fleet) uncleanVotes() (n int64) {
 	return n
 }
 
-// inLag runs a test where two of three nodes hold records that were acknowledged:
-// lead and holder, and the third was cut off.
+// inLag runs a test in which the nodes lead and holder have acknowledged records that the cut-off node behind lacks.
 func inLag(t *testing.T, test func(t *testing.T, f *fleet, lead, holder, behind int32)) {
 	t.Helper()
 	inFleet(t, 1, func(t *testing.T, f *fleet) {
@@ -89,7 +88,7 @@ func TestNoVoteAfterUncleanShutdown(t *testing.T) {
 				forget(f, holder)
 				f.heal(behind)
 				f.start(holder)
-				time.Sleep(45 * time.Second) // raft's own timers end too
+				time.Sleep(45 * time.Second) // long enough for Raft's own timers too
 				if now := f.leads(0); now != 0 {
 					t.Fatalf("node %d was elected, and the records that nodes %d and %d acknowledged are lost", now, lead, holder)
 				}
@@ -119,7 +118,7 @@ func TestNoVoteAfterUncleanShutdown(t *testing.T) {
 	}
 }
 
-// After a killed process or a clean shutdown of the machine, a replica votes at once.
+// After a killed process or a clean shutdown of the machine, a replica votes immediately.
 func TestReplicaWithACompleteLogVotes(t *testing.T) {
 	for name, restart := range map[string]func(f *fleet, id int32){
 		"killed":  func(f *fleet, id int32) { f.crash(id, vfs.Killed) },
@@ -147,7 +146,7 @@ func TestMajorityVotesAfterUncleanShutdowns(t *testing.T) {
 		name      string
 		forget    func(f *fleet, id int32)
 		who       func(lead, holder, behind int32) []int32
-		kept      bool // the acknowledged records are there
+		kept      bool // the acknowledged records survive
 		forgiving bool
 	}{
 		{

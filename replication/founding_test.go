@@ -65,7 +65,7 @@ func TestUnusedPartitionIsServed(t *testing.T) {
 		if low, err := p.DeleteRecords(t.Context(), -1); low != 0 || err != nil {
 			t.Errorf("delete records: %d, %v", low, err)
 		}
-		time.Sleep(time.Hour) // maintenance has nothing to do with it
+		time.Sleep(time.Hour) // maintenance must leave it alone
 		if hasFolder(disk, p) {
 			t.Error("reading or maintenance created the folder")
 		}
@@ -116,7 +116,7 @@ func checkEmpty(t *testing.T, l *log.Log) {
 	}
 }
 
-// Appends that come first at the same time are all stored, once each.
+// Concurrent first appends are each stored exactly once.
 func TestFirstAppendsTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := openNode(t, vfs.NewMem())
@@ -146,7 +146,7 @@ func TestFirstAppendsTogether(t *testing.T) {
 	})
 }
 
-// The first batch may open a transaction: its guard outlives the founding.
+// The first batch may open a transaction, so its guard must survive the creation of the log.
 func TestFirstAppendOfATransaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := openNode(t, vfs.NewMem())
@@ -182,7 +182,7 @@ func TestFoundingSurvivesPowerLoss(t *testing.T) {
 						acked = got.BaseOffset
 					}
 				}
-				_ = n.Close(t.Context()) // it may say that the disk crashed
+				_ = n.Close(t.Context()) // it may report the disk crash
 			})
 			disk.Crash(mode, uint64(at))
 			synctest.Test(t, func(t *testing.T) {
@@ -198,8 +198,8 @@ func TestFoundingSurvivesPowerLoss(t *testing.T) {
 	}
 }
 
-// After a restart a partition that was never used is as before. One whose folder is gone
-// is known to have lost its records.
+// After a restart, an unused partition is still unused. A partition whose directory is missing is recognized as having
+// lost its records.
 func TestUnusedOrLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk, logged := vfs.NewMem(), new(bytes.Buffer)
@@ -231,8 +231,8 @@ func TestUnusedOrLost(t *testing.T) {
 	})
 }
 
-// While the disk takes no new partition, the first append is refused; a later one finds
-// it usable. Deleting the partition meanwhile leaves nothing.
+// While the disk cannot create a partition, the first append is rejected, and a later one succeeds. Deleting the
+// partition meanwhile leaves no files.
 func TestFoundingOnABadDisk(t *testing.T) {
 	for _, rule := range []vfs.Rule{
 		{Op: vfs.OpWrite, Pattern: "*.raft", Error: vfs.ENOSPC},

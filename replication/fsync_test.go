@@ -12,16 +12,15 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// largeBatch has a record that fills some pages of a file.
+// largeBatch returns a batch whose record spans several pages of a file.
 func largeBatch(producerID int64, sequence int32) record.Batch {
 	b := record.NewBuilder(record.BuilderOptions{ProducerID: producerID, BaseSequence: sequence})
 	b.Append(record.Record{Timestamp: 1, Value: bytes.Repeat([]byte("x"), 20_000)})
 	return b.Build()
 }
 
-// A sync that fails is the last word on its bytes: they can be read, a later sync
-// succeeds, and they never get to the disk. Nothing may be acknowledged by them,
-// neither by the process that saw the error nor by one that follows in the same boot.
+// After a failed sync, its bytes can still be read and a later sync succeeds, but they never reach the disk. No
+// acknowledgement may rely on them, either in the process that saw the error or in a later one within the same boot.
 func TestRetryAfterFailedFsync(t *testing.T) {
 	for _, file := range []string{"*.log", "*.raft", "*.snapshot", "*.seal", "*"} {
 		for _, killed := range []bool{false, true} {

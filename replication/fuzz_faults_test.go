@@ -7,12 +7,12 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// The fuzz test must find bugs. Each of these is a proposer with one rule left out.
+// The fuzz test must find bugs. Each case is a proposer with one rule left out.
 func TestFuzzFindsFaults(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long test")
 	}
-	const bubbles = 100 // the rarest shows in every fourth
+	const bubbles = 100 // the rarest bug shows in one of four bubbles
 	for name, faulty := range map[string]func(*proposer) proposalTracker{
 		"stale commands are stored":             storeStale,
 		"batches are checked outside the round": checkOutside,
@@ -24,7 +24,7 @@ func TestFuzzFindsFaults(t *testing.T) {
 			for bubble := range uint64(bubbles) {
 				seed := bubble + 1
 				if strings.HasPrefix(name, "stale") {
-					seed *= viaRaftEvery // an only voter wins at once, before raft has refused its queue
+					seed *= viaRaftEvery // a sole voter wins immediately, before Raft has rejected its queue
 				}
 				if count, violations := fuzzBubble(t, seed, faulty); len(violations) > 0 {
 					t.Logf("found in bubble %d (%v): %.200s", bubble+1, count, violations[0])

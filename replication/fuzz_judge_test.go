@@ -6,23 +6,24 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A seenBatch is what was shown as committed at an offset.
+// A seenBatch identifies the batch that a replica exposed as committed at an offset.
 type seenBatch struct {
 	ackKey
-	crc   uint32 // the batch's own
-	whole uint32 // of all its bytes
+	crc   uint32 // the batch's CRC field
+	whole uint32 // checksum of all its bytes
 }
 
 func seenOf(b record.Batch) seenBatch {
 	return seenBatch{ackKey{b.ProducerID(), b.BaseSequence()}, b.CRC(), crc32.ChecksumIEEE(b)}
 }
 
-// sample remembers what a replica shows as committed. It must never differ.
+// sample records the committed batches of p between from and hw, and reports a violation if one differs from what was
+// seen earlier at its offset. It returns the offset to continue from.
 func (f *fuzz) sample(p *Partition, from, hw int64) int64 {
 	from = max(from, p.StartOffset())
 	bytes, err := p.Log().Read(nil, from, hw, 1<<20, true)
 	if err != nil {
-		return from // closed or truncated under us; the next time will do
+		return from // closed or truncated concurrently; the next call retries
 	}
 	for len(bytes) > 0 {
 		b, err := record.Peek(bytes)
@@ -44,7 +45,7 @@ func (f *fuzz) sample(p *Partition, from, hw int64) int64 {
 	return from
 }
 
-// judgeLogs checks the final logs: equal bytes, no gap, each acked batch once.
+// judgeLogs checks that the final logs are byte for byte equal, have no gap, and contain each acknowledged batch once.
 func (f *fuzz) judgeLogs() {
 	lead := f.leader()
 	if lead == nil {
@@ -89,8 +90,8 @@ func (f *fuzz) judgeLogs() {
 	}
 }
 
-// judgeOrder checks what the leader has: no offset and no sequence is left out.
-// All of it counts as seen.
+// judgeOrder checks that the leader's log, whole, skips no offset and no sequence, and records all its batches as seen.
+// It returns false if a batch is corrupt or at the wrong offset.
 func (f *fuzz) judgeOrder(offset int64, whole []byte) bool {
 	next, deleted := make(map[int64]int32), offset > 0
 	for len(whole) > 0 {

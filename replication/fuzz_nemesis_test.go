@@ -7,9 +7,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// temper gives the bubble its own pace: a network with or without delay, a
-// store that is quick or lets proposals queue up before it. A lone voter appends without
-// Raft, except in every other bubble.
+// temper randomizes the timing of the run: the network may have a delay, and the store may be slow enough for proposals
+// to queue up. A sole voter appends without Raft, except in one of viaRaftEvery runs.
 func (f *fuzz) temper(faulty func(*proposer) proposalTracker) {
 	f.delay.Store(int64(f.intn(2) * f.intn(2000)))
 	slow := f.intn(2) == 0
@@ -25,15 +24,15 @@ func (f *fuzz) temper(faulty func(*proposer) proposalTracker) {
 	}
 }
 
-// keepLittle has retention delete all but the newest segments, so that who was
-// away finds the leader's boundary behind what it has.
+// keepLittle makes retention delete all but the newest segments, so that a replica that was offline finds the leader's
+// boundary beyond the end of its own log.
 func (f *fuzz) keepLittle() {
 	f.spec.Log.SegmentBytes, f.spec.Log.RetentionBytes = 1<<10, int64(1+f.intn(8))<<10
 	f.cfg.RetentionCheckInterval = time.Duration(20+f.intn(200)) * time.Millisecond
 }
 
-// slowTracker makes raft's goroutine dawdle before it stores a proposal, and
-// lets a kick come just then, with the rest of the round still in raft's queue.
+// slowTracker delays Raft's goroutine before it stores a proposal, and may force an election at that moment, while the
+// rest of the round is still in Raft's queue.
 type slowTracker struct {
 	proposalTracker
 	o    *proposer
@@ -52,10 +51,10 @@ func (l slowTracker) claimProposal(term, ticket, storeTerm uint64) *proposal {
 	return l.proposalTracker.claimProposal(term, ticket, storeTerm)
 }
 
-// badDisksEvery is how often a bubble has disks that fail every other time.
+// In one of badDisksEvery runs, about half of the faults are disk failures.
 const badDisksEvery = 4
 
-// nemesis does its worst for a while.
+// nemesis injects a series of random faults.
 func (f *fuzz) nemesis() {
 	faults := 10
 	if f.seed%badDisksEvery == 1 {
@@ -83,7 +82,7 @@ func (f *fuzz) nemesis() {
 	}
 }
 
-// isolate cuts a node off in one direction or both, and has another elected.
+// isolate temporarily cuts a node off in one direction or both, and starts an election meanwhile.
 func (f *fuzz) isolate(id int32) {
 	f.count.cuts++
 	way := f.intn(3)
@@ -112,7 +111,7 @@ func (f *fuzz) transfer(to int32) {
 	}
 }
 
-// breakDisk lets some writes, syncs or truncations of a node fail.
+// breakDisk makes some writes, syncs or truncations of a node fail for a while.
 func (f *fuzz) breakDisk(id int32) {
 	f.count.diskErrors++
 	rule := vfs.Rule{
@@ -128,11 +127,11 @@ func (f *fuzz) breakDisk(id int32) {
 	f.disk[id].SetRules()
 }
 
-// reopen closes a node and opens it again; with fsync=always it loses power instead.
+// reopen restarts a node. With fsync=always it simulates a power failure instead of a clean shutdown.
 func (f *fuzz) reopen(id int32) {
 	f.count.reopened++
 	if f.cfg.Fsync == FsyncAlways {
-		f.mem[id].CrashAfter(0, f.seed) // before the node ends: it must not write to the disk of after the crash
+		f.mem[id].CrashAfter(0, f.seed) // before the node stops, so that it cannot write to the disk after the crash
 		f.stop(id)
 		f.mem[id].Crash([]vfs.CrashMode{vfs.Lost, vfs.Partly, vfs.Torn}[f.intn(3)], f.seed)
 		f.count.powerCuts++
@@ -148,8 +147,8 @@ func (f *fuzz) reopen(id int32) {
 	}
 }
 
-// ambushLeader has whoever leads kicked while it stores, so that the rest of a
-// round waits in raft's queue for the end of its term.
+// ambushLeader forces an election while the leader is storing a proposal, so that the rest of the round is still in
+// Raft's queue when the term ends.
 func (f *fuzz) ambushLeader() {
 	f.count.kicks++
 	f.ambush.Store(true)

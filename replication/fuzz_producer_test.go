@@ -12,21 +12,21 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A fuzzProducer is an idempotent client with up to five batches in flight,
-// that sends what is not acked again, in order, to whoever leads. Sometimes it
-// gives up on an answer and sends again while the first request still runs.
+// A fuzzProducer is an idempotent producer with up to five batches in flight. It resends unacknowledged batches, in
+// order, to the current leader. Sometimes it stops waiting for a response and retries while the first request is still
+// running.
 type fuzzProducer struct {
 	f       *fuzz
 	id      int64
 	next    int32     // first sequence of the next new batch
-	pending []*flight // from the oldest that is not acked on
-	window  int       // 1 until the first ack: a partition takes any first sequence of a producer it does not know (KIP-360)
+	pending []*flight // starts at the oldest unacknowledged batch
+	window  int       // 1 until the first ack, because a partition accepts any first sequence from an unknown producer (KIP-360)
 	late    sync.WaitGroup
-	refusal error // the last one
+	refusal error // the latest error
 }
 
-// A flight is a batch that is not acked yet, or follows one that is not. Without the latter
-// a partition could have stored five newer ones and not know the oldest any more.
+// A flight is a batch that is unacknowledged or follows an unacknowledged one. If the latter did not count, a partition
+// could store five newer batches and forget the oldest.
 type flight struct {
 	sequence int32
 	count    int
@@ -58,7 +58,7 @@ func (p *fuzzProducer) run() {
 	}
 }
 
-// target is who seems to lead; now and then another.
+// target returns the replica that appears to be the leader, or occasionally a random one.
 func (p *fuzzProducer) target() *Partition {
 	if p.f.chance(5) {
 		return p.f.partition(p.f.anyone())
@@ -66,7 +66,7 @@ func (p *fuzzProducer) target() *Partition {
 	return p.f.leader()
 }
 
-// send has all pending batches in flight at once and keeps what is not acked.
+// send sends all pending batches concurrently. Those that are not acknowledged stay pending.
 func (p *fuzzProducer) send(to *Partition) {
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	type result struct {
@@ -81,7 +81,7 @@ func (p *fuzzProducer) send(to *Partition) {
 		if fl.acked {
 			continue
 		}
-		for range 1 + p.f.intn(12)/11 { // now and then twice, on two connections
+		for range 1 + p.f.intn(12)/11 { // occasionally twice, as if on two connections
 			batch := p.batch(fl)
 			crc := batch.CRC()
 			lent := new(lease.Lease)
@@ -104,7 +104,7 @@ func (p *fuzzProducer) send(to *Partition) {
 	for ; waiting > 0; waiting-- {
 		select {
 		case r := <-results:
-			if p.response(r.fl, r.got, r.err, r.crc) {
+			if p.checkResponse(r.fl, r.got, r.err, r.crc) {
 				r.fl.acked = true
 			} else if r.fl == p.pending[0] {
 				p.refusal = r.err
@@ -128,13 +128,13 @@ func (p *fuzzProducer) send(to *Partition) {
 	time.Sleep(time.Duration(p.f.intn(60)) * time.Millisecond)
 }
 
-// batch encodes a flight: the same bytes each time it is sent.
+// batch encodes a flight. It returns the same bytes for every retry.
 func (p *fuzzProducer) batch(fl *flight) record.Batch {
 	return batchOf(p.id, 0, fl.sequence, fl.count)
 }
 
-// response checks one answer and remembers an ack.
-func (p *fuzzProducer) response(fl *flight, got Appended, err error, crc uint32) bool {
+// checkResponse validates the result of one append. It records an acknowledgment and reports whether there was one.
+func (p *fuzzProducer) checkResponse(fl *flight, got Appended, err error, crc uint32) bool {
 	if err != nil {
 		for _, allowed := range []error{
 			kerr.NotLeaderForPartition, kerr.RequestTimedOut, kerr.OutOfOrderSequenceNumber, kerr.KafkaStorageError,

@@ -36,8 +36,7 @@ func TestOneMarkerForATransaction(t *testing.T) {
 	})
 }
 
-// After a failed fsync the leader acknowledges nothing and steps down. The next leader
-// continues from what the disk has.
+// After a failed fsync the leader acknowledges nothing and steps down. The next leader continues from the data on disk.
 func TestFsyncErrorStopsAcks(t *testing.T) {
 	for _, acks := range []int16{1, -1} {
 		synctest.Test(t, func(t *testing.T) {

@@ -18,21 +18,21 @@ import (
 	"github.com/oncelog/oncelog/replication/transport"
 )
 
-// counting counts what nodes say about installed boundaries.
+// counting returns the number of snapshot installations that the nodes have logged.
 func (f *lastLines) counting() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.installs
 }
 
-// watched is a cluster whose log lines are kept.
-func watched(t *testing.T, test func(t *testing.T, c *cluster, lead *Partition, said *lastLines)) {
+// watched runs a test in a cluster whose log output is captured.
+func watched(t *testing.T, test func(t *testing.T, c *cluster, lead *Partition, logged *lastLines)) {
 	t.Helper()
-	said := new(lastLines)
-	inClusterWith(t, Config{Logger: said.logger()}, func(t *testing.T, c *cluster, lead *Partition) { test(t, c, lead, said) })
+	logged := new(lastLines)
+	inClusterWith(t, Config{Logger: logged.logger()}, func(t *testing.T, c *cluster, lead *Partition) { test(t, c, lead, logged) })
 }
 
-// fill appends so many batches of a producer, from a sequence on.
+// fill appends n batches of one producer, starting at sequence first.
 func fill(t *testing.T, p *Partition, first, n int32, acks int16) {
 	t.Helper()
 	for i := range n {
@@ -40,11 +40,11 @@ func fill(t *testing.T, p *Partition, first, n int32, acks int16) {
 	}
 }
 
-// wantSame fails unless a replica holds what the leader holds, soon.
+// wantSame waits until the replica on node id matches the leader, and fails the test if it does not.
 func wantSame(t *testing.T, c *cluster, id int32, lead *Partition) {
 	t.Helper()
 	for range 120 {
-		synctest.Wait() // what was just applied is said, and nothing more comes of it
+		synctest.Wait() // let the latest apply finish, including its log output
 		p := c.partition(id)
 		if p.Log().LastIndex() == lead.Log().LastIndex() && p.HighWatermark() == lead.HighWatermark() && p.StartOffset() == lead.StartOffset() {
 			break
@@ -59,8 +59,7 @@ func wantSame(t *testing.T, c *cluster, id int32, lead *Partition) {
 	wantEqual(t, p, lead)
 }
 
-// wantEqual compares the bytes of two replicas above both boundaries, and what
-// they know of producers and epochs.
+// wantEqual compares the bytes of two replicas above both boundaries, and their producer and epoch state.
 func wantEqual(t *testing.T, a, b *Partition) {
 	t.Helper()
 	from := max(a.Log().Boundary().NextOffset, b.Log().Boundary().NextOffset, a.StartOffset(), b.StartOffset())
@@ -93,10 +92,10 @@ func wantEqual(t *testing.T, a, b *Partition) {
 	}
 }
 
-// A leader asks its log for the entry before the first one it has, to go on
-// behind an installed boundary. Were it not found, it would install for ever.
+// To continue after an installed snapshot, a leader reads the entry that precedes its first one. If that entry were not
+// found, the leader would install the snapshot forever.
 func TestSnapshotIsInstalledOnce(t *testing.T) {
-	watched(t, func(t *testing.T, c *cluster, lead *Partition, said *lastLines) {
+	watched(t, func(t *testing.T, c *cluster, lead *Partition, logged *lastLines) {
 		fill(t, lead, 0, 5, -1)
 		c.isolate(3)
 		fill(t, lead, 5, 20, -1)
@@ -114,10 +113,10 @@ func TestSnapshotIsInstalledOnce(t *testing.T) {
 		wantSame(t, c, 3, lead)
 		fill(t, lead, 28, 3, -1)
 		wantSame(t, c, 3, lead)
-		if n := said.counting(); n != 1 {
+		if n := logged.counting(); n != 1 {
 			t.Errorf("%d installs, want 1", n)
 		}
-		// The follower leads with the producer's state of the boundary.
+		// The follower becomes leader with the producer state from the snapshot.
 		c.elect(3)
 		p := c.partition(3)
 		fill(t, p, 31, 2, -1)
@@ -127,10 +126,9 @@ func TestSnapshotIsInstalledOnce(t *testing.T) {
 	})
 }
 
-// Raft does not forget entries that an installed snapshot replaced when they
-// reached further than the snapshot does.
+// Raft does not forget the entries that an installed snapshot replaced if they extended beyond the snapshot.
 func TestDivergentLogIsLongerThanTheBoundary(t *testing.T) {
-	watched(t, func(t *testing.T, c *cluster, old *Partition, said *lastLines) {
+	watched(t, func(t *testing.T, c *cluster, old *Partition, logged *lastLines) {
 		fill(t, old, 0, 2, -1)
 		c.isolate(1)
 		fill(t, old, 2, 100, 1)
@@ -148,7 +146,7 @@ func TestDivergentLogIsLongerThanTheBoundary(t *testing.T) {
 		}
 		c.heal()
 		wantSame(t, c, 1, lead)
-		if n := said.counting(); n != 1 {
+		if n := logged.counting(); n != 1 {
 			t.Errorf("%d installs, want 1", n)
 		}
 		fill(t, lead, 5, 3, -1)
@@ -161,7 +159,7 @@ func TestDivergentLogIsLongerThanTheBoundary(t *testing.T) {
 // A snapshot that arrives late removes no entry that the follower holds and the leader may
 // have counted.
 func TestLateSnapshotRemovesNothing(t *testing.T) {
-	watched(t, func(t *testing.T, c *cluster, lead *Partition, said *lastLines) {
+	watched(t, func(t *testing.T, c *cluster, lead *Partition, logged *lastLines) {
 		fill(t, lead, 0, 5, -1)
 		if _, err := lead.DeleteRecords(t.Context(), -1); err != nil {
 			t.Fatal(err)
@@ -174,7 +172,7 @@ func TestLateSnapshotRemovesNothing(t *testing.T) {
 		fill(t, lead, 5, 10, -1)
 		wantSame(t, c, 2, lead)
 		wantSame(t, c, 3, lead)
-		installs := said.counting()
+		installs := logged.counting()
 		p := c.partition(2)
 		g := p.group.Load()
 		last, term := p.Log().LastIndex(), g.raft.CurrentTerm()
@@ -185,7 +183,7 @@ func TestLateSnapshotRemovesNothing(t *testing.T) {
 		for _, at := range []struct {
 			name        string
 			index, term uint64
-			leader      uint64 // term
+			leader      uint64 // the sender's term
 			want        bool
 		}{
 			{"at the boundary", snapshot.Boundary.Index, snapshot.Boundary.Term, term, true},
@@ -199,13 +197,13 @@ func TestLateSnapshotRemovesNothing(t *testing.T) {
 				t.Errorf("snapshot %s: %+v, %v, want success %v", at.name, response, err, at.want)
 			}
 		}
-		// One that overtakes an append meets raft, which must not take it either.
+		// A snapshot that overtakes an append reaches Raft, which must not accept it either.
 		for _, at := range []struct{ index, term uint64 }{{snapshot.Boundary.Index, snapshot.Boundary.Term}, {held.Index, held.Term}} {
 			if _, err := g.snapshots.Create(raft.SnapshotVersionMax, at.index, at.term, raft.Configuration{}, 1, nil); !errors.Is(err, errHeld) {
 				t.Errorf("create a snapshot of index %d, which is held: %v", at.index, err)
 			}
 		}
-		// A leader of a newer term is heard first, and is told success when it asks again.
+		// The first request from a leader of a newer term only updates the term. Its retry succeeds.
 		install := installOf(snapshot, held.Index, held.Term, term+1)
 		if response, err := g.transport.receive(install)(t.Context()); err == nil {
 			t.Errorf("snapshot of a newer term: %+v, want an error until the term is known", response)
@@ -213,9 +211,9 @@ func TestLateSnapshotRemovesNothing(t *testing.T) {
 		if response, err := g.transport.receive(install)(t.Context()); err != nil || !response.(*raft.InstallSnapshotResponse).Success {
 			t.Errorf("the same again: %+v, %v, want success", response, err)
 		}
-		if p.Log().LastIndex() < last || p.Log().Boundary().Index > held.Index || said.counting() != installs {
+		if p.Log().LastIndex() < last || p.Log().Boundary().Index > held.Index || logged.counting() != installs {
 			t.Errorf("index %d, boundary at %d, %d installs more: want all that there was up to %d",
-				p.Log().LastIndex(), p.Log().Boundary().Index, said.counting()-installs, last)
+				p.Log().LastIndex(), p.Log().Boundary().Index, logged.counting()-installs, last)
 		}
 	})
 }
@@ -236,10 +234,10 @@ func installOf(s log.Snapshot, index, term, leaderTerm uint64) *transport.Instal
 	return out
 }
 
-// The entry at the boundary is not there any more: who lacks just that one gets the
-// boundary, not the noop by which raft is told of its term.
+// The entry at the boundary has been deleted. A follower that lacks only that entry gets a snapshot, not the
+// placeholder noop that gives Raft the entry's term.
 func TestEntryAtTheBoundaryIsNotSent(t *testing.T) {
-	watched(t, func(t *testing.T, c *cluster, lead *Partition, said *lastLines) {
+	watched(t, func(t *testing.T, c *cluster, lead *Partition, logged *lastLines) {
 		fill(t, lead, 0, 5, -1)
 		wantSame(t, c, 3, lead)
 		c.isolate(3)
@@ -249,10 +247,10 @@ func TestEntryAtTheBoundaryIsNotSent(t *testing.T) {
 		if lacks, b := c.partition(3).Log().LastIndex()+1, lead.Log().Boundary().Index; lacks != b {
 			t.Fatalf("node 3 lacks index %d, the boundary is at %d", lacks, b)
 		}
-		synctest.Wait() // what raft read of the entry before it was deleted is on its way, and is lost
+		synctest.Wait() // a copy that Raft read before the deletion is in flight; let it get lost
 		c.heal()
 		wantSame(t, c, 3, lead)
-		if n := said.counting(); n != 1 {
+		if n := logged.counting(); n != 1 {
 			t.Errorf("%d installs, want 1", n)
 		}
 		fill(t, lead, 5, 3, -1)
@@ -260,10 +258,9 @@ func TestEntryAtTheBoundaryIsNotSent(t *testing.T) {
 	})
 }
 
-// A leader reads for a follower what the log start has just left behind: that is not
-// there any more, and no disk error.
+// The leader reads an entry for a follower just after the log start has passed it. The result is "not found", not a disk error.
 func TestEntryIsDeletedWhileItIsRead(t *testing.T) {
-	watched(t, func(t *testing.T, c *cluster, lead *Partition, said *lastLines) {
+	watched(t, func(t *testing.T, c *cluster, lead *Partition, logged *lastLines) {
 		fill(t, lead, 0, 5, -1)
 		if _, err := lead.DeleteRecords(t.Context(), 3); err != nil {
 			t.Fatal(err)
@@ -287,9 +284,9 @@ func TestEntryIsDeletedWhileItIsRead(t *testing.T) {
 	})
 }
 
-// A snapshot that is damaged, too large or another's changes nothing.
+// A snapshot that is corrupt, too large or inconsistent with its request changes nothing.
 func TestSnapshotThatIsNone(t *testing.T) {
-	watched(t, func(t *testing.T, c *cluster, lead *Partition, said *lastLines) {
+	watched(t, func(t *testing.T, c *cluster, lead *Partition, logged *lastLines) {
 		fill(t, lead, 0, 5, -1)
 		if _, err := lead.DeleteRecords(t.Context(), -1); err != nil {
 			t.Fatal(err)
@@ -299,7 +296,7 @@ func TestSnapshotThatIsNone(t *testing.T) {
 			t.Fatal(err)
 		}
 		wantSame(t, c, 2, lead)
-		installs := said.counting()
+		installs := logged.counting()
 		p := c.partition(2)
 		g := p.group.Load()
 		damaged := installOf(snapshot, 1000, 9, g.raft.CurrentTerm())
@@ -325,15 +322,15 @@ func TestSnapshotThatIsNone(t *testing.T) {
 			if _, err := g.transport.receive(install)(t.Context()); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("snapshot was answered with %v, want an error with %q", err, want)
 			}
-			if p.Log().LastIndex() < before || said.counting() != installs {
+			if p.Log().LastIndex() < before || logged.counting() != installs {
 				t.Errorf("log ends at %d, want %d at least", p.Log().LastIndex(), before)
 			}
 		}
 	})
 }
 
-// A node whose folder was emptied is given all partitions again, those that its
-// leaders hold whole and those that begin behind a boundary.
+// A node whose data directory was wiped receives all partitions again, both those with a complete log and those that
+// start after a boundary.
 func TestWipedNodeIsRebuilt(t *testing.T) {
 	inFleet(t, 6, func(t *testing.T, f *fleet) {
 		for i := range f.specs {
@@ -378,7 +375,7 @@ func TestWipedNodeIsRebuilt(t *testing.T) {
 	})
 }
 
-// contentsOf is the newest value of each key that a replica shows, tombstones left out.
+// contentsOf returns the latest committed value of each key in a replica, omitting deleted keys.
 func contentsOf(t *testing.T, p *Partition) map[string]string {
 	t.Helper()
 	b, err := p.Log().Read(nil, p.StartOffset(), p.HighWatermark(), 1<<30, true)
@@ -405,10 +402,10 @@ func contentsOf(t *testing.T, p *Partition) map[string]string {
 	return newest
 }
 
-// A transfer of a compacted log that is cut off, whose leader is deposed or whose
-// files are compacted away begins anew, and the log below is whole until it is done.
+// The transfer of a compacted log restarts if it is interrupted, its leader is deposed or its files are compacted away.
+// The follower's existing log stays intact until the transfer is done.
 func TestInterruptedTransfer(t *testing.T) {
-	watched(t, func(t *testing.T, c *cluster, lead *Partition, said *lastLines) {
+	watched(t, func(t *testing.T, c *cluster, lead *Partition, logged *lastLines) {
 		for _, id := range c.members {
 			c.partition(id).SetConfig(log.Config{CleanupCompact: true, SegmentBytes: 1 << 10, MinCleanableRatio: -1})
 		}
@@ -437,9 +434,9 @@ func TestInterruptedTransfer(t *testing.T) {
 			c.isolate(3)
 			time.Sleep(time.Second)
 			write(lead, 20)
-			time.Sleep(30 * time.Second) // and a compaction
+			time.Sleep(30 * time.Second) // long enough for a compaction
 		}
-		if n := said.counting(); n != 0 || behind.EndOffset() != before {
+		if n := logged.counting(); n != 0 || behind.EndOffset() != before {
 			t.Errorf("%d installs, log end %d: nothing was cut off", n, behind.EndOffset())
 		}
 		c.heal()
@@ -462,8 +459,7 @@ func keyedBatch(i int) record.Batch {
 	return b.Build()
 }
 
-// A compacted log is installed with its files, on a follower that was
-// away and on one whose disk is empty.
+// A compacted log is installed with its files, on a follower that was offline and on one whose disk is empty.
 func TestCompactedLogIsSentToAFollower(t *testing.T) {
 	inFleet(t, 3, func(t *testing.T, f *fleet) {
 		for i := range f.specs {
@@ -481,7 +477,7 @@ func TestCompactedLogIsSentToAFollower(t *testing.T) {
 			return lead
 		}
 		for round, empty := range []bool{false, true, true, true} {
-			id, before := int32(round%3+1), f.said.counting()
+			id, before := int32(round%3+1), f.logged.counting()
 			for i := range f.specs {
 				write(i, 100)
 			}
@@ -492,7 +488,7 @@ func TestCompactedLogIsSentToAFollower(t *testing.T) {
 			for i := range f.specs {
 				write(i, 100)
 			}
-			time.Sleep(2 * time.Minute) // the leaders wait no longer for it, and compact
+			time.Sleep(2 * time.Minute) // the leaders stop waiting for the node and compact
 			f.start(id)
 			time.Sleep(30 * time.Second)
 			for i, spec := range f.specs {
@@ -504,7 +500,7 @@ func TestCompactedLogIsSentToAFollower(t *testing.T) {
 						p.Log().LastIndex(), p.HighWatermark(), b.Index, lead.Log().LastIndex(), lead.HighWatermark())
 				}
 				wantEqual(t, p, lead)
-				if got, want := f.said.counting(), before+len(f.specs); empty && got < want {
+				if got, want := f.logged.counting(), before+len(f.specs); empty && got < want {
 					t.Errorf("round %d: %d installs, want %d at least", round, got, want)
 				}
 				if got, want := contentsOf(t, p), contentsOf(t, lead); !maps.Equal(got, want) || len(got) != 17 {
@@ -519,7 +515,7 @@ func TestCompactedLogIsSentToAFollower(t *testing.T) {
 // Otherwise the log would have a newer term than the slot file, and would never open
 // again.
 func TestNothingIsInstalledOnAFailedDisk(t *testing.T) {
-	watched(t, func(t *testing.T, c *cluster, lead *Partition, said *lastLines) {
+	watched(t, func(t *testing.T, c *cluster, lead *Partition, logged *lastLines) {
 		fill(t, lead, 0, 5, -1)
 		if _, err := lead.DeleteRecords(t.Context(), -1); err != nil {
 			t.Fatal(err)

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// inCluster runs a test in a bubble with three nodes of which 1 leads.
+// inCluster runs a test in a synctest bubble with three nodes. Node 1 is the leader.
 func inCluster(t *testing.T, test func(t *testing.T, c *cluster, lead *Partition)) {
 	t.Helper()
 	inClusterWith(t, Config{}, test)
@@ -94,8 +94,8 @@ func TestFollowersLearnTheLeaderAndTheHighWatermark(t *testing.T) {
 	})
 }
 
-// A deposed leader may still send, in its own term, what its successor has put in
-// its log. A follower that has not stored that newer term stores none of it.
+// A deposed leader may still send, in its own term, entries that its successor has written to its log. A follower that
+// has not stored the newer term rejects them.
 func TestEntriesNewerThanTheirLeaderAreRefused(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		mustAppend(t, lead, Append{Batch: plainBatch(1), Acks: -1})
@@ -166,8 +166,8 @@ func TestDeposedLeaderAcksNothing(t *testing.T) {
 	})
 }
 
-// A node that answers again after a silence may have elected another
-// leader meanwhile. Pings do not say so; the group's own appends do.
+// A node that responds again after a silence may have elected another leader meanwhile. Pings do not reveal that; only
+// the group's own appends do.
 func TestFenceEndsWhenVotersConfirmTheLeader(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		if lead.Fenced() {
@@ -179,12 +179,12 @@ func TestFenceEndsWhenVotersConfirmTheLeader(t *testing.T) {
 		if !lead.Fenced() {
 			t.Error("nodes answer, and whether they have this leader still is not known")
 		}
-		time.Sleep(3 * time.Second) // longer than raft is silent
+		time.Sleep(3 * time.Second) // longer than Raft's idle interval
 		if !lead.Fenced() {
 			t.Error("time alone lifts the fence")
 		}
 		c.heal()
-		lead.Fenced() // which has the followers asked
+		lead.Fenced() // this triggers a check with the followers
 		time.Sleep(100 * time.Millisecond)
 		if lead.Fenced() {
 			t.Error("the followers had no other leader, and the fence stays")
@@ -216,7 +216,7 @@ func TestDeposedLeaderStaysFencedWhenNodesAnswerAgain(t *testing.T) {
 	})
 }
 
-// resume lets a node hear the others again as far as pings go.
+// resume records that a node's pings to the other nodes succeed again.
 func (c *cluster) resume(id int32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -231,7 +231,7 @@ func TestLeaderIsReadyOnlyAfterItsOwnEntry(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		epoch := lead.Leadership().Epoch
 		c.isolate(1)
-		c.campaign(1) // wins nothing: it stands for election without voters
+		c.campaign(1) // it cannot win, because it reaches no voter
 		time.Sleep(time.Second)
 		if l := lead.Leadership(); l.Ready || l.Epoch != epoch {
 			t.Errorf("a candidate shows %+v, want epoch %d and not ready", l, epoch)
@@ -270,7 +270,7 @@ func TestAppendIsBoundToItsEpoch(t *testing.T) {
 	})
 }
 
-// Appends wait during a transfer of the leadership, and the new leader has all of them.
+// Appends wait during a leadership transfer, and the new leader has all of them.
 func TestTransferDelaysAppends(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		c.delay.Store(500)
@@ -332,7 +332,7 @@ func TestTransferToALaggingReplicaFails(t *testing.T) {
 // If min.insync.replicas is above the majority, an append waits for more voters.
 func TestMinInSyncAboveTheMajority(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
-		mustAppend(t, lead, Append{Batch: plainBatch(1), Acks: -1, MinInSync: 7}) // more than there are
+		mustAppend(t, lead, Append{Batch: plainBatch(1), Acks: -1, MinInSync: 7}) // more than the number of replicas
 		c.isolate(3)
 		mustAppend(t, lead, Append{Batch: plainBatch(1), Acks: -1, MinInSync: 2})
 		_, err := lead.Append(within(time.Second), Append{Batch: plainBatch(1), Acks: -1, MinInSync: 3})

@@ -10,9 +10,9 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// failDisk connects a node whose disk fails by the given rules, and waits for the failure.
-// Then it cuts the node off, so that no leader brings it up to date, and returns when the
-// disk works and the log is open again. meanwhile, if not nil, runs before that.
+// failDisk applies the given fault rules to a node's disk, reconnects the node and waits for the failure. Then it cuts
+// the node off, so that no leader brings it up to date, calls meanwhile if it is not nil, and repairs the disk. It
+// returns the replica once its log is open again.
 func (c *cluster) failDisk(id int32, meanwhile func(), rules ...vfs.Rule) *Partition {
 	c.t.Helper()
 	p := c.partition(id)
@@ -79,8 +79,8 @@ func TestVotesAfterAHalfFinishedChange(t *testing.T) {
 	}
 }
 
-// replace has a node store so many batches that are never committed, because another node is
-// elected. The first node is still cut off when replace returns.
+// replace makes node id store the given number of batches that are never committed, because another node is elected.
+// Node id is still cut off when replace returns.
 func (c *cluster) replace(t *testing.T, id, batches int32) {
 	t.Helper()
 	c.elect(id)

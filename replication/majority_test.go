@@ -22,7 +22,7 @@ func TestNeverTwoLeaders(t *testing.T) {
 	for seed := range uint64(24) {
 		inFleet(t, 1, func(t *testing.T, f *fleet) {
 			rng := rand.New(rand.NewPCG(seed, 24))
-			for id := range int32(3) { // pings of the nodes have another phase in each round
+			for id := range int32(3) { // give the nodes' pings a different phase in each round
 				f.stop(id + 1)
 				time.Sleep(time.Duration(rng.IntN(250)) * time.Millisecond)
 				f.start(id + 1)
@@ -80,9 +80,8 @@ func TestOnlyVotersCountForTheFence(t *testing.T) {
 	})
 }
 
-// The fence is checked again before an append is answered: the leader may have been
-// replaced while the batch was stored. Here Raft's goroutine stops between the check and
-// the store, as in a paused process.
+// The fence is checked again before an append is acknowledged, because the leader may have been replaced while the
+// batch was stored. Here Raft's goroutine stalls between the check and the store, as in a paused process.
 func TestFenceIsCheckedBeforeTheAnswer(t *testing.T) {
 	var stall atomic.Int64
 	cfg := Config{faultyTracker: func(o *proposer) proposalTracker { return stallingTracker{o, &stall} }}
@@ -112,8 +111,7 @@ func (l stallingTracker) claimProposal(term, ticket, storeTerm uint64) *proposal
 	return l.proposalTracker.claimProposal(term, ticket, storeTerm)
 }
 
-// A pause that is too short for a new election makes no append fail: the leader asks its
-// voters before it refuses one.
+// A pause that is too short for a new election makes no append fail: the leader checks with its voters before it rejects one.
 func TestShortSilenceRefusesNothing(t *testing.T) {
 	for _, silence := range []time.Duration{300 * time.Millisecond, 700 * time.Millisecond, 900 * time.Millisecond} {
 		t.Run(silence.String(), func(t *testing.T) {
@@ -192,15 +190,14 @@ func TestStartingReplicaDeposesNoLeader(t *testing.T) {
 	})
 }
 
-// A replica that lost an election follows the winner, but Raft keeps it a candidate, which
-// ignores the next request to campaign for ten seconds. It must campaign at once all the
-// same.
+// A replica that lost an election follows the winner, but Raft keeps it a candidate, which ignores the next request to
+// campaign for ten seconds. It must campaign immediately nevertheless.
 func TestLostCandidateCampaignsAgain(t *testing.T) {
 	inFleet(t, 1, func(t *testing.T, f *fleet) {
 		lead := f.write(0)
 		loser := f.nodes[lead.node.cfg.NodeID%3+1].Partition(f.specs[0].ID)
 		f.isolate(loser.node.cfg.NodeID, true, true)
-		loser.group.Load().campaign() // nobody hears of it
+		loser.group.Load().campaign() // its requests reach no other node
 		time.Sleep(100 * time.Millisecond)
 		f.heal(loser.node.cfg.NodeID)
 		time.Sleep(5 * time.Second)
@@ -220,7 +217,7 @@ func strandLeader(t *testing.T, f *fleet) (old *Partition, epoch int32) {
 	epoch = old.Leadership().Epoch
 	f.isolate(old.node.cfg.NodeID, true, true)
 	time.Sleep(peerTimeout)
-	for l := old.Leadership(); l.Leader == old.node.cfg.NodeID && !l.Stranded; l = old.Leadership() { // Raft looks now and then
+	for l := old.Leadership(); l.Leader == old.node.cfg.NodeID && !l.Stranded; l = old.Leadership() { // Raft checks the lease periodically
 		changed := old.Moved()
 		if old.Leadership() == l {
 			<-changed
@@ -286,11 +283,11 @@ func TestStrandedLeaderServesOnlyCommittedRecords(t *testing.T) {
 	})
 }
 
-// Nodes that answer again prove nothing about the group. Until it has a leader, the
-// stranded one rejects no reader's offset.
+// Successful pings prove nothing about the group. Until the group has a leader, the stranded leader stays fenced and
+// rejects no reader's offset.
 func TestStrandedLeaderIsFencedThoughNodesAnswer(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
-		c.isolate(1) // pings are answered all the time
+		c.isolate(1) // pings still succeed
 		time.Sleep(peerTimeout)
 		if l := lead.Leadership(); !l.Stranded || !lead.Fenced() {
 			t.Errorf("%+v, fenced: %v, want it stranded and fenced", l, lead.Fenced())
@@ -301,8 +298,7 @@ func TestStrandedLeaderIsFencedThoughNodesAnswer(t *testing.T) {
 	})
 }
 
-// Once a stranded leader hears of a newer term, it leads no more, and clients are sent to
-// the new leader, also when it is cut off again.
+// Once a stranded leader learns of a newer term, it stops leading and redirects clients, even if it is cut off again.
 func TestNewerTermEndsStranding(t *testing.T) {
 	inFleet(t, 1, func(t *testing.T, f *fleet) {
 		old, epoch := strandLeader(t, f)
@@ -349,7 +345,7 @@ func TestCandidateEndsStranding(t *testing.T) {
 				ID:              []byte(serverID(candidate)),
 				Addr:            transport.CandidateName(candidate),
 			},
-			Term: uint64(epoch) + 1, LeadershipTransfer: true, // its log is empty: no vote for it
+			Term: uint64(epoch) + 1, LeadershipTransfer: true, // its log is empty, so it gets no vote
 		}
 		if _, err := old.group.Load().transport.receive(request)(t.Context()); err != nil {
 			t.Fatal(err)

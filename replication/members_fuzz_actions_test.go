@@ -12,7 +12,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// memberActions is what can happen, mostly to the given node. An action returns false if it is not possible now.
+// memberActions holds the fuzzer's actions, most of which affect the given node. An action returns false if it is not
+// currently possible.
 var memberActions = map[string]func(w *membersWorld, id int32) (detail string, done bool){
 	"move": func(w *membersWorld, _ int32) (string, bool) {
 		w.requestMove(w.drawVoters())
@@ -98,7 +99,7 @@ func (w *membersWorld) healAll() {
 	w.letPass(w.hasBudget)
 }
 
-// rewire draws anew which of the other nodes a node reaches.
+// rewire randomly chooses which of the other nodes a node can reach.
 func (w *membersWorld) rewire(id int32) (string, bool) {
 	var reached []int32
 	for _, other := range without(w.members, id) {
@@ -113,7 +114,8 @@ func (w *membersWorld) rewire(id int32) (string, bool) {
 	return fmt.Sprint(id, " reaches ", reached), true
 }
 
-// changeSides lets a node reach exactly those that it did not reach, if there are any.
+// changeSides inverts a node's links, so that it reaches exactly the nodes that it did not reach. It does nothing if no
+// link is cut.
 func (w *membersWorld) changeSides(id int32) (string, bool) {
 	others := without(w.members, id)
 	reached := slices.DeleteFunc(slices.Clone(others), func(other int32) bool { return !w.isCut(id, other) })
@@ -138,7 +140,7 @@ func (w *membersWorld) startNode(id int32) (string, bool) {
 	return "", false
 }
 
-// takeDown ends a node if it is running, and takes from its disk what mode says.
+// takeDown stops a node if it is running, and crashes its disk with the given mode.
 func (w *membersWorld) takeDown(id int32, mode vfs.CrashMode) {
 	w.checkReplicas()
 	if p := w.partition(id); p != nil {
@@ -150,7 +152,7 @@ func (w *membersWorld) takeDown(id int32, mode vfs.CrashMode) {
 	w.crash(id, mode, w.seed)
 }
 
-// mayRestart leaves a node down, or starts it again at once, perhaps with other links.
+// mayRestart randomly leaves a node down or restarts it immediately, possibly with different links.
 func (w *membersWorld) mayRestart(id int32) (string, bool) {
 	detail := fmt.Sprint(id)
 	switch w.random.IntN(4) {
@@ -180,7 +182,7 @@ func (w *membersWorld) mayForget(id int32) bool {
 	return forgetful <= w.meta.fewest/2 || !slices.Contains(w.meta.replicas, id)
 }
 
-// forget takes a node down and lets it lose data, if the guarantees allow that.
+// forget takes a node down and calls lose to destroy its data, if the guarantees allow that.
 func (w *membersWorld) forget(id int32, mode vfs.CrashMode, lose func()) (string, bool) {
 	if !w.mayForget(id) {
 		return "", false
@@ -217,7 +219,8 @@ func (w *membersWorld) removeDirectory(id int32) (string, bool) {
 	})
 }
 
-// burst gives the leader more records than one append to a follower takes. The last one waits long for its commit.
+// burst appends more records to the leader than fit in one request to a follower. The last append waits up to a minute
+// for its commit.
 func (w *membersWorld) burst(int32) (string, bool) {
 	p := w.leader()
 	if p == nil {

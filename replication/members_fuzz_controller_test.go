@@ -9,15 +9,15 @@ import (
 // An assignment is the partition's record in the metadata.
 type assignment struct {
 	version  int
-	replicas []int32 // all that hold the partition
+	replicas []int32 // all nodes that hold the partition
 	target   []int32
 	before   []int32 // the target before this one
 	adding   []int32
 	moving   bool
-	fewest   int // the group has at least so many voters until the move ends
+	fewest   int // the minimum number of voters until the move ends
 }
 
-// requestMove changes the target, also during another move.
+// requestMove changes the target replicas, even during another move.
 func (w *membersWorld) requestMove(target []int32) {
 	m := w.meta
 	adding := slices.DeleteFunc(slices.Clone(target), func(id int32) bool {
@@ -51,7 +51,7 @@ func (w *membersWorld) specOf(id int32) Spec {
 	return spec
 }
 
-// follow has a running node apply the newest metadata.
+// follow makes a running node apply the newest metadata.
 func (w *membersWorld) follow(id int32) {
 	n := w.node(id)
 	w.applied[id] = w.meta
@@ -87,7 +87,7 @@ func (w *membersWorld) continueMove() {
 	if !m.moving || slices.ContainsFunc(m.adding, isBehind) {
 		return
 	}
-	var lead *Partition // of those that the controller reaches
+	var lead *Partition // the newest leader that the controller can reach
 	for _, id := range m.replicas {
 		if p := w.partition(id); p != nil && !isBehind(id) && p.Leadership().Ready &&
 			(lead == nil || p.Leadership().Epoch > lead.Leadership().Epoch) {

@@ -33,7 +33,7 @@ func (w *membersWorld) lastAcked() int64 {
 	return w.last
 }
 
-// appendToLeaders gives a record to each replica that believes it leads, and reports whether one was acknowledged.
+// appendToLeaders appends a record to each replica that believes it is the leader, and reports whether any was acknowledged.
 func (w *membersWorld) appendToLeaders() (acknowledged bool) {
 	for _, id := range w.members {
 		if p := w.partition(id); p != nil && p.Leadership().Ready {
@@ -73,7 +73,7 @@ func (w *membersWorld) appendTo(p *Partition, timeout time.Duration) (acknowledg
 	return true
 }
 
-// checkHolders checks at the end of a move that a majority of the remaining replicas has all that was acknowledged before.
+// checkHolders checks at the end of a move that a majority of the remaining replicas has every record up to offset acked.
 func (w *membersWorld) checkHolders(target []int32, acked int64) {
 	holds := func(id int32) bool {
 		if p := w.partition(id); p != nil {
@@ -110,7 +110,7 @@ func (w *membersWorld) checkReplicas() {
 	}
 }
 
-// awaitAcknowledgement offers records until one is acknowledged, and reports whether that happened in time.
+// awaitAcknowledgement appends records until one is acknowledged, and reports whether that happened within limit.
 func (w *membersWorld) awaitAcknowledgement(limit time.Duration) bool {
 	for began := time.Now(); time.Since(began) < limit; time.Sleep(200 * time.Millisecond) {
 		if w.appendToLeaders() {

@@ -17,10 +17,10 @@ import (
 	"github.com/oncelog/oncelog/protocol/testseed"
 )
 
-// The members fuzzer moves one partition over five nodes, as the controller would, while links fail, nodes die, and replicas
-// lose their power, disks and directories. The nodes elect their leaders themselves. A seed draws the first voters, the delay
-// of the network, the weight of each action, and the actions. It does not fix the order of goroutines, so a failure reports
-// its whole story.
+// The members fuzzer moves one partition across five nodes, as the controller would, while links fail, nodes die, and
+// replicas lose their power, disks and directories. The nodes elect their leaders themselves. The seed determines the
+// initial voters, the network delay, the weight of each action, and the actions. It does not fix the order of
+// goroutines, so a failure reports its whole history.
 //
 //	members_fuzz_actions_test.go     what happens
 //	members_fuzz_controller_test.go  the metadata and the controller
@@ -36,7 +36,7 @@ func TestMembersFuzz(t *testing.T) {
 	if testing.Short() {
 		seeds = cmp.Or(*memberSeeds, 20)
 	}
-	defer debug.SetGCPercent(debug.SetGCPercent(400)) // a run keeps little, so collections would come very often
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // a run has a small live heap, so collections would be very frequent
 	var mu sync.Mutex
 	total := map[string]int{}
 	t.Run("seeds", func(t *testing.T) {
@@ -70,23 +70,23 @@ type membersWorld struct {
 	random *rand.Rand
 	began  time.Time
 
-	meta     assignment           // what the controller has decided
-	applied  map[int32]assignment // what each node knows of that
-	away     map[int32]bool       // the node and the controller do not reach each other
-	forgot   map[int32]bool       // the node has lost something, and has not been seen intact since
-	owes     map[int32]int64      // the log end that the node needs to be intact: all that was acknowledged when it last lost its log
+	meta     assignment           // the controller's current assignment
+	applied  map[int32]assignment // the assignment that each node has applied
+	away     map[int32]bool       // the node and the controller cannot reach each other
+	forgot   map[int32]bool       // the node has lost data and has not been seen intact since
+	owes     map[int32]int64      // the log end that the node needs to be intact: the acknowledged end when it last lost its log
 	endAtEnd map[int32]int64      // the log end of a node when it went down
 	appends  sync.WaitGroup
 
 	judgeMu   sync.Mutex      // guards the fields below
-	budget    map[int32]int   // how many more appends with entries reach a node; absent: all
-	acked     map[int64]int64 // by offset, the producer id that names the record
+	budget    map[int32]int   // how many more appends with entries may reach a node; unlimited if absent
+	acked     map[int64]int64 // by offset, the producer id that identifies the record
 	last      int64           // the highest acknowledged offset
 	records   int64
 	leaders   map[int32]int32 // by epoch
 	story     []string
 	counts    map[string]int
-	violation string // the first
+	violation string // the first violation
 }
 
 const memberSteps = 120
@@ -141,7 +141,8 @@ func newMembersWorld(t *testing.T, seed uint64) *membersWorld {
 	return w
 }
 
-// drawActions returns the names of actions, each as often as its weight in this run. Half of them are left out.
+// drawActions returns action names, each repeated according to its random weight in this run. About half of the actions
+// are left out.
 func (w *membersWorld) drawActions() []string {
 	actions := []string{"start", "start", "heal a link"}
 	for _, name := range slices.Sorted(maps.Keys(memberActions)) {
@@ -171,7 +172,7 @@ func (w *membersWorld) pick() int32 {
 	return id
 }
 
-// work lets the nodes follow the metadata, each leader take a record, and the controller take a step.
+// work makes the nodes apply the metadata, appends a record to each leader, runs one controller step and checks the replicas.
 func (w *membersWorld) work() {
 	w.followAll()
 	w.appendToLeaders()

@@ -13,7 +13,7 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// What a peer sends as a group's members must not end the process.
+// A malformed group configuration from a peer must not crash the process.
 func TestUnreadableMembersAreRefused(t *testing.T) {
 	good := raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{{ID: "1", Address: "1"}}})
 	for _, c := range []struct {
@@ -28,8 +28,8 @@ func TestUnreadableMembersAreRefused(t *testing.T) {
 	}
 }
 
-// A node follows as an observer, is given a vote when it holds the log, and is
-// taken off again; another leaves in its place. What was acked stays.
+// A node joins as an observer and becomes a voter when it has the log, while other members are removed. Acknowledged
+// records survive.
 func TestMembersChangeUnderLoad(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		for range 20 {
@@ -80,8 +80,8 @@ func TestMembersChangeUnderLoad(t *testing.T) {
 	})
 }
 
-// What a leader knew of a member that was taken off says nothing of it when it comes
-// back with an empty log: given a vote then, it would be missing for a majority.
+// The leader's progress data for a removed member must not apply when the member returns with an empty log. If it
+// became a voter then, it could not contribute to a majority.
 func TestAMemberThatReturnsIsNotCaughtUp(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		mustAppend(t, lead, Append{Batch: plainBatch(3), Acks: -1})
@@ -103,7 +103,7 @@ func TestAMemberThatReturnsIsNotCaughtUp(t *testing.T) {
 	})
 }
 
-// grow starts a node that is no member yet.
+// grow starts a node that is not yet a member.
 func (c *cluster) grow(t *testing.T, id int32) {
 	t.Helper()
 	c.members = append(c.members, id)
@@ -116,7 +116,7 @@ func (c *cluster) grow(t *testing.T, id int32) {
 	}
 }
 
-// Who is alone takes an observer and a second voter, and goes back to one.
+// A single node adds an observer, promotes it to a second voter, and shrinks back to one.
 func TestOneNodeGrowsAndShrinks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, Config{}, 1)

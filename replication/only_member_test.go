@@ -12,8 +12,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// Raft does not know of the appends of an only member. When it stores an entry of its own,
-// as after an election, all of them must stay.
+// Raft does not know about the appends of a sole member. When it stores an entry of its own, as after an election, all
+// of them must survive.
 func TestElectionAfterAppendsWithoutRaft(t *testing.T) {
 	onOne(t, func(t *testing.T, p *Partition) {
 		for range 10 {
@@ -36,7 +36,7 @@ func TestElectionAfterAppendsWithoutRaft(t *testing.T) {
 	})
 }
 
-// Appends and elections at the same time: what is acknowledged is in the log once.
+// With concurrent appends and elections, each acknowledged batch is in the log exactly once.
 func TestElectionsAmongAppendsWithoutRaft(t *testing.T) {
 	onOne(t, func(t *testing.T, p *Partition) {
 		var all sync.WaitGroup
@@ -74,7 +74,8 @@ func TestElectionsAmongAppendsWithoutRaft(t *testing.T) {
 	})
 }
 
-// An only member serves as soon as its first entry is stored. Raft then still reads the older ones, and panics if one is missing.
+// A sole member serves as soon as its first entry is stored. Raft is then still reading the older entries, and panics
+// if one is missing.
 func TestDeleteRecordsWhileRaftAppliesOldEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const records = 2000 // more than the log keeps in memory

@@ -95,7 +95,7 @@ func TestOneNodeAppendReadRestart(t *testing.T) {
 	})
 }
 
-// What is appended is a part of a request that may be a hundred times as large.
+// An idle log must not retain the appended batch, which is part of a request that may be a hundred times as large.
 func TestIdleLogKeepsNoRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := openNode(t, vfs.NewMem())

@@ -12,8 +12,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// Raft's goroutines of a past term may still want to send, with what the log says today.
-// Nothing of that leaves the node, whichever way it would go.
+// Raft's goroutines of a past term may still try to send the current contents of the log. No such request leaves the
+// node by any path.
 func TestPastTermSendsNothing(t *testing.T) {
 	append := func(match uint64) *raft.AppendEntriesRequest {
 		return &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: match, LeaderCommitIndex: match}
@@ -45,7 +45,7 @@ func TestPastTermSendsNothing(t *testing.T) {
 		},
 		"commit index": func(tr *groupTransport) error {
 			tr.sendCommitIndexTo(2, 1, 1, 1, func(bool) {})
-			return errTermOver // it has no answer
+			return errTermOver // it returns no result
 		},
 		"snapshot": func(tr *groupTransport) error {
 			return tr.InstallSnapshot("2", "2", &raft.InstallSnapshotRequest{Term: 1}, &raft.InstallSnapshotResponse{}, strings.NewReader(""))
@@ -63,7 +63,7 @@ func TestPastTermSendsNothing(t *testing.T) {
 				synctest.Wait()
 				if links.sent() > 0 {
 					t.Errorf("a %T of term 1 is sent in term 2", links.requests[0])
-					links.response()
+					links.timeOut()
 				}
 				if err := <-returned; !errors.Is(err, errTermOver) {
 					t.Errorf("it ends with %v, want %v", err, errTermOver)
@@ -73,9 +73,9 @@ func TestPastTermSendsNothing(t *testing.T) {
 	}
 }
 
-// With five voters, a sender of a deposed leader may sleep until its node leads again. If it
-// then sent what the log says today in its old term, a follower of that term would commit
-// an entry that a leader between the two can still replace.
+// With five voters, a sender of a deposed leader may sleep until its node leads again. If it then sent the current log
+// contents in its old term, a follower of that term would commit an entry that the leader of an intermediate term can
+// still replace.
 func TestPastTermCommitsNothing(t *testing.T) {
 	for name, write := range map[string]func(t *testing.T, lead *Partition){
 		"batch": func(t *testing.T, lead *Partition) { fill(t, lead, 20, 1, 1) },
@@ -113,7 +113,7 @@ func testPastTerm(t *testing.T, c *cluster, write func(t *testing.T, lead *Parti
 	termOf := func(p *Partition) uint64 { return p.group.Load().raft.CurrentTerm() }
 	past := termOf(one)
 
-	// Node 1 alone stores an entry. Its sender to node 5 sleeps longer and longer.
+	// Only node 1 stores an entry. Its sender to node 5 backs off for longer and longer.
 	attempts := make(chan time.Time, 1000)
 	c.letPass(func(from, to int32, req any) bool {
 		if a, ok := req.(*raft.AppendEntriesRequest); ok && from == 1 && to == 5 && len(a.Entries) > 0 {
@@ -130,7 +130,7 @@ func testPastTerm(t *testing.T, c *cluster, write func(t *testing.T, lead *Parti
 		}
 		last = next
 	}
-	time.Sleep(2200 * time.Millisecond) // until it sleeps again: Raft looks after up to 2 s whether there is more to send
+	time.Sleep(2200 * time.Millisecond) // until it sleeps again; Raft checks for more to send after up to 2 s
 
 	// Nodes 3 and 4 elect node 2, which stores an entry on its own disk only.
 	c.letPass(func(from, to int32, req any) bool {
@@ -157,7 +157,7 @@ func testPastTerm(t *testing.T, c *cluster, write func(t *testing.T, lead *Parti
 			entry, row.Term, err, termOf(five), past)
 	}
 
-	// The sender wakes up. Only what is of the past term reaches node 5.
+	// The sender wakes up. Only requests of the past term reach node 5.
 	c.letPass(func(from, to int32, req any) bool {
 		term, isLeaders := leaderTermOf(req)
 		return from == 1 && (to == 3 || to == 4 || to == 5 && isLeaders && term == past)
@@ -167,7 +167,7 @@ func testPastTerm(t *testing.T, c *cluster, write func(t *testing.T, lead *Parti
 		t.Errorf("node 5 is in term %d and has committed index %d, which only a later leader has committed", termOf(five), entry)
 	}
 
-	// Node 2 still leads the term between the two, and reaches node 5 first.
+	// Node 2 still leads the intermediate term, and reaches node 5 first.
 	c.letPass(func(from, to int32, _ any) bool { return from == 2 && to == 5 || from == 1 && (to == 3 || to == 4) })
 	time.Sleep(20 * time.Second)
 	c.heal()

@@ -11,9 +11,8 @@ import (
 	"github.com/oncelog/oncelog/replication/transport"
 )
 
-// An append without entries, to a follower that is known to hold all before it,
-// goes with the heartbeats, which may take a while: the append behind it is
-// answered before it is. A follower of a prompt group is told at once.
+// An empty append to a follower that is known to be up to date is sent with the heartbeats, which may take a while, so
+// the next append may complete first. In a prompt group it is sent immediately.
 func TestIdleAppendsKeepNoneWaiting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := openNode(t, vfs.NewMem())
@@ -37,7 +36,7 @@ func TestIdleAppendsKeepNoneWaiting(t *testing.T) {
 			}
 			success := &raft.AppendEntriesResponse{Success: true}
 			first := send(5)
-			links.answerWith(success, nil)
+			links.respondWith(success, nil)
 			if got := <-pipe.Consumer(); got != first {
 				t.Fatal("the first append is not answered first")
 			}
@@ -49,7 +48,7 @@ func TestIdleAppendsKeepNoneWaiting(t *testing.T) {
 				t.Error("what follows more than the follower is known to hold goes by another way than that")
 			}
 			slices.Reverse(links.waiting)
-			links.answerWith(success, nil)
+			links.respondWith(success, nil)
 			select {
 			case got := <-pipe.Consumer():
 				if prompt || got != next {
@@ -60,7 +59,7 @@ func TestIdleAppendsKeepNoneWaiting(t *testing.T) {
 					t.Error("the idle append keeps the one behind it waiting")
 				}
 			}
-			links.answerWith(success, nil)
+			links.respondWith(success, nil)
 			if got := <-pipe.Consumer(); got != idle {
 				t.Errorf("prompt %v: the idle append is not answered", prompt)
 			}

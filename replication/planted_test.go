@@ -18,8 +18,8 @@ import (
 
 var countedBug = flag.String("bug", "", "the bug of TestHowOftenABugIsFound")
 
-// plantedChecks lists how each bug of this package is found. The fuzzer looks for a bug in so many seeds as are expected to find it
-// ten times, and not at all if that takes too long. A test of its own must fail in any case.
+// plantedChecks lists how each planted bug of this package is found. The fuzzer runs enough seeds to be expected to
+// find the bug ten times, or none if that would take too long. The dedicated test must fail in any case.
 var plantedChecks = map[string]struct {
 	seeds uint64
 	test  string

@@ -9,8 +9,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// A follower whose entries were still under way when the others committed them is told of
-// the commit with the answer, and once.
+// A follower whose entries were still in flight when the others committed them is sent the commit index once, as soon
+// as its response arrives.
 func TestALateFollowerOfAPromptGroupIsToldOfTheCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := openNode(t, vfs.NewMem())
@@ -28,7 +28,7 @@ func TestALateFollowerOfAPromptGroupIsToldOfTheCommit(t *testing.T) {
 			sendRequest(tr, "2", late, func(a *raft.AppendEntriesResponse, err error) {
 				tr.recordAppendResult("2", late, a, tr.leaderSince, err)
 			})
-			links.answerWith(response, nil)
+			links.respondWith(response, nil)
 			synctest.Wait()
 			if !prompt {
 				if links.sent() > 0 {
@@ -39,7 +39,7 @@ func TestALateFollowerOfAPromptGroupIsToldOfTheCommit(t *testing.T) {
 			if links.sent() != 1 || links.requests[1].(*raft.AppendEntriesRequest).LeaderCommitIndex != end {
 				t.Fatalf("requests %v, want the commit index %d last", links.requests, end)
 			}
-			links.answerWith(response, nil)
+			links.respondWith(response, nil)
 			synctest.Wait()
 			if links.sent() > 0 {
 				t.Error("the commit index is sent again")

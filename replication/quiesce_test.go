@@ -10,15 +10,14 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// An append without entries that has nothing to say is held back until something changes.
-// Then Raft goes on without it, or it is sent.
+// An empty append that carries nothing new is held back until something changes. Then it is either sent or skipped.
 func TestIdleAppendsQuiesce(t *testing.T) {
 	const match, commit = 5, 5
 	for _, c := range []struct {
 		name  string
 		wake  func(tr *groupTransport, pipe *pipeline)
-		sent  bool // it, or the one that raft makes next
-		fails bool // raft is told that the pipeline ended
+		sent  bool // this append, or Raft's next one, is sent
+		fails bool // Raft gets an error that the pipeline has ended
 	}{
 		{"entries were stored", func(tr *groupTransport, _ *pipeline) { tr.unquiesce() }, false, false},
 		{"more is committed", func(tr *groupTransport, _ *pipeline) { tr.setCommitted(commit + 1) }, true, false},
@@ -55,7 +54,7 @@ func TestIdleAppendsQuiesce(t *testing.T) {
 				if err := idle(); err != nil {
 					t.Fatal(err)
 				}
-				links.answerWith(&raft.AppendEntriesResponse{Success: true, LastLog: match}, nil)
+				links.respondWith(&raft.AppendEntriesResponse{Success: true, LastLog: match}, nil)
 				<-pipe.Consumer()
 				before := links.sent()
 				returned := make(chan error, 2)

@@ -11,9 +11,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// A leader whose disk fails has the longest log and would win every election. It goes
-// offline instead, another replica leads at once, and it follows once the disk
-// works again.
+// A leader whose disk fails has the longest log and would win every election. It goes offline instead, another replica
+// takes over immediately, and it follows once the disk works again.
 func TestLeaderWithABrokenDisk(t *testing.T) {
 	for _, fault := range []error{vfs.ENOSPC, vfs.EIO} {
 		t.Run(fault.Error(), func(t *testing.T) {
@@ -40,9 +39,8 @@ func TestLeaderWithABrokenDisk(t *testing.T) {
 	}
 }
 
-// Raft stops reading a pipeline after the first answer that is no success. A sender that
-// waits for room at that moment must be released, or nothing is replicated to that
-// follower any more.
+// Raft stops reading a pipeline after the first unsuccessful response. A sender that is blocked on the full pipeline at
+// that moment must be released, or replication to that follower stops.
 func TestBadAnswerReleasesTheSender(t *testing.T) {
 	for _, c := range []struct {
 		name     string
@@ -74,12 +72,12 @@ func TestBadAnswerReleasesTheSender(t *testing.T) {
 					waits <- err
 				}()
 				synctest.Wait()
-				links.answerWith(c.response, c.err) // raft takes this one and then no more
+				links.respondWith(c.response, c.err) // the last response that Raft reads
 				if err := <-waits; !errors.Is(err, errPipelineBroken) {
 					t.Errorf("the sender that waited: %v, want %v", err, errPipelineBroken)
 				}
 				for range pipelineDepth - 1 {
-					links.answerWith(&raft.AppendEntriesResponse{Success: true}, nil) // nobody reads it
+					links.respondWith(&raft.AppendEntriesResponse{Success: true}, nil) // never read
 				}
 				if _, err := pipe.AppendEntries(&raft.AppendEntriesRequest{}, &raft.AppendEntriesResponse{}); !errors.Is(err, errPipelineBroken) {
 					t.Errorf("the next: %v, want %v", err, errPipelineBroken)
@@ -89,8 +87,8 @@ func TestBadAnswerReleasesTheSender(t *testing.T) {
 	}
 }
 
-// While Raft stops, it may skip a batch of committed entries and still apply the next. So a
-// replica that stops applies none, and all of them after its next start.
+// While Raft shuts down, it may skip a batch of committed entries and still apply the next. So a stopping replica
+// applies none, and applies all of them after its next start.
 func TestStoppingReplicaAppliesNothing(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		fill(t, lead, 0, 20, -1)
@@ -114,7 +112,7 @@ func TestStoppingReplicaAppliesNothing(t *testing.T) {
 	})
 }
 
-// Replicas agree on the log, not on where it is cut into segments.
+// Replicas agree on the log's contents, not on its segment boundaries.
 func TestReplicasRollSegmentsAnywhere(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		for i, id := range c.members {

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Each step towards other voters, and in which order they come.
+// Checks each step of a change of voters, and the order of the steps.
 func TestNextMemberStep(t *testing.T) {
 	now := time.Now()
 	voter := func(node int32) Member { return Member{Node: node, Voter: true, CaughtUp: now} }
@@ -58,8 +58,8 @@ func TestNextMemberStep(t *testing.T) {
 	}
 }
 
-// All voters are replaced, the leader among them, while an idempotent producer
-// writes. What it was told is there, once and in order.
+// All voters, including the leader, are replaced while an idempotent producer writes. Every acknowledged batch is in
+// the log once and in order.
 func TestVotersAreReplacedUnderLoad(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, _ *Partition) {
 		for _, id := range []int32{4, 5, 6} {
@@ -101,8 +101,8 @@ func TestVotersAreReplacedUnderLoad(t *testing.T) {
 	})
 }
 
-// insist appends one batch of an idempotent producer as a client does: again and
-// again, wherever the leader is.
+// insist appends one batch of an idempotent producer, retrying at the current leader as a client does until it
+// succeeds. It returns the batch's offset.
 func (c *cluster) insist(t *testing.T, sequence int32) int64 {
 	for {
 		if lead := c.leader(); lead != nil {
@@ -124,8 +124,8 @@ func kindOf(err error) error {
 	return kind
 }
 
-// move has the leader of the moment bring the group to other voters until they are.
-// Replicas that go are removed, and those that come open an empty log.
+// move calls SetVoters on the current leader until the voters are want. New replicas start with an empty log, and
+// departing replicas are removed.
 func (c *cluster) move(t *testing.T, want []int32) {
 	t.Helper()
 	for _, id := range want {

@@ -10,7 +10,7 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// renew has a node open its partition in another generation.
+// renew reopens a node's partition with the given recovery generation.
 func (c *cluster) renew(t *testing.T, id int32, past Recovery) *Partition {
 	t.Helper()
 	c.mu.Lock()
@@ -28,7 +28,7 @@ func (c *cluster) renew(t *testing.T, id int32, past Recovery) *Partition {
 	return p
 }
 
-// follow makes voters of nodes, which takes them as far as the leader.
+// follow adds the nodes as observers and then as voters, which brings them up to date with the leader.
 func follow(t *testing.T, lead *Partition, nodes ...int32) {
 	t.Helper()
 	for _, id := range nodes {
@@ -40,9 +40,9 @@ func follow(t *testing.T, lead *Partition, nodes ...int32) {
 	}
 }
 
-// A minority goes on without the majority, in a leader epoch that is new. The
-// majority comes back, elects a leader of its own, takes what nobody else gets,
-// and is heard by nobody; told of the new generation it follows, and all are equal.
+// A minority continues without the majority, in a new leader epoch. The majority returns, elects its own leader and
+// accepts records, but the survivor ignores it. Once its nodes learn of the new generation they follow the survivor,
+// and all logs are equal.
 func TestUncleanRecovery(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		for range 10 {
@@ -51,7 +51,7 @@ func TestUncleanRecovery(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		c.setCut(1, 3, true)
 		c.setCut(2, 3, true)
-		mustAppend(t, lead, Append{Batch: plainBatch(7), Acks: -1}) // which 3 never gets
+		mustAppend(t, lead, Append{Batch: plainBatch(7), Acks: -1}) // node 3 never gets this batch
 		c.stop(1)
 		c.stop(2)
 		c.heal()
@@ -90,16 +90,16 @@ func TestUncleanRecovery(t *testing.T) {
 			}
 			wantEqual(t, c.partition(id), alone)
 		}
-		c.renew(t, 3, Recovery{Generation: 1, Survivor: -1}) // a restart after all that
-		time.Sleep(4 * peerTimeout)                          // raft's own election: nobody kicks here
+		c.renew(t, 3, Recovery{Generation: 1, Survivor: -1}) // restart the survivor
+		time.Sleep(4 * peerTimeout)                          // wait for Raft's own election; nothing triggers one here
 		if p := c.partition(3); p.EndOffset() != 15 || p.Leadership().Leader < 0 && c.leader() == nil {
 			t.Errorf("restarted survivor: log end %d, want 15; %+v", p.EndOffset(), p.Leadership())
 		}
 	})
 }
 
-// Whatever write of the recovery the power fails at, it is done once when the
-// node is back. A survivor without a log leads nobody.
+// Whichever write of the recovery fails, the recovery takes effect exactly once after a restart. A survivor without a
+// log does not start.
 func TestUncleanRecoveryIsRepeated(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		for range 10 {

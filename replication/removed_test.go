@@ -9,7 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// isolateWithAnAppend cuts the leader, node 1, off while an append waits for its commit. The channel gets the answer.
+// isolateWithAnAppend cuts the leader, node 1, off while an append waits for its commit. The returned channel receives
+// the append's error.
 func (c *cluster) isolateWithAnAppend(t *testing.T, lead *Partition) <-chan error {
 	t.Helper()
 	mustAppend(t, lead, Append{Batch: plainBatch(1), Acks: -1})
@@ -69,7 +70,7 @@ func TestTheTermOfARemovedReplicaEndsWithItsTopic(t *testing.T) {
 	})
 }
 
-// afterAMove runs a test with a partition that had its only replica on node 1, and has it on node 2 now. Its log has 200 records.
+// afterAMove runs a test with a partition of 200 records whose only replica has moved from node 1 to node 2.
 func afterAMove(t *testing.T, test func(t *testing.T, c *cluster, joined Spec)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -104,7 +105,7 @@ func afterAMove(t *testing.T, test func(t *testing.T, c *cluster, joined Spec)) 
 	})
 }
 
-// letDetectorLook does for a minute what the detector of a node does by itself in a real cluster.
+// letDetectorLook simulates, for a minute, the checks that a node's failure detector runs in a real cluster.
 func (c *cluster) letDetectorLook(id int32) {
 	for range time.Minute / checkInterval {
 		time.Sleep(checkInterval)
@@ -114,7 +115,7 @@ func (c *cluster) letDetectorLook(id int32) {
 	}
 }
 
-// The beginning of the log says that node 1 is the only voter.
+// The first entries of the log name node 1 as the only voter.
 func TestAReplicaThatRestartsWhileItCatchesUpDoesNotLead(t *testing.T) {
 	afterAMove(t, func(t *testing.T, c *cluster, joined Spec) {
 		c.letPass(func(_, _ int32, req any) bool {

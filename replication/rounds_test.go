@@ -24,8 +24,8 @@ func TestStaleCommandBecomesAVoidRow(t *testing.T) {
 		term := g.raft.CurrentTerm()
 		stale := []command{
 			{kind: log.KindBatch, term: term - 1, ticket: 1, data: plainBatch(1)},   // of an older term
-			{kind: log.KindBatch, term: term, ticket: 1, data: plainBatch(1)},       // stored before
-			{kind: log.KindBatch, term: term, ticket: 1 << 40, data: plainBatch(1)}, // of no round
+			{kind: log.KindBatch, term: term, ticket: 1, data: plainBatch(1)},       // already stored
+			{kind: log.KindBatch, term: term, ticket: 1 << 40, data: plainBatch(1)}, // belongs to no round
 		}
 		for _, c := range stale {
 			g.propose(c)
@@ -56,7 +56,7 @@ func TestBatchesAfterARefusedOneAreRefused(t *testing.T) {
 	if q := o.claimProposal(4, 10, 4); q != entries[0] {
 		t.Fatal("the first is not claimed")
 	}
-	if q := o.claimProposal(4, 12, 4); q != nil { // raft refused 11
+	if q := o.claimProposal(4, 12, 4); q != nil { // Raft rejected ticket 11
 		t.Error("a batch was stored without its predecessor")
 	}
 	if q := o.claimProposal(4, 11, 4); q != nil {
@@ -76,8 +76,8 @@ func newTestProposal() *proposal {
 	return &proposal{kind: log.KindBatch, data: plainBatch(1), wake: make(chan struct{}, 1)}
 }
 
-// A batch stays exclusive to the store while that may read it: the caller's
-// context ends the wait for a commit, not the store's work.
+// The store keeps exclusive use of a batch while it may read it. Canceling the caller's context ends the wait for the
+// commit, but not the wait for the store.
 func TestCallerWaitsForTheStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})
@@ -117,8 +117,7 @@ func TestCallerWaitsForTheStore(t *testing.T) {
 	})
 }
 
-// The deadline of an append is for the other replicas: a batch that waits for an earlier one
-// is stored, however late that is.
+// The deadline of an append applies only to replication: a batch that waits for an earlier one is stored, however late.
 func TestQueuedBatchOutlivesItsDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})
@@ -148,7 +147,7 @@ func TestQueuedBatchOutlivesItsDeadline(t *testing.T) {
 	})
 }
 
-// gate holds the store between claiming a proposal and writing it.
+// gate blocks the store between claiming a proposal and writing it.
 type gate struct {
 	proposalTracker
 	release chan struct{}
@@ -172,7 +171,7 @@ func TestFollowerCommitsOnlyComparedEntries(t *testing.T) {
 	})
 }
 
-// Below the boundary everything is committed, and a request is moved up to it.
+// Everything below the boundary is committed, so a request is trimmed to start at the boundary.
 func TestRequestBelowTheBoundaryIsMovedUp(t *testing.T) {
 	onOne(t, func(t *testing.T, p *Partition) {
 		p.SetConfig(log.Config{SegmentBytes: 1 << 10})
@@ -205,7 +204,7 @@ func TestRequestBelowTheBoundaryIsMovedUp(t *testing.T) {
 	})
 }
 
-// A bug in the check refuses the appends that met it, and no other.
+// A panic in the check fails only the appends that were being checked.
 func TestPanicOfTheCheckKeepsTheTurn(t *testing.T) {
 	onOne(t, func(t *testing.T, p *Partition) {
 		check := p.proposer.checkRound

@@ -8,8 +8,8 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// A vote is written while a sync for another group runs. That sync fails, and the system
-// takes the vote for written, too. The next sync succeeds, but the vote is not on the disk.
+// A vote is written while a sync for another group runs. That sync fails, and the operating system marks the vote's
+// page as clean, too. The next sync succeeds, but the vote is not on the disk.
 func TestVoteWrittenDuringASyncThatFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := vfs.NewMem()
@@ -35,7 +35,7 @@ func TestVoteWrittenDuringASyncThatFails(t *testing.T) {
 	})
 }
 
-// A run that syncs before it answers does not vouch for what a killed run left unsynced.
+// A run with fsync=always does not vouch for data that a killed run left unsynced.
 func TestFsyncAlwaysAfterAKill(t *testing.T) {
 	disk := vfs.NewMem()
 	s := mustSlots(t, disk)

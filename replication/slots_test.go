@@ -47,7 +47,7 @@ func mustPut(t *testing.T, s *slots, v *slot, b hardState) {
 func TestSlotsKeepHardStates(t *testing.T) {
 	disk := vfs.NewMem()
 	s := mustSlots(t, disk)
-	const groups = 300 // more than the file's first size
+	const groups = 300 // more than fit in the file's initial size
 	for n := range int32(groups) {
 		v := mustClaim(t, s, n)
 		for term := uint64(1); term <= 3; term++ {
@@ -96,8 +96,7 @@ func TestSlotOfADeletedGroupIsUsedAgain(t *testing.T) {
 	}
 }
 
-// A crash at any change of the disk leaves the newest saved state, or the one that was
-// being written.
+// A crash at any disk operation leaves the newest saved state, or the one that was being written.
 func TestSlotsSurviveACrash(t *testing.T) {
 	for _, mode := range []vfs.CrashMode{vfs.Lost, vfs.Partly, vfs.Torn} {
 		for at := range 40 {
@@ -150,8 +149,8 @@ func TestSlotsSurviveFailedWrites(t *testing.T) {
 	}
 }
 
-// Where the first write of a block fails, the system may lose the block, and take
-// each later write and sync of it for done.
+// If the first write of a block fails, the operating system may lose the block and still report success for every later
+// write and sync of it.
 func TestSlotsInBlocksThatWereNeverWritten(t *testing.T) {
 	for _, last := range []int32{0, 255, 256, 600} {
 		mem := vfs.NewMem()
@@ -177,9 +176,8 @@ func TestSlotsInBlocksThatWereNeverWritten(t *testing.T) {
 	}
 }
 
-// A process that is killed just after the sync of a new part of the file has failed leaves
-// blocks that may lose what is written to them. The next one uses none of them. Parts in use
-// are written in place, so a full disk stops no start.
+// A process that is killed just after the sync of a new part of the file has failed leaves blocks that may lose writes.
+// The next process uses none of them. Parts in use are written in place, so a full disk does not prevent a start.
 func TestSlotsAfterAKillWhileTheFileGrows(t *testing.T) {
 	for _, used := range []int32{0, 1, 256} {
 		mem := vfs.NewMem()
@@ -238,7 +236,7 @@ func TestSlotsShareSyncs(t *testing.T) {
 	})
 }
 
-// slowSyncs is a disk whose syncs take a while, and are counted.
+// slowSyncs is a file system that delays and counts syncs.
 type slowSyncs struct {
 	vfs.FS
 	syncs atomic.Int64
@@ -260,8 +258,8 @@ func (f slowFile) Sync() error {
 	return f.File.Sync()
 }
 
-// Whatever byte of the slot file changes, the newest saved state is read, or the file is
-// refused. A file that was cut short never shows an older state.
+// Whichever byte of the slot file is corrupted, either the newest saved state is read or the file is rejected. A
+// truncated file never yields an older state.
 func TestDamagedSlots(t *testing.T) {
 	disk := vfs.NewMem()
 	s := mustSlots(t, disk)
@@ -299,7 +297,7 @@ func TestDamagedSlots(t *testing.T) {
 			read++
 			for n := range int32(3) {
 				got, want := mustClaim(t, again, n).value, hardState{term: uint64(n) + 3, voteTerm: uint64(n) + 3, candidate: "abcd"}
-				want.uncleanShutdown = !cut && at >= runRecordStart && at < runRecordEnd // how the last life ended is not known
+				want.uncleanShutdown = !cut && at >= runRecordStart && at < runRecordEnd // how the previous run ended is unknown
 				if got != want && !(cut && got == hardState{}) {
 					t.Errorf("byte %d, cut %v: ballot of %d is %+v, want %+v", at, cut, n, got, want)
 				}
@@ -309,12 +307,12 @@ func TestDamagedSlots(t *testing.T) {
 	t.Logf("%d damages: %d recovered, %d reported", read+refused, read, refused)
 }
 
-// The record of the last run decides whether the logs may lack something, and that is
-// saved before the new run is recorded.
+// The record of the previous run determines whether the logs may have lost data. That result is saved before the new
+// run is recorded.
 func TestUncleanShutdownIsDetected(t *testing.T) {
 	for _, c := range []struct {
 		name   string
-		synced bool // the first life
+		synced bool // the first run syncs every write
 		clean  bool
 		crash  vfs.CrashMode
 		forgot bool
@@ -326,7 +324,7 @@ func TestUncleanShutdownIsDetected(t *testing.T) {
 		{"power cut, all was synced", true, false, vfs.Lost, false},
 		{"stopped", false, true, vfs.Killed, false},
 	} {
-		for changes := range 12 { // of the disk, until the second life is cut short by another power cut
+		for changes := range 12 { // disk operations before the second run crashes
 			disk := vfs.NewMem()
 			if err := errors.Join(disk.MkdirAll("data", 0o755), disk.SyncDir(".")); err != nil {
 				t.Fatal(err)
@@ -360,7 +358,7 @@ func TestUncleanShutdownIsDetected(t *testing.T) {
 	}
 }
 
-// A slot file that was cut short takes a single voter no epoch back.
+// A truncated slot file does not lower the epoch of a sole voter.
 func TestTermFollowsTheLogOfAnOnlyVoter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := vfs.NewMem()

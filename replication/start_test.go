@@ -22,7 +22,7 @@ import (
 
 var startID = PartitionID{TopicID: [16]byte{7}}
 
-// A rowCounter counts the bytes read from sidecars, which hold what raft asks for.
+// A rowCounter counts the bytes read from sidecars, which hold the entry data that Raft reads.
 type rowCounter struct {
 	vfs.FS
 	read *atomic.Int64
@@ -47,7 +47,7 @@ func (f countedFile) ReadAt(b []byte, at int64) (int, error) {
 	return n, err
 }
 
-// The entries of a log that was closed well are not read again, however many there are.
+// The entries of a cleanly closed log are not read again, however many there are.
 func TestStartReadsNoOldEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const batches = 20_000
@@ -69,7 +69,7 @@ func TestStartReadsNoOldEntries(t *testing.T) {
 		if err := l.Close(); err != nil {
 			t.Fatal(err)
 		}
-		for start := range 3 { // the log was written by a program that notes nothing: the first start reads all
+		for start := range 3 { // the log has no record of its applied index, so the first start reads everything
 			read.Store(0)
 			n := openNode(t, rowCounter{disk, read})
 			p := openOne(t, n, 0)
@@ -88,7 +88,7 @@ func TestStartReadsNoOldEntries(t *testing.T) {
 	})
 }
 
-// A history is a replica's log as raft writes it, whose members change.
+// A history applies random operations to a replica's log as Raft would, including membership changes.
 type history struct {
 	*testing.T
 	random *rand.Rand
@@ -110,10 +110,10 @@ func (h *history) open() {
 	h.must(err)
 }
 
-// upTo is a random number from 1 to most.
+// upTo returns a random number from 1 to most.
 func (h *history) upTo(most uint64) uint64 { return h.random.Uint64N(most) + 1 }
 
-// append adds entries, of which some change the members.
+// append adds random entries, some of which change the members.
 func (h *history) append() {
 	var entries []log.Entry
 	for i := range h.upTo(8) {
@@ -135,30 +135,30 @@ func (h *history) append() {
 	h.must(h.log.Append(entries))
 }
 
-// apply notes that some of the log is applied.
+// apply marks a random prefix of the log as applied.
 func (h *history) apply() { h.must(h.log.NoteApplied(h.upTo(h.log.LastIndex()))) }
 
-// truncate cuts the log behind the boundary; a new leader's entries follow.
+// truncate removes a random suffix of the log above the boundary and starts a new term.
 func (h *history) truncate() {
 	first := max(h.log.FirstIndex(), 2)
 	h.must(h.log.TruncateSuffix(first + h.random.Uint64N(h.log.LastIndex()-first+2)))
 	h.term++
 }
 
-// retain removes segments that are applied.
+// retain deletes a random number of applied segments.
 func (h *history) retain() {
 	applied := h.log.Applied()
 	h.must(h.log.ApplyStart(h.random.Int64N(applied.NextOffset+1), applied.NextOffset, applied.Index))
 }
 
-// kill opens the log again as a process that was killed left it.
+// kill simulates a killed process and reopens the log.
 func (h *history) kill() {
 	synctest.Wait()
 	h.disk.Crash(vfs.Killed, 0)
 	h.open()
 }
 
-// start compares the members with which raft starts with those that the entries say.
+// start opens the partition and checks that Raft's initial members match the log's entries.
 func (h *history) start() {
 	want, err := membersIn(h.log)
 	h.must(err)
@@ -174,7 +174,7 @@ func (h *history) start() {
 	h.open()
 }
 
-// Whatever a log went through, raft starts with the newest members in it.
+// Whatever the history of a log, Raft starts with the newest members in it.
 func TestMembersAtStart(t *testing.T) {
 	for seed := range uint64(60) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
@@ -183,7 +183,7 @@ func TestMembersAtStart(t *testing.T) {
 				n := openNode(t, h.disk)
 				v, err := n.slots.openSlot(startID)
 				h.must(err)
-				h.must(n.slots.save(v, hardState{term: 1 << 20})) // above all that the log will hold
+				h.must(n.slots.save(v, hardState{term: 1 << 20})) // above every term that the log will hold
 				closeNode(t, n)
 				h.open()
 				h.must(writeFirstConfiguration(h.log, []int32{1, 2, 3}))
@@ -241,8 +241,8 @@ func TestFirstStartWaitsSeldomForTheDisk(t *testing.T) {
 	})
 }
 
-// An append that fails and cannot be taken back is committed, and shown, once the partition
-// is online again. So it must be on the disk by then. Found by the append fuzz.
+// An append that fails and cannot be rolled back is committed and visible once the partition is online again, so it
+// must be durable by then. Found by the append fuzzer.
 func TestNewTermSyncsWhatItCommits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewMem()

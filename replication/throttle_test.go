@@ -12,7 +12,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// slowLinks keep every request until they are told to answer.
+// slowLinks holds every request until the test responds to it.
 type slowLinks struct {
 	mu       sync.Mutex
 	waiting  []func(any, error)
@@ -25,9 +25,9 @@ func (l *slowLinks) send(_ int32, _ PartitionID, _ uint32, request any, done fun
 	l.waiting, l.requests = append(l.waiting, done), append(l.requests, request)
 }
 
-func (l *slowLinks) response() { l.answerWith(nil, errors.New("it took too long")) }
+func (l *slowLinks) timeOut() { l.respondWith(nil, errors.New("it took too long")) }
 
-func (l *slowLinks) answerWith(response any, err error) {
+func (l *slowLinks) respondWith(response any, err error) {
 	l.mu.Lock()
 	done := l.waiting[0]
 	l.waiting = l.waiting[1:]
@@ -45,15 +45,15 @@ func (l *slowLinks) up(int32) <-chan struct{} { return reachable }
 func (l *slowLinks) contact(int32) contact    { return contact{recent: true} }
 func (l *slowLinks) peer(int32) peer          { return nil }
 
-// newSlowTransport is the transport of another group over a partition's log, in term 0.
+// newSlowTransport returns a separate group transport, in term 0, that uses p's log and sends through links.
 func newSlowTransport(p *Partition, links *slowLinks) *groupTransport {
 	tr := newGroupTransport(p.id, Recovery{}, 1, links, p.group.Load().store, p.node.throttle, func() {}, func(uint64) {})
 	tr.term = func() uint64 { return 0 }
 	return tr
 }
 
-// A node that lacks much of many partitions gets a few requests at a time, and
-// who only follows it waits behind none of them.
+// A node that is far behind on many partitions gets only a few catch-up requests at a time. Appends of new entries do
+// not wait for them.
 func TestCatchingUpStarvesNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := openNode(t, vfs.NewMem())
@@ -94,12 +94,12 @@ func TestCatchingUpStarvesNobody(t *testing.T) {
 		if got := links.sent(); got != pipelineDepth {
 			t.Errorf("%d appends of old entries are under way, want %d", got, pipelineDepth)
 		}
-		send(5, 0) // the newest
+		send(5, 0) // the newest entries
 		if got := links.sent(); got != pipelineDepth+1 {
 			t.Errorf("%d appends are under way, want that of new entries among %d", got, pipelineDepth+1)
 		}
 		for range 6 {
-			links.response()
+			links.timeOut()
 			synctest.Wait()
 			if got := links.sent(); got > pipelineDepth+1 {
 				t.Errorf("%d appends are under way, want at most %d", got, pipelineDepth+1)

@@ -19,7 +19,7 @@ func txnBatch(producerID int64, epoch int16, sequence int32) record.Batch {
 	return b.Build()
 }
 
-// onOne runs a test in a bubble on one node with one partition.
+// onOne runs a test in a synctest bubble on one node with one partition.
 func onOne(t *testing.T, test func(t *testing.T, p *Partition)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -57,8 +57,7 @@ func TestTransactionHoldsTheLastStableOffset(t *testing.T) {
 	})
 }
 
-// A batch that opens a transaction needs a guard that no marker and
-// no change of leadership has destroyed since it was made.
+// A batch that opens a transaction needs a guard that no marker or leadership change has invalidated since its creation.
 func TestTransactionGuards(t *testing.T) {
 	open := func(p *Partition, sequence int32, g *Guard) error {
 		_, err := p.Append(context.Background(), Append{Batch: txnBatch(1, 0, sequence), Acks: -1, Guard: g})
@@ -152,8 +151,7 @@ func TestLowestSequenceOpensTheTransaction(t *testing.T) {
 	})
 }
 
-// The verification of a late copy of an ended transaction fails. It must not block the
-// batch that opens the next transaction.
+// The verification of a delayed batch from an ended transaction fails. It must not block the batch that opens the next transaction.
 func TestWithdrawnBatchBlocksNoOther(t *testing.T) {
 	onOne(t, func(t *testing.T, p *Partition) {
 		late, next := p.GuardFrom(1, 0, 0), p.GuardFrom(1, 0, 5)
@@ -181,8 +179,7 @@ func TestFencedProducerBlocksNoOther(t *testing.T) {
 	})
 }
 
-// While a transaction is open, a late copy of an earlier one changes nothing
-// for it, and is told that its epoch is old.
+// A delayed batch of an earlier transaction is rejected for its stale epoch and does not affect the open transaction.
 func TestLateCopyBesideAnOpenTransaction(t *testing.T) {
 	onOne(t, func(t *testing.T, p *Partition) {
 		mustAppend(t, p, Append{Batch: txnBatch(1, 1, 0), Acks: -1, Guard: p.GuardFrom(1, 1, 0)})
@@ -232,7 +229,7 @@ func TestRepeatedMarkerAppendsNothing(t *testing.T) {
 	})
 }
 
-// A marker counts once it is committed, and is answered then.
+// A marker takes effect, and is acknowledged, once it is committed.
 func TestMarkerIsAnsweredAfterItsCommit(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster, lead *Partition) {
 		mustAppend(t, lead, Append{Batch: txnBatch(1, 0, 0), Acks: -1, Guard: lead.Guard(1)})

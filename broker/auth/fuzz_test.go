@@ -6,9 +6,9 @@ import (
 	"testing"
 )
 
-// FuzzKeyStores looks for files that a reader cannot bear.
+// FuzzKeyStores looks for files that make a key store or trust store parser panic or return an unsafe result.
 func FuzzKeyStores(f *testing.F) {
-	for _, name := range []string{"server.p12", "legacy.p12", "trust.jks", "trusted.pem"} { // those that are read quickly
+	for _, name := range []string{"server.p12", "legacy.p12", "trust.jks", "trusted.pem"} { // the files that are quick to parse
 		content, err := os.ReadFile(filepath.Join("testdata", name))
 		if err != nil {
 			f.Fatal(err)

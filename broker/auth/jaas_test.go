@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestJAASLines compares with what Kafka's JaasConfig reads in Java 17.
+// TestJAASLines compares the parser with Kafka's JaasConfig on Java 17.
 func TestJAASLines(t *testing.T) {
 	for line, want := range map[string]map[string]string{
 		`username="a" password="b c" user_x="y";`:         {"username": "a", "password": "b c", "user_x": "y"},
@@ -45,7 +45,7 @@ func TestJAASLines(t *testing.T) {
 	}
 }
 
-// checkJAAS compares the options of a line for PLAIN; nil: it is refused.
+// checkJAAS checks the options of a JAAS line for PLAIN. If want is nil, the line must be rejected.
 func checkJAAS(t *testing.T, line string, want map[string]string) {
 	t.Helper()
 	got, err := jaasOptions(ForClient(map[string]string{"plain.sasl.jaas.config": line}), Plain)

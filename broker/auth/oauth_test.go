@@ -20,7 +20,7 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 )
 
-// An issuer signs tokens, and answers with its keys.
+// An issuer signs tokens, and serves its keys.
 type issuer struct {
 	t       *testing.T
 	keys    map[string]*ecdsa.PrivateKey
@@ -72,7 +72,7 @@ func (i *issuer) token(id string, claims map[string]any) string {
 	return text
 }
 
-// logInWith is a login with one token, as a client does it.
+// logInWith logs in with one token, as a client does.
 func logInWith(t *testing.T, s *SASL, token string) (*Identity, error) {
 	t.Helper()
 	e, ok := s.Begin(OAuthBearer)
@@ -154,7 +154,7 @@ func TestTokensOfOtherIssuers(t *testing.T) {
 	}
 }
 
-// A token need not name its key, keys of several types may have one name, and a file may have private keys.
+// A token need not name its key, keys of several types may share a name, and a file may contain private keys.
 func TestKeysAreChosenAsInKafka(t *testing.T) {
 	i := &issuer{t: t, keys: map[string]*ecdsa.PrivateKey{}}
 	i.addKey("one")
@@ -239,7 +239,7 @@ func TestAFileOfKeysIsReadAtOnce(t *testing.T) {
 	}
 }
 
-// An identity provider may publish keys of types that are not known here (RFC 7517, 5).
+// An identity provider may publish keys of unknown types (RFC 7517, 5).
 func TestUnknownKeysAreIgnored(t *testing.T) {
 	i := &issuer{t: t, keys: map[string]*ecdsa.PrivateKey{}}
 	i.addKey("one")
@@ -322,7 +322,7 @@ func TestUnsignedTokensAreChecked(t *testing.T) {
 	}
 }
 
-// FuzzTokens looks for tokens that a mechanism cannot bear, or lets in.
+// FuzzTokens looks for tokens that make a mechanism panic or authenticate a user.
 func FuzzTokens(f *testing.F) {
 	s, err := NewSASL(ForClient(map[string]string{
 		"sasl.jaas.config":                   plainModule + ` required user_alice="a long secret";`,

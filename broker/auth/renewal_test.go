@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// A certificate is replaced only by one for the same subject and hosts, unless the settings
-// allow more. Otherwise the old one stays in use.
+// A certificate is replaced only by one for the same subject and hosts, unless the settings allow changes. Otherwise
+// the old one stays in use.
 func TestRenewedCertificatesAreForTheSame(t *testing.T) {
 	authority, err := NewAuthority("test CA", time.Hour)
 	if err != nil {
@@ -25,7 +25,7 @@ func TestRenewedCertificatesAreForTheSame(t *testing.T) {
 		subject string
 		hosts   []string
 		allowed string
-		want    string // in the error; "": it is accepted
+		want    string // part of the error; empty if the certificate is accepted
 	}{
 		"the same":                 {"broker", []string{"a", "10.0.0.1"}, "", ""},
 		"another letter case":      {"Broker", []string{"a", "10.0.0.1"}, "", ""},

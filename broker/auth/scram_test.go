@@ -11,7 +11,7 @@ import (
 	"github.com/xdg-go/scram"
 )
 
-// scramUsers has users with their passwords. Others seem to exist.
+// scramUsers returns a SCRAM listener with the given users and passwords. Unknown users get made-up credentials.
 func scramUsers(t *testing.T, passwords map[string]string) *SASL {
 	t.Helper()
 	known := map[string]Credential{}
@@ -35,7 +35,8 @@ func scramUsers(t *testing.T, passwords map[string]string) *SASL {
 	return s
 }
 
-// logInByScram logs in, as another user if one is named. The messages can be changed before they are sent.
+// logInByScram logs in as user, with the authorization id as if that is not empty. change, if not nil, modifies each
+// message before it is sent.
 func logInByScram(s *SASL, user, password, as string, change func(string) string) (who *Identity, steps int, err error) {
 	client, err := scram.SHA256.NewClientUnprepped(user, password, as)
 	if err != nil {
@@ -61,7 +62,7 @@ func logInByScram(s *SASL, user, password, as string, change func(string) string
 	return who, steps, nil
 }
 
-// Kafka takes the UTF-8 bytes of a password as they are (ScramFormatter).
+// Kafka uses the UTF-8 bytes of a password without normalization (ScramFormatter).
 func TestScramPasswordsAreNotNormalized(t *testing.T) {
 	for _, password := range []string{"geheim-m²", "½-pass", "emoji 🔑", "soft\u00adhyphen", "ﬁ"} {
 		s := scramUsers(t, map[string]string{"alice": password})
@@ -102,7 +103,7 @@ func TestScramMessagesAreKafkas(t *testing.T) {
 	}
 }
 
-// Who guesses names gets a salt for each, always the same one.
+// An unknown user gets a stable salt too, so that guessing names does not reveal which users exist.
 func TestScramDoesNotTellWhoExists(t *testing.T) {
 	s := scramUsers(t, map[string]string{"alice": "secret"})
 	salt := func(user string) string {

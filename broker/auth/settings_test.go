@@ -10,10 +10,9 @@ import (
 	"testing"
 )
 
-// TestPrefixesOfSettings has all settings that Kafka reads with the prefix of a listener, or also of a
-// mechanism, and that this package supports. Each is set to a value that works and one that does not: the one
-// with the prefix counts. Source: AbstractConfig.valuesWithPrefixOverride, ConfigurationUtils.get,
-// SaslChannelBuilder, DefaultSslEngineFactory.
+// TestPrefixesOfSettings covers all supported settings that Kafka reads with a listener prefix, or also with a
+// mechanism prefix. Each is set to a valid and an invalid value, and the prefixed one must win. Source:
+// AbstractConfig.valuesWithPrefixOverride, ConfigurationUtils.get, SaslChannelBuilder, DefaultSslEngineFactory.
 func TestPrefixesOfSettings(t *testing.T) {
 	i := &issuer{t: t, keys: map[string]*ecdsa.PrivateKey{}}
 	i.addKey("one")
@@ -36,7 +35,7 @@ func TestPrefixesOfSettings(t *testing.T) {
 	withTLS := func(s Settings) error { return new(TLS).Check(s, false, readTestFile) }
 	for _, group := range []struct {
 		try       func(Settings) error
-		mechanism string // empty: the settings have no prefix for one
+		mechanism string // empty if the settings have no mechanism prefix
 		works     map[string]string
 		not       map[string]string
 	}{

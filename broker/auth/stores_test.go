@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// readTestFile reads a file of testdata. An edited one is as an editor of
-// Windows saves it, an indented one as it stands in YAML.
+// readTestFile reads a file from testdata. The name prefix "edited " adds a byte-order mark and CRLF, as a Windows
+// editor does. The prefix "indented " indents the lines, as in YAML.
 func readTestFile(name string) ([]byte, error) {
 	name, edited := strings.CutPrefix(name, "edited ")
 	name, indented := strings.CutPrefix(name, "indented ")
@@ -33,7 +33,7 @@ func testFile(t *testing.T, name string) string {
 	return string(content)
 }
 
-// TestKeyStoresAreReadAsJavaDoes has what Kafka 4.3.1 makes of each file with Java 17.
+// TestKeyStoresAreReadAsJavaDoes compares the result for each file with that of Kafka 4.3.1 on Java 17.
 func TestKeyStoresAreReadAsJavaDoes(t *testing.T) {
 	own, err := pemPair([]byte(testFile(t, "server.pem")), []byte(testFile(t, "server.pem")), "")
 	if err != nil {
@@ -42,7 +42,7 @@ func TestKeyStoresAreReadAsJavaDoes(t *testing.T) {
 	for _, c := range []struct {
 		file, keyPassword string
 		key               bool
-		trusts            string // own and ca; -: others
+		trusts            string // the trusted certificates: "own", "ca", or "-" for others
 	}{
 		{"server.p12", "", true, "own"},
 		{"legacy.p12", "", true, "own"},
@@ -99,7 +99,7 @@ func TestKeyStoreSettings(t *testing.T) {
 	pem := testFile(t, "server.pem")
 	for name, c := range map[string]struct {
 		settings map[string]string
-		want     string // part of the error; empty: it is read
+		want     string // part of the error; empty if the store is valid
 	}{
 		"JKS":                           {map[string]string{"ssl.keystore.location": "cafirst.jks", "ssl.keystore.type": "PKCS12", "ssl.keystore.password": "changeit"}, ""},
 		"PKCS12 as JKS":                 {map[string]string{"ssl.keystore.location": "server.p12", "ssl.keystore.type": "JKS", "ssl.keystore.password": "changeit"}, ""},
@@ -138,7 +138,7 @@ func TestKeyStoreInBERSaysWhatToDo(t *testing.T) {
 	}
 }
 
-// A listener's own key store comes before the text for all listeners.
+// A listener's own key store takes precedence over the PEM text that is set for all listeners.
 func TestOwnKeyStoreOfAListener(t *testing.T) {
 	s := ForListener(map[string]string{
 		"ssl.keystore.certificate.chain": testFile(t, "ca.pem"), "ssl.truststore.certificates": "none",

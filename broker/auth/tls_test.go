@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// The dates of a CA that is trusted do not count (RFC 5280, 6.1.1), those of a client's certificate do.
+// The validity period of a trusted CA is ignored (RFC 5280, 6.1.1), but that of a client's certificate is checked.
 func TestAnExpiredRootIsTrusted(t *testing.T) {
 	authority, err := NewAuthority("old CA", -time.Minute)
 	if err != nil {

@@ -32,7 +32,7 @@ func open(t *testing.T) *log.Log {
 	return l
 }
 
-// append stores a batch in a term, as its leader does.
+// appendBatch stores a batch in a term, as its leader does.
 func appendBatch(t *testing.T, l *log.Log, term uint64, b record.Batch) {
 	t.Helper()
 	if err := l.Append([]log.Entry{{Index: l.LastIndex() + 1, Term: term, Kind: log.KindBatch, Data: b, LeaderAppend: true}}); err != nil {
@@ -40,7 +40,7 @@ func appendBatch(t *testing.T, l *log.Log, term uint64, b record.Batch) {
 	}
 }
 
-// one is a batch of one record; value "" is a tombstone.
+// one returns a batch of one record. An empty value makes it a tombstone.
 func one(options record.BuilderOptions, key, value string) record.Batch {
 	b := record.NewBuilder(options)
 	r := record.Record{Timestamp: 1000, Key: []byte(key), Value: []byte(value)}
@@ -53,8 +53,7 @@ func one(options record.BuilderOptions, key, value string) record.Batch {
 
 func plain(key, value string) record.Batch { return one(record.NoProducer(), key, value) }
 
-// fill writes keys again and again: plainly, in transactions that are committed
-// and in some that are aborted, and tombstones.
+// fill writes n records with repeating keys: plain records, tombstones, and committed and aborted transactions.
 func fill(t *testing.T, l *log.Log, n int) {
 	t.Helper()
 	random := rand.New(rand.NewPCG(1, 1))
@@ -74,7 +73,7 @@ func fill(t *testing.T, l *log.Log, n int) {
 	}
 }
 
-// follow brings a log to the end of another, entry by entry.
+// follow appends the entries of from that to lacks.
 func follow(t *testing.T, from, to *log.Log) {
 	t.Helper()
 	for index := to.LastIndex() + 1; index <= from.LastIndex(); index++ {
@@ -94,7 +93,7 @@ func follow(t *testing.T, from, to *log.Log) {
 
 func compact(t *testing.T, l *log.Log, followers ...*log.Log) {
 	t.Helper()
-	for range 2 { // the second time drops tombstones that the first has given a horizon
+	for range 2 { // the second pass drops the tombstones that got a horizon in the first
 		limits := log.CompactLimits{
 			HighWatermark:    l.EndOffset(),
 			LastStableOffset: l.LastStableOffset(l.EndOffset()),
@@ -112,8 +111,8 @@ func compact(t *testing.T, l *log.Log, followers ...*log.Log) {
 	}
 }
 
-// install gives a log the snapshot of another, as a follower behind its
-// boundary is given it.
+// install installs the snapshot of from in to, as for a follower that is behind the boundary, and copies the later
+// entries. bend, if not nil, modifies the snapshot first.
 func install(t *testing.T, from, to *log.Log, bend func(*log.Snapshot)) {
 	t.Helper()
 	s, err := from.Snapshot()
@@ -139,8 +138,7 @@ func replicas(logs ...*log.Log) (all []compare.Replica) {
 	return all
 }
 
-// Replicas that followed each other are equal: one as it was written, one that
-// was compacted, one that was given the compacted log.
+// Three replicas are equal: the original, a compacted one, and one that installed the compacted log.
 func TestEqualReplicas(t *testing.T) {
 	raw := open(t)
 	cleaned := open(t)
@@ -161,7 +159,7 @@ func TestEqualReplicas(t *testing.T) {
 	}
 }
 
-// A replica that is behind, or that holds what no other has, differs in nothing.
+// A replica that is behind, or that has uncommitted entries of its own, causes no difference.
 func TestUnsettledReplicasAreNoDifference(t *testing.T) {
 	newest := open(t)
 	behind := open(t)
@@ -178,7 +176,7 @@ func TestUnsettledReplicasAreNoDifference(t *testing.T) {
 	}
 }
 
-// Each kind of difference is found, and told in words.
+// Each kind of difference is found and described.
 func TestDifferences(t *testing.T) {
 	for _, c := range []struct {
 		name, kind, detail string
@@ -249,14 +247,14 @@ func TestDifferences(t *testing.T) {
 	}
 }
 
-// compactBoth compacts two logs that have the same filler behind them.
+// compactBoth compacts two logs, appending the same filler to both.
 func compactBoth(t *testing.T, a, b *log.Log) {
 	t.Helper()
 	compact(t, a)
 	compact(t, b)
 }
 
-// compactAt compacts a log whose newest entries are of a term.
+// compactAt compacts a log, and appends a batch in the given term.
 func compactAt(t *testing.T, l *log.Log, term uint64) {
 	t.Helper()
 	limits := log.CompactLimits{HighWatermark: l.EndOffset(), LastStableOffset: l.EndOffset(), Applied: l.LastIndex(), Now: time.Now()}
@@ -269,7 +267,7 @@ func compactAt(t *testing.T, l *log.Log, term uint64) {
 	appendBatch(t, l, term, plain("behind", "it"))
 }
 
-// snapshotOf is the producer state of a log at its end.
+// snapshotOf returns the encoded producer state at the end of a log.
 func snapshotOf(t *testing.T, l *log.Log) []byte {
 	t.Helper()
 	twin := open(t)
@@ -285,7 +283,7 @@ func snapshotOf(t *testing.T, l *log.Log) []byte {
 	return s.Producers
 }
 
-// An older program stored the members of a group in more bytes than a row holds.
+// An older release stored the members of a group in more bytes than fit in a row.
 func TestMembersOfAnOlderProgramAreEqual(t *testing.T) {
 	for _, c := range []struct {
 		name    string

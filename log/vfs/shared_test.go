@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// slowSyncs takes a second for each SyncDir and counts them.
+// slowSyncs delays each SyncDir by a second, and counts the calls.
 type slowSyncs struct {
 	FS
 	count atomic.Int32
@@ -35,7 +35,7 @@ func TestDirSyncIsShared(t *testing.T) {
 				if err := shared.SyncDir("data"); err != nil {
 					t.Error(err)
 				}
-				// A sync under way when it was asked does not count.
+				// A sync that was already running at the call does not count.
 				if took := time.Since(called); took < time.Second {
 					t.Errorf("call %d was answered after %v, by a sync that began before it", i, took)
 				}

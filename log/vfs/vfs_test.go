@@ -171,7 +171,7 @@ func TestKilledKeepsEverything(t *testing.T) {
 	}
 }
 
-// TestPartsThatSurvive: each sector is either as synced or as last written.
+// After a crash, each sector holds either the synced or the last written data.
 func TestPartsThatSurvive(t *testing.T) {
 	old, changed := bytes.Repeat([]byte("o"), 4*sector), bytes.Repeat([]byte("n"), 6*sector)
 	outcomes := map[string]bool{}
@@ -227,7 +227,7 @@ func TestCrashAfterStopsTheDisk(t *testing.T) {
 	}
 }
 
-// TestUndoAgainstCopies compares a crash with copies kept at each sync.
+// TestUndoAgainstCopies compares the content after a crash with a copy taken at the last sync.
 func TestUndoAgainstCopies(t *testing.T) {
 	rng := rand.New(rand.NewPCG(4, 4))
 	for range 500 {
@@ -309,8 +309,8 @@ func TestMemInParallel(t *testing.T) {
 	}
 }
 
-// A film has the disk before each of its changes, a write begun; what was synced
-// by then is in the picture, what was not may be lost from it.
+// Film takes a snapshot before each change of the disk, with the write partly done. Synced data is in the snapshot, and
+// unsynced data can be lost from it.
 func TestFilmShowsEveryMoment(t *testing.T) {
 	m := NewMem()
 	var frames []*Mem
@@ -345,7 +345,7 @@ func TestFilmShowsEveryMoment(t *testing.T) {
 	}
 }
 
-// A slow disk is fast again at once when its rules are taken away.
+// A delayed operation resumes immediately when its rule is removed.
 func TestRulesMakeOperationsSlow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := NewErr(NewMem(), Rule{Op: OpWrite, Delay: time.Second})

@@ -15,7 +15,7 @@ func TestDecideRegister(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		ask  Broker
-		want *Broker // nil: nothing changes
+		want *Broker // nil if nothing changes
 	}{
 		{"new broker joins", Broker{ID: 2, Address: "two:9093", Joining: true}, &Broker{ID: 2, Address: "two:9093", Joining: true}},
 		{"known broker joins again", Broker{ID: 1, Address: "one:9093", Joining: true}, nil},
@@ -48,7 +48,7 @@ func TestDecideUnregister(t *testing.T) {
 	wantErr(t, err, kerr.InvalidRequest)
 }
 
-// What joins is given no replicas before it has registered.
+// A joining broker gets no replicas before it has registered.
 func TestNothingIsPlacedOnABrokerThatJoins(t *testing.T) {
 	img := state(command{Found: &foundCluster{ClusterID: "c"}}, command{Register: &Broker{ID: 1}},
 		command{Register: &Broker{ID: 2, Joining: true}})

@@ -11,7 +11,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/acl"
 )
 
-// examples is one command of each kind, as docs/format/metadata.md shows them.
+// examples returns a command of each kind, as shown in docs/format/metadata.md.
 func examples() []command {
 	value := "1000"
 	name := "c1"
@@ -170,7 +170,7 @@ func TestUUID(t *testing.T) {
 	}
 }
 
-// TestFormatPage holds docs/format/metadata.md to what is written.
+// TestFormatPage checks that docs/format/metadata.md contains the encoding of every example command.
 func TestFormatPage(t *testing.T) {
 	page, err := os.ReadFile("../../docs/format/metadata.md")
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// state is an image that these commands lead to.
+// state returns the image that results from applying the commands.
 func state(commands ...command) *Image {
 	img := newImage()
 	for i, c := range commands {
@@ -19,7 +19,7 @@ func state(commands ...command) *Image {
 	return img
 }
 
-// small is a cluster of three brokers with some topics.
+// small returns the image of a cluster with three brokers and a few topics.
 func small() *Image {
 	topic := func(id byte, name string, replicas ...[]int32) command {
 		t := &Topic{ID: UUID{id}, Name: name, Internal: IsInternal(name)}
@@ -39,7 +39,7 @@ func small() *Image {
 	)
 }
 
-// noLarge refuses a configuration by its value.
+// noLarge is a validator that rejects the configuration value "large".
 type noLarge struct{}
 
 func (noLarge) Validate(_ Resource, values map[string]string) error {
@@ -162,8 +162,7 @@ func TestDecideDelete(t *testing.T) {
 	}
 }
 
-// What is new is led by brokers that answer. An assignment by hand may name others
-// beside them.
+// New partitions are led by unfenced brokers. A manual assignment may also include fenced ones.
 func TestFencedBrokersLeadNothingNew(t *testing.T) {
 	in := decisionInput{id: UUID{9}, fenced: map[int32]bool{2: true, 3: true}}
 	by := func(replicas int16, a ...[]int32) TopicSpec {

@@ -12,7 +12,7 @@ import (
 
 func TestShareVersion2RequiresAllBrokers(t *testing.T) {
 	p, ctx := shardtest.New(), t.Context()
-	stop(t, start(t, p, Config{Features: map[string]int16{ShareVersion: 1}})) // as an earlier release founds a cluster
+	stop(t, start(t, p, Config{Features: map[string]int16{ShareVersion: 1}})) // as an earlier release creates a cluster
 	lacking := errors.New("broker 2 lacks it")
 	m := start(t, p, Config{CheckSupport: func(context.Context, string, int16) error { return lacking }})
 	want := func(step string, err, wanted error, level int16) {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// registered is an image of brokers that others reach, some of which left.
+// registered returns an image in which the brokers ids are registered with an address, and the brokers left have unregistered.
 func registered(ids, left []int32) *Image {
 	commands := []command{{Found: &foundCluster{ClusterID: "c"}}}
 	for _, id := range append(ids, left...) {
@@ -93,7 +93,7 @@ func TestNextMember(t *testing.T) {
 	}
 }
 
-// A step that is none is refused before anything is asked of the group.
+// A step that changes nothing is rejected before the group is involved.
 func TestUnknownStep(t *testing.T) {
 	if err := new(Metadata).applyMemberStep(context.Background(), memberChange{kind: await}); err == nil {
 		t.Error("waiting is taken for a change")

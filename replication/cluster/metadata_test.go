@@ -61,7 +61,7 @@ func create(t *testing.T, m *Metadata, name string, partitions int32) Topic {
 	return topic
 }
 
-// settle makes m apply all there is.
+// settle waits until m has applied the whole log and returns its image.
 func settle(t *testing.T, m *Metadata) *Image {
 	t.Helper()
 	if err := m.shard.View(t.Context(), func(*view) {}); err != nil {
@@ -165,7 +165,7 @@ func TestRestart(t *testing.T) {
 	}
 }
 
-// fill makes every kind of change.
+// fill applies every kind of metadata change to m.
 func fill(t *testing.T, m *Metadata) {
 	t.Helper()
 	ctx := t.Context()
@@ -193,8 +193,7 @@ func fill(t *testing.T, m *Metadata) {
 }
 
 func TestStateFile(t *testing.T) {
-	// Each case spoils the state file of a full image; the next start must know
-	// everything all the same.
+	// Each case corrupts the state file of a full image. The next start must still recover everything.
 	spoil := map[string]func(t *testing.T, path string){
 		"is gone":            func(t *testing.T, path string) { wantErr(t, os.Remove(path), nil) },
 		"is empty":           func(t *testing.T, path string) { wantErr(t, os.Truncate(path, 0), nil) },
@@ -226,7 +225,7 @@ func TestStateFile(t *testing.T) {
 	}
 }
 
-// smear overwrites bytes of a file, as far as there are any.
+// smear corrupts the bytes of a file in the range [from, to), up to the end of the file.
 func smear(t *testing.T, path string, from, to int) {
 	t.Helper()
 	b, err := os.ReadFile(path)
@@ -247,15 +246,14 @@ func TestStateFileAheadOfLog(t *testing.T) {
 	fill(t, m)
 	stop(t, m)
 
-	// A power cut took the log's tail, here all of it, but not the state file.
+	// A power failure lost the log's tail, here the whole log, but not the state file.
 	m = start(t, shardtest.New(), cfg)
 	if got := len(m.Image().Topics()); got != 0 {
 		t.Errorf("got %d topics that the log does not know", got)
 	}
 }
 
-// A power cut leaves some pages of a file as they were and others as they are, and the
-// checksum beside it either way.
+// A power failure leaves any mix of old and new pages in the file, with either the old or the new checksum.
 func TestHalfWrittenStateFile(t *testing.T) {
 	cfg, p := Config{Dir: t.TempDir()}, shardtest.New()
 	path := filepath.Join(cfg.Dir, stateName)
@@ -344,7 +342,7 @@ func TestANewFolderGetsItsStateFileLater(t *testing.T) {
 func TestEveryCommitIsDurableState(t *testing.T) {
 	// The state file at any moment plus the log gives the newest image.
 	p, dir := shardtest.New(), t.TempDir()
-	stop(t, start(t, p, Config{Dir: dir})) // makes the file
+	stop(t, start(t, p, Config{Dir: dir})) // creates the file
 	m := start(t, p, Config{Dir: dir})
 	for i := range 5 {
 		create(t, m, fmt.Sprintf("t%d", i), 1)
@@ -396,7 +394,7 @@ func TestNotTheController(t *testing.T) {
 	})
 }
 
-// Clients do not ask again for a topic that is refused with NOT_ENOUGH_REPLICAS.
+// Clients do not retry a topic creation that fails with NOT_ENOUGH_REPLICAS.
 func TestControllerWithoutMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := shardtest.New()
@@ -456,8 +454,8 @@ func TestProducerIDsInParallel(t *testing.T) {
 	})
 }
 
-// Whatever byte of the state file changes, and wherever it is cut short, the next start
-// knows what the log says. This tests a sample; ONCELOG_SWEEP=full takes every byte.
+// Whichever byte of the state file is corrupted, and wherever it is truncated, the next start recovers the state from
+// the log. This tests a sample; ONCELOG_SWEEP=full tests every byte.
 func TestDamagedStateFile(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes long")

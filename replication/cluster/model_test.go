@@ -31,7 +31,7 @@ type modelTopic struct {
 	Configs    map[string]string
 }
 
-// rig is the metadata under test beside its model.
+// rig pairs the metadata under test with its model.
 type rig struct {
 	m     *Metadata
 	p     *shardtest.Partition
@@ -40,8 +40,8 @@ type rig struct {
 	want  model
 }
 
-// TestModel takes random commands, restarts, changes of leadership and appends in
-// doubt, and compares the image with plain maps.
+// TestModel runs random commands, restarts, leadership changes and appends with an unknown outcome, and compares the
+// image with the model.
 func TestModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		dir, err := os.MkdirTemp("", "metadata")
@@ -102,8 +102,7 @@ func (r *rig) election(t *rapid.T) {
 	must(t, r.m.WaitReady(context.Background()))
 }
 
-// doubt sometimes lets the next append end without an answer. Then fn's command
-// may or may not be in force: stored says which.
+// doubt calls fn, sometimes with a fault injected into the next append. stored reports whether fn's command took effect.
 func (r *rig) doubt(t *rapid.T, fn func() error) (stored bool, err error) {
 	fault := rapid.SampledFrom([]shardtest.Fault{0, 0, 0, 0, shardtest.Lost, shardtest.Stored, shardtest.Refused}).Draw(t, "fault")
 	if fault == 0 {
@@ -123,7 +122,7 @@ func (r *rig) doubt(t *rapid.T, fn func() error) (stored bool, err error) {
 		must(t, r.m.WaitReady(context.Background()))
 		return false, nil
 	default:
-		return false, err // decided before it was appended
+		return false, err // rejected before the append
 	}
 }
 
@@ -224,7 +223,7 @@ func (r *rig) register(t *rapid.T) {
 }
 
 func (r *rig) ids(t *rapid.T) {
-	first := int64(-1) // of a grant whose answer was lost nobody knows
+	first := int64(-1) // stays unknown if the response is lost
 	stored, err := r.doubt(t, func() (err error) {
 		first, _, err = r.m.AllocateProducerIDs(context.Background())
 		return err
@@ -248,7 +247,7 @@ func (r *rig) feature(t *rapid.T) {
 	}
 }
 
-// compare reads the image as the model would be.
+// compare checks that the image matches the model.
 func (r *rig) compare(t *rapid.T) {
 	img := r.m.Image()
 	got := model{

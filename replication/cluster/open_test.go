@@ -51,9 +51,8 @@ func runNode(t *testing.T, fs vfs.FS, dir string) {
 	})
 }
 
-// A power cut takes no grant of producer ids back, whatever
-// the node's own fsync policy. A producer that got an id again would have its
-// first batches taken for duplicates of the other's.
+// A power failure never undoes a grant of producer ids, whatever the node's fsync policy. If an id were reused, the new
+// producer's first batches would be mistaken for duplicates.
 func TestPowerLossTakesNoGrantBack(t *testing.T) {
 	disk := vfs.NewMem()
 	granted := int64(-1)
@@ -69,7 +68,7 @@ func TestPowerLossTakesNoGrantBack(t *testing.T) {
 			}
 			wantErr(t, m.WaitReady(t.Context()), nil)
 			fn(t, m)
-			_ = m.Close() // perhaps of a dead machine
+			_ = m.Close() // may fail after a simulated crash
 			_ = node.Close(context.WithoutCancel(t.Context()))
 		})
 	}

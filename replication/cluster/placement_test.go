@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// racked is an image whose brokers are in these racks, by id.
+// racked returns an image in which broker i is in racks[i].
 func racked(racks ...string) *Image {
 	img := newImage()
 	for i, rack := range racks {
@@ -17,7 +17,7 @@ func racked(racks ...string) *Image {
 	return img
 }
 
-// spread is how far the largest count is above the smallest, some brokers left out.
+// spread returns the difference between the largest and the smallest count, ignoring the brokers in without.
 func spread(counts map[int32]int, brokers int, without map[int32]bool) int {
 	lowest, highest := 1<<30, 0
 	for id := range int32(brokers) {
@@ -28,7 +28,7 @@ func spread(counts map[int32]int, brokers int, without map[int32]bool) int {
 	return highest - lowest
 }
 
-// What placement promises, whatever the brokers, racks and partitions are.
+// Checks the guarantees of replica placement for random brokers, racks and partitions.
 func TestPlacementProperties(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		kinds, size := rapid.IntRange(1, 5).Draw(t, "racks"), rapid.IntRange(1, 4).Draw(t, "brokers in a rack")
@@ -84,8 +84,7 @@ func TestPlacementProperties(t *testing.T) {
 	})
 }
 
-// checkFenced says that a fenced broker leads nothing, and follows only where its rack
-// has no other left.
+// checkFenced checks that a fenced broker is never the leader, and is a follower only if its rack has no unfenced broker left.
 func checkFenced(t *rapid.T, replicas []int32, racks []string, fenced map[int32]bool) {
 	if fenced[replicas[0]] {
 		t.Fatalf("replicas %v: the first is one of the fenced %v", replicas, fenced)
@@ -99,8 +98,7 @@ func checkFenced(t *rapid.T, replicas []int32, racks []string, fenced map[int32]
 	}
 }
 
-// The partitions of one leader do not all have the same followers: when it is gone
-// its load is shared.
+// The partitions of one leader do not all have the same followers, so that its load is spread when it fails.
 func TestPlacementVariesFollowers(t *testing.T) {
 	partitions, err := place(racked("", "", "", "", ""), 0, 20, 2, decisionInput{random: 3})
 	if err != nil {

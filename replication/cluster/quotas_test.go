@@ -18,8 +18,8 @@ func TestDecideQuotas(t *testing.T) {
 	for _, tt := range []struct {
 		rule   string
 		asked  []QuotaAlteration
-		refuse string             // in the message of the last; "": none
-		want   map[string]float64 // of client afterwards
+		refuse string             // part of the last alteration's error message; "" for success
+		want   map[string]float64 // the quotas of client afterward
 	}{
 		{
 			"a limit is set", one(client, QuotaOp{"consumer_byte_rate", number(7)}), "",
@@ -85,7 +85,7 @@ func TestFeatureUpdates(t *testing.T) {
 	for _, tt := range []struct {
 		rule   string
 		update FeatureUpdate
-		want   string // in Kafka's message; "": it is made
+		want   string // part of Kafka's error message; "" for success
 	}{
 		{"the level it has", FeatureUpdate{TransactionVersion, 2, Upgrade}, ""},
 		{"down safely", FeatureUpdate{TransactionVersion, 1, SafeDowngrade}, ""},

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// fiveBrokers is an image with brokers 1 to 5 and the topic "t" on some of them.
+// fiveBrokers returns an image with brokers 1 to 5 and a topic "t" with the given partitions.
 func fiveBrokers(partitions ...Partition) *Image {
 	img := newImage()
 	for id := int32(1); id <= 5; id++ {
@@ -65,7 +65,7 @@ func TestDecideMove(t *testing.T) {
 	}
 }
 
-// sameRecord compares, no list being an empty one.
+// sameRecord reports whether two partitions are equal, ignoring Since and treating nil and empty lists alike.
 func sameRecord(a, b Partition) bool {
 	for _, p := range []*Partition{&a, &b} {
 		p.Since = 0
@@ -78,7 +78,7 @@ func sameRecord(a, b Partition) bool {
 	return reflect.DeepEqual(a, b)
 }
 
-// Each of several is decided for itself; the refused are told in their order.
+// Each move of a request is decided separately, and errors are returned in request order.
 func TestDecideMoves(t *testing.T) {
 	img := fiveBrokers(Partition{Replicas: []int32{1, 2}}, Partition{Replicas: []int32{2, 3}})
 	commands, why := decideMoves(img, moves{Moves: []Move{
@@ -86,7 +86,7 @@ func TestDecideMoves(t *testing.T) {
 		{Topic: "gone", Replicas: []int32{1}},
 		{Topic: "t", Partition: 2, Replicas: []int32{1}},
 		{Topic: "t", Partition: 0},
-		{Topic: "t", Partition: 1}, // the last goes by the first
+		{Topic: "t", Partition: 1}, // sees the effect of the first move
 	}})
 	want := []refused{
 		{}, {3, "Unable to find a topic named gone."}, {3, "Unable to find partition t:2."},
@@ -112,8 +112,7 @@ func TestDecideMoves(t *testing.T) {
 	}
 }
 
-// The end of a reassignment counts only for the wish that it is the end of, and
-// after the group was found.
+// A reassignment completes only if the reported voters match its current target, and only after the group has been founded.
 func TestDecideMoved(t *testing.T) {
 	moving := Partition{Replicas: []int32{2, 4, 1}, Adding: []int32{4}, Removing: []int32{1}, Founders: []int32{1, 2}}
 	founded := moving
@@ -146,8 +145,7 @@ func TestDecideMoved(t *testing.T) {
 	}
 }
 
-// A group is founded once, by those who held it first, whatever is wished
-// meanwhile.
+// A group is founded once, by its initial replicas, regardless of reassignments requested meanwhile.
 func TestFoundedBy(t *testing.T) {
 	for _, c := range []struct {
 		name string

@@ -2,7 +2,7 @@ package cluster
 
 import "testing"
 
-// A reset leaves what identifies the cluster and its past, and nothing else.
+// A reset keeps only the cluster's identity and history.
 func TestDecideReset(t *testing.T) {
 	img := small()
 	user := "ann"

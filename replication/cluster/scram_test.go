@@ -16,7 +16,7 @@ func TestScramUsers(t *testing.T) {
 	)
 	commands, why := decideScram(img, []ScramAlteration{
 		{User: "alice", Mechanism: "SCRAM-SHA-256", Credential: &two},
-		{User: "alice", Mechanism: "SCRAM-SHA-512", Credential: &one}, // as it is
+		{User: "alice", Mechanism: "SCRAM-SHA-512", Credential: &one}, // unchanged
 		{User: "bob", Mechanism: "SCRAM-SHA-256"},
 		{User: "bob", Mechanism: "SCRAM-SHA-512"},
 	})

@@ -14,9 +14,9 @@ import (
 	"github.com/oncelog/oncelog/replication/shard/shardtest"
 )
 
-// Folders that a virtual machine shares with its host often map no files.
+// Directories that a virtual machine shares with its host often do not support mmap.
 func TestStateFileThatCannotBeMapped(t *testing.T) {
-	const mapSync = 0x80000 // with MAP_SHARED_VALIDATE it is refused but by persistent memory
+	const mapSync = 0x80000 // with MAP_SHARED_VALIDATE, only persistent memory accepts it
 	cfg, p := Config{Dir: t.TempDir()}, shardtest.New()
 	m := start(t, p, cfg)
 	fill(t, m)

@@ -29,7 +29,7 @@ func BenchmarkUpdate(b *testing.B) {
 						b.Fatal(err)
 					}
 					if offset%1000 == 0 {
-						p.Trim(offset - 1000) // the partition in memory is a list
+						p.Trim(offset - 1000) // the in-memory partition is a list
 					}
 				}
 			})

@@ -19,7 +19,7 @@ func (t tally) Apply(b shard.Batch) error {
 	return nil
 }
 
-// A coordinator decides from its view; the view learns of it from the log.
+// A coordinator decides based on its view, and the view is updated from the log.
 func Example() {
 	ctx := context.Background()
 	s := shard.Open(ctx, shardtest.New(), func(int32) tally { return tally{} }, shard.Options[tally]{})

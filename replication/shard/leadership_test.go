@@ -136,7 +136,7 @@ func TestLeadership(t *testing.T) {
 		wantErr(t, r.View(t.Context(), func(*kv) { t.Error("it was looked at") }), kerr.NotCoordinator, shard.ErrFenced)
 		wantErr(t, decided(), kerr.NotCoordinator, shard.ErrFenced)
 		r.Fence(false)
-		// as when the process was stopped behind the look
+		// as if the process were paused after reading the view
 		wantErr(t, r.Answer(t.Context(), func(*kv) { r.Fence(true) }), kerr.NotCoordinator, shard.ErrFenced)
 		r.Fence(false)
 		wantErr(t, r.Answer(t.Context(), func(*kv) {}), nil)
@@ -150,7 +150,7 @@ func TestLeadership(t *testing.T) {
 		r := open(t, shard.Options[*kv]{})
 		r.Fence(true)
 		go func() {
-			time.Sleep(100 * time.Millisecond) // the voters' answer
+			time.Sleep(100 * time.Millisecond) // the voters' response time
 			r.Fence(false)
 		}()
 		wantErr(t, r.Answer(t.Context(), func(*kv) {}), nil)

@@ -68,7 +68,7 @@ func store(t *testing.T, p *replication.Partition, key, value string) {
 	wantErr(t, err, nil)
 }
 
-// fill appends batches that each need a segment, and a read of a load, of their own.
+// fill appends n batches, each large enough to need its own segment and its own read during a load.
 func fill(t *testing.T, p *replication.Partition, n int) {
 	t.Helper()
 	for range n {

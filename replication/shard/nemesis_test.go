@@ -15,10 +15,10 @@ import (
 	"github.com/oncelog/oncelog/replication/shard/shardtest"
 )
 
-// TestNemesis has clients count up while leadership comes and goes, appends are
-// held, refused, lost, or stored without an answer, and tails are cut. In the log
-// that remains every key counts 1, 2, 3 without a gap or a repeat, so no decision
-// was ever made on a view that missed a record; and every answer is in it.
+// TestNemesis has clients increment counters while leadership changes, appends are delayed, rejected, lost or stored
+// without a response, and log tails are truncated. In the final log every key must count 1, 2, 3 without a gap or a
+// repeat, which shows that no decision was based on a view that missed a record. Every acknowledged update must be in
+// the log.
 func TestNemesis(t *testing.T) {
 	for seed := range uint64(20) {
 		bubble(t, fmt.Sprintf("seed %d", seed), func(t *testing.T) {
@@ -44,7 +44,7 @@ type clients struct {
 	acked map[int64]string // offset -> key=value
 }
 
-// count adds one to random keys until stop.
+// count increments random keys until c.stop is closed.
 func (c *clients) count(ctx context.Context, rng *rand.Rand) {
 	for {
 		select {
@@ -70,7 +70,7 @@ func (c *clients) count(ctx context.Context, rng *rand.Rand) {
 	}
 }
 
-// torment does n random things to the partition and leaves it led and whole.
+// torment applies n random faults and events to the partition, and leaves it leading and free of faults.
 func torment(p *shardtest.Partition, rng *rand.Rand, n int) {
 	epoch := int32(1)
 	release, thaw := func() {}, func() {}
@@ -115,7 +115,7 @@ func torment(p *shardtest.Partition, rng *rand.Rand, n int) {
 	thaw()
 }
 
-// elsewhere counts as the leader on another node does.
+// elsewhere increments key directly in the log, as a leader on another node would.
 func elsewhere(p *shardtest.Partition, key string) {
 	n := 0
 	for _, b := range p.Batches() {
@@ -128,7 +128,7 @@ func elsewhere(p *shardtest.Partition, key string) {
 	p.Put(batch(key, strconv.Itoa(n+1)))
 }
 
-// check reads the log.
+// check verifies the final log against the acknowledged updates and the view.
 func (c *clients) check(t *testing.T) {
 	time.Sleep(time.Second)
 	synctest.Wait()

@@ -17,13 +17,13 @@ import (
 	"github.com/oncelog/oncelog/replication/shard/shardtest"
 )
 
-// kv is the view of these tests: the newest value of each key, and what happened.
+// kv is the view used in these tests. It holds the latest value of each key and counts the batches and markers applied.
 type kv struct {
 	epoch   int32
 	values  map[string]string
 	markers int
 	batches int
-	refuse  string // a value that Apply does not understand
+	refuse  string // a value that Apply rejects
 }
 
 func (v *kv) Apply(b shard.Batch) error {
@@ -44,7 +44,7 @@ func (v *kv) Apply(b shard.Batch) error {
 	return nil
 }
 
-// rig is a shard over a partition in memory, in a bubble.
+// rig is a shard over an in-memory partition, for use in a synctest bubble.
 type rig struct {
 	*shardtest.Partition
 	*shard.Shard[*kv]
@@ -73,7 +73,7 @@ func bubble(t *testing.T, name string, fn func(t *testing.T)) {
 	t.Run(name, func(t *testing.T) { synctest.Test(t, fn) })
 }
 
-// set appends key = value; a nil-like "-" is a tombstone.
+// set appends a record with key and value. The value "-" stands for a tombstone.
 func (r *rig) set(ctx context.Context, key, value string) (int64, error) {
 	return r.Update(ctx, key, func(*kv, int32) (shard.Write, error) {
 		return shard.Write{Records: []record.Record{pair(key, value)}}, nil
@@ -126,7 +126,7 @@ func wantErr(t *testing.T, got error, want ...error) {
 	}
 }
 
-// async runs fn in the bubble and hands its error over.
+// async runs fn in a goroutine and returns a channel that receives its error.
 func async(fn func() error) <-chan error {
 	result := make(chan error, 1)
 	go func() { result <- fn() }()

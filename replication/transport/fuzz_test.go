@@ -14,15 +14,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// What another node sends, or who claims to be one: whatever the bytes, an error
-// or a value that is the same when it was sent again, and no memory but for
-// bytes that came.
+// These tests fuzz the input from another node, or from an impostor. Any bytes must yield an error or a value that
+// survives a round trip, and allocations must be proportional to the bytes received.
 
-// allocates fails when f allocates far more than what bytes that came are worth:
-// the largest thing made of few is a heartbeat's request, of 56.
+// allocates fails the test if f allocates far more than is reasonable for an input of came bytes. The largest expansion
+// is a heartbeat request, which is decoded from 56 bytes.
 func allocates(t *testing.T, came int, f func()) {
 	t.Helper()
-	const others = 2 << 20 // of the fuzzer itself, meanwhile
+	const others = 2 << 20 // allowance for concurrent allocations by the fuzzer itself
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	f()
@@ -32,7 +31,7 @@ func allocates(t *testing.T, came int, f func()) {
 	}
 }
 
-// FuzzRead reads frames until the bytes end: each body is what was sent.
+// FuzzRead reads frames until the input ends and checks that each matches the bytes sent.
 func FuzzRead(f *testing.F) {
 	frame := func(h header, body string) []byte {
 		h.size = len(body)
@@ -84,7 +83,7 @@ func FuzzHello(f *testing.F) {
 	})
 }
 
-// requests are one of each kind that raft sends.
+// requests returns one request of each kind that Raft sends.
 func requests() []any {
 	h := RequestHeader(1)
 	return []any{
@@ -157,7 +156,7 @@ func FuzzDecodeAnswer(f *testing.F) {
 	})
 }
 
-// A sink is a connection that takes what is written to it.
+// A sink is a connection that records everything written to it.
 type sink struct {
 	net.Conn
 	written bytes.Buffer
@@ -166,7 +165,7 @@ type sink struct {
 func (s *sink) Write(b []byte) (int, error) { return s.written.Write(b) }
 func (s *sink) Close() error                { return nil }
 
-// fuzzedMesh has one peer, which cannot be reached, and echoes calls.
+// fuzzedMesh returns a mesh that has one unreachable peer and echoes calls.
 func fuzzedMesh(f *testing.F) *Mesh {
 	f.Helper()
 	m, err := Open(Config{
@@ -200,8 +199,8 @@ func fuzzedMesh(f *testing.F) *Mesh {
 	return m
 }
 
-// FuzzDispatch gives a mesh one frame of node 1: it is refused, or answered with
-// one frame of its id, and what waits for heartbeats and views finds them.
+// FuzzDispatch passes one frame from node 1 to a mesh. The mesh must reject it or send exactly one well-formed response
+// frame with the same id.
 func FuzzDispatch(f *testing.F) {
 	m := fuzzedMesh(f)
 	for _, request := range requests() {
@@ -219,7 +218,7 @@ func FuzzDispatch(f *testing.F) {
 	f.Add(byte(kindResponse), []byte{})
 	f.Fuzz(func(t *testing.T, k byte, body []byte) {
 		if len(body) > maxControl {
-			return // is not read
+			return // such a frame is never read
 		}
 		out := &sink{}
 		c := newConn(out, nil, control)
@@ -230,13 +229,13 @@ func FuzzDispatch(f *testing.F) {
 				return
 			}
 			ok := <-answered
-			checkAnswer(t, kind(k), body, out.written.Bytes(), ok)
+			checkResponse(t, kind(k), body, out.written.Bytes(), ok)
 		})
 	})
 }
 
-// checkAnswer demands one whole frame that answers the request.
-func checkAnswer(t *testing.T, k kind, request, wire []byte, answered bool) {
+// checkResponse checks that wire is exactly one frame and is a valid response to the request.
+func checkResponse(t *testing.T, k kind, request, wire []byte, answered bool) {
 	t.Helper()
 	c := newConn(nil, bufio.NewReader(bytes.NewReader(wire)), control)
 	h, b, err := c.read()
@@ -272,8 +271,8 @@ func checkAnswer(t *testing.T, k kind, request, wire []byte, answered bool) {
 	b.release()
 }
 
-// FuzzAnswers gives a link frames that answer what waits: each request is
-// settled once, with its answer or an error.
+// FuzzAnswers feeds response frames to a link with pending requests. Each request must complete exactly once, with a
+// response or an error.
 func FuzzAnswers(f *testing.F) {
 	m := fuzzedMesh(f)
 	p := m.Peer(1)

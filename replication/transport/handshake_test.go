@@ -48,8 +48,8 @@ func TestStrangersAreRefused(t *testing.T) {
 	}
 }
 
-// A dialer that has not proved that it knows the secret gets nothing that depends on the
-// secret, and learns nothing of the cluster. Wrong proofs are logged, and take their time.
+// A dialer that has not proved that it knows the secret gets nothing that depends on the secret, and learns nothing
+// about the cluster. Wrong proofs are logged and rejected after a delay.
 func TestDialerWithoutTheSecretLearnsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var lines logLines
@@ -84,7 +84,7 @@ func TestDialerWithoutTheSecretLearnsNothing(t *testing.T) {
 		if took := time.Since(began); took < wrongProofDelay {
 			t.Errorf("a guess was answered after %v, want %v", took, wrongProofDelay)
 		}
-		synctest.Wait() // it logs a refusal after it has sent it
+		synctest.Wait() // the node logs a rejection after sending it
 		got := lines.String()
 		if strings.Count(got, "level=WARN") != 2 || !strings.Contains(got, "no shared secret") || !strings.Contains(got, "remote=") {
 			t.Errorf("the log has %s", got)
@@ -92,7 +92,7 @@ func TestDialerWithoutTheSecretLearnsNothing(t *testing.T) {
 	})
 }
 
-// Who listens at a node's address gets one proof, and a guess at its key takes 10,000 rounds.
+// An impostor that listens at a node's address gets one proof, and each guess at its key costs 10,000 iterations.
 func TestProofIsSlowToGuess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := memnet.New()
@@ -138,7 +138,7 @@ func TestProofIsSlowToGuess(t *testing.T) {
 	})
 }
 
-// An earlierNode greets as releases up to 2a4c054 do.
+// An earlierNode uses the handshake of releases up to 2a4c054.
 type earlierNode struct {
 	*node
 	listener net.Listener
@@ -184,7 +184,7 @@ func (n earlierNode) serveEarlier(raw net.Conn) {
 	}
 }
 
-// dials greets another node, and says whether it was let in.
+// dials performs the handshake with another node and reports whether it was accepted.
 func (n earlierNode) dials(t *testing.T, other *node) bool {
 	t.Helper()
 	c, _, err := n.greet(t.Context(), other.address, other.NodeID(), control, openVersion)
@@ -197,8 +197,7 @@ func (n earlierNode) dials(t *testing.T, other *node) bool {
 	return false
 }
 
-// A node of an earlier release is let in while its own listener shows that it is one, and never
-// after its upgrade.
+// A node of an earlier release is accepted while its own listener shows that it runs that release, and never after its upgrade.
 func TestUpgradeFromTheEarlierGreeting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var lines logLines
@@ -235,14 +234,14 @@ func TestUpgradeFromTheEarlierGreeting(t *testing.T) {
 		if two.dials(t, one) {
 			t.Error("the earlier greeting was accepted after the upgrade")
 		}
-		synctest.Wait() // it logs an upgrade after it has connected
+		synctest.Wait() // the node logs an upgrade after it has connected
 		if got := lines.String(); !strings.Contains(got, "a broker runs an earlier release") || !strings.Contains(got, "a broker was upgraded") {
 			t.Errorf("the log has %s", got)
 		}
 	})
 }
 
-// Connections that say nothing do not keep a node out.
+// Connections that send nothing do not prevent a node from connecting.
 func TestIdleConnectionsDoNotKeepNodesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := memnet.New()
@@ -265,7 +264,7 @@ func TestIdleConnectionsDoNotKeepNodesOut(t *testing.T) {
 	})
 }
 
-// A peer that does not answer must not end the checks of the others.
+// A peer that does not respond must not block the checks of the others.
 func TestReadmitIsLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network, began := memnet.New(), make(chan struct{})
@@ -291,7 +290,7 @@ func TestReadmitIsLimited(t *testing.T) {
 	})
 }
 
-// logLines holds what nodes log, while they run.
+// logLines collects the log output of running nodes.
 type logLines struct {
 	mu   sync.Mutex
 	text bytes.Buffer

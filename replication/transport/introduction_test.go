@@ -13,9 +13,9 @@ import (
 
 var errOtherName = errors.New("another name")
 
-// A namesake accepts nodes with its own name or without one, unless it is lenient.
+// A namesake accepts only nodes with its own name or without one, unless it is lenient.
 type namesake struct {
-	name    atomic.Value // a string; "?" is none
+	name    atomic.Value // a string; "?" means no name
 	lenient bool
 	checks  atomic.Int32
 	earlier atomic.Bool // a node sent no introduction

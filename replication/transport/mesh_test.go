@@ -18,7 +18,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/memnet"
 )
 
-// A mesh under test, with what it was asked.
+// A node is a mesh under test that records the requests it receives.
 type node struct {
 	*Mesh
 	address string
@@ -26,7 +26,7 @@ type node struct {
 
 	mu      sync.Mutex
 	got     []any
-	receive func(request any) (any, error) // nil: an append is a success
+	receive func(request any) (any, error) // if nil, appends succeed
 }
 
 func (n *node) take(_ int32, _ Group, request any) Wait {
@@ -52,8 +52,8 @@ func (n *node) take(_ int32, _ Group, request any) Wait {
 	}
 }
 
-// response has requests answered by f from now on.
-func (n *node) response(f func(any) (any, error)) {
+// setHandler makes f handle all further requests.
+func (n *node) setHandler(f func(any) (any, error)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.receive = f
@@ -67,7 +67,7 @@ func (n *node) requests() []any {
 
 func hostOf(id int32) string { return fmt.Sprint("node ", id) }
 
-// start opens a mesh on a network in memory.
+// start opens a mesh on an in-memory network.
 func start(t *testing.T, network *memnet.Network, id int32, change func(*Config)) *node {
 	t.Helper()
 	n := &node{address: fmt.Sprintf("127.0.0.1:%d", 7000+id), changes: make(chan struct{}, 100)}
@@ -101,7 +101,7 @@ func start(t *testing.T, network *memnet.Network, id int32, change func(*Config)
 	return n
 }
 
-// join makes the nodes peers of each other and waits until they talk.
+// join makes the nodes peers of each other and waits until they are connected.
 func join(t *testing.T, nodes ...*node) {
 	t.Helper()
 	addresses := map[int32]string{}
@@ -170,7 +170,7 @@ func TestRequestsArriveAsTheyWereSent(t *testing.T) {
 				State: []byte("state"),
 			}, &raft.InstallSnapshotResponse{Term: 8, Success: true}},
 		} {
-			two.response(func(any) (any, error) { return c.response, nil })
+			two.setHandler(func(any) (any, error) { return c.response, nil })
 			got, err := send(t, one.Peer(2), c.request)
 			if err != nil {
 				t.Errorf("%T: %v", c.request, err)
@@ -188,7 +188,7 @@ func TestRequestsArriveAsTheyWereSent(t *testing.T) {
 	})
 }
 
-// clearHeader drops what decoding adds.
+// clearHeader zeroes the RPCHeader that decoding adds to a response.
 func clearHeader(response any) {
 	field := reflect.ValueOf(response).Elem().FieldByName("RPCHeader")
 	field.Set(reflect.Zero(field.Type()))
@@ -219,7 +219,7 @@ func TestPipelinedRequestsKeepTheirOrder(t *testing.T) {
 	})
 }
 
-// A thousand idle groups send heartbeats and idle appends, and few frames.
+// The heartbeats and idle appends of a thousand groups need only a few frames.
 func TestHeartbeatsOfManyGroupsShareAFrame(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := memnet.New()
@@ -274,18 +274,18 @@ func TestCall(t *testing.T) {
 	})
 }
 
-// A peer that is there and says nothing is lost after a second: what waits for
-// it is answered, and both sides are told.
+// A connected peer that stays silent is declared dead after a second, and its pending requests fail. It is alive again
+// once it responds.
 func TestSilentPeerIsDead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := memnet.New()
 		one, two := start(t, network, 1, nil), start(t, network, 2, nil)
 		join(t, one, two)
 		hang := make(chan struct{})
-		two.response(func(any) (any, error) { <-hang; return nil, errors.New("late") })
+		two.setHandler(func(any) (any, error) { <-hang; return nil, errors.New("late") })
 		defer close(hang)
 		before := time.Now()
-		network.Cut(hostOf(2), hostOf(1)) // nothing gets through, and nothing says so
+		network.Cut(hostOf(2), hostOf(1)) // drops traffic silently
 		if _, err := send(t, one.Peer(2), &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 1}); !errors.Is(err, ErrUnreachable) {
 			t.Errorf("append to a silent peer: %v, want %v", err, ErrUnreachable)
 		}
@@ -323,7 +323,7 @@ func TestPeersReportWhomTheyReach(t *testing.T) {
 	})
 }
 
-// What is not a node's greeting is refused before anything is allocated for it.
+// Input that is not a node's handshake is rejected before anything is allocated for it.
 func TestKafkaBytesOnTheNodesListener(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := memnet.New()
@@ -341,7 +341,7 @@ func TestKafkaBytesOnTheNodesListener(t *testing.T) {
 	})
 }
 
-// A node that stops warns of no connection, although it closes them in the middle of a greeting.
+// A node that stops logs no warning, even if it closes a connection in the middle of a handshake.
 func TestStoppingIsNoWarning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var lines bytes.Buffer
@@ -359,8 +359,8 @@ func TestStoppingIsNoWarning(t *testing.T) {
 	})
 }
 
-// A node that knows an address only is answered. One that has the id of a node
-// that is there is told so, and keeps out until that has ended.
+// A node that knows only an address can make a call. A node with the id of a connected node is rejected with an
+// explanation until the other has stopped.
 func TestVisit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := memnet.New()

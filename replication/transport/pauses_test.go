@@ -16,8 +16,8 @@ func TestStallsAreSummed(t *testing.T) {
 	for _, c := range []struct {
 		name      string
 		beats     []beat
-		due       int // of the next, 0: none
-		age, want int // at 10 s
+		due       int // when the next ping is due; 0 if none is
+		age, want int // in ms, measured at 10 s
 	}{
 		{"a pulse on time is no stall", []beat{{9000, 9000}, {9250, 9250}, {9500, 9500}}, 10100, 1000, 0},
 		{"a little late is none", []beat{{9000, 9025}, {9275, 9300}}, 10100, 1000, 0},
@@ -33,7 +33,7 @@ func TestStallsAreSummed(t *testing.T) {
 			var s pauses
 			for _, b := range c.beats {
 				s.expectPing(at(b.due))
-				s.expectPing(at(b.at)) // it runs, and the hand-overs begin
+				s.expectPing(at(b.at)) // the loop runs and starts to send the pings
 				s.pingSent(at(b.at), interval)
 			}
 			if c.due > 0 {
@@ -60,9 +60,8 @@ func TestOldPausesAreForgotten(t *testing.T) {
 	}
 }
 
-// A node that was paused declares no other node dead because of that, even if it is asked
-// before its ping loop has run again. Its own leaders are fenced all the same: the others
-// may have given it up.
+// A node that was paused declares no other node dead because of the pause, even if it is queried before its ping loop
+// has run again. Its own leaders are still fenced, because the others may have declared it dead.
 func TestStalledNodeGivesNobodyUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := memnet.New()
@@ -73,7 +72,7 @@ func TestStalledNodeGivesNobodyUp(t *testing.T) {
 		for len(one.changes) > 0 {
 			<-one.changes
 		}
-		stall := func() { // as if the pulse were late since 2 s, and nothing had been read meanwhile
+		stall := func() { // as if the ping loop were 2 s late and nothing had been read meanwhile
 			one.stalls.mu.Lock()
 			one.stalls.due = time.Now().Add(-2 * time.Second)
 			one.stalls.mu.Unlock()
