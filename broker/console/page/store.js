@@ -120,8 +120,8 @@ export class Store {
   save(most) {
     const size = (...parts) => parts.reduce((sum, part) => sum + JSON.stringify(part).length, 0)
     const since = base => this.events.filter(e => e.n > base.event)
-    const all = this.#snapshots, room = most - size(this.live), whole = size(all, this.events) <= room
-    const base = whole ? all[0] : all.find(one => size([one], since(one)) <= room)
+    const all = this.#snapshots, capacity = most - size(this.live), whole = size(all, this.events) <= capacity
+    const base = whole ? all[0] : all.find(one => size([one], since(one)) <= capacity)
     return { kept: { live: this.live, snapshots: whole ? all : base ? [base] : [], events: base ? since(base) : [], ages: [...this.#ages] }, cut: base !== all[0] }
   }
 

@@ -103,7 +103,7 @@ async function group(library, prefix) {
   const [partitions, half] = [6, 50]
   await library.createTopic(topic, partitions)
   const members = await Promise.all([library.member(topic, topic), library.member(topic, topic)])
-  for (const turn of [0, 1]) {
+  for (const round of [0, 1]) {
     await until(async () => {
       for (const m of members) assert.deepEqual(await m.poll(), [], 'consumed again')
       return members.every(m => m.assigned() === partitions / 2)
@@ -115,11 +115,11 @@ async function group(library, prefix) {
       return parts[0].length + parts[1].length >= partitions * half
     })
     assert(parts[0].length > 0 && parts[1].length > 0, 'one of two members read nothing')
-    inOrder(parts.flat(), turn * half, partitions, half)
+    inOrder(parts.flat(), round * half, partitions, half)
     for (const m of members) await m.commit()
-    assert.deepEqual(await library.committed(topic, topic), each(partitions, (turn + 1) * half), 'committed offsets')
+    assert.deepEqual(await library.committed(topic, topic), each(partitions, (round + 1) * half), 'committed offsets')
     await members.shift().close()
-    if (turn === 0) members.push(await library.member(topic, topic))
+    if (round === 0) members.push(await library.member(topic, topic))
   }
   await members[0].close()
   return `${2 * partitions * half} records, three members`

@@ -142,7 +142,7 @@ def group(library, prefix):
     partitions, half = 6, 50
     library.create_topic(topic, partitions)
     members = [library.member(name, topic), library.member(name, topic)]
-    for turn, who in enumerate(("first and second member", "second and third member")):
+    for phase, who in enumerate(("first and second member", "second and third member")):
 
         def shared():
             again = [r for m in members for r in m.poll()]
@@ -161,12 +161,12 @@ def group(library, prefix):
         until(f"{who} read {partitions * half} records", drained)
         if not all(parts):
             raise Failure(f"{who}: one of them read nothing")
-        in_order(who, parts[0] + parts[1], turn * half, partitions, half)
+        in_order(who, parts[0] + parts[1], phase * half, partitions, half)
         for member in members:
             member.commit()
-        expect("committed offsets", library.committed(name, topic), each(partitions, (turn + 1) * half))
+        expect("committed offsets", library.committed(name, topic), each(partitions, (phase + 1) * half))
         members.pop(0).close()
-        if turn == 0:
+        if phase == 0:
             members.append(library.member(name, topic))
     for member in members:
         member.close()

@@ -5,7 +5,7 @@ import { h, s, widthOf } from '../dom.js'
 import { bands, lookOf, shade, swatch, userOf, writerOf } from '../producers.js'
 import { as, nameOf, plural, range, short } from '../words.js'
 import { sources } from './followers.js'
-import { below, cellOf, hasAccepted, roomFor, rowHeight, rowsOf, widthOfCell } from './shares.js'
+import { below, cellOf, hasAccepted, widthOfNames, rowHeight, rowsOf, widthOfCell } from './shares.js'
 
 const gap = 6, top = 18, height = 48, diamond = 34, lineHeight = 15
 const maxLanes = 12, maxOfTopic = 100
@@ -75,20 +75,20 @@ export function lane(view, p, width, stage = null) {
   const title = stage ? stage.title : titleOf(p), ghosts = stage?.ghosts ?? ghostsOf(view, p)
   const attributes = { class: 'lane', 'data-key': p.name, 'data-partition': p.name }
   if (p.leo === 0 && ghosts.length === 0 && !stage) return h('div', attributes, title, h('p', { class: 'soft' }, 'empty'), sources(view, p))
-  const shared = rowsOf(view, p), names = roomFor(shared)
+  const shared = rowsOf(view, p), names = widthOfNames(shared)
   const all = [...p.batches.map(b => measured(view, p, b, shared, stage?.noteOn)), ...ghosts.map(measuredGhost)]
   const zoom = stage?.zoom ?? 1
   const whole = 12 + names + all.reduce((sum, b) => sum + b.width + gap, 0)
-  const room = stage ? Math.min(width / zoom / smallest, Math.max(width / zoom, whole)) : width
-  const boxes = place(all, room - names), bottom = top + height + shared.length * rowHeight
-  const rows = ruler(p, boxes, room, bottom, stage)
+  const span = stage ? Math.min(width / zoom / smallest, Math.max(width / zoom, whole)) : width
+  const boxes = place(all, span - names), bottom = top + height + shared.length * rowHeight
+  const rows = ruler(p, boxes, span, bottom, stage)
   const full = bottom + 8 + (stage ? 1 : rows.count) * lineHeight + 2
   const newest = boxes.findLast(b => !b.ghost)
   const omitted = `${plural(boxes.hidden, 'earlier batch', 'earlier batches')} not drawn`
   return h('div', attributes,
     stage ? title : h('div', {}, title, boxes.hidden > 0 && h('p', { class: 'soft omitted' }, omitted)),
-    s('svg', { width, height: full * zoom, viewBox: `0 0 ${room} ${full}`, preserveAspectRatio: 'xMinYMid', role: 'group', 'aria-label': `${p.name}: ${plural(p.batches.length, 'batch', 'batches')}, last stable offset ${p.lso}, high watermark ${p.hw}, log end offset ${p.leo}` },
-      s('line', { class: 'rail', x1: 0, x2: room, y1: bottom + 6, y2: bottom + 6 }),
+    s('svg', { width, height: full * zoom, viewBox: `0 0 ${span} ${full}`, preserveAspectRatio: 'xMinYMid', role: 'group', 'aria-label': `${p.name}: ${plural(p.batches.length, 'batch', 'batches')}, last stable offset ${p.lso}, high watermark ${p.hw}, log end offset ${p.leo}` },
+      s('line', { class: 'rail', x1: 0, x2: span, y1: bottom + 6, y2: bottom + 6 }),
       boxes.length === 0 && s('text', { class: 'soft', x: 12, y: top + height / 2 + 4 }, p.leo === 0 ? 'no records yet' : p.leo > p.start ? 'its batches could not be read' : 'all records were deleted'),
       stage && boxes.hidden > 0 && s('text', { class: 'soft', x: 0, y: 11 }, omitted),
       boxes.map(b => b.ghost ? ghost(b) : b.control ? marker(view, p, b, b === newest) : box(view, p, b, b === newest)),
@@ -108,9 +108,9 @@ const ghostsOf = (view, p) => view.lost(p).map(e => ({ after: e.offset - 1, name
 function place(boxes, width) {
   const sorted = boxes.sort((a, b) => a.at - b.at)
   const placed = []
-  let room = width - 8
-  while (sorted.length && room >= sorted.at(-1).width) {
-    room -= sorted.at(-1).width + gap
+  let free = width - 8
+  while (sorted.length && free >= sorted.at(-1).width) {
+    free -= sorted.at(-1).width + gap
     placed.unshift(sorted.pop())
   }
   let x = 4

@@ -85,8 +85,8 @@ export const below = (rows, boxes, top) => rows.map(({ group }, i) => {
     s('text', { class: 'by', 'data-key': 'by', x: last.x + last.width + 8, y }, short(group.id, longestName)))
 })
 
-// roomFor returns the width that the names of the groups need.
-export const roomFor = rows => Math.ceil(Math.max(0, ...rows.map(r => widthOf(short(r.group.id, longestName), 12) + 10)))
+// widthOfNames returns the width that the names of the groups need.
+export const widthOfNames = rows => Math.ceil(Math.max(0, ...rows.map(r => widthOf(short(r.group.id, longestName), 12) + 10)))
 
 // table lists the records of a group that are not done, partition by partition.
 export const table = (view, group) => h('table', { class: 'queue' },

@@ -81,9 +81,9 @@ function waits(from, to, y, text) {
 function arrow(from, to, y, text, lost) {
   const way = Math.sign(to - from)
   const end = lost ? from + (to - from) * 0.8 : to - way * 3
-  const room = Math.abs(end - from) / 6.8 // characters
+  const maxChars = Math.abs(end - from) / 6.8 // characters
   return s('g', { class: lost ? 'broken' : 'whole' },
     s('line', { x1: from + way * 3, x2: end, y1: y, y2: y, 'marker-end': lost ? null : 'url(#head)' }),
     lost && s('path', { class: 'cross', d: `M${end - 4} ${y - 4}l8 8m0 -8l-8 8` }),
-    s('text', { x: (from + end) / 2, y: y - 3 }, short(lost && text.length + 7 <= room ? `${text} (lost)` : text, room)))
+    s('text', { x: (from + end) / 2, y: y - 3 }, short(lost && text.length + 7 <= maxChars ? `${text} (lost)` : text, maxChars)))
 }

@@ -7,18 +7,18 @@ const polls = new Set()
 // poll requests path() again interval ms after each response, while the tab is visible, and calls each with the newest response and the
 // error of the newest request. It returns { now, stop }; now sends a request immediately, and returns a promise.
 export function poll(path, each, interval = 2000) {
-  let timer, latest = null, turn = 0
+  let timer, latest = null, generation = 0
   async function now() {
     clearTimeout(timer)
-    const mine = ++turn
+    const mine = ++generation
     const [response, error] = await ask('GET', path()).then(r => [r, null], e => [null, e.message])
-    if (mine !== turn) return
+    if (mine !== generation) return
     timer = setTimeout(wake, interval)
     each(latest = response ?? latest, error)
   }
   const wake = () => document.hidden || now()
   const stop = () => {
-    turn++
+    generation++
     clearTimeout(timer)
     polls.delete(now)
     document.removeEventListener('visibilitychange', wake)

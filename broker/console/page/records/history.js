@@ -42,15 +42,15 @@ export function showHistory(element, record, brief, confirm) {
 // followHistory requests the history again when the topic or a group has changed. It searches for copies again only when the topic has.
 function followHistory({ topic, partition, offset }, known, redraw, confirm) {
   const size = () => JSON.stringify(known.overview?.topics.find(t => t.name === topic))
-  let compared = null, comparing = null, busy = false, seen = null, turn = 0
+  let compared = null, comparing = null, busy = false, seen = null, generation = 0
   const { now, stop } = poll(() => {
     const copies = !compared || Date.now() - compared.at >= quietInterval && (compared.size !== size() || Boolean(known.copies.stopped))
     comparing = copies && { size: size(), at: Date.now() }
     busy = true
     return `api/history?${query({ topic, partition, offset, copies })}`
   }, async (history, error) => {
-    const mine = ++turn, asked = comparing, gone = !await confirm()
-    if (mine !== turn) return
+    const mine = ++generation, asked = comparing, gone = !await confirm()
+    if (mine !== generation) return
     busy = false
     if (gone) compared = known.copies = history = null
     else if (asked && !error) [compared, known.copies] = [asked, history.copies]
@@ -66,7 +66,7 @@ function followHistory({ topic, partition, offset }, known, redraw, confirm) {
     redraw()
   })
   return () => {
-    turn++
+    generation++
     stop()
     stopOverview()
   }
