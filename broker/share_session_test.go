@@ -145,6 +145,8 @@ func TestShareSessionHasALimit(t *testing.T) {
 			}
 			return s.send(r)
 		}
+		member("dora").fetch(func(r *kmsg.ShareFetchRequest) { r.MaxRecords = 0 })
+		synctest.Wait() // until the state of the partition is loaded, a fetch that does not wait gets no record
 		anna := member("anna")
 		if resp := name(anna, 0, 1000); resp.ErrorCode != 0 || len(resp.Topics[0].Partitions) != 1000 {
 			t.Fatalf("1,000 partitions: error %d", resp.ErrorCode)
