@@ -75,8 +75,8 @@ var kafkaFlagHints = map[string]string{
 	"output":           "use --json",
 }
 
-// noSuch returns the message that a topic or a group (kind) does not exist, with the known name that was probably
-// meant, or with the names that exist.
+// noSuch returns the message that a topic or a group (kind) does not exist. It suggests the closest of the known names,
+// or else lists them if there are at most five.
 func noSuch(kind, name string, known []string) string {
 	text := fmt.Sprintf("%s %s does not exist", kind, name)
 	meant := spelling.Nearest(name, slices.Values(known))

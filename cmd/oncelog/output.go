@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// formatFlag adds -o to a command whose output is a list or a description.
+// formatFlag adds the -o flag, which selects table or JSON output, to cmd, and rejects other values before the command runs.
 func (a *app) formatFlag(cmd *cobra.Command) {
 	cmd.PersistentFlags().StringVarP(&a.format, "output", "o", "table", "output: table or json")
 	cmd.PersistentPreRunE = func(*cobra.Command, []string) error {
@@ -21,7 +21,7 @@ func (a *app) formatFlag(cmd *cobra.Command) {
 	}
 }
 
-// print writes value as JSON, or header and rows as an aligned table.
+// print writes value as JSON if the output format is json, and otherwise header and rows as an aligned table.
 func (a *app) print(value any, header []string, rows [][]string) error {
 	if a.format == "json" {
 		return a.printJSON(value)

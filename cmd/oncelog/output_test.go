@@ -29,7 +29,8 @@ func TestTerminalsShowWhatIsStored(t *testing.T) {
 	}
 }
 
-// Names come from clients, so tables must escape control characters that a terminal would interpret.
+// Table output quotes and escapes cells with control characters, because names come from clients, and leaves other
+// Unicode text unchanged.
 func TestTablesHoldNothingButText(t *testing.T) {
 	var out bytes.Buffer
 	a := &app{out: &out}
@@ -46,7 +47,7 @@ func TestTablesHoldNothingButText(t *testing.T) {
 	}
 }
 
-// Lost records are red on a terminal, but never in a pipe or with NO_COLOR.
+// In a demo's table of outcomes, lost records are red on a terminal, but never in a pipe or with NO_COLOR.
 func TestLostRecordsAreRed(t *testing.T) {
 	var screen bytes.Buffer
 	for _, c := range []struct {

@@ -20,7 +20,8 @@ import (
 
 // This file collects the facts from which package httpaccess decides whether a server needs a token.
 
-// tokenFor returns the token for a server: the one in --token-file, or a new random one. It returns "" if the server needs none.
+// tokenFor returns the access token for an HTTP server: the one in --token-file, or a new random one. It returns "" if
+// the server needs none.
 func (f *tokenFlag) tokenFor(server httpaccess.Server) (string, error) {
 	if !server.NeedsToken() {
 		return "", nil
@@ -29,8 +30,9 @@ func (f *tokenFlag) tokenFor(server httpaccess.Server) (string, error) {
 	return cmp.Or(given, rand.Text()), err
 }
 
-// besideBrokers returns the httpaccess description of an HTTP server that runs beside brokers with the given properties
-// and connects to them with the credentials in own. It does not set the address.
+// besideBrokers returns the facts that decide whether an HTTP server beside local brokers needs a token: whether its
+// own client settings have TLS or SASL, and whether the brokers' properties name an authorizer. It does not set the
+// address.
 func besideBrokers(properties map[string]string, own auth.Client) httpaccess.Server {
 	return httpaccess.Server{
 		Credentials: own.TLS != nil || own.Mechanism != "", // with TLS, the brokers' pages show the brokers' certificate
@@ -47,9 +49,9 @@ const (
 	accessRestricted                     // a login or permissions
 )
 
-// beforeBrokers returns the httpaccess description of an HTTP server that connects to external brokers with the client
-// flags, probing the brokers if it has no credentials. It does not set the address. If unknown is true, the server is
-// restricted only because no broker has responded.
+// beforeBrokers returns the facts that decide whether an HTTP server in front of external brokers needs a token:
+// whether the client flags hold credentials and, if not, whether the brokers turn out to restrict their clients. It
+// does not set the address. If unknown is true, the server is restricted only because no broker has responded.
 func (c *clientFlags) beforeBrokers(ctx context.Context, extra ...kgo.Opt) (server httpaccess.Server, unknown bool, err error) {
 	secure, login, err := c.access()
 	if err != nil {

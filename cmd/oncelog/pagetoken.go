@@ -29,9 +29,9 @@ type pageRecord struct {
 	Pages     []pages.Page `json:"pages,omitempty"`
 }
 
-// recordPage writes page to a new temporary directory, where other commands of the same system user find it until
-// remove is called. It holds a lock there to show that the page is still served, because another program may get its
-// port later.
+// recordPage writes the addresses and token of a running server, such as the console page, to a new temporary
+// directory, where other commands of the same system user find them until remove is called. It holds a lock there to
+// show that the server still runs, because another program may get its port later.
 func recordPage(page pageRecord) (remove func() error, err error) {
 	dir, err := os.MkdirTemp("", pagePrefix+"*")
 	if err != nil {
@@ -52,8 +52,8 @@ func recordPage(page pageRecord) (remove func() error, err error) {
 	return remove, nil
 }
 
-// namesOf returns the addresses at which this machine reaches a page and no other server: the actual listen address at,
-// plus its loopback names if the configured host was empty, localhost or ::.
+// namesOf returns the addresses at which this machine reaches an HTTP server and no other: the actual listen address
+// at, plus its loopback names if the configured host was empty, localhost or ::.
 func namesOf(configured, at string) []string {
 	names := []string{at}
 	host, _, _ := net.SplitHostPort(configured) // valid, because listening succeeded
@@ -65,15 +65,15 @@ func namesOf(configured, at string) []string {
 	return names
 }
 
-// tokenAt returns the recorded token of the page that this system user serves at address on this machine, or "" if
-// there is none. The page may need no token.
+// tokenAt returns the access token that an HTTP server of this system user at address has recorded in the temporary
+// directory, or "" if there is none. The server may need no token.
 func tokenAt(address string) string {
 	return recordedAt(address, func(p pageRecord) bool { return p.Token != "" }).Token
 }
 
-// recordedServer returns the recorded token for a request's address, like tokenAt, and the address to connect to. A
-// server that listens on one loopback address is also found as localhost. Its token must be sent only to that address,
-// because another program can listen on the other.
+// recordedServer returns the address to connect to for a request to address, and the token that a local server has
+// recorded for it. Without a token, it returns address and "". A server that listens on one loopback address is also
+// found as localhost. Its token must be sent only to that address, because another program can listen on the other.
 func recordedServer(address string) (at, token string) {
 	candidates := []string{address}
 	if port, ok := strings.CutPrefix(address, "localhost:"); ok {
@@ -93,7 +93,8 @@ func registryOf(broker string) string {
 	return recordedAt(broker, func(p pageRecord) bool { return p.Registry != "" }).Registry
 }
 
-// pagesRecordedFor returns the pages of a broker that this system user runs on this machine.
+// pagesRecordedFor returns the console pages that are recorded in the temporary directory for the broker at the given
+// address, which this system user runs on this machine.
 func pagesRecordedFor(broker string) []pages.Page {
 	return recordedAt(broker, func(p pageRecord) bool { return len(p.Pages) > 0 }).Pages
 }
@@ -107,8 +108,8 @@ func brokerNames(address string) []string {
 	return []string{address}
 }
 
-// recordedAt returns the first page record of this system user that lists address and satisfies wanted, or the zero
-// record. It removes stale records on the way.
+// recordedAt returns the first record that lists address and satisfies wanted, among those that this system user's
+// running servers keep in the temporary directory, or the zero record. It removes stale records on the way.
 func recordedAt(address string, wanted func(pageRecord) bool) pageRecord {
 	dirs, err := filepath.Glob(filepath.Join(os.TempDir(), pagePrefix+"*"))
 	if err != nil {

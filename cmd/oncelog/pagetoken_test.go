@@ -24,8 +24,8 @@ func answeredWithoutToken(t *testing.T, method, url string) int {
 	return response.StatusCode
 }
 
-// If clients must log in, the broker's page requires its token, even on loopback. Commands of the same system user find
-// the token; other users, who cannot read its temporary directory, do not.
+// If clients must log in, the broker's console page requires its token, even on loopback; metrics and health checks do
+// not. Commands of the same system user find the token; other users, who cannot read its temporary directory, do not.
 func TestPageAsksForItsTokenWhereClientsLogIn(t *testing.T) {
 	for name, flags := range map[string][]string{"one process": {"--faults"}, "processes": {"--brokers", "3", "--processes"}} {
 		t.Run(name, func(t *testing.T) {

@@ -67,8 +67,8 @@ var plantedRules = []struct {
 // neverComes holds a shorter timeout for each bug that makes a rule wait for something that never happens.
 var neverComes = map[string]time.Duration{"marker-missing": 3 * time.Second, "timeout-unread": 5 * time.Second}
 
-// TestRulesFindPlantedBugs plants one bug at a time in a broker and checks that every rule listed for it fails, and
-// that all rules pass without a bug.
+// TestRulesFindPlantedBugs plants one bug at a time in a broker and checks that every conformance rule listed for it
+// fails, and that all of them pass without a bug.
 func TestRulesFindPlantedBugs(t *testing.T) {
 	defer planted.Choose("")
 	var all []string
@@ -99,7 +99,8 @@ func TestRulesFindPlantedBugs(t *testing.T) {
 	}
 }
 
-// judgePlanted runs rules against a new broker with the named bug, and returns the results.
+// judgePlanted runs the given conformance rules against a new broker with the named planted bug, or with none if name
+// is empty, and returns the results.
 func judgePlanted(t *testing.T, name string, rules []string) []conformance.Result {
 	t.Helper()
 	planted.Choose("") // the previous broker stops, and this one starts, without a bug

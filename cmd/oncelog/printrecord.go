@@ -28,7 +28,8 @@ func (p *recordPrinter) on(flags *pflag.FlagSet, format string) {
 	p.registry.on(flags)
 }
 
-// write prints one record. state is "aborted" or "open" for a record that is to be marked, and otherwise empty.
+// write prints one record to out, as JSON or in the printer's format. state is "aborted" or "open" to mark a record of
+// such a transaction, and otherwise empty.
 func (p *recordPrinter) write(out *bufio.Writer, record *kgo.Record, state string) error {
 	if p.json {
 		line := struct {
@@ -92,7 +93,7 @@ func (p *recordPrinter) appendVerb(line []byte, verb string, record *kgo.Record,
 	return line, false
 }
 
-// text returns a key or value as JSON if it has a schema, and otherwise as it is.
+// text returns b, the record's "key" or "value" (part), as JSON if a registered schema decodes it, and otherwise unchanged.
 func (p *recordPrinter) text(record *kgo.Record, part string, b []byte) []byte {
 	if decoded := p.schemas.json(record, part, b); len(decoded) > 0 {
 		return decoded

@@ -36,8 +36,8 @@ func ownMappings(t *testing.T) []programMapping {
 	return mappings
 }
 
-// mapProgram reads the whole program in memory, which maps all of its pages. Otherwise the number of mapped pages would
-// depend on earlier tests.
+// mapProgram reads all of the executable's read-only mappings through /proc/self/mem, which makes their pages resident.
+// Otherwise the number of resident pages would depend on earlier tests.
 func mapProgram(t *testing.T) {
 	t.Helper()
 	memory, err := os.Open("/proc/self/mem")

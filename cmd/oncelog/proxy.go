@@ -156,7 +156,8 @@ type controlAccess struct {
 	late  *lateGuard // nil if the decision was made at the start
 }
 
-// serve starts the proxy's control server at address, guarded by the token or by the late guard.
+// serve starts the proxy's control server at address. It requires the token, if any: always, or with a lateGuard only
+// once the brokers are known to restrict their clients.
 func (c controlAccess) serve(p *proxy.Proxy, address string) (*proxy.Control, error) {
 	if c.late != nil {
 		return proxy.ServeBehind(p, address, c.late.guard)
@@ -195,7 +196,7 @@ func (a *app) accessToControl(ctx context.Context, f *proxyFlags, control *contr
 	return c, nil
 }
 
-// openProxy opens a proxy, and converts a failure into a command error with startError.
+// openProxy opens a proxy. It returns a usage error if the proxy cannot listen on its port.
 func openProxy(config proxy.Config) (*proxy.Proxy, error) {
 	p, err := proxy.Open(config)
 	if err != nil {

@@ -34,8 +34,8 @@ type lateGuard struct {
 	added    atomic.Bool  // such a request may have added a rule
 }
 
-// newLateGuard returns a guard that calls probe to learn whether the brokers restrict their clients. It wraps
-// config.Dial so that the proxy connects to brokers only after that is known.
+// newLateGuard returns a guard for the proxy's control port that requires token only if probe finds that the brokers
+// restrict their clients. It wraps config.Dial so that the proxy connects to brokers only after that is known.
 func newLateGuard(config *proxy.Config, token string, probe func(context.Context) (brokerAccess, error)) *lateGuard {
 	g := &lateGuard{token: token, probe: probe, logger: config.Logger, faults: config.Faults, first: config.Faults.List()}
 	g.revoked, g.revoke = context.WithCancel(context.Background())
@@ -52,8 +52,8 @@ func newLateGuard(config *proxy.Config, token string, probe func(context.Context
 	return g
 }
 
-// decide returns whether the brokers restrict their clients, and probes them if that is still unknown. If they do, it
-// first undoes the requests that came without the token.
+// decide returns whether the brokers restrict their clients, and queries them if that is still unknown. If they do, it
+// first cancels the control requests that came without the token and removes the fault rules that they may have added.
 func (g *lateGuard) decide(ctx context.Context) (brokerAccess, error) {
 	if brokerAccess(g.access.Load()) == accessUnknown {
 		found, err := g.probe(ctx)

@@ -30,7 +30,8 @@ func readmeLines(t *testing.T) []string {
 	return lines
 }
 
-// TestReadme runs the commands of the README as written, against one broker on free ports instead of 9092 and 10092.
+// TestReadme checks that the shell commands of the README succeed as written, against one broker on free ports instead
+// of 9092 and 10092, that consume and why show the duplicate record, and that the make targets exist.
 func TestReadme(t *testing.T) {
 	const program = "bin/oncelog"
 	p := start(t, "dev", "--faults", "--port", "0", "--console-port", "0")

@@ -59,8 +59,9 @@ func (s *localBrokers) serveRegistry(address string, secure *tls.Config, login b
 	return nil
 }
 
-// guardRegistry wraps the handler of a registry that listens at the given address so that web pages in a browser cannot
-// reach it. It logs a warning if the registry is open to other machines without authentication.
+// guardRegistry wraps the handler of a schema registry that listens at the given address so that foreign web pages in a
+// browser cannot reach it; with TLS, it returns the handler unchanged. It logs a warning if the registry is open to
+// other machines with neither a login nor client certificates.
 func (s *localBrokers) guardRegistry(registry http.Handler, at net.Addr, secure *tls.Config, login bool) http.Handler {
 	loopback := httpaccess.IsLoopback(at)
 	if !loopback && !login && (secure == nil || secure.ClientAuth != tls.RequireAndVerifyClientCert) {

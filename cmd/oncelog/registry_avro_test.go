@@ -27,7 +27,8 @@ func TestAvroBranchesAndDecimalsSurviveTheCommands(t *testing.T) {
 	}
 }
 
-// A record of this schema has no bytes, and 2^40 fields.
+// A registered Avro schema whose records have no bytes and 2^40 fields hangs nothing: the compatibility check responds,
+// consume names its JSON size limit, and the console page shows the bytes.
 func TestAHugeStoredAvroSchemaStopsNothing(t *testing.T) {
 	huge := oneField("R0", "x", "null")
 	for i := range 40 {

@@ -27,7 +27,8 @@ func startWithSchemas(t *testing.T) withSchemas {
 	return withSchemas{t, start(t, "dev", "--port", "0", "--console-port", "0", "--schema-registry=localhost:0")}
 }
 
-// ask sends a request that must succeed, and decodes the first JSON value of the response, which can be a server-sent event.
+// ask sends an HTTP request that must succeed, and decodes the first JSON value of the response, which can be a
+// server-sent event, into into unless that is nil.
 func (w withSchemas) ask(method, url, body string, into any) {
 	w.Helper()
 	ctx, cancel := context.WithTimeout(w.Context(), hangs)
@@ -61,7 +62,7 @@ func oneField(name, field, kind string) string {
 	return fmt.Sprintf(`{"type":"record","name":%q,"fields":[{"name":%q,"type":%q}]}`, name, field, kind)
 }
 
-// register stores a schema. Each reference names a subject and refers to its first version.
+// register registers a schema under subject in the schema registry. Each reference names a subject and refers to its first version.
 func (w withSchemas) register(subject, schema string, references ...string) {
 	w.Helper()
 	for i, name := range references {
@@ -71,7 +72,8 @@ func (w withSchemas) register(subject, schema string, references ...string) {
 	w.ask(http.MethodPost, w.p.SchemaRegistry+"/subjects/"+subject+"/versions", body, nil)
 }
 
-// run runs a command that must succeed.
+// run runs the oncelog command line against the broker, with in as standard input, and returns its standard output and
+// standard error. It fails the test if the command fails.
 func (w withSchemas) run(in, line string) (out, errOut string) {
 	w.Helper()
 	code, out, errOut := execute(w.T, in, append(strings.Fields(line), "-b", w.p.Bootstrap)...)
@@ -88,7 +90,8 @@ func recordLine(topic, key, value string) string {
 
 func inBase64(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
 
-// wantOnPage checks the first record of a topic, as a reader of the page and its picture of the log show it.
+// wantOnPage asserts that the console page's API returns want as the first record of a topic, both from /api/records
+// and, eventually, in /api/state.
 func (w withSchemas) wantOnPage(topic string, want console.Record) {
 	w.Helper()
 	var read console.ReadRecord
@@ -110,7 +113,8 @@ func (w withSchemas) wantOnPage(topic string, want console.Record) {
 	}
 }
 
-// Each context assigns its own ids, so the subject of a key or value determines which schema an id means.
+// produce, consume and the console page resolve a schema id in the schema registry context of the key's or value's
+// subject, because each context assigns its own ids.
 func TestRecordsWithSchemasOfContexts(t *testing.T) {
 	w := startWithSchemas(t)
 	w.register("Part", oneField("Part", "plain", "long"))
@@ -176,7 +180,8 @@ func TestConsumeSaysWhyRecordsAreNotDecoded(t *testing.T) {
 	check("", fmt.Sprintf(shown, 3, 7)+"no schema registry was found; pass --schema-registry URL")
 }
 
-// Two fixtures can have different schemas with the same id. The page must not read the second with the schema of the first.
+// After a reset loads a fixture with a different schema under the same id, the console page decodes records with the
+// new schema, not the cached one.
 func TestPageForgetsSchemasAtAReset(t *testing.T) {
 	w := startWithSchemas(t)
 	for _, field := range []string{"before", "after"} {

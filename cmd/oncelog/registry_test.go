@@ -14,7 +14,8 @@ import (
 const orderSchema = `{"type":"record","name":"Order","fields":[
 	{"name":"id","type":"long"},{"name":"note","type":["null","string"],"default":null}]}`
 
-// A file with a schema is enough to write records, and none is needed to read them.
+// produce encodes JSON values with a schema file, a schema id or "latest", and consume finds the registry and decodes
+// them without flags. The registry rejects a foreign Host header, and a reset deletes its schemas.
 func TestRecordsWithSchemas(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "order.avsc")
 	if err := os.WriteFile(file, []byte("\ufeff"+strings.ReplaceAll(orderSchema, ",", ",\r\n")), 0o600); err != nil {
@@ -86,7 +87,8 @@ func TestRecordsWithSchemas(t *testing.T) {
 	check("1\n", "produce orders --schema latest", "Subject 'orders-value' not found.")
 }
 
-// By default, only the brokers' own schema registry gets the brokers' login.
+// By default, commands send the Kafka login only to the brokers' own schema registry. Another registry gets the login
+// that its URL or the configuration file gives it, and redirects are not followed.
 func TestWhichRegistryGetsTheLogin(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	var got string

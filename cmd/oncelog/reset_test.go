@@ -21,7 +21,8 @@ import (
 	"github.com/oncelog/oncelog/broker/proxy"
 )
 
-// A page can reset its brokers repeatedly. The speed of a reset is tested in broker/brokertest, where a busy machine has no effect.
+// POST /api/reset on the console page deletes all topics, repeatedly, with one broker and with three. The speed of a
+// reset is tested in broker/brokertest, where a busy machine has no effect.
 func TestResetBetweenTests(t *testing.T) {
 	long(t)
 	t.Parallel()
@@ -61,7 +62,7 @@ func TestResetBetweenTests(t *testing.T) {
 	}
 }
 
-// A reset first ends all faults, so a killed broker is restarted.
+// oncelog reset removes all fault rules, restarts a broker that one of them killed, and leaves no partitions.
 func TestResetEndsFaults(t *testing.T) {
 	f := newFaulty(t, "--brokers", "3")
 	var rule proxy.NewRule
@@ -81,7 +82,7 @@ func TestResetEndsFaults(t *testing.T) {
 	}
 }
 
-// With --processes, the page lets one of the brokers reset the cluster.
+// oncelog reset also deletes the topics of a cluster whose brokers run as separate processes (--processes).
 func TestResetOfProcesses(t *testing.T) {
 	p := start(t, "dev", "--brokers", "3", "--processes", "--port", "0", "--console-port", "0", "--topic", "orders:3")
 	if code, _, errOut := execute(t, "", "reset", "-b", strings.TrimPrefix(p.Console, "http://")); code != exitOK {
@@ -94,7 +95,8 @@ func TestResetOfProcesses(t *testing.T) {
 	stopCleanly(t, p)
 }
 
-// Commands accept the page's address as users copy it from a terminal or a browser.
+// clock, reset and why accept the console page's URL as users copy it from a terminal or a browser, with a token or a
+// fragment. wait rejects it, and a reset fails with a misspelled parameter or on another server.
 func TestCommandsTakeTheAddressThatABrowserShows(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--console-port", "0")
 	for _, address := range []string{p.Console + "/?token=x", p.Console + "/#topics", p.Console + "/?token=x#topics", p.Console + "/"} {
@@ -149,7 +151,8 @@ func silentAddress(t *testing.T) string {
 	return fmt.Sprint("127.0.0.1:", at.(*syscall.SockaddrInet4).Port)
 }
 
-// If a reset is rejected, the error says why and what to do.
+// oncelog reset succeeds only where oncelog.reset.enable allows it. Otherwise, or if the address is unreachable or
+// invalid, its error says what to do.
 func TestResetSaysWhyNot(t *testing.T) {
 	serve := func(args ...string) string {
 		p := start(t, append([]string{"serve", "--set", "listeners=PLAINTEXT://localhost:0", "--set", "log.dirs=" + filepath.Join(t.TempDir(), "data"), "--http", "localhost:0"}, args...)...)
@@ -176,7 +179,7 @@ func TestResetSaysWhyNot(t *testing.T) {
 	}
 }
 
-// A command reports why it exits when a reset deletes its topic or group.
+// A running produce or consume fails when a reset deletes its topic or group, and names the reset as the likely cause.
 func TestCommandsSayThatAResetEndedThem(t *testing.T) {
 	long(t)
 	t.Parallel()

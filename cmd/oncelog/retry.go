@@ -48,8 +48,8 @@ func (a *app) retry(ctx context.Context, read func() error) error {
 	return err
 }
 
-// readWithClient returns a cobra RunE function like runWithClient, but retries do after transient errors. So do must
-// change nothing, and print only after its last request.
+// readWithClient returns a cobra RunE function that calls do with a Kafka client, and retries it after transient
+// errors. So do must change nothing, and print only after its last request.
 func (a *app) readWithClient(do func(context.Context, *kgo.Client, []string) error, extra ...kgo.Opt) func(*cobra.Command, []string) error {
 	return a.runWithClient(func(ctx context.Context, client *kgo.Client, args []string) error {
 		return a.retry(ctx, func() error { return do(ctx, client, args) })

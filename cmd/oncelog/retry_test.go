@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// runWithFault runs a command that must succeed although a rule affects one of its requests.
+// runWithFault adds a fault rule for the requests of oncelog's own client, runs the command args against p, and returns
+// its standard output. It fails the test if the command fails.
 func runWithFault(t *testing.T, p *process, rule string, args ...string) string {
 	t.Helper()
 	add := append([]string{"fault", "add", "--control", p.Control}, strings.Fields(rule+" client=oncelog")...)

@@ -31,8 +31,8 @@ var namesLimit = regexp.MustCompile(`more than|at most|limit`)
 // A heavyCall is a request that makes a route do as much as it allows. TOPIC stands for each of the large topics.
 type heavyCall struct{ target, body string }
 
-// heavyCalls returns an entry for each route of docs/openapi.json. A route without calls reads no records and has no count.
-// Every route also gets a body of 80 MB.
+// heavyCalls returns the most memory-intensive requests for each HTTP route of docs/openapi.json, keyed by method and
+// path. A route without any reads no records and takes no count. The test also sends every route a body of 80 MB.
 func heavyCalls() map[string][]heavyCall {
 	return map[string][]heavyCall{
 		"GET /api/wait/records": {
@@ -84,7 +84,7 @@ func questions(n, step int) string {
 	return strings.Join(query, "&")
 }
 
-// places returns the first n records of TOPIC for /api/fixture.
+// places returns the positions of the first n records in partition 0 of TOPIC, as comma-separated JSON objects for /api/fixture.
 func places(n int) string {
 	var list []string
 	for i := range n {
@@ -93,7 +93,8 @@ func places(n int) string {
 	return strings.Join(list, ",")
 }
 
-// describedRoutes returns the routes of docs/openapi.json. The reset comes last, because it deletes the topics.
+// describedRoutes returns the routes of docs/openapi.json as "METHOD path". POST /api/reset comes last, because it
+// deletes the topics.
 func describedRoutes(t *testing.T) (routes []string) {
 	text, err := os.ReadFile("../../docs/openapi.json")
 	if err != nil {
@@ -167,9 +168,9 @@ func fillTopic(t *testing.T, p *process, topic string, megabytes int, codec kgo.
 	}
 }
 
-// callRoute sends a request from all callers concurrently, and reads the responses for up to two seconds. The broker
-// may reject the request, and close the connection before the body has arrived. A valid request must not be rejected as
-// malformed.
+// callRoute sends routeCallers concurrent copies of an HTTP request to the console page, and reads the responses for up
+// to two seconds. The broker may reject the request, and close the connection before the body has arrived. If valid is
+// true, it asserts that any status from 400 to 405 is due to a limit.
 func callRoute(t *testing.T, p *process, method string, call heavyCall, valid bool) {
 	limit := 2 * time.Second
 	if !valid {

@@ -180,8 +180,8 @@ func (r *protoReader) read(name string, importers []string) (*serde.File, error)
 	return file, nil
 }
 
-// imported finds and reads the .proto file for an import path, and caches it. It returns nil, and notes the path as
-// missing, if there is no such file.
+// imported finds and reads the .proto file for an import path, and caches it. importers is the chain of importing
+// files. It returns nil, and notes the path as missing, if there is no such file.
 func (r *protoReader) imported(path string, importers []string) (*serde.File, error) {
 	if file, known := r.files[path]; known {
 		return file, nil
@@ -202,8 +202,9 @@ func (r *protoReader) imported(path string, importers []string) (*serde.File, er
 	return file, nil
 }
 
-// findImport returns the file for an import path, or "". It tries the directory of the first file and each one above it as the root
-// of imports, and then the directory of the importing file, also with the last element of the path alone.
+// findImport returns the file for a Protobuf import path, or "". importers is the chain of importing files, outermost
+// first. It tries the directory of the first and each one above it as the root of imports, and then the directory of
+// the last, also with the last element of the path alone.
 func findImport(path string, importers []string) string {
 	path = filepath.FromSlash(path)
 	if !filepath.IsLocal(path) { // like protoc, which rejects absolute paths and ".."

@@ -78,7 +78,8 @@ func secretConfig(t *testing.T, dir string) string {
 
 const unsecuredValidator = "org.apache.kafka.common.security.oauthbearer.OAuthBearerUnsecuredValidatorCallbackHandler"
 
-// No output contains a secret, however the secret was provided.
+// No password or token appears in the broker's log, its HTTP endpoints, the errors of clients, or the output of monitor
+// and other commands, however the secret was provided.
 func TestNoOutputHasASecret(t *testing.T) {
 	dir := t.TempDir()
 	p := start(t, "serve", "--config", secretConfig(t, dir), "--http", "localhost:0", "--verbose", "--add-scram", "SCRAM-SHA-512=[name=carol,password="+secret+"added]")
@@ -146,8 +147,9 @@ func TestNoOutputHasASecret(t *testing.T) {
 	}
 }
 
-// changesSecrets logs in and makes one valid and two invalid changes to secret settings. It returns all responses and
-// errors as text. right is whether the login should succeed.
+// changesSecrets logs in to the broker at the given address, makes one valid and two invalid changes to secret
+// settings, and describes the settings. It returns all responses and errors as text. It asserts that the login succeeds
+// exactly if right is true.
 func changesSecrets(t *testing.T, at string, login sasl.Mechanism, right bool) string {
 	t.Helper()
 	patience := hangs
@@ -182,7 +184,8 @@ func changesSecrets(t *testing.T, at string, login sasl.Mechanism, right bool) s
 	return fmt.Sprintf("%s%s %v", told, text, err)
 }
 
-// awaits blocks until a line starts with begin, and returns the rest of that line. It ignores the output before the offset after.
+// awaits blocks until a line of the captured output starts with begin, and returns the rest of that line. It ignores
+// the first after bytes, and fails the test on a timeout.
 func (l *lines) awaits(t *testing.T, begin string, after int) string {
 	t.Helper()
 	ticker := time.NewTicker(10 * time.Millisecond)
@@ -198,7 +201,8 @@ func (l *lines) awaits(t *testing.T, begin string, after int) string {
 	return ""
 }
 
-// Any user can read the command lines of processes, so those of brokers contain no secrets. The brokers still receive them.
+// The command lines of the broker processes of dev --processes contain no secrets, because any user can read them. The
+// brokers still receive the secrets.
 func TestCommandLinesHaveNoSecrets(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "server.properties")

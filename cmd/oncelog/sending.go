@@ -162,8 +162,8 @@ func (s *sender) result(line int, r *kgo.Record, err error) {
 	}
 }
 
-// endedEarly handles a produce that stopped with err. It aborts the transaction, if any, unless --hang was interrupted,
-// and returns err together with the outcome of the records that were sent.
+// endedEarly handles a produce command that stopped with err. It aborts the transaction, if any, unless a command with
+// --hang was interrupted, and returns err together with the outcome of the records that were sent.
 func (s *sender) endedEarly(ctx context.Context, err error) error {
 	f := s.flags
 	s.mu.Lock()

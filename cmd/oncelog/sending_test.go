@@ -16,7 +16,8 @@ import (
 	"github.com/oncelog/oncelog/broker/fixture"
 )
 
-// TestProduceReadsWhatPeopleSave produces the same two records from every supported input form.
+// TestProduceReadsWhatPeopleSave checks that produce stores the same two records from text or JSON input with
+// byte-order marks, various line ends, blank lines or a delimiter.
 func TestProduceReadsWhatPeopleSave(t *testing.T) {
 	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--headless")
@@ -47,7 +48,8 @@ func TestProduceReadsWhatPeopleSave(t *testing.T) {
 	}
 }
 
-// TestProduceSaysWhatItStored checks that a run that ends early reports the failing line and the outcome of the records before it.
+// TestProduceSaysWhatItStored checks that when produce fails on a line of its input, it reports that line and the
+// outcome of the records before it.
 func TestProduceSaysWhatItStored(t *testing.T) {
 	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--headless")
@@ -99,7 +101,8 @@ func TestProduceCreatesNoTopicForAWrongPartition(t *testing.T) {
 	}
 }
 
-// TestProduceSaysHowItsTransactionEnded checks the message of produce when EndTxn is rejected or its response is lost.
+// TestProduceSaysHowItsTransactionEnded checks that produce reports a commit if one EndTxn response is lost, an error
+// if EndTxn is rejected, and an unknown outcome if all responses are lost.
 func TestProduceSaysHowItsTransactionEnded(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--faults")
 	for _, c := range []struct {
@@ -209,7 +212,8 @@ func TestConsumedObjectsAreProducedAgain(t *testing.T) {
 	}
 }
 
-// A client may send any timestamp: each is printed, and none makes consume fail.
+// The JSON form of a record gives a timestamp that is too extreme for a date as timestamp_ms, and a very old one in
+// UTC, so that no timestamp makes consume fail.
 func TestTimestampsWithoutADateAreNumbers(t *testing.T) {
 	old := time.FixedZone("local mean time", 3208)
 	for ms, want := range map[int64]string{

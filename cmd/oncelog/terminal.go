@@ -89,7 +89,8 @@ func (e escapedJSON) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// withPlainArguments returns an error text in which the line breaks and tabs of any quoted command-line argument are escaped.
+// withPlainArguments returns the error text with the line breaks and tabs escaped wherever it contains one of the
+// command-line arguments args, or the value of a --flag=value argument.
 func withPlainArguments(text string, args []string) string {
 	for _, arg := range args {
 		if _, value, ok := strings.Cut(arg, "="); ok && strings.HasPrefix(arg, "-") {

@@ -123,11 +123,12 @@ func (f *tryFlags) on(cmd *cobra.Command) {
 	flags.StringVar(&f.html, "html", "", "write a report to this file")
 }
 
-// tries returns the store, below the current directory, in which oncelog try keeps its runs.
+// tries returns the store, below the current directory, in which oncelog try keeps its results and the files of each
+// run of the tested program.
 func tries() try.Store { return try.Store{Dir: filepath.FromSlash(try.Folder)} }
 
-// check validates the flags, completes the settings from them, and verifies that the program can be found. It returns a
-// usage error for the first problem.
+// check validates the flags of oncelog try, completes the settings from them, and verifies that the program to test can
+// be found. It returns a usage error for the first problem.
 func (f *tryFlags) check() (err error) {
 	switch {
 	case f.Brokers != 1 && f.Brokers != 3 && f.Brokers != 5:
@@ -162,7 +163,8 @@ func (f *tryFlags) check() (err error) {
 	return nil
 }
 
-// checkServices checks the flags for topics, schemas and calls, and completes the settings from them.
+// checkServices validates the flags of oncelog try for topics, schemas, --key-field and the mock HTTP service
+// (--calls), and completes the settings from them.
 func (f *tryFlags) checkServices() error {
 	switch {
 	case f.KeyField != "" && f.Data == "":
@@ -232,7 +234,7 @@ func (a *app) try(ctx context.Context, f *tryFlags) error {
 	return nil
 }
 
-// printTry prints the result of a try, and writes the --junit and --html reports.
+// printTry prints the result of oncelog try as text or JSON, and writes the --junit and --html reports if they were requested.
 func (a *app) printTry(r *try.Result, f *tryFlags) error {
 	if a.format == "json" {
 		if err := a.printJSON(r); err != nil {
@@ -261,7 +263,8 @@ func (a *app) printTry(r *try.Result, f *tryFlags) error {
 	return nil
 }
 
-// tryProgress returns a callback that prints the progress of a try, with a progress bar on a terminal.
+// tryProgress returns a callback that prints how many failures oncelog try has tested. On a terminal, it updates a
+// progress bar; elsewhere, it prints only the final count.
 func (a *app) tryProgress() func(try.Progress) {
 	const wide = 24
 	began := time.Now()

@@ -23,7 +23,7 @@ const (
 	maxInput     = 10_000
 )
 
-// tryOptions returns the options for a try with these settings, including the input records that it reads from --data.
+// tryOptions returns the options of oncelog try for the settings, including the input records that it reads from --data.
 func tryOptions(s *try.Settings) (try.Options, error) {
 	input, err := readInput(s)
 	encoder := func(ctx context.Context, registry *serde.Client, topic string) (func([]byte) ([]byte, error), error) {

@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// TestTryPage runs the tutorial of docs/try.md.
+// TestTryPage checks that the shell commands of the tutorial in docs/try.md succeed and print the expected verdict: the
+// example program has no delivery guarantee.
 func TestTryPage(t *testing.T) {
 	long(t)
 	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "try.md"))

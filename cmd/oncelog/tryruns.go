@@ -15,7 +15,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/try"
 )
 
-// tryNameFlag adds the flag --try, which selects the try that a run belongs to.
+// tryNameFlag adds the flag --try, which selects one of the stored results of oncelog try by name.
 func tryNameFlag(cmd *cobra.Command, name *string) {
 	cmd.Flags().StringVar(name, "try", "", "the try that the run belongs to, as oncelog try list shows it (default: the newest)")
 }
@@ -53,8 +53,9 @@ For the run with bad records: 0: all good records were processed.`,
 	return cmd
 }
 
-// findRun loads the result of the named try, or of the newest if name is empty, and returns it with the parsed and
-// validated run number. If the newest try failed before it reached that run, it uses the newest try that has the run.
+// findRun loads the stored result of oncelog try with the given name, or the newest if name is empty. It returns it
+// with number, parsed and validated as the number of one of its runs (executions of the tested program). If the newest
+// result failed before it reached that run, it uses the newest one that has the run.
 func (a *app) findRun(name, number string) (*try.Result, int, error) {
 	r, err := tries().Load(name)
 	if errors.Is(err, try.ErrNoTry) {
@@ -119,8 +120,8 @@ func (a *app) tryAgain(ctx context.Context, r *try.Result, n int) error {
 	return err
 }
 
-// attempts returns a progress callback that prints which attempt to repeat the run is in progress. On a terminal, it
-// overwrites the same line.
+// attempts returns a progress callback that prints which attempt to repeat the numbered run of oncelog try is in
+// progress. On a terminal, it overwrites the same line.
 func (a *app) attempts(run int) func(try.Progress) {
 	began := time.Now()
 	t, live := a.out.(*terminal)
@@ -217,15 +218,15 @@ func (a *app) tryShowBadRecords(r *try.Result, story []try.Line) error {
 	return nil
 }
 
-// tryStory prints the timeline of run n and the path of the program's output.
+// tryStory prints story, the timeline of run n of an oncelog try result, and the path of the file with the tested program's output.
 func (a *app) tryStory(r *try.Result, n int, story []try.Line) {
 	fmt.Fprintln(a.out)
 	try.WriteStory(a.out, story)
 	fmt.Fprintf(a.out, "\nThe program's output: %s\n", filepath.Join(tries().RunFolder(r.Try, n), try.StdoutFile))
 }
 
-// tryPage writes the HTML page of run n, or of its repetition if again is not nil, and prints its URL. If open is set
-// and the output is a terminal, it opens the page in a browser.
+// tryPage writes the HTML page for run n of an oncelog try result, or for its repetition if again is not nil, and
+// prints its URL or why there is no page. If open is set and the output is a terminal, it opens the page in a browser.
 func (a *app) tryPage(r *try.Result, n int, again *try.Run, open bool) error {
 	file, err := tries().WritePage(r, n, again)
 	var none *try.NoPageError

@@ -11,7 +11,7 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/try"
 )
 
-// storeTry stores a try without running a program. Its runs have empty stories.
+// storeTry writes r to the store of oncelog try without running a program. Each of its runs gets an empty timeline file.
 func storeTry(t *testing.T, r *try.Result) {
 	t.Helper()
 	text, err := json.Marshal(r)
@@ -33,7 +33,8 @@ func storeTry(t *testing.T, r *try.Result) {
 	}
 }
 
-// A try whose program did not start must not hide the runs of the previous try.
+// If the newest oncelog try failed before it reached run N, try show N falls back to the previous result that has that
+// run, unless --try names one.
 func TestTheNewestTryWithTheRunIsMeant(t *testing.T) {
 	t.Chdir(t.TempDir())
 	runs := []try.Run{{N: 1, Outcome: try.Kept}, {N: 2, Outcome: try.Kept, What: "killed early"}}

@@ -22,7 +22,8 @@ func explained(t *testing.T, p *process, id string) (s explain.History) {
 	return s
 }
 
-// Commands find, explain and end a transaction that was left open.
+// txn explain describes a transaction that its producer left open, find-hanging does not count it as hanging, and txn
+// abort and txn expire each abort it by its transactional id.
 func TestAnOpenTransactionIsExplainedAndEnded(t *testing.T) {
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--topic", "orders:1")
 	for _, end := range []string{"abort", "expire"} {

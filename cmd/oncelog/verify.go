@@ -105,8 +105,8 @@ func newVerdictReport(v verify.Verdict) verdictReport {
 	return r
 }
 
-// verdict prints a verdict, and returns an exit error if it is failed or inconclusive. If more is not nil, it is called
-// to add details to the report first.
+// verdict prints the verdict of a verify command, and returns an exit error if it is failed or inconclusive. If more is
+// not nil, it is called to add details to the report first.
 func (a *app) verdict(v verify.Verdict, more func(*verdictReport)) error {
 	r := newVerdictReport(v)
 	if more != nil {

@@ -12,7 +12,8 @@ import (
 	"github.com/oncelog/oncelog/conformance/verify"
 )
 
-// A short run with faults violates no guarantee, and its history can be checked again.
+// A short verify chaos run with killed, isolated and paused brokers violates no guarantee, and its history passes
+// verify check. The comparison of its replicas detects a flipped bit.
 func TestChaos(t *testing.T) {
 	long(t)
 	t.Setenv(asProgram, "1") // for the brokers, which are this program
@@ -67,7 +68,7 @@ func corruptLog(t *testing.T, dir string) {
 	}
 }
 
-// A replica that holds a different record is found and named.
+// compareReplicas reports a replica that holds a different record, and names its directory and the offset.
 func TestBentReplicaIsFound(t *testing.T) {
 	dir := t.TempDir()
 	for i, folder := range replicaDirs(t, []string{"a", "b", "c"}, []string{"a", "bent", "c"}, []string{"a", "b"}) {
@@ -81,7 +82,7 @@ func TestBentReplicaIsFound(t *testing.T) {
 	}
 }
 
-// acks=1 loses the records that only the old leader had, and acks=all loses none (promise 4).
+// verify acks shows that acks=1 loses the records that only the old leader had, and that acks=all loses none (promise 4).
 func TestCompareAcks(t *testing.T) {
 	long(t)
 	t.Setenv(asProgram, "1")
@@ -144,7 +145,8 @@ func TestCheckOfAHistory(t *testing.T) {
 	}
 }
 
-// A short run on one broker violates no guarantee and leaves nothing behind, and its history can be checked again and drawn.
+// A short verify run against one broker violates no guarantee and leaves no topics behind, and verify check accepts its
+// history and draws it as an HTML page.
 func TestVerifyRun(t *testing.T) {
 	long(t)
 	p := start(t, "dev", "--headless", "--port", "0")
@@ -173,7 +175,8 @@ func TestVerifyRun(t *testing.T) {
 	}
 }
 
-// A run whose broker is gone saves its history and gives no verdict.
+// If verify run cannot read the final logs, as when its broker is gone, it saves the history and exits as incomplete
+// instead of giving a verdict.
 func TestRunWithoutLogsIsNotJudged(t *testing.T) {
 	f := runFlags{history: filepath.Join(t.TempDir(), "h.jsonl")}
 	err := f.notJudged(verify.History{{Kind: verify.Round}})
@@ -200,7 +203,7 @@ func TestVerifyRunRefuses(t *testing.T) {
 	}
 }
 
-// The histories in docs/verify.md get the verdicts that the page states.
+// verify check gives each example history in docs/verify.md the verdict that the document states.
 func TestHistoriesOfTheManual(t *testing.T) {
 	manual, err := os.ReadFile(filepath.Join("..", "..", "docs", "verify.md"))
 	if err != nil {

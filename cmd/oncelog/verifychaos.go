@@ -164,7 +164,8 @@ func (a *app) chaos(ctx context.Context, f *chaosFlags) (err error) {
 }
 
 // chaosRun starts the brokers, and runs the load and the faults while recorder collects the history; it does not judge
-// it. It returns the number of rounds and the faults that were skipped. All brokers have stopped when it returns.
+// it. It returns the number of rounds of fault injection, and the faults that the brokers do not support. All brokers
+// have stopped when it returns.
 func (a *app) chaosRun(ctx context.Context, f *chaosFlags, recorder *verify.Recorder) (rounds int, skipped []string, err error) {
 	err = a.withBrokers(ctx, f.dir, f.settings(), func(c *chaosBrokers) error {
 		rate := 0
@@ -232,8 +233,8 @@ func (a *app) withBrokers(ctx context.Context, dir string, settings map[string]s
 	return work(c)
 }
 
-// floors returns the minimum activity that a run needs to be conclusive: the --min-* flags, an amount per round, and
-// each fault that was not skipped at least once.
+// floors returns the minimum activity that a chaos run needs to be conclusive: the --min-* flags, an amount for each
+// round of fault injection, and each fault that was not skipped at least once.
 func (f *chaosFlags) floors(rounds int, skipped []string) verify.Floors {
 	floors := f.least
 	floors.Acked, floors.Ended = nemesis.RoundAcked, nemesis.RoundEnded

@@ -113,8 +113,8 @@ const (
 	dialTime = 5 * time.Second // timeout for connecting to a broker
 )
 
-// warm waits, for at most warmUp, until the clients have done as much as one round requires. A timeout is not reported,
-// because the history shows it.
+// warm waits, for at most warmUp, until the clients have as many acknowledged records and ended transactions as one
+// round (runRound) of verify run requires. A timeout is not reported, because the history shows it.
 func (f *runFlags) warm(ctx context.Context, recorder *verify.Recorder) {
 	floors := verify.FloorsOf(f.workloads, verify.Mishaps{}, 1)
 	ctx, cancel := context.WithTimeout(ctx, warmUp)
@@ -186,8 +186,9 @@ func (f *runFlags) write(history verify.History) error {
 	return errors.Join(history.Write(file), file.Close())
 }
 
-// run runs the workloads for --duration, records their history, and returns the number of rounds. Unless --keep is set,
-// it then deletes their topics and groups.
+// run runs the workloads for --duration, records their history, and returns the number of rounds, the periods of
+// runRound that must each reach a minimum of activity. Unless --keep is set, it then deletes the workloads' topics and
+// groups.
 func (f *runFlags) run(ctx context.Context, recorder *verify.Recorder, logf func(string, ...any)) (rounds int, err error) {
 	for _, name := range f.tolerate {
 		recorder.Add(verify.Event{Kind: verify.Tolerate, Value: name})
@@ -274,8 +275,8 @@ func writeFile(name string, write func(io.Writer) error) error {
 	return errors.Join(write(file), file.Close())
 }
 
-// writeView writes an HTML page that visualizes the operations on one committed offset in the history. If there is
-// none, it only logs that, because such a history still has a verdict.
+// writeView writes an HTML page that visualizes the operations on one committed offset in the history to the named
+// file. If there is none, it only logs that, because such a history still has a verdict.
 func writeView(name string, history verify.History, logf func(string, ...any)) error {
 	var page bytes.Buffer
 	drawn, err := verify.ViewRegisters(&page, history)

@@ -65,7 +65,8 @@ func title() string {
 	return "oncelog " + version
 }
 
-// builtFrom returns the version and the commit that the go command recorded.
+// builtFrom returns the module version, without its v, and the commit that the go command recorded in info. The version
+// is "devel" if there is none, or if known is false.
 func builtFrom(info *debug.BuildInfo, known bool) (version, commit string) {
 	if !known {
 		return "devel", ""

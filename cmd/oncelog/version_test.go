@@ -32,7 +32,7 @@ func TestBuiltFrom(t *testing.T) {
 	}
 }
 
-// The program names the release that conformance run reads from the broker's ApiVersions.
+// kafkaRelease is the first Kafka release that has all request versions in the broker's ApiVersions response.
 func TestSpeaksWhatTheBrokerAnswers(t *testing.T) {
 	server := brokertest.Start(t, brokertest.Options{})
 	client, err := kgo.NewClient(kgo.SeedBrokers(server.Address()), kgo.Dialer(server.Dial))

@@ -24,7 +24,8 @@ func writeFixture(t *testing.T, content string) (file string) {
 	return file
 }
 
-// Brokers of each kind start from a fixture, and oncelog wait either succeeds or reports what is missing.
+// With one broker, three, or three processes started from a fixture, oncelog wait either succeeds or reports what is
+// missing, save prints the records, and reset --fixture restores them.
 func TestWaitAndSave(t *testing.T) {
 	long(t)
 	file, empty := writeFixture(t, shop), writeFixture(t, "")

@@ -142,7 +142,7 @@ func (f *whyFlags) missing(ctx context.Context, admin *kadm.Client) (string, err
 	return "", nil
 }
 
-// warnSilent prints a warning if consoles that the user named did not return their events.
+// warnSilent prints a warning if brokers' HTTP consoles that the user named with --console did not return their events.
 func (a *app) warnSilent(f *eventFlags, collected *consoleEvents) {
 	if len(f.consoles) > 0 && len(collected.silent) > 0 {
 		fmt.Fprintln(a.err, "the events of some brokers are missing: "+explain.PrintableLines(strings.Join(collected.silent, "; ")))
@@ -150,7 +150,7 @@ func (a *app) warnSilent(f *eventFlags, collected *consoleEvents) {
 }
 
 // whyOne prints the explanation of one item: a record given as TOPIC:PARTITION@OFFSET, or another question that
-// explain.ParseQuestion accepts, such as an event number from the page.
+// explain.ParseQuestion accepts, such as an event number from the console page.
 func (a *app) whyOne(cmd *cobra.Command, about string, events *eventFlags) error {
 	question, err := explain.ParseQuestion(about)
 	if err != nil {

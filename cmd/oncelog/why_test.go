@@ -45,7 +45,8 @@ func TestWhyARecordWasRefused(t *testing.T) {
 	}
 }
 
-// Even if no request was rejected, why names the cause of a duplicated batch and of a lost one.
+// oncelog why names the injected fault that duplicated one batch and the one that lost another, although no request was
+// rejected. It also explains a single record, or reports that it does not exist.
 func TestWhyARecordIsDuplicatedOrLost(t *testing.T) {
 	t.Parallel()
 	p := start(t, "dev", "--port", "0", "--console-port", "0", "--faults", "--brokers", "3", "--topic", "orders:1") // more connections than the proxy's
@@ -94,8 +95,8 @@ func TestWhyARecordIsDuplicatedOrLost(t *testing.T) {
 	}
 }
 
-// TestWhyLeavesOutThePage checks that why explains the rejections of clients, but those of the page's own client only
-// if --client names it.
+// TestWhyLeavesOutThePage checks that the event filter of oncelog why honors --client, and matches the console page's
+// own client only if --client names it.
 func TestWhyLeavesOutThePage(t *testing.T) {
 	for _, c := range []struct {
 		asked, refused string

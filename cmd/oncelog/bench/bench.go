@@ -105,7 +105,7 @@ func Run(ctx context.Context, o Options) (Report, error) {
 	return r.report, err
 }
 
-// dial creates a client that is closed when the load is over.
+// dial creates a client that is closed at the end of the benchmark run.
 func (r *run) dial(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, error) {
 	client, err := r.Dial(ctx, opts...)
 	if err == nil {
@@ -187,8 +187,8 @@ func moduleVersion(path string) string {
 	return "of unknown version"
 }
 
-// cleanupContext returns a context for the work after the load. It ignores the cancellation of ctx and expires after
-// the run's Timeout.
+// cleanupContext returns a context for the steps after the benchmark's load, such as reading the rest and deleting the
+// topic. It ignores the cancellation of ctx and expires after the run's Timeout.
 func (r *run) cleanupContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(ctx), r.Timeout)
 }
@@ -221,7 +221,7 @@ func (r *run) createTopic(ctx context.Context) error {
 	return err
 }
 
-// removeTopic deletes the topic, even after an interrupt, unless the settings named it.
+// removeTopic deletes the benchmark's topic, even after an interrupt, unless the user named it in the settings.
 func (r *run) removeTopic(ctx context.Context) error {
 	if !r.own {
 		return nil

@@ -39,7 +39,7 @@ func target(t *testing.T) string {
 	return b.Addr().String()
 }
 
-// small returns the settings of a run of a few hundred records.
+// small returns the settings for a short benchmark of the given kind: a few hundred records, without warm-up or rate limit.
 func small(kind Kind) Settings {
 	s := Default(kind)
 	s.Warmup, s.Duration, s.Rate, s.Records, s.Producers, s.Consumers, s.Partitions = 0, 0, 0, 500, 2, 2, 3
@@ -118,7 +118,7 @@ func (w *onceWritten) OnProduceBatchWritten(kgo.BrokerMetadata, string, int32, k
 	w.Do(func() { close(w.c) })
 }
 
-// If the broker dies under load, the run ends after the timeout.
+// If the broker shuts down under load, an hour-long benchmark ends after its timeout and does not report success.
 func TestRunEndsWhenTheBrokerIsGone(t *testing.T) {
 	b, err := broker.Open(t.Context(), broker.Config{
 		FS: vfs.NewMem(), Logger: slog.New(slog.DiscardHandler),

@@ -61,8 +61,8 @@ func TestFormKnowsItsRecords(t *testing.T) {
 	}
 }
 
-// TestMeterLeavesNoStallOut puts a stall at the end of the measured time. Records due within that time count toward the
-// latency, although they complete later.
+// TestMeterLeavesNoStallOut checks that the meter counts the latency of every record that was due in the measured
+// interval, even one that stalls past its end, and counts as throughput only those that complete in it.
 func TestMeterLeavesNoStallOut(t *testing.T) {
 	m := newMeter()
 	m.from, m.to = time.Second, 4*time.Second

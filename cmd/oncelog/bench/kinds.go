@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// startLoad starts the meter's warm-up now, and returns the plan for the load: its rate, start, end and record limit.
+// startLoad starts the benchmark's warm-up now, and returns the plan for the load: its rate, start, end and record limit.
 func (r *run) startLoad() plan {
 	p := plan{schedule: schedule{r.s.Rate}, limit: r.s.Records}
 	p.start, p.end = r.meter.start(time.Duration(r.s.Warmup), time.Duration(r.s.Duration))
@@ -95,7 +95,8 @@ func (r *run) consume(ctx context.Context) error {
 	return err
 }
 
-// readPasses reads the reader's partitions up to ends. If repeat is set, it starts over after each pass until ctx is done.
+// readPasses reads each of the reader's partitions up to its offset in ends, and counts missing records. If repeat is
+// set, it starts over after each pass until ctx is done.
 func (c *reader) readPasses(ctx context.Context, ends map[int32]int64, repeat bool) error {
 	for {
 		err := c.readTo(ctx, ends)

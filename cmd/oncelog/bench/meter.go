@@ -43,7 +43,7 @@ type meter struct {
 	second     *hdrhistogram.Histogram // latencies of the last entry of series
 }
 
-// newMeter returns a meter that counts only errors until its start method is called.
+// newMeter returns a meter for a benchmark's throughput and latency. It counts only errors until its start method is called.
 func newMeter() *meter {
 	return &meter{began: time.Now(), from: never, to: never, histograms: map[string]*hdrhistogram.Histogram{}, second: newHistogram()}
 }
@@ -70,7 +70,8 @@ func (m *meter) end(at time.Duration) {
 	m.to = min(m.to, at)
 }
 
-// took records the latency at-due in the histogram of the given name, if due lies in the measured interval.
+// took records the latency from due until at in the histogram of the given name, if due lies in the measured interval.
+// Both times are relative to the start of the run.
 func (m *meter) took(name string, due, at time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -99,8 +100,9 @@ func record(h *hdrhistogram.Histogram, d time.Duration) {
 	}
 }
 
-// done counts records with a total size of bytes that completed at time at. If name is not empty, it also records the
-// latency since due under that name. It ignores unmeasured records.
+// done adds records, with a total size of bytes, to the throughput if their completion time at lies in the measured
+// interval. If name is not empty, it also records the latency since due under that name. It does nothing if due is
+// unmeasured.
 func (m *meter) done(name string, due, at time.Duration, records, bytes int) {
 	if due == unmeasured {
 		return

@@ -12,7 +12,8 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// Of three racks, a consumer in the leader's rack gets no record from a follower, and consumers in the other two get all.
+// With three racks, the consume benchmark reports that 0% of the records came from followers in the leader's rack, and
+// 100% in the other two. Without a rack, it reports no share.
 func TestRackSaysHowMuchCameFromFollowers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		racks := []string{"a", "b", "c"}

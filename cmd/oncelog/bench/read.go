@@ -107,8 +107,9 @@ func (c *reader) take(part *readPart, records []*kgo.Record, at time.Duration) {
 	}
 }
 
-// checkRecord classifies one record value as foreign, damaged, aborted, late, duplicate or correct, and updates the
-// counters. It also records the end-to-end or visibility latency.
+// checkRecord classifies one record value as foreign (not from this benchmark run), damaged, aborted, out of order,
+// duplicate or correct, and updates the counters. It also records the end-to-end or visibility latency up to the time
+// at.
 func (c *reader) checkRecord(part *readPart, value []byte, at time.Duration) {
 	stamp, ours, whole := c.r.format.parse(value)
 	switch {
@@ -180,7 +181,7 @@ func (c *reader) behind(ends map[int32]int64) (int32, *readPart) {
 	return 0, nil
 }
 
-// rewind moves the reader back to the first offset of each partition, and forgets the sequences that it has seen.
+// rewind moves the reader back to its starting offset in each partition, and forgets the sequence numbers that it has seen.
 func (c *reader) rewind() {
 	offsets := map[int32]kgo.EpochOffset{}
 	for number, part := range c.parts {

@@ -11,7 +11,7 @@ import (
 
 var golden = flag.Bool("golden", false, "rewrite testdata instead of comparing")
 
-// fixed returns a report with a figure of each kind.
+// fixed returns a constant report of a transaction benchmark, with throughput, latencies, an error and a failed data check.
 func fixed() Report {
 	s := Default(Txn)
 	s.Topic = "orders"

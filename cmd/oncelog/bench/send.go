@@ -93,8 +93,9 @@ func (s *sender) newPendingRecord() any {
 	return one
 }
 
-// send hands the next record, stamped with due and flags, to the client for the next partition in round-robin order. It
-// blocks while the client's buffer is full.
+// send hands the next benchmark record to the client, for the next partition in round-robin order. Its value carries
+// flags and due, the time since the start of the run at which it was scheduled. It blocks while the client's buffer is
+// full.
 func (s *sender) send(ctx context.Context, due time.Duration, flags uint32) {
 	one := s.pool.Get().(*pendingRecord)
 	p := int32(s.roundRobin % int64(s.r.s.Partitions))
@@ -178,8 +179,8 @@ func (s *sender) load(ctx context.Context, p plan) error {
 	return s.flush(work)
 }
 
-// pace calls do for each of this producer's sends in p, when it is due. It stops at the plan's end or limit, when the
-// run is stopping, or when do returns false.
+// pace calls do for each of this producer's sends in p when it is due, passing the scheduled time since the start of
+// the run. It stops at the plan's end or limit, when the run is stopping, or when do returns false.
 func (s *sender) pace(ctx context.Context, p plan, do func(due time.Duration) bool) {
 	r := s.r
 	if p.rate > 0 {

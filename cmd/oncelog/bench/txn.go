@@ -22,7 +22,8 @@ func (s *sender) transact(ctx context.Context, p plan) (err error) {
 	return err
 }
 
-// transaction produces size records in one transaction, commits or aborts it, and records its latency since due.
+// transaction produces size records in one transaction, commits or aborts it, and records its latency since due, its
+// scheduled time relative to the start of the run.
 func (s *sender) transaction(ctx context.Context, due time.Duration, size int, commit bool) error {
 	m := s.r.meter
 	if err := s.client.BeginTransaction(); err != nil {

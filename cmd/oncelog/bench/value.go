@@ -57,8 +57,8 @@ func (f *valueFormat) put(b []byte, s stamp) {
 	binary.BigEndian.PutUint64(b[24:], uint64(s.due))
 }
 
-// parse decodes the stamp of a record value. ours reports whether the value belongs to this run, and whole whether its
-// payload is intact.
+// parse decodes the header of a benchmark record's value. ours reports whether this benchmark run wrote the value, and
+// whole whether its payload is intact.
 func (f *valueFormat) parse(b []byte) (s stamp, ours, whole bool) {
 	if len(b) < headerSize || binary.BigEndian.Uint64(b) != f.run {
 		return s, false, false

@@ -22,7 +22,8 @@ type Target struct {
 	number int64
 }
 
-// ParseTarget parses start, end, @MILLIS or an offset. Its error text is meant to follow the name of the argument.
+// ParseTarget parses the position to which a group's offsets are to move: start, end, @MILLIS or an offset. Its error
+// text is meant to follow the name of the argument.
 func ParseTarget(to string) (Target, error) {
 	if to == "start" || to == "end" {
 		return Target{kind: to}, nil

@@ -146,8 +146,8 @@ func (s *server) recordOf(ctx context.Context, req *NewRecord) (record *kgo.Reco
 
 func (c *Content) hasSchema() bool { return c.Subject != "" || c.Message != "" || c.Like != nil }
 
-// bytesOf returns the bytes of a key or value, encoded with a schema if c names one. It returns nil for a nil c, and a
-// non-nil empty slice for empty text.
+// bytesOf returns the bytes of a record's key (if key is true) or value, encoded with a schema if c names one. It
+// returns nil for a nil c, and a non-nil empty slice for empty text.
 func (s *server) bytesOf(ctx context.Context, topic string, key bool, c *Content) ([]byte, error) {
 	switch {
 	case c == nil:

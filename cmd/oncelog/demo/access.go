@@ -31,7 +31,7 @@ func (a Access) login() []kgo.Opt {
 	return []kgo.Opt{kgo.SASL(a.Login)}
 }
 
-// direct returns the options of a client that bypasses the proxy, so that no fault affects it.
+// direct returns the options of a client that bypasses the demo's fault proxy, so that no fault affects it.
 func (a Access) direct(brokers []string) []kgo.Opt {
 	return append(append(fastOptions(), kgo.SeedBrokers(brokers...), kgo.ClientID("demo")), a.Options()...)
 }

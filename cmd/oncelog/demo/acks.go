@@ -46,8 +46,8 @@ func allInSync() []kgo.Opt {
 // cutOffRecords is how many records are sent to a leader that is cut off.
 const cutOffRecords = 20
 
-// replaceLeader plays a scene in which a producer with the given options writes to a leader before and after it is cut
-// off from its followers, which elect a new leader.
+// replaceLeader runs the demo scene in which a producer with the options how writes to a leader before and after it is
+// cut off from its followers, which elect a new leader.
 func replaceLeader(ctx context.Context, sc *Scene, how []kgo.Opt) {
 	producer := sc.Producer("producer", how...)
 	sc.Agreed(ctx) // with acks=0, the producer would not learn that it sent to the wrong broker
@@ -69,7 +69,8 @@ func replaceLeader(ctx context.Context, sc *Scene, how []kgo.Opt) {
 	sc.Does(hostName(leader), "", "becomes a follower, and deletes the records that only it had")
 }
 
-// stream sends n records with the keys when-1, when-2 and so on, without waiting for responses. The ledger records their results.
+// stream sends n records with the keys when-1, when-2 and so on, without waiting for responses. The client's hooks
+// count their results for the demo's table of outcomes.
 func (sc *Scene) stream(ctx context.Context, producer *Client, when string, n int) {
 	for i := range n {
 		producer.Produce(ctx, &kgo.Record{Key: fmt.Append(nil, when, "-", i+1)}, nil)

@@ -54,8 +54,8 @@ func greedily() []kgo.Opt {
 	return []kgo.Opt{kgo.AutoCommitInterval(100 * time.Millisecond), kgo.GreedyAutoCommit()}
 }
 
-// packed plays a scene in which an auto-committing consumer with the given options is killed at order-5, after it has
-// processed order-4 and its client has committed the offset committed. A second consumer continues.
+// packed runs the demo scene in which an auto-committing consumer with the options how is killed at order-5, after it
+// has processed order-4 and the group's committed offset has reached committed. A second consumer continues.
 func (sc *Scene) packed(ctx context.Context, committed int64, how []kgo.Opt) {
 	sc.Send(ctx, "order", 7)
 	sc.Ask("order-5", "The consumer polls three orders at a time, and its client commits every 100 ms. It is killed at order-5.")

@@ -65,10 +65,10 @@ func playBillingCrash(ctx context.Context, sc *Scene) {
 	})
 }
 
-// charge reports the step that a consumer charges a customer for r, and counts the record as processed.
+// charge simulates charging a customer for r: it adds that step to the demo's narration, and counts the record as processed.
 func (c *Client) charge(r *kgo.Record) { c.scene.Processed(c.Name, r, "charges 10 for %s", r.Key) }
 
-// work calls charge for r and always returns nil.
+// work simulates charging a customer for r, which counts the record as processed in the demo. It always returns nil.
 func (c *Client) work(r *kgo.Record) error {
 	c.charge(r)
 	return nil

@@ -54,8 +54,8 @@ func (sc *Scene) newStageWorker(ctx context.Context, name string, keeps delivery
 	return c, func(work func(*kgo.Record) error) error { return take(ctx, c.Client, work) }
 }
 
-// link plays a scene that passes five orders through a pipeline of stages with the given guarantees. Each stage's
-// worker is killed once, at a different order, at the worst point for its guarantee.
+// link runs the demo scene that passes five orders through a pipeline of stages with the given delivery guarantees.
+// Each stage's worker is killed once, at a different order, at the worst point for its guarantee.
 func link(ctx context.Context, sc *Scene, stages []delivery) {
 	sc.Send(ctx, "order", 5)
 	topic := sc.Topic
@@ -68,8 +68,8 @@ func link(ctx context.Context, sc *Scene, stages []delivery) {
 	sc.Collect(ctx, "reader", topic, "reads %s")
 }
 
-// pass runs one pipeline stage, which copies the scene's topic to the topic next with the given guarantee. Its worker
-// is killed once, at the record with key killedAt, and restarted.
+// pass runs one stage of a demo's pipeline, which copies sc.Topic to the topic next with the delivery guarantee keeps.
+// Its worker is killed once, at the record with key killedAt, and restarted.
 func (sc *Scene) pass(ctx context.Context, stage, next string, keeps delivery, killedAt string) {
 	sc.runInstances(ctx, func(_ string, first bool) (*Client, func() error) {
 		if !first {

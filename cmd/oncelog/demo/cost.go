@@ -86,8 +86,8 @@ func playOneByOne(ctx context.Context, sc *Scene) {
 	sc.Reaches(ctx, 0, 4*(n+1))
 }
 
-// playCommitOrder plays a scene in which two groups read the same records and commit each one, one before and one after
-// the work, and reports their time per record.
+// playCommitOrder runs the demo scene in which two groups read the same records and commit each one, one before and one
+// after the work, and reports their time per record.
 func playCommitOrder(ctx context.Context, sc *Scene) {
 	sc.Send(ctx, "record", 100)
 	for name, one := range map[string]func(context.Context, *kgo.Client, func(*kgo.Record) error) error{"commits-first": commitThenCharge, "commits-last": chargeThenCommit} {
@@ -124,8 +124,8 @@ func playCommitInterval(ctx context.Context, sc *Scene) {
 	sc.Check(ages[2] > n*4*time.Millisecond/3, "records of long transactions are to be read when those end: %v", ages)
 }
 
-// relay writes n records, one every 4 ms, in transactions of size records each, and returns their mean age when reader
-// receives them.
+// relay writes n records with keys that start with name, one every 4 ms, in transactions of size records each, and
+// returns their mean age when reader receives them.
 func relay(ctx context.Context, producer, reader *Client, name string, n, size int) (age time.Duration) {
 	every := time.NewTicker(4 * time.Millisecond)
 	defer every.Stop()
@@ -145,7 +145,7 @@ func relay(ctx context.Context, producer, reader *Client, name string, n, size i
 	return age
 }
 
-// size returns the sum of the end offsets of the scene's topic, which counts records and markers.
+// size returns the sum of the end offsets of sc.Topic, which counts records and transaction markers.
 func (sc *Scene) size(ctx context.Context) (sum int64) {
 	ends, err := sc.ends(ctx, sc.Topic)
 	sc.must(err)
@@ -171,8 +171,8 @@ func meanAge(ctx context.Context, reader *kgo.Client, n int) (time.Duration, err
 	return sum / time.Duration(n), nil
 }
 
-// measure plays a scene in which a producer with the given options sends 100 measurements, one Produce request is
-// dropped, and the longest wait is reported.
+// measure runs the demo scene in which a producer with the options how sends 100 sensor readings while one Produce
+// request is dropped, and reports the longest time that a send took.
 func measure(ctx context.Context, sc *Scene, how []kgo.Opt) {
 	sc.Fault("drop api=Produce topic=" + sc.Topic + " nth=50")
 	producer := sc.Producer("sensor", how...)
@@ -190,8 +190,8 @@ func measure(ctx context.Context, sc *Scene, how []kgo.Opt) {
 	sc.settle(ctx, fmt.Sprint("reading-", n))
 }
 
-// settle waits until the newest record of the scene's topic has the key last. It is for producers with acks=0: their
-// earlier records are then stored, or never will be.
+// settle waits until the newest record of sc.Topic has the key last. It is for producers with acks=0: their earlier
+// records are then stored, or never will be.
 func (sc *Scene) settle(ctx context.Context, last string) {
 	sc.must(until(ctx, func() error {
 		newest := ""

@@ -49,7 +49,8 @@ func bookAnyway(tx *bbolt.Tx, order *kgo.Record) (bool, error) {
 	return true, accounts.Put([]byte("balance"), bytesOf(balance+10))
 }
 
-// bookByKey books an order unless its key is already stored, and stores the key. It reports whether it booked the order.
+// bookByKey adds an order to the balance and stores its key, unless that key is already stored. It reports whether it
+// added the order.
 func bookByKey(tx *bbolt.Tx, order *kgo.Record) (bool, error) {
 	known := tx.Bucket([]byte("known"))
 	if known.Get(order.Key) != nil {
@@ -64,8 +65,9 @@ func bookByKey(tx *bbolt.Tx, order *kgo.Record) (bool, error) {
 // errMissing reports a gap in the order numbers of a source.
 var errMissing = errors.New("an order is missing")
 
-// bookByNumber books an order if it has the next number of its till, and reports whether it did. It skips duplicates,
-// and returns errMissing for a gap. Tills number their orders and send them to one partition, in order.
+// bookByNumber adds an order to the balance if it has the next number of the till (cash register) that sent it, and
+// reports whether it did. It skips duplicates, and returns errMissing for a gap. Tills number their orders and send
+// them to one partition, in order.
 func bookByNumber(tx *bbolt.Tx, order *kgo.Record) (bool, error) {
 	known, till, n := tx.Bucket([]byte("known")), order.Headers[0].Value, number(order.Headers[1].Value)
 	switch last := number(known.Get(till)); {
@@ -80,8 +82,8 @@ func bookByNumber(tx *bbolt.Tx, order *kgo.Record) (bool, error) {
 	return bookAnyway(tx, order)
 }
 
-// bookByOffset books an order and stores the next offset in the same transaction. A restarted consumer starts there,
-// instead of at the group's committed offset.
+// bookByOffset adds an order to the balance, stores the next offset in the same transaction, and returns true. A
+// restarted consumer starts there, instead of at the group's committed offset.
 func bookByOffset(tx *bbolt.Tx, order *kgo.Record) (bool, error) {
 	if err := tx.Bucket([]byte("known")).Put([]byte("next offset"), bytesOf(order.Offset+1)); err != nil {
 		return false, err
@@ -122,8 +124,8 @@ func (sc *Scene) withBooks(use func(*books)) {
 	use(&books{DB: db, scene: sc})
 }
 
-// enter applies the booking function to an order in one database transaction, and reports whether it was booked or
-// skipped as a step of client c.
+// enter calls how to add an order to the balance in one database transaction. It reports in the demo's narration
+// whether client c booked the order or skipped it as a duplicate.
 func (b *books) enter(c *Client, order *kgo.Record, how booking) (err error) {
 	booked := false
 	err = b.Update(func(tx *bbolt.Tx) (err error) {
@@ -140,7 +142,7 @@ func (b *books) enter(c *Client, order *kgo.Record, how booking) (err error) {
 	return err
 }
 
-// balance reports the balance in the database as a step, and checks that it equals want.
+// balance shows the balance of the database in the demo's narration, and checks that it equals want.
 func (b *books) balance(want int64) {
 	balance := b.number("accounts", "balance")
 	b.scene.Does("books", "", "have a balance of %d", balance)
@@ -156,7 +158,8 @@ func (b *books) number(bucket, key string) (n int64) {
 	return n
 }
 
-// ring sends the orders with the given numbers from a till, one at a time. It ignores errors.
+// ring produces an order for each of the numbers, one at a time, with headers for its number and its till (cash
+// register), which is the client's name. It ignores errors.
 func (c *Client) ring(ctx context.Context, numbers ...int64) {
 	for _, n := range numbers {
 		order := &kgo.Record{Key: fmt.Append(nil, "order-", n), Headers: []kgo.RecordHeader{{Key: "till", Value: []byte(c.Name)}, {Key: "number", Value: bytesOf(n)}}}
@@ -164,14 +167,14 @@ func (c *Client) ring(ctx context.Context, numbers ...int64) {
 	}
 }
 
-// orders announces the scene and sends order-1 to order-5, with order-2 twice.
+// orders announces the scene of the dedup demo and sends order-1 to order-5, with order-2 twice.
 func (sc *Scene) orders(ctx context.Context) {
 	sc.Ask("order-4", "A till sends five orders, and order-2 twice. The consumer is killed after it has booked order-4, before it commits.")
 	sc.Producer("till-1").ring(ctx, 1, 2, 2, 3, 4, 5)
 }
 
-// till plays a scene in which a consumer uses the booking function on orders that arrive twice: one because it was sent
-// twice, and one because the consumer crashes before its commit.
+// till runs the demo scene in which a consumer books orders into a database with how, while two of them arrive twice:
+// one because it was sent twice, and one because the consumer crashes before its commit.
 func till(ctx context.Context, sc *Scene, how booking) {
 	sc.orders(ctx)
 	sc.withBooks(func(b *books) {
@@ -185,8 +188,8 @@ func till(ctx context.Context, sc *Scene, how booking) {
 	})
 }
 
-// playMissing plays a scene in which an order is lost before it is stored. The consumer detects the gap from the next
-// order's number, and the till resends.
+// playMissing runs the demo scene in which an order is lost before it is stored. The consumer detects the gap from the
+// next order's number, and the producer resends.
 func playMissing(ctx context.Context, sc *Scene) {
 	sc.Ask("order-3", "order-3 is lost on its way to the broker, and the till ignores the error.")
 	sc.Fault("drop api=Produce nth=3 topic=" + sc.Topic)

@@ -12,7 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Every demo runs on its own brokers, and each scene has the expected result.
+// Every demo runs to its end on brokers that it starts itself, each of its scenes has the expected outcome, and every
+// record that it asks the learner about is in the scene's table of outcomes.
 func TestDemos(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes long; make test-all runs it")
@@ -63,7 +64,8 @@ func TestDemosAreWhole(t *testing.T) {
 	}
 }
 
-// Explanations pause for the reader, so they must not occur during a wait that a demo measures.
+// The demo "hanging" gives no explanation while it measures how long an open transaction blocks a consumer, because
+// explanations pause for the learner.
 func TestNothingIsExplainedDuringAMeasuredWait(t *testing.T) {
 	waiting, measured := false, 0
 	_, err := Run(t.Context(), "hanging", Options{Steps: func(s Step) {
@@ -82,7 +84,8 @@ func TestNothingIsExplainedDuringAMeasuredWait(t *testing.T) {
 	}
 }
 
-// A failed step ends its scene, as Fatal ends a test: deferred calls still run.
+// A failed action in a demo scene, here a rejected produce, ends the scene as Fatal ends a test: deferred calls still
+// run, and Play returns the error.
 func TestAFailedStepEndsItsScene(t *testing.T) {
 	demo := Demo{Name: "failing", Needs: Needs{Brokers: 1}}
 	s, err := open(t.Context(), &demo, &Options{})

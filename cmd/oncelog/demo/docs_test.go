@@ -12,7 +12,7 @@ import (
 
 var golden = flag.Bool("golden", false, "rewrite the lists of docs/demos/README.md")
 
-// listed returns the text that belongs between the two marks of docs/demos/README.md.
+// listed returns the Markdown tables of demos and scenarios that belong between the two marks of docs/demos/README.md.
 func listed() string {
 	var b strings.Builder
 	b.WriteString("| demo | the question it answers | runs on | scenarios |\n|---|---|---|---|\n")
@@ -72,7 +72,8 @@ func TestDocsListAllDemos(t *testing.T) {
 	}
 }
 
-// Each scenario is shown by a demo, or by a command listed in elsewhere.
+// Each scenario in the list of facts that demos teach is shown by a demo, or by a command listed in elsewhere, and each
+// demo's scenario numbers are valid and sorted.
 func TestScenariosAreShown(t *testing.T) {
 	shown := map[int]bool{}
 	for _, d := range All() {

@@ -145,8 +145,8 @@ func (t *team) send(ctx context.Context, producer *Client) error {
 	}
 }
 
-// await polls until wanted, which is called with t.mu held, returns true. If ctx is done first, the scene fails with an
-// error that names what.
+// await polls until wanted, which is called with t.mu held, returns true. If ctx is done first, it aborts the demo
+// scene with an error that names what.
 func (t *team) await(ctx context.Context, what string, wanted func() bool) {
 	t.sc.must(until(ctx, func() error {
 		t.mu.Lock()
@@ -170,8 +170,8 @@ func (t *team) chargedLocked() (n int) {
 	return n
 }
 
-// thirdJoins plays a scene in which a third consumer joins the group while the first works on a long invoice. That work
-// lasts until expected, which checks the behavior of the others, has returned.
+// thirdJoins runs the demo scene in which a third consumer joins a group, all with the options how, while the first is
+// busy with a slow invoice. That work lasts until expected, which checks the behavior of the others, has returned.
 func (sc *Scene) thirdJoins(ctx context.Context, how []kgo.Opt, expected func(*team, context.Context)) {
 	t := &team{sc: sc, busy: make(chan struct{}), done: make(chan struct{}), allSent: make(chan struct{})}
 	working, stop := context.WithCancel(ctx)
@@ -198,8 +198,8 @@ func (sc *Scene) thirdJoins(ctx context.Context, how []kgo.Opt, expected func(*t
 	t.await(ctx, "all invoices are charged", func() bool { return t.chargedLocked() == t.sent+1 })
 }
 
-// begin sends the long invoice to a partition of billing-1, waits until billing-1 works on it, and resets the
-// consumers' measurements.
+// begin sends the slow invoice (longInvoice) to a partition of the consumer billing-1, waits until billing-1 works on
+// it, and resets the consumers' idle times.
 func (t *team) begin(ctx context.Context, producer *Client) {
 	t.mu.Lock()
 	invoice := &kgo.Record{Key: []byte(longInvoice), Partition: slices.Min(slices.Collect(maps.Keys(t.clerks[0].owns)))}
@@ -218,7 +218,8 @@ func (t *team) begin(ctx context.Context, producer *Client) {
 	}
 }
 
-// allStop checks that no consumer charges an invoice once billing-2 has given up its partitions in the rebalance.
+// allStop waits until the consumer billing-2 has given up its partitions in a rebalance, and then checks that no
+// consumer charges an invoice while 30 more arrive.
 func (t *team) allStop(ctx context.Context) {
 	t.await(ctx, "billing-2 has given up its partitions", func() bool { return t.clerks[1].stopped })
 	t.sc.Does("billing-2", "", "gives up all its partitions, and waits for billing-1")
@@ -231,7 +232,8 @@ func (t *team) allStop(ctx context.Context) {
 	t.sc.Check(t.chargedLocked() == charged, "%d invoices were charged while the group waited for billing-1, want none", t.chargedLocked()-charged)
 }
 
-// othersGoOn checks that billing-2 and billing-3 keep charging invoices while billing-1 is busy.
+// othersGoOn checks that the consumers billing-2 and billing-3 keep charging invoices while billing-1 is busy, that
+// billing-2 never gives up all its partitions, and that billing-3 has exactly one.
 func (t *team) othersGoOn(ctx context.Context) {
 	t.await(ctx, "billing-2 and billing-3 charge invoices", func() bool { return t.clerks[1].charged >= 5 && t.clerks[2].charged >= 5 })
 	t.sc.Does("billing-3", "", "has a partition of billing-2, and charges its invoices. It still waits for one of billing-1")

@@ -32,9 +32,10 @@ func patient(id string, timeout time.Duration) []kgo.Opt {
 	return []kgo.Opt{kgo.TransactionalID(id), kgo.TransactionTimeout(timeout)}
 }
 
-// leaveOpen writes order-1 in a transaction and leaves it open; another producer then commits order-2 and order-3. It
-// returns the paused producer, a read_committed consumer, and the start time of the transaction. ends explains what
-// will end it, and is shown first, so that pausing the demo does not lengthen the wait.
+// leaveOpen writes order-1 in a transaction with the given timeout and leaves it open; another producer then commits
+// order-2 and order-3. It returns the paused producer, a read_committed consumer, and the start time of the
+// transaction. ends tells the learner what will end it, and is shown first, so that pausing the demo does not lengthen
+// the consumer's measured wait.
 func (sc *Scene) leaveOpen(ctx context.Context, timeout time.Duration, ends string) (sleeper, reader *Client, since time.Time) {
 	sc.Ask("order-1", "A producer writes order-1 in a transaction, and then pauses. After that, another producer commits order-2 and order-3. %s", ends)
 	sleeper = sc.Producer("sleeper", patient(sc.Group, timeout)...)
@@ -46,8 +47,8 @@ func (sc *Scene) leaveOpen(ctx context.Context, timeout time.Duration, ends stri
 	return sleeper, sc.Reader("warehouse", seeCommitted()...), since
 }
 
-// awaitReleased waits until the reader receives the two orders that the open transaction held back, and returns the
-// time elapsed since the given start.
+// awaitReleased waits until the reader receives two records, and checks that they are order-2 and order-3, which an
+// open transaction held back. It marks order-1 as aborted, and returns the time elapsed since the given start.
 func (sc *Scene) awaitReleased(ctx context.Context, reader *Client, since time.Time) (waited time.Duration) {
 	seen := reader.Take(ctx, 2)
 	waited = time.Since(since)

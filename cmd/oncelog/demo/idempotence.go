@@ -52,7 +52,7 @@ func playSendTwice(ctx context.Context, sc *Scene) {
 	sc.must(sendTwice(ctx, producer.Client, "order-1"))
 }
 
-// reportID reports the client's producer id and epoch as a step, requesting them if necessary, and returns the id.
+// reportID shows the client's producer id and epoch in the demo's narration, requesting them if necessary, and returns the id.
 func (c *Client) reportID(ctx context.Context) int64 {
 	id, epoch, err := c.ProducerID(ctx)
 	c.scene.must(err)

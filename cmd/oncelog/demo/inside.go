@@ -32,7 +32,7 @@ func (sc *Scene) Kill(ctx context.Context, node int32) {
 	sc.inject(ctx, fault.Kill, node, "is killed")
 }
 
-// inject applies a fault to a broker that lasts until Heal, and reports it as a step with the text what.
+// inject applies a fault to a broker that lasts until Heal, and adds the text what to the demo's narration.
 func (sc *Scene) inject(ctx context.Context, act fault.Act, node int32, what string) {
 	_, end, err := sc.stage.inside.Do(ctx, fault.Rule{Act: act}, fault.Event{Node: node})
 	if err != nil {
@@ -56,7 +56,7 @@ func (sc *Scene) heal(ctx context.Context, node int32) error {
 	return nil
 }
 
-// healAll ends all remaining broker faults, regardless of the scene's outcome.
+// healAll ends all faults that the demo scene has injected into brokers and not ended yet, and returns the joined errors.
 func (sc *Scene) healAll(ctx context.Context) error {
 	var errs []error
 	for _, node := range slices.Sorted(maps.Keys(sc.brokerFaults)) {
@@ -65,7 +65,7 @@ func (sc *Scene) healAll(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// Agreed waits until all brokers report the same leader for partition 0 of the scene's topic.
+// Agreed waits until all brokers report the same leader for partition 0 of sc.Topic.
 func (sc *Scene) Agreed(ctx context.Context) {
 	sc.must(until(ctx, func() error {
 		leaders := map[int32]bool{}
@@ -86,7 +86,8 @@ func (sc *Scene) Agreed(ctx context.Context) {
 // pollInterval is the delay between two attempts of until.
 const pollInterval = 10 * time.Millisecond
 
-// Leader waits until a healthy broker reports a healthy leader for a partition of the scene's topic, and returns the leader's id.
+// Leader waits until a broker without an injected fault reports a leader without one for a partition of sc.Topic, and
+// returns the leader's id.
 func (sc *Scene) Leader(ctx context.Context, partition int32) (leader int32) {
 	sc.must(until(ctx, func() (err error) {
 		for _, node := range sc.stage.nodes {
@@ -117,7 +118,7 @@ func until(ctx context.Context, try func() error) error {
 	return nil
 }
 
-// reportedLeader returns the leader of a partition of the scene's topic according to the metadata of one broker.
+// reportedLeader returns the leader of a partition of sc.Topic according to the metadata of broker node.
 func (sc *Scene) reportedLeader(ctx context.Context, node, partition int32) (int32, error) {
 	request := kmsg.NewPtrMetadataRequest()
 	topic := kmsg.NewMetadataRequestTopic()

@@ -35,8 +35,9 @@ func seeAll() []kgo.Opt { return []kgo.Opt{kgo.FetchIsolationLevel(kgo.ReadUncom
 // seeCommitted returns the options of a consumer with isolation.level=read_committed.
 func seeCommitted() []kgo.Opt { return []kgo.Opt{kgo.FetchIsolationLevel(kgo.ReadCommitted())} }
 
-// isolate plays a scene with committed, aborted and open transactions, and a consumer with the given options. It checks
-// that the consumer receives exactly the keys in first while a transaction is open, and the rest after its commit.
+// isolate runs the demo scene with committed, aborted and open transactions, and a consumer with the options how. It
+// checks that the consumer receives the keys in first while a transaction is open, and any orders that it held back
+// after its commit.
 func (sc *Scene) isolate(ctx context.Context, how []kgo.Opt, first ...string) {
 	shop := sc.Transactor("shop", "shop")
 	slow := sc.Transactor("slow-shop", "slow")

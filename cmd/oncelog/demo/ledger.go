@@ -105,8 +105,9 @@ func (l *ledger) processed() (n int64) {
 	return n
 }
 
-// result classifies each record and returns the scene's totals and verdict. Records are judged by how often they were
-// processed if the plan has an Effect, and otherwise by how often they were stored.
+// result classifies each record of a demo scene, for example as lost or duplicated, and returns the scene's totals and
+// verdict. Records are judged by how often they were processed if the plan names an Effect of processing, such as
+// "charged", and otherwise by how often they were stored.
 func (l *ledger) result(plan *Plan) SceneResult {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -138,7 +139,9 @@ func (l *ledger) result(plan *Plan) SceneResult {
 // isUnsure reports whether the record is stored although its producer got only errors for it.
 func (r *Row) isUnsure() bool { return r.Fate == "" && !r.Aborted && r.Failed > 0 && r.Acked == 0 }
 
-// classify sets Often, Fate and Words from how often the record was processed or, if effect is empty, stored.
+// classify sets the record's count (Often), its outcome (Fate), such as lost or duplicated, and a description (Words).
+// It counts how often the record was processed or, if effect is empty, stored. effect is the word for processing it,
+// such as "charged".
 func (r *Row) classify(effect string) {
 	r.Often = r.Processed
 	if effect == "" {
@@ -168,8 +171,8 @@ func times(n int) string {
 	return fmt.Sprintf("%d times", n)
 }
 
-// verdict returns a sentence that lists the lost, duplicated and dirty records of the scene, or states that each was
-// handled exactly once.
+// verdict returns a sentence that lists the records of a demo scene that were lost, duplicated, or processed although
+// aborted, or states that each was handled exactly once.
 func (r *SceneResult) verdict() string {
 	effect := cmp.Or(r.Effect, "stored")
 	var wrong []string
@@ -214,7 +217,8 @@ func (r *SceneResult) ackedLost() string {
 	return "them"
 }
 
-// name returns the start of a sentence about the records with the given fate, such as "order-2 was" or "3 of 40 records were".
+// name returns the start of a sentence about the records with the given outcome (lost, duplicated, or processed
+// although aborted), such as "order-2 was" or "3 of 40 records were".
 func (r *SceneResult) name(fate Fate) string {
 	some := slices.DeleteFunc(slices.Clone(r.Rows), func(row Row) bool { return row.Fate != fate })
 	if len(some) == 1 {
@@ -223,7 +227,7 @@ func (r *SceneResult) name(fate Fate) string {
 	return fmt.Sprintf("%d of %s were", len(some), protocol.Count(len(r.Rows), "record"))
 }
 
-// Wrong returns the rows of the records that were lost or duplicated, or had an effect although they were aborted.
+// Wrong returns the rows of the records that were lost, duplicated, or processed although their transaction was aborted.
 func (r *SceneResult) Wrong() []Row {
 	return slices.DeleteFunc(slices.Clone(r.Rows), func(row Row) bool { return row.Fate == "" })
 }

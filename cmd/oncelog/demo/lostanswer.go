@@ -46,7 +46,7 @@ func tryAgain() []kgo.Opt {
 }
 
 // lose sends three orders from a producer with the options of how, and injects the fault act into the second Produce
-// request. why is the explanation to show.
+// request. It checks that only a producer without retries gets an error. why is the explanation to show.
 func (sc *Scene) lose(ctx context.Context, act string, how func() []kgo.Opt, why string) {
 	sc.Ask("order-2", "%s", why)
 	rule := sc.Fault(act + " api=Produce topic=" + sc.Topic + " nth=2")

@@ -39,7 +39,8 @@ func earliest() kgo.Opt { return kgo.ConsumeResetOffset(kgo.NewOffset().AtStart(
 // Java client then also fails if no offset was committed).
 func none() kgo.Opt { return kgo.ConsumeResetOffset(kgo.NoResetOffset()) }
 
-// mail writes a number of letters (all) to the topic, and lets a consumer read and commit the first n before it leaves the group.
+// mail produces all records, letter-1 and so on, to sc.Topic, and lets a consumer read and commit the first n before it
+// leaves the group.
 func (sc *Scene) mail(ctx context.Context, n, all int) {
 	sc.Send(ctx, "letter", all)
 	c := sc.Consumer("reader")
@@ -49,7 +50,7 @@ func (sc *Scene) mail(ctx context.Context, n, all int) {
 	}
 }
 
-// openLetter polls one letter, counts it as processed, and commits its offset.
+// openLetter polls one record, counts it as processed in the demo, and commits its offset.
 func (c *Client) openLetter(ctx context.Context) error {
 	return chargeThenCommit(ctx, c.Client, func(r *kgo.Record) error {
 		c.scene.Processed(c.Name, r, "opens %s", r.Key)

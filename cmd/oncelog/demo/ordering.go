@@ -45,7 +45,8 @@ func oneAtATime() []kgo.Opt {
 	return []kgo.Opt{kgo.DisableIdempotentWrite(), kgo.MaxProduceRequestsInflightPerBroker(1)}
 }
 
-// single appends options to how that make batches so small that each record of steps needs its own batch and request.
+// single returns how plus options that limit batches to 512 uncompressed bytes, so that each 400-byte record of
+// Client.steps needs its own batch and request.
 func single(how []kgo.Opt) []kgo.Opt {
 	return append(how, kgo.ProducerBatchMaxBytes(512), kgo.ProducerBatchCompression(kgo.NoCompression()))
 }
@@ -58,8 +59,9 @@ func (c *Client) steps(ctx context.Context, what string, n int) {
 	c.scene.must(c.Flush(ctx))
 }
 
-// overtake plays a scene in which the second of six Produce requests fails once, while the response to the first is
-// delayed so that the maximum number of requests is in flight. It checks whether the log is still in order.
+// overtake runs the demo scene in which the second of six Produce requests fails once, while the response to the first
+// is delayed so that the maximum number of requests is in flight. It checks that the log is out of order exactly if the
+// scene expects duplicates.
 func overtake(ctx context.Context, sc *Scene, how []kgo.Opt) {
 	sc.Ask("step-3", "The broker rejects the second request once, as it does when the leader changes. It accepts the other requests that are in flight.")
 	ordered := sc.plan.Doubled == 0
@@ -120,7 +122,8 @@ func (f *inFlight) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ tim
 	f.add(key, -1)
 }
 
-// playWaiting plays a scene that times 20 requests with each of three producers: one request in flight, five, and idempotent.
+// playWaiting runs the demo scene that times 20 requests with each of three producers: one request in flight, five, and
+// idempotent. It checks that only the first never has several in flight.
 func playWaiting(ctx context.Context, sc *Scene) {
 	const batches = 20
 	for _, way := range []struct {

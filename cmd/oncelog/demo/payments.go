@@ -68,7 +68,7 @@ func playDoubledPayment(ctx context.Context, sc *Scene) {
 	})
 }
 
-// Send writes n records with the keys what-1 to what-n to the scene's topic, with an idempotent producer.
+// Send writes n records with the keys what-1 to what-n to sc.Topic, with an idempotent producer.
 func (sc *Scene) Send(ctx context.Context, what string, n int) {
 	producer := sc.Producer("producer")
 	defer producer.Close()
@@ -78,8 +78,8 @@ func (sc *Scene) Send(ctx context.Context, what string, n int) {
 	}
 }
 
-// Restarted consumes the scene's topic to its end by calling one repeatedly to handle a record. If one returns
-// errCrash, the consumer crashes and a new one continues. first is true for the first consumer.
+// Restarted consumes sc.Topic to its end by calling one repeatedly to handle a record. If one returns errCrash, the
+// consumer crashes and a new one continues. first is true for the first consumer.
 func (sc *Scene) Restarted(ctx context.Context, one func(c *Client, first bool) error) {
 	sc.runInstances(ctx, func(name string, first bool) (*Client, func() error) {
 		c := sc.Consumer(name)

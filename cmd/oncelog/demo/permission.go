@@ -39,7 +39,7 @@ func abortIfRefused(ctx context.Context, client *kgo.Client, order string) error
 	return nil
 }
 
-// mayWrite returns the ACLs that allow user to write to the scene's topic and to use the transactional id.
+// mayWrite returns the ACLs that allow user to write to sc.Topic and to use the transactional id.
 func (sc *Scene) mayWrite(user, id string) (topic, transactionalID *kadm.ACLBuilder) {
 	write := func() *kadm.ACLBuilder {
 		return kadm.NewACLs().Allow("User:" + user).AllowHosts().Operations(kadm.OpWrite).ResourcePatternType(kadm.ACLPatternLiteral)

@@ -29,8 +29,9 @@ var pipeline = Demo{
 // has read its record.
 type crashPoint struct{ when, rule string }
 
-// crashPoints returns the steps at which to kill a worker that writes to the topic out. commit is the name of the API
-// with which the worker commits its offset.
+// crashPoints returns the five moments at which a demo kills a worker that copies records to the topic out: after its
+// read, and during the request and the response of both its produce and its offset commit. commit is the name of the
+// API with which the worker commits its offset.
 func (sc *Scene) crashPoints(out, commit string) []crashPoint {
 	return []crashPoint{
 		{"after it has read order-1", ""},

@@ -53,8 +53,8 @@ func setAside(order *kgo.Record, err error) (*kgo.Record, error) {
 // tries is how often a worker is started before the demo gives up.
 const tries = 5
 
-// playPoison plays a scene in which transactional workers process five orders, the third of which is invalid and is
-// passed to fail. The first worker is also killed after it has handled that order, before it commits.
+// playPoison runs the demo scene in which transactional workers process five orders, the third of which is invalid and
+// is passed to fail. The first worker is also killed after it has handled that order, before it commits.
 func playPoison(ctx context.Context, sc *Scene, fail func(*kgo.Record, error) (*kgo.Record, error)) {
 	topics := map[string]string{"": "results", "dead-letters": "dead-letters"}
 	for name, what := range topics {

@@ -39,7 +39,7 @@ const (
 	lastPhoto = "photo-24"
 )
 
-// upload sends the photos one at a time, and waits for each response.
+// upload produces 24 records of 5 kB, the demo's photos, one at a time, and waits for each response.
 func upload(ctx context.Context, client *kgo.Client) error {
 	for i := range photos {
 		photo := &kgo.Record{Key: fmt.Append(nil, "photo-", i+1), Value: []byte(strings.Repeat("x", photoSize))}
@@ -55,7 +55,8 @@ type throttled struct{ times atomic.Int64 }
 
 func (t *throttled) OnBrokerThrottle(kgo.BrokerMetadata, time.Duration, bool) { t.times.Add(1) }
 
-// uploads plays a scene that times an upload under a producer quota in bytes per second; 0 means no quota.
+// uploads runs the demo scene that times an upload under a producer quota in bytes per second; 0 means no quota. It
+// checks that the broker throttles the client exactly if there is a quota.
 func uploads(ctx context.Context, sc *Scene, quota float64) {
 	id := sc.Group + "-camera" // a client id that nothing else uses
 	if quota > 0 {

@@ -2,7 +2,8 @@ package demo
 
 import "testing"
 
-// Every broker knows a client's quota before it uploads, since any of them may lead the partition.
+// The quota demo also has its expected outcome on three brokers, where any of them may lead the partition and so each
+// must know the client's quota before the upload.
 func TestEachBrokerKnowsTheQuota(t *testing.T) {
 	trio := quota
 	trio.Needs.Brokers = 3

@@ -33,9 +33,9 @@ var rebalance = Demo{
 	},
 }
 
-// chargeInPeace calls chargeThenCommit and then allows a rebalance. With kgo.BlockRebalanceOnPoll, the consumer keeps
-// its partitions between the poll and AllowRebalance. Kafka's Java client always does so between two calls of poll, for
-// up to max.poll.interval.ms.
+// chargeInPeace polls one invoice, calls charge, commits, and only then allows a rebalance. With
+// kgo.BlockRebalanceOnPoll, the consumer keeps its partitions between the poll and AllowRebalance. Kafka's Java client
+// always does so between two calls of poll, for up to max.poll.interval.ms.
 func chargeInPeace(ctx context.Context, client *kgo.Client, charge func(*kgo.Record) error) error {
 	defer client.AllowRebalance()
 	return chargeThenCommit(ctx, client, charge)
@@ -49,7 +49,8 @@ func pausable() []kgo.Opt {
 	return []kgo.Opt{kgo.Balancers(kgo.RangeBalancer()), kgo.SessionTimeout(runTime), kgo.HeartbeatInterval(runTime)}
 }
 
-// Expel removes a client with the pausable options from its group, as if its session had timed out. The client does not notice.
+// Expel removes the client from its consumer group, as if its session had timed out. A client that sends no heartbeats
+// (see pausable) does not notice.
 func (c *Client) Expel(ctx context.Context) {
 	c.scene.Breaks(c.Name, "is paused, and its group removes it")
 	member, _ := c.GroupMetadata()
@@ -57,7 +58,7 @@ func (c *Client) Expel(ctx context.Context) {
 }
 
 // meanwhile runs work in a goroutine until it calls pause, then calls others, and then lets work finish. An error from
-// work is reported as a failed commit.
+// work appears in the demo's narration as a failed commit.
 func (sc *Scene) meanwhile(work func(pause func()) error, others func()) {
 	paused, ended := make(chan struct{}), make(chan error, 1)
 	pausing, goOn := context.WithCancel(sc.ctx)
@@ -123,8 +124,9 @@ func playDeadInTransaction(ctx context.Context, sc *Scene) {
 	sc.Collect(ctx, "bank", charges, "charges 10 for %s")
 }
 
-// joined plays a scene in which a second consumer joins the group while the first, which uses take and the options how,
-// works on invoice-1. The new consumer's name makes the range assignor give it the only partition.
+// joined runs the demo scene in which a second consumer joins the group while the first, which polls and commits with
+// take and has the options how, works on invoice-1. The new consumer's name makes the range assignor give it the only
+// partition.
 func (sc *Scene) joined(ctx context.Context, take func(context.Context, *kgo.Client, func(*kgo.Record) error) error, how ...kgo.Opt) {
 	sc.Send(ctx, "invoice", 3)
 	sc.Ask("invoice-1", "No consumer is paused. But another one joins while the first one works on invoice-1, and gets its partition.")
@@ -153,7 +155,7 @@ func (sc *Scene) joined(ctx context.Context, take func(context.Context, *kgo.Cli
 	sc.must(<-joined)
 }
 
-// Waiting blocks until the scene's group has two members and is in PreparingRebalance, waiting for one of them to rejoin.
+// Waiting blocks until the consumer group sc.Group has two members and is in PreparingRebalance, waiting for one of them to rejoin.
 func (sc *Scene) Waiting(ctx context.Context) {
 	sc.must(until(ctx, func() error {
 		groups, err := kadm.NewClient(sc.stage.plain).DescribeGroups(ctx, sc.Group)

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// On a slow machine, the client heir joins long after the group has removed the paused consumer, which must not rejoin before it.
+// The scenes of the rebalance demo with a paused consumer keep their expected outcome if its successor's JoinGroup is 4
+// s late, as on a slow machine: the removed consumer does not rejoin first.
 func TestAPausedConsumerStaysOutOfItsGroup(t *testing.T) {
 	for name, plan := range map[string]Plan{
 		"commit":      {Doubled: 1, Play: playTakenForDead},

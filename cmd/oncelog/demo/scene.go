@@ -40,8 +40,8 @@ type Plan struct {
 	Away       time.Duration     // delay of each response, to simulate distant brokers
 }
 
-// with binds the last argument of play to how, and returns a function for Plan.Play. Several plans can so share one
-// scene with different parameters.
+// with binds the last argument of play to how, and returns a function for Plan.Play, so that several scenes of a demo
+// can share one function with different parameters.
 func with[T any](play func(context.Context, *Scene, T), how T) func(context.Context, *Scene) {
 	return func(ctx context.Context, sc *Scene) { play(ctx, sc, how) }
 }
@@ -59,8 +59,8 @@ type Scene struct {
 	working      *sync.WaitGroup     // the scene's goroutines, which end with its rules and clients
 }
 
-// must ends the scene with err if it is not nil, as Fatal ends a test. Only the goroutine that plays the scene may call
-// it; other goroutines return their errors.
+// must aborts the demo scene with err if it is not nil, as Fatal ends a test. Only the goroutine that plays the scene
+// may call it; other goroutines return their errors.
 func (sc *Scene) must(err error) {
 	if err != nil {
 		sc.stage.broken = errors.Join(sc.stage.broken, err)
@@ -68,22 +68,23 @@ func (sc *Scene) must(err error) {
 	}
 }
 
-// Brokers returns the bootstrap address for the scene's clients, which is that of the proxy.
+// Brokers returns the bootstrap address for the demo scene's clients, which is that of the fault proxy.
 func (sc *Scene) Brokers() string { return sc.stage.proxy.Address() }
 
-// Check records a failed expectation with the formatted message, prefixed by the scene's name, if ok is false. The scene continues.
+// Check records a failed expectation of the demo with the formatted message, prefixed by the scene's name, if ok is
+// false. The scene continues.
 func (sc *Scene) Check(ok bool, format string, args ...any) {
 	sc.stage.Check(ok, "%s: %s", sc.plan.Name, fmt.Sprintf(format, args...))
 }
 
-// NewTopic creates an additional topic, named after the scene's topic plus a suffix, and returns its name.
+// NewTopic creates an additional topic, named sc.Topic plus the suffix what, and returns its name.
 func (sc *Scene) NewTopic(ctx context.Context, what string) string {
 	name := sc.Topic + "-" + what
 	sc.createTopic(ctx, name)
 	return name
 }
 
-// from returns a copy of the scene that uses another topic, and a group of the same name, for a downstream consumer.
+// from returns a copy of the demo scene that uses the given topic, and a group of the same name, for a downstream consumer.
 func (sc *Scene) from(topic string) *Scene {
 	next := *sc
 	next.Topic, next.Group = topic, topic
@@ -130,7 +131,7 @@ func (sc *Scene) createOn(ctx context.Context, name string, configs map[string]*
 	return kerr.ErrorForCode(response.Topics[0].ErrorCode)
 }
 
-// Fault parses a fault rule, activates it in the proxy until the scene ends, and returns its id.
+// Fault parses a fault rule, activates it in the demo's proxy until the scene ends, and returns its id.
 func (sc *Scene) Fault(line string) (id string) {
 	rule, err := fault.Parse(line)
 	sc.must(err)
@@ -141,7 +142,8 @@ func (sc *Scene) Fault(line string) (id string) {
 	return id
 }
 
-// reportHits reports the hits of a fault rule as steps, until the rule is removed or the scene ends.
+// reportHits adds each request that the fault rule with the given id affects to the demo's narration, until the rule is
+// removed or the scene ends. With Plan.Quiet, it adds only the first.
 func (sc *Scene) reportHits(id string) {
 	for reported := 0; ; {
 		err := sc.stage.faults.Wait(sc.ctx, id, int64(reported+1))
@@ -156,10 +158,11 @@ func (sc *Scene) reportHits(id string) {
 	}
 }
 
-// Struck waits until the fault rule with the given id has hit at least once.
+// Struck waits until the fault rule with the given id has affected at least one request.
 func (sc *Scene) Struck(ctx context.Context, id string) { sc.must(sc.stage.faults.Wait(ctx, id, 1)) }
 
-// Processed counts one effect of a record in the ledger and, unless the plan is quiet, reports it as a step of who.
+// Processed counts r as processed once more in the demo's table of outcomes. Unless Plan.Quiet is set, it also adds the
+// formatted text to the narration as an action of who.
 func (sc *Scene) Processed(who string, r *kgo.Record, format string, args ...any) {
 	sc.ledger.count(keyOf(r), func(row *Row) { row.Processed++ })
 	if !sc.plan.Quiet {
@@ -167,8 +170,8 @@ func (sc *Scene) Processed(who string, r *kgo.Record, format string, args ...any
 	}
 }
 
-// end cleans up after the scene: it heals the brokers, removes the fault rules, closes the clients, and waits for the
-// scene's goroutines.
+// end cleans up after a demo scene: it ends the brokers' faults, removes the fault rules, closes the clients, and waits
+// for the scene's goroutines.
 func (sc *Scene) end() error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(sc.ctx), closeTime) // the brokers may outlive the demo
 	defer cancel()
@@ -182,14 +185,14 @@ func (sc *Scene) end() error {
 	return err
 }
 
-// readBack reads the scene's topic, and records the number of copies and the offsets of each record in the ledger.
+// readBack reads sc.Topic, and enters the number of copies and the offsets of each record in the demo's table of outcomes.
 func (sc *Scene) readBack(ctx context.Context) error {
 	return sc.read(ctx, sc.Topic, kgo.ReadUncommitted(), func(r *kgo.Record) {
 		sc.ledger.count(keyOf(r), func(row *Row) { row.Stored, row.Offsets = row.Stored+1, append(row.Offsets, r.Offset) })
 	})
 }
 
-// Log returns the keys of the records in the scene's topic, by partition and in log order, and reports them as steps.
+// Log returns the keys of the records in sc.Topic, by partition and in log order, and shows them in the demo's narration.
 func (sc *Scene) Log(ctx context.Context) map[int32][]string {
 	log := map[int32][]string{}
 	sc.must(sc.read(ctx, sc.Topic, kgo.ReadUncommitted(), func(r *kgo.Record) {
@@ -201,8 +204,8 @@ func (sc *Scene) Log(ctx context.Context) map[int32][]string {
 	return log
 }
 
-// Collect reads all committed records of a topic and counts each as processed by who. format describes the step, with
-// the record's key as its argument.
+// Collect reads all committed records of a topic and counts each as processed by who. format gives the text for the
+// demo's narration, with the record's key as its argument.
 func (sc *Scene) Collect(ctx context.Context, who, topic, format string) {
 	sc.must(sc.ReadCommitted(ctx, topic, func(r *kgo.Record) { sc.Processed(who, r, format, r.Key) }))
 }
@@ -238,7 +241,7 @@ func (sc *Scene) read(ctx context.Context, topic string, level kgo.IsolationLeve
 	return clients.Read(ctx, topic, ends, each, append(direct, kgo.FetchIsolationLevel(level))...)
 }
 
-// Reaches waits until the high watermark of a partition of the scene's topic is at least n.
+// Reaches waits until the high watermark of a partition of sc.Topic is at least n.
 func (sc *Scene) Reaches(ctx context.Context, partition int32, n int64) {
 	sc.must(until(ctx, func() error {
 		ends, err := sc.ends(ctx, sc.Topic)
@@ -268,20 +271,22 @@ func (sc *Scene) endsFor(ctx context.Context, topic string, level kgo.IsolationL
 	return ends, nil
 }
 
-// Sent counts a record as sent in the ledger. It is for records that bypass the client's hooks.
+// Sent counts the record with the given key as sent in the demo's table of outcomes. It is for records that bypass the
+// client's hooks.
 func (sc *Scene) Sent(key string) { sc.ledger.count(key, func(row *Row) { row.Sent++ }) }
 
-// Acked counts an acknowledgment of a record in the ledger. It is for records that bypass the client's hooks.
+// Acked counts an acknowledgment of the record with the given key in the demo's table of outcomes. It is for records
+// that bypass the client's hooks.
 func (sc *Scene) Acked(key string) { sc.ledger.count(key, func(row *Row) { row.Acked++ }) }
 
-// Aborted marks the records with these keys as belonging to aborted transactions, so they are expected to have no effect.
+// Aborted marks the records with these keys as belonging to aborted transactions, so the demo expects that they are not processed.
 func (sc *Scene) Aborted(keys ...string) {
 	for _, key := range keys {
 		sc.ledger.count(key, func(row *Row) { row.Aborted = true })
 	}
 }
 
-// awaitCoordinator waits until the scene's group has a coordinator. A cluster that never had a group first creates the
+// awaitCoordinator waits until the group sc.Group has a coordinator. A cluster that never had a group first creates the
 // offsets topic.
 func (sc *Scene) awaitCoordinator(ctx context.Context) {
 	sc.must(until(ctx, func() error {
@@ -290,7 +295,7 @@ func (sc *Scene) awaitCoordinator(ctx context.Context) {
 	}))
 }
 
-// Committed waits until the scene's group has committed exactly the given offset for partition 0.
+// Committed waits until the group sc.Group has committed exactly the given offset for partition 0 of sc.Topic.
 func (sc *Scene) Committed(ctx context.Context, offset int64) {
 	sc.must(until(ctx, func() error {
 		offsets, err := kadm.NewClient(sc.stage.plain).FetchOffsets(ctx, sc.Group)

@@ -65,7 +65,7 @@ func renewUntil(ctx context.Context, worker *kgo.Client, r *kgo.Record, done tim
 // shortestLock is the minimum lock duration, in ms, that Kafka allows by default.
 const shortestLock = "15000"
 
-// share configures the scene's share group to start at the beginning of the topic. On external brokers it also selects
+// share configures the share group sc.Group to start at the beginning of the topic. On external brokers it also selects
 // the shortest lock duration; the demo's own brokers have short locks already.
 func (sc *Scene) share(ctx context.Context) {
 	settings := map[string]string{sharegroup.OffsetReset: "earliest"}
@@ -75,8 +75,8 @@ func (sc *Scene) share(ctx context.Context) {
 	sc.must(sharegroup.Configure(ctx, sc.stage.plain, sc.Group, settings))
 }
 
-// Worker creates a member of the scene's share group that fetches one record at a time. Acknowledgments that the broker
-// rejects are reported as steps.
+// Worker creates a member of the share group sc.Group that fetches one record of sc.Topic at a time. Acknowledgments
+// that the broker rejects appear in the demo's narration.
 func (sc *Scene) Worker(name string) *Client {
 	sc.addGroup(sc.Group)
 	rejected := func(_ *kgo.Client, results kgo.ShareAckResults) {
@@ -88,8 +88,8 @@ func (sc *Scene) Worker(name string) *Client {
 		kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict(), kgo.ShareAckCallback(rejected))
 }
 
-// tooSlow plays a scene in which a share-group worker needs longer for an invoice than its lock lasts, while another
-// worker is idle. If renews is set, the slow worker renews its lock.
+// tooSlow runs the demo scene in which a share-group worker needs longer for an invoice than its lock lasts, so that an
+// idle worker processes it too. If renews is set, the slow worker renews its lock, which prevents that.
 func tooSlow(ctx context.Context, sc *Scene, renews bool) {
 	sc.share(ctx)
 	sc.Send(ctx, "invoice", 1)
@@ -126,8 +126,8 @@ func (sc *Scene) keepLock(ctx context.Context, slow, idle *Client, r *kgo.Record
 // maxTries is how often a careful worker tries to process a record.
 const maxTries = 3
 
-// failing plays a scene in which a share-group worker takes five orders, the third of which is invalid and is released
-// each time. If careful is set, the worker writes it to a dead-letter topic after maxTries.
+// failing runs the demo scene in which a share-group worker takes five orders, the third of which is invalid and is
+// released each time. If careful is set, the worker writes it to a dead-letter topic after maxTries.
 func failing(ctx context.Context, sc *Scene, careful bool) {
 	sc.share(ctx)
 	letters := sc.NewTopic(ctx, "dead-letters")

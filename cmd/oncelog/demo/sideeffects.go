@@ -147,8 +147,8 @@ func playMailNow(ctx context.Context, sc *Scene) {
 	sc.shop(ctx, func(_ *Client, order string) error { return mailNow(ctx, service.address, order) })
 }
 
-// outbox plays a scene in which a mailer sends the e-mails that the shop has committed to an outbox topic. The mailer
-// is killed once, between sending an e-mail and committing its offset. If remembers is set, the mail service
+// outbox runs the demo scene in which a mailer sends the e-mails that a shop has committed to an outbox topic. The
+// mailer is killed once, between sending an e-mail and committing its offset. If remembers is set, the mail service
 // deduplicates by key.
 func outbox(ctx context.Context, sc *Scene, remembers bool) {
 	topic := sc.NewTopic(ctx, "outbox")

@@ -37,7 +37,7 @@ type Step struct {
 	Result *SceneResult `json:"result,omitempty"` // for Counts
 }
 
-// emit sets the number, time and demo name of a step, and passes it to Options.Steps.
+// emit sets the number, time and demo name of a step (one entry of the demo's narration), and passes it to Options.Steps.
 func (s *Stage) emit(step Step) {
 	s.stepsMu.Lock()
 	defer s.stepsMu.Unlock()
@@ -48,8 +48,8 @@ func (s *Stage) emit(step Step) {
 	}
 }
 
-// Does reports an action of who as a step. record is the key of the record concerned, or "". If the plan follows one
-// record, steps about other records are dropped.
+// Does adds the formatted text to the demo's narration as an action of who. record is the key of the record concerned,
+// or "". If Plan.Follow names one record, actions about other records are dropped.
 func (sc *Scene) Does(who, record, format string, args ...any) {
 	if sc.plan.Follow != "" && record != "" && record != sc.plan.Follow {
 		return
@@ -57,18 +57,19 @@ func (sc *Scene) Does(who, record, format string, args ...any) {
 	sc.stage.emit(Step{Scene: sc.plan.Name, Kind: Does, Who: who, What: fmt.Sprintf(format, args...), Record: record})
 }
 
-// Breaks reports a fault or a crash of who as a step.
+// Breaks adds the formatted text to the demo's narration as a fault or a crash of who.
 func (sc *Scene) Breaks(who, format string, args ...any) {
 	sc.stage.emit(Step{Scene: sc.plan.Name, Kind: Breaks, Who: who, What: fmt.Sprintf(format, args...)})
 }
 
-// Explain reports an explanation of what is about to happen, and then pauses with Options.Pace.
+// Explain adds an explanation of what is about to happen to the demo's narration, and then pauses with Options.Pace.
 func (sc *Scene) Explain(format string, args ...any) {
 	sc.explain(Step{What: fmt.Sprintf(format, args...)})
 }
 
-// Ask reports an explanation like Explain, with a question for the user about how often the record will be processed or
-// stored. The scene's ledger gives the solution.
+// Ask adds an explanation to the demo's narration, with a question for the user about how often the record with the
+// given key will be processed or stored, and then pauses with Options.Pace. The table of outcomes at the end of the
+// scene gives the solution.
 func (sc *Scene) Ask(record, format string, args ...any) {
 	sc.explain(Step{
 		What: fmt.Sprintf(format, args...), Record: record,

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Reader creates a client that reads the scene's topic from its start, without a consumer group.
+// Reader creates a named client that reads sc.Topic from its start, without a consumer group.
 func (sc *Scene) Reader(name string, opts ...kgo.Opt) *Client {
 	all := []kgo.Opt{kgo.ConsumeTopics(sc.Topic), earliest()}
 	return sc.Client(name, append(all, opts...)...)
@@ -32,8 +32,8 @@ func (c *Client) Take(ctx context.Context, n int) (keys []string) {
 // explainingTime is how long the user may pause at an explanation while a transaction is open or a request is held.
 const explainingTime = 15 * time.Minute // brokers allow no longer transactions by default
 
-// Transactor creates a producer whose transactional id is the scene's group name plus id, with a long transaction
-// timeout. Producers with the same id fence each other.
+// Transactor creates a named producer whose transactional id is sc.Group plus id, with a long transaction timeout.
+// Producers with the same id fence each other.
 func (sc *Scene) Transactor(name, id string, opts ...kgo.Opt) *Client {
 	return sc.Producer(name, append(patient(sc.Group+"-"+id, explainingTime), opts...)...)
 }
@@ -51,7 +51,8 @@ func write(ctx context.Context, client *kgo.Client, end kgo.TransactionEndTry, k
 	return client.EndTransaction(ctx, end)
 }
 
-// Marks waits until partition 0 has the given last stable offset and high watermark, and reports them as a step.
+// Marks waits until partition 0 of sc.Topic has the given last stable offset and high watermark, and shows them in the
+// demo's narration.
 func (sc *Scene) Marks(ctx context.Context, stable, high int64) {
 	sc.awaitMarks(ctx, stable, high)
 	sc.Does(sc.Topic+"-0", "", "has last stable offset %d and high watermark %d", stable, high)

@@ -42,7 +42,7 @@ func electSurvivor(ctx context.Context, admin *kadm.Client, topic string) error 
 // behindRecords is the minimum number of records that broker 3 lacks; it may already have been slightly behind.
 const behindRecords = 5
 
-// loseNewest plays a scene that writes records while broker 3 is down, and then kills the other two replicas and
+// loseNewest runs the demo scene that writes records while broker 3 is down, and then kills the other two replicas and
 // restarts broker 3. If elect is set, broker 3 is elected uncleanly before the others come back.
 func loseNewest(ctx context.Context, sc *Scene, elect bool) {
 	producer := sc.Producer("producer", allInSync()...)

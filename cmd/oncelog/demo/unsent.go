@@ -48,8 +48,8 @@ func sendAndLook(ctx context.Context, client *kgo.Client, order *kgo.Record, tri
 	})
 }
 
-// buffered plays a scene in which a producer with linger.ms=60000 crashes with five orders in its buffer, or flushes
-// them first if flush is set.
+// buffered runs the demo scene in which a producer with linger.ms=60000 crashes with five orders in its buffer, or
+// flushes them first if flush is set.
 func buffered(ctx context.Context, sc *Scene, flush bool) {
 	producer := sc.Producer("producer", kgo.ProducerLinger(time.Minute))
 	sc.Ask("order-1", "The producer waits for more records before it sends a batch (linger.ms). Five records are in its buffer when the program ends.")
@@ -62,7 +62,7 @@ func buffered(ctx context.Context, sc *Scene, flush bool) {
 	producer.Crash(ctx)
 }
 
-// refuse plays a scene that sends three orders with send, and injects a non-retriable error for the second.
+// refuse runs the demo scene that sends three orders with send, and injects a non-retriable error for the second.
 func refuse(ctx context.Context, sc *Scene, send func(context.Context, *kgo.Client, *kgo.Record)) {
 	sc.Ask("order-2", "The broker rejects order-2 with an error that clients do not retry, as after a change of ACLs. A second attempt would succeed.")
 	rule := sc.Fault("error code=TOPIC_AUTHORIZATION_FAILED api=Produce nth=2 topic=" + sc.Topic)

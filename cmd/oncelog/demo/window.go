@@ -70,8 +70,8 @@ func (sc *Scene) byHand(ctx context.Context) *byHand {
 	return &byHand{scene: sc, client: client, producer: producer, topic: topic, timeout: 10 * time.Second}
 }
 
-// send sends a batch with the given sequence number to the leader, counts it in the ledger, reports the response as a
-// step, and returns the offset.
+// send sends a batch with the given sequence number to the leader, and returns its offset. It counts the batch in the
+// demo's table of outcomes and shows the response in the narration.
 func (h *byHand) send(ctx context.Context, sequence int32) (int64, error) {
 	key := fmt.Sprint("batch-", sequence)
 	h.scene.Sent(key)
@@ -86,7 +86,7 @@ func (h *byHand) send(ctx context.Context, sequence int32) (int64, error) {
 	return offset, nil
 }
 
-// mustSend calls send, and ends the scene if the broker does not store the batch.
+// mustSend sends a batch with the given sequence number to the leader, and aborts the demo scene if the broker returns an error.
 func (h *byHand) mustSend(ctx context.Context, sequence int32) {
 	_, err := h.send(ctx, sequence)
 	h.scene.must(err)

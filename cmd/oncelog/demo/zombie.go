@@ -34,7 +34,7 @@ var zombie = Demo{
 	},
 }
 
-// transferLoosely produces the sides of a transfer one after the other, without a transaction.
+// transferLoosely produces the sides of a money transfer, the debit and the credit, one after the other, without a transaction.
 func transferLoosely(ctx context.Context, client *kgo.Client, sides ...*kgo.Record) error {
 	for _, side := range sides {
 		if err := client.ProduceSync(ctx, side).FirstErr(); err != nil {
@@ -73,8 +73,8 @@ func sides() []*kgo.Record {
 	}
 }
 
-// halfTransfer plays a scene in which a producer is killed after the first side of a transfer is stored, and a new
-// producer repeats the transfer.
+// halfTransfer runs the demo scene in which a producer is killed after the debit of a money transfer is stored but
+// before its credit, and a new producer repeats the transfer.
 func (sc *Scene) halfTransfer(ctx context.Context, transfer func(context.Context, *kgo.Client, ...*kgo.Record) error, how ...kgo.Opt) {
 	sc.Explain("A transfer takes 10 from Anna in partition 0, and gives 10 to Bert in partition 1. The producer is killed between the two.")
 	rule := sc.Fault("drop then=hang api=Produce partition=1 topic=" + sc.Topic)
@@ -90,13 +90,15 @@ func (sc *Scene) halfTransfer(ctx context.Context, transfer func(context.Context
 	sc.book(ctx)
 }
 
-// book reads the committed records of the scene's topic, and counts each as booked.
+// book reads the committed records of sc.Topic, and counts each as processed (booked to an account) in the demo's table
+// of outcomes.
 func (sc *Scene) book(ctx context.Context) {
 	sc.Collect(ctx, "accounts", sc.Topic, "book %s")
 }
 
-// comesBack plays a scene in which a producer pauses in the middle of a transfer, a successor does the transfer, and
-// the first producer then continues. If same is set, both use the same transactional id.
+// comesBack runs the demo scene in which a producer pauses in the middle of a money transfer, a successor does the
+// transfer, and the first producer then continues. If same is set, both use the same transactional id; the scene checks
+// that the first is fenced only then.
 func comesBack(ctx context.Context, sc *Scene, same bool) {
 	sc.Explain("The producer is paused between the two sides. It seems to be dead, so another producer is started, which does the transfer.")
 	rule := sc.Fault("hold api=Produce partition=1 client=bank topic=" + sc.Topic)

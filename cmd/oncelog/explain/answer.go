@@ -49,7 +49,7 @@ func (n *narrator) answer() Answer {
 	return Answer{Text: strings.Join(n.text, " "), Do: n.do}
 }
 
-// timeOf formats the time of an event as HH:MM:SS in UTC, as the page and the logs show it.
+// timeOf formats the time of an event as HH:MM:SS in UTC, as the console page and the logs show it.
 func timeOf(e *event.Event) string { return time.Unix(0, e.At).UTC().Format(time.TimeOnly) }
 
 // capital returns s with its first letter in upper case.

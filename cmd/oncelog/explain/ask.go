@@ -111,7 +111,8 @@ func Ask(ctx context.Context, client *kgo.Client, all []event.Event, questions [
 	return answers
 }
 
-// near reports whether q's record is in the same partition as that of before, and close enough after it to be read in one stretch.
+// near reports whether q's record is in the same partition as that of before, and at most searchOffsets after it, so
+// that one read of the log can cover both.
 func (q *Question) near(before *Question) bool {
 	return q.topic == before.topic && q.partition == before.partition && q.offset-before.offset <= searchOffsets
 }

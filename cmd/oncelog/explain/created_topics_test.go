@@ -12,7 +12,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// find sends a Metadata request for a topic, as producers do before their first record. create allows automatic topic creation.
+// find sends a Metadata request for a topic, as producers do before their first record, and returns the topic's error.
+// create allows automatic topic creation.
 func (s *stage) find(name string, create bool) error {
 	s.t.Helper()
 	r, t := kmsg.NewPtrMetadataRequest(), kmsg.NewMetadataRequestTopic()
@@ -21,7 +22,8 @@ func (s *stage) find(name string, create bool) error {
 	return kerr.ErrorForCode(ask[*kmsg.MetadataResponse](s, "app", 1, r).Topics[0].ErrorCode)
 }
 
-// A client that creates a topic automatically first gets an error and retries, which is not reported as a problem.
+// A client that creates a topic automatically first gets UNKNOWN_TOPIC_OR_PARTITION and retries; explain.Newest does
+// not report that as a problem.
 func TestCreatingATopicByAskingIsNoProblem(t *testing.T) {
 	for _, brokers := range []int{1, 3} {
 		synctest.Test(t, func(t *testing.T) {
@@ -37,7 +39,8 @@ func TestCreatingATopicByAskingIsNoProblem(t *testing.T) {
 	}
 }
 
-// A program that starts before its topic exists may have failed, so that is explained, but with the lowest priority.
+// explain.Newest explains a Metadata request for a missing topic, and changes the cause to NotYetCreated once the topic
+// exists. That has the lowest priority, so it is left out when another request is rejected.
 func TestATopicThatIsCreatedTooLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, nil)

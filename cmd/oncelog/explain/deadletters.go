@@ -12,7 +12,7 @@ const (
 	reviveLetters = "start the brokers of the dead-letter topic. The group stops share.partition.max.record.locks records behind this one"
 )
 
-// isLostLetter reports whether records were archived without the dead letters that their group should write.
+// isLostLetter reports whether e shows that a share group archived records without writing them to its dead-letter topic.
 func isLostLetter(e *event.Event) bool {
 	return e.Kind == event.Delivery && e.Action == event.DeadLetter && e.State == "archived" && e.DeadLetterOffset < 0
 }
@@ -35,7 +35,8 @@ func lostLetters(all []event.Event, wanted func(*event.Event) bool, limit int) (
 	return found
 }
 
-// deadLetters adds a sentence on where a share group wrote the record's dead letter, or why it has not written it.
+// deadLetters adds a sentence to the answer on where the share group of s wrote the record's dead letter, or why it has
+// not written it. It adds nothing if the record was not bound for a dead-letter topic.
 func (n *recordNarrator) deadLetters(s *sharing) {
 	written := slices.IndexFunc(s.letters, func(e *event.Event) bool { return e.DeadLetterOffset >= 0 })
 	switch {

@@ -15,7 +15,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// why reports the dead-letter topic of a record that was given up, and lists a lost dead letter as a problem.
+// The answer about a record that a share group has given up names its dead letter, and says when that is gone with its
+// topic. Newest lists a dead letter that could not be written as a problem.
 func TestWhereDeadLettersWent(t *testing.T) {
 	said := newGoldenFile(t, "deadletters.txt")
 	for _, c := range []struct {

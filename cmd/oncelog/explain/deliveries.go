@@ -106,7 +106,7 @@ func (n *recordNarrator) sharings(offset int64) []*sharing {
 	return all
 }
 
-// shared adds sentences on what each share group, up to maxGroups, has done or will do with the record at offset.
+// shared adds sentences to the answer on what each share group, up to maxGroups, has done or will do with the record at offset.
 func (n *recordNarrator) shared(offset int64) {
 	all := n.sharings(offset)
 	for _, s := range all[:min(maxGroups, len(all))] {
@@ -171,8 +171,8 @@ func givenUp(e *event.Event) bool {
 	return (e.State == "archived" || e.State == "archiving") && e.Action != event.Reject && e.Action != event.Gap
 }
 
-// adviseWorker sets the advice, if there is one for the delivery event e, on how to avoid redeliveries or records that
-// are given up.
+// adviseWorker sets the answer's advice for a share-group delivery event e that shows an expired lock, a disconnected
+// worker, or a record archived at the delivery limit. It does nothing for other events.
 func (n *narrator) adviseWorker(e *event.Event) {
 	switch {
 	case givenUp(e) && e.State == "archived": // otherwise the group has a dead-letter topic
@@ -200,8 +200,8 @@ func (n *recordNarrator) undelivered(s *sharing, offset int64) {
 	}
 }
 
-// returned adds a sentence and advice on the consequence of a delivery event: whether the records will be redelivered,
-// archived or written to the dead-letter topic.
+// returned adds a sentence and advice to the answer on the consequence of a share-group delivery event: whether the
+// records will be redelivered, archived or written to the dead-letter topic.
 func (n *narrator) returned(e *event.Event) {
 	it := event.Pronoun(e.Offset, e.LastOffset)
 	switch {

@@ -12,7 +12,8 @@ import (
 	"github.com/oncelog/oncelog/conformance/sharegroup"
 )
 
-// worker creates a member of a share group that fetches one record at a time, starting at the earliest.
+// worker configures a share group to start at the earliest offset with a delivery limit of 2, and returns a named
+// member that fetches one record at a time.
 func (s *stage) worker(name, group string, more ...kgo.Opt) *kgo.Client {
 	s.t.Helper()
 	s.must(sharegroup.Configure(s.t.Context(), s.client("admin"), group, map[string]string{
@@ -28,7 +29,7 @@ func (s *stage) worker(name, group string, more ...kgo.Opt) *kgo.Client {
 	return c
 }
 
-// takes makes a worker fetch a record and acknowledge it with how. If how is 0, the record stays unacknowledged.
+// takes makes a share-group member fetch a record and acknowledge it with how. If how is 0, the record stays unacknowledged.
 func (s *stage) takes(worker *kgo.Client, how kgo.AckStatus) {
 	s.t.Helper()
 	fetches := worker.PollRecords(s.t.Context(), 1)
@@ -40,7 +41,8 @@ func (s *stage) takes(worker *kgo.Client, how kgo.AckStatus) {
 	s.must(worker.FlushAcks(s.t.Context()))
 }
 
-// acknowledgesLate makes a worker accept a record after its lock has expired, and returns the broker's error.
+// acknowledgesLate produces a record, makes a share-group member accept it after its lock has expired, and returns the
+// broker's error.
 func (s *stage) acknowledgesLate() (refused error) {
 	s.must(s.send(sending{id: -1, epoch: -1, first: -1}))
 	note := func(_ *kgo.Client, results kgo.ShareAckResults) { refused = results.Error() }
@@ -52,7 +54,9 @@ func (s *stage) acknowledgesLate() (refused error) {
 	return refused
 }
 
-// The answer describes what share groups did with a record: why it was redelivered, or never will be.
+// The answer of explain.Ask about a record describes what share groups did with it, such as why it was redelivered or
+// never will be. It matches the golden file with and without the brokers' events, and has advice only where the user
+// can act.
 func TestWhatShareGroupsDid(t *testing.T) {
 	said := newGoldenFile(t, "deliveries.txt")
 	for _, c := range []struct {

@@ -23,8 +23,8 @@ type Copy struct {
 // maxBatchesCompared is the number of newest appends of a partition that FindCopies compares.
 const maxBatchesCompared = 1000
 
-// FindCopies returns the batches that are stored twice. It uses the wanted append events in all to select the newest
-// batches without a producer id, and reads them from the brokers. Brokers detect duplicates of other batches
+// FindCopies returns the batches that are stored twice. It uses the append events in all that satisfy wanted to select
+// the newest batches without a producer id, and reads them from the brokers. Brokers detect duplicates of other batches
 // themselves.
 func FindCopies(ctx context.Context, client *kgo.Client, all []event.Event, wanted func(*event.Event) bool) ([]Copy, error) {
 	type place struct {
@@ -86,7 +86,8 @@ func copiesIn(ctx context.Context, client *kgo.Client, topic kadm.TopicDetail, p
 	return found, err
 }
 
-// Duplicates returns an explanation for each copy whose two append events are in all, and whose second one is wanted.
+// Duplicates returns an explanation of why a batch was stored twice for each of copies whose two append events are in
+// all, and whose second one satisfies wanted.
 func Duplicates(all []event.Event, copies []Copy, wanted func(*event.Event) bool) (found []Explanation) {
 	for _, c := range copies {
 		first, second := c.stored(all, c.First), c.stored(all, c.Second)

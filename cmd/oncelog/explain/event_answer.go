@@ -37,8 +37,8 @@ func TellEvent(all []event.Event, at int) Answer {
 // sentence returns the description of an event with exactly one final period.
 func sentence(e *event.Event) string { return strings.TrimSuffix(e.String(), ".") + "." }
 
-// refusal adds the cause of the rejection in n.all[at], and its advice. For a Request event, it uses the earlier
-// Refused event of the same request, which has the details.
+// refusal adds to the answer the cause of the rejected request in the event n.all[at], and its advice. For a Request
+// event, it uses the earlier Refused event of the same request, which has the details.
 func (n *narrator) refusal(at int) {
 	if e := &n.all[at]; e.Kind == event.Request {
 		named := lastBefore(n.all, at, func(o *event.Event) bool { return o.Kind == event.Refused && sameRequest(o, e) })
@@ -135,7 +135,7 @@ func (n *narrator) consequence(fault, batch *event.Event) {
 // maxRequestEvents is the maximum number of a request's events that an answer describes.
 const maxRequestEvents = 5
 
-// TellRequest returns an explanation of the outcome of a request, whose events are at the indexes of in all. The
+// TellRequest returns an explanation of the outcome of a request. of lists the indexes of its events in all. The
 // Request event itself only has the response, so it is omitted if the others are more informative.
 func TellRequest(all []event.Event, of []int) Answer {
 	n := &narrator{all: all}

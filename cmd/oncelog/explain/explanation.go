@@ -55,10 +55,11 @@ func Newest(all []event.Event, copies []Copy, wanted func(*event.Event) bool, li
 	return found[:min(limit, len(found))]
 }
 
-// event returns the event of the problem: the rejection, the fence or the batch.
+// event returns the event that x explains: the rejected request, the fencing, or the duplicated or lost batch.
 func (x *Explanation) event() *event.Event { return cmp.Or(x.Refused, x.Fence, x.Batch) }
 
-// explanation returns the Explanation for the duplicated or lost batch p.e, with the shown events as its facts.
+// explanation returns the Explanation for the duplicated or lost batch p.e, with the cause's advice, and with the
+// events collected in p.shown as its evidence.
 func (p *past) explanation(problem Problem, cause Cause) Explanation {
 	batch := *p.e
 	return Explanation{Problem: problem, Batch: &batch, Cause: cause, Because: p.because(), Do: cause.Do()}

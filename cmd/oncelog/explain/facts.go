@@ -20,7 +20,7 @@ type past struct {
 
 func (p *past) show(at ...int) { p.shown = append(p.shown, at...) }
 
-// because returns the shown events as facts, oldest first and without duplicates.
+// because returns the events collected in p.shown, which led to the problem p.e, as facts: oldest first and without duplicates.
 func (p *past) because() []Fact {
 	slices.Sort(p.shown)
 	facts := []Fact{}
@@ -31,8 +31,8 @@ func (p *past) because() []Fact {
 	return facts
 }
 
-// newest finds the last event before p.e that satisfies like, adds it to the shown events, and returns its index. It
-// returns -1 if there is none.
+// newest finds the last event before p.e that satisfies like, adds it to the evidence in p.shown, and returns its index
+// in p.all. It returns -1 if there is none.
 func (p *past) newest(like func(o *event.Event) bool) int {
 	at := lastBefore(p.all, p.at, like)
 	if at >= 0 {
@@ -58,8 +58,8 @@ func (p *past) sameProducer(o *event.Event) bool {
 
 func samePartition(a, b *event.Event) bool { return a.Topic == b.Topic && a.Partition == b.Partition }
 
-// missing adds the events about the batches in the sequence gap of p.e (faults, rejections and late appends) to the
-// shown events, and reports whether it found any.
+// missing adds the events about the batches in the sequence gap of the rejected batch p.e (faults, rejections and late
+// appends) to the evidence in p.shown, and reports whether it found any.
 func (p *past) missing() (found bool) {
 	gap := (p.e.Sequence - p.e.WantSequence) & math.MaxInt32
 	for i := range p.all {
@@ -77,7 +77,7 @@ func (p *past) missing() (found bool) {
 	return found
 }
 
-// newerEpoch adds to the shown events the first append before p.e by the same producer with a newer epoch.
+// newerEpoch adds to the evidence in p.shown the first append before the event p.e by the same producer with a newer epoch.
 func (p *past) newerEpoch() {
 	for i := range p.all[:p.at] {
 		if o := &p.all[i]; o.ProducerID == p.e.ProducerID && o.ProducerEpoch > p.e.ProducerEpoch && o.Kind == event.Append {
@@ -87,12 +87,12 @@ func (p *past) newerEpoch() {
 	}
 }
 
-// leader adds to the shown events the last leader change of the partition before p.e.
+// leader adds to the evidence in p.shown the partition's last leader change before the event p.e.
 func (p *past) leader() {
 	p.newest(func(o *event.Event) bool { return o.Kind == event.Leader && samePartition(o, p.e) })
 }
 
-// downBrokers adds to the shown events the last state change of each broker that was down at the time of p.e.
+// downBrokers adds to the evidence in p.shown the last state change of each broker that was down at the time of the event p.e.
 func (p *past) downBrokers() {
 	seen := map[int32]bool{}
 	for i := p.at - 1; i >= 0; i-- {
@@ -111,8 +111,8 @@ func isDown(e *event.Event) bool {
 	return slices.Contains([]string{"killed", "stopped", "paused", "isolated"}, e.State)
 }
 
-// group adds to the shown events the last group event about the member of p.e, the next assignment after it, and the
-// last state change of the group.
+// group adds to the evidence in p.shown the last event about the group member of the event p.e, the next assignment
+// after it, and the last state change of the group.
 func (p *past) group() {
 	next := -1
 	for i := p.at - 1; i >= 0; i-- {
@@ -134,8 +134,8 @@ func (p *past) group() {
 	p.newest(func(o *event.Event) bool { return o.Kind == event.Group && o.Group == p.e.Group && o.From != o.State })
 }
 
-// concerns reports whether o is about the same member as p.e. It compares client ids only if one of them has no member
-// id, because several members may share a client id.
+// concerns reports whether the event o is about the same group member as p.e, or about its replacement. It compares
+// client ids only if one of them has no member id, because several members may share a client id.
 func (p *past) concerns(o *event.Event) bool {
 	if o.Member == "" || p.e.Member == "" {
 		return o.Client == p.e.Client

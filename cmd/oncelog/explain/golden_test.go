@@ -24,7 +24,7 @@ func newGoldenFile(t *testing.T, name string) *goldenFile {
 	return g
 }
 
-// add appends the output of one case.
+// add appends the output of one test case, under its name as a heading, to the text that is compared with the golden file.
 func (g *goldenFile) add(name, text string) {
 	g.WriteString("# " + name + "\n" + strings.TrimSuffix(text, "\n") + "\n\n")
 }

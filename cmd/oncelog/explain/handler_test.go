@@ -11,7 +11,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// Events of other processes reach a page's ring late, so a lost response can arrive before the append of its batch.
+// The /api/why handler describes a request's events in time order, even if a lost response is relayed from another
+// process before the append of its batch. It returns an error for an unknown event.
 func TestTheHandlerOrdersEventsByTime(t *testing.T) {
 	ring := event.NewRing(0)
 	for _, e := range []struct {

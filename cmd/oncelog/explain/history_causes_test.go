@@ -12,7 +12,8 @@ import (
 	"github.com/oncelog/oncelog/cmd/oncelog/explain"
 )
 
-// Each of eight rejections is reported with its cause and, if one step of the history caused it, with that step.
+// For each of eight ways to get a transactional request rejected, the history of the transactional id names the cause,
+// gives advice and, if an earlier entry of the history caused it, points to that entry.
 func TestHistoryNamesTheCauseOfRefusals(t *testing.T) {
 	for _, c := range []struct {
 		cause      explain.Cause

@@ -19,7 +19,8 @@ import (
 // timeOf returns the time n seconds after the Unix epoch, for tests without a clock.
 func timeOf(n int) time.Time { return time.Unix(int64(n), 0).UTC() }
 
-// stored returns a record of producer 7 in a transaction that started at second 1, with a timeout of a minute.
+// stored returns a __transaction_state record at offset, written at second at, for producer 7 in a transaction that
+// started at second 1 with a timeout of a minute. change, if not nil, adjusts it.
 func stored(offset, at int, state txn.State, epoch int16, change func(*txn.Transaction)) explain.Record {
 	t := &txn.Transaction{
 		State: state, ProducerID: 7, ProducerEpoch: epoch, LastProducerEpoch: txn.NoProducerEpoch, Timeout: time.Minute,
@@ -34,7 +35,8 @@ func stored(offset, at int, state txn.State, epoch int16, change func(*txn.Trans
 	return explain.Record{Offset: int64(offset), At: timeOf(at), Transaction: t}
 }
 
-// moves returns the triggers of the steps in a history, in order and without consecutive repeats.
+// moves returns the request or coordinator action behind each step in the history of a transactional id, separated by
+// spaces, in order and without consecutive repeats.
 func moves(s *explain.History) string {
 	var all []string
 	for _, step := range s.History {
@@ -55,7 +57,8 @@ func history(s *explain.History) string {
 	return b.String()
 }
 
-// The history derived from stored records claims only what they show, for Kafka's records and for oncelog's.
+// From __transaction_state records alone, Kafka's or oncelog's, explain.Tell infers the request or coordinator action
+// behind each change, and claims only what the records show.
 func TestRecordsTellWhatHappened(t *testing.T) {
 	begun := []explain.Record{stored(0, 0, txn.Empty, 3, nil), stored(1, 1, txn.Ongoing, 3, nil)}
 	told := newGoldenFile(t, "records.txt")
@@ -87,7 +90,8 @@ func TestRecordsTellWhatHappened(t *testing.T) {
 	}
 }
 
-// Events take precedence. Records fill in earlier steps, and steps that were stored but for which the coordinator emitted no event.
+// explain.Tell prefers the brokers' events to __transaction_state records. It uses the records for earlier changes, and
+// for those for which the coordinator emitted no event.
 func TestRecordsFillInWhatEventsDoNotTell(t *testing.T) {
 	tell := func(offset int64, at int, from, state txn.State) event.Event {
 		e := event.Of(event.Transaction)
@@ -106,7 +110,8 @@ func TestRecordsFillInWhatEventsDoNotTell(t *testing.T) {
 	newGoldenFile(t, "records-and-events.txt").add("a commit", history(&s))
 }
 
-// Without events, the history states what is unknown, and control characters in names are escaped.
+// The text of a transactional id's history matches the golden file: without the brokers' events it states what is
+// unknown, and control characters in the id are escaped.
 func TestWhatIsWritten(t *testing.T) {
 	d := kadm.DescribedTransaction{Coordinator: 2, TxnID: "pay\x1b[2J", State: "Ongoing", TimeoutMillis: 60_000, StartTimestamp: timeOf(1).UnixMilli(), ProducerID: 7, ProducerEpoch: 3}
 	s := explain.Tell(explain.Evidence{
@@ -123,7 +128,8 @@ func TestWhatIsWritten(t *testing.T) {
 	newGoldenFile(t, "history.txt").add("txn explain", b.String())
 }
 
-// The errors that a history predicts for a producer after its timeout are the errors that it gets, with either protocol.
+// The errors that explain.Tell predicts for a producer after its transaction times out are the errors that its write
+// and its commit get, with either transaction protocol.
 func TestWhatComesNextComesTrue(t *testing.T) {
 	for _, name := range []string{"app", "old"} {
 		t.Run(name, func(t *testing.T) {
@@ -148,7 +154,8 @@ func TestWhatComesNextComesTrue(t *testing.T) {
 	}
 }
 
-// After a restart, the history is rebuilt from the records, without client names.
+// Without the brokers' events, as after a restart, explain.Tell rebuilds the same sequence of actions from
+// __transaction_state, and reports the clients as unknown.
 func TestTheStoryOutlivesTheBrokersMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, nil)

@@ -11,7 +11,7 @@ import (
 // clock is the time format of a step.
 const clock = "15:04:05.000"
 
-// Write writes the history to w as text. It shows only the newest last steps, or all if last is 0.
+// Write writes the history to w as text. last limits it to that many of the newest steps; 0 shows all.
 func (s *History) Write(w io.Writer, last int) error {
 	var b strings.Builder
 	fmt.Fprintln(&b, Printable(s.title()))

@@ -6,8 +6,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/event"
 )
 
-// Losses returns explanations for the wanted batches that were lost, newest first: those that a broker acknowledged but
-// a new leader does not have, and those that never reached a broker and were not sent again.
+// Losses returns explanations for the lost batches whose events in all satisfy wanted, newest first: those that a
+// broker acknowledged but a new leader does not have, and those that never reached a broker and were not sent again.
 func Losses(all []event.Event, wanted func(*event.Event) bool) (found []Explanation) {
 	responses := map[event.RequestID]int{} // index of each request's Request event
 	for i := range all {

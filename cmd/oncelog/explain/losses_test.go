@@ -14,7 +14,7 @@ import (
 
 func every(*event.Event) bool { return true }
 
-// A resent batch is stored twice if it has no producer id, and once if it has one.
+// FindCopies reports a resent batch without a producer id, but not one with a producer id, and Newest explains it as sent again.
 func TestDuplicates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 1, nil)
@@ -38,8 +38,8 @@ func TestDuplicates(t *testing.T) {
 	})
 }
 
-// A record is lost if a broker accepted it and a newer leader does not have it, or if its
-// request never arrived and the client did not send it again.
+// Losses reports a batch if a broker accepted it and a newer leader does not have it, or if its request never arrived
+// and the client did not send it again. It ignores unacknowledged batches and re-created topics.
 func TestLosses(t *testing.T) {
 	port := int32(40000)
 	batch := func(offset int64, epoch int32) event.Event {

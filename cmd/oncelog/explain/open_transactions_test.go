@@ -37,8 +37,8 @@ func late(t *testing.T, client *kgo.Client, producer int64) {
 	}
 }
 
-// Of two open transactions, the one that no coordinator knows is hanging, and only that one is aborted. The other is
-// hanging once it has been open for longer than any timeout.
+// Of two open transactions, Hangs reports the one that no coordinator knows, and Abort ends only that one. The other
+// hangs once it has been open for longer than any timeout.
 func TestAHangingTransactionIsFoundAndAborted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := brokertest.Start(t, brokertest.Options{Properties: map[string]string{"transaction.partition.verification.enable": "false"}})

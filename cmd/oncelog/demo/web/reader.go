@@ -48,8 +48,8 @@ func (r *reader) advance(step int64) {
 	}
 }
 
-// reader returns the reader of the demo that the request names. If that demo is not playing, it responds with status
-// 409 and returns nil.
+// reader returns the state of the user who follows the running demo that the request names. If that demo is not
+// running, it responds with status 409 and returns nil.
 func (s *stage) reader(w http.ResponseWriter, r *http.Request) *reader {
 	playing := s.playing.Load()
 	if name := r.PathValue("name"); playing == nil || playing.demo != name {
@@ -78,8 +78,8 @@ func (s *stage) stop(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// clean handles a request to delete the topics and groups that demos have left, and those of the lessons that it names.
-// It fails while a demo is playing.
+// clean handles a request to delete the topics and groups that demos have left, and those of the console page's lessons
+// that ?lesson= names. It fails while a demo is running.
 func (s *stage) clean(w http.ResponseWriter, r *http.Request) {
 	if playing := s.playing.Load(); playing != nil {
 		http.Error(w, "demo "+playing.demo+" plays: stop it first", http.StatusConflict)

@@ -29,7 +29,8 @@ func (f follower) post(path string) int {
 	return response.StatusCode
 }
 
-// play runs a demo and calls each for every step, until the stream ends.
+// play starts the named demo through the HTTP API with pace=step, and calls each for every step that it streams, until
+// the stream ends.
 func (f follower) play(name string, each func(demo.Step)) {
 	f.t.Helper()
 	response, err := http.Post(f.page.URL+"/api/demos/"+name+"?pace=step", "", nil)
@@ -58,7 +59,8 @@ func newFollower(t *testing.T) follower {
 	return follower{t, page}
 }
 
-// A demo at pace=step waits for its reader after each explanation, and only there.
+// A demo at pace=step continues after each explanation only once the user confirms it with POST /next. That route
+// rejects step 0 and a demo that has ended.
 func TestADemoWaitsForItsReader(t *testing.T) {
 	f := newFollower(t)
 	explained, asked, read := 0, 0, time.Time{}

@@ -121,8 +121,8 @@ const Failed demo.Kind = "failed"
 // stepTime is the write timeout for sending one step.
 const stepTime = 10 * time.Second
 
-// stepWriter returns a function that writes a step to w as a server-sent event. It ignores write errors, because the
-// request's context ends the demo when the client disconnects.
+// stepWriter returns a function that writes a step of a demo's narration to w as a server-sent event. It ignores write
+// errors, because the request's context ends the demo when the client disconnects.
 func stepWriter(w http.ResponseWriter) func(demo.Step) {
 	control := http.NewResponseController(w)
 	return func(step demo.Step) {

@@ -24,7 +24,8 @@ func TestDemosThatAreNotPlayed(t *testing.T) {
 	}
 }
 
-// The page runs a demo on its own brokers if there are enough of them and they accept the faults that the demo needs.
+// The console page runs a demo on the brokers that it shows only if there are enough of them and they accept the faults
+// that the demo needs.
 func TestWhereDemosPlay(t *testing.T) {
 	three := []string{"a:1", "b:1", "c:1"}
 	for _, test := range []struct {
