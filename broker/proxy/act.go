@@ -149,8 +149,8 @@ func (s *session) duplicate(ctx context.Context, e *exchange, frame []byte, answ
 	return nil
 }
 
-// sendDuplicate starts a goroutine that resends the request of e on a new connection after the rule's delay, and then
-// completes the hit.
+// sendDuplicate starts a goroutine that resends the request of e on a new connection after the fault rule's delay, and
+// then records the outcome in e's hit. answered reports whether the request expects a response.
 func (s *session) sendDuplicate(e *exchange, answered bool) {
 	p, hit, frame, node := s.p, e.takeHit(), e.frame, s.node
 	e.frame = nil
@@ -192,8 +192,8 @@ func (p *Proxy) resend(r protocol.Request, frame []byte, node int32, answered bo
 }
 
 // injectError carries out an Error rule: it queues an error response instead of forwarding the request or, with
-// at=answer, forwards it so that the broker's response gets the error. If no response is expected, it closes the
-// connection.
+// at=answer, forwards it so that the broker's response gets the error. If answered is false, meaning that no response
+// is expected, it has the connection closed.
 func (s *session) injectError(ctx context.Context, e *exchange, request kmsg.Request, frame []byte, answered bool) error {
 	rule := e.hit.Rule
 	switch {
@@ -235,8 +235,8 @@ func (s *session) finishLocally(ctx context.Context, e *exchange) error {
 	return s.closeClient(ctx, e, outcome)
 }
 
-// closeClient completes the hit with outcome, and returns an error that ends the session. With then=hang, it first
-// blocks until ctx ends, so that the client waits without a response.
+// closeClient records outcome as the result of the fault injected into e, and returns an error that ends the client's
+// connection. If the rule has then=hang, it first blocks until ctx ends, so that the client waits without a response.
 func (s *session) closeClient(ctx context.Context, e *exchange, outcome string) error {
 	hit := e.takeHit()
 	hit.Done(outcome)

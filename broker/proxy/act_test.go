@@ -21,7 +21,7 @@ import (
 
 var golden = flag.Bool("golden", false, "rewrite the golden files")
 
-// outcome waits for the first hit of a rule, and returns its outcome.
+// outcome waits until the fault rule id has fired once, and returns the description of what that fault did.
 func (s *stand) outcome(id string) string {
 	s.Helper()
 	ctx, cancel := context.WithTimeout(s.Context(), time.Hour)
@@ -81,7 +81,8 @@ func TestActsOnARequest(t *testing.T) {
 	scenario.Compare(t, "testdata/outcomes.txt", outcomes.String(), *golden)
 }
 
-// A held request is overtaken by a request on another connection.
+// With a reorder rule, the proxy holds a Produce request until one on another connection has overtaken it, so the
+// records are stored in reverse order.
 func TestReorderAcrossConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStand(t)
@@ -101,7 +102,7 @@ func TestReorderAcrossConnections(t *testing.T) {
 	})
 }
 
-// Idempotence detects a late copy on another connection as a duplicate.
+// If the proxy resends an idempotent producer's request 10 s later on another connection, the record is still stored only once.
 func TestALateCopyIsKnownToIdempotence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStand(t)
@@ -115,7 +116,8 @@ func TestALateCopyIsKnownToIdempotence(t *testing.T) {
 	})
 }
 
-// An injected error goes into the error field that the response has, whatever the API.
+// errorResponse puts the error code at the top level or in each requested partition, whichever the API has, and fails
+// if the response has no place for it.
 func TestAnErrorIsAnswered(t *testing.T) {
 	coordinator := kmsg.NewPtrFindCoordinatorRequest()
 	coordinator.CoordinatorKeys = []string{"g"}
@@ -188,7 +190,8 @@ func TestClosingEndsWhatWaits(t *testing.T) {
 	})
 }
 
-// Held requests are released one by one, and all together when the rule is removed.
+// Requests that a hold rule blocks in the proxy are released one at a time by Next, oldest first, and all together when
+// the rule is removed.
 func TestHoldLetsGoOneByOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStand(t)
@@ -224,7 +227,7 @@ func TestHoldLetsGoOneByOne(t *testing.T) {
 	})
 }
 
-// An observer sees each request and response before its recipient does.
+// The proxy calls Config.Observe with the complete bytes of a request, and then with those of its response.
 func TestObserve(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStand(t)

@@ -15,7 +15,8 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 )
 
-// The producer of an open transaction is fenced by one that never existed.
+// A bump-epoch rule, whether immediate or triggered by a Produce request, fences the producer of an open transaction,
+// so that its next write fails.
 func TestBumpEpochMakesAZombie(t *testing.T) {
 	for _, line := range []string{"bump-epoch txid=pay", "bump-epoch txid=pay api=Produce"} {
 		synctest.Test(t, func(t *testing.T) {
@@ -58,7 +59,8 @@ func (l lasting) Do(_ context.Context, r fault.Rule, e fault.Event) (string, End
 	}, nil
 }
 
-// A lasting fault ends when its duration expires or its rule is removed. A request or its response can trigger such a rule.
+// A pause or kill fault in a broker ends when its duration expires or its rule is removed. The rule can fire
+// immediately, on a request or on its response.
 func TestWhatIsDoneApartLasts(t *testing.T) {
 	for line, want := range map[string]string{
 		"pause for=1s":                      "pause , ended, produced",

@@ -42,8 +42,8 @@ func (c *Config) Check(r fault.Rule) error {
 	return c.Inside.Check(r)
 }
 
-// runImmediateRules carries out the rules that need no request, until the proxy closes. Each runs in its own goroutine,
-// since some take a while.
+// runImmediateRules carries out the fault rules that need no request to trigger them, until the proxy closes. Each runs
+// in its own goroutine, since some take a while.
 func (p *Proxy) runImmediateRules() {
 	for {
 		hit, err := p.faults.AtOnce(p.ctx)

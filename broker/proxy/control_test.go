@@ -167,7 +167,7 @@ func TestControlIsForProgramsOfThisMachine(t *testing.T) {
 	}
 }
 
-// ask sends one ApiVersions request through the proxy, and returns the response.
+// ask sends one ApiVersions request with the given version and client ID through the proxy, and returns the response.
 func ask(t *testing.T, p *Proxy, version int16, client string) *kmsg.ApiVersionsResponse {
 	t.Helper()
 	c, err := net.Dial("tcp", p.Address())
@@ -294,7 +294,7 @@ func (s *stuck) Write(b []byte) (int, error) {
 	return 0, os.ErrDeadlineExceeded
 }
 
-// A stalled monitor is unregistered.
+// The proxy ends a GET /api/monitor stream whose client never reads, and unregisters its watcher.
 func TestAStuckMonitorGoes(t *testing.T) {
 	p, _ := openTCP(t, "")
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -314,7 +314,7 @@ func TestAStuckMonitorGoes(t *testing.T) {
 	}
 }
 
-// A monitor that does not read learns how many messages it missed, and blocks no client.
+// A watcher of the proxy's traffic that does not read blocks no client, and the messages that it misses are counted.
 func TestASlowMonitorMissesMessages(t *testing.T) {
 	p, _ := openTCP(t, "")
 	w, err := p.Watch(matching(t, "api=ApiVersions"))

@@ -90,8 +90,8 @@ func (h handler) add(w http.ResponseWriter, r *http.Request) {
 	h.writeJSON(w, http.StatusCreated, NewRule{id, rule.String(), one.Outcome})
 }
 
-// outcome waits for the hit of the immediate rule id, and returns its outcome. If the fault failed, it removes the rule
-// and returns an error.
+// outcome waits until the fault rule id, which needs no request, has fired, and returns the description of what it did.
+// If the fault failed, it removes the rule and returns an error.
 func (h handler) outcome(ctx context.Context, id string) (string, error) {
 	if err := h.faults.Wait(ctx, id, 1); err != nil {
 		return "", err

@@ -16,7 +16,8 @@ type network interface {
 	Dial(ctx context.Context, network, address string) (net.Conn, error)
 }
 
-// onlyProxy dials only the proxy's addresses, because a broker's address must never reach a client.
+// onlyProxy dials address if it is one of the proxy's, and otherwise returns an error, because a broker's address must
+// never reach a client.
 func (s *stand) onlyProxy(ctx context.Context, network, address string) (net.Conn, error) {
 	if !strings.HasPrefix(address, "127.0.0.1:1909") {
 		return nil, fmt.Errorf("a client dials %s, want the proxy only", address)

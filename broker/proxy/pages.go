@@ -10,7 +10,7 @@ import (
 )
 
 // findsPage reports whether r is the ApiVersions request with which an oncelog command looks up the address of the
-// broker's web page. Rules must not hit it, because the command may be the one that removes them.
+// broker's web page. Fault rules must not apply to it, because the command may be the one that removes them.
 func findsPage(r protocol.Request) bool {
 	return r.Key == keyApiVersions && r.ClientName() == pages.ClientID
 }

@@ -74,7 +74,7 @@ func (s *stand) rule(line string) string {
 	return id
 }
 
-// stored returns the values of a topic up to offset end, read directly from the broker.
+// stored reads a topic directly from the broker, from the start until it has reached offset end, and returns the record values.
 func (s *stand) stored(topic string, end int64) (values []string) {
 	s.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(s.broker.Address()), kgo.Dialer(s.broker.Dial), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
@@ -128,7 +128,7 @@ func TestFranzGoRunsThroughTheProxy(t *testing.T) {
 	})
 }
 
-// This is at-least-once delivery: the broker has stored the record, but the producer does not know that.
+// If the proxy loses a Produce response, the client's retry stores the record twice without idempotence, and once with it.
 func TestALostAnswerDoublesWithoutIdempotenceOnly(t *testing.T) {
 	for idempotent, want := range map[bool]string{false: "a a b", true: "a b"} {
 		for range 20 {

@@ -10,7 +10,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/sleep"
 )
 
-// BeforeRegistry wraps the handler of a schema registry, and applies the rules in faults that match its requests.
+// BeforeRegistry returns a handler that injects faults in front of the schema registry handler: it applies the rules in
+// faults to matching requests, and passes all others through.
 func BeforeRegistry(faults *fault.Set, registry http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !faults.Wants(fault.SchemaRegistry) {

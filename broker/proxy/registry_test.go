@@ -12,8 +12,8 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 )
 
-// seenBy sends a request to a registry behind a fault rule. It returns what the client sees, and whether the request
-// reached the registry.
+// seenBy sends a GET request for path, with the timeout patience, to a stub schema registry behind the fault rule. It
+// returns the response body, or "closed" if the handler aborted, and whether the request reached the registry.
 func seenBy(t *testing.T, path, rule string, patience time.Duration) (answer string, reached bool) {
 	t.Helper()
 	faults := new(fault.Set)

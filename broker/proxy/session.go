@@ -52,7 +52,7 @@ type exchange struct {
 	ends    bool         // nothing on this connection is forwarded after it
 }
 
-// takeHit returns e's hit and clears it, so that only one caller completes it.
+// takeHit returns the injected fault that applies to e, if any, and clears it, so that only one caller records its outcome.
 func (e *exchange) takeHit() *fault.Hit {
 	hit := e.hit
 	e.hit = nil
@@ -92,8 +92,8 @@ func (s *session) run() error {
 // errFault ends a session because of a fault rule.
 var errFault = errors.New("a fault ends the connection")
 
-// forwardRequests reads the client's requests and forwards them to the broker, subject to the rules, until an error or
-// the end of the connection.
+// forwardRequests reads the client's requests and forwards them to the broker, subject to the fault rules, until an
+// error or the end of the connection.
 func (s *session) forwardRequests(ctx context.Context) error {
 	for {
 		size, head, err := s.client.beginFrame(minRequest, s.p.config.MaxFrame)
@@ -136,8 +136,8 @@ func (s *session) forwardRequests(ctx context.Context) error {
 	}
 }
 
-// expectsResponse reports whether a request gets a response: only a Produce with acks=0 gets none. body may be a prefix
-// of the request's body; known is false if that does not show it.
+// expectsResponse reports, as answered, whether a request gets a response: only a Produce with acks=0 gets none. body
+// may be a prefix of the request's body; known is false if acks cannot be read from it.
 func expectsResponse(r protocol.Request, body []byte) (answered, known bool) {
 	if r.Key != keyProduce {
 		return true, true
@@ -198,8 +198,8 @@ func (s *session) enqueue(ctx context.Context, e *exchange) error {
 	}
 }
 
-// inspect reads and decodes a whole request, passes it to the rules and the watchers, and then forwards it or applies
-// the fault that hit it.
+// inspect reads and decodes the client's next request, of size bytes, and passes it to the fault rules and the traffic
+// watchers. It then forwards the request or applies the fault of the matching rule.
 func (s *session) inspect(ctx context.Context, e *exchange, size int) error {
 	release, err := s.p.reserveMemory(ctx, size)
 	if err != nil {
@@ -311,7 +311,8 @@ func (s *session) respond(ctx context.Context, e *exchange, arrived *bool) error
 	}
 }
 
-// abandon cleans up an exchange whose connection has ended: it completes its hit and releases its memory.
+// abandon cleans up a request whose connection has ended: it records that as the outcome of its injected fault, if any,
+// and releases the memory of its kept frame.
 func (s *session) abandon(e *exchange) {
 	if e.hit != nil {
 		e.hit.Done("the connection ended first")

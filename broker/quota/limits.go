@@ -29,13 +29,13 @@ type Part string
 // Default matches every name that has no limit of its own.
 const Default Part = "*"
 
-// Of returns the Part that matches exactly the given name.
+// Of returns the part of a quota entity that matches exactly the given user, client id or IP address.
 func Of(name string) Part { return Part("=" + name) }
 
 // Limits holds all limits, by key and entity. It must not be modified once it is in use.
 type Limits map[string]map[Entity]float64
 
-// Set sets the limit with the given key for an entity.
+// Set sets the quota with the given key, such as producer_byte_rate, to value for the entity of.
 func (l Limits) Set(key string, of Entity, value float64) {
 	if l[key] == nil {
 		l[key] = map[Entity]float64{}

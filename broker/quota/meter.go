@@ -43,8 +43,8 @@ func (m *Meter) useLocked(key string, by Entity, w Window, now time.Time) *usage
 	return u
 }
 
-// Record adds value to the client's usage of the limit with the given key, and returns how long the client must be
-// throttled. That is 0 if it is within its limit or has none.
+// Record adds value to the client's usage of the quota with the given key, measured over w, and returns how long the
+// client must be throttled. That is 0 if it is within its limit or has none.
 func (m *Meter) Record(l Limits, w Window, key string, c Client, value float64, now time.Time) time.Duration {
 	limit, by, ok := l.Find(key, c)
 	if !ok {

@@ -8,7 +8,8 @@ import (
 
 var window = Window{Samples: 11, Size: time.Second}
 
-// Kafka looks up a limit in this order. A default limit applies to each client separately.
+// Limits.Find picks the most specific quota for a user and client id, in Kafka's order of precedence. A default quota
+// applies to each client separately.
 func TestPrecedence(t *testing.T) {
 	c := Client{User: "alice", ID: "app", IP: "10.0.0.1"}
 	order := []Entity{
@@ -35,7 +36,7 @@ func TestPrecedence(t *testing.T) {
 	}
 }
 
-// A client that waits for its throttle time stays at its limit.
+// A client that waits for each throttle time that Meter.Record returns sends within 10% of its byte rate quota.
 func TestRestKeepsTheRate(t *testing.T) {
 	const limit = 1000
 	l, m := Limits{}, new(Meter)
@@ -51,7 +52,7 @@ func TestRestKeepsTheRate(t *testing.T) {
 	}
 }
 
-// The figures are those of Kafka's ClientQuotaManagerTest.
+// Meter.Record returns no throttle time within the quota, and above it the same throttle time as in Kafka's ClientQuotaManagerTest.
 func TestThrottleTimeIsKafkas(t *testing.T) {
 	l, m, c := Limits{}, new(Meter), Client{ID: "unknown"}
 	l.Set(ProducerBytes, Entity{ClientID: Default}, 500)
@@ -84,7 +85,8 @@ func TestTokensAllowBursts(t *testing.T) {
 	}
 }
 
-// Clients can use any number of names, so expired entries are removed, unless they have a debt.
+// A quota Meter removes the entries of idle clients, which can use any number of names, but keeps those whose token
+// bucket is still overdrawn.
 func TestMeterForgets(t *testing.T) {
 	l, m, now := Limits{}, new(Meter), time.Unix(1000, 0)
 	l.Set(ProducerBytes, Entity{ClientID: Default}, 1)

@@ -54,8 +54,8 @@ func (c *config) forClient() *config {
 	return &out
 }
 
-// complete returns the metadata for a new version: sent, or that of latest if sent is nil, merged with the config's
-// default and override metadata.
+// complete returns the metadata for a new schema version: sent, or that of the version latest if sent is nil, merged
+// with the config's default and override metadata.
 func (c *config) complete(sent *metadata, latest *version) *metadata {
 	if sent == nil && latest != nil {
 		sent = latest.Metadata
@@ -105,7 +105,8 @@ func getConfig(v *view, r *request) (any, []change, error) {
 	return c.forClient(), nil, nil
 }
 
-// putConfigOf handles PUT /config. It changes the settings that the client sends, and unsets those that it sends as null.
+// putConfigOf handles PUT /config for a subject or the whole registry. It changes the settings that the client sends,
+// and unsets those that it sends as null. It returns the response body and the record to store.
 func putConfigOf(v *view, r *request) (any, []change, error) {
 	s := r.subject()
 	var sent map[string]json.RawMessage

@@ -2,8 +2,9 @@ package registry
 
 import "slices"
 
-// Schemas are soft-deleted first: records with their ids can still be read, and the schema can be registered again.
-// They can then be deleted permanently.
+// deleteVersion handles the deletion of one version of a subject, and returns the version number and the records to
+// store. It fails if other schemas refer to the version. A version is soft-deleted first: records with its id can still
+// be read, and the schema can be registered again. Only then can it be deleted with permanent=true.
 
 func deleteVersion(v *view, r *request) (any, []change, error) {
 	s := r.subject()

@@ -9,8 +9,8 @@ type highestIDs struct {
 	ByContext map[string]int `json:"maxIds"`
 }
 
-// withHighestIDs returns changes, preceded by a highestIDs record if they permanently delete the schema with the
-// highest id of a context.
+// withHighestIDs returns changes, preceded by a record of the highest schema ids if they permanently delete the schema
+// with the highest id of a context, so that the id is never reused.
 func (v *view) withHighestIDs(changes []change) []change {
 	raised := map[string]int{}
 	for _, one := range changes {

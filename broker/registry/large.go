@@ -34,7 +34,8 @@ func (s *slot) acquire(ctx context.Context) error {
 	}
 }
 
-// try acquires the slot if one is free, and reports whether the request now holds it. It does not block.
+// try acquires a slot of the semaphore for large requests if one is free, and reports whether the request now holds
+// one. It does not block.
 func (s *slot) try() bool {
 	if !s.held {
 		select {
@@ -53,7 +54,8 @@ func (s *slot) release() {
 	}
 }
 
-// readBody reads a request's body. For more than maxSmall bytes, it first acquires the slot.
+// readBody reads and returns a request's body, which may have at most maxBody bytes. For more than maxSmall bytes, it
+// first acquires s, a slot of the semaphore for large requests.
 func readBody(ctx context.Context, w http.ResponseWriter, r *http.Request, s *slot) ([]byte, error) {
 	if r.Body == nil || r.Body == http.NoBody {
 		return nil, nil

@@ -29,7 +29,8 @@ func repeated(text string, size int) string {
 	return all.String()
 }
 
-// largeBodies returns request bodies that are close to the limits, and need much memory for their size.
+// largeBodies returns, by name, schema registry request bodies that are close to the size limits and need much memory
+// for their size.
 func largeBodies(t *testing.T) map[string]string {
 	const size = maxBody - 1000
 	return map[string]string{
@@ -63,7 +64,8 @@ func addressOf(to route) string {
 	return "/" + strings.NewReplacer("{subject}", "a", "{version}", "1", "{id}", "1", "{", "", "}", "").Replace(to.path)
 }
 
-// Each route gets concurrent requests with the largest body, and with bodies that are expensive to decode.
+// The process stays below 300 MiB, and no response is a server error, when each schema registry route gets concurrent
+// requests with the largest body and with bodies that are expensive to decode.
 func TestMemoryOfAllRoutes(t *testing.T) {
 	const limit = 300 << 20
 	bodies, concurrent := largeBodies(t), slots+2
@@ -98,7 +100,8 @@ func TestMemoryOfAllRoutes(t *testing.T) {
 	t.Logf("the process has taken %d MB", memory.Sys>>20)
 }
 
-// Schemas of all types that are expensive for their size are stored and compared, or rejected, within the same memory limit.
+// The registry stores and compares, or rejects, large Avro and Protobuf schemas that are expensive for their size,
+// within 300 MiB and without a server error.
 func TestMemoryOfLargeSchemas(t *testing.T) {
 	if testing.Short() {
 		t.Skip("parses megabytes of schemas")
@@ -154,7 +157,8 @@ func TestTheListOfSchemasIsStreamed(t *testing.T) {
 	}
 }
 
-// Clients that send or read slowly hold only the slots. Further large requests wait for them, and small ones do not.
+// While slow readers hold all slots of the registry's semaphore for large requests, small requests succeed, and further
+// large ones wait until a slot is free or they time out.
 func TestSlowClientsHoldOnlyTheSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -233,7 +237,8 @@ func TestWorkEndsWithItsClient(t *testing.T) {
 	}
 }
 
-// loadSubjects applies the records of subjects that all have one schema.
+// loadSubjects loads count subjects that share one schema into an empty registry state. It fails the test unless all
+// are present and the schema id resolves to the first subject.
 func loadSubjects(t testing.TB, count int) {
 	v := newView([16]byte{})
 	for i := range count {
@@ -250,7 +255,8 @@ func loadSubjects(t testing.TB, count int) {
 	}
 }
 
-// Allocated bytes stand for time here, because they do not depend on the load of the machine.
+// The cost of loading subjects into the registry grows about linearly: 8,000 allocate at most six times as much as
+// 2,000. Allocated bytes stand for time here, because they do not depend on the load of the machine.
 func TestLoadingGrowsInProportion(t *testing.T) {
 	allocated := func(count int) uint64 {
 		var before, after runtime.MemStats
@@ -266,7 +272,8 @@ func TestLoadingGrowsInProportion(t *testing.T) {
 	}
 }
 
-// The registry rejects these JSON Schemas as new ones, but serves them if an earlier release stored them.
+// The registry rejects a JSON Schema with an invalid pattern or keyword type as a new one, but still serves it, finds
+// it and accepts later versions if an earlier release stored it.
 func TestStoredMistakesStayReadable(t *testing.T) {
 	for _, text := range []string{`{"pattern":"("}`, `{"minLength":"1"}`} {
 		w := newWorld(t)

@@ -52,12 +52,12 @@ func (m *metadata) property(name string) string {
 	return m.Properties[name]
 }
 
-// numbered returns a copy of m with versionProperty set to version.
+// numbered returns a copy of m with the property confluent:version set to version.
 func (m *metadata) numbered(version int) *metadata {
 	return mergeMetadata(m, &metadata{Properties: map[string]string{versionProperty: strconv.Itoa(version)}})
 }
 
-// equal reports whether m and other are equal, ignoring versionProperty.
+// equal reports whether m and other are equal, ignoring the property confluent:version.
 func (m *metadata) equal(other *metadata) bool {
 	return string(m.withoutVersion().appendTo(nil)) == string(other.withoutVersion().appendTo(nil))
 }

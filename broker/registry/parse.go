@@ -111,7 +111,8 @@ func (v *view) newCandidate(sent version, normalize, isNew bool) (*candidate, er
 	return c, nil
 }
 
-// is reports whether the candidate counts as the same schema as the stored version old. Source: ParsedSchema.canLookup.
+// is reports whether c, a schema that a client sent, counts as the same schema as the stored version old, including its
+// metadata and references. Source: ParsedSchema.canLookup.
 func (c *candidate) is(old *version, v *view) bool {
 	requested, has := c.Metadata.property(versionProperty), old.Metadata.property(versionProperty)
 	if requested != "" && requested != has && (has != "" || requested != strconv.Itoa(old.Version)) {
@@ -143,8 +144,8 @@ func (v *view) identityOf(old *version) hash {
 	return *old.identity
 }
 
-// check tests a candidate for compatibility with the earlier versions, at the level that the config with sets. It
-// returns the reasons why it is incompatible, or none.
+// check tests the new schema c for compatibility with the earlier versions, at the level and within the compatibility
+// group that the config with sets. It returns the reasons why c is incompatible, or none.
 func (v *view) check(c *candidate, with *config, earlier []*version) ([]string, error) {
 	if group := with.CompatibilityGroup; group != nil {
 		mine := c.Metadata.property(*group)

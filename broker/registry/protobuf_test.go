@@ -18,7 +18,8 @@ const (
 	tagged     = proto3Head + metaImport + `message M { string email = 1 [(confluent.field_meta) = {tags: "PII", doc: "private"}]; }`
 )
 
-// postProto posts a Protobuf file, and returns the id in the response, or else the response.
+// postProto posts a Protobuf schema to the registry at path. It returns "id N" with the schema id on success, and
+// otherwise the status and the response body.
 func (w *world) postProto(path, text string) string {
 	w.Helper()
 	body, err := json.Marshal(sentSchema{Kind: schema.Protobuf, Text: text})
@@ -51,7 +52,8 @@ func (w *world) schemaText(path string) string {
 	return found.Text
 }
 
-// storeProto writes version 1 of the subject s with the id 7, as another registry does.
+// storeProto appends a record directly to the schemas topic, as another registry does, with the Protobuf schema text as
+// version 1 of the subject s and the id 7.
 func (w *world) storeProto(text string) {
 	w.Helper()
 	value, err := json.Marshal(version{Subject: "s", Version: 1, ID: 7, Kind: schema.Protobuf, Text: text, Deleted: new(bool)})
@@ -104,7 +106,9 @@ func TestCustomOptionMakesNewVersion(t *testing.T) {
 	}
 }
 
-// The stored texts are those of release 4ee7413 for the input, or those of Confluent's registry.
+// A Protobuf version whose text was stored by release 4ee7413 or by Confluent's registry is found, with its id, when a
+// client sends the original input or the serialized descriptor. New versions are still checked for compatibility with
+// it.
 func TestStoredProtobufVersionsAreFound(t *testing.T) {
 	const twoEnums = "message M {\n  A a = 1;\n}\nenum A {\n  UNKNOWN = 0;\n}\nenum B {\n  UNKNOWN = 0;\n}\n"
 	tests := []struct{ name, stored, input, query string }{

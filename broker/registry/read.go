@@ -46,7 +46,8 @@ func listContexts(v *view, r *request) (any, []change, error) {
 	return respondPage(r, all, 0)
 }
 
-// respondPage returns, as a handler's result, the page of all that the request selects. See page for maxItems.
+// respondPage returns, as a handler's result, the part of all that the query parameters offset and limit select. If
+// maxItems is positive, it caps the length.
 func respondPage[T any](r *request, all []T, maxItems int) (any, []change, error) {
 	part, err := page(r, all, maxItems)
 	return part, nil, err
@@ -164,7 +165,7 @@ func getVersion(v *view, r *request) (any, []change, error) {
 	return r.format(v, found)
 }
 
-// format returns a version as a handler's result, applying the query parameters format and referenceFormat.
+// format returns the schema version found as a handler's result, applying the query parameters format and referenceFormat.
 func (r *request) format(v *view, found *version) (any, []change, error) {
 	out := found.described()
 	if format := strings.TrimSpace(r.query.Get("format")); format != "" {

@@ -99,8 +99,9 @@ func (g *Registry) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// serve routes and authorizes a request, reads its body, and returns its response. If either is large, it acquires the
-// slot. acceptable is false if the client accepts none of the media types.
+// serve routes and authorizes a request, reads its body, and returns its response. If the body or the response is
+// large, it acquires largeSlot, a slot of the semaphore for large requests. acceptable is false if the client accepts
+// none of the supported media types.
 func (g *Registry) serve(w http.ResponseWriter, r *http.Request, acceptable bool, largeSlot *slot) (*response, error) {
 	method := r.Method
 	if method == http.MethodHead {
@@ -156,8 +157,9 @@ func acceptedType(accept string) string {
 	return ""
 }
 
-// execute brings the view up to date, runs the route's handler, and stores its changes. If another registry has stored
-// records meanwhile, it runs the handler again. It returns errNeedsSlot if the response is large and no slot is free.
+// execute reads the latest records of the schemas topic, runs the route's handler, stores its changes and returns its
+// response. If another registry has stored records meanwhile, it runs the handler again. It returns errNeedsSlot if the
+// response is large and the semaphore for large requests has no free slot.
 func (g *Registry) execute(ctx context.Context, broker Broker, to *route, req *request, largeSlot *slot) (*response, error) {
 	if err := g.viewMu.LockContext(ctx); err != nil {
 		return nil, err
@@ -180,7 +182,8 @@ func (g *Registry) execute(ctx context.Context, broker Broker, to *route, req *r
 	}
 }
 
-// decide returns the response to a request, and the records to store before it is sent. It stops early if ctx ends.
+// decide runs the route's handler on the registry state v. It returns the encoded response, and the records to store
+// before it is sent. It stops early with an error if ctx ends.
 func (v *view) decide(ctx context.Context, to *route, req *request) (resp response, records []store.Record, err error) {
 	if ctx.Err() != nil {
 		return resp, nil, ctx.Err()
@@ -207,8 +210,8 @@ func (v *view) decide(ctx context.Context, to *route, req *request) (resp respon
 // errOutdated means that nothing was stored, because the registry had not read all records.
 var errOutdated = errors.New("another registry was faster")
 
-// exchange appends records to the topic, if there are any, and applies all committed records to the view. It returns
-// errOutdated if the append was rejected because the view was stale.
+// exchange appends records, if any, to the schemas topic, and applies all committed records to the cached state g.view.
+// It returns errOutdated if the append was rejected because that state was stale.
 func (g *Registry) exchange(ctx context.Context, broker Broker, records []store.Record) error {
 	resp, err := broker.ExchangeSchemas(ctx, store.Request{After: g.view.at, Append: records})
 	appended := resp.Appended

@@ -23,8 +23,9 @@ import (
 
 var golden = flag.Bool("golden", false, "overwrite the responses, which were recorded from Confluent's registry; make golden does not")
 
-// TestScenarios runs testdata/*.txt: requests, their responses, and the records that were stored. The responses are
-// those of Confluent's registry 8.3.1, unless a comment says otherwise. Only oncelog stores a value with the key NOOP.
+// The schema registry responds to the requests in testdata/*.txt, and stores records, exactly as those files expect.
+// The responses are those of Confluent's registry 8.3.1, unless a comment says otherwise. Only oncelog stores a value
+// with the key NOOP.
 //
 // A body can be written as a kind, references (name=subject:version) and a schema: avro com.Address=address:1 {"type": ...}.
 func TestScenarios(t *testing.T) {
@@ -62,7 +63,7 @@ func (w *world) restart() {
 	w.registry = New(func() Broker { return w }, slog.New(slog.DiscardHandler))
 }
 
-// reset deletes the topic.
+// reset simulates the deletion of the registry's schemas topic.
 func (w *world) reset() {
 	w.leader.Resign()
 	w.p = nil
@@ -94,7 +95,9 @@ func (w *world) ExchangeSchemas(ctx context.Context, r store.Request) (store.Ans
 	return w.leader.Do(ctx, r)
 }
 
-// run executes one command, and returns the response.
+// run executes one scenario command. For "METHOD PATH BODY", it sends that request to the registry and returns the
+// status and the response body. "restart" restarts the registry, "reset" deletes its topic, and "store KEY VALUE"
+// appends a raw record; they return "ok" on success.
 func (w *world) run(command string) string {
 	switch command {
 	case "restart":
@@ -134,7 +137,8 @@ func ask(registry http.Handler, method, path, body string) (status int, resp str
 // reference matches a reference in the short form of a body.
 var reference = regexp.MustCompile(`^(\S+)=(\S+):(-?\d+) `)
 
-// bodyOf expands the short form of a schema request into its JSON body. Other text is returned unchanged.
+// bodyOf expands the short form of a schema request, "KIND [name=subject:version ...] SCHEMA", into its JSON body.
+// Other text is returned unchanged.
 func bodyOf(t *testing.T, short string) string {
 	kind, text, _ := strings.Cut(short, " ")
 	kinds := map[string]schema.Kind{"avro": schema.Avro, "json": schema.JSON, "protobuf": schema.Protobuf}
@@ -162,7 +166,7 @@ func bodyOf(t *testing.T, short string) string {
 	return string(body)
 }
 
-// news returns the records stored since the last call.
+// news returns a line "stored KEY VALUE" for each record appended to the schemas topic since the last call.
 func (w *world) news() (lines []string) {
 	if w.p == nil {
 		return nil

@@ -51,15 +51,16 @@ func newView(topic [16]byte) *view {
 	}
 }
 
-// renewed returns an empty view that keeps only the highest ids. Running programs cache ids, so they must not be reused
-// for other schemas.
+// renewed returns an empty registry state for the schemas topic with the given id. It keeps only the highest schema ids
+// of v: running programs cache ids, so they must not be reused for other schemas.
 func (v *view) renewed(topic [16]byte) *view {
 	next := newView(topic)
 	next.maxIDs = v.maxIDs
 	return next
 }
 
-// read applies the records in a that the view does not have yet. gaps reports whether offsets were missing among them.
+// read applies the _schemas records in a that the registry state v does not have yet, and logs and skips those that it
+// cannot apply. gaps reports whether offsets were missing among them.
 //
 // Errors: ErrCorrupt of package record.
 func (v *view) read(a store.Answer, logger *slog.Logger) (gaps bool, err error) {
@@ -93,7 +94,7 @@ func (v *view) read(a store.Answer, logger *slog.Logger) (gaps bool, err error) 
 	return v.at.Offset != expected, nil
 }
 
-// apply applies one record of _schemas to the view.
+// apply updates the registry state v with one record of the _schemas topic.
 func (v *view) apply(r record.Record) error {
 	var k key
 	if err := json.Unmarshal(r.Key, &k); err != nil {
@@ -198,7 +199,7 @@ func (v *view) applyVersion(k key, r record.Record) error {
 
 func compareVersion(v *version, number int) int { return v.Version - number }
 
-// remove permanently removes a version from the view and its indexes.
+// remove permanently removes the version with the given number of the subject name from the registry state and its indexes.
 func (v *view) remove(name string, number int) {
 	all := v.subjects[name]
 	at, found := slices.BinarySearchFunc(all, number, compareVersion)
@@ -297,7 +298,7 @@ func (v *view) byID(context string, id int) *version {
 	return v.version(name, with[name], withDeleted)
 }
 
-// anyWithID is like byID, but returns the version of any subject, in constant time.
+// anyWithID returns, in constant time, a version of any subject with the given schema id in a context, or nil.
 func (v *view) anyWithID(context string, id int) *version {
 	for name, number := range v.ids[idIn{context, id}] {
 		return v.version(name, number, withDeleted)
@@ -317,7 +318,8 @@ func (v *view) everywhere(s subject) []subject {
 	return all
 }
 
-// referrers returns the versions that reference to, in any order. Soft-deleted versions are included only if deleted is set.
+// referrers returns, in any order, the schema versions that have a reference to the version to. Soft-deleted versions
+// are included only if deleted is set.
 func (v *view) referrers(to *version, deleted bool) (all []*version) {
 	for one := range v.referring[place{to.Subject, to.Version}] {
 		if deleted || !one.isDeleted() {

@@ -17,11 +17,11 @@ import (
 
 var _ proxy.Inside = (*Rig)(nil)
 
-// Check returns an error if the rule has no valid target among the rig's brokers.
+// Check returns an error if the fault rule has no valid target among the brokers that r runs.
 func (r *Rig) Check(rule fault.Rule) error { return CheckTarget(rule, r.Nodes()) }
 
-// CheckTarget returns an error if the rule names a broker that is not in nodes, isolates the only broker, or needs a
-// target broker and names none.
+// CheckTarget returns an error if the fault rule names a broker that is not in nodes, isolates the only broker, or
+// needs a target broker and names none.
 func CheckTarget(rule fault.Rule, nodes []int32) error {
 	node := rule.Match.Node
 	switch {
@@ -53,7 +53,7 @@ func names(nodes []int32) string {
 // targetedActs are the acts that apply to a single broker.
 var targetedActs = []fault.Act{fault.Kill, fault.Pause, fault.Isolate, fault.SlowDisk, fault.FailDisk}
 
-// Do injects the fault of rule, triggered by the event e, into the rig's brokers. It returns a description of the
+// Do injects the fault of rule, triggered by the event e, into the brokers that r runs. It returns a description of the
 // outcome and, for a lasting fault, a function that ends it.
 func (r *Rig) Do(ctx context.Context, rule fault.Rule, e fault.Event) (string, proxy.End, error) {
 	switch rule.Act {

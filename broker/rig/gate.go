@@ -17,7 +17,7 @@ type gate struct {
 // pieceSize is the number of bytes that a slow gate lets through per delay.
 const pieceSize = 32 << 10
 
-// shut closes the gate, and reports whether it was open.
+// shut closes the gate, which blocks the network traffic through it, and reports whether it was open.
 func (g *gate) shut() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -28,7 +28,7 @@ func (g *gate) shut() bool {
 	return true
 }
 
-// open opens the gate, and reports whether it was shut.
+// open opens the gate, which releases the network traffic that it blocks, and reports whether it was shut.
 func (g *gate) open() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -46,7 +46,7 @@ func (g *gate) slow(delay time.Duration) {
 	g.delay = delay
 }
 
-// delayOf returns the gate's delay for n bytes.
+// delayOf returns the artificial network delay that the gate adds for n bytes: its delay for each started pieceSize bytes.
 func (g *gate) delayOf(n int) time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -91,7 +91,7 @@ func (l gatedListener) Accept() (net.Conn, error) {
 	return behind(c, l.gates, l.gates), nil
 }
 
-// behind wraps c so that its reads pass through the gates in, and its writes through the gates out.
+// behind wraps c so that the gates in can block or delay its reads, and the gates out its writes.
 func behind(c net.Conn, in, out []*gate) net.Conn {
 	return &conn{Conn: c, in: in, out: out, closed: make(chan struct{})}
 }

@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// Data that arrives while a gate is shut is delivered when it opens, even if reads have timed out meanwhile.
+// Data that arrives on a connection while a shut gate blocks its traffic is delivered when the gate opens, even if
+// reads have timed out meanwhile.
 func TestAShutGateKeepsWhatArrives(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		far, near := net.Pipe()
@@ -46,7 +47,7 @@ func TestAShutGateKeepsWhatArrives(t *testing.T) {
 	})
 }
 
-// A read or write that waits at a gate ends when its deadline expires or its connection is closed.
+// A read or write on a connection that a shut gate blocks fails when its deadline expires or the connection is closed.
 func TestAShutGateHoldsNobodyForEver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for want, end := range map[error]func(net.Conn) error{

@@ -16,8 +16,9 @@ type hold struct {
 	over  chan struct{}
 }
 
-// holdTransaction blocks the markers or the completion of the transactions that the rule matches, or of the one in the
-// request e that it has hit. It returns an outcome text, and a function that ends the hold.
+// holdTransaction injects a fault that blocks the markers or the completion of transactions: those that an immediate
+// rule matches, or else those with the transactional id of the triggering request e. It returns a description of the
+// outcome, and a function that ends the fault.
 func (r *Rig) holdTransaction(rule fault.Rule, e fault.Event) (string, proxy.End, error) {
 	h := &hold{act: rule.Act, match: rule.Match, over: make(chan struct{})}
 	if !rule.AtOnce() {
@@ -50,8 +51,8 @@ func (r *Rig) holdTransaction(rule fault.Rule, e fault.Event) (string, proxy.End
 	}, nil
 }
 
-// awaitHolds implements broker.Config.HoldTransaction. It blocks until no hold applies to the transaction's marker for
-// the partition or, if topic is "", to its completion, or until ctx ends.
+// awaitHolds implements broker.Config.HoldTransaction. It blocks while an injected fault holds back the transaction's
+// marker for the partition or, if topic is "", its completion, or until ctx ends.
 func (m *member) awaitHolds(ctx context.Context, txid, topic string, partition int32) {
 	act := fault.HoldCoordinator
 	e := fault.Event{Key: -1, Correlation: -1, Node: m.id.Load(), TransactionalID: txid, ProducerID: -1}
@@ -72,7 +73,8 @@ func (m *member) awaitHolds(ctx context.Context, txid, topic string, partition i
 	}
 }
 
-// findHold returns the first hold with this act that matches the transaction in e, or nil.
+// findHold returns the first active fault of the kind act, HoldMarkers or HoldCoordinator, that holds back the
+// transaction in e, or nil.
 func (r *Rig) findHold(act fault.Act, e *fault.Event) *hold {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -10,7 +10,8 @@ import (
 	"github.com/oncelog/oncelog/broker"
 )
 
-// In-memory brokers serve clients over TCP, and restart at the same addresses with their data.
+// OpenMemory starts one or three in-memory brokers that serve clients over TCP. A killed broker restarts at the same
+// address, and the client can produce again.
 func TestOpenMemory(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		r := new(Rig)

@@ -36,7 +36,7 @@ func (r *Rig) find(node int32) (*member, error) {
 	return m, nil
 }
 
-// on calls do with the member for node, or returns an error if there is none.
+// on calls do with the record of the broker node, whether it runs or not, or returns an error if there is no such broker.
 func (r *Rig) on(node int32, do func(*member)) error {
 	m, err := r.find(node)
 	if err == nil {
@@ -147,7 +147,7 @@ func (m *member) rejoin() {
 // A link is the one-way connection from one broker to another.
 type link struct{ from, to int32 }
 
-// gateOf returns the gate of the link l, and creates it if necessary.
+// gateOf returns the gate that can block or delay traffic on the one-way link l between two brokers, and creates it if necessary.
 func (r *Rig) gateOf(l link) *gate {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -160,8 +160,8 @@ func (r *Rig) gateOf(l link) *gate {
 	return r.links[l]
 }
 
-// gatesTo returns the gates that inbound and outbound bytes pass between this broker and the broker at address: its
-// pause and isolation gates, and those of the two links.
+// gatesTo returns the gates that can block or delay inbound and outbound traffic between this broker and the broker at
+// address: its pause and isolation gates, and those of the links in each direction.
 func (m *member) gatesTo(address string) (in, out []*gate) {
 	in, out = []*gate{&m.paused, &m.isolated}, []*gate{&m.paused, &m.isolated}
 	var self, other int32
@@ -177,7 +177,8 @@ func (m *member) gatesTo(address string) (in, out []*gate) {
 	return in, out
 }
 
-// linked returns the gate of the link from one broker to another, or an error unless they are two different brokers of the rig.
+// linked returns the gate that can block or delay the traffic from one broker to another, or an error unless they are
+// two different brokers of r.
 func (r *Rig) linked(from, to int32) (*gate, error) {
 	nodes := r.Nodes()
 	if from == to || !slices.Contains(nodes, from) || !slices.Contains(nodes, to) {

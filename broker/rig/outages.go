@@ -44,11 +44,12 @@ var outages = map[fault.Act]kind{
 	},
 }
 
-// IsOutage reports whether act is Kill, Pause or Isolate, which Outages carries out.
+// IsOutage reports whether the fault act is Kill, Pause or Isolate, which Outages carries out.
 func IsOutage(act fault.Act) bool { return outages[act].begin != nil }
 
-// Begin kills, pauses or isolates the broker node, according to act. It returns an outcome text, and a function that
-// ends the outage unless it has other causes. A rule calls end. A command does not: the opposite command calls Forget.
+// Begin kills, pauses or isolates the broker node, according to act. It returns a description of the outcome, and a
+// function that ends the outage unless other rules or commands have also caused it. A fault rule calls end. A user's
+// command does not: the opposite command calls Forget.
 func (o *Outages) Begin(brokers Brokers, act fault.Act, node int32) (outcome string, end proxy.End, err error) {
 	how, this := outages[act], outage{act, node}
 	if err := how.begin(brokers, node); err != nil {
@@ -67,15 +68,17 @@ func (o *Outages) Begin(brokers Brokers, act fault.Act, node int32) (outcome str
 	}, nil
 }
 
-// Forget drops all causes of an outage, for a command that ends the outage itself. The rules that began it then change
-// nothing when they end, so they cannot undo a later outage.
+// Forget drops the record of which fault rules and commands have killed, paused or isolated node, according to act. It
+// is for a command that ends the outage itself. The rules that began it then change nothing when they end, so they
+// cannot undo a later outage.
 func (o *Outages) Forget(act fault.Act, node int32) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	delete(o.causes, outage{act, node})
 }
 
-// add registers a new cause of the outage, and returns its number.
+// add records that one more rule or command has caused a broker's outage, and returns a number that identifies this
+// cause. A kill also drops the causes of that broker's pause.
 func (o *Outages) add(this outage) int {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -51,8 +51,8 @@ type member struct {
 	start  *start         // the newest; nil if there was none
 }
 
-// Open opens a broker as broker.Open does and adds it to the rig. Unless r.Plain is set, it wraps the broker's disk and
-// network for fault injection.
+// Open starts a broker with config, adds it to the brokers that r controls, and returns it. Unless r.Plain is set, it
+// wraps the broker's disk and network for fault injection.
 func (r *Rig) Open(ctx context.Context, config broker.Config) (*broker.Broker, error) {
 	m := &member{rig: r, lifecycle: iomutex.New()}
 	config = config.WithDefaults()
@@ -89,7 +89,8 @@ func (r *Rig) OpenAll(ctx context.Context, configs ...broker.Config) error {
 	return starting.Wait()
 }
 
-// installHooks replaces FS, Listen, Dial and HoldTransaction in config with versions through which the member injects faults.
+// installHooks replaces FS, Listen, Dial and HoldTransaction in config with versions through which faults are injected
+// into this broker.
 func (m *member) installHooks(config *broker.Config) {
 	listen, dial := config.Listen, config.Dial
 	config.FS = m.disk
@@ -187,7 +188,7 @@ func (r *Rig) State(id int32) string {
 	return ""
 }
 
-// Outages returns the tracker of the outages of the rig's brokers.
+// Outages returns the tracker of which of r's brokers are killed, paused or isolated by fault rules and commands.
 func (r *Rig) Outages() *Outages { return &r.outages }
 
 // Handler returns an HTTP handler that delegates to the current broker.Handler of the node id, across restarts. It
@@ -226,7 +227,7 @@ func (r *Rig) Close(ctx context.Context) error {
 
 var errClosed = errors.New("the brokers are being closed")
 
-// all returns the members, sorted by node ID.
+// all returns the records of all brokers, whether they run or not, sorted by node ID.
 func (r *Rig) all() []*member {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -16,8 +16,8 @@ import (
 	"github.com/oncelog/oncelog/broker/fault"
 )
 
-// The leader is killed immediately, at a request, or at its response. Another broker takes over, and the killed one
-// restarts with all acknowledged records.
+// When a fault rule kills a partition's leader immediately, at a Produce request or at its response, another broker
+// takes over and producing continues. The killed broker restarts when the rule is removed.
 func TestKillAndComeBack(t *testing.T) {
 	for _, line := range []string{"kill topic=orders", "kill api=Produce topic=orders", "kill api=Produce topic=orders at=answer"} {
 		t.Run(line, func(t *testing.T) {
@@ -60,7 +60,8 @@ func TestOneBrokerComesBackByItself(t *testing.T) {
 	})
 }
 
-// While a broker is paused, its clients wait. Then it resumes where it was.
+// A Produce to a broker that is paused for 5 s completes when the pause ends. After a pause rule is removed, the broker
+// responds promptly again.
 func TestPause(t *testing.T) {
 	standing(t, 1, func(s *stand) {
 		client := s.client()
@@ -100,7 +101,8 @@ func TestIsolate(t *testing.T) {
 	})
 }
 
-// A leader whose bytes reach no follower is replaced. Each link is cut, slowed and healed separately.
+// Slow links from a leader to its followers delay a Produce, and cut links get the leader replaced. Heal restores all
+// links, and no record is lost.
 func TestLinks(t *testing.T) {
 	standing(t, 3, func(s *stand) {
 		client := s.client()
@@ -165,7 +167,7 @@ func TestDisks(t *testing.T) {
 	})
 }
 
-// begin opens a transaction with one record.
+// begin begins a transaction on client and produces one record in it, leaving it open.
 func (s *stand) begin(client *kgo.Client) {
 	s.Helper()
 	if err := client.BeginTransaction(); err != nil {
@@ -268,8 +270,8 @@ func TestWhatCannotBeDone(t *testing.T) {
 	})
 }
 
-// After any fault of the leader, the others continue with all acknowledged records. When the fault ends, the broker
-// catches up by itself.
+// After a leader is killed, paused or isolated, or its disk is slow, failing or full, producing continues and no record
+// is lost. When the fault ends, the broker rejoins the ISR by itself.
 func TestALeaderIsReplacedAndHeals(t *testing.T) {
 	for _, act := range []string{"kill", "pause", "isolate", "slow-disk by=3s", "fail-disk", "fail-disk as=full"} {
 		t.Run(act, func(t *testing.T) {
@@ -302,8 +304,8 @@ func TestALeaderIsReplacedAndHeals(t *testing.T) {
 	}
 }
 
-// A broker that is paused, isolated and on a disk with an hour's delay is killed immediately, and serves again when all
-// these faults have ended, in any order.
+// A broker that is paused, isolated and on a disk with an hour's delay can still be killed promptly, and serves again
+// when all these faults have ended, in another order than they began.
 func TestFaultsOnTopOfEachOther(t *testing.T) {
 	standing(t, 3, func(s *stand) {
 		client := s.client()

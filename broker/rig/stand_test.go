@@ -28,7 +28,7 @@ type stand struct {
 	faults  *fault.Set
 }
 
-// standing runs a test in virtual time with n brokers and the topic orders.
+// standing runs test in virtual time with n in-memory brokers behind a fault-injecting proxy, and the topic orders.
 func standing(t *testing.T, n int, test func(s *stand)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -118,7 +118,7 @@ func (s *stand) produce(client *kgo.Client, value string) time.Duration {
 	return time.Since(began)
 }
 
-// do adds a rule, waits for its first hit, and returns its id.
+// do adds the fault rule in line, waits until it has fired once, and returns its id.
 func (s *stand) do(line string) (id string) {
 	s.Helper()
 	id = s.add(line)
@@ -153,7 +153,7 @@ func (s *stand) hit(id string) {
 	}
 }
 
-// heal removes a rule, and waits until its effect has ended.
+// heal removes the fault rule id, and waits until the goroutines that end its fault have settled.
 func (s *stand) heal(id string) {
 	s.Helper()
 	if err := s.faults.Remove(id); err != nil {
@@ -173,7 +173,7 @@ func (s *stand) leader() int32 {
 	return -1
 }
 
-// read returns the values of the topic up to offset end, separated by spaces.
+// read consumes the topic orders from the start until it has reached offset end, and returns the values separated by spaces.
 func (s *stand) read(end int64) string {
 	s.Helper()
 	reader := s.client(kgo.ConsumeTopics("orders"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))

@@ -28,7 +28,8 @@ const (
 	nextReport  = time.Minute
 )
 
-// Resume starts writing the dead letters that the stored state of a partition still requires, even if the group has no members.
+// Resume starts writing the dead letters that a share group's stored state for a partition still requires, even if the
+// group has no members.
 func (l *Leader) Resume(key delivery.Key, log *replication.Partition) {
 	p := l.Partition(key, log)
 	p.mu.Lock()
@@ -135,7 +136,8 @@ func (p *Partition) archive(done []deadletter.Span) bool {
 	}
 }
 
-// closeIfOutdated closes the partition if a newer leader has read its state, or if that state was replaced or deleted.
+// closeIfOutdated closes the share partition if a newer leader has read its state from the share coordinator, or if
+// that state was replaced or deleted.
 func (p *Partition) closeIfOutdated() {
 	stored, err := p.leader.cfg.Store.Read(p.leader.ctx, p.key, p.epoch)
 	p.mu.Lock()
@@ -157,7 +159,7 @@ type letterWriter struct {
 }
 
 // write makes one attempt to write dead letters for the first records of due. It returns the records that can be
-// archived: their dead letters are committed, or the topic has rejected them. Both outcomes are reported.
+// archived: their dead letters are committed, or the topic has rejected them. It emits events for both outcomes.
 func (w *letterWriter) write(ctx context.Context, due []deadletter.Span) (done []deadletter.Span, err error) {
 	target, err := w.p.leader.cfg.DeadLetters.Target(ctx, w.source)
 	w.topic = target.Topic

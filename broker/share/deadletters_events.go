@@ -48,7 +48,8 @@ func (w *letterWriter) reportDelay(due []deadletter.Span, err error) {
 	}
 }
 
-// ReportDropped reports records whose state was deleted or replaced while they waited for their dead letters.
+// ReportDropped logs, counts and emits as lost the share group's records in dropped, whose state was deleted or
+// replaced while they waited for their dead letters.
 func (l *Leader) ReportDropped(key delivery.Key, topic string, dropped []delivery.Batch, reason string) {
 	source := deadletter.Source{Group: key.Group, Topic: topic, Partition: key.Partition}
 	var lost []deadletter.Span
@@ -58,8 +59,8 @@ func (l *Leader) ReportDropped(key delivery.Key, topic string, dropped []deliver
 	l.reportLoss(source, l.cfg.Settings(key.Group).DeadLetterTopic, lost, reason)
 }
 
-// reportDisabled reports the records that were archived without dead letters because share.version is too low, although
-// the group has a dead-letter topic.
+// reportDisabled logs, counts and emits as lost the records in changes that were archived without dead letters because
+// share.version is too low, although the group has a dead-letter topic.
 func (p *Partition) reportDisabled(changes []delivery.Change) {
 	var lost []deadletter.Span
 	for _, c := range changes {

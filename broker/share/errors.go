@@ -14,12 +14,14 @@ var (
 	errIdle      = fmt.Errorf("the share group has no members on this broker: %w", kerr.NotLeaderForPartition)
 )
 
-// isTransient reports whether a Store call that failed with err may succeed if it is retried.
+// isTransient reports whether a call to the share coordinator that failed with err may succeed if it is retried,
+// because the coordinator is unavailable, loading or has moved.
 func isTransient(err error) bool {
 	return isOneOf(err, kerr.CoordinatorNotAvailable, kerr.NotCoordinator, kerr.CoordinatorLoadInProgress)
 }
 
-// isOutdated reports whether err means that this leader's copy of the stored state is stale.
+// isOutdated reports whether err, from the share coordinator, means that this partition leader's copy of the share
+// group's stored state is stale.
 func isOutdated(err error) bool {
 	return isOneOf(err, kerr.FencedLeaderEpoch, kerr.FencedStateEpoch, kerr.InvalidRequest, kerr.UnknownTopicOrPartition, kerr.GroupIDNotFound)
 }
@@ -28,8 +30,8 @@ func isOneOf(err error, codes ...*kerr.Error) bool {
 	return slices.ContainsFunc(codes, func(code *kerr.Error) bool { return errors.Is(err, code) })
 }
 
-// storeError converts an error of a Store into an error that share group clients understand. Source:
-// SharePartition.fetchPersisterError.
+// storeError converts an error from the share coordinator into an error that share group clients understand. It returns
+// nil for nil. Source: SharePartition.fetchPersisterError.
 func storeError(err error) error {
 	switch {
 	case err == nil, isOneOf(err, kerr.GroupIDNotFound, kerr.UnknownTopicOrPartition):

@@ -67,7 +67,8 @@ func (p *Partition) eventOf(cause *event.Event, b delivery.Batch, member string)
 	return e
 }
 
-// emitStart emits the start offset that was chosen for a group that is new to the partition.
+// emitStart emits an event with the start offset that was chosen for a share group that is new to the partition. reset
+// is the group's share.auto.offset.reset.
 func (p *Partition) emitStart(offset int64, reset string) {
 	e := StartEvent(p.key.Group, p.log.Topic(), p.key.Partition, offset)
 	e.Reason += fmt.Sprintf(" (share.auto.offset.reset=%s)", reset)

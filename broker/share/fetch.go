@@ -104,7 +104,8 @@ func (f *Fetch) take(got []delivery.Batch, size int) {
 	f.First = false
 }
 
-// read appends the batches that cover plan to dst, and lists them in f.found. It also returns the size of the largest batch.
+// read appends to dst the log's batches that cover the offset range of plan, stopping before the offset below, and
+// lists them in f.found. It returns the extended dst and the size of the largest batch.
 //
 // size is an estimate of their total size. If it is too low, read continues up to f.MaxBytes, so that the member gets
 // as many records as it requested.
@@ -153,8 +154,9 @@ func (f *Fetch) demand(view *log.View) delivery.Demand {
 	return d
 }
 
-// plan returns the offsets to read from the log and an estimate of their size in bytes. It first advances the state to
-// start, the log start offset, and sets d.Skip.
+// plan returns the offsets to read from the log for a share fetch, and an estimate of their size in bytes. It first
+// advances the delivery state to start, the log start offset, and sets d.Skip, the longest run of unneeded records to
+// read across.
 func (p *Partition) plan(f *Fetch, d *delivery.Demand, start int64) (delivery.Plan, int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -48,7 +48,7 @@ type Leader struct {
 	conns      map[int64]string // per connection, the group of the session that started last
 }
 
-// NewLeader returns a Leader without groups.
+// NewLeader returns a Leader, which delivers records to share groups, that has no groups yet.
 func NewLeader(cfg Config) *Leader {
 	ctx, end := context.WithCancel(context.Background())
 	return &Leader{
@@ -107,7 +107,8 @@ func (l *Leader) find(key delivery.Key) *Partition {
 	return l.partitions[key]
 }
 
-// replace registers next in place of known. It returns false if another goroutine has changed the entry first.
+// replace registers the share partition next in place of known, which may be nil. It returns false if another goroutine
+// has changed the entry first.
 func (l *Leader) replace(known, next *Partition) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -127,7 +128,7 @@ func (l *Leader) forget(p *Partition) {
 	}
 }
 
-// allPartitions returns the partitions of all groups.
+// allPartitions returns the share partitions of all groups on this broker.
 func (l *Leader) allPartitions() []*Partition {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -90,8 +90,8 @@ func (p *Partition) read() (*delivery.Partition, error) {
 	return delivery.New(snapshot, p.epoch)
 }
 
-// forgetStart removes the stored start offset of a group that left without using it, so that the next member chooses a
-// new one. It then closes the partition, or reloads its state if a member has arrived meanwhile.
+// forgetStart removes the stored start offset of a share group that left without using it, so that the next member
+// chooses a new one. It then closes the partition, or reloads its state if a member has arrived meanwhile.
 func (p *Partition) forgetStart(state *delivery.Partition) {
 	err := p.leader.cfg.Store.Forget(p.leader.ctx, p.key, state.Update(nil))
 	if err != nil {
@@ -126,8 +126,8 @@ func (p *Partition) firstOffset() (int64, error) {
 	return offset, err
 }
 
-// open installs the loaded state and wakes waiting fetches. It reports whether Leader.Resume was called while the state
-// was loading.
+// open installs the loaded delivery state and wakes waiting fetches. It reports whether Leader.Resume asked for pending
+// dead letters to be written while the state was loading.
 func (p *Partition) open(state *delivery.Partition) (resumed bool) {
 	l := p.log.Log()
 	p.mu.Lock()
@@ -143,8 +143,8 @@ func (p *Partition) open(state *delivery.Partition) (resumed bool) {
 	return resumed
 }
 
-// isOver reports whether the partition is closed or is about to forget its unused start, so that the next member needs
-// a new Partition.
+// isOver reports whether the share partition is closed, or is about to discard a start offset that its group never
+// used, so that the next member needs a new Partition.
 func (p *Partition) isOver() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -232,12 +232,14 @@ func (l *Leader) Acknowledge(key delivery.Key, member string, acks []delivery.Ac
 	return done
 }
 
-// limits returns the settings that apply to each partition.
+// limits returns the share group settings that apply to each partition: the delivery limit, the maximum number of
+// locks, and whether dead letters are written.
 func (s *Settings) limits() delivery.Limits {
 	return delivery.Limits{Deliveries: s.DeliveryLimit, Locks: int64(s.MaxLocks), DeadLetters: s.DeadLetters}
 }
 
-// release releases the records held by the member whose session has ended.
+// release releases the records held by the share group member whose session has ended. by is the action that is
+// recorded as the reason.
 func (p *Partition) release(ended *Session, by delivery.Action) {
 	s := p.leader.cfg.Settings(p.key.Group)
 	cause := event.Of(event.Delivery)

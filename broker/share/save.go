@@ -47,8 +47,8 @@ func (p *Partition) change(r pending, begin func() ([]delivery.Change, error)) {
 	}
 }
 
-// save stores the queued changes, one Update at a time, until none are left. Changes that arrive during a write are
-// combined into the next one.
+// save writes the queued changes of delivery state to the share coordinator, one update at a time, until none are left,
+// and notifies each waiting request. Changes that arrive during a write are combined into the next one.
 func (p *Partition) save() {
 	for {
 		all, changes, idle := p.nextChanges()
@@ -92,7 +92,8 @@ func (p *Partition) nextChanges() (all []pending, changes []delivery.Change, idl
 	return all, changes, false
 }
 
-// store writes changes to the Store, then applies them and emits events. If the write fails, the records stay with their members.
+// store writes changes of delivery state to the share coordinator, then applies them and emits events. If the write
+// fails, the records stay with their members; if the state is stale, it closes the partition.
 func (p *Partition) store(changes []delivery.Change, events []event.Event) error {
 	p.mu.Lock()
 	if p.state == nil {

@@ -189,7 +189,8 @@ func (s Searcher) Start(ctx context.Context, q Query) (*Run, error) {
 	return r, ctx.Err()
 }
 
-// selectPartitions sets r.partitions. A missing topic is an error only on the first page.
+// selectPartitions sets r.partitions to the partitions that the query selects. A missing topic is an error unless
+// resumed is true, which means that the search continues from a cursor.
 func (r *Run) selectPartitions(resumed bool) error {
 	for _, t := range r.topics {
 		if t.missing() && !resumed {
@@ -217,7 +218,7 @@ func (r *Run) partitionsOf(t *topic) (selected []*partition) {
 	return selected
 }
 
-// Record returns the record at an offset, in the form Whole.
+// Record returns the record at an offset of a partition, with its key, value and headers in full, as text and as base64.
 //
 // Errors: those of Start, ErrNotFound, or the reason why the offset cannot be read.
 func (s Searcher) Record(ctx context.Context, topic string, partition int32, offset int64) (*Record, error) {
@@ -277,7 +278,7 @@ func (w *warnings) list() []string {
 	return list
 }
 
-// omit adds a warning about records that the run skips permanently, once per cause, and marks the run as incomplete.
+// omit adds a warning about records that the search skips permanently, once per cause, and marks the search as incomplete.
 func (r *Run) omit(cause, format string, args ...any) {
 	r.omitted = true
 	r.warnings.add(cause, format, args...)

@@ -56,7 +56,9 @@ func TestJumpToATime(t *testing.T) {
 	})
 }
 
-// Markers have the broker's time, and the clocks of producers differ.
+// A search that starts at a time finds older records that follow newer ones in the log, such as transaction markers or
+// records from a fast clock. Without a search text, it gives up after LookAhead newer records and reports that it is
+// incomplete.
 func TestAJumpFindsEarlierTimesBehindLaterOnes(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.create("t", 1)
@@ -255,7 +257,8 @@ func TestRecordSaysWhyThereIsNone(t *testing.T) {
 	})
 }
 
-// A run that waits for its client holds no slot, and ends with its context.
+// A search that is blocked in its event callback does not hold the shared semaphore, so another search can complete. It
+// ends when its context is canceled.
 func TestAStalledSearchBlocksNoOther(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.create("t", 1)

@@ -40,7 +40,7 @@ const (
 	window = 64 << 10
 )
 
-// in reports whether text contains the needle, ignoring case, either literally or after JSON escapes are resolved.
+// in reports whether text contains the search string n, ignoring case, either literally or after JSON escapes are resolved.
 func (n *needle) in(text []byte) bool {
 	if n.inPlain(text) {
 		return true
@@ -145,7 +145,7 @@ func (n *needle) inByAnchor(text []byte) (found, decided bool) {
 	}
 }
 
-// sample counts the bytes of some of the texts, and moves the anchor to the needle's rarest byte.
+// sample adds the first bytes of every 512th text to the byte counts, and sets n.anchor to the index of the needle's rarest byte.
 func (n *needle) sample(text []byte) {
 	const every, limit = 512, 512
 	if n.texts++; n.texts%every != 1 {

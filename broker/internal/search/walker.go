@@ -9,8 +9,10 @@ import (
 // maxDepth is how deep a walker follows objects and arrays. It treats deeper ones like separate documents.
 const maxDepth = 1000
 
-// findInJSON returns the index in text at which the field's value ends, or -1. The JSON may have other bytes around it, as in
-// a line of a log, and there may be several documents. format is that of the schema from which text was decoded.
+// findInJSON looks in text for the field f with the wanted value, and returns the index at which the value ends, or -1.
+// The JSON may have other bytes around it, as in a line of a log, and there may be several documents. at tracks how
+// much of the field's path is matched, format is that of the schema from which text was decoded, and nesting limits the
+// levels of JSON encoded in strings.
 func (f *field) findInJSON(text []byte, at depths, format string, nesting int) int {
 	if nesting == 0 {
 		return -1
@@ -50,7 +52,8 @@ func (w *walker) next() byte {
 	return 0
 }
 
-// walk consumes one value, and reports whether it contains the field. If so, it stops after the field's value.
+// walk consumes one JSON value, and reports whether it contains the searched field with the wanted value. If so, it
+// stops after that value. at tracks how much of the field's path is matched.
 func (w *walker) walk(at depths) bool {
 	switch c := w.next(); c {
 	case '{', '[':
@@ -165,7 +168,8 @@ func (w *walker) readString() []byte {
 	return text
 }
 
-// isAvroType reports whether a name looks like the branch of a union, as in {"long": 5}. A path may leave these out.
+// isAvroType reports whether a JSON key looks like the type name of an Avro union branch, as in {"long": 5}. The field
+// path of a query may leave such keys out.
 func isAvroType(name []byte) bool {
 	switch string(name) {
 	case "boolean", "int", "long", "float", "double", "bytes", "string", "array", "map":

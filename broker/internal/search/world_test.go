@@ -77,7 +77,7 @@ func (w *world) begin(id string) *kgo.Client {
 	return client
 }
 
-// end ends a transaction and waits for its markers.
+// end commits or aborts the client's transaction, and sleeps briefly so that its markers are written.
 func (w *world) end(client *kgo.Client, how kgo.TransactionEndTry) {
 	w.Helper()
 	w.must(client.EndTransaction(w.Context(), how))
@@ -111,7 +111,8 @@ func (w *world) page(q Query) (records []*Record, end End) {
 	return records, end
 }
 
-// follow returns a function that waits for a few polls, and returns the events since its last call as text.
+// follow starts a search for q, calls between, reads the first page and then follows new records in the background. The
+// returned function waits for a few polls, and returns the events since its last call as text.
 func (w *world) follow(q Query, between func()) func() string {
 	q.Form = Brief
 	ctx, cancel := context.WithCancel(w.Context())

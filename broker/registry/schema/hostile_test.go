@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// Each of these pairs would take very long, or all memory, without a limit.
+// Backward ends for pairs of Avro or JSON schemas that could take very long or all memory: it reports TOO_COMPLEX for
+// huge unions and slow patterns, and no difference for equivalent recursive or large schemas.
 func TestLargePairs(t *testing.T) {
 	list := func(count int, format string) string {
 		var items []string

@@ -32,7 +32,9 @@ type publicFile struct {
 	Name, Dependency string
 }
 
-// TestPublicAnswers compares verdicts with public ones. The files are not part of the project.
+// The compatibility verdicts for at least 99% of the schema pairs in the -folder directory match those that public
+// collections have recorded from Confluent's registry. The files are not part of the project, and the test is skipped
+// without them.
 func TestPublicAnswers(t *testing.T) {
 	if *folder == "" {
 		t.Skip("make schemas FOLDER=... compares with public answers")
@@ -64,7 +66,8 @@ func TestPublicAnswers(t *testing.T) {
 	}
 }
 
-// readPairs reads a file of one of the collections.
+// readPairs reads a JSON file from one of two public collections of compatibility test cases, and returns the schema
+// kind and the schema pairs with their expected verdicts.
 func readPairs(t *testing.T, path string) (Kind, []publicPair) {
 	t.Helper()
 	data, err := os.ReadFile(path)

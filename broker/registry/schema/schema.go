@@ -127,7 +127,8 @@ func parse(kind Kind, text string, references []Named, strict bool) (*Schema, er
 	return &Schema{Kind: kind, language: parsed, references: &references}, nil
 }
 
-// CheckStored returns an error if a registry could not use the text, which is the canonical or the normalized one, after storing it.
+// CheckStored returns an error if a registry could not parse text again after storing it. text is the canonical or the
+// normalized text of s.
 func (s *Schema) CheckStored(text string) error {
 	again, err := ParseStored(s.Kind, text, *s.references)
 	if err != nil {
@@ -147,7 +148,8 @@ func (s *Schema) LegacyText(normalize bool) string {
 	return ""
 }
 
-// ResemblesLegacy reports whether the schema can be mistaken for the LegacyText of another one.
+// ResemblesLegacy reports whether s is a Protobuf schema that can be mistaken for the text that earlier releases, which
+// dropped custom options, stored for another schema.
 func (s *Schema) ResemblesLegacy() bool {
 	file, ok := s.language.(*protobuf.Schema)
 	return ok && file.ResemblesLegacy()
@@ -170,8 +172,8 @@ func (s *Schema) WithMessage(name string) (*Schema, error) {
 	return &Schema{Kind: s.Kind, language: chosen, references: s.references}, nil
 }
 
-// WithMessageOf is like WithMessage, but selects the Protobuf message that the payload of a stored record identifies.
-// For other kinds, it returns s.
+// WithMessageOf returns a schema whose Encode writes the Protobuf message that the message indexes in a stored record's
+// payload identify. For other kinds, it returns s.
 func (s *Schema) WithMessageOf(payload []byte) (*Schema, error) {
 	file, ok := s.language.(*protobuf.Schema)
 	if !ok {

@@ -123,7 +123,8 @@ func TestConvert(t *testing.T) {
 	}
 }
 
-// Clients for Python and Node register descriptors. The text that is stored for one must be a schema, too.
+// The canonical text of a serialized Protobuf descriptor, as clients for Python and Node register, keeps defaults,
+// parses to the same schema, and encodes records that the descriptor decodes.
 func TestTextOfADescriptor(t *testing.T) {
 	const text = `syntax = "proto2"; import "google/protobuf/api.proto";
 		message Part { optional string a = 1 [default = "x"]; map<string, Part> m = 2; optional google.protobuf.Api api = 3; }`
@@ -152,7 +153,8 @@ func TestUnknownFieldsAreRefused(t *testing.T) {
 	}
 }
 
-// With validateNewSchemas=false, a default need not match its type, but duplicate names are still rejected.
+// ParseStored rejects an Avro schema with a duplicate field, enum symbol or union branch, although it tolerates a
+// default that does not match its type. This is the behavior with validateNewSchemas=false.
 func TestAvroNamesThatRepeatAreAlwaysRefused(t *testing.T) {
 	for text, want := range map[string]string{
 		record(`{"name":"id","type":"int"},{"name":"id","type":"long"}`): `the field "id" is there twice`,

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// The expected texts are the responses of Confluent's registry.
+// The canonical and normalized texts of parsed schemas equal those in the responses of Confluent's registry, and
+// normalizing again changes nothing.
 func TestTexts(t *testing.T) {
 	const shop = `// An order.
 syntax = 'proto3';
@@ -262,7 +263,8 @@ func TestReferences(t *testing.T) {
 	}
 }
 
-// Clients such as Confluent's Python client register Protobuf as a descriptor.
+// A Protobuf schema that is sent as a serialized descriptor, as by Confluent's Python client, can be formatted as text
+// and decodes a record of a nested message.
 func TestDescriptor(t *testing.T) {
 	text := message("int32 id = 1;\n  Item item = 2;\n\n  message Item {\n    string name = 1;\n  }")
 	descriptor := parsed(t, Protobuf, text).Formatted("serialized")

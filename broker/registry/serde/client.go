@@ -59,8 +59,8 @@ type Place struct {
 	Life [16]byte
 }
 
-// Subject returns the name under which serializers register the schemas of the place: the topic with -key or -value
-// appended. Source: TopicNameStrategy.
+// Subject returns the name under which serializers register the schemas of the topic's keys or values: the topic with
+// -key or -value appended. Source: TopicNameStrategy.
 func (p Place) Subject() string {
 	if p.Key {
 		return p.Topic + "-key"
@@ -130,8 +130,9 @@ func (c *Client) Get(ctx context.Context, path string, into any) error {
 	return c.do(ctx, http.MethodGet, path, nil, into)
 }
 
-// Schema returns the parsed schema with the given id for the subject of a place. It caches schemas, and errors for a
-// few seconds. Source: CachedSchemaRegistryClient.getSchemaBySubjectAndId.
+// Schema returns the parsed schema with the given id for the topic keys or values that at identifies, fetching it from
+// the registry if necessary. It caches schemas, and errors for a few seconds. Source:
+// CachedSchemaRegistryClient.getSchemaBySubjectAndId.
 func (c *Client) Schema(ctx context.Context, at Place, id int) (*schema.Schema, error) {
 	c.mu.Lock()
 	found := c.known[cacheKey{at, id}]
@@ -160,7 +161,7 @@ func (c *Client) remember(key cacheKey, one *cacheEntry) {
 	c.known[key] = one
 }
 
-// parse fetches the schemas that one references, and parses it with them.
+// parse fetches the schemas that the schema one references from the registry, and returns one parsed with them.
 func (c *Client) parse(ctx context.Context, one *stored) (*schema.Schema, error) {
 	if one.Kind == "" {
 		one.Kind = schema.Avro

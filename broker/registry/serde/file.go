@@ -16,8 +16,9 @@ type File struct {
 	Imports []*File
 }
 
-// RegisterFile is like Register, for a Protobuf file. It first registers each import, with its path as the subject, as
-// Confluent's serializers do. Source: DefaultReferenceSubjectNameStrategy.
+// RegisterFile registers a Protobuf file under a subject, unless it is already there, and returns its schema id. It
+// first registers each import, with its path as the subject, as Confluent's serializers do. Source:
+// DefaultReferenceSubjectNameStrategy.
 func (c *Client) RegisterFile(ctx context.Context, subject string, file *File) (id int, err error) {
 	request, err := c.registerImports(ctx, file, map[*File]schema.Number{})
 	if err != nil {
@@ -26,7 +27,8 @@ func (c *Client) RegisterFile(ctx context.Context, subject string, file *File) (
 	return c.register(ctx, subject, request)
 }
 
-// registerImports registers the imports that have no version yet, and returns the request that registers the file itself.
+// registerImports recursively registers the file's imports that are not yet in versions, and records their version
+// numbers there. It returns the request that registers the file itself.
 func (c *Client) registerImports(ctx context.Context, file *File, versions map[*File]schema.Number) (stored, error) {
 	request := stored{Kind: schema.Protobuf, Text: file.Text}
 	for _, imported := range file.Imports {

@@ -36,8 +36,8 @@ func (e *end) Apply(b shard.Batch) error {
 	return nil
 }
 
-// Lead sets p as the local replica of the partition, whose topic has the given id. It is called when this node has
-// opened the replica.
+// Lead sets p as the local replica of the _schemas partition, whose topic has the given id. It is called when this node
+// has opened the replica.
 func (l *Leader) Lead(topic [16]byte, p shard.Partition) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -45,7 +45,8 @@ func (l *Leader) Lead(topic [16]byte, p shard.Partition) {
 	l.partition = p
 }
 
-// Resign stops following the partition. It must be called before the replica is closed.
+// Resign detaches l from the local replica of the _schemas partition, and stops reading it. It must be called before
+// the replica is closed.
 func (l *Leader) Resign() {
 	l.mu.Lock()
 	following := l.shard
@@ -57,7 +58,8 @@ func (l *Leader) Resign() {
 	}
 }
 
-// follow returns the topic id, the local replica, and the shard that tracks its end offset, which it opens on first use.
+// follow returns the id of the _schemas topic, its local replica, and the state machine s that tracks the replica's
+// committed end offset, which it opens on first use.
 //
 // Errors: NOT_COORDINATOR if this node has no replica.
 func (l *Leader) follow() (topic [16]byte, p shard.Partition, s *shard.Shard[*end], err error) {
@@ -75,8 +77,8 @@ func (l *Leader) follow() (topic [16]byte, p shard.Partition, s *shard.Shard[*en
 // errOutdated means that records were committed that the registry has not read.
 var errOutdated = errors.New("the registry has not read all records")
 
-// Do appends the records of r, provided that nothing was committed after r.After, and returns the committed batches
-// after that position.
+// Do appends the records of r to the _schemas topic, provided that nothing was committed after r.After, and returns
+// committed batches after that position. The result's Appended field reports whether it appended them.
 //
 // Errors: NOT_COORDINATOR and other transient errors during a leader election. After such an error, the records may or
 // may not have been stored.

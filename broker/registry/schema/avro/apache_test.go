@@ -35,7 +35,8 @@ type response struct {
 	}
 }
 
-// TestApacheAvro compares records, stored texts and verdicts on changed schemas with those of Apache Avro's Java library.
+// For random Avro schemas, the encoded records and canonical texts match those of Apache Avro's Java library, and both
+// accept or reject the same mutated schemas. The test is skipped without -classpath.
 func TestApacheAvro(t *testing.T) {
 	if *classpath == "" {
 		t.Skip("make avro-compare compares with Apache Avro")
@@ -79,7 +80,9 @@ func TestApacheAvro(t *testing.T) {
 		len(trials), values, len(changed), refused, failed)
 }
 
-// compare checks Apache Avro's response to a trial, and returns the number of values.
+// compare fails the test unless Apache Avro's response got has the same canonical text and encoded values as this
+// package produces for the random schema one, and its encodings decode correctly. It returns the number of values
+// compared.
 func (one trial) compare(t *testing.T, asked request, got response) int {
 	t.Helper()
 	if got.Error != "" || got.Text != one.schema.Canonical() || len(got.Values) != len(one.samples) {
@@ -95,7 +98,7 @@ func (one trial) compare(t *testing.T, asked request, got response) int {
 	return len(got.Values)
 }
 
-// change returns the schema with one attribute removed, replaced or added.
+// change returns the text of the random schema one with a random attribute removed, replaced or added.
 func (one trial) change(t *testing.T) string {
 	t.Helper()
 	root, err := ordered.Commented.Parse(one.text)
@@ -133,7 +136,7 @@ func objectsIn(value *ordered.Value) (objects []*ordered.Value) {
 	return objects
 }
 
-// askApache runs one JVM for all requests.
+// askApache passes all requests to Apache Avro's Java library in a single JVM, and returns one response for each.
 func askApache(t *testing.T, requests []request) []response {
 	t.Helper()
 	input, err := json.Marshal(requests)

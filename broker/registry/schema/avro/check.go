@@ -174,7 +174,7 @@ func (d *defaults) record(of *node, value *ordered.Value) bool {
 	return true
 }
 
-// finite reports whether the default of a float or double is anything but NaN or an infinity, as floatDefault returns them.
+// finite reports whether the default of a float or double is anything but one of the strings "NaN", "Infinity" and "-Infinity".
 func finite(value *ordered.Value) bool {
 	return value.Kind != ordered.String || !slices.Contains([]string{"NaN", "Infinity", "-Infinity"}, value.Content)
 }

@@ -84,7 +84,8 @@ func TestVerdictsAndStoredTexts(t *testing.T) {
 	}
 }
 
-// A mistake in a stored schema matters only for the records that it affects.
+// A stored Avro schema with invalid names and an invalid default still encodes and decodes records. Only a record that
+// needs the default fails.
 func TestStoredSchemaWithMistakes(t *testing.T) {
 	s, err := Parse(record("a-b", `{"name":"c-d","type":"int","default":"x"}`), nil, false)
 	if err != nil {

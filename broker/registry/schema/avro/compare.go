@@ -77,7 +77,8 @@ func (c *comparison) shorten(found []difference.Difference) []difference.Differe
 	return found
 }
 
-// admit counts the work for a new pair, and reports whether it is within the limits.
+// admit counts the work for comparing a new pair of reader and writer types, and reports whether the comparison is
+// still within its limits. If not, c.exceeded names the limit.
 func (c *comparison) admit(both pair, path string) bool {
 	if c.exceeded != "" {
 		return false

@@ -118,7 +118,7 @@ func (d *decoder) sized() ([]byte, error) {
 	return d.take(length)
 }
 
-// position reads the index of a symbol or a branch.
+// position reads the index of an enum symbol or a union branch, and returns an error unless it is in [0, count).
 func (d *decoder) position(of *node, count int) (int, error) {
 	position, err := d.integer(32)
 	if err == nil && (position < 0 || position >= int64(count)) {

@@ -23,7 +23,8 @@ func inField(name string, err error) error {
 	return &pathError{field: name, err: err}
 }
 
-// inItem is like inField, for an index of an array or a key of a map.
+// inItem wraps err with the array index or map key at which it occurred. A limit error concerns the whole record and is
+// returned unchanged.
 func inItem(key string, err error) error {
 	if isLimit(err) {
 		return err

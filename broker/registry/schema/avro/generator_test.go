@@ -72,7 +72,7 @@ func (g *generator) shape(depth int) shape {
 	return g.branch(depth)
 }
 
-// branch returns any shape but a union.
+// branch returns a random Avro type other than a union, nested at most depth levels.
 func (g *generator) branch(depth int) shape {
 	switch choice := g.IntN(12); {
 	case choice < 4 && depth > 0:
@@ -85,7 +85,8 @@ func (g *generator) branch(depth int) shape {
 	return pick(g, g.integer, g.integer, g.float, g.text, g.binary, g.decimal, g.enum, g.constant)()
 }
 
-// name returns a new name, and the attributes that define it. Types have a namespace, so that they can be used in any other.
+// name returns a new full name for an Avro type, and the JSON attributes that define it. Types have a namespace, so
+// that they can be used in any other.
 func (g *generator) name() (full, attributes string) {
 	g.count++
 	space, local := pick(g, "x", "x.y"), "T"+strconv.Itoa(g.count)
@@ -99,7 +100,7 @@ func (g *generator) extras() string {
 		`,"p":{"z":1.50,"a":[1e7]}`, " /* note */ ", "// note\n")
 }
 
-// define makes a named shape available to later ones.
+// define registers the named Avro type one, so that types generated later can refer to it by name, and returns it.
 func (g *generator) define(one shape) shape {
 	use := one
 	use.text = strconv.Quote(one.label)
@@ -248,7 +249,8 @@ func (g *generator) wrap(label string, value *ordered.Value) *ordered.Value {
 	return wrapper
 }
 
-// union returns a union that begins with the given branches. At the greatest depth its values have the first branch.
+// union returns a random Avro union type that begins with the given branches. Its sample values use the first branch
+// once their nesting depth is exhausted.
 func (g *generator) union(depth int, branches ...shape) shape {
 	for range 1 + g.IntN(4) {
 		defined := len(g.named)
@@ -317,7 +319,7 @@ func (g *generator) record(depth int) shape {
 	return g.define(self)
 }
 
-// fieldShape returns the type of a field, which may contain its own record.
+// fieldShape returns a random Avro type for a field of the record self. It may contain self, in a union or a collection.
 func (g *generator) fieldShape(depth int, self shape) shape {
 	switch g.IntN(10) {
 	case 0:

@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// doubling returns a record whose size doubles with each level. The format wraps the type of each field, and can add attributes.
+// doubling returns an Avro record schema that is nested levels deep, and whose expanded size doubles with each level.
+// leaf is the type of the innermost field. The format wraps the type of each other field, and can add attributes.
 func doubling(levels int, leaf, format string) string {
 	text := record("R0", `{"name":"x","type":`+leaf+`}`)
 	for i := 1; i <= levels; i++ {
@@ -55,7 +56,7 @@ func wantError(t *testing.T, err error, want string) {
 	}
 }
 
-// chain returns a union of records, each of which contains the next one.
+// chain returns an Avro union schema of count+1 records, each of which but the last contains the next one.
 func chain(count int) string {
 	return union(list(count, record("R%[1]d", `{"name":"a","type":"R%[2]d"}`)), record(fmt.Sprint("R", count), ""))
 }
@@ -138,7 +139,8 @@ func TestLimitsOfRecords(t *testing.T) {
 	}
 }
 
-// Each level of these values fits two records until its last field, so trying all combinations would never end.
+// Encoding and decoding a value with 150 nested Avro unions takes bounded work, although each level fits two records
+// until its last field. A value that fits no branch gets a short error.
 func TestNestedUnionsTakeLittleWork(t *testing.T) {
 	allocatesAtMost(t, 300)
 	const next = `{"name":"next","type":["null","A","B"]}`
@@ -153,7 +155,8 @@ func TestNestedUnionsTakeLittleWork(t *testing.T) {
 	}
 }
 
-// A value that is too long to try against the other branches is shown with its branch name, which is always correct.
+// Decode shows an Avro union value that is too long to try against the other branches with its branch name, which is
+// always correct.
 func TestLongValueIsNamed(t *testing.T) {
 	s := parsed(t, `["string","bytes"]`)
 	value := `{"string":"` + strings.Repeat("x", maxBareBytes) + `"}`

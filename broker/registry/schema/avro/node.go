@@ -57,7 +57,7 @@ func (n *node) floating() bool {
 	return n.kind == "float" || n.kind == "double"
 }
 
-// label returns the name of the type as a branch of a union.
+// label returns the name that identifies the Avro type as a branch of a union: its full name, or its kind if it has no name.
 func (n *node) label() string {
 	return cmp.Or(n.name.full(), n.kind)
 }
@@ -83,7 +83,7 @@ type builder struct {
 	err       error
 }
 
-// add records a new node and returns it.
+// add appends the Avro type n to b.nodes and returns it.
 func (b *builder) add(n *node) *node {
 	b.nodes = append(b.nodes, n)
 	return n

@@ -13,7 +13,7 @@ import (
 	"github.com/oncelog/oncelog/broker/registry/schema/ordered"
 )
 
-// bits returns the width of an int, long, float or double.
+// bits returns the width in bits, 32 or 64, of an Avro int, long, float or double.
 func (n *node) bits() int {
 	if n.kind == "int" || n.kind == "float" {
 		return 32
@@ -28,7 +28,8 @@ type amount struct {
 	scale    int64
 }
 
-// parseAmount parses a JSON number exactly. It returns false for NaN, the infinities, and exponents of more than 32 bits.
+// parseAmount parses a JSON number into an exact decimal. It returns false for NaN, the infinities, and exponents of
+// more than 32 bits.
 func parseAmount(text string) (amount, bool) {
 	text, negative := strings.CutPrefix(text, "-")
 	var exponent int64
@@ -53,7 +54,8 @@ func (a amount) reduced() amount {
 	return amount{a.negative, digits, a.scale - int64(len(a.digits)-len(digits))}
 }
 
-// unscaled returns the amount times 10 to the power of scale, as a whole number of at most precision digits.
+// unscaled returns the decimal a times 10 to the power of scale, as the text of a whole number. It returns an error if
+// that leaves a fraction or has more than precision digits.
 func (a amount) unscaled(precision int, scale int64) (string, error) {
 	a = a.reduced()
 	switch {
@@ -84,7 +86,8 @@ func (a amount) String() string {
 	return strings.TrimSuffix(a.sign()+digits[:point]+"."+digits[point:], ".")
 }
 
-// parseInteger reads an int or long. A whole number may be written with a point or an exponent.
+// parseInteger converts the JSON number value to the Avro type of, an int or long. A whole number may be written with a
+// point or an exponent; a fraction or an overflow is an error.
 func parseInteger(of *node, value *ordered.Value) (int64, error) {
 	if number, err := strconv.ParseInt(value.Content, 10, of.bits()); err == nil {
 		return number, nil
@@ -99,7 +102,7 @@ func parseInteger(of *node, value *ordered.Value) (int64, error) {
 	return 0, fmt.Errorf("%w, which is a whole number of %d bits", wrongType(of, value), of.bits())
 }
 
-// parseFloat reads a float or double. Only NaN and the infinities may be strings.
+// parseFloat converts a JSON value to the Avro type of, a float or double. Only NaN and the infinities may be strings.
 func parseFloat(of *node, value *ordered.Value) (float64, error) {
 	switch value.Content {
 	case "NaN":

@@ -24,7 +24,8 @@ func outline(of *node) string {
 	return printer{normalized: true, outline: true}.definition(of, "").Write(ordered.Double)
 }
 
-// tree returns the JSON value that printed serializes.
+// tree returns the Avro schema root as a JSON value, in normalized form if normalized is set. Types whose full names
+// are in outside are written only by name.
 func tree(root *node, outside []string, normalized bool) *ordered.Value {
 	p := printer{known: map[string]bool{}, normalized: normalized}
 	for _, one := range outside {
@@ -134,7 +135,8 @@ func (p printer) field(one *field, space string) *ordered.Value {
 	return object
 }
 
-// doc copies the "doc" attribute from source to object, except in an outline. Like Apache Avro, it drops one that is not a string.
+// doc copies the "doc" attribute from source to object, unless p.outline is set to omit docs. Like Apache Avro, it
+// drops one that is not a string.
 func (p printer) doc(object, source *ordered.Value) {
 	if doc := source.At("doc"); doc.Kind == ordered.String && !p.outline {
 		object.Add("doc", doc)

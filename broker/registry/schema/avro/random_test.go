@@ -8,7 +8,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/testseed"
 )
 
-// shows reports whether the output of Decode is a value, apart from the names of branches that it omits.
+// shows reports whether got, the output of Decode, equals the generated value want, except that got may omit the
+// objects that name a union's branch.
 func (g *generator) shows(got, want *ordered.Value) bool {
 	if g.wrappers[want] && g.shows(got, want.Members[0].Value) {
 		return true
@@ -36,7 +37,8 @@ func newTrial(t *testing.T, seed uint64, number int) trial {
 	return one
 }
 
-// checkDecode checks that payload decodes to value, and that the output encodes to the bytes want.
+// checkDecode fails the test unless payload decodes to value with the random schema one, and the decoded JSON encodes
+// to the bytes want.
 func (one trial) checkDecode(t *testing.T, payload []byte, value sample, want []byte) {
 	t.Helper()
 	text, err := one.schema.Decode(payload)

@@ -30,8 +30,8 @@ func (e *encoder) union(of *node, value *ordered.Value) error {
 	return e.write(of.branches[chosen.branch], value)
 }
 
-// choose returns the branch of a union for a value. tried reports whether it has test-encoded the value with that
-// branch, which it skips if there is only one candidate.
+// choose returns the branch of the union of for a value, or a choice with an error if none or several fit. tried
+// reports whether it has test-encoded the value with that branch, which it skips if there is only one candidate.
 func (e *encoder) choose(of *node, value *ordered.Value) (chosen choice, tried bool) {
 	named := -1
 	if len(value.Members) == 1 && !e.inDefault {
@@ -155,7 +155,8 @@ func (e *noBranchError) Error() string {
 	return text
 }
 
-// brief returns an error without the causes of nested unions, whose number could grow with each level.
+// brief returns err without the per-branch causes of a value that fits no branch of a union, whose number could grow
+// with each nested union. Other errors keep their text.
 func brief(err error) error {
 	switch err := err.(type) {
 	case *pathError:

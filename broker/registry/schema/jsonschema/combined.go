@@ -24,7 +24,8 @@ func (c *comparison) combinations(old, next *node) (found []change) {
 	return found
 }
 
-// distinct returns parts without those that duplicate an earlier part's text.
+// distinct returns the subschemas in parts without those that duplicate an earlier one's text. If the comparison's work
+// limit is reached, it returns parts unchanged.
 func (c *comparison) distinct(parts []*node) (found []*node) {
 	seen := map[string]bool{}
 	for _, part := range parts {

@@ -48,8 +48,8 @@ func (s *Schema) Backward(writer *Schema) (found []difference.Difference) {
 	return found
 }
 
-// compare returns the incompatible changes from old to next. For recursive schemas, it repeats the comparison until its
-// assumptions about them hold. If it exceeds maxSteps, it returns TOO_COMPLEX.
+// compare returns the incompatible changes from the JSON Schema old to next. For recursive schemas, it repeats the
+// comparison until its assumptions about them hold. If it exceeds maxSteps, it returns TOO_COMPLEX.
 func compare(old, next *node) []change {
 	c := &comparison{}
 	for {
@@ -107,7 +107,8 @@ func (c *comparison) compatible(old, next *node) bool {
 	return len(c.schemas(old, next)) == 0
 }
 
-// under returns a copy of changes with step prepended to their paths. Long paths count toward the step limit.
+// under returns a copy of changes with the path segment step prepended to their paths. Long paths count toward the
+// comparison's work limit, at which the copy is cut short.
 func (c *comparison) under(step string, changes []change) []change {
 	moved := make([]change, 0, len(changes))
 	for _, one := range changes {

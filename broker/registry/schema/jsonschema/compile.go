@@ -22,15 +22,16 @@ type compiler struct {
 	entered  map[*resource]bool
 }
 
-// compile returns the rule for the top-level schema, or the first error in it. If expressions is nil, regular
-// expressions are only checked for syntax.
+// compile returns the validation rule for the top-level JSON Schema of x, or the first error in it. If expressions is
+// nil, regular expressions are only checked for syntax.
 func compile(x *index, expressions *patterns) (*rule, error) {
 	c := &compiler{index: x, rules: map[*ordered.Value]*rule{}, patterns: expressions, entered: map[*resource]bool{}}
 	top := c.rule(x.top.root)
 	return top, c.err
 }
 
-// at compiles a subschema, with step added to the path for error messages. It returns nil if schema is nil.
+// at compiles a subschema into a validation rule, with the segment step added to the path for error messages. It
+// returns nil if schema is nil.
 func (c *compiler) at(step string, schema *ordered.Value) *rule {
 	if schema == nil {
 		return nil
@@ -41,7 +42,7 @@ func (c *compiler) at(step string, schema *ordered.Value) *rule {
 	return compiled
 }
 
-// list compiles the array of schemas under keyword.
+// list compiles the array of subschemas under keyword, and returns a validation rule for each.
 func (c *compiler) list(schema *ordered.Value, keyword string) (rules []*rule) {
 	for i, item := range c.get(schema, keyword, ordered.Array).Items {
 		rules = append(rules, c.at(keyword+"/"+strconv.Itoa(i), item))
@@ -71,7 +72,8 @@ func (c *compiler) rule(schema *ordered.Value) *rule {
 	return r
 }
 
-// enter compiles the dynamic anchors of a resource, once, because a reference from any other resource can resolve to them.
+// enter compiles the subschemas with dynamic anchors in the JSON Schema resource in, once, because a reference from any
+// other resource can resolve to them.
 func (c *compiler) enter(in *resource) {
 	if in == nil || c.entered[in] {
 		return

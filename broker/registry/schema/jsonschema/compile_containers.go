@@ -67,7 +67,8 @@ func (c *compiler) contains(schema *ordered.Value, draft int) check {
 	}
 }
 
-// items compiles items, prefixItems and additionalItems.
+// items returns the validation check for the JSON Schema keywords items, prefixItems and additionalItems, or nil if
+// they constrain nothing.
 func (c *compiler) items(schema *ordered.Value, draft int) check {
 	var first []*rule
 	others := "items"
@@ -181,7 +182,8 @@ type properties struct {
 	others   *rule   // nil if other properties are unconstrained
 }
 
-// properties compiles properties, patternProperties and additionalProperties.
+// properties returns the validation check for the JSON Schema keywords properties, patternProperties and
+// additionalProperties, or nil if they constrain nothing.
 func (c *compiler) properties(schema *ordered.Value) check {
 	named, matched := c.get(schema, "properties", ordered.Object).Members, c.get(schema, "patternProperties", ordered.Object).Members
 	others := c.at("additionalProperties", schema.Get("additionalProperties"))

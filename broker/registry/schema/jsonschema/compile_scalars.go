@@ -119,7 +119,8 @@ func (c *compiler) multipleOf(schema *ordered.Value) check {
 	}
 }
 
-// count returns the integer value of a keyword, or otherwise if it is missing. It records an error if the value is not an integer.
+// count returns the integer value of a keyword, or the fallback value otherwise if it is missing. It records an error
+// if the value is not an integer.
 func (c *compiler) count(schema *ordered.Value, keyword string, otherwise int) int {
 	if schema.Get(keyword) == nil {
 		return otherwise
@@ -131,7 +132,8 @@ func (c *compiler) count(schema *ordered.Value, keyword string, otherwise int) i
 	return int(min(max(count, -1), math.MaxInt32))
 }
 
-// size compiles a limit on the length of a string, an array or an object.
+// size compiles a keyword such as maxLength or minItems into a check of the length of a string, an array or an object.
+// unit names what is counted, for the violation's message.
 func (c *compiler) size(schema *ordered.Value, keyword, unit string) check {
 	limit, isMax := c.count(schema, keyword, 0), strings.HasPrefix(keyword, "max")
 	return func(v *validation, value *ordered.Value, _ evaluated) *violation {

@@ -19,8 +19,9 @@ var (
 	relativeForm = lazy.Regexp(`^(0|[1-9]\d*)(#|(/([^~/]|~[01])*)*)$`)
 )
 
-// formatCheck returns a function that reports whether a string has a format. It returns nil if Confluent's serializers do not check
-// the format in this draft. From 2019-09 on, all formats are only annotations. Source: SpecificationVersion of everit-json-schema.
+// formatCheck returns a function that reports whether a string has the named JSON Schema format, such as "email". It
+// returns nil if Confluent's serializers do not check the format in this draft. From 2019-09 on, all formats are only
+// annotations. Source: SpecificationVersion of everit-json-schema.
 func formatCheck(name string, draft int) func(string) bool {
 	for _, format := range []struct {
 		name        string

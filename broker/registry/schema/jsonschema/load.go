@@ -79,7 +79,7 @@ func (p *position) get(value *ordered.Value, keyword string, kind ordered.Kind) 
 	return value.At(keyword)
 }
 
-// at loads a subschema, with step added to the path for error messages. It returns nil if value is nil.
+// at loads a subschema into a node, with the segment step added to the path for error messages. It returns nil if value is nil.
 func (l *loader) at(step string, value *ordered.Value) *node {
 	if value == nil {
 		return nil
@@ -248,7 +248,8 @@ func (l *loader) array(one *node, value *ordered.Value) {
 	l.others(one, others, "Items")
 }
 
-// others loads the schemas for additional and unevaluated items or properties into one. what is "Items" or "Properties".
+// others loads the subschemas for additional and unevaluated items or properties into the node one. what is "Items" or
+// "Properties".
 func (l *loader) others(one *node, additional *ordered.Value, what string) {
 	one.additional = l.at("additional"+what, additional)
 	if one.additional != nil && one.additional.kind == "true" {

@@ -37,7 +37,7 @@ func (n *node) combined() bool {
 	return n.kind == "allOf" || n.kind == "anyOf" || n.kind == "oneOf"
 }
 
-// free reports whether the schema accepts every value.
+// free reports whether the schema is true or has no keywords, and so accepts every value.
 func (n *node) free() bool {
 	return n.kind == "true" || n.kind == "empty"
 }

@@ -60,7 +60,8 @@ func (d decimal) isMultipleOf(other decimal) bool {
 	return dividend.Mod(dividend.Mul(dividend, scale), divisor).Sign() == 0
 }
 
-// identity returns the same text for equal values, such as 1 and 1.0.
+// identity returns a text for a JSON value that is the same for equal values, such as 1 and 1.0, or objects with their
+// keys in another order.
 func identity(value *ordered.Value) string {
 	return value.Sorted().Write(func(number string) string {
 		d := parseDecimal(number)

@@ -115,7 +115,8 @@ func size(expression *syntax.Regexp) int {
 	return total
 }
 
-// match reports whether the text contains a match. It adds the time of backtracking to spent.
+// match reports whether the text contains a match of the regular expression. It adds the time of backtracking to spent.
+// It returns an error if the expression is unsupported, or exceeds its time or memory limit.
 func (p *pattern) match(text string, spent *time.Duration) (bool, error) {
 	if p.err != nil {
 		return false, p.err

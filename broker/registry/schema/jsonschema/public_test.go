@@ -12,7 +12,8 @@ import (
 
 var suite = flag.String("suite", "", "a checkout of json-schema-org/JSON-Schema-Test-Suite")
 
-// TestOfficialSuite runs the required tests of each draft. The files are not part of the project.
+// For each draft, validation gives the expected verdict in at least 99% of the required tests of the official JSON
+// Schema Test Suite. The files are not part of the project, and the test is skipped without -suite.
 func TestOfficialSuite(t *testing.T) {
 	if *suite == "" {
 		t.Skip("make json-schemas SUITE=... runs the official tests of JSON Schema")
@@ -38,7 +39,7 @@ func TestOfficialSuite(t *testing.T) {
 	}
 }
 
-// readRemotes returns the schemas that the tests of a draft refer to, under the names that they use.
+// readRemotes returns the texts of the schemas that a draft's tests in the official JSON Schema Test Suite refer to, keyed by URL.
 func readRemotes(t *testing.T, draft string) map[string]string {
 	remotes := map[string]string{}
 	files := os.DirFS(filepath.Join(*suite, "remotes"))

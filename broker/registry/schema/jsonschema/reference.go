@@ -55,7 +55,8 @@ func (x *index) addDocument(root *ordered.Value, base string, draft int) *resour
 	return x.within[root]
 }
 
-// add records the ids and anchors in a schema, and the resource that each part of it belongs to.
+// add recursively indexes the ids and anchors in the JSON Schema value, and records the schema resource that each
+// subschema belongs to, starting with in.
 func (x *index) add(value *ordered.Value, in *resource) {
 	for _, item := range value.Items {
 		x.add(item, in)
@@ -120,7 +121,8 @@ func put(names *map[string]*ordered.Value, name string, value *ordered.Value) {
 	(*names)[name] = value
 }
 
-// resourceOf returns the resource that a schema belongs to.
+// resourceOf returns the JSON Schema resource, a document or a part with its own id, that the subschema value belongs
+// to. The default is the top-level one.
 func (x *index) resourceOf(value *ordered.Value) *resource {
 	return cmp.Or(x.within[value], x.top)
 }

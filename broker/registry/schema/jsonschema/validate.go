@@ -70,7 +70,8 @@ type validation struct {
 	err          error // a limit was reached, so there is no verdict
 }
 
-// validate returns an error if a record of the given size in bytes is not valid, or if that cannot be decided.
+// validate returns an error if the JSON record violates the compiled schema r, or if a limit prevents a verdict. size,
+// the record's length in bytes, sets the work limit.
 func (r *rule) validate(record *ordered.Value, size int) error {
 	v := &validation{steps: baseSteps + stepsPerByte*size}
 	found := v.apply(r, record, nil)
@@ -124,7 +125,8 @@ func (v *validation) apply(r *rule, value *ordered.Value, seen evaluated) *viola
 	return nil
 }
 
-// matches reports whether a text contains a match of a pattern.
+// matches reports whether text contains a match of the regular expression p. If the pattern is unsupported or a limit
+// is exceeded, it stops the validation with an error.
 func (v *validation) matches(p *pattern, text string) bool {
 	if !v.spend(1 + len(text)/16 + len(text)*p.instructions/4096) {
 		return false

@@ -152,7 +152,8 @@ func TestReferencesAreNeverFetched(t *testing.T) {
 	}
 }
 
-// Earlier releases stored these. They can still be parsed and compared, and their records can be read.
+// A JSON Schema with an invalid pattern, keyword value or reference fails Check, but can still be parsed and compared,
+// and its records can be read, because earlier releases stored such schemas.
 func TestMistakesOfNewSchemas(t *testing.T) {
 	for text, want := range map[string]string{
 		`{"pattern":"("}`:                        `"(" is not a regular expression`,
@@ -188,7 +189,8 @@ func TestLookaheadsCoverProperties(t *testing.T) {
 	}
 }
 
-// A limit ends the validation without a verdict, also below "not".
+// JSON Schema validation fails with an explanatory error when it reaches a limit on branches, recursion, pattern time
+// or digits, or an unsupported pattern. An enclosing "not" does not turn that into success.
 func TestLimitsOfValidation(t *testing.T) {
 	var doubling strings.Builder
 	for i := range 60 {
@@ -219,7 +221,8 @@ func TestLimitsOfSchemas(t *testing.T) {
 	}
 }
 
-// Parsing these expressions would take minutes.
+// Case-insensitive patterns with many wide character ranges, which would take minutes to parse, make validation fail as
+// too large and comparison report TOO_COMPLEX. A small such pattern works.
 func TestWideRangesWithoutCase(t *testing.T) {
 	var wide strings.Builder
 	for i := range 20 {

@@ -87,7 +87,7 @@ func (v *Value) JSON() string {
 	return v.Write(func(number string) string { return number })
 }
 
-// Write is like JSON, but formats each number with the function number, such as Double.
+// Write returns the JSON text of v without white space, with each number formatted by the function number, such as Double.
 func (v *Value) Write(number func(string) string) string {
 	var out strings.Builder
 	v.write(&out, number)

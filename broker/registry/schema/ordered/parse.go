@@ -187,7 +187,7 @@ func (p *parser) object(depth int) (*Value, error) {
 	return object, nil
 }
 
-// key reads a key and its colon.
+// key consumes a JSON object key and its colon, and returns the unescaped key.
 func (p *parser) key() (string, error) {
 	if !p.next(`"`) {
 		return "", p.expected("a key in double quotes")
@@ -199,7 +199,7 @@ func (p *parser) key() (string, error) {
 	return key, err
 }
 
-// text reads the rest of a string after its opening quote.
+// text consumes the rest of a JSON string after its opening quote, and returns its unescaped content.
 func (p *parser) text() (string, error) {
 	var out []byte
 	for {

@@ -169,8 +169,8 @@ func (b *budget) costOf(d protoreflect.Descriptor) int64 {
 
 const anyName = "google.protobuf.Any"
 
-// packed adds to the budget the cost of the messages inside each Any of the decoded message m. The library would unpack
-// them without a limit.
+// packed adds to the memory budget the estimated cost of the messages inside each Any of the decoded message m, and
+// returns an error if a limit is exceeded. The library would unpack them without a limit.
 func (b *budget) packed(m protoreflect.Message, depth int) (err error) {
 	if m.Descriptor().FullName() == anyName {
 		return b.unpack(m, depth)

@@ -51,7 +51,7 @@ func (s *fileSet) outermost() message {
 	return message{&descriptorpb.DescriptorProto{NestedType: s.root.FileDescriptorProto().MessageType}, s.root, s}
 }
 
-// types returns the differences between the nested messages of old and next. Enums may change in any way.
+// types returns the incompatible differences between the nested Protobuf messages of old and next. Enums may change in any way.
 func (c comparison) types(old, next message, path string) (found []difference.Difference) {
 	before, others := old.nested(), next.nested()
 	for _, name := range slices.Sorted(maps.Keys(before)) {
@@ -130,7 +130,8 @@ func (c comparison) messages(old, next message, path string) []difference.Differ
 	return append(found, c.types(old, next, path)...)
 }
 
-// exclusive returns a difference for each oneof of after that contains fields which could be set together in before.
+// exclusive returns an incompatibility for each oneof in the new message's fields, after, that contains fields which
+// could be set together in the old message's fields, before.
 func exclusive(before, after numbered, path string) (found []difference.Difference) {
 	origins := map[string]map[string]bool{} // for each oneof, the oneofs and single fields that its fields come from
 	moved := map[string]int{}

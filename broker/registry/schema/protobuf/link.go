@@ -49,7 +49,8 @@ func (s *fileSet) linkForRecords() (*linkedFile, error) {
 	return &linkedFile{file, l.types}, nil
 }
 
-// link links a file without its custom options, and registers its types.
+// link returns the linked form of a Protobuf file, without its custom options, and registers its messages and
+// extensions in l.types. It caches the result, and fails on an import cycle.
 func (l *linking) link(file *source) (linked linker.File, err error) {
 	if known, begun := l.linked[file]; begun {
 		if known == nil {

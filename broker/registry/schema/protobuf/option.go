@@ -216,7 +216,8 @@ func normalize(value any) any {
 	return sorted
 }
 
-// descriptorSettings returns the standard options of a descriptor, then Confluent's, then other custom ones.
+// descriptorSettings returns the options that are set in a descriptor's options message as names and values: the
+// standard ones, then Confluent's, then other custom ones.
 func (p printer) descriptorSettings(options protoreflect.Message) (all []setting) {
 	rank := func(f protoreflect.FieldDescriptor) int {
 		switch {
@@ -259,7 +260,9 @@ func populated(m protoreflect.Message) (fields []protoreflect.FieldDescriptor) {
 	return fields
 }
 
-// fieldValue returns the value of a field in the form of setting.value. The field must not be a map: see linking.forRecords.
+// fieldValue returns the value of a field of m for printing as an option: a scalar as its text, a list as []any, or a
+// message as []setting. The field must not be a map; files that describe options are linked with maps as lists of
+// entries.
 func fieldValue(m protoreflect.Message, field protoreflect.FieldDescriptor) any {
 	value := m.Get(field)
 	if !field.IsList() {

@@ -47,7 +47,7 @@ func (f *randomFile) value(message, depth int) map[string]any {
 	return value
 }
 
-// kind returns a type, and a function that returns a value of it.
+// kind returns the name of a random Protobuf field type, and a function that returns a random JSON value of it.
 func (f *randomFile) kind() (string, func(depth int) any) {
 	if message := f.IntN(3 * len(f.names)); message < len(f.names) {
 		return f.names[message], func(depth int) any { return f.value(message, depth+1) }
@@ -56,7 +56,8 @@ func (f *randomFile) kind() (string, func(depth int) any) {
 	return sample.kind, func(int) any { return sample.values[f.IntN(len(sample.values))] }
 }
 
-// statement returns a field or a oneof, and a function that adds it to a value.
+// statement returns the Protobuf text of a random field or oneof with the given field number, and a function that may
+// add a random value for it to a JSON object.
 func (f *randomFile) statement(number int) (string, func(into map[string]any, depth int)) {
 	kind, value := f.kind()
 	name := fmt.Sprint("f", number)
@@ -108,7 +109,9 @@ func (f *randomFile) text() string {
 		fmt.Sprintf("message A { %s message B { %s message C { %s } } message D { %s } } message F { %s }", bodies...)
 }
 
-// A record that is written with any form of a schema is read with the stored text. make protobuf-compare also uses Google's library.
+// For random Protobuf schemas, the original, normalized and serialized forms are equivalent, and a record that is
+// encoded with any of them decodes to the same value with the canonical text. make protobuf-compare also uses Google's
+// library.
 func TestRandomRoundTrips(t *testing.T) {
 	f := &randomFile{Rand: rand.New(rand.NewPCG(testseed.Get(t), 0))}
 	for range 40 {

@@ -39,8 +39,9 @@ func Parse(text string, references map[string]string) (*Schema, error) {
 	return s, nil
 }
 
-// ParseStored is like Parse, for a file that a registry has stored. It tolerates unknown types and other mistakes,
-// which the conversion of records then reports.
+// ParseStored parses a Protobuf file that a registry has stored, as text or as a descriptor in base64. references holds
+// the texts of other files, by their import paths. Unlike Parse, it tolerates unknown types and other mistakes, which
+// the conversion of records then reports.
 func ParseStored(text string, references map[string]string) (*Schema, error) {
 	posted, err := decodeDescriptor(text)
 	if err != nil {
@@ -108,7 +109,7 @@ func (s *Schema) LegacyText(normalize bool) string {
 }
 
 // ResemblesLegacy reports whether custom options are defined for the file but it uses none. Such a file looks like the
-// LegacyText of a descriptor that does use them.
+// text that earlier releases stored for a descriptor that does use them, because they dropped those options.
 func (s *Schema) ResemblesLegacy() bool {
 	return len(s.files.extensions) > 0 && !s.files.root.usesOptions
 }

@@ -103,7 +103,8 @@ func TestTypesAreFoundWithoutTheirImport(t *testing.T) {
 	wantRoundTrip(t, mustParse(t, proto3+`import public "money.proto";`, money), `{"cents":5}`)
 }
 
-// The registry stores, compares and serializes files that no compiler accepts. Only their records cannot be converted.
+// Protobuf files that no compiler accepts can be parsed as stored schemas, compared and serialized, but decoding their
+// records fails. Parse rejects only some of them as new schemas.
 func TestFilesThatDoNotCompile(t *testing.T) {
 	tests := []struct {
 		text, cause string
@@ -230,7 +231,8 @@ func TestDescriptorHasOnlyWrittenJSONNames(t *testing.T) {
 	}
 }
 
-// Printing once searched all entries for each map, so its time grew with the square of their number.
+// Parsing and normalizing a Protobuf message with 6,000 map fields takes less than five times as long as with 6,000
+// message fields. Printing once searched all entries for each map, in quadratic time.
 func TestManyMaps(t *testing.T) {
 	duration := func(format string) time.Duration {
 		var text strings.Builder
