@@ -87,9 +87,11 @@ func resetProduceRequest(r *kmsg.ProduceRequest) {
 	*r = kmsg.ProduceRequest{Topics: r.Topics[:0]}
 }
 
-// produce: v3-13
+// Produce: v3-13
 //
-//   - Each partition takes one batch of magic 2, which is stored as sent.
+// produce validates the request's record batches, appends them to their partitions, and returns each partition's offset or error.
+//
+//   - Each partition takes one batch of magic 2, which is stored as sent unless the topic's settings require a rewrite.
 //   - With acks=1 the broker responds once the leader has stored the batch, with acks=all once the batch is committed.
 //   - If a partition is named twice, only its last batch counts, as in Kafka.
 //   - With acks=0 there is no response; an error closes the connection.
@@ -197,8 +199,9 @@ func (b *Broker) checkProduce(ctx context.Context, set *topicSet, req *kmsg.Prod
 
 var errNoTransactionalID = fmt.Errorf("the request has transactional records, but no transactional id: %w", kerr.TransactionalIDAuthorizationFailed)
 
-// verifyProduce verifies the transactional batches with their transaction coordinator (KIP-890), and sets the err and
-// guard of each. If there is a transactional batch but no transactional id, all partitions of the request fail.
+// verifyProduce verifies the transactional batches with their transaction coordinator (KIP-890), and sets the err of
+// each and its guard, the proof of verification that the append checks. If there is a transactional batch but no
+// transactional id, all partitions of the request fail.
 func (b *Broker) verifyProduce(ctx context.Context, req *kmsg.ProduceRequest, all []producePartition) {
 	var batches []txnBatch
 	var which []int
@@ -255,8 +258,8 @@ func (b *Broker) append(ctx context.Context, req *kmsg.ProduceRequest, all []pro
 	}
 }
 
-// startAppendOne runs appendOne in a new goroutine of others. It is separate from append so that a request for one
-// partition does not allocate the closure.
+// startAppendOne appends the batch of p in a new goroutine that others tracks. It is separate from append so that a
+// request for one partition does not allocate the closure.
 func (b *Broker) startAppendOne(ctx context.Context, others *parallelTasks, req *kmsg.ProduceRequest, deadline time.Time, p *producePartition) {
 	others.start(func() { b.appendOne(ctx, req, deadline, p) })
 }
@@ -293,7 +296,8 @@ func (b *Broker) appendOne(ctx context.Context, req *kmsg.ProduceRequest, deadli
 	}
 }
 
-// verifyAgain repeats the transaction verification for a batch whose guard is no longer valid, and stores the new guard in p.
+// verifyAgain repeats the transaction verification for a batch whose transaction ended before the append, and stores
+// the new proof of verification in p.guard.
 func (b *Broker) verifyAgain(ctx context.Context, req *kmsg.ProduceRequest, p *producePartition) error {
 	again := []txnBatch{p.txnBatch(req)}
 	err := b.verifyTxns(ctx, again)[0]
@@ -301,7 +305,8 @@ func (b *Broker) verifyAgain(ctx context.Context, req *kmsg.ProduceRequest, p *p
 	return err
 }
 
-// txnBatch returns the description of p's batch that verifyTxns needs.
+// txnBatch returns the transactional id, producer, first sequence and partition of p's batch, for verification with the
+// transaction coordinator.
 func (p *producePartition) txnBatch(req *kmsg.ProduceRequest) txnBatch {
 	return txnBatch{
 		transactionalID: *req.TransactionID, producerID: p.batch.ProducerID(), producerEpoch: p.batch.ProducerEpoch(), firstSequence: p.batch.BaseSequence(),

@@ -58,7 +58,10 @@ func resetFetchRequest(r *kmsg.FetchRequest) {
 	*r = kmsg.FetchRequest{Topics: r.Topics[:0], ForgottenTopics: r.ForgottenTopics[:0]}
 }
 
-// fetch: v4-18
+// Fetch: v4-18
+//
+// fetch waits for records in the requested partitions and returns a reply that reads them when it is encoded. It
+// rejects fetches by replicas.
 //
 //   - Batches are returned as they are stored. The first one is returned whole even if it is larger than the limits.
 //   - The request waits for MinBytes below the high watermark, or below the last stable offset with read_committed. It
@@ -145,7 +148,8 @@ func (r *fetchReply) wait(ctx context.Context, maxWait time.Duration) {
 	}
 }
 
-// checkItems refreshes the state of every partition of the fetch. It reports whether the fetch may keep waiting for records.
+// checkItems refreshes the state of every partition of a fetch that arrived at began. It reports whether the fetch may
+// keep waiting for records, which it may not if maxWait is 0 or a known partition has an error.
 func (r *fetchReply) checkItems(ctx context.Context, began time.Time, maxWait time.Duration) (waits bool) {
 	set := r.b.topics.load()
 	r.moved = r.moved[:0]
@@ -187,10 +191,11 @@ func (r *fetchReply) checkPermissions(p *clientPermissions) {
 	}
 }
 
-// findReplica returns the topic and local replica of p, like topicSet.resolve. A fetch by topic id remembers the
-// topic's name, and if the id disappears, the error depends on whether the name still exists, as in Kafka.
+// findReplica returns the topic and local replica of p, looked up by topic id if byID is set and otherwise by name. A
+// fetch by topic id remembers the topic's name, and if the id disappears, the error depends on whether the name still
+// exists, as in Kafka.
 //
-// Errors: those of resolve; INCONSISTENT_TOPIC_ID if the topic was recreated.
+// Errors: those of topicSet.resolve; INCONSISTENT_TOPIC_ID if the topic was recreated.
 func (p *fetchPartition) findReplica(set *topicSet, byID bool) (*topic, *replication.Partition, error) {
 	t, partition, err := set.resolve(p.key.name, p.key.id, byID, p.key.partition)
 	switch {

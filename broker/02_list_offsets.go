@@ -32,6 +32,8 @@ const readCommitted = 1
 
 // ListOffsets: v1-11
 //
+// listOffsets returns, for each requested partition, the offset for a timestamp or a special position such as earliest or latest.
+//
 //   - The latest offset is the high watermark, or the last stable offset with read_committed.
 //   - If the partition has no leader yet, the broker waits up to 500 ms and then returns OFFSET_NOT_AVAILABLE, or
 //     LEADER_NOT_AVAILABLE below v5.
@@ -102,8 +104,9 @@ func (b *Broker) listOffset(ctx context.Context, req *kmsg.ListOffsetsRequest, t
 	return err
 }
 
-// checkListLeader is like checkLeader, but while no leader is known it returns OFFSET_NOT_AVAILABLE
-// (LEADER_NOT_AVAILABLE below v5), so that the client is not sent to another broker (KIP-207).
+// checkListLeader returns an error unless this node leads p in the given leader epoch (any epoch if negative). While no
+// leader is known it returns OFFSET_NOT_AVAILABLE (LEADER_NOT_AVAILABLE below ListOffsets v5), so that the client is
+// not sent to another broker (KIP-207).
 func (b *Broker) checkListLeader(p *replication.Partition, epoch int32, version int16) error {
 	l := p.Leadership()
 	err := b.checkLeader(p, epoch)

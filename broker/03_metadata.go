@@ -21,6 +21,8 @@ const autoCreateTime = 10 * time.Second
 
 // Metadata: v0-13
 //
+// handleMetadata returns the live brokers, the controller, and the leaders and replicas of the requested topics' partitions.
+//
 //   - A null topic list selects all topics and an empty list selects none, except in v0, where it selects all. A
 //     listing of all topics includes a new topic once its partitions have leaders.
 //   - A name that appears twice gets one result.

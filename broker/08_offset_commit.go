@@ -9,7 +9,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/acl"
 )
 
-// offsetCommit: v2-10
+// OffsetCommit: v2-10
+//
+// offsetCommit stores a group's offsets for the topics that the client may read, and rejects the others.
 //
 //   - The broker responds once the offsets are committed to __consumer_offsets.
 //   - Generation -1 is accepted only while the group has no members.

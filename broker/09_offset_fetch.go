@@ -10,7 +10,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/acl"
 )
 
-// offsetFetch: v1-10
+// OffsetFetch: v1-10
+//
+// offsetFetch returns the committed offsets of the requested groups.
 //
 //   - A null topic list selects all offsets of a group. An unknown group has no offsets, which is no error.
 //   - With RequireStable, a partition whose offset is in an open transaction gets UNSTABLE_OFFSET_COMMIT.

@@ -23,7 +23,9 @@ const (
 	shareCoordinator = 2
 )
 
-// findCoordinator: v0-6
+// FindCoordinator: v0-6
+//
+// findCoordinator returns the id and address of the group, transaction or share coordinator for each requested key.
 //
 //   - The first request creates the internal topic and waits until it is served, so no client sees
 //     COORDINATOR_NOT_AVAILABLE on a fresh broker.

@@ -15,7 +15,9 @@ import (
 // maxProtocols limits the protocols of a member, because the coordinator compares each with those of all other members.
 const maxProtocols = 100
 
-// joinGroup: v0-9
+// JoinGroup: v0-9
+//
+// joinGroup adds a member to a classic group, or lets it rejoin for a rebalance.
 //
 //   - The broker responds at the end of the join phase; the group's leader receives the member list.
 //   - From v4 a dynamic member is given its id first (MEMBER_ID_REQUIRED, KIP-394).

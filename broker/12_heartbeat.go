@@ -9,7 +9,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/acl"
 )
 
-// heartbeat: v0-4
+// Heartbeat: v0-4
 //
 //   - A heartbeat keeps the member's session alive; REBALANCE_IN_PROGRESS requires the member to rejoin.
 //   - It succeeds while the coordinator is loading.

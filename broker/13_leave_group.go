@@ -8,7 +8,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/acl"
 )
 
-// leaveGroup: v0-5
+// LeaveGroup: v0-5
+//
+// leaveGroup removes members from a classic group. It requires Read on the group.
 //
 // Versions: v3 several members, by instance id too (KIP-345); v4 flexible; v5 reasons (KIP-800).
 func (b *Broker) leaveGroup(ctx context.Context, req *kmsg.LeaveGroupRequest, resp *kmsg.LeaveGroupResponse) error {

@@ -8,7 +8,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/acl"
 )
 
-// syncGroup: v0-5
+// SyncGroup: v0-5
+//
+// syncGroup takes the assignment of a classic group from its leader and returns each member's part to that member.
 //
 //   - The leader's assignment is committed to __consumer_offsets before any member receives it.
 //

@@ -9,7 +9,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/acl"
 )
 
-// describeGroups: v0-6
+// DescribeGroups: v0-6
+//
+// describeGroups returns the state, protocol and members of the requested classic groups.
 //
 //   - An unknown group is reported as Dead: without an error before v6, and with GROUP_ID_NOT_FOUND from v6.
 //

@@ -9,7 +9,7 @@ import (
 	"github.com/oncelog/oncelog/protocol/acl"
 )
 
-// listGroups: v0-5
+// ListGroups: v0-5
 //
 //   - The response lists only the groups that this node coordinates, not all groups of the cluster.
 //

@@ -21,12 +21,12 @@ func isSoftwareName(s string) bool {
 	return s != "" && strings.Trim(s, allowed) == "" && strings.Trim(s, between) == s
 }
 
-// apiVersions: v0-5
+// ApiVersions: v0-5
 //
-//   - The response lists the table of API keys. For an unknown request version, the table itself responds in v0 with
-//     UNSUPPORTED_VERSION.
+//   - The response lists the supported API keys with their versions, and the supported and finalized features. For an
+//     unknown request version, the API table responds instead of this handler, in v0 with UNSUPPORTED_VERSION.
 //   - A client that expects another cluster or node gets REBOOTSTRAP_REQUIRED.
-//   - oncelog's commands can request the addresses of the broker's pages with a tagged field (package pages).
+//   - oncelog's commands can request the addresses of the broker's web pages with a tagged field (package pages).
 //
 // Versions: v3 client software (KIP-511) and features (KIP-584); v4 features whose lowest level is 0 (KAFKA-17011); v5 cluster and node id (KIP-1242).
 func (b *Broker) apiVersions(ctx context.Context, req *kmsg.ApiVersionsRequest, resp *kmsg.ApiVersionsResponse) error {

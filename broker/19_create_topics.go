@@ -16,6 +16,8 @@ import (
 
 // CreateTopics: v2-7
 //
+// createTopics creates or only validates the requested topics, with one result for each name.
+//
 //   - The broker responds once the topic is committed and its partitions have leaders, or when the timeout expires. In
 //     that case the topic exists, and its leaders are elected later.
 //   - After the timeout, or 5 s if that is longer, no further topic is created (REQUEST_TIMED_OUT).

@@ -14,6 +14,8 @@ import (
 
 // DeleteTopics: v1-6
 //
+// deleteTopics deletes the requested topics, with one result for each.
+//
 //   - Topics are selected by name, or from v6 by topic id; an id is never reused.
 //   - With a timeout of 0 nothing is deleted (REQUEST_TIMED_OUT).
 //   - With delete.topic.enable=false, all deletions fail with TOPIC_DELETION_DISABLED, or INVALID_REQUEST below v3.

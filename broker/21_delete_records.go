@@ -12,6 +12,8 @@ import (
 
 // DeleteRecords: v0-2
 //
+// deleteRecords deletes the records before an offset in each requested partition and returns the new low watermarks.
+//
 //   - The log start offset advances to the requested offset; -1 means the high watermark.
 //   - The broker responds once a majority has the new start offset, which is never rolled back.
 //   - The timeout does not interrupt that, even if it is 0: Kafka, too, deletes first.

@@ -12,6 +12,8 @@ import (
 
 // InitProducerId: v0-5
 //
+// initProducerID returns a producer id and epoch for an idempotent or transactional producer.
+//
 //   - Without a transactional id, any broker returns a new producer id.
 //   - With a transactional id, its coordinator assigns the next epoch and fences earlier producers. An open transaction
 //     is aborted, and until then the response is CONCURRENT_TRANSACTIONS.

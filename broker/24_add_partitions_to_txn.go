@@ -15,6 +15,8 @@ import (
 
 // AddPartitionsToTxn: v0-3
 //
+// addPartitionsToTxn registers partitions with the coordinator as part of a producer's transaction.
+//
 //   - All partitions join the transaction, or none: if one is unknown, the others
 //     get OPERATION_NOT_ATTEMPTED.
 //   - No client may add an internal topic: TOPIC_AUTHORIZATION_FAILED.

@@ -11,6 +11,8 @@ import (
 
 // EndTxn: v0-5
 //
+// endTxn commits or aborts a producer's transaction.
+//
 //   - The broker responds once the prepare record is committed; the markers are written afterwards.
 //   - Until they are, other requests for the same transactional id get CONCURRENT_TRANSACTIONS.
 //   - From v5 on, every EndTxn bumps the epoch, even the abort of an empty transaction. A retry gets the same response

@@ -9,7 +9,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/acl"
 )
 
-// txnOffsetCommit: v0-6
+// TxnOffsetCommit: v0-6
+//
+// txnOffsetCommit stores a group's offsets as part of a producer's transaction.
 //
 //   - The offsets are pending until the marker of the producer's transaction.
 //   - Below v5 the group's partition must have been added by AddOffsetsToTxn; v5 adds it (KIP-890).

@@ -13,6 +13,8 @@ import (
 
 // CreateACLs: v1-3
 //
+// createACLs adds the requested ACLs to the cluster metadata, with one result for each.
+//
 //   - Each ACL is validated separately. The valid ones are in effect on this broker when it responds.
 //   - An ACL that already exists is no error.
 //

@@ -55,7 +55,7 @@ func (b *Broker) describeConfigs(ctx context.Context, req *kmsg.DescribeConfigsR
 	return nil
 }
 
-// resourceResult returns the result for a resource, without its configs.
+// resourceResult returns a DescribeConfigs result that holds only the resource's type and name, and the code and message of err.
 func resourceResult(requested kmsg.DescribeConfigsRequestResource, err error) kmsg.DescribeConfigsResponseResource {
 	result := kmsg.NewDescribeConfigsResponseResource()
 	result.ResourceType, result.ResourceName = requested.ResourceType, requested.ResourceName
@@ -139,9 +139,9 @@ var topicRanks = sync.OnceValue(func() map[string]int {
 	return ranks
 })
 
-// describe returns the DescribeConfigs entries for the keys of t that only selects. Each value comes from configs, the
-// topic's or group's own configs, which are reported with the source own; else from the broker's settings; else from
-// the default.
+// describe returns the DescribeConfigs entries for the keys of t that the filter only selects. Each value comes from
+// configs, the topic's or group's own configs, which are reported with the source own; else from the broker's settings;
+// else from the default.
 func (t keyTable[S]) describe(configs map[string]string, own kmsg.ConfigSource, s *settings, only configFilter) (all []configEntry) {
 	for i := range t.keys {
 		k := &t.keys[i]
@@ -160,8 +160,8 @@ func (t keyTable[S]) describe(configs map[string]string, own kmsg.ConfigSource, 
 	return all
 }
 
-// describeTopic returns the DescribeConfigs entries of a topic with the given configs, restricted to only. A config
-// that the topic does not set gets its value from the broker's settings.
+// describeTopic returns the DescribeConfigs entries of a topic with the given configs, restricted by the filter only. A
+// config that the topic does not set gets its value from the broker's settings.
 func describeTopic(configs map[string]string, s *settings, only configFilter) []configEntry {
 	all := topicKeys.describe(configs, kmsg.ConfigSourceDynamicTopicConfig, s, only)
 	for i := range all {
@@ -200,7 +200,7 @@ func fallbacks(synonyms []synonym, s *settings) []configSynonym {
 	return found
 }
 
-// describeBroker returns the DescribeConfigs entries for those of this broker's settings that only selects.
+// describeBroker returns the DescribeConfigs entries for those of this broker's settings that the filter only selects.
 func describeBroker(s *settings, only configFilter) []configEntry {
 	var all []configEntry
 	for i := range brokerKeys.keys {
@@ -232,7 +232,8 @@ func inUnits(name string) []synonym {
 	return same(name)
 }
 
-// otherNames returns the sorted names in values that have no entry in brokerKeys: listener-specific settings and unknown ones.
+// otherNames returns the sorted keys of values that are not in the table of broker settings: listener-specific settings
+// and unknown ones.
 func otherNames(values map[string]string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(values)), func(name string) bool { return brokerKeys.byName[name] != nil })
 }

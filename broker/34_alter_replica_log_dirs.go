@@ -14,6 +14,8 @@ import (
 
 // AlterReplicaLogDirs: v1-2
 //
+// alterReplicaLogDirs validates requests to move replicas to a log directory, but moves nothing.
+//
 //   - A broker has one log directory, so a replica stays where it is.
 //
 // Errors: LOG_DIR_NOT_FOUND for any other directory; REPLICA_NOT_AVAILABLE for a partition without a replica on this

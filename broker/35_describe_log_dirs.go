@@ -13,6 +13,8 @@ import (
 
 // DescribeLogDirs: v1-5
 //
+// describeLogDirs returns the broker's log directory with the size and lag of each requested local replica.
+//
 //   - There is one log directory. A null list selects all partitions; a topic without a local replica is omitted.
 //   - Size counts the bytes of records, without the indexes and the .raft files.
 //   - No replica is ever moving to another directory.

@@ -10,7 +10,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/acl"
 )
 
-// deleteGroups: v0-3
+// DeleteGroups: v0-3
+//
+// deleteGroups deletes the requested groups that the client may delete. Each distinct name gets one result.
 //
 // Versions: v2 flexible; v3 error message.
 func (b *Broker) deleteGroups(ctx context.Context, req *kmsg.DeleteGroupsRequest, resp *kmsg.DeleteGroupsResponse) error {

@@ -21,8 +21,11 @@ const (
 
 // ElectLeaders: v0-2
 //
+// electLeaders runs a preferred or unclean leader election for the requested partitions.
+//
 //   - A preferred election makes the first replica the leader; it must be in sync.
-//   - An unclean election abandons a majority that is lost (see unclean.go).
+//   - An unclean election elects a leader from the surviving replicas of a partition that has lost its Raft majority
+//     (see unclean.go).
 //   - A null topic list selects all partitions; those that need no election are then omitted.
 //   - The broker responds when the preferred replicas serve requests, or are about to.
 //

@@ -14,6 +14,8 @@ import (
 
 // AlterPartitionReassignments: v0-1
 //
+// alterPartitionReassignments starts or cancels the move of partitions to other replicas.
+//
 //   - The broker responds once the reassignment is stored in the metadata; the controller then carries it out (KIP-455).
 //   - A null replica list cancels a reassignment. The broker then responds when the original replicas hold the
 //     partition again, or when the timeout expires. In Kafka, which has no voters to change, canceling is immediate.

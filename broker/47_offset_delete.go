@@ -9,7 +9,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/acl"
 )
 
-// offsetDelete: v0
+// OffsetDelete: v0
+//
+// offsetDelete deletes a group's committed offsets for the requested partitions.
 //
 //   - Offsets can be deleted only for topics that no member subscribes to; others get GROUP_SUBSCRIBED_TO_TOPIC (KIP-496).
 func (b *Broker) offsetDelete(ctx context.Context, req *kmsg.OffsetDeleteRequest, resp *kmsg.OffsetDeleteResponse) error {

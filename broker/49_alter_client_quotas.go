@@ -15,6 +15,8 @@ import (
 
 // AlterClientQuotas: v0-1
 //
+// alterClientQuotas sets or removes the quotas of users, client ids and IP addresses.
+//
 //   - Each entity has its own result; valid entries are applied even if others are rejected.
 //
 // Versions: v1 flexible.

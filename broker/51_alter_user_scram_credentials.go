@@ -120,7 +120,8 @@ func (b *Broker) AddUser(ctx context.Context, mechanism, user, password string, 
 	return err
 }
 
-// AddHashedUser is like AddUser, but takes the salted password and its salt instead of the plain password.
+// AddHashedUser creates a user's credential for one SCRAM mechanism from a salted password and its salt. It does
+// nothing if the user already has a credential for that mechanism.
 func (b *Broker) AddHashedUser(ctx context.Context, mechanism, user string, salt, salted []byte, iterations int32) error {
 	if _, exists := b.scramUser(mechanism, user); exists {
 		return nil

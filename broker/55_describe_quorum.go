@@ -76,6 +76,8 @@ func (b *Broker) quorum(ctx context.Context) (quorumState, error) {
 
 // DescribeQuorum: v0-2
 //
+// describeQuorum returns the leader, high watermark and replica states of the metadata's Raft group.
+//
 //   - There is one quorum, that of the metadata: partition 0 of __cluster_metadata.
 //   - Observers are the brokers that follow it without a vote.
 //   - Nodes have no directory id: a node that lost its disk is identified by its node id alone.

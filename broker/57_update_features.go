@@ -12,6 +12,8 @@ import (
 
 // UpdateFeatures: v0-2
 //
+// updateFeatures raises or lowers the cluster's finalized feature levels.
+//
 //   - All changes are applied, or none. A change of transaction.version affects the coordinators' decisions from then on.
 //   - share.version is raised to 2 only if all brokers run and support it.
 //

@@ -42,7 +42,7 @@ func (b *Broker) producersOf(topic string, partition int32) producersOfPartition
 	return result
 }
 
-// producersResult returns the result for a partition, without its producers.
+// producersResult returns a DescribeProducers result that holds only the partition number and the code and message of err.
 func producersResult(partition int32, err error) producersOfPartition {
 	return producersOfPartition{Partition: partition, ErrorCode: protocol.Code(err), ErrorMessage: protocol.Message(err)}
 }

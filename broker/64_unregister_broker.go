@@ -10,6 +10,8 @@ import (
 
 // UnregisterBroker: v0
 //
+// unregisterBroker removes the broker that req names from the cluster.
+//
 //   - The broker disappears from Metadata and DescribeCluster, and no longer replicates the cluster metadata. If it is
 //     restarted, it joins as a new broker.
 //   - A broker that holds replicas is rejected with INVALID_REQUEST. Kafka would remove it and leave the partitions

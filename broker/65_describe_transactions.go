@@ -26,7 +26,7 @@ func (b *Broker) describeTransactions(ctx context.Context, req *kmsg.DescribeTra
 
 type transactionState = kmsg.DescribeTransactionsResponseTransactionState
 
-// transactionResult returns the result for a transactional id, without its state.
+// transactionResult returns a DescribeTransactions result that holds only the transactional id and the code of err.
 func transactionResult(id string, err error) transactionState {
 	result := kmsg.NewDescribeTransactionsResponseTransactionState()
 	result.TransactionalID, result.ErrorCode = id, protocol.Code(err)

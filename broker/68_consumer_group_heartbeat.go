@@ -12,7 +12,9 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// consumerGroupHeartbeat: v0-1
+// ConsumerGroupHeartbeat: v0-1
+//
+// consumerGroupHeartbeat lets a member join, stay in or leave a KIP-848 consumer group, and returns its assignment.
 //
 //   - Epoch 0 joins, -1 leaves, and -2 leaves as a static member that will return.
 //   - UNSUPPORTED_VERSION until group.version 1 is finalized.

@@ -11,9 +11,11 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// consumerGroupDescribe: v0-1
+// ConsumerGroupDescribe: v0-1
 //
-//   - Groups of the new protocol only; DescribeGroups describes classic ones.
+// consumerGroupDescribe returns the state, members and assignments of the requested consumer groups.
+//
+//   - It covers only groups of the KIP-848 protocol; DescribeGroups describes classic ones.
 //
 // Versions: v1 the protocol of each member (KIP-1099).
 func (b *Broker) consumerGroupDescribe(ctx context.Context, req *kmsg.ConsumerGroupDescribeRequest, resp *kmsg.ConsumerGroupDescribeResponse) error {

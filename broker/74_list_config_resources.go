@@ -21,6 +21,8 @@ var listedResources = []int8{
 
 // ListConfigResources: v0-1
 //
+// listConfigResources returns the names of the configurable resources of the requested types.
+//
 //   - All topics and brokers are listed, but groups only if they have configs of their own.
 //   - There are no client metrics resources, so none are listed.
 //   - v0 requests client metrics; an empty list requests all types.

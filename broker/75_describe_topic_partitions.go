@@ -16,6 +16,8 @@ import (
 
 // DescribeTopicPartitions: v0
 //
+// describeTopicPartitions returns the leader, replicas and ISR of the requested topics' partitions.
+//
 //   - Topics are sorted by name and paginated: a request with the cursor of the previous response continues where that
 //     ended (KIP-966).
 //   - An empty topic list selects all topics; a topic that disappears meanwhile is then omitted.

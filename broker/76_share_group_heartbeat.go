@@ -8,7 +8,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/acl"
 )
 
-// shareGroupHeartbeat: v1
+// ShareGroupHeartbeat: v1
+//
+// shareGroupHeartbeat lets a member join, stay in or leave a share group, and returns its assignment.
 //
 //   - Epoch 0 joins, -1 leaves.
 //   - A member that joins gets its partitions immediately; in Kafka, with its second heartbeat.

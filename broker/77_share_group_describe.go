@@ -10,7 +10,10 @@ import (
 	"github.com/oncelog/oncelog/protocol/acl"
 )
 
-// shareGroupDescribe: v1
+// ShareGroupDescribe: v1
+//
+// shareGroupDescribe returns the state, members and assignments of the requested share groups. It rejects a group if
+// the client may not describe the group or one of its assigned topics.
 //
 // Versions: v1 is the first stable one (KIP-932).
 func (b *Broker) shareGroupDescribe(ctx context.Context, req *kmsg.ShareGroupDescribeRequest, resp *kmsg.ShareGroupDescribeResponse) error {

@@ -63,7 +63,9 @@ func resetShareFetchRequest(r *kmsg.ShareFetchRequest) {
 	*r = kmsg.ShareFetchRequest{Topics: r.Topics[:0], ForgottenTopicsData: r.ForgottenTopicsData[:0]}
 }
 
-// shareFetch: v1-2
+// ShareFetch: v1-2
+//
+// shareFetch applies a share group member's acknowledgements, and acquires and returns records for the member.
 //
 //   - The member gets the batches that contain its records, as they are stored, and a list of the records that it has acquired.
 //   - The request's acknowledgements are stored concurrently. A record that it releases is redelivered in a later
@@ -215,7 +217,8 @@ func (r *shareFetchReply) list(s *share.Session, p *clientPermissions) {
 	}
 }
 
-// finish records the outcome in the session, and leaves in r.items the partitions that the response names.
+// finish records in the share session which partitions delivered records or failed. It leaves in r.items only the
+// partitions that the response must name, such as those with records, an error or acknowledgements.
 func (r *shareFetchReply) finish(s *share.Session) {
 	for i := range r.items {
 		item, part := &r.items[i], &s.Partitions[i]
@@ -230,7 +233,8 @@ func (r *shareFetchReply) finish(s *share.Session) {
 	})
 }
 
-// attachAcks attaches each of r.acks to the item of its partition, and adds an item if there is none.
+// attachAcks links each of the request's acknowledgements to the entry of its partition in r.items, and adds an entry
+// if there is none.
 func (r *shareFetchReply) attachAcks() {
 	compare := func(a, b shareAck) int {
 		return cmp.Or(bytes.Compare(a.id[:], b.id[:]), cmp.Compare(a.partition, b.partition))

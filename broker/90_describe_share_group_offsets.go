@@ -24,7 +24,9 @@ type (
 	shareOffsetsOfPartition = kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition
 )
 
-// describeShareGroupOffsets: v0-1
+// DescribeShareGroupOffsets: v0-1
+//
+// describeShareGroupOffsets returns the start offset and lag of the requested share groups' partitions.
 //
 //   - The response has each partition's start offset: all records before it are finished. It is -1 if delivery has not started.
 //   - A null topic list selects all topics of a group. An unknown group has none, which is no error.
@@ -78,12 +80,14 @@ func (b *Broker) fillShareOffsets(
 	return nil
 }
 
-// shareOffsetsResult returns the result for a group, without its offsets.
+// shareOffsetsResult returns a DescribeShareGroupOffsets result that holds only the group id and the code and message of err.
 func shareOffsetsResult(requested kmsg.DescribeShareGroupOffsetsRequestGroup, err error) shareOffsetsOfGroup {
 	return shareOffsetsOfGroup{GroupID: requested.GroupID, ErrorCode: protocol.Code(err), ErrorMessage: protocol.Message(err)}
 }
 
-// listSharePartitions lists the partitions of one group, without their offsets. It sets the ids of the topics that the client may describe.
+// listSharePartitions adds to result the requested partitions of one share group, or all of the group's if the topic
+// list is null, without their offsets. It sets the ids of the topics that the client may describe; other requested
+// topics get an authorization error.
 //
 // Errors: those of SharePartitions.
 func (b *Broker) listSharePartitions(

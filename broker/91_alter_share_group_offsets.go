@@ -9,7 +9,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/acl"
 )
 
-// alterShareGroupOffsets: v0
+// AlterShareGroupOffsets: v0
+//
+// alterShareGroupOffsets sets a share group's start offsets for the requested partitions.
 //
 //   - The group must have no members. If it does not exist, it is created.
 func (b *Broker) alterShareGroupOffsets(

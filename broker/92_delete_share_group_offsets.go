@@ -9,7 +9,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/acl"
 )
 
-// deleteShareGroupOffsets: v0
+// DeleteShareGroupOffsets: v0
+//
+// deleteShareGroupOffsets deletes a share group's offsets for the requested topics.
 //
 //   - The group must have no members, and offsets are deleted for whole topics.
 func (b *Broker) deleteShareGroupOffsets(

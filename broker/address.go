@@ -20,7 +20,8 @@ func (b *Broker) addressFor(ctx context.Context, node *cluster.Broker) (host str
 	return b.addressOn(protocol.RequestFrom(ctx).Conn, node)
 }
 
-// addressOn is like addressFor, for the client of conn. conn may be nil.
+// addressOn returns the address at which the client of conn should dial node: the one that node advertises for the
+// client's listener, or else for its first listener. conn may be nil.
 func (b *Broker) addressOn(conn *protocol.Conn, node *cluster.Broker) (host string, port int32) {
 	if conn != nil && node.ID == b.nodeID() {
 		return b.ownAddress(conn)

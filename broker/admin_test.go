@@ -7,7 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Admin consoles request ACLs first and handle SECURITY_DISABLED. Their other requests do not depend on it.
+// Without an authorizer, DescribeACLs, CreateACLs and DeleteACLs return SECURITY_DISABLED. Admin consoles request ACLs
+// first and handle that error.
 func TestACLsAreDisabled(t *testing.T) {
 	b, _ := open(t, nil)
 	want := kerr.SecurityDisabled.Code
@@ -33,7 +34,8 @@ func TestACLsAreDisabled(t *testing.T) {
 	}
 }
 
-// A page holds at most max.request.partition.size.limit partitions, regardless of the client's limit.
+// A DescribeTopicPartitions response holds at most max.request.partition.size.limit partitions, regardless of the
+// client's limit, and its cursor names the next one.
 func TestPageOfPartitionsIsBounded(t *testing.T) {
 	b, _ := open(t, map[string]string{"max.request.partition.size.limit": "2"})
 	if err := b.EnsureTopic(t.Context(), "orders", 3); err != nil {
@@ -55,7 +57,7 @@ func TestPageOfPartitionsIsBounded(t *testing.T) {
 	}
 }
 
-// topicOrder lists each topic setting that is not internal, exactly once.
+// topicOrder, the order in which DescribeConfigs reports topic settings, lists each setting that is not internal exactly once.
 func TestEveryTopicSettingHasItsPlace(t *testing.T) {
 	placed := map[string]bool{}
 	for _, name := range topicOrder {
@@ -71,7 +73,7 @@ func TestEveryTopicSettingHasItsPlace(t *testing.T) {
 	}
 }
 
-// Kafka reports both node.id and broker.id, whichever was set.
+// A broker's described configs have its id as both node.id and broker.id, whichever was set, as in Kafka.
 func TestBrokerIDIsToldUnderBothNames(t *testing.T) {
 	for _, name := range []string{"node.id", "broker.id"} {
 		told := map[string]string{}

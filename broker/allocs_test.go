@@ -9,7 +9,8 @@ import (
 	"github.com/oncelog/oncelog/replication"
 )
 
-// allocations returns the average number of allocations per call of do, including those of other goroutines.
+// allocations returns the average number of allocations per call of do after a warm-up, including those of other
+// goroutines. It skips the test under the race detector.
 func allocations(t *testing.T, do func()) float64 {
 	t.Helper()
 	if raceDetector {
@@ -48,8 +49,8 @@ func produceAllocates(t *testing.T, b *Broker) {
 	}
 }
 
-// In a session, a Fetch without partitions allocates only its context. A Fetch that advances its partition also
-// allocates kmsg's list of partitions.
+// In a fetch session, a Fetch that names no partition allocates at most once, for its context. One that names a
+// partition allocates at most twice, because kmsg also allocates the list of partitions.
 func TestFetchAllocates(t *testing.T) {
 	for _, isolation := range []int8{0, readCommitted} {
 		f := newFetcher(t, onDisk(t), 64, 16<<10, isolation)

@@ -20,13 +20,15 @@ import (
 
 var golden = flag.Bool("golden", false, "rewrite the golden files")
 
-// open starts a broker in memory, with one partition for each internal topic.
+// open starts a broker on an in-memory disk and network, with the given settings and one partition for the offsets and
+// transaction topics. The broker is closed when the test ends.
 func open(t testing.TB, static map[string]string) (*Broker, *memnet.Network) {
 	t.Helper()
 	return openOn(t, vfs.NewMem(), static)
 }
 
-// openOn is like open, on the given file system.
+// openOn starts a broker on disk and a new in-memory network, with the given settings and one partition for the offsets
+// and transaction topics. The broker is closed when the test ends.
 func openOn(t testing.TB, disk vfs.FS, static map[string]string) (*Broker, *memnet.Network) {
 	t.Helper()
 	network := memnet.New()
@@ -55,8 +57,8 @@ func connected(ctx context.Context) context.Context {
 	})
 }
 
-// Every advertised version gets a complete response without trailing bytes. The next higher version closes the
-// connection, or gets error 35 for ApiVersions.
+// Every advertised version of every API gets a complete response without trailing bytes, except Produce below v3, which
+// closes the connection. The next higher version closes it too, or gets UNSUPPORTED_VERSION for ApiVersions.
 func TestEveryVersionIsAnswered(t *testing.T) {
 	b, _ := open(t, nil)
 	ctx := connected(t.Context())

@@ -8,7 +8,8 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// server.properties may name an assignor by its Kafka class.
+// group.consumer.assignors may name an assignor by its Kafka class: with RangeAssignor first, a group's partitions are
+// assigned by range.
 func TestAssignorIsNamedByItsClass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := client(t, brokertest.Start(t, brokertest.Options{Properties: map[string]string{

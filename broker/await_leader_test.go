@@ -14,8 +14,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// Requests to a partition without a leader wait up to 500 ms for one. Then each API returns its own error. The test
-// prevents an election by failing the syncs of votes, briefly or for long.
+// Produce, Fetch and ListOffsets requests to a partition without a leader wait up to 500 ms for one, and succeed if it
+// is elected in time. Otherwise each API returns its own error. The test prevents an election by failing the syncs of
+// votes, briefly or for long.
 func TestRequestsWaitForALeader(t *testing.T) {
 	listing := func(version int16) func(*testing.T, *Broker, *topic) int16 {
 		return func(t *testing.T, b *Broker, _ *topic) int16 {
@@ -62,8 +63,8 @@ func TestRequestsWaitForALeader(t *testing.T) {
 	}
 }
 
-// Electing all leaders of a large topic may take long, so CreateTopics waits for the request's timeout. After that the
-// topic exists anyway, and the response reports success.
+// CreateTopics waits for the new partitions' leaders up to the request's timeout, because electing all leaders of a
+// large topic may take long. After the timeout the topic exists anyway, and the response reports success.
 func TestCreateTopicsWaitsAsLongAsItIsAskedTo(t *testing.T) {
 	const led = 12 * time.Second // longer than the default wait
 	for _, test := range []struct {

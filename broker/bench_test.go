@@ -56,7 +56,8 @@ func (w *wire) Write(p []byte) (int, error) {
 func (*wire) SetReadDeadline(time.Time) error  { return nil }
 func (*wire) SetWriteDeadline(time.Time) error { return nil }
 
-// ask serves one request frame, like one iteration of conn.run.
+// ask has the broker's connection code read and handle one request frame, like one iteration of conn.run. The response
+// is left in w.answer, and an error fails the test.
 func (w *wire) ask(tb testing.TB, frame []byte) {
 	w.asked = frame
 	got, err := w.conn.nextRequest()
@@ -69,7 +70,7 @@ func (w *wire) ask(tb testing.TB, frame []byte) {
 	w.conn.server.buffers.put(got)
 }
 
-// decode decodes the last response into as.
+// decode decodes the last response that w received into as, in the given version, and returns as.
 func decode[R kmsg.Response](tb testing.TB, w *wire, version int16, as R) R {
 	tb.Helper()
 	as.SetVersion(version)
@@ -97,7 +98,8 @@ func noError(tb testing.TB, code int16) {
 // onDisk returns a broker whose log is on the real disk, as in production.
 func onDisk(tb testing.TB) *Broker { return onDiskWithEvents(tb, 0) }
 
-// onDiskWithEvents is like onDisk, with an event ring of the given size.
+// onDiskWithEvents returns a broker whose log is on the real disk, and which keeps the given number of recent events
+// (oncelog.events).
 func onDiskWithEvents(tb testing.TB, events int) *Broker {
 	b, _ := openOn(tb, vfs.OS, map[string]string{"log.dirs": tb.TempDir(), "oncelog.events": strconv.Itoa(events)})
 	return b
@@ -162,7 +164,7 @@ func producerID(tb testing.TB, b *Broker, txid *string) record.BuilderOptions {
 	return record.BuilderOptions{ProducerID: got.ProducerID, ProducerEpoch: got.ProducerEpoch, Transactional: txid != nil}
 }
 
-// BenchmarkProduce measures a request from frame to response, with acks=all, one voter and the log on disk.
+// BenchmarkProduce measures a Produce request from frame to response, with acks=all, one voter and the log on disk.
 func BenchmarkProduce(b *testing.B) {
 	for _, size := range []int{1 << 10, 16 << 10} {
 		for _, idempotent := range []bool{false, true} {
@@ -183,7 +185,7 @@ func BenchmarkProduce(b *testing.B) {
 	}
 }
 
-// BenchmarkEvents measures the extra cost of a Produce request while events are recorded.
+// BenchmarkEvents measures a Produce request with and without the broker's recording of diagnostic events.
 func BenchmarkEvents(b *testing.B) {
 	for _, events := range []int{0, event.DefaultSize} {
 		b.Run(fmt.Sprintf("kept=%d", events), func(b *testing.B) {
@@ -208,7 +210,8 @@ type fetcher struct {
 
 const fetchVersion = 17
 
-// newFetcher writes the given number of batches, and opens a session that reads them.
+// newFetcher produces the given number of batches, each with a value of size bytes, and opens a fetch session that
+// reads them from offset 0, or from the log end if size is 0.
 func newFetcher(tb testing.TB, b *Broker, batches, size int, isolation int8) *fetcher {
 	p := newProducer(tb, b, record.NoProducer(), size, nil)
 	for range batches {
@@ -256,8 +259,8 @@ func (f *fetcher) check(tb testing.TB, least int) {
 	}
 }
 
-// BenchmarkFetch measures a session's request from frame to response, with records from the page cache, or without
-// records at the end of the log.
+// BenchmarkFetch measures a Fetch request in a session from frame to response, with records from the page cache, or
+// without records at the end of the log.
 func BenchmarkFetch(b *testing.B) {
 	for _, c := range []struct{ batches, size, least int }{{1, 1 << 10, 1 << 10}, {64, 16 << 10, 1000 << 10}, {1, 0, 0}} {
 		for isolation, level := range []string{"uncommitted", "committed"} {

@@ -44,8 +44,9 @@ type gateRequest struct {
 	Over   bool   `json:"over,omitempty"`
 }
 
-// apply starts the exclusive access of r.Client, replacing any earlier one, or ends it if r.Over is set. abandoned
-// reports whether the requesting broker has abandoned it, and is nil if the request is this broker's own.
+// apply starts the exclusive access of r.Client, during which other clients' requests wait, replacing any earlier one,
+// or ends it if r.Over is set. abandoned reports whether the requesting broker has abandoned it, and is nil if the
+// request is this broker's own.
 func (t *clientGate) apply(r gateRequest, abandoned func(context.Context) bool) {
 	if now := t.exclusive.Load(); r.Over {
 		if now != nil && now.client == r.Client {
@@ -63,7 +64,8 @@ func (t *clientGate) apply(r gateRequest, abandoned func(context.Context) bool) 
 	}
 }
 
-// isExclusive reports whether the most recent exclusive access was granted to this client id.
+// isExclusive reports whether the most recent exclusive access, during which other clients' requests wait, was granted
+// to this client id.
 func (t *clientGate) isExclusive(client string) bool {
 	now := t.exclusive.Load()
 	return now != nil && now.client == client

@@ -26,7 +26,7 @@ const (
 // ClockAhead returns how far PassTime has moved the cluster's clock ahead of real time.
 func (b *Broker) ClockAhead() time.Duration { return b.image().Ahead() }
 
-// warnOfMovedClock logs at the start that the data directory has a clock that a test has moved.
+// warnOfMovedClock logs a warning at startup if a test has moved the cluster's clock ahead of real time.
 func (b *Broker) warnOfMovedClock() {
 	if ahead := b.ClockAhead(); ahead > 0 {
 		b.logger.Warn("the clock of this cluster was moved ahead, and stays so until a reset; LogAppendTime uses it", "ahead", ahead.String())
@@ -64,7 +64,7 @@ func (b *Broker) PassTime(ctx context.Context, d time.Duration) error {
 
 // lastTimeout returns the time until the last open transaction in the cluster times out, among those that do so within
 // limit (see txn.Coordinator.LastTimeout). A broker that does not respond, such as one of an earlier release, is
-// skipped and aborts its transactions at the end of the move.
+// skipped and aborts its transactions once PassTime has moved the clock.
 func (b *Broker) lastTimeout(ctx context.Context, limit time.Duration) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
@@ -134,7 +134,8 @@ func (b *Broker) followClock(ctx context.Context) error {
 	return err
 }
 
-// clockOf returns the history of clock moves for the log of one partition of t.
+// clockOf returns, for the log of one partition of t, how far tests have moved the cluster's clock ahead, with the time
+// and the partition's end offset at each move.
 func clockOf(t *cluster.Topic, partition int) (c log.Clock) {
 	for _, m := range t.Clock {
 		c.Ahead = time.Duration(m.Ahead) * time.Millisecond

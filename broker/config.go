@@ -154,8 +154,9 @@ func unknownNames(static map[string]string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(static)), func(name string) bool { return brokerKey(name) != nil })
 }
 
-// warnOfZooKeeper logs that the broker is a cluster of its own, if it expects to find other brokers through ZooKeeper. One broker
-// cannot tell whether others have the same setting, and a single broker with it must start.
+// warnOfZooKeeper warns that the broker is a cluster of its own if zookeeper.connect is set and no other brokers are
+// configured. It only warns, because one broker cannot tell whether others have the same setting, and a single broker
+// with it must start.
 func (b *Broker) warnOfZooKeeper(s *settings) {
 	address := b.cfg.Properties["zookeeper.connect"]
 	if address == "" || len(s.voters) > 1 || len(s.bootstrapServers) > 0 {
@@ -280,7 +281,8 @@ type listenerPlan struct {
 	advertised map[string]listener // by listener name; auto if absent; without a host, only the port is fixed
 }
 
-// plan validates listeners, advertised.listeners and the protocol map together, and returns the resulting listenerPlan.
+// plan validates listeners, advertised.listeners and the protocol map together, and returns where the broker listens,
+// which addresses it advertises, and how it finds other nodes.
 func (s *settings) plan() (listenerPlan, error) {
 	p := listenerPlan{advertised: map[string]listener{}}
 	for _, text := range s.listeners {

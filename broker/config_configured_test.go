@@ -29,7 +29,7 @@ type configured struct {
 	admin *kadm.Client
 }
 
-// write produces one record, and returns the broker's error.
+// write produces r to the test topic, with a default value if it has neither key nor value, and returns the broker's error.
 func (w *configured) write(r kgo.Record) error {
 	r.Topic = "t"
 	if r.Value == nil && r.Key == nil {
@@ -80,7 +80,7 @@ func (w *configured) dir() string {
 	return filepath.Join("data", replication.PartitionID{TopicID: topics["t"].ID}.String())
 }
 
-// stored reads the first batch directly from the disk.
+// stored reads the first batch of the test topic directly from the disk. It fails the test if the batch is invalid.
 func (w *configured) stored() record.Batch {
 	w.Helper()
 	file, err := w.s.FS.OpenFile(w.segments(".log")[0], 0, 0)
@@ -120,7 +120,7 @@ func (w *configured) logStart() int64 {
 	return o.Offset
 }
 
-// offsets returns the offsets of all records that a consumer reads.
+// offsets consumes the test topic from its start to its end, and returns the offsets of the records.
 func (w *configured) offsets() (list []int64) {
 	w.Helper()
 	ends, err := w.admin.ListEndOffsets(w.Context(), "t")
@@ -142,7 +142,7 @@ func (w *configured) offsets() (list []int64) {
 	return list
 }
 
-// roll seals the active segment, provided that segment.ms is a minute.
+// roll sleeps for two minutes and produces a filler record, which starts a new segment if segment.ms is a minute.
 func (w *configured) roll() {
 	w.Helper()
 	time.Sleep(2 * time.Minute)
@@ -188,8 +188,8 @@ func (w *configured) unverified() bool {
 	return err == nil
 }
 
-// superseded writes two records with the same key, and reports whether the first is gone ten minutes after their
-// segment was sealed.
+// superseded writes two records with the same key, rolls their segment, and reports whether the first record is gone
+// ten minutes later.
 func (w *configured) superseded() bool {
 	w.Helper()
 	w.must(kgo.Record{Key: []byte("k"), Value: []byte("1")})

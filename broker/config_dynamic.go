@@ -20,8 +20,8 @@ func dynamicSettings(image *cluster.Image, nodeID int32) (all, node map[string]s
 }
 
 // nearestValid returns a copy of the dynamic settings that is valid on this broker. All of them were valid when they
-// were set. If the limits in server.properties have changed since, a value is clamped to them. A value that this
-// release does not accept, because it is an older one, is dropped. The error lists the changed settings.
+// were set. If the limits in server.properties have changed since, a value is clamped to them. A value that only a
+// newer release accepts is dropped. The error lists the changed settings.
 //
 // Source: GroupCoordinatorConfig.clampDynamicConfigs, DynamicBrokerConfig.fromPersistentProps.
 func (s *settings) nearestValid(dynamic map[string]string) (map[string]string, error) {

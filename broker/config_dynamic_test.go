@@ -14,7 +14,8 @@ import (
 	"github.com/oncelog/oncelog/protocol"
 )
 
-// New limits in server.properties adjust a dynamic setting that violates them, and no other setting.
+// After a restart with new limits in server.properties, dynamic settings that violate them are clamped, and other
+// dynamic settings keep their values.
 func TestDynamicSettingsOutliveNewLimits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewMem()
@@ -43,8 +44,8 @@ func TestDynamicSettingsOutliveNewLimits(t *testing.T) {
 	})
 }
 
-// Each dynamic setting with limits is clamped to them. A value that only a newer release accepts is dropped without
-// affecting the others.
+// nearestValid clamps each dynamic setting with limits to them. It drops and reports a value that only a newer release
+// accepts, without affecting the others.
 func TestDynamicSettingsAreMadeValid(t *testing.T) {
 	bounded := 0
 	for _, k := range brokerKeys.keys {
@@ -75,7 +76,8 @@ func TestDynamicSettingsAreMadeValid(t *testing.T) {
 	}
 }
 
-// A value that is too large for its field is clamped, not truncated.
+// A broker, topic or group setting that is too large for its integer field is clamped, not truncated to a small number,
+// so a huge share.delivery.count.limit is rejected.
 func TestLargeSettingsStayLarge(t *testing.T) {
 	stayLarge(t, brokerKeys, &settings{})
 	stayLarge(t, topicKeys, &topicSettings{})

@@ -181,7 +181,7 @@ var effects = []effect{
 // onlyStatic lists the settings above that Kafka reads only at startup.
 var onlyStatic = []string{"log.retention.hours", "log.retention.minutes", "log.roll.hours"}
 
-// storedAs returns a check that a batch is stored with the given codec.
+// storedAs returns a function that produces a record and reports whether its batch is stored with the given codec.
 func storedAs(codec int8) func(*configured) bool {
 	return func(w *configured) bool {
 		w.must(kgo.Record{Value: []byte(strings.Repeat("some text ", 50))})
@@ -189,7 +189,8 @@ func storedAs(codec int8) func(*configured) bool {
 	}
 }
 
-// storedLarger returns a check that a stored batch is larger than at the codec's default level.
+// storedLarger returns a function that produces a record and reports whether its stored batch is larger than at the
+// codec's default compression level (for lz4, of any other size).
 func storedLarger(codec int8) func(*configured) bool {
 	return func(w *configured) bool {
 		var text strings.Builder
@@ -215,7 +216,8 @@ func storedLarger(codec int8) func(*configured) bool {
 	}
 }
 
-// olderThan returns a check that a record is kept for age, and no longer.
+// olderThan returns a function that produces a record and reports whether retention keeps it until ten minutes before
+// age and has deleted it ten minutes after.
 func olderThan(age time.Duration) func(*configured) bool {
 	return func(w *configured) bool {
 		w.must(kgo.Record{})
@@ -226,8 +228,8 @@ func olderThan(age time.Duration) func(*configured) bool {
 	}
 }
 
-// Each config takes effect however it is set: at topic creation, later on the topic, dynamically for all brokers or for
-// one, or in server.properties.
+// Each listed topic or broker config changes the broker's behavior only if it is set, however that is done: at topic
+// creation, later on the topic, dynamically for all brokers or for one, or in server.properties.
 func TestConfigsAct(t *testing.T) {
 	for _, e := range effects {
 		t.Run(e.name, func(t *testing.T) {
@@ -254,7 +256,9 @@ func TestConfigsAct(t *testing.T) {
 	}
 }
 
-// try checks one effect, with its config set in the given way.
+// try asserts, in a subtest named way with a new broker and topic, that the behavior that e's config causes occurs
+// exactly if want is set. The config comes from server.properties if way is "static", from own at topic creation, or
+// from alter afterwards.
 func (e effect) try(t *testing.T, way string, want bool, own map[string]string, alter func(*configured) (kadm.AlterConfigsResponses, error)) {
 	t.Run(way, func(t *testing.T) {
 		t.Parallel()
@@ -293,7 +297,7 @@ func (e effect) try(t *testing.T, way string, want bool, own map[string]string, 
 	})
 }
 
-// pairs parses text such as "a=1 b=2".
+// pairs parses space-separated entries such as "a=1 b=2" into a map.
 func pairs(text string) map[string]string {
 	all := map[string]string{}
 	for pair := range strings.FieldsSeq(text) {

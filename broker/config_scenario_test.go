@@ -49,7 +49,8 @@ var ownStatic = []string{"listeners", "log.dirs", "offsets.topic.num.partitions"
 	"share.coordinator.state.topic.num.partitions", "advertised.listeners",
 	"inter.broker.listener.name", "listener.security.protocol.map", "controller.listener.names", "controller.quorum.voters"}
 
-// staticOf returns the server.properties of a scenario.
+// staticOf returns the static broker settings for a scenario file: those of the Kafka that it was recorded from,
+// overridden by the file's "static" lines.
 func staticOf(steps []*scenario.Step) map[string]string {
 	static := map[string]string{}
 	settings := strings.Fields(kafkaStatic)
@@ -67,12 +68,15 @@ func staticOf(steps []*scenario.Step) map[string]string {
 	return static
 }
 
-// The responses to requests about configs match those recorded from Apache Kafka.
+// oncelog's responses to the create, describe and alter requests in testdata/configs match those recorded from Apache
+// Kafka, except for the differences that the files list.
 func TestConfigScenarios(t *testing.T) {
 	playScenarios(t, "testdata/configs/*.txt", perform)
 }
 
-// playScenarios checks the scenarios in the files that match pattern, or records them from Kafka.
+// playScenarios replays the requests in the scenario files that match pattern against a new broker, and asserts that
+// the responses are those in the files. With the -kafka flag it records the responses from Kafka instead. perform sends
+// one request.
 func playScenarios(t *testing.T, pattern string, perform performer) {
 	scenario.Run(t, pattern, *broker.Golden || *recordFrom != "", func(t *testing.T, steps []*scenario.Step) {
 		if *recordFrom != "" {
@@ -83,7 +87,8 @@ func playScenarios(t *testing.T, pattern string, perform performer) {
 	})
 }
 
-// recordScenario sends the steps to Kafka, and replaces the file's responses with Kafka's.
+// recordScenario sends each step's request to the Kafka that the -kafka flag names, and stores the reply as the step's
+// recorded Kafka response.
 func recordScenario(t *testing.T, steps []*scenario.Step, perform performer) {
 	c, err := kgo.NewClient(kgo.SeedBrokers(*recordFrom))
 	if err != nil {
@@ -99,7 +104,8 @@ func recordScenario(t *testing.T, steps []*scenario.Step, perform performer) {
 // scenarioPause is the time between two requests.
 const scenarioPause = 300 * time.Millisecond
 
-// checkScenario sends the steps to oncelog, and notes where its responses differ from Kafka's.
+// checkScenario sends each step's request to a new oncelog broker, and stores the response in the step if it differs
+// from the recorded one of Kafka. It does not itself fail on a difference.
 func checkScenario(t *testing.T, steps []*scenario.Step, perform performer) {
 	c := client(t, brokertest.Start(t, brokertest.Options{Properties: staticOf(steps)}))
 	for _, s := range steps {
@@ -116,7 +122,8 @@ func checkScenario(t *testing.T, steps []*scenario.Step, perform performer) {
 	}
 }
 
-// perform sends a request of a config scenario, and returns the formatted response.
+// perform sends the request that one line of a config scenario describes (create, describe, compare, alter, validate or
+// replace), and returns the response as text.
 func perform(t *testing.T, c *kgo.Client, request string) string {
 	t.Helper()
 	fields := strings.Fields(request)
@@ -134,7 +141,9 @@ func perform(t *testing.T, c *kgo.Client, request string) string {
 	return ""
 }
 
-// differences lists how a description differs from Kafka's: absent settings, changed lines and added lines.
+// differences compares two DescribeConfigs results, Kafka's and oncelog's own, each with one name=value line per
+// setting. It returns one line for each added, changed or absent setting, ignoring those that must differ, such as
+// listeners.
 func differences(kafka, own string) string {
 	byName := map[string]string{}
 	for line := range strings.Lines(kafka) {
@@ -183,7 +192,7 @@ func answered[R kmsg.Response](t *testing.T, c *kgo.Client, r kmsg.Request, _ R)
 	return resp.(R)
 }
 
-// verdict formats an error as its name and message.
+// verdict returns "ok" for code 0, and otherwise the Kafka error's name and message.
 func verdict(code int16, message *string) string {
 	if code == 0 {
 		return "ok"
@@ -287,7 +296,8 @@ func describedLine(config kmsg.DescribeConfigsResponseResourceConfig) string {
 	return line
 }
 
-// op parses an operation: a=1, -a, a+=1, a-=1, a=null, a?=1.
+// op parses an IncrementalAlterConfigs operation: a=1 sets, -a deletes, a+=1 appends, a-=1 subtracts, a=null has a null
+// value, and a?=1 has an unknown operation code.
 func op(text string) kmsg.IncrementalAlterConfigsRequestResourceConfig {
 	config := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
 	if name, ok := strings.CutPrefix(text, "-"); ok {

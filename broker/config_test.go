@@ -97,7 +97,7 @@ func TestStrongestSynonymWins(t *testing.T) {
 	}
 }
 
-// The results and messages are those of Apache Kafka 4.3.1 for CreateTopics.
+// checkTopicConfigs accepts and rejects the same topic configs as CreateTopics of Apache Kafka 4.3.1, with the same messages.
 func TestTopicConfigsAreJudgedAsByKafka(t *testing.T) {
 	s := mustSettings(t, nil)
 	for _, c := range []struct{ configs, want string }{
@@ -139,7 +139,8 @@ func TestTopicConfigsAreJudgedAsByKafka(t *testing.T) {
 	}
 }
 
-// An error quotes only the start of a long value, and a value that is too long for a response is rejected.
+// The error for an invalid setting quotes only the start of a long value, and a value of more than 32767 bytes, too
+// long for a response, is rejected.
 func TestLongValues(t *testing.T) {
 	k := topicKeys.byName["retention.ms"]
 	if _, err := k.parse(strings.Repeat("x", 30_000)); err == nil || len(err.Error()) > maxShown+200 || !strings.HasSuffix(err.Error(), "Not a number of type LONG") {
@@ -152,7 +153,8 @@ func TestLongValues(t *testing.T) {
 	}
 }
 
-// An oversized value that was stored before lengths were checked is shortened, so that the other settings can still be described.
+// describeTopic shortens an oversized value that was stored before lengths were checked, so that the other settings can
+// still be described.
 func TestLongStoredValueIsDescribed(t *testing.T) {
 	var replicas []string
 	for i := range 10_000 {
@@ -231,8 +233,8 @@ func TestTopicConfigsAreThoseOfKafka(t *testing.T) {
 	}
 }
 
-// As recorded from Apache Kafka 4.3.1: a setting in another unit takes effect, but is listed as a synonym only if the
-// one in milliseconds is set too.
+// As recorded from Apache Kafka 4.3.1, log.retention.hours determines a topic's described retention.ms, but is listed
+// as a synonym only if log.retention.ms is set too.
 func TestRetentionInHoursIsToldAsByKafka(t *testing.T) {
 	for _, c := range []struct {
 		configs, static, dynamic map[string]string

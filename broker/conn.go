@@ -218,8 +218,8 @@ func (c *conn) write(reply []byte) error {
 	return nil
 }
 
-// serve dispatches frame to its handler and returns the response, appended to dst. Meanwhile it watches the connection
-// for a disconnect. A panic also ends the watch.
+// serve dispatches frame to its handler and returns the response, appended to dst. Until the handler returns or panics,
+// it watches the connection for a disconnect.
 func (c *conn) serve(frame, dst []byte) ([]byte, error) {
 	c.watch.Reset(watchAfter)
 	defer c.endWatch()
@@ -274,7 +274,7 @@ func onlyReads(key kmsg.Key) bool {
 	return key >= 0 && key < maxKey && !changesState[key]
 }
 
-// endWatch stops the watcher, if it was started, and waits for it.
+// endWatch stops the goroutine that watches for a disconnect during a request, if it was started, and waits for it.
 func (c *conn) endWatch() {
 	if c.watch.Stop() {
 		return

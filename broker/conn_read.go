@@ -170,7 +170,7 @@ var readers = map[int]*sync.Pool{
 	smallReader: {New: func() any { return bufio.NewReaderSize(nil, smallReader) }},
 }
 
-// readerFor returns the reader size that suits the largest request of this connection so far.
+// readerFor returns the read buffer size in bytes, small or large, that suits the largest request of this connection so far.
 func (c *conn) readerFor() int {
 	if c.largest+4 > smallReader {
 		return readerSize

@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// startServer serves the given APIs on an in-memory network.
+// startServer starts a server for the given APIs on a new in-memory network, with static as its broker settings.
 func startServer(t *testing.T, static map[string]string, apis ...protocol.API) (*server, *memnet.Network) {
 	t.Helper()
 	return startLogging(t, slog.DiscardHandler, static, apis...)
@@ -255,9 +255,9 @@ func untilClosed(t *testing.T, c net.Conn) time.Duration {
 	return time.Since(began)
 }
 
-// Clients connect long before they send a request, so a connection may be idle before its first request as before any
-// other. Once the first request starts to arrive, it has a shorter timeout than later ones. The log names the slow
-// peer.
+// A connection may be idle for connections.max.idle.ms before its first request, because clients connect long before
+// they send one. Once the first request starts to arrive, it must be complete within oncelog.first.request.max.ms, or
+// the server closes the connection and logs the slow peer.
 func TestFirstRequestComesSoon(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var lines bytes.Buffer
@@ -355,7 +355,7 @@ func TestManyIdleConnectionsCostLittle(t *testing.T) {
 	})
 }
 
-// A connection's read buffer grows with the size of its requests.
+// A connection's read buffer is small until a request does not fit into it, and stays large afterward.
 func TestReaderGrowsWithRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, network := startServer(t, nil, heartbeat(func(context.Context) error { return nil }))

@@ -66,7 +66,8 @@ func (c *controller) run(ctx context.Context) {
 	}
 }
 
-// checkLostMajorities runs recoverLostMajorities if its interval has passed, and returns the time until the next check.
+// checkLostMajorities looks for partitions that have lost their Raft majority and need an unclean election, if the
+// check interval has passed. It returns the time until the next check, which is an hour for a single broker.
 func (c *controller) checkLostMajorities(ctx context.Context) time.Duration {
 	if !c.b.plan.joins {
 		return time.Hour
@@ -143,8 +144,8 @@ func (c *controller) continueReassignments(ctx context.Context, moving []placedP
 	}
 }
 
-// awaitedNodes returns the nodes that must have applied a move before its leader begins. After an unclean
-// election, the running replicas do not wait for those that are gone.
+// awaitedNodes returns the nodes that must have applied p's reassignment to their metadata before its leader changes
+// the voters: those that are being added. After an unclean election, it omits those that are not reachable.
 func (c *controller) awaitedNodes(p *cluster.Partition) []int32 {
 	if p.Recovery != nil {
 		return c.b.heard(p.Adding)
@@ -154,8 +155,8 @@ func (c *controller) awaitedNodes(p *cluster.Partition) []int32 {
 
 // metadataOffsets returns the metadata offset that each node with a new replica has applied, or -1 if the node does not
 // respond. A node that has not yet applied the reassignment may still be removing its old replica, which must not get a
-// vote. The leaders of groups that are not known to be founded are queried too, because applying the reassignment
-// founds them.
+// vote. The leaders of partitions whose Raft group may not have been created yet are queried too, because applying the
+// reassignment creates it.
 func (c *controller) metadataOffsets(ctx context.Context, moving []placedPartition, leaders map[replication.PartitionID]peerState) map[int32]int64 {
 	nodes := map[int32]int64{}
 	for _, p := range moving {

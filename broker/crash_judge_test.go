@@ -47,7 +47,8 @@ func (j *judge) run() {
 	}
 }
 
-// topics checks which topics exist and their configs, and returns their ids.
+// topics asserts that the topics on the restarted broker, with their ids and retention configs, are ones that the
+// requests before the crash allow. It returns the ids by topic name.
 func (j *judge) topics() map[string]kadm.TopicID {
 	j.t.Helper()
 	details, err := j.admin.ListTopics(j.t.Context())
@@ -107,7 +108,8 @@ func (j *judge) retention(ids map[string]kadm.TopicID) {
 	}
 }
 
-// read returns the committed records of a topic by offset. No transaction may be open by now.
+// read consumes a topic with read_committed and returns its records by offset. It fails the test if a transaction is
+// still open or the offsets do not increase.
 func (j *judge) read(name string) map[int64]*kgo.Record {
 	j.t.Helper()
 	ends, err := j.admin.ListEndOffsets(j.t.Context(), name)
@@ -148,7 +150,9 @@ func (j *judge) read(name string) map[int64]*kgo.Record {
 	}
 }
 
-// records compares a topic's records with those that were written to it.
+// records asserts that seen, the records read from a topic after the crash, were all written before it and have their
+// acknowledged offsets, and that no acknowledged non-transactional record is missing unless it was deleted or
+// compacted.
 func (j *judge) records(name string, id kadm.TopicID, seen map[int64]*kgo.Record) {
 	j.t.Helper()
 	since := 0 // when this topic was created
@@ -188,7 +192,8 @@ func (j *judge) records(name string, id kadm.TopicID, seen map[int64]*kgo.Record
 	}
 }
 
-// logStart returns a topic's log start offset, and checks that it is in the allowed range.
+// logStart returns a topic's log start offset. For the topic "plain", it asserts that the offset lies between those of
+// the last acknowledged and the last sent DeleteRecords request before the crash.
 func (j *judge) logStart(name string) int64 {
 	j.t.Helper()
 	starts, err := j.admin.ListStartOffsets(j.t.Context(), name)
@@ -214,7 +219,9 @@ func (j *judge) logStart(name string) int64 {
 	return o.Offset
 }
 
-// transactions checks that each transaction is atomic, including its offset commit.
+// transactions asserts that after the crash each transaction's records in the topic "plain" are all visible or all
+// absent, as its commit or abort requires, and that the committed group offset is that of the newest visible
+// transaction.
 func (j *judge) transactions(ids map[string]kadm.TopicID, seen map[string]map[int64]*kgo.Record) {
 	j.t.Helper()
 	if _, ok := ids["plain"]; !ok {
@@ -251,7 +258,7 @@ func (j *judge) transactions(ids map[string]kadm.TopicID, seen map[string]map[in
 	}
 }
 
-// committed returns a group's committed offset for the topic plain, or -1 if there is none.
+// committed returns a group's committed offset for the topic "plain", or -1 if there is none.
 func (j *judge) committed(group string) int64 {
 	j.t.Helper()
 	offsets, err := j.admin.FetchOffsets(j.t.Context(), group)
@@ -283,7 +290,8 @@ func (j *judge) offsets(ids map[string]kadm.TopicID) {
 	}
 }
 
-// producerIDs checks that new producer ids and epochs were not issued before the crash.
+// producerIDs asserts that the restarted broker does not hand out a producer id and epoch that a client had received
+// before the crash.
 func (j *judge) producerIDs() {
 	j.t.Helper()
 	for _, txid := range []*string{nil, kmsg.StringPtr("four")} {

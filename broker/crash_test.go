@@ -68,7 +68,8 @@ type moment struct {
 	disk *vfs.Mem
 }
 
-// filmBroker runs the workload, and returns its history and every nth snapshot of the disk, starting at first.
+// filmBroker runs the crash test's client workload against a broker with the given oncelog.fsync policy. It returns the
+// history of requests, and snapshots of the disk before its changes number first, first+every, and so on.
 func filmBroker(t *testing.T, fsync string, every, first int) (h *history, moments []moment) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -94,7 +95,8 @@ func propertiesOf(fsync string) map[string]string {
 	return all
 }
 
-// crash simulates a crash on the snapshot, starts a broker on it, and checks it against the history.
+// crash simulates a crash of the given mode on a copy of the disk snapshot, starts a broker on it, and asserts that the
+// broker's state agrees with what h shows as requested and acknowledged by then.
 func (m moment) crash(t *testing.T, h *history, fsync string, mode vfs.CrashMode) {
 	t.Helper()
 	defer func() {

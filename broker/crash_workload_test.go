@@ -93,7 +93,8 @@ type history struct {
 	idle     int           // from this change on, offsets of groups may expire
 }
 
-// did runs a request, and returns its span. An error fails the test.
+// did calls do, which sends a request, and returns the number of disk mutations before and after it. An error fails the
+// test, with what as the request's name.
 func (h *history) did(what string, do func() error) span {
 	h.t.Helper()
 	s := span{requested: h.disk.Mutations()}
@@ -104,7 +105,8 @@ func (h *history) did(what string, do func() error) span {
 	return s
 }
 
-// run executes the workload.
+// run executes the crash test's workload, which creates and deletes topics, produces, commits offsets and runs
+// transactions, and records the requests and their results in h.
 func (h *history) run() {
 	began := time.Now()
 	h.producer = client(h.t, h.server)
@@ -188,7 +190,8 @@ func (h *history) write(c *kgo.Client, txn *ended, topic, key, value string) {
 	h.records = append(h.records, w)
 }
 
-// transaction writes to two topics and commits an offset of the group "txn".
+// transaction writes to two topics and commits an offset of the group "txn" in one transaction, commits or aborts it,
+// and records it in h.
 func (h *history) transaction(c *kgo.Client, commit bool, value string) {
 	x := h.leaveOpen(c, value)
 	x.commit = commit

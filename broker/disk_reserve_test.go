@@ -19,8 +19,8 @@ const (
 	recoveryTime  = 15 * time.Second
 )
 
-// A broker is killed, and the disk becomes full at one write of the next start. The test tries each write. The broker
-// waits or serves, and once there is free space, it serves everything without another restart.
+// A killed broker survives a disk that becomes full at any one write of its next start: it waits or serves, and once
+// there is free space, it serves its topics without another restart.
 func TestStartOnAFullDisk(t *testing.T) {
 	for _, fsync := range []string{"never", "always"} {
 		killed := vfs.NewMem()
@@ -49,7 +49,7 @@ func TestStartOnAFullDisk(t *testing.T) {
 	}
 }
 
-// A reserve file that cannot be removed does not prevent a start.
+// A broker starts even if it cannot remove the file with which the previous run reserved disk space.
 func TestReserveThatCannotBeRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfs.NewErr(vfs.NewMem(), vfs.Rule{Op: vfs.OpRemove, Pattern: reserveName, Error: syscall.EPERM})
@@ -61,8 +61,8 @@ func TestReserveThatCannotBeRemoved(t *testing.T) {
 	})
 }
 
-// startFullAfter starts a broker whose disk is full after the given number of writes, and has free space again later.
-// It reports whether those writes were enough for the start.
+// startFullAfter starts a broker whose disk is full after the given number of writes, and asserts that it serves its
+// topics once there is free space again. It reports whether those writes were enough for the start.
 func startFullAfter(t *testing.T, disk *vfs.Mem, fsync string, writes int) (enough bool) {
 	faulty, began := vfs.NewErr(disk), time.Now()
 	faulty.SetRules(vfs.Rule{Op: vfs.OpWrite, After: writes, Error: vfs.ENOSPC, Short: 20}, vfs.Rule{Op: vfs.OpPreallocate, Pattern: reserveName, Error: vfs.ENOSPC})

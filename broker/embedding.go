@@ -76,7 +76,8 @@ func (b *Broker) EnsureTopic(ctx context.Context, name string, partitions int32)
 	return b.EnsureNewTopic(ctx, NewTopic{Name: name, Partitions: partitions})
 }
 
-// EnsureNewTopic is like EnsureTopic, but also sets the replication factor and the configs. An existing topic is not changed.
+// EnsureNewTopic creates the topic that t describes unless it exists, and waits until the new partitions have leaders
+// or ctx is done. An existing topic is not changed.
 func (b *Broker) EnsureNewTopic(ctx context.Context, t NewTopic) error {
 	if _, ok := b.image().Topic(t.Name); ok {
 		return nil

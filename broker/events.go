@@ -91,7 +91,8 @@ func (r *produceReply) clientEvent(ctx context.Context) event.Event {
 	return e
 }
 
-// prepareEvents gives each batch that will be appended an event, if events are recorded.
+// prepareEvents attaches a diagnostic event that names the client to each batch that will be appended, if the broker
+// records events. It emits nothing.
 func (r *produceReply) prepareEvents(ctx context.Context) {
 	if !r.b.events.On() {
 		return

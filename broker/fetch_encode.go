@@ -136,7 +136,7 @@ func (r *fetchReply) grow(dst []byte) []byte {
 	return append(r.b.buffers.take(size), dst...)
 }
 
-// estimate returns the probable size of the response.
+// estimate returns the probable size of the Fetch response in bytes.
 func (r *fetchReply) estimate() int {
 	size := 1 << 10
 	for i := range r.items {
@@ -152,8 +152,8 @@ func (r *fetchReply) estimate() int {
 	return min(size, r.maxBytes+max(64<<10, 64*len(r.items)))
 }
 
-// encodePart appends one partition's part of the response, with at most left bytes of records unless first is set, and
-// records in the session which offsets were sent.
+// encodePart appends one partition's part of the Fetch response, with at most left bytes of records, and records in the
+// session which offsets were sent. If first is set, the first batch is included even if it is larger.
 func (r *fetchReply) encodePart(e *encoder, item *fetchItem, left int, first bool) {
 	at := len(e.b)
 	ok := item.err == nil
@@ -194,8 +194,9 @@ func (r *fetchReply) encodeHead(e *encoder, item *fetchItem) {
 	}
 }
 
-// encodeRecords appends an item's aborted transactions and records. It reads the records first, because they determine
-// which aborted transactions are needed; a non-empty list is then inserted before them. left and first are as for read.
+// encodeRecords appends a partition's aborted transactions and at most left bytes of its records; if first is set, the
+// first batch is included even if it is larger. It reads the records first, because they determine which aborted
+// transactions are needed; a non-empty list is then inserted before them.
 func (r *fetchReply) encodeRecords(e *encoder, item *fetchItem, left int, first bool) {
 	at := len(e.b)
 	e.aborted(nil, r.committed)
@@ -214,7 +215,8 @@ func (r *fetchReply) encodeRecords(e *encoder, item *fetchItem, left int, first 
 	e.insertAborted(at, r.aborted)
 }
 
-// encodeTags appends the tagged fields of a partition (v12+).
+// encodeTags appends the tagged fields of a partition in a Fetch response (v12+): the diverging epoch, the current
+// leader after a leadership error, or none.
 func (r *fetchReply) encodeTags(e *encoder, item *fetchItem) {
 	if !e.flexible {
 		return
@@ -248,7 +250,8 @@ func (b *Broker) readError(item *fetchItem, err error) error {
 	return err
 }
 
-// withErrorCode adds Kafka's error code to an error of the log, and logs the unexpected ones.
+// withErrorCode wraps an error from reading the log with Kafka's error code: OFFSET_OUT_OF_RANGE,
+// NOT_LEADER_OR_FOLLOWER for a closed log, CORRUPT_MESSAGE, or else KAFKA_STORAGE_ERROR. It logs the last two.
 func (b *Broker) withErrorCode(item *fetchItem, err error) error {
 	switch {
 	case errors.Is(err, log.ErrOutOfRange):

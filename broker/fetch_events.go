@@ -93,8 +93,10 @@ func (b *Broker) emitLeft(connection int64, readings []fetching.Reading) {
 
 func isReading(state string) bool { return state == event.AtFollower || state == event.AtLeader }
 
-// readerState returns the State, Replica and Reason of the Reader event for item. A consumer that reads at the leader
-// is reported only if selects is set, which means that the leader selects replicas by rack.
+// readerState returns where the consumer reads the partition of item, for a diagnostic event: its state (at the leader,
+// at a follower, redirected, returned to the leader, or no longer reading), the broker that it reads from or is sent
+// to, and why it was returned. A consumer that reads at the leader is reported only if selects is set, which means that
+// the leader selects replicas by rack.
 func (r *fetchReply) readerState(item *fetchItem, selects bool) (state string, replica int32, reason string) {
 	if refusal, refused := errors.AsType[followerRefusal](item.err); refused {
 		return event.Returned, item.leader.id, refusal.cause.Error()

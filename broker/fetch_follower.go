@@ -37,7 +37,8 @@ func (b *Broker) isFollower(l replication.Leadership) bool {
 	return l.Leader >= 0 && l.Leader != b.nodeID()
 }
 
-// renewLeases requests the read leases of all partitions that this broker follows, so that the fetch waits for them only once.
+// renewLeases requests a read lease (the leader's time-limited permission to serve consumers) for each partition of the
+// fetch that this broker follows, so that the fetch waits only once for all of them.
 func (r *fetchReply) renewLeases() {
 	if r.version < followerFetch || len(r.plan.parts) == 1 || r.b.address == "" {
 		return
@@ -58,7 +59,8 @@ func (r *fetchReply) renewLeases() {
 }
 
 // checkAtFollower determines which records of item this follower can serve, and stores the offsets or an error in item.
-// The follower's read lease must remain valid for at least margin. committed selects read_committed.
+// The follower's read lease, the leader's permission to serve consumers, must remain valid for at least margin.
+// committed selects read_committed.
 //
 // A follower never reports an offset as out of range or diverging, because its log may be short, or end with records
 // that the leader does not have. It waits if the offset lies between its high watermark and its log end, and sends the
@@ -109,7 +111,8 @@ func (r *fetchReply) waitForMove(ctx context.Context, timer *time.Timer) bool {
 	return waitAny(ctx, timer, r.moved)
 }
 
-// mayBeRedirected reports whether a leader may have sent the consumer to this broker.
+// mayBeRedirected reports whether a leader may have sent the consumer to this broker (KIP-392), which requires Fetch
+// v11 or later and a client rack.
 func (r *fetchReply) mayBeRedirected() bool { return r.version >= followerFetch && r.rack != "" }
 
 // isLeaderNeeded reports whether an error means that a consumer with a rack must return to the leader.

@@ -44,7 +44,7 @@ func (i *fetchItem) available() bool {
 	return i.err == nil && !i.diverging && i.part.requested.FetchOffset < i.limit
 }
 
-// takeOffsets copies the offsets of the response from the view.
+// takeOffsets copies the log start offset, last stable offset and high watermark from the item's snapshot of the log.
 func (i *fetchItem) takeOffsets() {
 	i.start = i.view.StartOffset()
 	i.lastStable = i.view.LastStableOffset()

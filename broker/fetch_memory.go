@@ -6,9 +6,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/budget"
 )
 
-// reserveRecords reserves size bytes for records in the response budget, and may block until they are available. Sizes
-// up to largestReply need no reservation, because replyLimit bounds them. A size above the whole budget reserves all of
-// it, because a stored batch must stay readable.
+// reserveRecords reserves size bytes for records in the memory budget for responses, and may block until they are
+// available. Sizes up to largestReply need no reservation, because replyLimit bounds them. A size above the whole
+// budget reserves all of it, because a stored batch must stay readable.
 func (b *Broker) reserveRecords(ctx context.Context, size int) error {
 	if size <= largestReply {
 		return nil
@@ -55,5 +55,6 @@ func (r *fetchReply) largeFirstBatch() int {
 	return 0
 }
 
-// takesLargeBatches reports whether the topic accepts batches above largestReply.
+// takesLargeBatches reports whether the topic's max.message.bytes exceeds largestReply, the usual limit for the records
+// of a Fetch response.
 func (t *topic) takesLargeBatches() bool { return t.settings.log.MaxMessageBytes > largestReply }

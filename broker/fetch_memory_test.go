@@ -14,7 +14,8 @@ import (
 	"github.com/oncelog/oncelog/protocol/record"
 )
 
-// A batch of 10 MB is sent whole to each consumer, but to one at a time if the budget holds only one.
+// Fetch sends a batch of 10 MB whole to each consumer, but to one at a time if the memory budget for responses holds
+// only one. Unread Fetch and ShareFetch responses do not block other consumers.
 func TestLargeBatchesCountAgainstTheBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size = 10_000_000

@@ -121,8 +121,8 @@ func (r *fetchReply) isInRack(node int32) bool {
 		slices.ContainsFunc(known.Listeners, func(l cluster.Listener) bool { return r.conn == nil || l.Name == r.conn.Listener })
 }
 
-// offerReads asks the follower node whether it would serve each item, and returns its decisions. If the follower does
-// not respond, all are false.
+// offerReads asks the follower node whether it would serve a consumer's fetch of each partition in items, and returns
+// one decision for each. If the follower does not respond, all are false.
 func (b *Broker) offerReads(ctx context.Context, node int32, items []*fetchItem) []bool {
 	offers := make([]readOffer, len(items))
 	for i, item := range items {
@@ -139,8 +139,8 @@ func (b *Broker) offerReads(ctx context.Context, node int32, items []*fetchItem)
 	return accepted
 }
 
-// acceptReads is the follower's side of offerReads. It checks each offer as a fetch would, and reports for each whether
-// this broker can serve it.
+// acceptReads handles a leader's request to redirect consumers to this follower. It checks each offer as a fetch would,
+// and reports for each whether this broker can serve it.
 func (b *Broker) acceptReads(ctx context.Context, offers []readOffer) []bool {
 	set, items := b.topics.load(), make([]fetchItem, len(offers))
 	for i, offer := range offers {
@@ -187,7 +187,7 @@ type replicaPause struct {
 // pauseMemory is how long a pause that has ended still lengthens the next one.
 const pauseMemory = time.Minute
 
-// has reports whether a replica is paused.
+// has reports whether a replica is currently excluded from follower reads.
 func (p *replicaPauses) has(key replicaKey) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -214,7 +214,7 @@ func (p *replicaPauses) pause(key replicaKey, shortest, longest time.Duration) {
 	}
 }
 
-// forget ends a replica's pause and resets its backoff.
+// forget ends a replica's exclusion from follower reads and resets its backoff.
 func (p *replicaPauses) forget(key replicaKey) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -77,7 +77,7 @@ func TestFetchSessions(t *testing.T) {
 	}
 }
 
-// A session ends when its last partition is forgotten.
+// A fetch session ends when the client forgets its last partition: the response has session id 0 and no error.
 func TestFetchSessionEndsWithItsLastPartition(t *testing.T) {
 	b, _ := open(t, nil)
 	topic := withTopic(t, b, "t", 1)
@@ -94,7 +94,8 @@ func TestFetchSessionEndsWithItsLastPartition(t *testing.T) {
 	}
 }
 
-// A session knows the name of each topic id, so it distinguishes a deleted topic from a recreated one.
+// A fetch session knows the name of each topic id, so it returns UNKNOWN_TOPIC_OR_PARTITION for a deleted topic and
+// INCONSISTENT_TOPIC_ID for a recreated one.
 func TestFetchSessionMeetsATopicMadeAgain(t *testing.T) {
 	b, _ := open(t, nil)
 	old := withTopic(t, b, "t", 2)
@@ -127,7 +128,8 @@ func TestFetchSessionMeetsATopicMadeAgain(t *testing.T) {
 	wantCodes("made again with one partition, which ends the wait", math.MaxInt32, kerr.InconsistentTopicID.Code, kerr.UnknownTopicOrPartition.Code)
 }
 
-// A request that does not match its session is rejected, and leaves the session unchanged.
+// An incremental Fetch is rejected with the matching session error if it has the wrong epoch or an unknown session id,
+// or uses topic ids in a session of topic names.
 func TestFetchSessionErrors(t *testing.T) {
 	b, _ := open(t, nil)
 	topic := withTopic(t, b, "t", 1)

@@ -19,7 +19,8 @@ import (
 	"github.com/oncelog/oncelog/replication/cluster"
 )
 
-// ask serves one request without a network, and decodes the response into as.
+// ask has b serve one request without a network, and returns the response, decoded into as. It fails the test on an
+// error, or if the response does not re-encode to the same bytes.
 func ask[R kmsg.Response](t testing.TB, b *Broker, r kmsg.Request, as R) R {
 	t.Helper()
 	frame := kmsg.NewRequestFormatter().AppendRequest(nil, r, 1)
@@ -93,7 +94,8 @@ func withTopic(t testing.TB, b *Broker, name string, partitions int32) *topic {
 	return found
 }
 
-// oncelog's encoder and kmsg's decoder agree at every version, with and without records and aborted transactions.
+// At every version, a Fetch response decodes with kmsg and has the stored records and offsets, and a non-null list of
+// aborted transactions only with read_committed.
 func TestFetchAnswersAtEveryVersion(t *testing.T) {
 	b, _ := open(t, nil)
 	topic := withTopic(t, b, "t", 2)
@@ -150,7 +152,7 @@ func TestFetchErrors(t *testing.T) {
 	}
 }
 
-// The first batch, and only the first, is returned whole regardless of the limits.
+// A Fetch response respects MaxBytes and PartitionMaxBytes, except that its first batch is always returned whole.
 func TestFetchLimits(t *testing.T) {
 	b, _ := open(t, nil)
 	topic := withTopic(t, b, "t", 2)
@@ -183,8 +185,8 @@ func TestFetchLimits(t *testing.T) {
 	}
 }
 
-// A response is bounded regardless of the client's limits, unless MinBytes requires more. The bound shrinks while other
-// responses are being written.
+// The size of a Fetch response is bounded regardless of the client's limits, unless MinBytes requires more. The bound
+// shrinks while other responses are being written.
 func TestFetchRepliesAreBounded(t *testing.T) {
 	b, _ := open(t, nil)
 	topic := withTopic(t, b, "t", 1)
@@ -213,7 +215,7 @@ func TestFetchRepliesAreBounded(t *testing.T) {
 	}
 }
 
-// A waiting fetch returns when its condition is met, and not earlier.
+// A Fetch returns as soon as MinBytes, capped at MaxBytes, are available or its maximum wait has passed, and not earlier.
 func TestFetchWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, _ := open(t, nil)
@@ -254,7 +256,8 @@ func TestFetchWaits(t *testing.T) {
 	})
 }
 
-// A commit makes existing records visible. They count toward the MinBytes of a waiting fetch, although the log has hardly grown.
+// A waiting read_committed Fetch returns once a transaction's commit makes MinBytes of existing records visible,
+// although the log has hardly grown.
 func TestFetchWaitsForACommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, _ := open(t, nil)
@@ -357,7 +360,8 @@ func TestFetchOfSeveralTopicsIsAnsweredWhenOneGoes(t *testing.T) {
 	}
 }
 
-// Inserting the list of aborted transactions shifts the records that follow it, in every encoding.
+// encoder.insertAborted puts the list of aborted transactions before records that are already encoded and keeps those
+// intact, in both flexible and older versions.
 func TestAbortedTransactionsStandBeforeTheRecords(t *testing.T) {
 	list := []log.AbortedTxn{{ProducerID: 7, FirstOffset: 1}, {ProducerID: 8, FirstOffset: 3}}
 	records := bytes.Repeat([]byte{9}, 300)
@@ -378,7 +382,7 @@ func TestAbortedTransactionsStandBeforeTheRecords(t *testing.T) {
 	}
 }
 
-// The length of the records is encoded in the fewest bytes, regardless of the initial estimate.
+// encoder.putLength encodes the length of a Fetch response's records in the fewest bytes, however many were reserved for it.
 func TestRecordLengthIsMinimal(t *testing.T) {
 	for _, guess := range []int{0, 100, 1 << 14, 1 << 22} {
 		for _, length := range []int{0, 1, 126, 127, 128, 16382, 16383, 1 << 15} {

@@ -21,8 +21,8 @@ import (
 // This file connects requests to package fetching, which finds out whether the members of a group fetch.
 
 // track records the partitions of a Fetch in the broker's fetch tracker, once they have been checked. It reports
-// whether records are withheld for any of them: after a reset, a former group member would otherwise read the new topic
-// from its old offset, and then again once it has rejoined.
+// whether records are withheld for any of them: after a cluster reset, which deletes all topics and groups, a former
+// group member would otherwise read the new topic from its old offset, and then again once it has rejoined.
 func (r *fetchReply) track(ctx context.Context, maxWait time.Duration) (holds bool) {
 	if r.conn == nil {
 		return false
@@ -41,8 +41,8 @@ func (r *fetchReply) track(ctx context.Context, maxWait time.Duration) (holds bo
 	return holds && r.releaseRejoined(ctx, f)
 }
 
-// releaseRejoined stops withholding the partitions whose consumer has rejoined its group since a reset, and reports
-// whether any are still withheld.
+// releaseRejoined stops withholding records from a consumer for those partitions whose group it has rejoined since the
+// cluster was reset (all topics and groups deleted). It reports whether any partitions are still withheld.
 func (r *fetchReply) releaseRejoined(ctx context.Context, f *fetching.Fetch) (holds bool) {
 	evidence, err := new(fetching.Evidence), error(nil)
 	if !f.New || len(r.b.peers()) > 0 { // with a single broker, a consumer keeps its connection
@@ -86,13 +86,15 @@ func (r *shareFetchReply) track(group, member string) {
 	f.End(len(r.items))
 }
 
-// noteMemberChange records that the client of a request joins or leaves a group, or that its partitions change.
+// noteMemberChange records in the broker's fetch tracker that the client of a request joins or leaves a group, or that
+// its partitions change.
 func (b *Broker) noteMemberChange(ctx context.Context) {
 	b.fetchers.NoteChange(protocol.RequestFrom(ctx).ClientName())
 }
 
 // noteMember records that the connection of the request in ctx acts as a member of a consumer group. If the request
-// joined the group, joined is its arrival time, and otherwise zero. It does nothing unless resets are allowed.
+// joined the group, joined is its arrival time, and otherwise zero. It does nothing unless cluster resets
+// (oncelog.reset.enable) are allowed.
 func (b *Broker) noteMember(ctx context.Context, group, member string, joined fetching.Stamp) {
 	if r := protocol.RequestFrom(ctx); r.Conn != nil && b.ResetAllowed() {
 		b.fetchers.NoteMember(r.Conn.ID, r.ClientName(), group, member, joined)
@@ -100,8 +102,9 @@ func (b *Broker) noteMember(ctx context.Context, group, member string, joined fe
 }
 
 // checkCommitter returns UNKNOWN_MEMBER_ID for an offset commit without a generation from a former member that has not
-// rejoined since a reset. Its positions belong to deleted topics, and the coordinator would mistake it for a consumer
-// that uses assign(). A commit with a generation is recorded as a member's request.
+// rejoined since a cluster reset deleted all topics and groups. Its positions belong to deleted topics, and the
+// coordinator would mistake it for a consumer that uses assign(). A commit with a generation is recorded as a member's
+// request.
 func (b *Broker) checkCommitter(ctx context.Context, req *kmsg.OffsetCommitRequest) error {
 	if req.Generation >= 0 {
 		b.noteMember(ctx, req.Group, req.MemberID, fetching.Stamp{})
@@ -111,8 +114,8 @@ func (b *Broker) checkCommitter(ctx context.Context, req *kmsg.OffsetCommitReque
 	return nil
 }
 
-// noteReset notifies the fetch tracker if the change from old to image was a reset, which is the only change that
-// deletes __consumer_offsets while clients are connected. It is called before requests see the new image.
+// noteReset notifies the fetch tracker if the metadata change from old to image was a cluster reset, which is the only
+// change that deletes __consumer_offsets while clients are connected. It is called before requests see the new image.
 func (b *Broker) noteReset(old *topicSet, image *cluster.Image) {
 	if !old.settings.resetEnabled {
 		return
@@ -178,8 +181,8 @@ func (b *Broker) laggingMembers(ctx context.Context, group string) (lagging []fe
 	return lagging, b.endPolls(ctx, lagging)
 }
 
-// endPolls ends, on all running brokers, the long polls of those lagging members whose verdict is Polling, so that
-// their next fetch decides it.
+// endPolls ends, on all running brokers, the waiting Fetch requests of those lagging group members whose verdict is
+// Polling, so that their next request shows whether they fetch their assigned partitions.
 func (b *Broker) endPolls(ctx context.Context, lagging []fetching.Lagging) error {
 	request := fetchersRequest{Clients: map[string]bool{}, EndPolls: true}
 	for _, m := range lagging {
@@ -213,8 +216,8 @@ type fetchersResponse struct {
 }
 
 // fetchEvidence collects from all running brokers which partitions the given client ids fetch and which they are
-// assigned. It requests the streams first, so that the member behind each stream is among the claims, or its departure
-// among the changes. On error, it also returns the partial result.
+// assigned. It requests the fetches first, so that the group member behind each fetch is among the assignments, or its
+// departure among the membership changes. On error, it also returns the partial result.
 func (b *Broker) fetchEvidence(ctx context.Context, clients map[string]bool) (*fetching.Evidence, error) {
 	ctx, cancel := context.WithTimeout(ctx, peerWaitTime)
 	defer cancel()
@@ -268,7 +271,8 @@ func (b *Broker) localFetchers(ctx context.Context, r fetchersRequest) (view fet
 	return view, err
 }
 
-// awaitsShareStart reports whether a stream belongs to a share group whose start offset is not chosen yet.
+// awaitsShareStart reports whether s, a client's fetching of one partition, belongs to a share group whose start offset
+// there is not chosen yet.
 func (b *Broker) awaitsShareStart(s fetching.Stream) bool {
 	if s.Group == "" {
 		return false

@@ -11,7 +11,8 @@ import (
 	"github.com/oncelog/oncelog/replication"
 )
 
-// A broker with a new data directory waits for six syncs until it has acknowledged its first record. See docs/decisions/0103.
+// A broker with a new data directory waits for exactly six consecutive disk syncs from its start until it acknowledges
+// its first record. See docs/decisions/0103.
 func TestFirstRecordWaitsSixTimesForTheDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk, network, began := vfs.NewErr(vfs.NewMem()), memnet.New(), time.Now()

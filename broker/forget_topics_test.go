@@ -11,7 +11,8 @@ import (
 	"github.com/oncelog/oncelog/broker/brokertest"
 )
 
-// The ids of deleted topics are kept until no broker has their files, including a broker that was down during the deletion.
+// The cluster metadata keeps the ids of deleted topics until no broker has their files, including a broker that was
+// down during the deletion, and then drops them.
 func TestDeletedTopicsAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.StartCluster(t, 3, brokertest.Options{})

@@ -79,7 +79,7 @@ func TestNewFolderIsMarkedWhole(t *testing.T) {
 	}
 }
 
-// Only the owner can read a broker's files. See docs/format/folder.md.
+// No file or directory in a broker's data directory grants permissions to group or others. See docs/format/folder.md.
 func TestFolderIsTheOwners(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("no permission bits")

@@ -29,8 +29,9 @@ type founding struct {
 	Leads    bool   `json:"leads,omitempty"`
 }
 
-// readFounding reads the founding from the replica of the metadata on broker self. applied
-// reports whether the first batch has been applied.
+// readFounding returns the founding of the metadata replica p on broker self: the identity of the cluster's history,
+// derived from the log's first batch, and whether that batch is committed. applied is whether that batch has been
+// applied.
 func readFounding(p *replication.Partition, self int32, applied bool) (founding, error) {
 	l := p.Log()
 	f := founding{LastTerm: l.LastTerm(), Leads: p.Leadership().Leader == self}
@@ -56,8 +57,8 @@ func readFounding(p *replication.Partition, self int32, applied bool) (founding,
 	return f, nil
 }
 
-// conflicts reports whether two brokers with these foundings have incompatible metadata histories, and so must not
-// exchange Raft requests. It is symmetric.
+// conflicts reports whether two brokers whose metadata logs begin as f and other describe have incompatible histories,
+// and so must not exchange Raft requests. It is symmetric.
 func (f founding) conflicts(other founding) bool {
 	switch {
 	case f.ID == other.ID || !f.Committed && !other.Committed:
@@ -71,14 +72,14 @@ func (f founding) conflicts(other founding) bool {
 	}
 }
 
-// canFollow reports whether Raft would safely turn the log of f, which has no committed batch, into a copy of the
-// committed history. Raft replaces entries of older terms, such as the batch of a first leader that crashed. It would
-// keep a different batch of the same term, and a leader would append one.
+// canFollow reports whether Raft would safely turn the metadata log that f describes, which has no committed batch,
+// into a copy of the one that committed describes. Raft replaces entries of older terms, such as the batch of a first
+// leader that crashed. It would keep a different batch of the same term, and a leader would append one.
 func (f founding) canFollow(committed founding) bool {
 	return f.LastTerm < committed.Term || f.LastTerm == committed.Term && f.ID == cluster.UUID{} && !f.Leads
 }
 
-// String returns the id and the time, for messages.
+// String returns the id and time of the metadata log's first batch, for messages, or "not complete" if there is no such batch.
 func (f founding) String() string {
 	if f.ID == (cluster.UUID{}) {
 		return "not complete"

@@ -60,7 +60,9 @@ func newFoundingGuard(b *Broker) *foundingGuard {
 	}
 }
 
-// own returns the introduction that this broker sends to the node to. It blocks until the metadata is open.
+// own returns the introduction that this broker sends when it connects to the node to: the identity of its metadata
+// history, and whether its cluster has a controller and counts that node as a member. It blocks until the metadata is
+// open.
 func (g *foundingGuard) own(ctx context.Context, to int32) (introduction, error) {
 	select {
 	case <-g.opened:
@@ -81,7 +83,8 @@ func (g *foundingGuard) own(ctx context.Context, to int32) (introduction, error)
 	return introduction{f, claims && f.Committed}, err
 }
 
-// Introduce returns this broker's introduction to the node to, encoded as JSON. It implements transport.Introducer.
+// Introduce returns the JSON that this broker sends when it connects to the node to: the identity of its metadata
+// history, and whether it claims that node as a member. It implements transport.Introducer.
 func (g *foundingGuard) Introduce(ctx context.Context, to int32) ([]byte, error) {
 	own, err := g.own(ctx, to)
 	if err != nil {
@@ -91,8 +94,8 @@ func (g *foundingGuard) Introduce(ctx context.Context, to int32) ([]byte, error)
 }
 
 // Check validates another broker's introduction and returns an error if the two must not connect, because their
-// clusters were founded separately. If the other cluster has the better claim to this broker, this one also stops
-// serving clients. It implements transport.Introducer.
+// clusters were created separately and have different metadata histories. If the other cluster has the better claim to
+// this broker as its member, this one also stops serving clients. It implements transport.Introducer.
 //
 // Errors: errOtherFounding; others if the brokers may accept each other later.
 func (g *foundingGuard) Check(ctx context.Context, other transport.Introduction) error {
@@ -125,14 +128,16 @@ func (g *foundingGuard) Check(ctx context.Context, other transport.Introduction)
 	return err
 }
 
-// yieldsTo reports whether a broker must stop serving clients because a broker of another
-// founding has dialed it. If both clusters work and claim each other's broker, the older one continues.
+// yieldsTo reports whether the broker that own describes must stop serving clients because a broker of a separately
+// created cluster has dialed it and claims it as a member. If both clusters work and claim each other's broker, the
+// older one continues.
 func (own introduction) yieldsTo(dialer introduction) bool {
 	return dialer.Claims && (!own.Claims || dialer.Founding.Time < own.Founding.Time)
 }
 
-// checkEarlierRelease decides whether to accept a broker of an earlier release, which sends no founding. The only voter
-// of a cluster knows all of its brokers, so it rejects connections from unknown ones. All other cases are accepted.
+// checkEarlierRelease decides whether to accept a broker of an earlier release, which does not identify its metadata
+// history. The only voter of a cluster knows all of its brokers, so it returns an error for inbound connections from
+// unknown ones. All other cases are accepted.
 func (g *foundingGuard) checkEarlierRelease(other transport.Introduction) error {
 	if !other.Inbound {
 		return nil
@@ -151,7 +156,8 @@ func (b *Broker) isOnlyVoter() bool {
 	return slices.Equal(b.metadata.Group().Voters(), []int32{b.nodeID()})
 }
 
-// noteCaller passes a broker that has dialed this one to awaitExistingCluster, which ends its wait. It does not block.
+// noteCaller records a broker that has dialed this one, which ends an empty broker's startup wait for an existing
+// cluster (awaitExistingCluster). It does not block.
 func (g *foundingGuard) noteCaller(other transport.Introduction) {
 	select {
 	case g.callers <- voter{other.Node, other.Address}:
@@ -159,8 +165,8 @@ func (g *foundingGuard) noteCaller(other transport.Introduction) {
 	}
 }
 
-// follow records that this broker, which has no committed founding, copies the founding f from node. It returns an
-// error while the broker is still copying a different one.
+// follow records that this broker, whose metadata log has no committed first batch, copies from node the metadata
+// history that f identifies. It returns an error while the broker is still copying a different one.
 func (g *foundingGuard) follow(node int32, f founding) error {
 	g.mu.Lock()
 	before := g.followed
@@ -222,8 +228,9 @@ func (g *foundingGuard) disconnectWhenDisplaced(ctx context.Context) {
 	}
 }
 
-// announce waits until this broker's founding is committed and then introduces the broker to its peers again, because
-// peers that accepted it without a founding may have a different one by now.
+// announce waits until the first batch of the metadata log, which identifies the cluster's history, is committed, and
+// then introduces the broker to its peers again. Peers that accepted it without a history may have a different one by
+// now.
 func (g *foundingGuard) announce(ctx context.Context) {
 	for {
 		changed := g.b.metadata.Changed()

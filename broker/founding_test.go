@@ -56,7 +56,7 @@ func TestWhichClusterStopsServing(t *testing.T) {
 	}
 }
 
-// openFirstBroker starts an empty broker that can accept others.
+// openFirstBroker starts an empty in-memory broker that creates a new cluster, which other brokers can join.
 func openFirstBroker(t *testing.T) *Broker {
 	network := memnet.New()
 	b, err := Open(t.Context(), Config{FS: vfs.NewMem(), Listen: network.Listen, Dial: network.Dial, Properties: map[string]string{

@@ -136,7 +136,8 @@ func newCreations(f *testing.F) *creations {
 	return c
 }
 
-// many reports whether a request would create more than fuzzedPartitions partitions.
+// many reports whether the encoded CreateTopics, CreatePartitions or Metadata request would create more than
+// fuzzedPartitions partitions. It is false for other API keys.
 func (c *creations) many(key, version int16, body []byte) bool {
 	switch key {
 	case int16(kmsg.CreateTopics), int16(kmsg.CreatePartitions), int16(kmsg.Metadata):
@@ -148,7 +149,7 @@ func (c *creations) many(key, version int16, body []byte) bool {
 	return errors.Is(err, protocol.ErrClose) && c.count > fuzzedPartitions
 }
 
-// fruitful returns requests that pass the first checks, because they name existing resources.
+// fruitful returns seed requests for the fuzzer that get past the broker's first checks, because they name existing resources.
 func fruitful() []kmsg.Request {
 	produce := kmsg.NewPtrProduceRequest()
 	produce.Version, produce.Acks, produce.TimeoutMillis = 9, -1, 5

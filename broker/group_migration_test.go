@@ -56,7 +56,8 @@ func startWorker(t *testing.T, s *brokertest.Server, p *processed, modern bool) 
 	}}
 }
 
-// Five members migrate to the new protocol one by one, and back, while records arrive. Every record is read.
+// Five members of a consumer group migrate from the classic protocol to KIP-848 one by one, and back, while records
+// arrive. The group's type follows, every record is read, and at most 5% are read again.
 func TestGroupMigratesUnderLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := brokertest.Start(t, brokertest.Options{})

@@ -16,8 +16,9 @@ import (
 	"github.com/oncelog/oncelog/protocol/scenario"
 )
 
-// The responses to group members match those recorded from Apache Kafka 4.3.1. The files have the same format as those
-// about configs; see performer. A command is a name, a group, and arguments, most of them key=value:
+// The broker's responses to the group requests in testdata/groups match those recorded from Apache Kafka 4.3.1, except
+// for the differences that the files list. The files have the same format as those about configs; see performer. A
+// command is a name, a group, and arguments, most of them key=value:
 //
 //	coordinator GROUP                      FindCoordinator, until the group can be used
 //	topic, grow NAME PARTITIONS            CreateTopics, CreatePartitions; drop NAME, DeleteTopics
@@ -132,7 +133,7 @@ func errorName(c int16) string {
 
 func (s groupScenario) group() string { return s.args["0"] }
 
-// member returns the member that the command names.
+// member returns the stored state of the group member that the scenario step names, and creates it on first use.
 func (s groupScenario) member() *scenarioMember {
 	name := s.group() + "/" + s.args["1"]
 	if s.members[name] == nil {
@@ -169,7 +170,8 @@ func (s groupScenario) create() string {
 	return errorName(answered(s.T, s.c, req, new(kmsg.CreateTopicsResponse)).Topics[0].ErrorCode)
 }
 
-// coordinator creates __consumer_offsets, and waits until the group's partition is served.
+// coordinator has the broker create __consumer_offsets, and waits until the partition of the scenario step's group is
+// served. It returns "ok", or "not served" after ten seconds.
 func (s groupScenario) coordinator() string {
 	find := kmsg.NewPtrFindCoordinatorRequest()
 	find.CoordinatorKeys = []string{s.group()}
@@ -185,7 +187,7 @@ func (s groupScenario) coordinator() string {
 	return "not served"
 }
 
-// topicIDs maps names to ids, and back.
+// topicIDs requests the metadata of all topics, and returns their ids by name and their names by id.
 func (s groupScenario) topicIDs() (ids map[string][16]byte, names map[[16]byte]string) {
 	ids, names = map[string][16]byte{}, map[[16]byte]string{}
 	req := kmsg.NewPtrMetadataRequest()
@@ -195,7 +197,7 @@ func (s groupScenario) topicIDs() (ids map[string][16]byte, names map[[16]byte]s
 	return ids, names
 }
 
-// partitions parses a list of partitions such as a:0,1;b:2.
+// partitions parses a list such as a:0,1;b:2 into partition numbers by topic.
 func (s groupScenario) partitions(text string) map[string][]int32 {
 	found := map[string][]int32{}
 	for part := range strings.SplitSeq(text, ";") {
@@ -293,7 +295,8 @@ func (s groupScenario) join() string {
 	return fmt.Sprintf("generation %d, %s %s%s", resp.Generation, *resp.ProtocolType, *resp.Protocol, leads)
 }
 
-// classic sends SyncGroup, Heartbeat or LeaveGroup.
+// classic sends SyncGroup, Heartbeat or LeaveGroup, whichever the scenario step names, and returns the error name or
+// the assignment as text.
 func (s groupScenario) classic() string {
 	m := s.member()
 	generation, instance := s.number("generation", m.epoch), s.optional("instance")
@@ -338,7 +341,8 @@ func (s groupScenario) classic() string {
 	return fmt.Sprintf("version %d, has %s", a.Version, shownPartitions(has))
 }
 
-// offsets sends OffsetCommit, OffsetFetch or OffsetDelete.
+// offsets sends OffsetCommit, OffsetFetch or OffsetDelete, whichever the scenario step names, for the topic:partition
+// in the last of fields. It returns the error name as text, with the offset for a fetch.
 func (s groupScenario) offsets(fields []string) string {
 	m := s.member()
 	epoch, instance := s.number("epoch", m.epoch), s.optional("instance")

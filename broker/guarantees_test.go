@@ -155,7 +155,7 @@ func TestFullDiskStopsCoordinators(t *testing.T) {
 	})
 }
 
-// A node that lost its files starts a new cluster.
+// A broker keeps its cluster id across a restart, and gets a different one on an empty disk.
 func TestClusterIDIsThatOfTheFiles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, brokertest.Options{})
@@ -170,7 +170,7 @@ func TestClusterIDIsThatOfTheFiles(t *testing.T) {
 	})
 }
 
-// No producer gets the id and epoch of another, restarts included.
+// InitProducerId never returns the same producer id and epoch twice, even across broker restarts.
 func TestProducerIDsAreGivenOnceAcrossRestarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, brokertest.Options{})
@@ -211,8 +211,8 @@ func initialised(t *testing.T, s *brokertest.Server, req *kmsg.InitProducerIDReq
 	}
 }
 
-// A transaction outlives the topic that it wrote to. A topic that is created again under
-// the same name gets none of its markers.
+// A transaction commits even if the topic that it wrote to was deleted. A topic that is created again under the same
+// name gets none of its markers.
 func TestNoMarkerForARecreatedTopic(t *testing.T) {
 	for _, version := range []int16{0, 2} {
 		synctest.Test(t, func(t *testing.T) {

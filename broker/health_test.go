@@ -95,7 +95,7 @@ func TestMetricsOfTheProcess(t *testing.T) {
 	asked.Wait()
 }
 
-// The buckets are contiguous, and each duration falls within the bounds of its bucket.
+// timeBucket assigns each duration to the histogram bucket whose bounds, as bucketTime gives them, contain it.
 func TestTimeBuckets(t *testing.T) {
 	for us := int64(4); us < 1<<20; us = us*9/8 + 1 {
 		took := time.Duration(us) * time.Microsecond

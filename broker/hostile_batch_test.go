@@ -25,7 +25,7 @@ const (
 	atCount           = 57
 )
 
-// produced returns a sender of a Produce v8 request with one valid batch, modified by change.
+// produced returns a function that builds the frame of a Produce v8 request with one valid batch, modified by change.
 func produced(change func(*kmsg.ProduceRequest)) func(*hostile) []byte {
 	return func(h *hostile) []byte {
 		r := h.produce(goodBatch())
@@ -34,7 +34,7 @@ func produced(change func(*kmsg.ProduceRequest)) func(*hostile) []byte {
 	}
 }
 
-// batched returns a sender of a Produce request with b as its records.
+// batched returns a function that builds the frame of a Produce request with b as its records.
 func batched(b []byte) func(*hostile) []byte {
 	return func(h *hostile) []byte { return frame(h.produce(b)) }
 }
@@ -64,7 +64,8 @@ func batchBy(o record.BuilderOptions, values ...string) record.Batch {
 	return builder.Build()
 }
 
-// bent returns a sender of a valid batch that is modified by change and gets a new checksum. spoiled keeps the old checksum.
+// bent returns a function that builds the frame of a Produce request whose valid batch is modified by change and then
+// gets a new checksum.
 func bent(change func(b []byte)) func(*hostile) []byte {
 	return func(h *hostile) []byte {
 		b := goodBatch()
@@ -73,6 +74,8 @@ func bent(change func(b []byte)) func(*hostile) []byte {
 	}
 }
 
+// spoiled returns a function that builds the frame of a Produce request whose valid batch is modified by change but
+// keeps its old checksum.
 func spoiled(change func(b []byte)) func(*hostile) []byte {
 	return func(h *hostile) []byte {
 		b := goodBatch()
@@ -97,7 +100,8 @@ type rawRecord struct {
 	key, headers int64
 }
 
-// holding returns a sender of a batch with exactly the given records.
+// holding returns a function that builds the frame of a Produce request with one batch of the given, possibly
+// malformed, records. codec is only set in the header; nothing is compressed.
 func holding(codec int8, records ...rawRecord) func(*hostile) []byte {
 	return func(h *hostile) []byte {
 		var body []byte
@@ -112,7 +116,8 @@ func holding(codec int8, records ...rawRecord) func(*hostile) []byte {
 	}
 }
 
-// around prepends a batch header to encoded records.
+// around returns a batch that consists of body, the encoded records, and a header with the given codec and record count
+// and a valid checksum.
 func around(codec int8, count int32, body []byte) []byte {
 	b := append(bytes.Clone(goodBatch()[:record.HeaderSize]), body...)
 	b[atAttributes+1] = byte(codec)
@@ -122,7 +127,7 @@ func around(codec int8, count int32, body []byte) []byte {
 	return seal(b)
 }
 
-// at returns a sender of a batch whose only record has the timestamp that ms returns.
+// at returns a function that builds the frame of a Produce request whose only record has the timestamp that ms returns.
 func at(ms func() int64) func(*hostile) []byte {
 	return func(h *hostile) []byte {
 		b := goodBatch()

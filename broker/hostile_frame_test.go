@@ -9,10 +9,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// wire returns a sender of raw bytes.
+// wire returns a function that yields b unchanged as the bytes to send to the broker.
 func wire(b string) func(*hostile) []byte { return func(*hostile) []byte { return []byte(b) } }
 
-// sized returns a sender of a frame with the given key and version, the correlation id 7, no client id, and rest as its body.
+// sized returns a function that builds a request frame with the given key and version, the correlation id 7, no client
+// id, and rest as its body.
 func sized(key, version int16, rest string) func(*hostile) []byte {
 	return func(*hostile) []byte { return header(key, version, "\xff\xff"+rest) }
 }
@@ -24,7 +25,7 @@ func header(key, version int16, rest string) []byte {
 	return append(binary.BigEndian.AppendUint32(b, 7), rest...)
 }
 
-// encoded returns a sender of a request that kmsg can encode.
+// encoded returns a function that builds the frame of r.
 func encoded(r kmsg.Request) func(*hostile) []byte { return func(*hostile) []byte { return frame(r) } }
 
 // tlsHello is the start of a TLS 1.2 handshake.

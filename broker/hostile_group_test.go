@@ -8,7 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// joined returns a sender of a new member's JoinGroup request, modified by change.
+// joined returns a function that waits for the group coordinator and builds the frame of a new member's JoinGroup
+// request, modified by change.
 func joined(change func(*kmsg.JoinGroupRequest)) func(*hostile) []byte {
 	return func(h *hostile) []byte {
 		h.coordinator(0, h.topic)
@@ -26,7 +27,8 @@ func joining(group string) *kmsg.JoinGroupRequest {
 	return r
 }
 
-// heartbeat returns a sender of a new member's ConsumerGroupHeartbeat request, modified by change.
+// heartbeat returns a function that waits for the group coordinator and builds the frame of a new member's
+// ConsumerGroupHeartbeat request, modified by change.
 func heartbeat(change func(*kmsg.ConsumerGroupHeartbeatRequest)) func(*hostile) []byte {
 	return func(h *hostile) []byte {
 		h.coordinator(0, h.topic)
@@ -38,7 +40,8 @@ func heartbeat(change func(*kmsg.ConsumerGroupHeartbeatRequest)) func(*hostile) 
 	}
 }
 
-// committed returns a sender of a standalone consumer's OffsetCommit request, modified by change.
+// committed returns a function that waits for the group coordinator and builds the frame of a standalone consumer's
+// OffsetCommit request, modified by change.
 func committed(change func(*kmsg.OffsetCommitRequest, *kmsg.OffsetCommitRequestTopicPartition)) func(*hostile) []byte {
 	return func(h *hostile) []byte {
 		h.coordinator(0, h.topic)
@@ -96,7 +99,7 @@ func TestHostileGroups(t *testing.T) {
 	})
 }
 
-// fullGroup joins three members concurrently, and checks that one is rejected.
+// fullGroup joins three members to a group concurrently, and asserts that two succeed and one gets GROUP_MAX_SIZE_REACHED.
 func fullGroup(h *hostile) {
 	h.coordinator(0, h.topic)
 	got := make(chan outcome, 3)
@@ -152,7 +155,7 @@ func idsWithoutState(h *hostile) {
 	}
 }
 
-// fetch returns a Fetch v11 request for one partition of the row's topic, modified by change if that is not nil.
+// fetch returns a Fetch v11 request for one partition of the test's topic, modified by change if that is not nil.
 func (h *hostile) fetch(change func(*kmsg.FetchRequest, *kmsg.FetchRequestTopicPartition)) *kmsg.FetchRequest {
 	r := kmsg.NewPtrFetchRequest()
 	partition := kmsg.NewFetchRequestTopicPartition()

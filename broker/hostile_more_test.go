@@ -42,7 +42,8 @@ func TestHostileFetchPositions(t *testing.T) {
 	})
 }
 
-// inTheMiddle returns a sender that writes a batch of three records, and fetches one byte from an offset within it.
+// inTheMiddle returns a function that produces a batch of three records, and builds the frame of a Fetch request for at
+// most one byte from offset.
 func inTheMiddle(offset int64) func(*hostile) []byte {
 	return func(h *hostile) []byte {
 		h.must(h.produce(goodBatch("a", "b", "c")))
@@ -59,7 +60,8 @@ func wholeBatch(h *hostile, r kmsg.Response) {
 	}
 }
 
-// fromTheMarker commits a transaction, and fetches from its marker on.
+// fromTheMarker commits a transaction of one record, and asserts that a read_committed fetch from offset 1 returns the
+// commit marker.
 func fromTheMarker(h *hostile) {
 	h.coordinator(1, h.topic)
 	begin := kmsg.NewPtrInitProducerIDRequest()
@@ -166,8 +168,8 @@ func halfOpen(h *hostile) {
 	}
 }
 
-// slowLoris sends a large frame one byte per second, and checks that the connection is closed when the frame is not
-// complete in time.
+// slowLoris sends a large frame one byte per second, and asserts that the broker closes the connection after
+// connections.max.idle.ms.
 func slowLoris(h *hostile) {
 	c := h.dial()
 	if got, _ := h.outcome(c, frame(versionsRequest())); got != code(0) {
@@ -191,7 +193,8 @@ func slowLoris(h *hostile) {
 	}
 }
 
-// neverReads checks that unread responses stop the broker from reading requests, and then close the connection.
+// neverReads sends Fetch requests without reading the responses, and asserts that the broker stops reading requests and
+// closes the connection after one to two minutes.
 func neverReads(h *hostile) {
 	h.must(h.produce(goodBatch(string(make([]byte, 900_000)))))
 	c := h.dial()
@@ -216,7 +219,8 @@ func neverReads(h *hostile) {
 	}
 }
 
-// goesMeanwhile deletes the topic while a fetch waits.
+// goesMeanwhile deletes the test's topic while a fetch waits, and asserts that this fetch and later Produce and Fetch
+// requests fail with an unknown-topic error.
 func goesMeanwhile(h *hostile) {
 	parked := h.dial()
 	waiting := frame(h.fetch(func(r *kmsg.FetchRequest, _ *kmsg.FetchRequestTopicPartition) { r.MinBytes, r.MaxWaitMillis = 1, 4000 }))

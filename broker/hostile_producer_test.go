@@ -16,7 +16,8 @@ func (h *hostile) producerID() int64 {
 	return h.must(r).(*kmsg.InitProducerIDResponse).ProducerID
 }
 
-// sequence writes n records as a producer, and returns the error code and the base offset.
+// sequence produces a batch of n records with the given producer id, epoch and first sequence number, and returns the
+// error code and the base offset.
 func (h *hostile) sequence(id int64, epoch int16, first int32, n int) (int16, int64) {
 	h.Helper()
 	answer := h.ask(h.produce(producedBy(id, epoch, first, n))).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
@@ -29,8 +30,9 @@ func producedBy(id int64, epoch int16, first int32, n int) record.Batch {
 	return batchBy(o, make([]string, n)...)
 }
 
-// after returns a sender that writes one-record batches as a new producer, each with the given epoch and sequence. It
-// returns the request for the last batch instead of sending it.
+// after returns a function that gets a new producer id and produces a one-record batch for each {epoch, sequence} pair
+// but the last, which must all succeed. The function returns the frame of the Produce request for the last pair without
+// sending it.
 func after(batches ...[2]int32) func(*hostile) []byte {
 	return func(h *hostile) []byte {
 		id := h.producerID()
@@ -44,7 +46,8 @@ func after(batches ...[2]int32) func(*hostile) []byte {
 	}
 }
 
-// written returns a sender of a producer's batch of one record.
+// written returns a function that builds the frame of a Produce request for one record with the given producer id,
+// epoch and sequence number.
 func written(id int64, epoch int16, first int32) func(*hostile) []byte {
 	return func(h *hostile) []byte { return frame(h.produce(producedBy(id, epoch, first, 1))) }
 }
@@ -91,7 +94,8 @@ func (h *hostile) coordinator(kind int8, key string) {
 	h.must(r)
 }
 
-// transactional returns a sender that finds the coordinator of a transactional id, and builds a request with that id.
+// transactional returns a function that finds the coordinator of the test's transactional id, and returns the frame of
+// the request that build makes for that id.
 func transactional(build func(h *hostile, id string) kmsg.Request) func(*hostile) []byte {
 	return func(h *hostile) []byte {
 		h.coordinator(1, h.topic)

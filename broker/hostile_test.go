@@ -81,8 +81,9 @@ type hostile struct {
 	honest  net.Conn
 }
 
-// play runs each row in its own bubble, or all against the broker that -hostile names. After each row, the broker must
-// still serve both an older and a new connection.
+// play runs each row, a case of invalid input, as a subtest against a new broker, or against the one that the -hostile
+// flag names. It asserts the row's expected outcome, and that the broker afterward still serves both an older and a new
+// connection.
 func play(t *testing.T, rows []hostileRow) {
 	for _, row := range rows {
 		t.Run(fmt.Sprintf("%03d %s", row.number, row.what), func(t *testing.T) {
@@ -126,7 +127,8 @@ func (r *hostileRow) play(h *hostile) {
 // settling lists the transient errors of a partition or coordinator that was just created.
 var settling = []outcome{code(kerr.NotLeaderForPartition.Code), code(kerr.UnknownLeaderEpoch.Code), code(kerr.CoordinatorNotAvailable.Code), code(kerr.CoordinatorLoadInProgress.Code), code(kerr.NotCoordinator.Code)}
 
-// judge sends the row's bytes, and compares the outcome with the expected one.
+// judge sends the test case's bytes on a new connection, retrying after transient errors, and asserts the expected
+// outcome: an error code, a closed connection or no response. It then runs the case's check of the response, if any.
 func (r *hostileRow) judge(h *hostile) {
 	want := r.want
 	if h.kafka && r.kafka != asWanted {
@@ -158,7 +160,8 @@ func (h *hostile) dial() net.Conn {
 	return c
 }
 
-// outcome sends bytes on c, and returns the outcome and the response, if any.
+// outcome writes the bytes sent to c, and returns the outcome (connection closed, no response in time, or the first
+// error code) and the response, if any.
 func (h *hostile) outcome(c net.Conn, sent []byte) (outcome, kmsg.Response) {
 	h.Helper()
 	if err := c.SetDeadline(time.Now().Add(responseTimeout)); err != nil {
@@ -170,7 +173,8 @@ func (h *hostile) outcome(c net.Conn, sent []byte) (outcome, kmsg.Response) {
 	return h.result(c, sent)
 }
 
-// result waits for the response to the request in sent.
+// result reads from c the response to the request frame sent, which was already written. It returns the outcome
+// (connection closed, no response in time, or the first error code) and the response, if any.
 func (h *hostile) result(c net.Conn, sent []byte) (outcome, kmsg.Response) {
 	h.Helper()
 	answer, err := readFrame(c)
@@ -208,7 +212,8 @@ func (h *hostile) ask(r kmsg.Request) kmsg.Response {
 	return resp
 }
 
-// must retries a request for up to a minute, until its response has no error.
+// must sends r and returns its response, retrying retriable errors for up to a minute. Any other error, or the end of
+// that time, fails the test.
 func (h *hostile) must(r kmsg.Request) kmsg.Response {
 	h.Helper()
 	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
@@ -266,7 +271,7 @@ func decode(sent, answer []byte) (kmsg.Response, error) {
 	return resp, resp.ReadFrom(body)
 }
 
-// firstError returns the first nonzero error code in field order, or 0.
+// firstError searches the response v recursively, in field order, and returns the first nonzero ErrorCode, or 0.
 func firstError(v reflect.Value) int16 {
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Interface:

@@ -15,7 +15,7 @@ import (
 	"github.com/oncelog/oncelog/log/vfs"
 )
 
-// created returns a sender of a CreateTopics request for one topic, modified by change.
+// created returns a function that builds the frame of a CreateTopics request for one new topic, modified by change.
 func created(change func(*hostile, *kmsg.CreateTopicsRequestTopic)) func(*hostile) []byte {
 	return func(h *hostile) []byte {
 		r := creation(h.topic+"-new", 1)
